@@ -73,7 +73,7 @@ def function(name="z_get", parameters="void", count=1):
 # rule -> [(file, text appended to it or its whole new text if it is new)]
 PLANTED = {
     "layers: a higher room": ("layers", {"src/base/x.c": '#include "os/file.h"\n', "src/os/file.h": HEAD}),
-    "layers: dbaspot.h below api": ("layers", {"src/base/x.c": '#include "dbaspot.h"\n'}),
+    "layers: dbaspot.h below capi": ("layers", {"src/base/x.c": '#include "dbaspot.h"\n'}),
     "layers: a path from the folder": ("layers", {"src/base/x.c": '#include "y.h"\n'}),
     "layers: another room's private header": (
         "layers",
@@ -97,7 +97,7 @@ PLANTED = {
     "spdx: a script": ("spdx", {"tools/z": "#!/bin/sh\n"}),
     "comment: none": ("comment", {"src/base/z.h": "// SPDX-License-Identifier: Apache-2.0\nint z;\n"}),
     "comment: too long": ("comment", {"src/base/z.h": HEAD + "// more\n" * 30}),
-    "readme: none": ("readme", {"src/api/z.c": HEAD}),
+    "readme: none": ("readme", {"src/capi/z.c": HEAD}),
     "readme: a file is not listed": ("readme", {"src/base/z.c": HEAD}),
     "readme: a listed file is missing": ("readme", {"src/base/README.md": README.replace("`y.{h,c}`", "`y.{h,c}`, `w.c`")}),
     "readme: listed twice": ("readme", {"src/base/README.md": README.replace("`y.{h,c}`", "`y.{h,c}`, `x.c`")}),

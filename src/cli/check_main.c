@@ -2,8 +2,8 @@
 //
 // `dbaspot check`: reads all of a data directory that nobody has open, and says what is wrong in it
 // and where. Nothing in it is changed. One thread.
-#include "api/check.h"
 #include "cli/cli.h"
+#include "node/check.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 //
 // Checks that the tables are consistent: oids unique, names well-formed, overloads distinct,
 // operators and their commutators and negators known. Their examples are run by
-// api/func_examples_test.c.
+// capi/func_examples_test.c.
 #include "func/func.h"
 
 #include "base/map.h"

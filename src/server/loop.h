@@ -6,12 +6,12 @@
 #ifndef DBASPOT_SERVER_LOOP_H
 #define DBASPOT_SERVER_LOOP_H
 
-#include "api/session.h"
 #include "os/thread.h"
 #include "os/waker.h"
 #include "server/config.h"
 #include "server/log.h"
 #include "server/server.h"
+#include "session/session.h"
 
 #include <uv.h>
 

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SERVER_SERVER_H
 #define DBASPOT_SERVER_SERVER_H
 
-#include "api/session.h"
+#include "node/node.h"
 
 typedef struct ServerOptions {
     const Settings *settings;

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SERVER_WIRE_H
 #define DBASPOT_SERVER_WIRE_H
 
-#include "api/session.h"
+#include "session/session.h"
 
 /* A received message's payload, read from the front. A read beyond its end sets `bad`. */
 typedef struct WireReader {

@@ -12,10 +12,10 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "os/sim_disk.h"
-#include "storage/load.h"
 #include "storage/storage_core.h"
-#include "storage/table.h"
-#include "storage/writeset_int.h"
+#include "storage/table/table.h"
+#include "storage/write/load.h"
+#include "storage/write/writeset_int.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -6,7 +6,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "os/thread.h"
-#include "storage/table_int.h"
+#include "storage/table/table_int.h"
 #include "types/key.h"
 
 #include <setjmp.h>

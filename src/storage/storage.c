@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
-#include "storage/table_int.h"
+#include "storage/table/table_int.h"
 
 #define MEMORY_LIMIT_MIN       ((size_t)8 << 20)
 #define LOAD_AT_OPEN_BYTES     ((size_t)16 << 20)

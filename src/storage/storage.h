@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One node's storage: the log, the delta generations and the write-optimised store behind one door.
-// Commits enter by storage_commit, reads go through a pinned view (storage/table.h). Background
-// threads flush and merge. Thread-safe unless said otherwise.
+// Commits enter by storage_commit, reads go through a pinned view (storage/table/table.h).
+// Background threads flush and merge. Thread-safe unless said otherwise.
 //
 //   installed_ts  the newest commit such that it and all before it are in the delta store
 //   durable_ts    min(log durable through, installed_ts); both only grow
@@ -13,7 +13,7 @@
 #include "os/file_ops.h"
 #include "os/keys.h"
 #include "storage/report.h"
-#include "storage/writeset.h"
+#include "storage/write/writeset.h"
 
 typedef struct Storage Storage;
 /* A key of a relation. */

@@ -2,7 +2,7 @@
 //
 // Checking what a database's files hold: every block of tier 3, every file of tier 5. The log and
 // the manifest were checked when the storage was opened. What the rows mean is for others to check
-// (api/check.c). One thread; others may go on reading.
+// (node/check.c). One thread; others may go on reading.
 #include "storage/ros/check.h"
 #include "storage/storage_core.h"
 

@@ -13,8 +13,8 @@
 
 #include "os/paged.h"
 #include "os/thread.h"
+#include "storage/compaction/storage_files.h"
 #include "storage/outside.h"
-#include "storage/storage_files.h"
 #include "storage/wal/wal.h"
 
 #define LAYERS_MAX               128u

@@ -6,7 +6,7 @@
 #include "txn/prepared.h"
 
 #include "base/memory.h"
-#include "storage/load.h"
+#include "storage/write/load.h"
 #include "txn/txn_int.h"
 
 #define FORMAT               2u

@@ -6,7 +6,7 @@
 #ifndef DBASPOT_TXN_ROW_IDS_H
 #define DBASPOT_TXN_ROW_IDS_H
 
-#include "storage/table.h"
+#include "storage/table/table.h"
 
 typedef struct RowIds RowIds;
 

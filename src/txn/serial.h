@@ -9,7 +9,7 @@
 #ifndef DBASPOT_TXN_SERIAL_H
 #define DBASPOT_TXN_SERIAL_H
 
-#include "storage/table.h"
+#include "storage/table/table.h"
 #include "txn/snapshot.h"
 
 /* The writes of recent commits. Thread-safe. */

@@ -8,8 +8,8 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
-#include "storage/gap.h"
-#include "storage/load.h"
+#include "storage/write/gap.h"
+#include "storage/write/load.h"
 
 /* A bulk writer trades its row locks of a relation for one escalated lock at this many. */
 #define ESCALATE_ROWS 50000

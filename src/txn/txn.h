@@ -10,7 +10,7 @@
 #ifndef DBASPOT_TXN_TXN_H
 #define DBASPOT_TXN_TXN_H
 
-#include "storage/table.h"
+#include "storage/table/table.h"
 
 typedef struct TxnManager TxnManager;
 typedef struct Txn Txn;
@@ -119,9 +119,9 @@ Status txn_delete_unlocked(Ctx *ctx, Txn *txn, RelationId relation, Str key);
 /* `count` fresh hidden row ids of a table without a primary key, in a row from *first. */
 Status txn_take_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count, uint64_t *first);
 
-/* A bulk load (storage/load.h) of the table's rows, which lasts until the statement ends; *out
-   NULL: they must be written as rows. `keyed`: others may write the same keys, so that all of the
-   relation is locked, if nobody else writes to it now. */
+/* A bulk load (storage/write/load.h) of the table's rows, which lasts until the statement ends;
+   *out NULL: they must be written as rows. `keyed`: others may write the same keys, so that all of
+   the relation is locked, if nobody else writes to it now. */
 struct TableLoad;
 Status txn_load(Ctx *ctx, Txn *txn, const StorageTable *table, bool keyed, struct TableLoad **out);
 

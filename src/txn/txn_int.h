@@ -78,7 +78,7 @@ struct Txn {
     uint64_t late_max;     /* how many rows may be written before they are locked */
     uint64_t late_count;   /* how many were */
     bool is_optimist;      /* it has written where that was allowed */
-    struct KeyGaps *gaps;  /* storage/gap.h; NULL: few keys were inserted */
+    struct KeyGaps *gaps;  /* storage/write/gap.h; NULL: few keys were inserted */
     uint32_t absent_count; /* how many were not there */
     BulkState *bulk;
     uint32_t bulk_count;

@@ -21,11 +21,11 @@ TEST_SECONDS_MAX = 300
 BUGS = {
     "flush-before-durable": (
         "tier 3 gets commits that the log may still lose",
-        "src/storage/storage_flush.c",
+        "src/storage/compaction/storage_flush.c",
         "    TRY(wal_wait_durable(ctx, storage->wal, flush->last_ts)); /* STORAGE-4 */\n", ""),
     "log-trimmed-early": (
         "the log goes before its commits are flushed",
-        "src/storage/storage_flush.c",
+        "src/storage/compaction/storage_flush.c",
         "storage_set_flushed(ctx, storage, flush->replay_from, flush->last_ts)",
         "storage_set_flushed(ctx, storage, wal_durable_position(storage->wal), flush->last_ts)"),
     "log-not-synced": (
@@ -48,7 +48,7 @@ BUGS = {
         "    storage->moving_ts = storage->horizon_ts = wal_durable_ts(storage->wal);\n"),
     "deletion-forgotten": (
         "a merge drops the deletion that hides a row of tier 5",
-        "src/storage/storage_merge.c",
+        "src/storage/compaction/storage_merge.c",
         "bool drop_tombstones = spec->drop_tombstones && !place->walk.table;",
         "bool drop_tombstones = spec->drop_tombstones;"),
     "history-dropped": (
@@ -57,7 +57,7 @@ BUGS = {
         "drop = filter->newer_ts <= filter->horizon;", "drop = true;"),
     "deleted-row-shown": (
         "a scan shows a row of tier 5 that was deleted since",
-        "src/storage/table_walk.c",
+        "src/storage/table/table_walk.c",
         "    } else if (exact) {\n        step->low++;\n    }\n", "    }\n"),
     "segment-of-its-neighbour": (
         "a key is looked for in the wrong file",
@@ -66,20 +66,20 @@ BUGS = {
         "if (str_compare(table->segments[middle].low, key) < 0)"),
     "live-file-removed": (
         "the file of a table is taken for an old one",
-        "src/storage/storage_files.c",
+        "src/storage/compaction/storage_files.c",
         "    set_obsolete(replaced, true);\n    set_obsolete(table, false);\n",
         "    set_obsolete(table, false);\n    set_obsolete(replaced, true);\n"),
     "bounds-too-tight": (
         "a scan passes over the row group whose last value it wants",
-        "src/storage/table_walk.c",
+        "src/storage/table/table_walk.c",
         "datum_compare(&stats->max, &zone->low) < 0", "datum_compare(&stats->max, &zone->low) <= 0"),
     "load-forgotten": (
         "the log goes, and with it the only word of a load",
-        "src/storage/storage_flush.c",
+        "src/storage/compaction/storage_flush.c",
         "storage_save_tables(ctx, storage, &edit)", "wos_meta_write(ctx, storage->wos, &edit, 1)"),
     "load-over-rows": (
         "rows are loaded among others that old snapshots see",
-        "src/storage/load.c",
+        "src/storage/write/load.c",
         "    if (!load->has_limit || str_compare(last, strbuf_str(&load->limit)) < 0)\n",
         "    if (last.ptr)\n"),
 }

@@ -20,20 +20,20 @@ BUGS = {
         "a message may be shorter than its own length field",
         "src/server/conn_protocol.c", "if (length < 4 || length > bytes_max) {",
         "if (length > bytes_max) {"),
-    "api_capi_query_fuzz": (
+    "capi_query_fuzz": (
         "a remainder by zero is taken",
         "src/types/numeric.c",
         "        return OK;\n    }\n    if (b->coefficient == 0)\n"
         "        return error_raise(ctx, E_DIVISION_BY_ZERO, \"division by zero\");\n",
         "        return OK;\n    }\n"),
-    "api_copy_fuzz": (
+    "node_copy_fuzz": (
         "a quote inside a quoted field is written once",
-        "src/api/copy_format.c",
+        "src/session/copy/copy_format.c",
         "if (value.ptr[i] == options->quote || value.ptr[i] == options->escape)",
         "if (value.ptr[i] == options->escape && options->escape != options->quote)"),
-    "api_capi_arrow_fuzz": (
+    "capi_arrow_arrow_fuzz": (
         "offsets may go backwards",
-        "src/api/capi/arrow_import.c", "if (*begin < 0 || *end < *begin)", "if (*begin < 0)"),
+        "src/capi/arrow/arrow_import.c", "if (*begin < 0 || *end < *begin)", "if (*begin < 0)"),
     "storage_parquet_parquet_fuzz": (
         "a code may lie outside the dictionary",
         "src/storage/parquet/values.c", "if (count && max >= codes_count)",
@@ -41,9 +41,9 @@ BUGS = {
     "storage_wal_recover_fuzz": (
         "a record may end beyond its segment",
         "src/storage/wal/record.c", "|| header->length > size - offset ||", "||"),
-    "storage_writeset_fuzz": (
+    "storage_write_writeset_fuzz": (
         "a row may end beyond its record",
-        "src/storage/writeset_code.c", "if (rest.len < whole)", "if (rest.len + 1 < whole)"),
+        "src/storage/write/writeset_code.c", "if (rest.len < whole)", "if (rest.len + 1 < whole)"),
 }
 
 

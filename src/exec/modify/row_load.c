@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Bulk loads: once an INSERT or COPY has written many rows, the next ones go straight into column
-// files (storage/load.h), as long as their keys ascend through room that the table has. From the
-// first that do not ascend on they wait for the statement's end, and are loaded in order then
+// files (storage/write/load.h), as long as their keys ascend through room that the table has. From
+// the first that do not ascend on they wait for the statement's end, and are loaded in order then
 // (load_sort.c). Everything else is as for rows: indexes, foreign keys. A batch is given to the
 // load last, so that one that must wait for a lock has left nothing there.
 #include "exec/modify/row_writer.h"
 
 #include "catalog/table_layout.h"
-#include "storage/load.h"
+#include "storage/write/load.h"
 
 /* Fewer rows cost less as rows. */
 #define LOAD_ROWS_MIN 32768

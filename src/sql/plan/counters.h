@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SQL_PLAN_COUNTERS_H
 #define DBASPOT_SQL_PLAN_COUNTERS_H
 
-#include "storage/table.h"
+#include "storage/table/table.h"
 
 typedef struct ExecCounter {
     _Atomic uint64_t rows, batches, loops;

@@ -9,7 +9,7 @@
 #define DBASPOT_STORAGE_DELTA_DELTA_H
 
 #include "storage/delta/version.h"
-#include "storage/writeset.h"
+#include "storage/write/writeset.h"
 
 typedef struct DeltaGeneration DeltaGeneration;
 

@@ -4,7 +4,7 @@
 // transaction, no block of theirs is kept); of a large one the blocks are taken over, its versions
 // stamped in place, and its whole tree too if the relation had nothing here yet. Any thread.
 #include "storage/delta/map.h"
-#include "storage/writeset_int.h"
+#include "storage/write/writeset_int.h"
 
 #include "base/memory.h"
 

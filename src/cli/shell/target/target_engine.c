@@ -4,9 +4,9 @@
 // Values are made text by the functions that the server uses too.
 #include "cli/shell/target/target.h"
 
-#include "api/session.h"
 #include "base/memory.h"
 #include "cli/cli.h"
+#include "node/node.h"
 #include "os/thread.h"
 
 typedef struct Engine {

@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// GRANT and REVOKE on tables, views, sequences, schemas and databases: edits an object's list of
+// privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer give on
+// is revoked from those he gave it to, with CASCADE, or refused. One thread.
+#include "commands/acl/privilege.h"
+
+typedef ARRAY(AclItem) AclList;
+
+/* One object's list under work. */
+typedef struct Edit {
+    Ddl *d;
+    const AstGrant *ast;
+    const Object *object;
+    Oid grantor;
+    AclList items;
+} Edit;
+
+// --- lists --------------------------------------------------------------------------------------
+
+static AclItem *find_item(AclList *items, Oid grantee, Oid grantor)
+{
+    for (uint32_t i = 0; i < items->count; i++) {
+        if (items->data[i].grantee == grantee && items->data[i].grantor == grantor)
+            return &items->data[i];
+    }
+    return NULL;
+}
+
+static void give(Edit *edit, Oid grantee, uint32_t privileges)
+{
+    AclItem *item = find_item(&edit->items, grantee, edit->grantor);
+
+    if (item == NULL) {
+        array_push(edit->d->scope, &edit->items, ((AclItem){grantee, edit->grantor, 0, 0}));
+        item = &array_last(&edit->items);
+    }
+    item->privileges |= privileges;
+    if (edit->ast->grant_option)
+        item->grantable |= privileges;
+}
+
+/* What the role may still give on, by anybody's grant; the owner everything. */
+static uint32_t still_grantable(const Edit *edit, Oid role)
+{
+    uint32_t grantable = role == edit->object->owner ? acl_all(edit->object->kind) : 0;
+
+    for (uint32_t i = 0; i < edit->items.count; i++) {
+        if (edit->items.data[i].grantee == role)
+            grantable |= edit->items.data[i].grantable;
+    }
+    return grantable;
+}
+
+/* Takes privileges back, then those that rested on them. Lists are short and chains end: each round
+   removes at least one bit. */
+static Status take(Edit *edit, Oid grantee, uint32_t privileges, bool option_only)
+{
+    Status st = OK;
+    AclItem *item = find_item(&edit->items, grantee, edit->grantor);
+    bool again = true;
+
+    if (item == NULL)
+        return OK;
+    item->grantable &= ~privileges;
+    if (!option_only)
+        item->privileges &= ~privileges;
+    while (again) {
+        again = false;
+        for (uint32_t i = 0; i < edit->items.count; i++) {
+            AclItem *other = &edit->items.data[i];
+            uint32_t baseless = other->privileges & ~still_grantable(edit, other->grantor);
+            if (baseless == 0)
+                continue;
+            if (!edit->ast->cascade) {
+                st = error_raise(edit->d->ctx, E_DEPENDENT_OBJECTS, "dependent privileges exist");
+                error_hint(edit->d->ctx, "Use CASCADE to revoke them too.");
+                goto done;
+            }
+            other->privileges &= ~baseless;
+            other->grantable &= ~baseless;
+            again = true;
+        }
+    }
+done:
+    return st;
+}
+
+static Status put_list(Edit *edit)
+{
+    Object head = *edit->object;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < edit->items.count; i++) {
+        if (edit->items.data[i].privileges)
+            edit->items.data[kept++] = edit->items.data[i];
+    }
+    head.acl_count = kept;
+    head.acl = edit->items.data;
+    return ddl_put_head(edit->d, edit->object, &head);
+}
+
+// --- privileges of a statement ------------------------------------------------------------------
+
+static const char *kind_name(AstObjectType type)
+{
+    switch (type) {
+    case AST_OBJ_SEQUENCE: return "sequence";
+    case AST_OBJ_SCHEMA: return "schema";
+    case AST_OBJ_DATABASE: return "database";
+    default: return "relation";
+    }
+}
+
+static ObjectKind statement_kind(AstObjectType type)
+{
+    return type == AST_OBJ_SEQUENCE   ? OBJECT_SEQUENCE
+           : type == AST_OBJ_SCHEMA   ? OBJECT_SCHEMA
+           : type == AST_OBJ_DATABASE ? OBJECT_DATABASE
+                                      : OBJECT_TABLE;
+}
+
+/* Those named in the statement; 0 for ALL. */
+static Status read_privileges(Ddl *d, const AstGrant *ast, uint32_t *out)
+{
+    Status st = OK;
+    uint32_t all = acl_all(statement_kind(ast->type));
+
+    if (ast->type == AST_OBJ_TABLE)
+        all |= acl_all(OBJECT_SEQUENCE); /* GRANT ON TABLE takes sequences too */
+    *out = 0;
+    for (uint32_t i = 0; i < ast->privileges.count; i++) {
+        const AstPrivilege *privilege = (const AstPrivilege *)ast->privileges.items[i];
+        if (privilege->columns.count)
+            return ddl_unsupported(d, -1, "privileges on columns are",
+                                   "Grant on the table, or on a view of the columns.");
+        uint32_t bit = acl_by_name(privilege->name);
+        if (bit == 0)
+            FAIL(d->ctx, E_SYNTAX, "unrecognized privilege type \"%.*s\"",
+                 STR_ARGS(privilege->name));
+        if (!(bit & all))
+            FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type %s for %s",
+                 acl_name(bit), kind_name(ast->type));
+        *out |= bit;
+    }
+done:
+    return st;
+}
+
+/* Members of the owner act for him; others with what they were given to give on. */
+static Status choose_grantor(Edit *edit, uint32_t *privileges)
+{
+    Ddl *d = edit->d;
+    Oid role = d->bind->role;
+    uint32_t wanted = *privileges;
+
+    edit->grantor = edit->object->owner;
+    if (acl_has_role(d->catalog, role, edit->object->owner))
+        return OK;
+    edit->grantor = role;
+    *privileges &= acl_grantable(d->catalog, role, edit->object);
+    if (*privileges == 0 && acl_privileges(d->catalog, role, edit->object) == 0)
+        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %.*s",
+                           ddl_kind_words(edit->object->kind), STR_ARGS(edit->object->name));
+    if (*privileges != wanted)
+        ddl_notice(d, edit->ast->grant ? "01007" : "01006",
+                   edit->ast->grant ? "%s privileges were granted for \"%.*s\""
+                                    : "%s privileges could be revoked for \"%.*s\"",
+                   *privileges ? "not all" : "no", STR_ARGS(edit->object->name));
+    return OK;
+}
+
+static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uint32_t privileges)
+{
+    Status st = OK;
+    Edit edit = {.d = d, .ast = ast, .object = object};
+    AclItem defaults[ACL_DEFAULTS_MAX];
+    uint32_t count;
+    const AclItem *items = acl_items(object, defaults, &count);
+    const Role *role;
+
+    if (privileges == 0)
+        privileges = acl_all(object->kind);
+    else if (privileges & ~acl_all(object->kind))
+        FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type %s for %s",
+             acl_name(privileges & ~acl_all(object->kind) & -(privileges & ~acl_all(object->kind))),
+             ddl_kind_words(object->kind));
+    TRY(choose_grantor(&edit, &privileges));
+    for (uint32_t i = 0; i < count; i++)
+        array_push(d->scope, &edit.items, items[i]);
+    for (uint32_t i = 0; i < ast->grantees.count && privileges; i++) {
+        const AstRole *grantee = (const AstRole *)ast->grantees.items[i];
+        Oid oid = 0;
+        if (grantee->kind != AST_ROLE_PUBLIC) {
+            TRY(ddl_find_role(d, grantee, &role));
+            oid = role->object.oid;
+        } else if (ast->grant && ast->grant_option) {
+            FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "grant options can only be granted to roles");
+        }
+        if (ast->grant)
+            give(&edit, oid, privileges);
+        else
+            TRY(take(&edit, oid, privileges, ast->grant_option));
+    }
+    TRY(put_list(&edit));
+done:
+    return st;
+}
+
+// --- objects ------------------------------------------------------------------------------------
+
+static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
+{
+    Status st = OK;
+    const Object *object;
+    OpenSpec spec = {.lock = TABLE_SHARE_UPDATE_EXCLUSIVE, .anybody = true};
+
+    if (ddl_is_system_view(d, name)) {
+        if (ast->grant && (privileges & ~(uint32_t)ACL_SELECT) == 0 && privileges)
+            return OK; /* everybody has that */
+        return ddl_unsupported(d, -1, "changing the privileges of system catalogs is", NULL);
+    }
+    TRY(ddl_open(d, name, spec, &object));
+    if (object->kind == OBJECT_INDEX)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is an index", STR_ARGS(object->name));
+    if (ast->type == AST_OBJ_SEQUENCE && object->kind != OBJECT_SEQUENCE)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a sequence", STR_ARGS(object->name));
+    TRY(edit_object(d, ast, object, privileges));
+done:
+    return st;
+}
+
+typedef struct SchemaWalk {
+    Ddl *d;
+    Oid schema;
+    OidList oids;
+} SchemaWalk;
+
+static bool note_relation(void *arg, const Object *object)
+{
+    SchemaWalk *walk = arg;
+
+    if (object->schema == walk->schema)
+        array_push(walk->d->scope, &walk->oids, object->oid);
+    return true;
+}
+
+static Status edit_all_in_schema(Ddl *d, const AstGrant *ast, Str name, uint32_t privileges)
+{
+    Status st = OK;
+    SchemaWalk walk = {.d = d};
+    const Schema *schema;
+
+    TRY(ddl_find_schema(d, name, &schema));
+    walk.schema = schema->object.oid;
+    catalog_each(d->catalog, statement_kind(ast->type), note_relation, &walk);
+    if (ast->type == AST_OBJ_TABLE)
+        catalog_each(d->catalog, OBJECT_VIEW, note_relation, &walk);
+    for (uint32_t i = 0; i < walk.oids.count; i++) {
+        TRY(ddl_lock(d, walk.oids.data[i], TABLE_SHARE_UPDATE_EXCLUSIVE));
+        const Object *object = catalog_by_oid(d->catalog, walk.oids.data[i]);
+        if (object)
+            TRY(edit_object(d, ast, object, privileges));
+    }
+done:
+    return st;
+}
+
+static Status edit_named(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
+{
+    Status st = OK;
+    const Schema *schema;
+    const Database *database;
+
+    if (ast->all_in_schema)
+        return edit_all_in_schema(d, ast, name->name, privileges);
+    switch (ast->type) {
+    case AST_OBJ_TABLE:
+    case AST_OBJ_SEQUENCE: return edit_relation(d, ast, name, privileges);
+    case AST_OBJ_SCHEMA:
+        TRY(ddl_find_schema(d, name->name, &schema));
+        return edit_object(d, ast, &schema->object, privileges);
+    default:
+        database = catalog_database(d->catalog, name->name);
+        if (database == NULL)
+            FAIL(d->ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
+                 STR_ARGS(name->name));
+        return edit_object(d, ast, &database->object, privileges);
+    }
+done:
+    return st;
+}
+
+Status ddl_grant(Ddl *d, const AstGrant *ast)
+{
+    Status st = OK;
+    uint32_t privileges;
+
+    if (ast->type != AST_OBJ_TABLE && ast->type != AST_OBJ_SEQUENCE &&
+        ast->type != AST_OBJ_SCHEMA && ast->type != AST_OBJ_DATABASE)
+        return ddl_unsupported(d, -1,
+                               scope_printf(d->scope, "%s ON %s is",
+                                            ast->grant ? "GRANT" : "REVOKE",
+                                            ast_object_words(ast->type)),
+                               NULL);
+    TRY(read_privileges(d, ast, &privileges));
+    for (uint32_t i = 0; i < ast->objects.count; i++)
+        TRY(edit_named(d, ast, &((const AstObject *)ast->objects.items[i])->name, privileges));
+done:
+    return st;
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
+// carry; dropping one drops its objects. One thread.
+#include "commands/acl/privilege.h"
+
+// --- schemas ------------------------------------------------------------------------------------
+
+Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
+{
+    Status st = OK;
+    const Role *owner = NULL;
+    Str name = ast->name;
+
+    if (ast->owner)
+        TRY(ddl_find_role(d, ast->owner, &owner));
+    if (name.ptr == NULL)
+        name = owner->object.name;
+    TRY(ddl_check_schema_name(d, name));
+    TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, d->bind->database), ACL_CREATE));
+    if (owner)
+        TRY(ddl_check_member(d, owner));
+    if (catalog_schema(d->catalog, name)) {
+        if (!ast->if_not_exists)
+            FAIL(d->ctx, E_DUPLICATE_SCHEMA, "schema \"%.*s\" already exists", STR_ARGS(name));
+        ddl_notice(d, "42P06", "schema \"%.*s\" already exists, skipping", STR_ARGS(name));
+        return OK;
+    }
+    if (ast->elements.count)
+        TRY(ddl_unsupported(d, -1, "CREATE SCHEMA with schema elements is",
+                            "Create the objects in statements of their own."));
+    Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, name)};
+    if (owner)
+        schema.object.owner = owner->object.oid;
+    TRY(catalog_put(d->ctx, d->catalog, &schema.object));
+done:
+    return st;
+}
+
+// --- databases ----------------------------------------------------------------------------------
+
+static bool is_utf8(Str name)
+{
+    return str_equal_nocase(name, STR("utf8")) || str_equal_nocase(name, STR("utf-8")) ||
+           str_equal_nocase(name, STR("unicode")) || str_is(name, "6");
+}
+
+static bool is_c_locale(Str name)
+{
+    return str_is(name, "C") || str_is(name, "POSIX") || str_equal_nocase(name, STR("C.UTF-8")) ||
+           str_equal_nocase(name, STR("C.utf8"));
+}
+
+/* Every database is UTF-8 in C order and made from template1, which is empty: options that ask for
+   this are fine. */
+static Status database_option(Ddl *d, const AstOption *option, Database *database)
+{
+    Status st = OK;
+    int64_t limit;
+    Str name = option->name;
+    Str value = {0};
+
+    if (option->value == NULL) /* DEFAULT */
+        return OK;
+    TRY(ast_option_string(d->ctx, d->scope, option, &value));
+    if (str_is(name, "owner")) {
+        const Role *role = catalog_role(d->catalog, value);
+        if (role == NULL)
+            FAIL(d->ctx, E_UNDEFINED_OBJECT, "role \"%.*s\" does not exist", STR_ARGS(value));
+        TRY(ddl_check_member(d, role));
+        database->object.owner = role->object.oid;
+    } else if (str_is(name, "template")) {
+        if (catalog_database(d->catalog, value) == NULL)
+            FAIL(d->ctx, E_INVALID_CATALOG_NAME, "template database \"%.*s\" does not exist",
+                 STR_ARGS(value));
+        if (!str_is(value, "template0") && !str_is(value, "template1"))
+            TRY(ddl_unsupported(d, option->node.location,
+                                "copying a database other than template0 and template1 is", NULL));
+    } else if (str_is(name, "encoding")) {
+        if (!is_utf8(value))
+            TRY(ddl_unsupported(d, option->node.location, "an encoding other than UTF8 is", NULL));
+    } else if (str_is(name, "locale") || str_is(name, "lc_collate") || str_is(name, "lc_ctype")) {
+        if (!is_c_locale(value))
+            TRY(ddl_unsupported(d, option->node.location, "a locale other than C is", NULL));
+    } else if (str_is(name, "tablespace")) {
+        if (!str_is(value, "pg_default"))
+            FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist", STR_ARGS(value));
+    } else if (str_is(name, "connection_limit")) {
+        TRY(ast_option_int64(d->ctx, option, &limit));
+        if (limit < -1 || limit > INT32_MAX)
+            FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid connection limit: %lld",
+                 (long long)limit);
+        database->connection_limit = (int32_t)limit;
+    } else if (!str_is(name, "strategy") && !str_is(name, "oid")) {
+        st = error_raise(d->ctx, E_SYNTAX, "option \"%.*s\" not recognized", STR_ARGS(name));
+        return ddl_at(d, option->node.location, st);
+    }
+done:
+    return st;
+}
+
+Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
+{
+    Status st = OK;
+    const Role *self = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    Database database = {.object = ddl_new_object(d, OBJECT_DATABASE, 0, ast->name),
+                         .connection_limit = -1};
+
+    if (!self->superuser && !self->create_db)
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to create database");
+    for (uint32_t i = 0; i < ast->options.count; i++)
+        TRY(database_option(d, (const AstOption *)ast->options.items[i], &database));
+    if (catalog_database(d->catalog, ast->name))
+        FAIL(d->ctx, E_DUPLICATE_DATABASE, "database \"%.*s\" already exists", STR_ARGS(ast->name));
+    database.object.database = 0;
+    TRY(catalog_put(d->ctx, d->catalog, &database.object));
+    Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, STR("public"))};
+    schema.object.database = database.object.oid;
+    schema.object.owner = database.object.owner;
+    schema.object.comment = STR("standard public schema");
+    AclItem open[] = {{schema.object.owner, schema.object.owner, ACL_USAGE | ACL_CREATE, 0},
+                      {0, schema.object.owner, ACL_USAGE, 0}};
+    schema.object.acl = open;
+    schema.object.acl_count = ARRAY_COUNT(open);
+    TRY(catalog_put(d->ctx, d->catalog, &schema.object));
+done:
+    return st;
+}
+
+Status ddl_alter_database(Ddl *d, const AstAlterDatabase *ast)
+{
+    Status st = OK;
+    const Database *found = catalog_database(d->catalog, ast->name);
+
+    if (found == NULL)
+        FAIL(d->ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
+             STR_ARGS(ast->name));
+    TRY(ddl_check_owner(d, &found->object));
+    Database database = *found;
+    for (uint32_t i = 0; i < ast->options.count; i++) {
+        const AstOption *option = (const AstOption *)ast->options.items[i];
+        if (str_is(option->name, "is_template") || str_is(option->name, "allow_connections"))
+            TRY(ddl_unsupported(d, option->node.location, "this option of a database is", NULL));
+        TRY(database_option(d, option, &database));
+    }
+    TRY(catalog_put(d->ctx, d->catalog, &database.object));
+done:
+    return st;
+}
+
+typedef struct ObjectList {
+    Ddl *d;
+    Oid database;
+    ARRAY(const Object *) objects;
+} ObjectList;
+
+static bool collect(void *arg, const Object *object)
+{
+    ObjectList *list = arg;
+
+    if (object->database == list->database)
+        array_push(list->d->scope, &list->objects, object);
+    return true;
+}
+
+static Status remove_content(Ddl *d, Oid database)
+{
+    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA};
+    Status st = OK;
+    ObjectList list = {.d = d, .database = database};
+
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        catalog_each(d->catalog, kinds[i], collect, &list);
+    for (uint32_t i = 0; i < list.objects.count; i++)
+        TRY(ddl_remove(d, list.objects.data[i]));
+done:
+    return st;
+}
+
+Status ddl_drop_database(Ddl *d, const AstDropDatabase *ast)
+{
+    Status st = OK;
+    const Database *database = catalog_database(d->catalog, ast->name);
+
+    if (database == NULL) {
+        if (!ast->if_exists)
+            FAIL(d->ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
+                 STR_ARGS(ast->name));
+        ddl_notice(d, "00000", "database \"%.*s\" does not exist, skipping", STR_ARGS(ast->name));
+        return OK;
+    }
+    Oid oid = database->object.oid;
+    TRY(ddl_check_owner(d, &database->object));
+    if (oid == OID_DATABASE_TEMPLATE0 || oid == OID_DATABASE_TEMPLATE1)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot drop a template database");
+    if (oid == d->bind->database)
+        FAIL(d->ctx, E_OBJECT_IN_USE, "cannot drop the currently open database");
+    TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
+    Oid own = catalog_look_at(d->catalog, 0);
+    st = remove_content(d, oid);
+    if (st == OK)
+        st = catalog_remove(d->ctx, d->catalog, oid);
+    catalog_look_at(d->catalog, own);
+done:
+    return st;
+}

@@ -1,0 +1,583 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Dependencies, found by looking: a schema's relations; a relation's views (their sources say which
+// columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
+// defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
+// something named needs CASCADE. One thread.
+#include "commands/table/foreign_key.h"
+
+#define REPORTED_MAX 100
+
+typedef struct DropItem {
+    const Object *object;
+    bool named;   /* by the statement */
+    bool unasked; /* goes with its owner, without a word */
+} DropItem;
+
+/* A column that loses its default, or goes. */
+typedef struct DefaultItem {
+    Oid table;
+    uint32_t column_id;
+} DefaultItem;
+
+/* A foreign key of a table that stays. */
+typedef struct KeyItem {
+    Oid table;
+    Oid key;
+} KeyItem;
+
+struct DropSet {
+    Ddl *d;
+    bool cascade;
+    const char *subject; /* what goes that is no object: a column */
+    const Table *subject_table;
+    uint32_t subject_column;
+    ARRAY(DropItem) items;
+    ARRAY(DefaultItem) defaults;
+    ARRAY(DefaultItem) columns; /* of a type that goes: they go too */
+    ARRAY(const UserType *) types;
+    ARRAY(KeyItem) foreign_keys;
+    ARRAY(const Table *) tables; /* of the database */
+    ARRAY(const View *) views;
+    ARRAY(const Sequence *) sequences;
+    StrBuf report; /* "view v depends on table t", a line each */
+    uint32_t reported;
+    const char *last; /* the last thing that CASCADE took along */
+};
+
+static bool collect(void *arg, const Object *object)
+{
+    DropSet *set = arg;
+
+    if (object->kind == OBJECT_TABLE) {
+        const Table *table = (const Table *)object;
+        array_push(set->d->scope, &set->tables, table);
+        if (table->definition)
+            array_push(set->d->scope, &set->views, table->definition);
+    }
+    if (object->kind == OBJECT_VIEW)
+        array_push(set->d->scope, &set->views, (const View *)object);
+    else if (object->kind == OBJECT_TYPE)
+        array_push(set->d->scope, &set->types, (const UserType *)object);
+    else if (object->kind == OBJECT_SEQUENCE)
+        array_push(set->d->scope, &set->sequences, (const Sequence *)object);
+    return true;
+}
+
+DropSet *ddl_drop_new(Ddl *d, bool cascade)
+{
+    DropSet *set = scope_new(d->scope, DropSet);
+
+    set->d = d;
+    set->cascade = cascade;
+    strbuf_init_in(&set->report, d->scope);
+    return set;
+}
+
+void ddl_drop_add(DropSet *set, const Object *object)
+{
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        if (set->items.data[i].object->oid == object->oid)
+            return;
+    }
+    array_push(set->d->scope, &set->items, (DropItem){.object = object, .named = true});
+}
+
+static bool contains(const DropSet *set, Oid oid)
+{
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        if (set->items.data[i].object->oid == oid)
+            return true;
+    }
+    return false;
+}
+
+static void report(DropSet *set, const char *dependent, const char *on)
+{
+    if (set->reported++ < REPORTED_MAX)
+        strbuf_printf(&set->report, "%s%s depends on %s", set->report.len ? "\n" : "", dependent,
+                      on);
+    set->last = dependent;
+}
+
+/* Something that needs CASCADE. */
+static Status add_dependent(DropSet *set, const Object *object, const char *on)
+{
+    Status st = OK;
+
+    if (contains(set, object->oid))
+        return OK;
+    if (set->cascade)
+        TRY(ddl_lock(set->d, object->oid, TABLE_ACCESS_EXCLUSIVE));
+    report(set, ddl_describe(set->d, object), on);
+    array_push(set->d->scope, &set->items, (DropItem){.object = object});
+done:
+    return st;
+}
+
+static void add_unasked(DropSet *set, const Object *object)
+{
+    if (!contains(set, object->oid))
+        array_push(set->d->scope, &set->items, (DropItem){.object = object, .unasked = true});
+}
+
+static const ViewSource *find_source(const View *view, Oid oid)
+{
+    for (uint32_t i = 0; i < view->sources_count; i++) {
+        if (view->sources[i].oid == oid)
+            return &view->sources[i];
+    }
+    return NULL;
+}
+
+static bool depends_on(const View *view, Oid oid)
+{
+    for (uint32_t i = 0; i < view->depends_count; i++) {
+        if (view->depends[i] == oid)
+            return true;
+    }
+    return false;
+}
+
+static Status add_views(DropSet *set, const Object *object)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < set->views.count; i++) {
+        if (depends_on(set->views.data[i], object->oid))
+            TRY(add_dependent(set, &set->views.data[i]->object, ddl_describe(set->d, object)));
+    }
+done:
+    return st;
+}
+
+static Status add_schema_content(DropSet *set, const Object *schema)
+{
+    Status st = OK;
+    const char *on = ddl_describe(set->d, schema);
+
+    for (uint32_t i = 0; i < set->tables.count; i++) {
+        if (set->tables.data[i]->object.schema == schema->oid)
+            TRY(add_dependent(set, &set->tables.data[i]->object, on));
+    }
+    for (uint32_t i = 0; i < set->sequences.count; i++) {
+        const Sequence *sequence = set->sequences.data[i];
+        if (sequence->object.schema == schema->oid && !contains(set, sequence->owned_by_table))
+            TRY(add_dependent(set, &sequence->object, on));
+    }
+    for (uint32_t i = 0; i < set->views.count; i++) {
+        if (set->views.data[i]->object.schema == schema->oid)
+            TRY(add_dependent(set, &set->views.data[i]->object, on));
+    }
+    for (uint32_t i = 0; i < set->types.count; i++) {
+        if (set->types.data[i]->object.schema == schema->oid)
+            TRY(add_dependent(set, &set->types.data[i]->object, on));
+    }
+done:
+    return st;
+}
+
+/* Values of the type, or arrays of them. */
+static bool is_of_type(const Column *column, const UserType *type)
+{
+    const TypeInfo *info = type_info(column->type.oid);
+
+    return type->is_domain ? column->domain == type->object.oid
+                           : column->type.oid == type->object.oid ||
+                                 (info && info->element == type->object.oid);
+}
+
+static Status add_column_of_type(DropSet *set, const Table *table, const Column *column,
+                                 const char *on)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+
+    if (contains(set, table->object.oid))
+        return OK;
+    if (set->cascade)
+        TRY(ddl_lock(d, table->object.oid, TABLE_ACCESS_EXCLUSIVE));
+    report(set,
+           scope_printf(d->scope, "column %.*s of %s", STR_ARGS(column->name),
+                        ddl_describe(d, &table->object)),
+           on);
+    array_push(d->scope, &set->columns, (DefaultItem){table->object.oid, column->id});
+done:
+    return st;
+}
+
+static Status add_type_users(DropSet *set, const UserType *type)
+{
+    Status st = OK;
+    const char *on = ddl_describe(set->d, &type->object);
+
+    for (uint32_t i = 0; i < set->tables.count; i++) {
+        const Table *table = set->tables.data[i];
+        for (uint32_t k = 0; k < table->columns_count; k++) {
+            if (is_of_type(&table->columns[k], type))
+                TRY(add_column_of_type(set, table, &table->columns[k], on));
+        }
+    }
+    for (uint32_t i = 0; i < set->views.count; i++) {
+        const View *view = set->views.data[i];
+        for (uint32_t k = 0; k < view->columns_count; k++) {
+            if (is_of_type(&view->columns[k], type))
+                TRY(add_dependent(set, &view->object, on));
+        }
+    }
+    for (uint32_t i = 0; i < set->types.count; i++) {
+        if (set->types.data[i]->base_domain == type->object.oid ||
+            (set->types.data[i]->is_domain && set->types.data[i]->base.oid == type->object.oid))
+            TRY(add_dependent(set, &set->types.data[i]->object, on));
+    }
+done:
+    return st;
+}
+
+static Status add_table_parts(DropSet *set, const Table *table)
+{
+    for (uint32_t i = 0; i < set->sequences.count; i++) {
+        if (set->sequences.data[i]->owned_by_table == table->object.oid)
+            add_unasked(set, &set->sequences.data[i]->object);
+    }
+    return add_views(set, &table->object);
+}
+
+static bool uses_sequence(DropSet *set, const Column *column, Oid sequence)
+{
+    OidList found = {0};
+
+    if (column->default_sql.len == 0)
+        return false;
+    ddl_expr_sequences(set->d->scope, column->default_sql, &found);
+    for (uint32_t i = 0; i < found.count; i++) {
+        if (found.data[i] == sequence)
+            return true;
+    }
+    return false;
+}
+
+static Status add_default(DropSet *set, const Table *table, const Column *column, const char *on)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+
+    if (contains(set, table->object.oid) ||
+        (set->subject_table && table->object.oid == set->subject_table->object.oid &&
+         column->id == set->subject_column))
+        return OK;
+    if (set->cascade)
+        TRY(ddl_lock(d, table->object.oid, TABLE_ACCESS_EXCLUSIVE));
+    report(set,
+           scope_printf(d->scope, "default value for column %.*s of %s", STR_ARGS(column->name),
+                        ddl_describe(d, &table->object)),
+           on);
+    array_push(d->scope, &set->defaults, (DefaultItem){table->object.oid, column->id});
+done:
+    return st;
+}
+
+static Status add_sequence_users(DropSet *set, const Sequence *sequence)
+{
+    Status st = OK;
+    const char *on = ddl_describe(set->d, &sequence->object);
+
+    for (uint32_t i = 0; i < set->tables.count; i++) {
+        const Table *table = set->tables.data[i];
+        for (uint32_t k = 0; k < table->columns_count; k++) {
+            if (uses_sequence(set, &table->columns[k], sequence->object.oid))
+                TRY(add_default(set, table, &table->columns[k], on));
+        }
+    }
+    TRY(add_views(set, &sequence->object));
+done:
+    return st;
+}
+
+/* Which foreign keys to a table: through one index, over one column, or (both NONE) all. */
+typedef struct KeyFilter {
+    Oid index;
+    uint32_t column;
+} KeyFilter;
+static const KeyFilter all_keys = {0, UINT32_MAX};
+
+static bool key_matches(const ForeignKey *key, const Table *referenced, const KeyFilter *filter)
+{
+    bool found = filter->column == UINT32_MAX;
+
+    if (key->references != referenced->object.oid || (filter->index && key->index != filter->index))
+        return false;
+    for (uint32_t i = 0; i < key->columns_count; i++)
+        found = found || key->referenced_columns[i] == filter->column;
+    return found;
+}
+
+/* A table's own go with it; others are reported. */
+static Status add_foreign_keys(DropSet *set, const Table *table, KeyFilter filter, const char *on)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+
+    for (uint32_t i = 0; i < table->referrers_count; i++) {
+        if (contains(set, table->referrers[i]))
+            continue;
+        if (set->cascade)
+            TRY(ddl_lock(d, table->referrers[i], TABLE_ACCESS_EXCLUSIVE));
+        const Table *referrer = (const Table *)catalog_by_oid(d->catalog, table->referrers[i]);
+        for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
+            const ForeignKey *key = &referrer->foreign_keys[k];
+            if (!key_matches(key, table, &filter))
+                continue;
+            report(set,
+                   scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(key->name),
+                                ddl_describe(d, &referrer->object)),
+                   on);
+            array_push(d->scope, &set->foreign_keys, (KeyItem){referrer->object.oid, key->oid});
+        }
+    }
+done:
+    return st;
+}
+
+/* When all else that goes is known: a foreign key takes nothing with it. */
+static Status add_all_foreign_keys(DropSet *set)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        const Object *object = set->items.data[i].object;
+        if (object->kind == OBJECT_TABLE)
+            TRY(add_foreign_keys(set, (const Table *)object, all_keys,
+                                 ddl_describe(set->d, object)));
+        if (object->kind == OBJECT_INDEX) {
+            const Index *index = (const Index *)object;
+            const Object *table = catalog_by_oid(set->d->catalog, index->table);
+            if (!contains(set, table->oid))
+                TRY(add_foreign_keys(set, (const Table *)table,
+                                     (KeyFilter){object->oid, UINT32_MAX},
+                                     ddl_describe(set->d, object)));
+        }
+    }
+done:
+    return st;
+}
+
+/* What may go only together with its owner. */
+static Status check_owner(DropSet *set, const DropItem *item)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+    const char *owner = NULL;
+
+    if (!item->named)
+        return OK;
+    if (item->object->kind == OBJECT_INDEX && ((const Index *)item->object)->constraint) {
+        const Object *table = catalog_by_oid(d->catalog, ((const Index *)item->object)->table);
+        if (!contains(set, table->oid))
+            owner = scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(item->object->name),
+                                 ddl_describe(d, table));
+    } else if (item->object->kind == OBJECT_SEQUENCE) {
+        const Sequence *sequence = (const Sequence *)item->object;
+        const Table *table =
+            sequence->owned_by_table
+                ? (const Table *)catalog_by_oid(d->catalog, sequence->owned_by_table)
+                : NULL;
+        uint32_t at = table ? ddl_column_by_id(table, sequence->owned_by_column) : UINT32_MAX;
+        if (at != UINT32_MAX && column_is_identity(&table->columns[at]) &&
+            table->columns[at].sequence == sequence->object.oid &&
+            !contains(set, table->object.oid))
+            owner = scope_printf(d->scope, "column %.*s of %s", STR_ARGS(table->columns[at].name),
+                                 ddl_describe(d, &table->object));
+    }
+    if (owner) {
+        st = error_raise(d->ctx, E_DEPENDENT_OBJECTS, "cannot drop %s because %s requires it",
+                         ddl_describe(d, item->object), owner);
+        error_hint(d->ctx, "You can drop %s instead.", owner);
+    }
+    return st;
+}
+
+static Status add_dependents(DropSet *set, const Object *object)
+{
+    switch (object->kind) {
+    case OBJECT_SCHEMA: return add_schema_content(set, object);
+    case OBJECT_TABLE: return add_table_parts(set, (const Table *)object);
+    case OBJECT_VIEW: return add_views(set, object);
+    case OBJECT_SEQUENCE: return add_sequence_users(set, (const Sequence *)object);
+    case OBJECT_TYPE: return add_type_users(set, (const UserType *)object);
+    default: return OK;
+    }
+}
+
+static Status refuse(DropSet *set)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+    const char *subject = set->subject;
+    uint32_t named = 0;
+
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        if (set->items.data[i].named) {
+            subject = ddl_describe(d, set->items.data[i].object);
+            named++;
+        }
+    }
+    if (named > 1)
+        st = error_raise(d->ctx, E_DEPENDENT_OBJECTS,
+                         "cannot drop desired object(s) because other objects depend on them");
+    else
+        st = error_raise(d->ctx, E_DEPENDENT_OBJECTS,
+                         "cannot drop %s because other objects depend on it", subject);
+    if (set->reported > REPORTED_MAX)
+        strbuf_printf(&set->report, "\nand %u other objects", set->reported - REPORTED_MAX);
+    error_detail(d->ctx, "%s", strbuf_c(&set->report));
+    error_hint(d->ctx, "Use DROP ... CASCADE to drop the dependent objects too.");
+    return st;
+}
+
+static Status clear_default(Ddl *d, const DefaultItem *item)
+{
+    Status st = OK;
+    const Table *table = (const Table *)catalog_by_oid(d->catalog, item->table);
+    TableDraft draft;
+
+    if (table == NULL)
+        return OK;
+    ddl_draft_from(d, table, &draft);
+    Column *column = &draft.columns.data[ddl_column_by_id(table, item->column_id)];
+    column->default_sql = (Str){0};
+    column->sequence = 0;
+    TRY(ddl_draft_seal(d, &draft, false));
+    TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
+done:
+    return st;
+}
+
+/* ALTER TABLE … DROP COLUMN … CASCADE. */
+static Status drop_column(Ddl *d, const DefaultItem *item)
+{
+    const Table *table = (const Table *)catalog_by_oid(d->catalog, item->table);
+    uint32_t at = table ? ddl_column_by_id(table, item->column_id) : UINT32_MAX;
+
+    if (at == UINT32_MAX)
+        return OK;
+    AstAlterCommand *command = ast_new(d->scope, AST_ALTER_COMMAND, AstAlterCommand, -1);
+    AstAlterTable *alter = ast_new(d->scope, AST_ALTER_TABLE, AstAlterTable, -1);
+    AstNode **commands = scope_new(d->scope, AstNode *);
+    command->kind = AST_ALTER_DROP_COLUMN;
+    command->name = table->columns[at].name;
+    command->cascade = true;
+    commands[0] = &command->node;
+    alter->type = AST_OBJ_TABLE;
+    alter->table = ast_new(d->scope, AST_TABLE_REF, AstTableRef, -1);
+    alter->table->name = (AstName){.schema = catalog_by_oid(d->catalog, table->object.schema)->name,
+                                   .name = table->object.name};
+    alter->commands = (AstList){.items = commands, .count = 1};
+    return ddl_alter_table(d, alter);
+}
+
+Status ddl_remove(Ddl *d, const Object *object)
+{
+    Status st = OK;
+
+    if (object->kind == OBJECT_TABLE)
+        TRY(ddl_forget_references(d, (const Table *)object));
+    TRY(catalog_remove(d->ctx, d->catalog, object->oid));
+    if (object->kind == OBJECT_TABLE) {
+        const Table *table = (const Table *)object;
+        for (uint32_t i = 0; i < table->indexes_count; i++)
+            TRY(catalog_remove(d->ctx, d->catalog, table->indexes[i]->object.oid));
+        ddl_drop_table_relations(d, table);
+    } else if (object->kind == OBJECT_INDEX && !((const Index *)object)->clustered) {
+        ddl_drop_relation_later(d, ((const Index *)object)->relation_id);
+    }
+done:
+    return st;
+}
+
+static void gather(DropSet *set)
+{
+    catalog_pin(set->d->catalog, set->d->scope);
+    catalog_each(set->d->catalog, OBJECT_TABLE, collect, set);
+    catalog_each(set->d->catalog, OBJECT_VIEW, collect, set);
+    catalog_each(set->d->catalog, OBJECT_SEQUENCE, collect, set);
+    catalog_each(set->d->catalog, OBJECT_TYPE, collect, set);
+}
+
+Status ddl_drop_run(DropSet *set)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+
+    if (set->tables.count + set->views.count + set->sequences.count == 0)
+        gather(set);
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        TRY(check_owner(set, &set->items.data[i]));
+        TRY(add_dependents(set, set->items.data[i].object));
+    }
+    TRY(add_all_foreign_keys(set));
+    if (set->reported && !set->cascade)
+        return refuse(set);
+    if (set->reported == 1)
+        ddl_notice(d, "00000", "drop cascades to %s", set->last);
+    else if (set->reported > 1)
+        ddl_notice(d, "00000", "drop cascades to %u other objects", set->reported);
+    for (uint32_t i = 0; i < set->columns.count; i++)
+        TRY(drop_column(d, &set->columns.data[i]));
+    for (uint32_t i = 0; i < set->foreign_keys.count; i++)
+        TRY(ddl_drop_foreign_key(d, set->foreign_keys.data[i].table,
+                                 set->foreign_keys.data[i].key));
+    for (uint32_t i = set->items.count; i > 0; i--) {
+        const Object *now = catalog_by_oid(d->catalog, set->items.data[i - 1].object->oid);
+        if (now) /* an index may have gone with its table */
+            TRY(ddl_remove(d, now));
+    }
+    for (uint32_t i = 0; i < set->defaults.count; i++)
+        TRY(clear_default(d, &set->defaults.data[i]));
+done:
+    return st;
+}
+
+Status ddl_drop_index_users(Ddl *d, const Table *table, const Index *index, bool cascade)
+{
+    Status st = OK;
+    DropSet *set = ddl_drop_new(d, cascade);
+
+    set->subject = scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(index->object.name),
+                                ddl_describe(d, &table->object));
+    gather(set);
+    TRY(add_foreign_keys(set, table, (KeyFilter){index->object.oid, UINT32_MAX},
+                         ddl_describe(d, &index->object)));
+    TRY(ddl_drop_run(set));
+done:
+    return st;
+}
+
+Status ddl_drop_column_users(Ddl *d, const Table *table, uint32_t column_id, bool cascade)
+{
+    Status st = OK;
+    DropSet *set = ddl_drop_new(d, cascade);
+    uint32_t at = ddl_column_by_id(table, column_id);
+
+    set->subject = scope_printf(d->scope, "column %.*s of %s", STR_ARGS(table->columns[at].name),
+                                ddl_describe(d, &table->object));
+    set->subject_table = table;
+    set->subject_column = column_id;
+    gather(set);
+    for (uint32_t i = 0; i < set->sequences.count; i++) {
+        const Sequence *sequence = set->sequences.data[i];
+        if (sequence->owned_by_table == table->object.oid && sequence->owned_by_column == column_id)
+            add_unasked(set, &sequence->object);
+    }
+    for (uint32_t i = 0; i < set->views.count; i++) {
+        const ViewSource *source = find_source(set->views.data[i], table->object.oid);
+        for (uint32_t k = 0; source && k < source->columns_count; k++) {
+            if (source->column_ids[k] == column_id && source->column_used[k])
+                TRY(add_dependent(set, &set->views.data[i]->object, set->subject));
+        }
+    }
+    TRY(add_foreign_keys(set, table, (KeyFilter){0, column_id}, set->subject));
+    TRY(ddl_drop_run(set));
+done:
+    return st;
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// REFRESH MATERIALIZED VIEW: the query, bound as it was meant when the view was made, fills new
+// relations, which take the place of the old ones when the transaction commits. One thread asks;
+// the query may use workers.
+#include "commands/materialized.h"
+#include "sql/parse/parse.h"
+
+static Status open_view(Ddl *d, const AstRefresh *ast, const Table **out)
+{
+    Status st = OK;
+    const Object *object;
+
+    TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE}, &object));
+    *out = (const Table *)object;
+    if (object->kind != OBJECT_TABLE || (*out)->definition == NULL)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "\"%.*s\" is not a materialized view",
+             STR_ARGS(object->name));
+done:
+    return st;
+}
+
+/* Others may read meanwhile only if each row can be told from the others, says PostgreSQL. */
+static Status check_concurrent(Ddl *d, const AstRefresh *ast, const Table *table)
+{
+    Status st = OK;
+
+    if (!ast->concurrently)
+        return OK;
+    if (ast->with_no_data)
+        FAIL(d->ctx, E_SYNTAX, "CONCURRENTLY and WITH NO DATA options cannot be used together");
+    if (!table->definition->populated)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+             "CONCURRENTLY cannot be used when the materialized view is not populated");
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (table->indexes[i]->unique && table->indexes[i]->predicate_sql.len == 0)
+            return OK;
+    }
+    Str name = ddl_qualified_name(d, &table->object);
+    st = error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                     "cannot refresh materialized view \"%.*s\" concurrently", STR_ARGS(name));
+    error_hint(d->ctx, "Create a unique index with no WHERE clause on one or more columns of the "
+                       "materialized view.");
+done:
+    return st;
+}
+
+static Status bind_definition(Ddl *d, const View *view, PlannedStatement *out)
+{
+    Status st = OK;
+    BindEnv *env = d->bind;
+    BindEnv saved = *env;
+    AstList statements;
+
+    env->view = view;
+    env->text = (Str){0};
+    TRY(sql_parse(d->ctx, d->scope, view->query_sql, &statements));
+    TRY(ddl_bind_query(d, ((const AstStatement *)statements.items[0])->body, out));
+done:
+    *env = saved;
+    return st;
+}
+
+Status ddl_refresh(Ddl *d, const AstRefresh *ast)
+{
+    Status st = OK;
+    const Table *table;
+    PlannedStatement query;
+    ExecSink sink;
+
+    TRY(open_view(d, ast, &table));
+    TRY(check_concurrent(d, ast, table));
+    TRY(bind_definition(d, table->definition, &query));
+    View definition = *table->definition;
+    Table changed = *table;
+    definition.populated = !ast->with_no_data;
+    changed.definition = &definition;
+    TRY(ddl_empty_table(d, &changed));
+    if (ast->with_no_data)
+        return OK;
+    table = (const Table *)catalog_by_oid(d->catalog, table->object.oid);
+    TRY(ddl_copy_sink(d, table, &sink));
+    TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        TRY(ddl_build_index(d, table, table->indexes[i]));
+done:
+    return st;
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tables that a query fills, and materialized views among them, which know that query: CREATE TABLE
+// AS makes them, and REFRESH runs the query again. Private to this room; one thread.
+#ifndef DBASPOT_EXEC_DDL_MATERIALIZED_H
+#define DBASPOT_EXEC_DDL_MATERIALIZED_H
+
+#include "commands/ddl_int.h"
+
+/* Binds the query and keeps what its names mean (view_ddl.c). */
+Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query);
+/* Gives the table and its indexes new, empty relations (drop.c). */
+Status ddl_empty_table(Ddl *d, const Table *table);
+/* A sink that casts what it gets, as assignments do, and inserts it into the table, which is new:
+   only the clustered key is looked at. How many rows went in. */
+Status ddl_copy_sink(Ddl *d, const Table *table, ExecSink *out);
+uint64_t ddl_copied_rows(const ExecSink *sink);
+
+Status ddl_refresh(Ddl *d, const AstRefresh *ast);
+/* As ddl_kind_words, of an object that may be a materialized view. */
+const char *ddl_object_words(const Object *object);
+
+#endif

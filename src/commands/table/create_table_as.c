@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CREATE TABLE AS and SELECT INTO: the query's columns become the table's, its rows are inserted
+// batch by batch as they come. One thread; the query may use workers.
+#include "commands/materialized.h"
+#include "commands/table/temporary.h"
+
+static Status check_supported(Ddl *d, const AstCreateTableAs *ast)
+{
+    if (ast->query->kind != AST_SELECT)
+        return ddl_unsupported(d, -1, "CREATE TABLE AS EXECUTE is",
+                               "Write the query itself behind AS.");
+    return OK;
+}
+
+static Status add_columns(Ddl *d, const AstCreateTableAs *ast, const PlannedStatement *query,
+                          TableDraft *draft)
+{
+    Status st = OK;
+
+    if (ast->columns.count > query->result_columns_count)
+        FAIL(d->ctx, E_SYNTAX, "too many column names were specified");
+    for (uint32_t i = 0; i < query->result_columns_count; i++) {
+        const PlanColumn *from = &query->result_columns[i];
+        SqlType type = from->type.oid == OID_UNKNOWN ? sql_type(OID_TEXT) : from->type;
+        Column column = {.name =
+                             i < ast->columns.count ? ast->columns.items[i] : str_from(from->name),
+                         .type = type,
+                         .missing = datum_null(type)};
+        if (type_info(type.oid)->category == 'P')
+            FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
+                 STR_ARGS(column.name), ddl_type_name(d, type));
+        TRY(ddl_draft_add_column(d, draft, &column, -1));
+    }
+done:
+    return st;
+}
+
+static Status fill(Ddl *d, PlannedStatement *query, const Table *table)
+{
+    Status st = OK;
+    ExecSink sink;
+
+    TRY(ddl_copy_sink(d, table, &sink));
+    TRY(ddl_run_insert(d, query, NULL, &sink));
+    d->env->rows = ddl_copied_rows(&sink);
+done:
+    return st;
+}
+
+Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
+{
+    Status st = OK;
+    Str name = ast->table->name.name;
+    PlannedStatement query;
+    TableDraft draft;
+    View view = {0};
+    Oid schema;
+
+    TRY(check_supported(d, ast));
+    TRY(ddl_creation_schema(d, &ast->table->name, ast->persistence, &schema));
+    TRY(ddl_check_on_commit(d, schema, ast->on_commit));
+    if (ast->if_not_exists && catalog_relation(d->catalog, schema, name)) {
+        ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(name));
+        return OK;
+    }
+    if (ast->materialized_view)
+        TRY(ddl_define_view(d, ast->query, &view, &query));
+    else
+        TRY(ddl_bind_query(d, ast->query, &query));
+    ddl_draft_new(d, schema, name, &draft);
+    view.populated = !ast->with_no_data;
+    draft.table.definition = ast->materialized_view ? &view : NULL;
+    TRY(add_columns(d, ast, &query, &draft));
+    TRY(ddl_options_text(d, &ast->options, &draft, &draft.table.options));
+    TRY(ddl_draft_seal(d, &draft, true));
+    TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
+    if (!ast->with_no_data)
+        TRY(fill(d, &query, &draft.table));
+    ddl_set_on_commit(d, &draft.table, ast->on_commit);
+done:
+    return st;
+}

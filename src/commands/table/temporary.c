@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Temporary tables: what happens to them at the end of a transaction and of their session. Rows of
+// ON COMMIT DELETE ROWS never leave the transaction that wrote them. One thread.
+#include "commands/table/temporary.h"
+
+Status ddl_check_on_commit(Ddl *d, Oid schema, AstOnCommit action)
+{
+    if (action == AST_ON_COMMIT_NONE || schema == catalog_temp_schema(d->catalog))
+        return OK;
+    return error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
+                       "ON COMMIT can only be used on temporary tables");
+}
+
+void ddl_set_on_commit(Ddl *d, const Table *table, AstOnCommit action)
+{
+    if (action == AST_ON_COMMIT_DELETE || action == AST_ON_COMMIT_DROP)
+        catalog_at_commit(d->catalog, table->object.oid, action == AST_ON_COMMIT_DROP);
+}
+
+static void init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
+{
+    env->notice = NULL; /* nobody has asked for it */
+    env->bind->role = OID_ROLE_POSTGRES;
+    *d = (Ddl){.ctx = ctx,
+               .scope = scope,
+               .env = env,
+               .bind = env->bind,
+               .catalog = env->exec.catalog,
+               .txn = env->exec.txn};
+}
+
+/* All that is in these relations was written by this transaction. */
+static void forget_rows(Ddl *d, const Table *table)
+{
+    txn_forget_relation(d->txn, table->relation_id);
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        txn_forget_relation(d->txn, table->indexes[i]->relation_id);
+}
+
+Status ddl_before_commit(Ctx *ctx, Scope *scope, DdlEnv *env)
+{
+    Status st = OK;
+    Ddl d;
+    DropSet *set;
+    const Table *table;
+    uint32_t at = 0, drops = 0;
+    bool drop;
+
+    init(&d, ctx, scope, env);
+    set = ddl_drop_new(&d, true);
+    catalog_pin(d.catalog, scope);
+    while ((table = catalog_next_at_commit(d.catalog, &at, &drop)) != NULL) {
+        if (drop) {
+            ddl_drop_add(set, &table->object);
+            drops++;
+        } else {
+            forget_rows(&d, table);
+        }
+    }
+    if (drops)
+        TRY(ddl_drop_run(set));
+done:
+    return st;
+}
+
+typedef struct TempWalk {
+    Ddl *d;
+    DropSet *set;
+} TempWalk;
+
+static bool add_temporary(void *arg, const Object *object)
+{
+    TempWalk *walk = arg;
+
+    if (catalog_is_temp(walk->d->catalog, object))
+        ddl_drop_add(walk->set, object);
+    return true;
+}
+
+Status ddl_drop_temporary(Ctx *ctx, Scope *scope, DdlEnv *env)
+{
+    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_TYPE};
+    Ddl d;
+    TempWalk walk = {.d = &d};
+
+    init(&d, ctx, scope, env);
+    walk.set = ddl_drop_new(&d, true);
+    catalog_pin(d.catalog, scope);
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        catalog_each(d.catalog, kinds[i], add_temporary, &walk);
+    return ddl_drop_run(walk.set);
+}

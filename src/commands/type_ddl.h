@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Users' types: CREATE and ALTER of enums and domains, which ddl.c's dispatcher calls, and finding
+// one by its name for what all objects share (COMMENT, RENAME). See ddl_int.h.
+#ifndef DBASPOT_EXEC_DDL_TYPE_DDL_H
+#define DBASPOT_EXEC_DDL_TYPE_DDL_H
+
+#include "commands/ddl_int.h"
+
+Status ddl_find_type(Ddl *d, const AstName *name, bool missing_ok, const UserType **out);
+Status ddl_create_enum(Ddl *d, const AstCreateEnum *ast);
+Status ddl_alter_enum(Ddl *d, const AstAlterEnum *ast);
+Status ddl_create_domain(Ddl *d, const AstCreateDomain *ast);
+Status ddl_alter_domain(Ddl *d, const AstAlterDomain *ast);
+
+#endif

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which tables have changed is read from storage: how many rows were written lately, and how the
+// number of rows has moved; nothing is counted while transactions commit. A table is due when a
+// tenth of its rows and 50 more have changed, as PostgreSQL's defaults are; but one that is written
+// all the time takes no more than a hundredth of a thread, unless all of it has changed. The thread
+// has a low priority, reads one table at a time, and rests at least four times as long as it has
+// worked.
+#include "node/auto_analyze.h"
+
+#include "base/map.h"
+#include "catalog/statistics.h"
+#include "os/clock.h"
+#include "session/own_session.h"
+
+#include <math.h>
+
+#define CHANGED_ROWS  50
+#define CHANGED_SHARE 0.1
+#define REST_FACTOR   4
+#define TABLE_FACTOR  100
+#define LOCK_TIMEOUT  "100ms"
+
+/* What was seen of a table. */
+typedef struct TableState {
+    double analysed_rows; /* of its statistics, to see that they are new; -1: none */
+    double rows;          /* storage's number, when they were made */
+    double recent;        /* versions that lay in memory at the last look */
+    double changed;       /* rows written since */
+    bool ours;            /* new statistics are those that this thread has made */
+    int64_t rests_until_ns;
+} TableState;
+
+struct AutoAnalyze {
+    Node *node;
+    Scope *scope;
+    U64Map *tables; /* oid -> TableState * */
+    Thread thread;
+    Mutex mutex;
+    Condition stopping;
+    bool stopped;        /* REQUIRES(mutex) */
+    Session *session;    /* REQUIRES(mutex): what runs and may be cancelled */
+    int64_t interval_ns; /* between looks */
+};
+
+typedef struct Look {
+    AutoAnalyze *keeper;
+    Scope *scope;
+    ARRAY(const Table *) due;
+} Look;
+
+// --- which tables -------------------------------------------------------------------------------
+
+static TableState *state_of(AutoAnalyze *keeper, const Table *table)
+{
+    TableState *state = u64map_get(keeper->tables, table->object.oid);
+
+    if (state == NULL) {
+        state = scope_new(keeper->scope, TableState);
+        state->analysed_rows = -1;
+        u64map_put(keeper->tables, table->object.oid, state);
+    }
+    return state;
+}
+
+static double rows_of(const AutoAnalyze *keeper, const Table *table)
+{
+    uint64_t rows, bytes;
+
+    storage_relation_size(keeper->node->storage, table->relation_id, &rows, &bytes);
+    return (double)rows;
+}
+
+static void note_changes(const AutoAnalyze *keeper, const Table *table, TableState *state)
+{
+    double recent = (double)storage_relation_recent(keeper->node->storage, table->relation_id);
+
+    state->changed += MAX(recent - state->recent, 0); /* less: they have gone to disk */
+    state->recent = recent;
+}
+
+static bool look_at_table(void *arg, const Object *object)
+{
+    Look *look = arg;
+    const Table *table = (const Table *)object;
+    TableState *state = state_of(look->keeper, table);
+    double analysed = table->statistics ? table->statistics->rows : -1;
+    double rows = rows_of(look->keeper, table);
+
+    note_changes(look->keeper, table, state);
+    if (analysed != state->analysed_rows && !state->ours) {
+        state->rows = rows;
+        state->changed = 0;
+    }
+    state->analysed_rows = analysed;
+    state->ours = false;
+    double changed = analysed < 0 ? rows : MAX(state->changed, fabs(rows - state->rows));
+    bool rests = clock_mono_ns() < state->rests_until_ns && changed < analysed;
+    if (!rests && changed > CHANGED_ROWS + CHANGED_SHARE * MAX(analysed, 0))
+        array_push(look->scope, &look->due, table);
+    return true;
+}
+
+// --- analysing ----------------------------------------------------------------------------------
+
+/* False: the node is being closed. */
+static bool let_cancel(AutoAnalyze *keeper, Session *session)
+{
+    mutex_lock(&keeper->mutex);
+    bool goes_on = !keeper->stopped;
+    keeper->session = goes_on ? session : NULL;
+    mutex_unlock(&keeper->mutex);
+    return goes_on;
+}
+
+static void analyse(AutoAnalyze *keeper, const Catalog *catalog, OwnSession *own,
+                    const Table *table)
+{
+    const Object *schema = catalog_by_oid(catalog, table->object.schema);
+    TableState *state = state_of(keeper, table);
+
+    if (schema == NULL || !let_cancel(keeper, own->session))
+        return;
+    /* What is written from here on may be missed by it. */
+    note_changes(keeper, table, state);
+    double rows = rows_of(keeper, table), changed = state->changed;
+    int64_t start_ns = clock_mono_ns();
+    if (own_session_run(own, "ANALYZE", schema, &table->object) == OK) {
+        state->rows = rows;
+        state->changed -= changed;
+        state->ours = true;
+    }
+    int64_t end_ns = clock_mono_ns();
+    state->rests_until_ns = end_ns + TABLE_FACTOR * (end_ns - start_ns);
+    let_cancel(keeper, NULL);
+}
+
+static void look_at_database(AutoAnalyze *keeper, Scope *scope, const Object *database)
+{
+    static const SessionSink NOBODY = {0};
+    Look look = {.keeper = keeper, .scope = scope};
+    Catalog *catalog = catalog_open(keeper->node->catalogs, scope, database->oid, NULL);
+    OwnSession own;
+    Ctx ctx;
+
+    catalog_each(catalog, OBJECT_TABLE, look_at_table, &look);
+    if (look.due.count == 0)
+        return;
+    ctx_init(&ctx);
+    if (own_session_open(&ctx, keeper->node, own_session_role(catalog), database->name,
+                         STR("autovacuum"), &NOBODY, &own) == OK) {
+        /* A table that somebody else has locked comes at the next look. */
+        if (session_parameter(&ctx, own.session, STR("lock_timeout"), STR(LOCK_TIMEOUT)) != OK)
+            error_clear(&ctx);
+        for (uint32_t i = 0; i < look.due.count; i++)
+            analyse(keeper, catalog, &own, look.due.data[i]);
+        session_close(own.session);
+    }
+    ctx_free(&ctx); /* who cannot log in, as in a database just dropped, has nothing to analyse */
+}
+
+typedef struct Databases {
+    Scope *scope;
+    ARRAY(const Object *) list;
+} Databases;
+
+static bool add_database(void *arg, const Object *object)
+{
+    Databases *databases = arg;
+
+    array_push(databases->scope, &databases->list, object);
+    return true;
+}
+
+static void look(AutoAnalyze *keeper)
+{
+    Scope *scope = scope_open(NULL, "statistics");
+    Databases databases = {.scope = scope};
+
+    catalog_each(catalog_open(keeper->node->catalogs, scope, 0, NULL), OBJECT_DATABASE,
+                 add_database, &databases);
+    for (uint32_t i = 0; i < databases.list.count; i++)
+        look_at_database(keeper, scope, databases.list.data[i]);
+    scope_close(scope);
+}
+
+// --- the thread ---------------------------------------------------------------------------------
+
+static bool is_wanted(AutoAnalyze *keeper)
+{
+    Node *node = keeper->node;
+
+    mutex_lock(&node->settings_mutex);
+    bool wanted = settings_bool(node->settings, SETTING_AUTOVACUUM);
+    keeper->interval_ns = settings_int(node->settings, SETTING_AUTOVACUUM_NAPTIME) * 1000000;
+    mutex_unlock(&node->settings_mutex);
+    return wanted;
+}
+
+/* False: there is nothing to wait for any more. */
+static bool rest(AutoAnalyze *keeper, int64_t ns)
+{
+    int64_t deadline_ns = clock_mono_ns() + ns;
+
+    mutex_lock(&keeper->mutex);
+    while (!keeper->stopped && condition_wait_until(&keeper->stopping, &keeper->mutex, deadline_ns))
+        ;
+    bool stopped = keeper->stopped;
+    mutex_unlock(&keeper->mutex);
+    return !stopped;
+}
+
+static void keep(void *arg)
+{
+    AutoAnalyze *keeper = arg;
+    bool wanted = is_wanted(keeper);
+    int64_t worked_ns = 0;
+
+    thread_lower_priority();
+    while (rest(keeper, MAX(keeper->interval_ns, worked_ns * REST_FACTOR))) {
+        int64_t start_ns = clock_mono_ns();
+        if (wanted)
+            look(keeper);
+        worked_ns = clock_mono_ns() - start_ns;
+        wanted = is_wanted(keeper);
+    }
+}
+
+Status auto_analyze_start(Ctx *ctx, Node *node, AutoAnalyze **out)
+{
+    Scope *scope = scope_open(node->scope, "statistics");
+    AutoAnalyze *keeper = scope_new(scope, AutoAnalyze);
+
+    keeper->node = node;
+    keeper->scope = scope;
+    keeper->tables = u64map_new(scope);
+    mutex_init(&keeper->mutex);
+    condition_init(&keeper->stopping);
+    *out = keeper;
+    return thread_start(ctx, &keeper->thread, "statistics", keep, keeper);
+}
+
+void auto_analyze_stop(AutoAnalyze *keeper)
+{
+    if (keeper == NULL)
+        return;
+    mutex_lock(&keeper->mutex);
+    keeper->stopped = true;
+    if (keeper->session)
+        session_cancel(keeper->session, CANCEL_SHUTDOWN);
+    condition_broadcast(&keeper->stopping);
+    mutex_unlock(&keeper->mutex);
+    thread_join(&keeper->thread);
+    condition_free(&keeper->stopping);
+    mutex_free(&keeper->mutex);
+    scope_close(keeper->scope);
+}

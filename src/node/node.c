@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node: one open database directory with its storage, transactions, catalog and worker pool, in
+// the order in which they need each other. Thread-safe after node_open.
+#include "node/node.h"
+
+#include "base/memory.h"
+#include "catalog/sequence.h"
+#include "catalog/table_layout.h"
+#include "node/auto_analyze.h"
+#include "os/file.h"
+#include "os/sysinfo.h"
+#include "session/node_state.h"
+#include "sql/sql.h"
+
+static Timestamp horizon(void *arg)
+{
+    Node *node = arg;
+    return txn_manager_horizon(atomic_load(&node->txns));
+}
+
+typedef struct TableSearch {
+    RelationId relation;
+    const Table *found;
+} TableSearch;
+
+static bool is_other_table(void *arg, const Object *object)
+{
+    TableSearch *search = arg;
+    const Table *table = (const Table *)object;
+
+    if (table->relation_id == search->relation)
+        search->found = table;
+    return search->found == NULL;
+}
+
+/* What storage needs to lay a table's rows out in columns. */
+static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable *out)
+{
+    Node *node = arg;
+    TableSearch search = {.relation = relation};
+
+    rwlock_lock_read(&node->catalogs_lock);
+    if (node->catalogs)
+        catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_TABLE, is_other_table,
+                     &search);
+    rwlock_unlock(&node->catalogs_lock);
+    if (search.found == NULL)
+        return false;
+    *out = table_in_columns(scope, search.found);
+    return true;
+}
+
+static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
+{
+    Str key_file = settings_string(node->settings, SETTING_ENCRYPTION_KEY_FILE);
+    StorageOptions storage = {
+        .dir = node->dir,
+        .memory_limit = node_memory_limit(node->settings),
+        .cache_limit = (size_t)settings_int(node->settings, SETTING_CACHE_LIMIT),
+        .generation_bytes = (size_t)settings_int(node->settings, SETTING_DELTA_GENERATION_SIZE),
+        .segment_bytes = (size_t)settings_int(node->settings, SETTING_LOG_SEGMENT_SIZE),
+        .horizon = horizon,
+        .horizon_arg = node,
+        .describe = describe,
+        .describe_arg = node,
+        .group_rows = (uint32_t)settings_int(node->settings, SETTING_ROW_GROUP_ROWS),
+        .retention_us = settings_int(node->settings, SETTING_VERSION_RETENTION) * 1000,
+        .read_only = options->read_only,
+    };
+
+    if (key_file.len)
+        storage.keys = keys_in_file(str_to_c(node->scope, key_file));
+    return storage_open(ctx, &storage, &node->storage);
+}
+
+Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
+{
+    Status st = OK;
+    Node *node = mem_alloc_zero(sizeof *node);
+    TxnManager *txns = NULL;
+    CatalogManager *catalogs = NULL;
+    int64_t threads;
+
+    rwlock_init(&node->catalogs_lock);
+    node->scope = scope_open(NULL, "node");
+    mutex_init(&node->settings_mutex);
+    node->settings = options->settings ? settings_copy(options->settings) : settings_new();
+    threads = settings_int(node->settings, SETTING_THREADS);
+    node->threads = threads ? (uint32_t)threads : sysinfo_cores();
+    node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
+    node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
+    node->activity = activity_list_new();
+    node->statements =
+        statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
+    sql_set_evaluator(exec_evaluate);
+    TRY(open_storage(ctx, node, options));
+    TRY(txn_manager_open(ctx, node->storage, &txns));
+    atomic_store(&node->txns, txns);
+    TRY(catalog_manager_open(ctx, txns, node->storage, &catalogs));
+    rwlock_lock_write(&node->catalogs_lock);
+    node->catalogs = catalogs;
+    rwlock_unlock(&node->catalogs_lock);
+    TRY(exec_pool_open(ctx, node->threads, &node->pool));
+    if (!options->read_only)
+        TRY(auto_analyze_start(ctx, node, &node->statistics));
+    *out = node;
+done:
+    if (st != OK)
+        node_close(node);
+    return st;
+}
+
+/* While the catalog can still tell what tables look like: what is new goes where it belongs. */
+static void flush(Node *node)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (node->catalogs && (sequences_release(&ctx, node->catalogs) != OK ||
+                           storage_checkpoint(&ctx, node->storage) != OK))
+        error_clear(&ctx); /* the log has it */
+    ctx_free(&ctx);
+}
+
+void node_close(Node *node)
+{
+    if (node == NULL)
+        return;
+    auto_analyze_stop(node->statistics);
+    exec_pool_close(node->pool);
+    flush(node);
+    rwlock_lock_write(&node->catalogs_lock);
+    CatalogManager *catalogs = node->catalogs;
+    node->catalogs = NULL;
+    rwlock_unlock(&node->catalogs_lock);
+    catalog_manager_close(catalogs);
+    /* Background threads ask for the horizon until storage is closed. */
+    TxnManager *txns = atomic_exchange(&node->txns, NULL);
+    storage_close(node->storage);
+    txn_manager_close(txns);
+    activity_list_free(node->activity);
+    statement_stats_free(node->statements);
+    settings_free(node->settings);
+    rwlock_free(&node->catalogs_lock);
+    mutex_free(&node->settings_mutex);
+    scope_close(node->scope);
+    mem_free(node);
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// COPY with Parquet files. Out: the result's columns make the file's schema. In: the statement
+// becomes INSERT … SELECT from the file, so casts, defaults, checks and locks are those of INSERT.
+// Called by session_copy.c.
+#include "session/copy/copy_parquet.h"
+
+#include "sql/deparse.h"
+#include "sql/ident.h"
+#include "storage/parquet/set.h"
+
+static bool has_name(const ParquetColumn *columns, uint32_t count, Str name)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (str_equal(columns[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+Status copy_parquet_writer(Ctx *ctx, Scope *scope, File *file, const CopyOptions *options,
+                           const PlannedStatement *plan, ParquetWriter **out)
+{
+    uint32_t count = plan->result_columns_count;
+    ParquetColumn *columns = scope_new_array(scope, ParquetColumn, count + 1);
+
+    for (uint32_t i = 0; i < count; i++) {
+        Str name = str_from(plan->result_columns[i].name);
+        for (uint32_t number = 1; has_name(columns, i, name); number++)
+            name = str_from(scope_printf(scope, "%s_%u", plan->result_columns[i].name, number));
+        /* The plan's own type has the precision that clients are not told. */
+        columns[i] = (ParquetColumn){
+            .name = name, .type = plan->plan->columns[i].type, .field_id = PARQUET_NO_FIELD_ID};
+    }
+    ParquetWriterOptions writer = {.columns = columns,
+                                   .columns_count = count,
+                                   .compression = options->compression,
+                                   .level = options->compression_level,
+                                   .group_rows = options->group_rows};
+    return parquet_writer_open(ctx, scope, file, &writer, out);
+}
+
+/* The file's column for each of the table's, into at[]. */
+static Status match_columns(Ctx *ctx, const ParquetSet *file, Str path, const Str *names,
+                            uint32_t count, uint32_t *at)
+{
+    uint32_t found = 0, moved = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        at[i] = 0;
+        while (at[i] < file->columns_count && !str_equal(file->columns[at[i]].name, names[i]))
+            at[i]++;
+        found += at[i] < file->columns_count;
+        moved += at[i] < file->columns_count && at[i] != i;
+    }
+    if (found == count)
+        return OK;
+    if (file->columns_count == count && moved == 0) {
+        for (uint32_t i = 0; i < count; i++)
+            at[i] = i;
+        return OK;
+    }
+    uint32_t missing = 0;
+    while (at[missing] < file->columns_count)
+        missing++;
+    Status st = error_raise(ctx, E_BAD_COPY_FORMAT, "file \"%.*s\" has no column \"%.*s\"",
+                            (int)path.len, path.ptr, (int)names[missing].len, names[missing].ptr);
+    error_hint(ctx, "Name the columns to copy, or use INSERT … SELECT … FROM read_parquet().");
+    return st;
+}
+
+static void append_list(StrBuf *out, const Str *names, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (i)
+            strbuf_append_c(out, ", ");
+        ident_append(out, names[i]);
+    }
+}
+
+Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const Table *table,
+                           const uint32_t *column_at, uint32_t count, StrBuf *out)
+{
+    Status st = OK;
+    Str *names = scope_new_array(scope, Str, count + 1);
+    uint32_t *at = scope_new_array(scope, uint32_t, count + 1);
+    ParquetSet *file;
+
+    for (uint32_t i = 0; i < count; i++)
+        names[i] = table->columns[column_at[i]].name;
+    TRY(parquet_set_describe(ctx, scope, files_os(), &path, 1, &file));
+    TRY(match_columns(ctx, file, path, names, count, at));
+    strbuf_append_c(out, " (");
+    append_list(out, names, count);
+    strbuf_append_c(out, ") SELECT ");
+    for (uint32_t i = 0; i < count; i++)
+        names[i] = file->columns[at[i]].name;
+    append_list(out, names, count);
+    strbuf_append_c(out, " FROM read_parquet(");
+    sql_quote_literal(out, path);
+    strbuf_append_char(out, ')');
+done:
+    return st;
+}

@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See activity.h. A record's mutex is taken by its session twice a statement, with nobody in the
+// way but somebody who looks; what changes with each transaction needs none.
+#include "session/monitor/activity.h"
+
+#include "base/array.h"
+#include "base/memory.h"
+#include "catalog/acl.h"
+#include "catalog/system_views.h"
+#include "os/clock.h"
+#include "session/session_int.h"
+#include "txn/lock.h"
+
+/* PostgreSQL's track_activity_query_size. */
+#define QUERY_BYTES_MAX 1023u
+
+typedef enum ActivityState {
+    STATE_IDLE,
+    STATE_ACTIVE,
+    STATE_IN_TRANSACTION,
+    STATE_IN_FAILED_TRANSACTION,
+} ActivityState;
+
+struct Activity {
+    Activity *next, *before;
+    const Session *session;
+    _Atomic uint64_t transaction; /* 0: none */
+    _Atomic int64_t transaction_start_us;
+    Mutex mutex; /* of what follows */
+    ActivityState state;
+    Oid role;
+    char application_name[NAME_BYTES_MAX + 1];
+    int64_t start_us, query_start_us, change_us; /* since 2000 */
+    uint32_t query_bytes;
+    char query[QUERY_BYTES_MAX];
+};
+
+struct ActivityList {
+    Mutex mutex; /* taken before a record's */
+    Activity *first;
+    uint32_t count;
+};
+
+ActivityList *activity_list_new(void)
+{
+    ActivityList *list = mem_alloc_zero(sizeof *list);
+
+    mutex_init(&list->mutex);
+    return list;
+}
+
+void activity_list_free(ActivityList *list)
+{
+    if (list == NULL)
+        return;
+    ASSERT(list->first == NULL);
+    mutex_free(&list->mutex);
+    mem_free(list);
+}
+
+static int64_t now_us(void)
+{
+    return clock_wall_us() - EPOCH_2000_US;
+}
+
+void activity_enter(Session *session)
+{
+    ActivityList *list = session->node->activity;
+    Activity *activity = mem_alloc_zero(sizeof *activity);
+
+    mutex_init(&activity->mutex);
+    activity->session = session;
+    activity->start_us = activity->change_us = now_us();
+    activity->role = session->role;
+    mutex_lock(&list->mutex);
+    activity->next = list->first;
+    if (list->first)
+        list->first->before = activity;
+    list->first = activity;
+    list->count++;
+    mutex_unlock(&list->mutex);
+    session->activity = activity;
+}
+
+void activity_leave(Session *session)
+{
+    ActivityList *list = session->node->activity;
+    Activity *activity = session->activity;
+
+    if (activity == NULL)
+        return;
+    mutex_lock(&list->mutex);
+    if (activity->before)
+        activity->before->next = activity->next;
+    else
+        list->first = activity->next;
+    if (activity->next)
+        activity->next->before = activity->before;
+    list->count--;
+    mutex_unlock(&list->mutex);
+    mutex_free(&activity->mutex);
+    mem_free(activity);
+    session->activity = NULL;
+}
+
+void activity_run(Session *session, Str text)
+{
+    Activity *activity = session->activity;
+    int64_t now = session->info.statement_start_us;
+
+    mutex_lock(&activity->mutex);
+    activity->state = STATE_ACTIVE;
+    activity->query_start_us = activity->change_us = now;
+    activity->query_bytes = (uint32_t)MIN(text.len, QUERY_BYTES_MAX);
+    /* Not in the middle of a character. */
+    while (activity->query_bytes < text.len && activity->query_bytes > 0 &&
+           (text.ptr[activity->query_bytes] & 0xC0) == 0x80)
+        activity->query_bytes--;
+    if (text.len)
+        memcpy(activity->query, text.ptr, activity->query_bytes);
+    mutex_unlock(&activity->mutex);
+}
+
+void activity_rest(Session *session)
+{
+    Activity *activity = session->activity;
+    ActivityState state = session->block == BLOCK_EXPLICIT ? STATE_IN_TRANSACTION
+                          : session->block == BLOCK_FAILED ? STATE_IN_FAILED_TRANSACTION
+                                                           : STATE_IDLE;
+
+    /* Only the session changes it: it may look without the mutex. */
+    if (activity->state == state && activity->query_start_us)
+        return;
+    Str name = settings_string(session->settings, SETTING_APPLICATION_NAME);
+    int64_t now = now_us();
+    mutex_lock(&activity->mutex);
+    activity->state = state;
+    activity->change_us = now;
+    activity->role = session->session_role;
+    size_t bytes = MIN(name.len, NAME_BYTES_MAX);
+    memcpy(activity->application_name, name.ptr, bytes);
+    activity->application_name[bytes] = '\0';
+    mutex_unlock(&activity->mutex);
+}
+
+void activity_transaction(Session *session, uint64_t id, int64_t start_us)
+{
+    Activity *activity = session->activity;
+
+    if (activity == NULL) /* the session is being opened or closed */
+        return;
+    atomic_store_explicit(&activity->transaction, id, memory_order_relaxed);
+    atomic_store_explicit(&activity->transaction_start_us, start_us, memory_order_relaxed);
+}
+
+/* --- asking ---------------------------------------------------------------------------------- */
+
+/* The columns of pg_stat_get_activity. */
+enum {
+    COLUMN_DATABASE,
+    COLUMN_PID,
+    COLUMN_ROLE,
+    COLUMN_APPLICATION,
+    COLUMN_STATE,
+    COLUMN_QUERY,
+    COLUMN_WAIT_TYPE,
+    COLUMN_WAIT_EVENT,
+    COLUMN_TRANSACTION_START,
+    COLUMN_QUERY_START,
+    COLUMN_START,
+    COLUMN_CHANGE,
+    COLUMN_ADDRESS,
+    COLUMN_HOST,
+    COLUMN_PORT,
+    COLUMN_TRANSACTION,
+    COLUMN_OLDEST,
+    COLUMN_TYPE,
+    COLUMNS_COUNT = 30,
+};
+
+static void put_text(Scope *scope, Datum *out, Str text)
+{
+    Str copy = str_copy(scope, text);
+    *out = (Datum){.string = strview_make(copy.ptr, copy.len)};
+}
+
+static void put_time(Datum *out, int64_t us)
+{
+    *out = (Datum){.is_null = us == 0, .int64 = us};
+}
+
+static void put_wait(Scope *scope, const Activity *activity, Datum *row)
+{
+    const Session *session = activity->session;
+    const char *type = "Lock";
+    const char *event = lock_wait_event(txn_manager_locks(atomic_load(&session->node->txns)),
+                                        session->info.backend_pid);
+
+    if (event == NULL && activity->state != STATE_ACTIVE) {
+        type = "Client";
+        event = "ClientRead";
+    }
+    if (event == NULL)
+        return;
+    put_text(scope, &row[COLUMN_WAIT_TYPE], str_from(type));
+    put_text(scope, &row[COLUMN_WAIT_EVENT], str_from(event));
+}
+
+/* REQUIRES: the record's mutex. */
+static void put_row_locked(Scope *scope, const Activity *activity, bool allowed, Datum *row)
+{
+    static const char *const states[] = {"idle", "active", "idle in transaction",
+                                         "idle in transaction (aborted)"};
+    uint64_t transaction = atomic_load(&activity->transaction);
+    const SessionInfo *info = &activity->session->info;
+
+    row[COLUMN_DATABASE] = (Datum){.int64 = activity->session->database};
+    row[COLUMN_PID] = (Datum){.int32 = info->backend_pid};
+    row[COLUMN_ROLE] = (Datum){.int64 = activity->role};
+    put_text(scope, &row[COLUMN_APPLICATION], str_from(activity->application_name));
+    if (!allowed) {
+        put_text(scope, &row[COLUMN_QUERY], STR("<insufficient privilege>"));
+        return;
+    }
+    put_text(scope, &row[COLUMN_STATE], str_from(states[activity->state]));
+    put_text(scope, &row[COLUMN_QUERY], (Str){activity->query, activity->query_bytes});
+    put_wait(scope, activity, row);
+    put_time(&row[COLUMN_TRANSACTION_START], atomic_load(&activity->transaction_start_us));
+    put_time(&row[COLUMN_QUERY_START], activity->query_start_us);
+    put_time(&row[COLUMN_START], activity->start_us);
+    put_time(&row[COLUMN_CHANGE], activity->change_us);
+    if (info->client_address.len)
+        put_text(scope, &row[COLUMN_ADDRESS], info->client_address);
+    row[COLUMN_PORT] = (Datum){.int32 = info->client_address.len ? info->client_port : -1};
+    if (transaction) /* xid has 32 bits */
+        row[COLUMN_TRANSACTION] = (Datum){.int64 = (uint32_t)transaction};
+    put_text(scope, &row[COLUMN_TYPE], STR("client backend"));
+}
+
+Status activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Datum **out,
+                     uint32_t *count)
+{
+    ActivityList *list = asks->node->activity;
+    const Catalog *catalog = asks->catalog;
+
+    (void)ctx;
+    *count = 0;
+    mutex_lock(&list->mutex);
+    *out = scope_new_array(scope, Datum, (size_t)list->count * COLUMNS_COUNT + 1);
+    for (Activity *activity = list->first; activity; activity = activity->next) {
+        Datum *row = *out + (size_t)*count * COLUMNS_COUNT;
+        if (!pid->is_null && pid->int32 != activity->session->info.backend_pid)
+            continue;
+        for (uint32_t i = 0; i < COLUMNS_COUNT; i++)
+            row[i].is_null = true;
+        mutex_lock(&activity->mutex);
+        put_row_locked(scope, activity, acl_has_role(catalog, asks->role, activity->role), row);
+        mutex_unlock(&activity->mutex);
+        (*count)++;
+    }
+    mutex_unlock(&list->mutex);
+    return OK;
+}
+
+static void write_name(const Catalog *catalog, Oid oid, RowWriter *writer)
+{
+    const Object *object = catalog_by_oid(catalog, oid);
+
+    writer_text(writer, object ? object->name : STR("?"));
+}
+
+Status activity_write_running(Session *asks, void *writer)
+{
+    ActivityList *list = asks->node->activity;
+    const Catalog *catalog = asks->catalog;
+
+    mutex_lock(&list->mutex);
+    for (Activity *activity = list->first; activity; activity = activity->next) {
+        mutex_lock(&activity->mutex);
+        if (activity->state == STATE_ACTIVE && acl_has_role(catalog, asks->role, activity->role)) {
+            double progress = session_progress(activity->session);
+            writer_int(writer, activity->session->info.backend_pid);
+            write_name(catalog, activity->session->database, writer);
+            write_name(catalog, activity->role, writer);
+            writer_int(writer, activity->query_start_us);
+            if (progress < 0)
+                writer_null(writer);
+            else
+                writer_real(writer, progress);
+            writer_text(writer, (Str){activity->query, activity->query_bytes});
+            writer_end(writer);
+        }
+        mutex_unlock(&activity->mutex);
+    }
+    mutex_unlock(&list->mutex);
+    return OK;
+}
+
+/* 0: there is no such session. */
+static Oid role_of(ActivityList *list, int32_t pid)
+{
+    Oid role = 0;
+
+    mutex_lock(&list->mutex);
+    for (Activity *activity = list->first; activity && role == 0; activity = activity->next) {
+        mutex_lock(&activity->mutex);
+        if (activity->session->info.backend_pid == pid)
+            role = activity->role;
+        mutex_unlock(&activity->mutex);
+    }
+    mutex_unlock(&list->mutex);
+    return role;
+}
+
+Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate)
+{
+    const Catalog *catalog = asks->catalog;
+    Oid role = role_of(asks->node->activity, pid);
+
+    if (role == 0 || acl_is_superuser(catalog, asks->role))
+        return OK;
+    if (acl_is_superuser(catalog, role))
+        return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "must be a superuser to %s",
+                           terminate ? "terminate superuser process" : "cancel superuser query");
+    if (acl_has_role(catalog, asks->role, role))
+        return OK;
+    return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
+                       "must be a member of the role whose %s or member of pg_signal_backend",
+                       terminate ? "process is being terminated" : "query is being canceled");
+}

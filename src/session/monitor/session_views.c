@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// System views that only the session can write: pg_settings, pg_prepared_statements, pg_cursors.
+// Called by the executor, through the session's hooks, on the session's thread.
+#include "session/session_int.h"
+
+#include "catalog/system_views.h"
+
+/* --- pg_settings --- */
+
+static const char *category(const SettingInfo *info)
+{
+    switch (info->context) {
+    case SETTING_CONTEXT_INTERNAL: return "Preset Options";
+    case SETTING_CONTEXT_NODE:
+    case SETTING_CONTEXT_RELOAD: return "Server";
+    case SETTING_CONTEXT_SESSION: break;
+    }
+    return "Client Connection Defaults";
+}
+
+/* The choices of an enum as an array, else NULL. */
+static void write_choices(RowWriter *writer, Ctx *ctx, const SettingInfo *info)
+{
+    Scope *scope = writer_scope(writer);
+    ARRAY(Datum) items = {0};
+    StrView array;
+
+    if (info->kind != SETTING_ENUM) {
+        writer_null(writer);
+        return;
+    }
+    for (const char *at = info->choices; *at; at += *at == '|') {
+        size_t length = strcspn(at, "|");
+        Datum item = {.type = sql_type(OID_TEXT), .string = strview_make(at, length)};
+        array_push(scope, &items, item);
+        at += length;
+    }
+    if (array_make_1d(ctx, scope, sql_type(OID_TEXT), items.data, items.count, &array) == OK)
+        writer_text(writer, strview_str(&array));
+    else
+        writer_null(writer);
+}
+
+static void write_limit(RowWriter *writer, const SettingInfo *info, int64_t limit)
+{
+    if (info->unit == SETTING_UNIT_BYTES)
+        limit >>= 10;
+    if (info->kind == SETTING_INT || info->kind == SETTING_REAL)
+        writer_c(writer, scope_printf(writer_scope(writer), "%lld", (long long)limit));
+    else
+        writer_null(writer);
+}
+
+/* The columns behind the limits: what the setting was at first, and what RESET gives. */
+static void write_setting_end(RowWriter *writer, Str boot, Str reset)
+{
+    writer_text(writer, boot);
+    writer_text(writer, reset);
+    writer_null(writer);
+    writer_null(writer);
+    writer_bool(writer, false);
+    writer_end(writer);
+}
+
+static void write_setting(Session *session, Ctx *ctx, RowWriter *writer, SettingId id,
+                          const Settings *defaults)
+{
+    static const char *const kinds[] = {"bool", "integer", "real", "string", "enum"};
+    static const char *const contexts[] = {"internal", "postmaster", "sighup", "user"};
+    Scope *scope = writer_scope(writer);
+    const SettingInfo *info = setting_info(id);
+    Str value = settings_plain(session->settings, scope, id);
+    Str reset = settings_plain(session_initial_settings(session), scope, id);
+    Str boot = settings_plain(defaults, scope, id);
+
+    writer_c(writer, info->name);
+    writer_text(writer, info->kind == SETTING_INT
+                            ? value
+                            : str_from(session_setting(session, scope, str_from(info->name))));
+    if (info->unit == SETTING_UNIT_NONE)
+        writer_null(writer);
+    else
+        writer_c(writer, info->unit == SETTING_UNIT_BYTES ? "kB" : "ms");
+    writer_c(writer, category(info));
+    writer_c(writer, info->help);
+    writer_null(writer);
+    writer_c(writer, contexts[info->context]);
+    writer_c(writer, kinds[info->kind]);
+    writer_c(writer, !str_equal(value, reset)  ? "session"
+                     : !str_equal(reset, boot) ? "configuration file"
+                                               : "default");
+    write_limit(writer, info, info->low);
+    write_limit(writer, info, info->high);
+    write_choices(writer, ctx, info);
+    write_setting_end(writer, boot, reset);
+}
+
+/* Without the users' own, as in PostgreSQL. */
+static Status write_settings(Session *session, Ctx *ctx, RowWriter *writer)
+{
+    Settings *defaults = settings_new();
+
+    for (int id = 0; id < SETTINGS_COUNT; id++)
+        write_setting(session, ctx, writer, (SettingId)id, defaults);
+    settings_free(defaults);
+    return OK;
+}
+
+/* --- pg_prepared_statements --- */
+
+static Status write_prepared(Session *session, RowWriter *writer)
+{
+    Scope *scope = writer_scope(writer);
+    uint32_t at = 0;
+    Str name;
+    void *value;
+
+    while (strmap_next(session->prepared, &at, &name, &value)) {
+        const Prepared *prepared = value;
+        if (name.len == 0)
+            continue;
+        int64_t *types = scope_new_array(scope, int64_t, prepared->params_count + 1);
+        for (uint32_t i = 0; i < prepared->params_count; i++)
+            types[i] = prepared->params[i].oid;
+        writer_text(writer, name);
+        writer_text(writer, prepared->text);
+        writer_int(writer, prepared->made_us);
+        writer_oids(writer, OID_REGTYPE, types, prepared->params_count);
+        writer_bool(writer, prepared->from_sql);
+        writer_int(writer, 0);
+        writer_int(writer, 0);
+        writer_end(writer);
+    }
+    return OK;
+}
+
+/* --- pg_cursors --- */
+
+static Status write_cursors(Session *session, RowWriter *writer)
+{
+    uint32_t at = 0;
+    Str name;
+    void *value;
+
+    while (strmap_next(session->portals, &at, &name, &value)) {
+        const Portal *portal = value;
+        const Cursor *cursor = portal->cursor;
+        writer_text(writer, name);
+        writer_text(writer, cursor ? cursor->statement : portal->prepared->text);
+        writer_bool(writer, cursor && cursor->hold);
+        writer_bool(writer, false);
+        writer_bool(writer, cursor && cursor->scroll);
+        writer_int(writer, cursor ? cursor->created_us : session->info.statement_start_us);
+        writer_end(writer);
+    }
+    return OK;
+}
+
+Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
+{
+    if (strcmp(name, "pg_settings") == 0)
+        return write_settings(arg, ctx, writer);
+    if (strcmp(name, "pg_prepared_statements") == 0)
+        return write_prepared(arg, writer);
+    if (strcmp(name, "pg_stat_statements") == 0)
+        return statement_stats_write(arg, writer);
+    if (strcmp(name, "running") == 0)
+        return activity_write_running(arg, writer);
+    ASSERT(strcmp(name, "pg_cursors") == 0);
+    return write_cursors(arg, writer);
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Accessors of the state that the sessions of a node share. node/ creates and destroys that
+// state. Thread-safe while the node is open.
+#include "session/node_state.h"
+
+#include "os/sysinfo.h"
+
+size_t node_memory_limit(const Settings *settings)
+{
+    int64_t limit = settings_int(settings, SETTING_MEMORY_LIMIT);
+    return limit ? (size_t)limit : (size_t)(sysinfo_memory_bytes() / 2);
+}
+
+WorkerPool *node_pool(Node *node)
+{
+    return node->pool;
+}
+
+Storage *node_storage(Node *node)
+{
+    return node->storage;
+}
+
+CatalogManager *node_catalog(Node *node)
+{
+    return node->catalogs;
+}
+
+const Settings *node_settings(const Node *node)
+{
+    return node->settings;
+}
+
+void node_set_settings(Node *node, const Settings *settings)
+{
+    Settings *copy = settings_copy(settings);
+
+    mutex_lock(&node->settings_mutex);
+    Settings *old = node->settings;
+    node->settings = copy;
+    mutex_unlock(&node->settings_mutex);
+    settings_free(old);
+}
+
+void node_set_control(Node *node, const NodeControl *control)
+{
+    node->control = *control;
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The node, as this room sees it: what all sessions share. node.c opens and closes it; sessions use
+// it from any thread.
+#ifndef DBASPOT_API_NODE_INT_H
+#define DBASPOT_API_NODE_INT_H
+
+#include "session/monitor/activity.h"
+#include "session/monitor/statement_stats.h"
+#include "session/session.h"
+
+struct Node {
+    Scope *scope;
+    Mutex settings_mutex;
+    Settings *settings;         /* what sessions start with; under the mutex once there are any */
+    uint64_t passwords_version; /* the catalog's, when `has_password` was found out */
+    bool passwords_looked;
+    bool has_password;
+    NodeControl control;
+    Storage *storage;
+    _Atomic(TxnManager *) txns; /* NULL while storage opens: the horizon callback looks */
+    CatalogManager *catalogs;
+    RwLock catalogs_lock; /* storage's threads look at `catalogs` while it opens and closes */
+    WorkerPool *pool;
+    uint32_t threads;
+    const char *dir; /* NULL: in memory */
+    char *temp_dir;
+    ActivityList *activity;
+    StatementStats *statements;
+    struct AutoAnalyze *statistics; /* NULL: nobody keeps them fresh */
+    _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
+};
+
+#endif

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The steps of a session's request, one after the other (see own_session.h), as the C API does
+// them: waits end when the session is woken, or when its own settings say that it has waited
+// enough.
+#include "session/own_session.h"
+
+#include "os/clock.h"
+#include "session/session_int.h"
+#include "sql/deparse.h"
+
+static void wake(void *arg)
+{
+    OwnSession *own = arg;
+
+    event_set(&own->woken);
+}
+
+static bool find_superuser(void *arg, const Object *object)
+{
+    if (!((const Role *)object)->superuser)
+        return true;
+    *(Str *)arg = object->name;
+    return false;
+}
+
+Str own_session_role(const Catalog *catalog)
+{
+    Str role = {0};
+
+    catalog_each(catalog, OBJECT_ROLE, find_superuser, &role);
+    return role;
+}
+
+Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
+                        const SessionSink *sink, OwnSession *out)
+{
+    SessionOptions options = {.user = role,
+                              .database = database,
+                              .application_name = name,
+                              .sink = *sink,
+                              .wake = wake,
+                              .wake_arg = out};
+
+    return session_open(ctx, node, &options, &out->session);
+}
+
+/* Until it is woken, or has waited longer than its settings allow. */
+static void wait_for_wake(OwnSession *own)
+{
+    int64_t deadline_ns;
+
+    while ((deadline_ns = session_deadline_ns(own->session)) != INT64_MAX &&
+           !event_wait_until(&own->woken, deadline_ns))
+        session_cancel_overdue(own->session, clock_mono_ns());
+    if (deadline_ns == INT64_MAX)
+        event_wait(&own->woken);
+}
+
+Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
+                       const Object *object)
+{
+    SessionStep step;
+    StrBuf sql;
+
+    strbuf_init(&sql);
+    strbuf_printf(&sql, "%s ", verb);
+    sql_quote_identifier(&sql, schema->name);
+    strbuf_append_char(&sql, '.');
+    sql_quote_identifier(&sql, object->name);
+    session_start_query(own->session, strbuf_str(&sql));
+    do {
+        event_init(&own->woken);
+        step = session_step(own->session, true);
+        if (step == STEP_WAIT)
+            wait_for_wake(own);
+    } while (step != STEP_DONE);
+    strbuf_free(&sql);
+    return session_ctx(own->session)->error.status;
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session of the node's own: what it does with its tables by itself, it does by the statements
+// that users have for it. Blocks the calling thread. One thread at a time.
+#ifndef DBASPOT_API_OWN_SESSION_H
+#define DBASPOT_API_OWN_SESSION_H
+
+#include "os/thread.h"
+#include "session/node_state.h"
+
+typedef struct OwnSession {
+    Session *session;
+    Event woken;
+} OwnSession;
+
+/* A role that may do everything; empty: there is none. Lives as long as the catalog's handle. */
+Str own_session_role(const Catalog *catalog);
+/* `out` must stay where it is. `sink` may be empty. */
+Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
+                        const SessionSink *sink, OwnSession *out);
+/* "VERB schema.name": the status of it, with its error in the session's ctx. */
+Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
+                       const Object *object);
+
+#endif

@@ -1,0 +1,748 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The session's life and its state machine: one request at a time, stepped until it is done. The
+// simple protocol's request is a list of statements; the extended protocol's requests are Parse,
+// Bind, Execute and Sync. See session.h.
+#include "session/session_concurrency.h"
+#include "session/session_constraints.h"
+#include "session/session_replay.h"
+#include "session/session_temp.h"
+#include "session/session_types.h"
+
+#include "base/memory.h"
+#include "catalog/acl.h"
+#include "os/clock.h"
+#include "os/random.h"
+
+#include <stdio.h>
+
+/* Longer texts are parsed and planned on a pool thread. */
+#define LOOP_TEXT_BYTES_MAX ((size_t)16 << 10)
+/* Of a failed statement's text, for the log. */
+#define FAILED_BYTES_MAX    ((size_t)8 << 10)
+
+void session_notice(Session *session, NoticeLevel level, const char *sqlstate, const char *format,
+                    ...)
+{
+    /* client_min_messages' choices: debug5..debug1, log, notice, warning, error. */
+    static const int rank[] = {4, 5, 6, 6, 7};
+    const SessionSink *sink = &session->options.sink;
+    va_list args;
+
+    if (sink->notice == NULL ||
+        (level != NOTICE_INFO &&
+         rank[level] < settings_int(session->settings, SETTING_CLIENT_MIN_MESSAGES)))
+        return;
+    va_start(args, format);
+    char *message = mem_vprintf(format, args);
+    va_end(args);
+    sink->notice(sink->arg, level, sqlstate, message, NULL, NULL);
+    mem_free(message);
+}
+
+static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *options)
+{
+    Status st = OK;
+    Catalog *catalog = catalog_open(session->node->catalogs, session->txn_scope, 0, NULL);
+    const Role *role = catalog_role(catalog, options->user);
+    const Database *database;
+
+    if (role == NULL || !role->login)
+        FAIL(ctx, E_INVALID_AUTHORIZATION, "role \"%.*s\" %s", (int)options->user.len,
+             options->user.ptr, role ? "is not permitted to log in" : "does not exist");
+    database = catalog_database(catalog, options->database);
+    if (database == NULL)
+        FAIL(ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
+             (int)options->database.len, options->database.ptr);
+    if (!(acl_privileges(catalog, role->object.oid, &database->object) & ACL_CONNECT)) {
+        error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%.*s\"",
+                    (int)options->database.len, options->database.ptr);
+        error_detail(ctx, "User does not have CONNECT privilege.");
+        return E_INSUFFICIENT_PRIVILEGE;
+    }
+    session->role = session->session_role = session->login_role = role->object.oid;
+    session->database = database->object.oid;
+done:
+    return st;
+}
+
+Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session **out)
+{
+    Status st = OK;
+    Session *session = mem_alloc_zero(sizeof *session);
+
+    session->node = node;
+    session->scope = scope_open(NULL, "session");
+    scope_set_pool(session->scope, storage_pool(node->storage));
+    session->txn_scope = scope_open(session->scope, "transaction");
+    session->request.scope = scope_open(session->scope, "request");
+    session->options = *options;
+    ctx_init(&session->ctx);
+    session->ctx.cancel = &session->cancel;
+    session_set_deadline(&session->statement_deadline_ns, INT64_MAX);
+    session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
+    session_set_deadline(&session->lock_deadline_ns, INT64_MAX);
+    session->slow_ns = INT64_MAX;
+    mutex_lock(&node->settings_mutex);
+    session->settings = settings_copy(node->settings);
+    mutex_unlock(&node->settings_mutex);
+    session->prepared = strmap_new(session->scope);
+    session->portals = strmap_new(session->scope);
+    session->sequence_values = u64map_new(session->scope);
+    session->temp = catalog_temp_new(node->catalogs, session->scope);
+    mutex_init(&session->sequence_mutex);
+    TRY(find_identity(ctx, session, options));
+    TRY(random_entropy(ctx, &session->random_state, sizeof session->random_state));
+    session->info = (SessionInfo){
+        .database = str_copy(session->scope, options->database),
+        .client_address = str_copy(session->scope, options->client_address),
+        .client_port = options->client_port,
+        .backend_pid = options->backend_pid ? options->backend_pid
+                                            : atomic_fetch_add(&node->sessions_count, 1) + 1,
+        .random_state = &session->random_state,
+        .hooks = &session_hooks,
+        .session = session,
+    };
+    session->advisory = advisory_new(atomic_load(&node->txns), session->info.backend_pid);
+    activity_enter(session);
+    replay_begin(session);
+    session->io.reg_input = session_reg_input;
+    session->io.reg_output = session_reg_output;
+    session->io.reg_arg = session;
+    TRY(settings_set(ctx, session->settings, SETTING_APPLICATION_NAME, options->application_name));
+    TRY(settings_set(ctx, session->settings, SETTING_SESSION_AUTHORIZATION, options->user));
+    TRY(settings_set(ctx, session->settings, SETTING_ROLE, STR("none")));
+    session_apply_settings(session);
+    session_txn_abort(session); /* to the defaults */
+    *out = session;
+done:
+    if (st != OK)
+        session_close(session);
+    return st;
+}
+
+static void end_request(Session *session)
+{
+    Request *request = &session->request;
+    Scope *scope = request->scope;
+
+    if (request->running)
+        session_run_free(&request->run);
+    scope_reset(scope);
+    memset(request, 0, offsetof(Request, run));
+    request->scope = scope;
+}
+
+void session_close(Session *session)
+{
+    uint32_t at = 0;
+    Str name;
+    void *value;
+
+    if (session == NULL)
+        return;
+    while (atomic_load(&session->durable_wakes)) /* API-2: the log's thread is about to finish */
+        thread_yield();
+    end_request(session);
+    statement_stats_tell(session);
+    activity_leave(session);
+    if (session->txn)
+        txn_abort(session->txn);
+    session->txn = NULL;
+    session_close_portals(session, true);
+    session_temp_close(session);
+    advisory_free(session->advisory);
+    session_forget_internal_plans(session);
+    while (strmap_next(session->prepared, &at, &name, &value))
+        session_prepared_unref(value);
+    settings_free(session->settings);
+    settings_free(session->settings_initial);
+    settings_free(session->settings_before);
+    settings_free(session->settings_after);
+    ctx_free(&session->ctx);
+    strbuf_free(&session->failed);
+    strbuf_free(&session->slow_plan);
+    mutex_free(&session->sequence_mutex);
+    scope_close(session->scope);
+    mem_free(session);
+}
+
+Ctx *session_ctx(Session *session)
+{
+    return &session->ctx;
+}
+
+const TypeIoContext *session_io(const Session *session)
+{
+    return &session->io;
+}
+
+char session_transaction_status(const Session *session)
+{
+    return session->block == BLOCK_EXPLICIT ? 'T' : session->block == BLOCK_FAILED ? 'E' : 'I';
+}
+
+double session_progress(const Session *session)
+{
+    uint64_t whole = atomic_load_explicit(&session->progress.whole, memory_order_relaxed);
+    uint64_t done = atomic_load_explicit(&session->progress.done, memory_order_relaxed);
+
+    return whole ? MIN((double)done / (double)whole, 1.0) : -1;
+}
+
+void session_cancel(Session *session, CancelReason reason)
+{
+    atomic_store(&session->cancel_reason, reason);
+    atomic_store(&session->cancel, true);
+    if (session->options.wake)
+        session->options.wake(session->options.wake_arg);
+}
+
+int64_t session_deadline_ns(const Session *session)
+{
+    int64_t statement_ns =
+        MIN(atomic_load(&session->statement_deadline_ns), atomic_load(&session->lock_deadline_ns));
+
+    return MIN(statement_ns, session_transaction_deadline_ns(session));
+}
+
+int64_t session_transaction_deadline_ns(const Session *session)
+{
+    return atomic_load(&session->transaction_deadline_ns);
+}
+
+void session_cancel_overdue(Session *session, int64_t now_ns)
+{
+    if (atomic_load(&session->lock_deadline_ns) <= now_ns) {
+        session_set_deadline(&session->lock_deadline_ns, INT64_MAX);
+        session_cancel(session, CANCEL_LOCK_TIMEOUT);
+    } else if (atomic_load(&session->transaction_deadline_ns) <= now_ns) {
+        session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
+        session_cancel(session, CANCEL_TRANSACTION_TIMEOUT);
+    } else if (atomic_load(&session->statement_deadline_ns) <= now_ns) {
+        session_set_deadline(&session->statement_deadline_ns, INT64_MAX);
+        session_cancel(session, CANCEL_STATEMENT_TIMEOUT);
+    }
+}
+
+int64_t session_idle_limit_ms(const Session *session)
+{
+    if (session->block != BLOCK_EXPLICIT && session->block != BLOCK_FAILED)
+        return settings_int(session->settings, SETTING_IDLE_SESSION_TIMEOUT);
+    return settings_int(session->settings, SETTING_IDLE_IN_TRANSACTION_SESSION_TIMEOUT);
+}
+
+int64_t session_deadline_of(const Session *session, SettingId timeout)
+{
+    int64_t ms = settings_int(session->settings, timeout);
+    return ms ? clock_mono_ns() + ms * 1000000 : INT64_MAX;
+}
+
+void session_lock_wait_begin(Session *session)
+{
+    session_set_deadline(&session->lock_deadline_ns,
+                         session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+}
+
+void session_lock_wait_end(Session *session)
+{
+    session_set_deadline(&session->lock_deadline_ns, INT64_MAX);
+}
+
+bool session_awaits_log(const Session *session)
+{
+    return session->request.committing && atomic_load(&session->durable_state) == 0;
+}
+
+static void start(Session *session, RequestKind kind)
+{
+    if (session->request.kind != REQUEST_NONE || session->request.running)
+        end_request(session);
+    if (session->failed.len)
+        strbuf_free(&session->failed);
+    if (session->slow_plan.len)
+        strbuf_free(&session->slow_plan);
+    error_clear(&session->ctx);
+    atomic_store_explicit(&session->cancel, false, memory_order_relaxed);
+    atomic_store_explicit(&session->cancel_reason, CANCEL_USER, memory_order_relaxed);
+    session->request.kind = kind;
+}
+
+void session_start_query(Session *session, Str text)
+{
+    start(session, REQUEST_QUERY);
+    session->request.text = str_copy(session->request.scope, text);
+}
+
+void session_start_parse(Session *session, Str name, Str text, const Oid *types, uint32_t count)
+{
+    Scope *scope = session->request.scope;
+
+    start(session, REQUEST_PARSE);
+    session->now_ns = 0; /* it may take a while */
+    session->request.name = str_copy(scope, name);
+    session->request.text = str_copy(scope, text);
+    session->request.types = scope_new_array(scope, Oid, MAX(count, 1));
+    session->request.types_count = count;
+    if (count)
+        memcpy(session->request.types, types, sizeof(Oid) * count);
+}
+
+void session_start_execute(Session *session, Str portal, uint64_t rows_max)
+{
+    start(session, REQUEST_EXECUTE);
+    session->request.name = str_copy(session->request.scope, portal);
+    session->request.rows_max = rows_max;
+}
+
+void session_start_prepared(Session *session, Prepared *prepared, const Datum *params)
+{
+    start(session, REQUEST_PREPARED);
+    session->request.prepared = prepared;
+    session->request.params = params;
+}
+
+void session_start_sync(Session *session)
+{
+    start(session, REQUEST_SYNC);
+}
+
+static void start_run(Session *session, Str text, const AstNode *ast)
+{
+    Run *run = &session->request.run;
+
+    run->scope = scope_open(session->scope, "statement");
+    run->text = text;
+    run->ast = ast;
+    session->request.running = true;
+    if (session->now_ns == 0) {
+        session->now_ns = clock_mono_ns();
+        session->now_us = clock_wall_us() - EPOCH_2000_US;
+    }
+    session->run_started_ns = session->now_ns;
+    session->info.statement_start_us = session->now_us;
+    activity_run(session, text);
+    session_set_deadline(&session->statement_deadline_ns,
+                         session_deadline_of(session, SETTING_STATEMENT_TIMEOUT));
+    if (session->txn == NULL) /* it may begin one */
+        session_set_deadline(&session->transaction_deadline_ns,
+                             session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
+}
+
+static void free_run(Session *session)
+{
+    session_run_free(&session->request.run);
+    session->request.running = false;
+    atomic_store_explicit(&session->progress.whole, 0, memory_order_relaxed);
+    session_set_deadline(&session->statement_deadline_ns, INT64_MAX);
+    if (session->txn == NULL)
+        session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
+}
+
+static Status complete(Session *session, const char *tag)
+{
+    const SessionSink *sink = &session->options.sink;
+    return sink->complete ? sink->complete(sink->arg, &session->ctx, tag) : OK;
+}
+
+/* The end of a request that had nothing to run. */
+static Status tell_empty(Session *session)
+{
+    const SessionSink *sink = &session->options.sink;
+    return sink->empty_query ? sink->empty_query(sink->arg, &session->ctx) : OK;
+}
+
+/* The end of a portal's run that its limit of rows ended. */
+static Status tell_suspended(Session *session)
+{
+    const SessionSink *sink = &session->options.sink;
+    return sink->portal_suspended ? sink->portal_suspended(sink->arg, &session->ctx) : OK;
+}
+
+/* A cancelled statement's error says who cancelled it. */
+static void tell_reason(Session *session)
+{
+    Ctx *ctx = &session->ctx;
+    CancelReason reason = atomic_load(&session->cancel_reason);
+
+    if (reason == CANCEL_USER || !atomic_load(&session->cancel) ||
+        ctx->error.status != E_QUERY_CANCELED)
+        return;
+    error_clear(ctx);
+    if (reason == CANCEL_STATEMENT_TIMEOUT)
+        error_raise(ctx, E_QUERY_CANCELED, "canceling statement due to statement timeout");
+    else if (reason == CANCEL_TRANSACTION_TIMEOUT)
+        error_raise(ctx, E_TRANSACTION_TIMEOUT,
+                    "terminating connection due to transaction timeout");
+    else if (reason == CANCEL_LOCK_TIMEOUT)
+        error_raise(ctx, E_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
+    else
+        error_raise(ctx, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
+}
+
+void session_fail(Session *session)
+{
+    session_txn_fail(session);
+}
+
+Str session_statement(const Session *session)
+{
+    return strbuf_str(&session->failed);
+}
+
+void session_note_arrival(Session *session)
+{
+    session->now_ns = 0;
+}
+
+void session_lead_flushes(Session *session, bool leads)
+{
+    session->leads_flushes = leads;
+}
+
+void session_keep_slow_plans(Session *session, int64_t ns)
+{
+    session->slow_ns = ns;
+}
+
+Str session_slow_plan(const Session *session)
+{
+    return strbuf_str(&session->slow_plan);
+}
+
+Str session_portal_text(const Session *session, Str portal)
+{
+    const Portal *found = strmap_get(session->portals, portal);
+    return found ? found->prepared->text : (Str){0};
+}
+
+/* The request has failed: its transaction too. */
+static SessionStep fail(Session *session)
+{
+    const Request *request = &session->request;
+    Str text = request->kind == REQUEST_EXECUTE ? session_portal_text(session, request->name)
+                                                : request->text;
+
+    strbuf_append(&session->failed, text.ptr, MIN(text.len, FAILED_BYTES_MAX));
+    ASSERT(session->ctx.error.status != OK);
+    if (session->ctx.error.status == E_SERIALIZATION_FAILURE)
+        concurrency_note_lost(session);
+    tell_reason(session);
+    if (session->request.running)
+        free_run(session);
+    session_txn_fail(session);
+    session->request.kind = REQUEST_NONE;
+    return STEP_DONE;
+}
+
+/* API-1. 0 not waiting for the log (any more), 1 still waiting; a failed log is an error. */
+static int awaits_log(Session *session)
+{
+    if (!session->request.committing)
+        return 0;
+    int state = atomic_load(&session->durable_state);
+    if (state == 0)
+        return 1;
+    session->request.committing = false;
+    if (state == 2)
+        error_raise(&session->ctx, E_IO, "the log could not be written");
+    return 0;
+}
+
+static SessionStep step_of(RunAnswer answer)
+{
+    switch (answer) {
+    case RUN_POOL: return STEP_POOL;
+    case RUN_COPY_IN: return STEP_COPY_IN;
+    default: return STEP_WAIT;
+    }
+}
+
+/* A lock wait that was given up, or that is still on: true if the request goes on waiting. */
+static bool still_waits(Session *session)
+{
+    if (!session->waits_for_lock || session->txn == NULL)
+        return false;
+    if (atomic_load(&session->cancel)) {
+        txn_cancel_wait(session->txn);
+        session->waits_for_lock = false;
+        return false;
+    }
+    return txn_is_waiting(session->txn);
+}
+
+/* After a statement's work: commit if it ends the transaction, then tell. */
+static Status finish_statement(Session *session, bool last, bool *waits)
+{
+    Status st = OK;
+    Request *request = &session->request;
+
+    *waits = request->committing;
+    if (last && session->txn && session->block != BLOCK_EXPLICIT &&
+        session->block != BLOCK_FAILED) {
+        TRY(session_txn_commit(session, waits));
+        request->committing = *waits;
+    }
+    request->run.phase = RUN_FINISH;
+done:
+    return st;
+}
+
+/* Parsing and planning it would keep the loop from others. */
+static bool is_long(const Request *request)
+{
+    return request->text.len > LOOP_TEXT_BYTES_MAX;
+}
+
+/* After a statement has failed: whether the transaction is run again before anybody hears of it. */
+static bool is_lost(Session *session)
+{
+    Request *request = &session->request;
+
+    request->lost =
+        request->lost || (!request->run.rows_sent && replay_is_possible(session, false));
+    return request->lost;
+}
+
+/* A statement's end is the beginning of the next one that has arrived with it. */
+static void note_end(Session *session)
+{
+    int64_t end_ns = clock_mono_ns();
+
+    statement_stats_note(session, end_ns - session->run_started_ns);
+    session->now_us = session->info.statement_start_us + (end_ns - session->run_started_ns) / 1000;
+    session->now_ns = end_ns;
+}
+
+/* Runs the request's statement to its end: STEP_DONE when it is told, or has failed. */
+static SessionStep step_statement(Session *session, bool last, bool on_pool)
+{
+    Request *request = &session->request;
+    bool waits;
+
+    if (!request->run.is_done) {
+        RunAnswer answer = session_run(session, &request->run, on_pool);
+        if (answer == RUN_FAILED)
+            return is_lost(session) ? STEP_POOL : fail(session);
+        if (answer != RUN_OK)
+            return step_of(answer);
+        replay_note_statement(session);
+        request->run.is_done = true;
+    }
+    if (request->run.phase != RUN_FINISH && finish_statement(session, last, &waits) != OK)
+        return request->lost ? STEP_POOL : fail(session);
+    if (awaits_log(session))
+        return STEP_WAIT;
+    if (session->ctx.error.status != OK || complete(session, request->run.tag) != OK)
+        return fail(session);
+    note_end(session);
+    free_run(session);
+    return STEP_DONE;
+}
+
+static SessionStep step_query(Session *session, bool on_pool)
+{
+    Request *request = &session->request;
+
+    if (!request->parsed) {
+        if (is_long(request) && !on_pool)
+            return STEP_POOL;
+        if (type_check_utf8(&session->ctx, request->text) != OK ||
+            sql_parse_lazily(&session->ctx, request->scope, request->text, &request->statements) !=
+                OK)
+            return fail(session);
+        request->parsed = true;
+        if (request->statements.count == 0 && tell_empty(session) != OK)
+            return fail(session);
+        if (request->statements.count > 1 && session->block == BLOCK_NONE)
+            session->block = BLOCK_IMPLICIT;
+    }
+    while (request->at < request->statements.count) {
+        const AstStatement *statement =
+            (const AstStatement *)request->statements.items[request->at];
+        bool last = request->at + 1 == request->statements.count;
+        if (!request->running) {
+            start_run(session, request->text, statement->body);
+            request->run.want_columns = true;
+        }
+        SessionStep step = step_statement(session, last, on_pool);
+        if (step != STEP_DONE || session->ctx.error.status != OK)
+            return step;
+        request->at++;
+        if (!last && session->block == BLOCK_NONE)
+            session->block = BLOCK_IMPLICIT;
+    }
+    if (session->block == BLOCK_IMPLICIT)
+        session_txn_abort(session); /* nothing was left to commit */
+    return STEP_DONE;
+}
+
+static void run_prepared(Session *session, Prepared *prepared, const Datum *params)
+{
+    Run *run = &session->request.run;
+    const AstNode *ast = prepared->statement->body;
+
+    start_run(session, prepared->text, ast);
+    run->held = session_prepared_ref(prepared);
+    run->prepared = session_is_planned(ast->kind) ? prepared : NULL;
+    run->params = params;
+    run->params_count = prepared->params_count;
+}
+
+static SessionStep step_prepared(Session *session, bool on_pool)
+{
+    Request *request = &session->request;
+
+    if (!request->running)
+        run_prepared(session, request->prepared, request->params);
+    return step_statement(session, true, on_pool);
+}
+
+static SessionStep step_parse(Session *session, bool on_pool)
+{
+    const Request *request = &session->request;
+
+    if (is_long(request) && !on_pool)
+        return STEP_POOL;
+    if (type_check_utf8(&session->ctx, request->text) != OK)
+        return fail(session);
+    Status st = session_prepare_text(session, request->name, request->text, request->types,
+                                     request->types_count);
+    return st == OK ? STEP_DONE : fail(session);
+}
+
+static Portal *find_portal(Session *session, Str name)
+{
+    Portal *portal = strmap_get(session->portals, name);
+
+    if (portal == NULL)
+        error_raise(&session->ctx, E_INVALID_CURSOR_NAME, "portal \"%.*s\" does not exist",
+                    (int)name.len, name.ptr);
+    return portal;
+}
+
+/* False: an empty query. */
+static bool start_portal(Session *session, Portal *portal)
+{
+    Run *run = &session->request.run;
+
+    if (portal->prepared->statement == NULL)
+        return false;
+    run_prepared(session, portal->prepared, portal->params);
+    run->portal = portal;
+    run->rows_max = session->request.rows_max;
+    return true;
+}
+
+static SessionStep step_execute(Session *session, bool on_pool)
+{
+    Request *request = &session->request;
+
+    if (!request->running) {
+        Portal *portal = find_portal(session, request->name);
+        if (portal == NULL)
+            return fail(session);
+        if (!start_portal(session, portal))
+            return tell_empty(session) == OK ? STEP_DONE : fail(session);
+    }
+    if (request->run.phase != RUN_FINISH) {
+        RunAnswer answer = session_run(session, &request->run, on_pool);
+        if (answer == RUN_FAILED)
+            return is_lost(session) ? STEP_POOL : fail(session);
+        if (answer != RUN_OK)
+            return step_of(answer);
+        replay_note_statement(session);
+        request->run.phase = RUN_FINISH;
+    }
+    if (awaits_log(session))
+        return STEP_WAIT;
+    if (session->ctx.error.status != OK)
+        return fail(session);
+    if ((request->run.suspended ? tell_suspended(session) : complete(session, request->run.tag)) !=
+        OK)
+        return fail(session);
+    note_end(session);
+    free_run(session);
+    return STEP_DONE;
+}
+
+static SessionStep step_sync(Session *session)
+{
+    Request *request = &session->request;
+    bool waits = false;
+
+    if (!request->parsed) {
+        if (session->block == BLOCK_NONE || session->block == BLOCK_IMPLICIT) {
+            if (session->txn == NULL)
+                session_close_portals(session, false);
+            else if (session_txn_commit(session, &waits) != OK)
+                return request->lost ? STEP_POOL : fail(session);
+        }
+        request->parsed = true;
+        request->committing = waits;
+    }
+    if (awaits_log(session))
+        return STEP_WAIT;
+    return session->ctx.error.status == OK ? STEP_DONE : fail(session);
+}
+
+/* A message of the extended protocol is followed by others, at least by Sync. */
+static bool is_part(RequestKind kind)
+{
+    return kind == REQUEST_PARSE || kind == REQUEST_EXECUTE;
+}
+
+SessionStep session_step(Session *session, bool on_pool)
+{
+    bool part = is_part(session->request.kind);
+    SessionStep step;
+
+    if (still_waits(session))
+        return STEP_WAIT;
+    if (!on_pool && (session->request.lost || session_has_deferred(session)))
+        return STEP_POOL;
+    if (session->request.lost) {
+        session->request.lost = false;
+        if (replay_run(session) != OK)
+            session->request.kind = REQUEST_LOST;
+    }
+    switch (session->request.kind) {
+    case REQUEST_LOST: step = fail(session); break;
+    case REQUEST_QUERY: step = step_query(session, on_pool); break;
+    case REQUEST_PARSE: step = step_parse(session, on_pool); break;
+    case REQUEST_EXECUTE: step = step_execute(session, on_pool); break;
+    case REQUEST_SYNC: step = step_sync(session); break;
+    case REQUEST_PREPARED: step = step_prepared(session, on_pool); break;
+    default: /* Bind has done its work already */ step = STEP_DONE; break;
+    }
+    if (step == STEP_DONE)
+        end_request(session);
+    if (step == STEP_DONE && !part) {
+        activity_rest(session);
+        statement_stats_tell(session);
+        session->now_ns = 0;
+    }
+    return step;
+}
+
+const PlannedStatement *session_describe_statement(Session *session, Str name)
+{
+    Prepared *prepared;
+
+    error_clear(&session->ctx);
+    prepared = session_prepared_find(session, name);
+    if (prepared == NULL)
+        session_txn_fail(session);
+    return prepared ? &prepared->plan : NULL;
+}
+
+const PlannedStatement *session_describe_portal(Session *session, Str name)
+{
+    Portal *portal;
+
+    error_clear(&session->ctx);
+    portal = find_portal(session, name);
+    if (portal == NULL)
+        session_txn_fail(session);
+    return portal ? &portal->prepared->plan : NULL;
+}

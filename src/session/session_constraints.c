@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Foreign keys need a session's help: it plans the statements that they ask for, keeps those plans
+// while the catalog stays as it is, checks what was deferred before a commit, and runs SET
+// CONSTRAINTS. One thread at a time.
+#include "session/session_constraints.h"
+
+#include "exec/referential/referential.h"
+
+typedef struct InternalPlan {
+    Scope *scope; /* the text's tree */
+    PlannedStatement plan;
+} InternalPlan;
+
+struct InternalPlans {
+    Session *session;
+    Scope *scope;
+    uint64_t catalog_version;
+    StrMap *by_text; /* InternalPlan */
+    StatementPlanner planner;
+};
+
+static void free_plan(void *plan)
+{
+    session_plan_free(plan);
+}
+
+void session_forget_internal_plans(Session *session)
+{
+    InternalPlans *plans = session->internal_plans;
+
+    if (plans == NULL)
+        return;
+    scope_reset(plans->scope);
+    plans->by_text = NULL;
+}
+
+/* Plans of another version of the catalog are of no use. */
+static void forget_stale(InternalPlans *plans)
+{
+    uint64_t version = catalog_version(plans->session->catalog);
+
+    if (plans->by_text && plans->catalog_version == version)
+        return;
+    session_forget_internal_plans(plans->session);
+    plans->by_text = strmap_new(plans->scope);
+    plans->catalog_version = version;
+}
+
+static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, uint32_t count,
+                        InternalPlan **out)
+{
+    Status st = OK;
+    Session *session = plans->session;
+    InternalPlan *made = scope_new(plans->scope, InternalPlan);
+    SqlType *types = scope_new_array(plans->scope, SqlType, count + 1);
+    AstList parsed;
+    Oid role = session->role;
+
+    if (session->search_path_stale)
+        session_check_names(session);
+    memcpy(types, params, count * sizeof *types);
+    text = str_copy(plans->scope, text);
+    TRY(sql_parse(&session->ctx, plans->scope, text, &parsed));
+    const AstNode *body = ((const AstStatement *)parsed.items[0])->body;
+    session->role = OID_ROLE_POSTGRES; /* constraints see what the user may not */
+    TRY(session_plan(session, body, text, &types, &count, &made->plan));
+    scope_defer(plans->scope, free_plan, &made->plan);
+    strmap_put(plans->by_text, text, made);
+    *out = made;
+done:
+    session->role = role;
+    return st;
+}
+
+static Status plan_internal(void *arg, Ctx *ctx, Str text, const SqlType *params,
+                            uint32_t params_count, const PlannedStatement **out)
+{
+    Status st = OK;
+    InternalPlans *plans = arg;
+    InternalPlan *plan;
+
+    ASSERT(ctx == &plans->session->ctx);
+    forget_stale(plans);
+    plan = strmap_get(plans->by_text, text);
+    if (plan == NULL)
+        TRY(make_plan(plans, text, params, params_count, &plan));
+    TRY(session_lock_tables(plans->session, &plan->plan));
+    *out = &plan->plan;
+done:
+    return st;
+}
+
+const StatementPlanner *session_planner(Session *session)
+{
+    InternalPlans *plans = session->internal_plans;
+
+    if (plans == NULL) {
+        plans = session->internal_plans = scope_new(session->scope, InternalPlans);
+        plans->session = session;
+        plans->scope = scope_open(session->scope, "internal plans");
+        plans->planner = (StatementPlanner){plan_internal, plans};
+    }
+    return &plans->planner;
+}
+
+// --- deferred constraints -----------------------------------------------------------------------
+
+bool session_has_deferred(const Session *session)
+{
+    return session->txn && session->deferred && deferred_keys_pending(session->deferred);
+}
+
+static Status check(Session *session, Oid key)
+{
+    Status st = OK;
+    Scope *scope = scope_open(session->scope, "deferred constraints");
+    const Snapshot *snapshot;
+    ExecEnv env;
+
+    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    session_exec_env(session, snapshot, NULL, 0, &env);
+    st = deferred_keys_check(&session->ctx, scope, &env, key);
+    if (st == OK)
+        txn_statement_end(session->txn);
+    else
+        txn_statement_abort(session->txn);
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* The commit cannot be undone and run again: a lock is waited for in place. */
+Status session_check_deferred(Session *session)
+{
+    Status st = OK;
+    WorkerPool *pool = session->node->pool;
+
+    while (session_has_deferred(session)) {
+        st = check(session, 0);
+        if (st != STATUS_LOCK_WAIT && st != STATUS_RETRY)
+            break;
+        error_clear(&session->ctx);
+        if (st == STATUS_RETRY)
+            continue;
+        exec_pool_wait_begin(pool);
+        st = txn_wait_here(&session->ctx, session->txn,
+                           session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+        exec_pool_wait_end(pool);
+        if (st != OK)
+            break;
+    }
+    return st;
+}
+
+typedef struct KeySearch {
+    Str name;
+    Oid schema; /* 0: any */
+    const ForeignKey *found;
+} KeySearch;
+
+static bool find_key(void *arg, const Object *object)
+{
+    KeySearch *search = arg;
+    const Table *table = (const Table *)object;
+
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
+        if (str_equal(table->foreign_keys[i].name, search->name) &&
+            (search->schema == 0 || search->schema == object->schema))
+            search->found = &table->foreign_keys[i];
+    }
+    return search->found == NULL;
+}
+
+static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred)
+{
+    Status st = OK;
+    KeySearch search = {.name = ref->name.name};
+
+    if (ref->name.schema.ptr) {
+        const Schema *schema = catalog_schema(session->catalog, ref->name.schema);
+        if (schema == NULL)
+            FAIL(&session->ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
+                 (int)ref->name.schema.len, ref->name.schema.ptr);
+        search.schema = schema->object.oid;
+    }
+    catalog_each(session->catalog, OBJECT_TABLE, find_key, &search);
+    if (search.found == NULL)
+        FAIL(&session->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" does not exist",
+             (int)search.name.len, search.name.ptr);
+    if (!search.found->deferrable)
+        FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "constraint \"%.*s\" is not deferrable",
+             (int)search.name.len, search.name.ptr);
+    deferred_keys_set(session->deferred, search.found->oid, is_deferred);
+    if (!is_deferred)
+        TRY(check(session, search.found->oid));
+done:
+    return st;
+}
+
+Status session_set_constraints(Session *session, const AstSetConstraints *ast)
+{
+    Status st = OK;
+
+    if (session->block == BLOCK_NONE) {
+        session_notice(session, NOTICE_WARNING, "25P01",
+                       "SET CONSTRAINTS can only be used in transaction blocks");
+        return OK;
+    }
+    TRY(session_txn_ensure(session));
+    if (ast->constraints.count == 0) {
+        deferred_keys_set(session->deferred, 0, ast->deferred);
+        return ast->deferred ? OK : check(session, 0);
+    }
+    for (uint32_t i = 0; i < ast->constraints.count; i++)
+        TRY(set_one(session, (const AstTableRef *)ast->constraints.items[i], ast->deferred));
+done:
+    return st;
+}

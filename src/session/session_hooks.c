@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What SQL functions and value formats ask of the session: sequences, settings, names of catalog
+// objects. Called on the session's thread, or on a worker's while the session waits for the query:
+// the catalog handle is only read then, and what is changed (currval) is under the sequence mutex.
+#include "session/session_int.h"
+#include "session/session_types.h"
+
+#include "catalog/acl.h"
+#include "catalog/sequence.h"
+#include "catalog/system_views.h"
+#include "commands/introspect/describe.h"
+#include "sql/ident.h"
+#include "txn/lock.h"
+
+static Status find_sequence(Session *session, Ctx *ctx, Oid oid, const Sequence **out)
+{
+    const Object *object = catalog_by_oid(session->catalog, oid);
+
+    if (object == NULL)
+        return error_raise(ctx, E_UNDEFINED_TABLE, "could not open relation with OID %u", oid);
+    if (object->kind != OBJECT_SEQUENCE)
+        return error_raise(ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a sequence",
+                           (int)object->name.len, object->name.ptr);
+    *out = (const Sequence *)object;
+    return OK;
+}
+
+/* One of the privileges will do. An identity column's sequence serves who may insert there. */
+static Status check_sequence(const Session *session, Ctx *ctx, const Sequence *sequence,
+                             uint32_t privileges)
+{
+    const Catalog *catalog = session->catalog;
+    const Object *table =
+        sequence->owned_by_table ? catalog_by_oid(catalog, sequence->owned_by_table) : NULL;
+
+    if (acl_privileges(catalog, session->role, &sequence->object) & privileges)
+        return OK;
+    if (table && table->kind == OBJECT_TABLE && (privileges & ACL_USAGE) &&
+        (acl_privileges(catalog, session->role, table) & ACL_INSERT)) {
+        const Table *owner = (const Table *)table;
+        for (uint32_t i = 0; i < owner->columns_count; i++) {
+            if (owner->columns[i].sequence == sequence->object.oid &&
+                owner->columns[i].generated != GENERATED_NONE)
+                return OK;
+        }
+    }
+    return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for sequence %.*s",
+                       (int)sequence->object.name.len, sequence->object.name.ptr);
+}
+
+static void remember_value(Session *session, Oid oid, int64_t value)
+{
+    mutex_lock(&session->sequence_mutex);
+    int64_t *slot = u64map_get(session->sequence_values, oid);
+    if (slot == NULL) {
+        slot = scope_new(session->scope, int64_t);
+        u64map_put(session->sequence_values, oid, slot);
+    }
+    *slot = value;
+    session->last_sequence = oid;
+    mutex_unlock(&session->sequence_mutex);
+}
+
+static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
+{
+    Status st = OK;
+    Session *session = arg;
+    const Sequence *sequence = NULL;
+
+    if (session->read_only || (session->txn && txn_read_only(session->txn)))
+        FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
+    TRY(find_sequence(session, ctx, oid, &sequence));
+    TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
+    TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
+    remember_value(session, oid, *out);
+done:
+    return st;
+}
+
+static Status current_value(Session *session, Ctx *ctx, Oid oid, const Sequence *sequence,
+                            int64_t *out)
+{
+    mutex_lock(&session->sequence_mutex);
+    const int64_t *slot = u64map_get(session->sequence_values, oid);
+    if (slot)
+        *out = *slot;
+    mutex_unlock(&session->sequence_mutex);
+    if (slot)
+        return OK;
+    return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                       "currval of sequence \"%.*s\" is not yet defined in this session",
+                       (int)sequence->object.name.len, sequence->object.name.ptr);
+}
+
+static Status hook_sequence_current(void *arg, Ctx *ctx, Oid oid, int64_t *out)
+{
+    Status st = OK;
+    Session *session = arg;
+    const Sequence *sequence = NULL;
+
+    TRY(find_sequence(session, ctx, oid, &sequence));
+    TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_SELECT));
+    TRY(current_value(session, ctx, oid, sequence, out));
+done:
+    return st;
+}
+
+static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, bool is_called)
+{
+    Status st = OK;
+    Session *session = arg;
+    const Sequence *sequence = NULL;
+
+    TRY(find_sequence(session, ctx, oid, &sequence));
+    TRY(check_sequence(session, ctx, sequence, ACL_UPDATE));
+    TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));
+    if (is_called)
+        remember_value(session, oid, value);
+done:
+    return st;
+}
+
+static Status hook_last_value(void *arg, Ctx *ctx, int64_t *out)
+{
+    Session *session = arg;
+    const Object *sequence =
+        session->last_sequence ? catalog_by_oid(session->catalog, session->last_sequence) : NULL;
+
+    if (sequence == NULL)
+        return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                           "lastval is not yet defined in this session");
+    return current_value(session, ctx, session->last_sequence, (const Sequence *)sequence, out);
+}
+
+static Status hook_setting_get(void *arg, Ctx *ctx, Scope *scope, Str name, bool missing_ok,
+                               Str *out, bool *found)
+{
+    const char *value = session_setting(arg, scope, name);
+
+    *found = value != NULL;
+    if (value)
+        *out = str_from(value);
+    else if (!missing_ok)
+        return error_raise(ctx, E_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%.*s\"",
+                           (int)name.len, name.ptr);
+    return OK;
+}
+
+static Status hook_setting_set(void *arg, Ctx *ctx, Str name, Str value, bool local)
+{
+    Session *session = arg;
+    Status st = session_set(session, name, value, local);
+
+    if (ctx != &session->ctx)
+        error_adopt(ctx, &session->ctx);
+    return st;
+}
+
+static Status hook_catalog_text(void *arg, Ctx *ctx, Scope *scope, const char *what,
+                                const Datum *args, uint32_t args_count, Str *out, bool *is_null)
+{
+    Session *session = arg;
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    return describe_text(ctx, scope, &env, what, args, args_count, out, is_null);
+}
+
+/* pg_reload_conf() and its like; *handled false: another function. */
+static Status control_server(Session *session, Ctx *ctx, const char *what, const Datum *args,
+                             int64_t *out, bool *handled)
+{
+    Status st = OK;
+    const NodeControl *control = &session->node->control;
+    bool reload = strcmp(what, "pg_reload_conf") == 0;
+    bool rotate = strcmp(what, "pg_rotate_logfile") == 0;
+    bool terminate = strcmp(what, "pg_terminate_backend") == 0;
+    bool reset = strcmp(what, "pg_stat_statements_reset") == 0;
+
+    *handled = reload || rotate || terminate || reset || strcmp(what, "pg_cancel_backend") == 0;
+    if (!*handled)
+        return OK;
+    if (reset)
+        return statement_stats_reset(ctx, session);
+    if (!reload && !rotate) {
+        TRY(activity_may_stop(ctx, session, args[0].int32, terminate));
+        *out = control->stop && control->stop(control->arg, args[0].int32, terminate);
+        if (!*out)
+            session_notice(session, NOTICE_WARNING, "01000",
+                           "PID %d is not a PostgreSQL backend process", args[0].int32);
+        goto done;
+    }
+    if (!acl_is_superuser(session->catalog, session->role))
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", what);
+    if (reload)
+        *out = control->reload && control->reload(control->arg);
+    else
+        *out = control->rotate_log && control->rotate_log(control->arg);
+done:
+    return st;
+}
+
+static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const Datum *args,
+                                  uint32_t args_count, int64_t *out, bool *is_null)
+{
+    Session *session = arg;
+    BindEnv env;
+    bool handled;
+    Status st = control_server(session, ctx, what, args, out, &handled);
+
+    if (st != OK || handled) {
+        *is_null = false;
+        return st;
+    }
+    if (strncmp(what, "txid_current", 12) == 0) {
+        *is_null = session->txn == NULL;
+        *out = *is_null ? 0 : (int64_t)txn_id(session->txn);
+        return OK;
+    }
+    session_bind_env(session, &env, NULL, 0);
+    return describe_number(ctx, &env, session->node->storage, what, args, args_count, out, is_null);
+}
+
+static uint32_t hook_blocking_pids(void *arg, int32_t pid, int32_t *out, uint32_t max)
+{
+    const Session *session = arg;
+    return lock_blockers(txn_manager_locks(atomic_load(&session->node->txns)), pid, out, max);
+}
+
+static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *what,
+                               const Datum *args, Datum **out, uint32_t *count)
+{
+    if (strcmp(what, "pg_lock_status") == 0)
+        return session_lock_rows(arg, scope, out, count);
+    if (strcmp(what, "pg_prepared_xact") == 0)
+        return session_prepared_rows(arg, scope, out, count);
+    return activity_rows(ctx, scope, arg, &args[0], out, count);
+}
+
+static void hook_waits(void *arg, bool begins)
+{
+    const Session *session = arg;
+
+    if (begins)
+        exec_pool_wait_begin(session->node->pool);
+    else
+        exec_pool_wait_end(session->node->pool);
+}
+
+const SessionHooks session_hooks = {
+    .sequence_next = hook_sequence_next,
+    .sequence_current = hook_sequence_current,
+    .sequence_set = hook_sequence_set,
+    .last_value = hook_last_value,
+    .setting_get = hook_setting_get,
+    .setting_set = hook_setting_set,
+    .catalog_text = hook_catalog_text,
+    .catalog_number = hook_catalog_number,
+    .blocking_pids = hook_blocking_pids,
+    .status_rows = hook_status_rows,
+    .write_view = session_write_view,
+    .advisory = session_advisory,
+    .waits = hook_waits,
+};
+
+static const SystemView *find_system_view(const AstName *name)
+{
+    return system_view_find(name->schema.len ? name->schema : STR("pg_catalog"), name->name);
+}
+
+static Status input_class(Session *session, Ctx *ctx, const AstName *name, int64_t *out)
+{
+    const SystemView *view = find_system_view(name);
+    const Object *object = view ? NULL : session_find_relation(session, name);
+
+    if (view == NULL && object == NULL) {
+        if (name->schema.len && catalog_schema(session->catalog, name->schema) == NULL)
+            return error_raise(ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
+                               (int)name->schema.len, name->schema.ptr);
+        return error_raise(ctx, E_UNDEFINED_TABLE, "relation \"%.*s%s%.*s\" does not exist",
+                           (int)name->schema.len, name->schema.len ? name->schema.ptr : "",
+                           name->schema.len ? "." : "", (int)name->name.len, name->name.ptr);
+    }
+    *out = view ? view->oid : object->oid;
+    return OK;
+}
+
+/* 'pg_class'::regclass and its like. */
+static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "reg input");
+    AstName name;
+    uint32_t count;
+    const char *what = NULL;
+
+    if (type == OID_REGPROCEDURE || type == OID_REGOPER || type == OID_REGOPERATOR) {
+        st = session_function_input(ctx, type, text, out);
+        goto done;
+    }
+    TRY(ident_parse_name(ctx, scope, text, &name));
+    *out = -1;
+    if (type == OID_REGCLASS) {
+        TRY(input_class(session, ctx, &name, out));
+    } else if (type == OID_REGNAMESPACE) {
+        const Schema *schema = catalog_schema(session->catalog, name.name);
+        what = "schema";
+        *out = schema ? (int64_t)schema->object.oid : -1;
+    } else if (type == OID_REGROLE) {
+        const Role *role = catalog_role(session->catalog, name.name);
+        what = "role";
+        *out = role ? (int64_t)role->object.oid : -1;
+    } else {
+        const FuncInfo *const *funcs = func_overloads(name.name, &count);
+        what = "function";
+        if (count > 1)
+            FAIL(ctx, E_AMBIGUOUS_FUNCTION, "more than one function named \"%.*s\"", (int)text.len,
+                 text.ptr);
+        *out = count ? (int64_t)funcs[0]->oid : -1;
+    }
+    if (*out < 0)
+        FAIL(ctx,
+             type == OID_REGNAMESPACE ? E_INVALID_SCHEMA_NAME
+             : what && what[0] == 'f' ? E_UNDEFINED_FUNCTION
+                                      : E_UNDEFINED_OBJECT,
+             "%s \"%.*s\" does not exist", what, (int)text.len, text.ptr);
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status session_reg_input(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out)
+{
+    if (type_is_user(type))
+        return session_enum_input(arg, ctx, type, text, out);
+    if (type == OID_REGTYPE)
+        return session_type_input(arg, ctx, text, out);
+    return input_name(arg, ctx, type, text, out);
+}
+
+static void append_class(Session *session, const Object *object, StrBuf *out)
+{
+    AstName name = {.name = object->name};
+    const Object *schema = catalog_by_oid(session->catalog, object->schema);
+
+    if (schema && session_find_relation(session, &name) != object) {
+        ident_append(out, schema->name);
+        strbuf_append_char(out, '.');
+    }
+    ident_append(out, object->name);
+}
+
+static bool append_system_view(Oid oid, StrBuf *out)
+{
+    const SystemView *view = system_view_by_oid(oid);
+
+    if (view == NULL)
+        return false;
+    if (strcmp(view->schema, "pg_catalog") != 0) {
+        ident_append(out, str_from(view->schema));
+        strbuf_append_char(out, '.');
+    }
+    ident_append(out, str_from(view->name));
+    return true;
+}
+
+bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
+{
+    Session *session = arg;
+    const Object *object;
+
+    if (value == 0 && !type_is_user(type)) {
+        strbuf_append_char(out, '-');
+        return true;
+    }
+    if (type_is_user(type))
+        return session_enum_output(session, type, value, out);
+    if (type == OID_REGTYPE) {
+        BindEnv env;
+        object = session->catalog ? catalog_by_oid(session->catalog, (Oid)value) : NULL;
+        if (type_info((Oid)value) == NULL && (object == NULL || object->kind != OBJECT_TYPE))
+            return false;
+        Scope *scope = scope_open(NULL, "reg output");
+        session_bind_env(session, &env, NULL, 0);
+        strbuf_append_c(out, sql_type_format(&env, scope, sql_type((Oid)value)));
+        scope_close(scope);
+        return true;
+    }
+    if (type == OID_REGPROC || type == OID_REGPROCEDURE || type == OID_REGOPER ||
+        type == OID_REGOPERATOR)
+        return session_function_output(type, (Oid)value, out);
+    object = session->catalog ? catalog_by_oid(session->catalog, (Oid)value) : NULL;
+    if (object == NULL)
+        return type == OID_REGCLASS && append_system_view((Oid)value, out);
+    if (type == OID_REGCLASS)
+        append_class(session, object, out);
+    else
+        ident_append(out, object->name);
+    return true;
+}

@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this room share: the session and its request. session.c holds the state
+// machine, session_run.c runs one statement; the README has the others. One thread at a time.
+#ifndef DBASPOT_API_SESSION_INT_H
+#define DBASPOT_API_SESSION_INT_H
+
+#include "base/map.h"
+#include "commands/ddl.h"
+#include "os/thread.h"
+#include "session/node_state.h"
+#include "session/result_store.h"
+#include "session/session_locks.h"
+#include "sql/parse/parse.h"
+#include "sql/sql.h"
+
+typedef enum Block {
+    BLOCK_NONE,     /* each statement commits by itself */
+    BLOCK_IMPLICIT, /* several statements of one request */
+    BLOCK_EXPLICIT, /* BEGIN */
+    BLOCK_FAILED,   /* only ROLLBACK gets out */
+} Block;
+
+/* A statement known by a name (the unnamed one: empty). */
+typedef struct Prepared {
+    uint32_t refs; /* its name, portals, what runs */
+    Scope *scope;  /* all of it, but for the plan's own scope */
+    Str name;
+    Str text;                      /* the whole text: AST locations point into it */
+    const AstStatement *statement; /* NULL: an empty query */
+    SqlType *params;
+    uint32_t params_count;
+    PlannedStatement plan;    /* plan.scope NULL: not planned (yet), or a utility */
+    struct PointQuery *point; /* the plan made ready, if it looks a row up by its key */
+    bool point_known;         /* it has been looked whether it does */
+    /* The transaction that has the plan's table locks, and since which txn_releases. */
+    uint64_t locked_txn, locked_at;
+    bool from_sql; /* PREPARE: EXECUTE finds it */
+    int64_t made_us;
+    uint64_t text_hash; /* of the statement, 0: not needed yet */
+} Prepared;
+
+typedef struct Savepoint Savepoint;
+
+/* What DECLARE makes of a portal. */
+typedef struct Cursor {
+    Str statement; /* the DECLARE's text */
+    bool hold;
+    bool scroll;
+    bool kept; /* of a transaction that has committed: lives as long as the session */
+    int64_t created_us;
+    const Savepoint
+        *savepoint; /* the innermost one at DECLARE: a rollback to it closes the cursor */
+} Cursor;
+
+typedef struct Portal {
+    Scope *scope;
+    Str name;
+    Prepared *prepared; /* a reference */
+    Datum *params;
+    uint32_t params_count;
+    ResultStore *rows; /* NULL until a row limit was given */
+    uint64_t row_at; /* how many have been fetched; of a cursor: where it stands, 1 the first row */
+    bool complete;   /* all rows are in the store */
+    bool done;       /* run to its end */
+    Cursor *cursor;  /* NULL: Bind's */
+} Portal;
+
+typedef enum RunPhase {
+    RUN_PREPARE, /* bind, plan */
+    RUN_EXECUTE,
+    RUN_COPY, /* COPY FROM STDIN is between pieces */
+    RUN_FINISH,
+} RunPhase;
+
+typedef enum RunAnswer { RUN_OK, RUN_FAILED, RUN_POOL, RUN_WAIT, RUN_COPY_IN } RunAnswer;
+
+/* The statement that is being run. */
+typedef struct Run {
+    Scope *scope;
+    RunPhase phase;
+    Str text;
+    const AstNode *ast;
+    Prepared *prepared; /* whose plan is run; NULL: `plan` */
+    Prepared *held;     /* a reference to what `ast` and `text` belong to; may be NULL */
+    PlannedStatement plan;
+    bool has_plan;
+    const Datum *params;
+    uint32_t params_count;
+    Portal *portal;   /* row limits; NULL: none */
+    Portal *declared; /* the cursor that is being made; the run's until it stands */
+    uint64_t rows_max;
+    uint64_t rows;
+    bool columns_sent, rows_sent;
+    bool is_done;      /* but for its commit */
+    bool want_columns; /* the simple protocol describes rows by itself */
+    struct CopyIn *copy_in;
+    bool suspended; /* the row limit was reached */
+    char tag[96];   /* empty: the command's own */
+} Run;
+
+typedef enum RequestKind {
+    REQUEST_NONE,
+    REQUEST_QUERY,
+    REQUEST_PARSE,
+    REQUEST_BIND,
+    REQUEST_EXECUTE,
+    REQUEST_SYNC,
+    REQUEST_PREPARED, /* of the C API */
+    REQUEST_LOST,     /* its transaction was run again in vain */
+} RequestKind;
+
+typedef struct Request {
+    RequestKind kind;
+    Scope *scope;
+    bool parsed, running;
+    Str text;
+    AstList statements;
+    uint32_t at;
+    bool committing; /* the transaction has been committed, the log is awaited */
+    bool lost;       /* the transaction is to be run again */
+    Str name;        /* statement or portal */
+    Oid *types;
+    uint32_t types_count;
+    uint64_t rows_max;
+    Prepared *prepared; /* REQUEST_PREPARED: the caller's */
+    const Datum *params;
+    Run run; /* the last member: all zero unless `running`, so that it is cleared once only */
+} Request;
+
+struct Savepoint {
+    Savepoint *outer;
+    Str name;
+    TxnSavepoint mark;
+    /* As they were when it was made; NULL: not changed since, or an inner one has them. */
+    Settings *settings;
+    Settings *settings_after;
+};
+
+struct Session {
+    Node *node;
+    Scope *scope;
+    Ctx ctx;
+    SessionOptions options;
+    SessionInfo info;
+    _Atomic uint64_t random_state; /* random()'s */
+    Settings *settings;
+    Settings *settings_initial; /* what RESET goes back to; NULL: the node's */
+    Settings *settings_before;  /* what ROLLBACK goes back to */
+    Settings *settings_after;   /* what COMMIT leaves: with SET, without SET LOCAL */
+    TypeIoContext io;
+    Oid database, role; /* whose privileges statements have */
+    Oid session_role;   /* SET SESSION AUTHORIZATION's */
+    Oid login_role;     /* who has proved to be who */
+    char user[NAME_BYTES_MAX + 1], session_user[NAME_BYTES_MAX + 1]; /* info's */
+    Oid *search_path;
+    uint32_t search_path_count;
+    uint64_t search_path_version;
+    char schema_name[NAME_BYTES_MAX]; /* info.schema */
+    bool search_path_stale;           /* or the role: names may mean other things */
+    Oid planned_role;                 /* whom the prepared statements' plans are for */
+    PlannerSettings planner_settings; /* … and how they were made */
+    Activity *activity;
+    ExecProgress progress;
+    AdvisoryLocks *advisory; /* those that outlast a transaction */
+    Block block;
+    Txn *txn;
+    Scope *txn_scope;
+    TempCatalog *temp;
+    Catalog *catalog; /* of the transaction, or of the request when there is none */
+    Savepoint *savepoints;
+    struct DeferredKeys *deferred; /* of the transaction */
+    struct InternalPlans *internal_plans;
+    Isolation isolation;
+    bool read_only, deferrable;
+
+    StrMap *prepared, *portals;
+    StatementTally tally; /* statement_stats.h */
+    Request request;
+    StrBuf failed;           /* the text of the request that has failed last */
+    U64Map *sequence_values; /* currval: oid -> int64_t* */
+    Oid last_sequence;
+    Mutex sequence_mutex; /* guards the two above: nextval may run on workers */
+    DurableWaiter durable;
+    bool leads_flushes;
+    _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed */
+    _Atomic uint32_t durable_wakes; /* on their way: the session must not go before they are done */
+    _Atomic bool cancel;
+    _Atomic(CancelReason) cancel_reason;
+    _Atomic int64_t statement_deadline_ns, transaction_deadline_ns; /* INT64_MAX: none */
+    _Atomic int64_t lock_deadline_ns; /* INT64_MAX: none, or no wait */
+    bool waits_for_lock;
+    struct Replay *replay;           /* session_replay.h */
+    uint32_t careful, careful_left;  /* session_concurrency.h: transactions that lock as they go */
+    int64_t now_ns, now_us;          /* for the next statement; 0: ask the clocks. us: since 2000 */
+    int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
+    StrBuf slow_plan;
+};
+
+/* Without a full barrier, which each statement would pay for several times. */
+static inline void session_set_deadline(_Atomic int64_t *deadline, int64_t ns)
+{
+    atomic_store_explicit(deadline, ns, memory_order_release);
+}
+
+/* session_txn.c */
+Status session_txn_ensure(Session *session);
+/* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
+Status session_txn_commit(Session *session, bool *waits);
+void session_txn_abort(Session *session);
+/* After a failed statement: an explicit block is marked failed, everything else rolled back. */
+void session_txn_fail(Session *session);
+RunAnswer session_transaction_statement(Session *session, const AstTransaction *statement);
+Catalog *session_catalog(Session *session);
+
+/* session_plan.c */
+void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count);
+/* Binds and optimises; `out` has a scope of its own. */
+Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
+                    uint32_t *params_count, PlannedStatement *out);
+void session_plan_free(PlannedStatement *plan);
+bool session_is_planned(AstKind kind);
+/* After SET: plans that were made for another search path or role are made anew. */
+void session_check_names(Session *session);
+void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
+                      uint32_t params_count, ExecEnv *out);
+/* By search path or schema; NULL if there is none (no error is raised). */
+const Object *session_find_relation(Session *session, const AstName *name);
+
+/* session_run.c */
+/* STATUS_LOCK_WAIT when one must be waited for. */
+Status session_lock_tables(Session *session, const PlannedStatement *plan);
+/* Whether the transaction has the locks that its last run of the statement took. */
+static inline bool session_has_locks(const Prepared *prepared, const Txn *txn)
+{
+    return prepared->locked_txn == txn_id(txn) && prepared->locked_at == txn_releases(txn);
+}
+static inline void session_note_locks(Prepared *prepared, const Txn *txn)
+{
+    prepared->locked_txn = txn_id(txn);
+    prepared->locked_at = txn_releases(txn);
+}
+RunAnswer session_run(Session *session, Run *run, bool on_pool);
+void session_run_free(Run *run);
+RunAnswer session_answer(Session *session, Status status);
+/* 25P02 if the statement may not run in a failed transaction. */
+Status session_check_failed(Session *session, const AstNode *ast);
+
+/* session_utility.c: statements that need no plan. */
+RunAnswer session_utility(Session *session, Run *run, bool on_pool);
+bool session_utility_is_quick(AstKind kind);
+Status session_check_no_block(Session *session, const AstNode *ast);
+Status session_set(Session *session, Str name, Str value, bool local);
+void session_apply_settings(Session *session);
+/* A role the session may become; E_INVALID_PARAMETER_VALUE, E_INSUFFICIENT_PRIVILEGE. */
+Status session_check_role(Session *session, SettingId id, Str name);
+/* The names in the settings become the session's roles. */
+void session_apply_role(Session *session);
+/* What RESET goes back to. */
+const Settings *session_initial_settings(const Session *session);
+Status session_set_modes(Session *session, const AstSet *ast);
+/* ROLLBACK TO and RELEASE of a savepoint. */
+void session_settings_rollback(Session *session, Savepoint *savepoint);
+void session_settings_release(Session *session, Savepoint *savepoint);
+
+/* session_prepared.c */
+Prepared *session_prepared_find(Session *session, Str name);
+Status session_prepared_add(Session *session, Prepared *prepared);
+Status session_prepare_text(Session *session, Str name, Str text, const Oid *types, uint32_t count);
+/* Parses, binds and plans a statement that is known by its pointer alone; give it back with
+   session_prepared_unref. */
+Status session_prepare_handle(Session *session, Str text, Prepared **out);
+/* Runs it, and commits if no block is open. `params`: its parameters, of its types; they and it
+   stay until the request ends. REQUIRES: prepared->statement. */
+void session_start_prepared(Session *session, Prepared *prepared, const Datum *params);
+Prepared *session_prepared_ref(Prepared *prepared);
+void session_prepared_unref(Prepared *prepared);
+void session_portal_free(Portal *portal);
+/* They end with their transaction, but for kept cursors; `all`: these too. */
+void session_close_portals(Session *session, bool all);
+Portal *session_portal_new(Session *session, Str name, Prepared *prepared);
+/* The statement inside the PREPARE or DECLARE that is run, as a prepared one of its own. */
+Status session_prepare_inner(Session *session, const Run *run, Str name, const SqlType *params,
+                             uint32_t params_count, Prepared **out);
+Status session_execute_statement(Session *session, Run *run);
+Status session_prepare_statement(Session *session, Run *run);
+
+/* session_views.c, session_copy.c */
+Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer);
+RunAnswer session_copy(Session *session, Run *run);
+RunAnswer session_copy_continue(Session *session, Run *run);
+void session_copy_free(Run *run);
+
+/* session_hooks.c */
+extern const SessionHooks session_hooks;
+
+void session_notice(Session *session, NoticeLevel level, const char *sqlstate, const char *format,
+                    ...) PRINTF_LIKE(4, 5);
+
+#endif

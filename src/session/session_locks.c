@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Locks as SQL asks for them by functions: pg_advisory_lock() and its family, and the rows of
+// pg_locks. Called on the thread that runs the statement, which may block.
+#include "session/session_int.h"
+
+#include "txn/lock.h"
+#include "txn/prepared.h"
+
+static Status take(Session *session, Ctx *ctx, const AdvisoryRequest *request, bool *out)
+{
+    WorkerPool *pool = session->node->pool;
+
+    if (request->wait)
+        exec_pool_wait_begin(pool);
+    Status st = advisory_lock(ctx, session->advisory, session->txn, request, out);
+    if (request->wait)
+        exec_pool_wait_end(pool);
+    return st;
+}
+
+/* The name says it all: pg_[try_]advisory_[xact_]lock[_shared], pg_advisory_unlock…. */
+Status session_advisory(void *arg, Ctx *ctx, const char *function, uint64_t key, bool pair,
+                        bool *out)
+{
+    Session *session = arg;
+    AdvisoryRequest request = {
+        .key = {session->database, (uint32_t)(key >> 32), (uint32_t)key, pair},
+        .shared = strstr(function, "_shared") != NULL,
+        .transaction = strstr(function, "_xact_") != NULL,
+        .wait = strstr(function, "_try_") == NULL,
+        .deadline_ns = session_deadline_of(session, SETTING_LOCK_TIMEOUT),
+    };
+
+    *out = true;
+    if (strcmp(function, "pg_advisory_unlock_all") == 0) {
+        advisory_unlock_all(session->advisory);
+        return OK;
+    }
+    if (strstr(function, "_unlock") == NULL)
+        return take(session, ctx, &request, out);
+    *out = advisory_unlock(session->advisory, &request.key, request.shared);
+    if (!*out)
+        session_notice(
+            session, NOTICE_WARNING, "01000", "you don't own a lock of type %s",
+            lock_mode_name(LOCK_ADVISORY, request.shared ? ADVISORY_SHARED : ADVISORY_EXCLUSIVE));
+    return OK;
+}
+
+/* --- pg_locks -------------------------------------------------------------------------------- */
+
+/* The columns of pg_lock_status. */
+enum {
+    COLUMN_TYPE,
+    COLUMN_DATABASE,
+    COLUMN_RELATION,
+    COLUMN_CLASS = 7,
+    COLUMN_OBJECT,
+    COLUMN_SUB_OBJECT,
+    COLUMN_VIRTUAL_TRANSACTION,
+    COLUMN_PID,
+    COLUMN_MODE,
+    COLUMN_GRANTED,
+    COLUMN_FAST,
+    COLUMN_WAIT_START,
+    COLUMNS_COUNT,
+};
+
+typedef struct RelationSearch {
+    RelationId id;
+    const Object *found;
+} RelationSearch;
+
+static bool find_relation(void *arg, const Object *object)
+{
+    RelationSearch *search = arg;
+    const Table *table = (const Table *)object;
+
+    if (table->relation_id == search->id)
+        search->found = object;
+    for (uint32_t i = 0; i < table->indexes_count && search->found == NULL; i++) {
+        if (table->indexes[i]->relation_id == search->id)
+            search->found = &table->indexes[i]->object;
+    }
+    return search->found == NULL;
+}
+
+/* The table or index that is locked; its rows are known by the number storage has for it. */
+static const Object *locked_object(const Session *session, const LockTag *tag)
+{
+    RelationSearch search = {.id = tag->object};
+
+    if (tag->kind == LOCK_TABLE)
+        return catalog_by_oid(session->catalog, tag->object);
+    catalog_each(session->catalog, OBJECT_TABLE, find_relation, &search);
+    return search.found;
+}
+
+static Datum text_datum(const char *text)
+{
+    return (Datum){.string = strview_make(text, strlen(text))};
+}
+
+static void put_what(const Session *session, const LockTag *tag, Datum *row)
+{
+    AdvisoryKey key;
+
+    row[COLUMN_TYPE] = text_datum(lock_kind_name(tag->kind));
+    if (tag->kind == LOCK_ADVISORY) {
+        advisory_key_decode(tag->key, &key);
+        row[COLUMN_DATABASE] = (Datum){.int64 = tag->object};
+        row[COLUMN_CLASS] = (Datum){.int64 = key.high};
+        row[COLUMN_OBJECT] = (Datum){.int64 = key.low};
+        row[COLUMN_SUB_OBJECT] = (Datum){.int16 = key.pair ? 2 : 1};
+        return;
+    }
+    const Object *object = locked_object(session, tag);
+    if (object)
+        row[COLUMN_DATABASE] = (Datum){.int64 = object->database};
+    if (object || tag->kind == LOCK_TABLE)
+        row[COLUMN_RELATION] = (Datum){.int64 = object ? object->oid : tag->object};
+}
+
+Status session_lock_rows(Session *session, Scope *scope, Datum **out, uint32_t *count)
+{
+    LockRow *locks;
+
+    lock_list(txn_manager_locks(atomic_load(&session->node->txns)), scope, &locks, count);
+    *out = scope_new_array(scope, Datum, (size_t)*count * COLUMNS_COUNT + 1);
+    for (uint32_t i = 0; i < *count; i++) {
+        const LockRow *lock = &locks[i];
+        Datum *row = *out + (size_t)i * COLUMNS_COUNT;
+        for (uint32_t k = 0; k < COLUMNS_COUNT; k++)
+            row[k].is_null = true;
+        put_what(session, &lock->tag, row);
+        row[COLUMN_VIRTUAL_TRANSACTION] =
+            text_datum(scope_printf(scope, "%d/%llu", lock->pid, (unsigned long long)lock->owner));
+        row[COLUMN_PID] = (Datum){.is_null = lock->pid == 0, .int32 = lock->pid};
+        row[COLUMN_MODE] = text_datum(lock_mode_name(lock->tag.kind, lock->mode));
+        row[COLUMN_GRANTED] = (Datum){.boolean = lock->granted};
+        row[COLUMN_FAST] = (Datum){.boolean = false};
+        if (!lock->granted)
+            row[COLUMN_WAIT_START] = (Datum){.int64 = lock->wait_start_us - EPOCH_2000_US};
+    }
+    return OK;
+}
+
+/* --- pg_prepared_xacts ----------------------------------------------------------------------- */
+
+Status session_prepared_rows(Session *session, Scope *scope, Datum **out, uint32_t *count)
+{
+    PreparedInfo *all;
+
+    txn_list_prepared(atomic_load(&session->node->txns), scope, &all, count);
+    *out = scope_new_array(scope, Datum, (size_t)*count * 5 + 1);
+    for (uint32_t i = 0; i < *count; i++) {
+        Datum *row = *out + (size_t)i * 5;
+        row[0] = (Datum){.int64 = (uint32_t)all[i].transaction}; /* xid has 32 bits */
+        row[1] = (Datum){.string = strview_make(all[i].name.ptr, all[i].name.len)};
+        row[2] = (Datum){.int64 = all[i].prepared_us - EPOCH_2000_US};
+        row[3] = (Datum){.int64 = all[i].owner};
+        row[4] = (Datum){.int64 = all[i].database};
+    }
+    return OK;
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binding and planning for a session: what the binder may look at, the search path resolved to
+// schemas, the executor's surroundings. One thread at a time.
+#include "session/session_constraints.h"
+#include "session/session_int.h"
+
+#include "catalog/acl.h"
+#include "sql/ident.h"
+
+#define SEARCH_PATH_MAX 64
+
+bool session_is_planned(AstKind kind)
+{
+    return kind == AST_SELECT || kind == AST_INSERT || kind == AST_UPDATE || kind == AST_DELETE ||
+           kind == AST_MERGE;
+}
+
+static void add_schema(Session *session, Oid oid)
+{
+    for (uint32_t i = 0; i < session->search_path_count; i++) {
+        if (session->search_path[i] == oid)
+            return;
+    }
+    if (session->search_path_count < SEARCH_PATH_MAX)
+        session->search_path[session->search_path_count++] = oid;
+}
+
+/* The path outlives the transaction that it was resolved in, and with it the catalog's names. */
+static void keep_current_schema(Session *session, Str name)
+{
+    ASSERT(name.len <= sizeof session->schema_name);
+    memcpy(session->schema_name, name.ptr, name.len);
+    session->info.schema = (Str){session->schema_name, name.len};
+}
+
+/* What is temporary is looked at first, then pg_catalog, unless the path names them. A schema that
+   the role may not use is passed over. */
+static void resolve_search_path(Session *session)
+{
+    Scope *scope = scope_open(session->scope, "search path");
+    Str list = settings_string(session->settings, SETTING_SEARCH_PATH);
+    Str rest = list;
+    Str name;
+    bool names_catalog = false;
+    bool names_temp = false;
+    Oid temp = catalog_temp_schema(session->catalog);
+
+    if (session->search_path == NULL)
+        session->search_path = scope_new_array(session->scope, Oid, SEARCH_PATH_MAX);
+    while (ident_next(scope, &rest, &name)) {
+        names_catalog = names_catalog || str_is(name, "pg_catalog");
+        names_temp = names_temp || str_is(name, "pg_temp");
+    }
+    session->search_path_count = 0;
+    session->info.schema = (Str){0};
+    if (temp && !names_temp)
+        add_schema(session, temp);
+    if (!names_catalog)
+        add_schema(session, OID_SCHEMA_PG_CATALOG);
+    for (rest = list; ident_next(scope, &rest, &name);) {
+        if (str_is(name, "$user"))
+            name = session->info.user;
+        const Schema *schema = catalog_schema(session->catalog, name);
+        if (schema == NULL ||
+            !(acl_privileges(session->catalog, session->role, &schema->object) & ACL_USAGE))
+            continue;
+        add_schema(session, schema->object.oid);
+        if (session->info.schema.ptr == NULL)
+            keep_current_schema(session, schema->object.name);
+    }
+    session->info.search_path = list;
+    session->info.temp_schema = temp;
+    session->search_path_version = catalog_version(session->catalog);
+    session->search_path_stale = false;
+    scope_close(scope);
+}
+
+static PlannerSettings planner_settings(const Session *session)
+{
+    const Settings *settings = session->settings;
+
+    return (PlannerSettings){.join_collapse_limit =
+                                 (uint32_t)settings_int(settings, SETTING_JOIN_COLLAPSE_LIMIT),
+                             .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
+}
+
+void session_check_names(Session *session)
+{
+    Oid path[SEARCH_PATH_MAX];
+    uint32_t count = session->search_path_count;
+    uint32_t at = 0;
+    Str name;
+    void *prepared;
+
+    if (count)
+        memcpy(path, session->search_path, count * sizeof *path);
+    resolve_search_path(session);
+    PlannerSettings settings = planner_settings(session);
+    if (session->planned_role == session->role && session->search_path_count == count &&
+        settings.join_collapse_limit == session->planner_settings.join_collapse_limit &&
+        settings.as_written == session->planner_settings.as_written &&
+        (count == 0 || memcmp(path, session->search_path, count * sizeof *path) == 0))
+        return;
+    session->planned_role = session->role;
+    session->planner_settings = settings;
+    while (strmap_next(session->prepared, &at, &name, &prepared))
+        ((Prepared *)prepared)->plan.catalog_version = 0;
+}
+
+void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count)
+{
+    if (session->search_path_stale)
+        session_check_names(session);
+    else if (session->info.schema.ptr == NULL ||
+             session->search_path_version != catalog_version(session->catalog))
+        resolve_search_path(session);
+    *env = (BindEnv){
+        .catalog = session->catalog,
+        .database = session->database,
+        .role = session->role,
+        .search_path = session->search_path,
+        .search_path_count = session->search_path_count,
+        .io = &session->io,
+        .session = &session->info,
+        .params = params,
+        .params_count = params_count,
+        .params_cap = params_count,
+        .planner = planner_settings(session),
+    };
+}
+
+Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
+                    uint32_t *params_count, PlannedStatement *out)
+{
+    Status st = OK;
+    BindEnv env;
+
+    *out = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
+    catalog_pin(session->catalog, out->scope);
+    session_bind_env(session, &env, *params, *params_count);
+    env.text = text;
+    TRY(sql_bind(&session->ctx, out->scope, &env, ast, out));
+    TRY(sql_optimise(&session->ctx, out->scope, &env, session->node->storage, out));
+    out->catalog_version = catalog_version(session->catalog);
+    *params = out->params;
+    *params_count = out->params_count;
+done:
+    if (st != OK) {
+        session_plan_free(out);
+    }
+    return st;
+}
+
+void session_plan_free(PlannedStatement *plan)
+{
+    scope_close(plan->scope);
+    *plan = (PlannedStatement){0};
+}
+
+/* One operator may not take so much that others have nothing, whatever the setting says. */
+static size_t work_mem(const Session *session)
+{
+    size_t wanted = (size_t)settings_int(session->settings, SETTING_WORK_MEM);
+
+    return MIN(wanted, memory_pool_share(storage_pool(session->node->storage)));
+}
+
+void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
+                      uint32_t params_count, ExecEnv *out)
+{
+    int64_t threads = settings_int(session->settings, SETTING_QUERY_THREADS);
+
+    *out = (ExecEnv){
+        .txn = session->txn,
+        .snapshot = snapshot,
+        .catalog = session->catalog,
+        .params = params,
+        .params_count = params_count,
+        .io = &session->io,
+        .session = &session->info,
+        .pool = session->node->pool,
+        .threads = threads ? (uint32_t)threads : session->node->threads,
+        .work_mem = work_mem(session),
+        .memory = storage_pool(session->node->storage),
+        .temp_dir = session->node->temp_dir,
+        .temp_files = storage_files(session->node->storage),
+        .outside = storage_outside_files(session->node->storage),
+        .planner = session_planner(session),
+        .deferred = session->deferred,
+    };
+}
+
+const Object *session_find_relation(Session *session, const AstName *name)
+{
+    const Object *object = NULL;
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    if (name->schema.ptr) {
+        const Schema *schema = catalog_schema(session->catalog, name->schema);
+        return schema ? catalog_relation(session->catalog, schema->object.oid, name->name) : NULL;
+    }
+    for (uint32_t i = 0; object == NULL && i < env.search_path_count; i++)
+        object = catalog_relation(session->catalog, env.search_path[i], name->name);
+    return object;
+}

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See session_replay.h. The transaction keeps its locks while it begins anew, so the row that it
+// lost by is its own the next time. What cannot be done twice (settings, cursors, COPY, functions
+// that change something outside the transaction) makes it one that is not run again.
+#include "session/session_replay.h"
+
+#include "session/session_concurrency.h"
+
+#include "base/hash.h"
+#include "exec/referential/referential.h"
+#include "types/compare.h"
+
+/* Of a transaction. */
+#define STATEMENTS_MAX 1000u
+#define ROWS_MAX       10000u
+#define BYTES_MAX      ((size_t)1 << 20)
+/* Each time another row or another reader may be in the way. */
+#define ATTEMPTS_MAX   20u
+
+/* A statement, and what the client knows of it. */
+typedef struct Told {
+    struct Told *next;
+    Prepared *prepared; /* a reference; NULL: `text` */
+    Str text;
+    const Datum *params;
+    uint64_t seen;
+} Told;
+
+struct Replay {
+    Told *first, *last;
+    uint32_t count, attempts;
+    size_t bytes;
+    bool is_hopeless;    /* something cannot be done twice */
+    bool differs;        /* the client would see another result */
+    bool at_commit;      /* it is the commit that has failed */
+    uint64_t rows, seen; /* of the statement under way */
+    Str message;         /* of the error that is held back */
+};
+
+void replay_begin(Session *session)
+{
+    session->replay = scope_new(session->scope, Replay);
+}
+
+void replay_forget_rows(Session *session)
+{
+    session->replay->rows = 0;
+    session->replay->seen = 0;
+}
+
+bool replay_is_repeating(const Session *session)
+{
+    return session->replay->attempts > 0;
+}
+
+bool replay_is_wanted(const Session *session)
+{
+    if (session->txn == NULL || session->replay->is_hopeless || txn_read_only(session->txn))
+        return false;
+    return (txn_isolation(session->txn) != ISOLATION_READ_COMMITTED &&
+            settings_bool(session->settings, SETTING_RETRY)) ||
+           (session->block == BLOCK_NONE &&
+            (txn_is_optimist(session->txn) || replay_is_repeating(session)));
+}
+
+void replay_note_rows(Session *session, const Batch *batch, uint32_t columns_count)
+{
+    Replay *replay = session->replay;
+
+    replay->rows += batch->rows_count;
+    if (!replay_is_wanted(session) || replay->rows > ROWS_MAX)
+        return;
+    uint64_t hashes[BATCH_ROWS_MAX];
+    for (uint32_t i = 0; i < columns_count; i++)
+        vector_hash(&batch->columns[i], batch->rows_count, hashes, i > 0);
+    for (uint32_t row = 0; columns_count && row < batch->rows_count; row++)
+        replay->seen = hash_combine(replay->seen, hashes[row]);
+}
+
+// --- what can be done twice --------------------------------------------------------------------
+
+static bool may_repeat_function(const FuncInfo *info)
+{
+    static const char *const HARMLESS[] = {"nextval", "random", "gen_random_uuid",
+                                           "clock_timestamp", "timeofday"};
+
+    if (info == NULL || info->volatility != VOLATILE)
+        return true;
+    for (size_t i = 0; i < ARRAY_COUNT(HARMLESS); i++) {
+        if (strcmp(info->name, HARMLESS[i]) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void search_plan(const Plan *plan, bool *once);
+
+static bool search_node(void *arg, Expr *expr)
+{
+    bool *once = arg;
+
+    if (expr->kind == EXPR_SUBQUERY)
+        search_plan(expr->subquery.plan, once);
+    else if (expr->kind == EXPR_FUNC || expr->kind == EXPR_NULLIF || expr->kind == EXPR_ANY)
+        *once |= !may_repeat_function(expr->func.info);
+    return !*once;
+}
+
+static void search_expr(void *arg, Expr **expr)
+{
+    expr_walk(*expr, search_node, arg);
+}
+
+static void search_plan(const Plan *plan, bool *once)
+{
+    if (plan == NULL || *once)
+        return;
+    plan_each_expr((Plan *)plan, search_expr, once);
+    search_plan(plan->children[0], once);
+    search_plan(plan->children[1], once);
+}
+
+static bool may_repeat(const Run *run)
+{
+    const PlannedStatement *plan = run->prepared ? &run->prepared->plan : &run->plan;
+    bool once = !session_is_planned(run->ast->kind) || run->rows_max || run->declared ||
+                (run->portal && (run->portal->rows || run->portal->cursor));
+
+    if (!once)
+        search_plan(plan->plan, &once);
+    return !once;
+}
+
+// --- keeping -----------------------------------------------------------------------------------
+
+static uint64_t outcome(const Session *session, const Run *run)
+{
+    return hash_combine(hash_combine(session->replay->seen, session->replay->rows), run->rows);
+}
+
+static const Datum *copy_params(Scope *scope, const Run *run, size_t *bytes)
+{
+    Datum *params = scope_new_array(scope, Datum, run->params_count + 1);
+
+    for (uint32_t i = 0; i < run->params_count; i++) {
+        params[i] = datum_copy(scope, &run->params[i]);
+        *bytes += sizeof(Datum);
+        if (!params[i].is_null && type_phys(params[i].type) == PHYS_STRING)
+            *bytes += params[i].string.len;
+    }
+    return params;
+}
+
+void replay_note_statement(Session *session)
+{
+    Replay *replay = session->replay;
+    const Run *run = &session->request.run;
+
+    if (ast_is(run->ast, AST_TRANSACTION))
+        return;
+    if (!replay_is_wanted(session)) { /* what comes later cannot be repeated without this one */
+        replay->is_hopeless = session->txn != NULL;
+        return;
+    }
+    if (!may_repeat(run) || replay->rows > ROWS_MAX || replay->count >= STATEMENTS_MAX ||
+        replay->bytes > BYTES_MAX) {
+        replay->is_hopeless = true;
+        return;
+    }
+    Told *told = scope_new(session->txn_scope, Told);
+    if (run->held) {
+        told->prepared = session_prepared_ref(run->held);
+        told->params = copy_params(session->txn_scope, run, &replay->bytes);
+    } else {
+        const Request *request = &session->request;
+        const AstStatement *statement =
+            (const AstStatement *)request->statements.items[request->at];
+        told->text = str_copy(session->txn_scope,
+                              str_make(request->text.ptr + statement->start, statement->length));
+        replay->bytes += statement->length;
+    }
+    told->seen = outcome(session, run);
+    *(replay->last ? &replay->last->next : &replay->first) = told;
+    replay->last = told;
+    replay->count++;
+}
+
+void replay_end(Session *session)
+{
+    for (Told *told = session->replay->first; told; told = told->next)
+        session_prepared_unref(told->prepared);
+    *session->replay = (Replay){0};
+}
+
+// --- running again -----------------------------------------------------------------------------
+
+bool replay_is_possible(Session *session, bool at_commit)
+{
+    Replay *replay = session->replay;
+    const Error *error = &session->ctx.error;
+
+    if (error->status != E_SERIALIZATION_FAILURE || !replay_is_wanted(session) ||
+        session->savepoints || replay->attempts >= ATTEMPTS_MAX || atomic_load(&session->cancel))
+        return false;
+    replay->at_commit = at_commit;
+    replay->message = str_copy(session->txn_scope, str_from(error->message));
+    error_clear(&session->ctx);
+    concurrency_note_lost(session);
+    return true;
+}
+
+/* A lock is waited for right here. */
+static Status run_to_end(Session *session, Run *run)
+{
+    WorkerPool *pool = session->node->pool;
+    RunAnswer answer = session_run(session, run, true);
+
+    while (answer == RUN_WAIT) {
+        exec_pool_wait_begin(pool);
+        Status st = txn_wait_here(&session->ctx, session->txn,
+                                  session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+        exec_pool_wait_end(pool);
+        if (st != OK)
+            return st;
+        answer = session_run(session, run, true);
+    }
+    ASSERT(answer == RUN_OK || answer == RUN_FAILED);
+    return answer == RUN_OK ? OK : session->ctx.error.status;
+}
+
+static Status repeat(Session *session, const Told *told)
+{
+    Status st = OK;
+    AstList statements;
+    Run run = {.scope = scope_open(session->scope, "repeated statement"), .text = told->text};
+
+    if (told->prepared) {
+        run.text = told->prepared->text;
+        run.ast = told->prepared->statement->body;
+        run.prepared = told->prepared;
+        run.params = told->params;
+        run.params_count = told->prepared->params_count;
+    } else {
+        Scope *scope = session->request.scope; /* the run's own is emptied as it goes */
+        TRY(sql_parse_lazily(&session->ctx, scope, run.text, &statements));
+        run.ast = ((const AstStatement *)statements.items[0])->body;
+    }
+    TRY(run_to_end(session, &run));
+    session->replay->differs = outcome(session, &run) != told->seen;
+    if (session->replay->differs)
+        FAIL(&session->ctx, E_SERIALIZATION_FAILURE, "%.*s", (int)session->replay->message.len,
+             session->replay->message.ptr);
+done:
+    session_run_free(&run);
+    return st;
+}
+
+static Status repeat_all(Session *session)
+{
+    Status st = OK;
+
+    session->replay->attempts++;
+    txn_restart(session->txn);
+    session->deferred = deferred_keys_new(session->txn_scope);
+    catalog_refresh(session->catalog);
+    for (const Told *told = session->replay->first; told; told = told->next)
+        TRY(repeat(session, told));
+done:
+    return st;
+}
+
+Status replay_run(Session *session)
+{
+    SessionSink sink = session->options.sink;
+    bool again;
+    Status st;
+
+    session->options.sink = (SessionSink){0};
+    do {
+        st = repeat_all(session);
+        /* Lost to somebody else meanwhile, unless the client would see another result. */
+        again = st != OK && !session->replay->differs &&
+                replay_is_possible(session, session->replay->at_commit);
+    } while (again);
+    session->options.sink = sink;
+    if (st != OK && session->replay->at_commit)
+        session_txn_abort(session);
+    return st;
+}

@@ -1,0 +1,436 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Running one statement: plan it (or take the prepared plan), lock its tables, run it at a
+// snapshot; undo and run again after a lock wait or when a newer row was met. Nothing is sent
+// before it is sure to stand: the executor holds back what a re-run would repeat. One thread at a
+// time.
+#include "exec/point.h"
+#include "session/session_concurrency.h"
+#include "session/session_cursor.h"
+#include "session/session_past.h"
+#include "session/session_replay.h"
+#include "session/session_text.h"
+#include "types/numeric.h"
+
+#include "base/memory.h"
+
+#include <stdio.h>
+
+RunAnswer session_answer(Session *session, Status status)
+{
+    if (status == OK)
+        return RUN_OK;
+    if (status == STATUS_TO_POOL)
+        return RUN_POOL;
+    if (status == STATUS_LOCK_WAIT) {
+        error_clear(&session->ctx);
+        session->waits_for_lock = true;
+        session_lock_wait_begin(session);
+        return RUN_WAIT;
+    }
+    return RUN_FAILED;
+}
+
+static bool may_run_when_failed(const AstNode *ast)
+{
+    if (!ast_is(ast, AST_TRANSACTION))
+        return false;
+    AstTransactionKind kind = ((const AstTransaction *)ast)->kind;
+    return kind == AST_TX_COMMIT || kind == AST_TX_ROLLBACK || kind == AST_TX_ROLLBACK_TO ||
+           kind == AST_TX_PREPARE;
+}
+
+Status session_check_failed(Session *session, const AstNode *ast)
+{
+    if (session->block != BLOCK_FAILED || may_run_when_failed(ast))
+        return OK;
+    return error_raise(&session->ctx, E_IN_FAILED_TRANSACTION,
+                       "current transaction is aborted, commands ignored until end of transaction "
+                       "block");
+}
+
+static bool same_columns(const PlannedStatement *a, const PlannedStatement *b)
+{
+    if (a->result_columns_count != b->result_columns_count)
+        return false;
+    for (uint32_t i = 0; i < a->result_columns_count; i++) {
+        const PlanColumn *x = &a->result_columns[i];
+        const PlanColumn *y = &b->result_columns[i];
+        if (x->type.oid != y->type.oid || x->type.typmod != y->type.typmod ||
+            strcmp(x->name, y->name) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* The parameters stay as they were: what is bound already has their types. */
+static Status plan_again(Session *session, Prepared *prepared)
+{
+    Status st = OK;
+    SqlType *params = prepared->params;
+    uint32_t params_count = prepared->params_count;
+    PlannedStatement plan;
+
+    TRY(session_plan(session, prepared->statement->body, prepared->text, &params, &params_count,
+                     &plan));
+    if (prepared->plan.scope && !same_columns(&prepared->plan, &plan)) {
+        session_plan_free(&plan);
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "cached plan must not change result type");
+    }
+    session_plan_free(&prepared->plan);
+    prepared->plan = plan;
+    prepared->point_known = false;
+    prepared->locked_txn = 0;
+done:
+    return st;
+}
+
+/* The plan of a prepared statement, made anew when an object it depends on has changed. */
+static Status take_plan(Session *session, Run *run)
+{
+    Status st = OK;
+    Prepared *prepared = run->prepared;
+    SqlType *params = NULL;
+    uint32_t params_count = 0;
+
+    if (run->has_plan)
+        goto done;
+    if (prepared == NULL) {
+        TRY(session_plan(session, run->ast, run->text, &params, &params_count, &run->plan));
+        run->has_plan = true;
+        if (run->plan.params_count)
+            FAIL(&session->ctx, E_UNDEFINED_PARAMETER, "there is no parameter $%u",
+                 run->plan.params_count);
+        goto done;
+    }
+    if (session->search_path_stale)
+        session_check_names(session);
+    if (prepared->plan.scope && prepared->plan.catalog_version == catalog_version(session->catalog))
+        goto done;
+    TRY(plan_again(session, prepared));
+done:
+    return st;
+}
+
+static const PlannedStatement *run_plan(const Run *run)
+{
+    return run->prepared ? &run->prepared->plan : &run->plan;
+}
+
+static void drop_plan(Run *run)
+{
+    if (run->has_plan)
+        session_plan_free(&run->plan);
+    run->has_plan = false;
+}
+
+void session_run_free(Run *run)
+{
+    session_copy_free(run);
+    drop_plan(run);
+    session_portal_free(run->declared);
+    session_prepared_unref(run->held);
+    scope_close(run->scope);
+    *run = (Run){0};
+}
+
+Status session_lock_tables(Session *session, const PlannedStatement *plan)
+{
+    Status st = OK;
+    TxnVerdict verdict = TXN_GRANTED;
+
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
+                           false, &verdict));
+        if (verdict != TXN_GRANTED)
+            return STATUS_LOCK_WAIT;
+    }
+done:
+    return st;
+}
+
+static Status lock_tables(Session *session, const Run *run)
+{
+    Status st = OK;
+    Prepared *prepared = run->prepared;
+
+    if (prepared && session_has_locks(prepared, session->txn))
+        return OK;
+    TRY(session_lock_tables(session, run_plan(run)));
+    if (prepared)
+        session_note_locks(prepared, session->txn);
+done:
+    return st;
+}
+
+/* Plans, locks, and plans again if the objects changed while the locks were waited for. */
+static Status plan_and_lock(Session *session, Run *run)
+{
+    Status st = OK;
+    uint64_t version;
+
+    do {
+        TRY(take_plan(session, run));
+        TRY(lock_tables(session, run));
+        version = run_plan(run)->catalog_version;
+        catalog_refresh(session->catalog);
+        if (run->prepared == NULL && version != catalog_version(session->catalog))
+            drop_plan(run);
+    } while (version != catalog_version(session->catalog));
+done:
+    return st;
+}
+
+typedef struct RunSink {
+    Session *session;
+    Run *run;
+    const PlannedStatement *plan;
+} RunSink;
+
+static Status send_columns(RunSink *sink, Ctx *ctx)
+{
+    SessionSink *out = &sink->session->options.sink;
+
+    if (sink->run->columns_sent || !sink->run->want_columns || out->columns == NULL)
+        return OK;
+    sink->run->columns_sent = true;
+    return out->columns(out->arg, ctx, sink->plan);
+}
+
+static Status send_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    RunSink *sink = arg;
+    SessionSink *out = &sink->session->options.sink;
+    Status st = send_columns(sink, ctx);
+
+    replay_note_rows(sink->session, batch, sink->plan->result_columns_count);
+    sink->run->rows_sent = true;
+    if (st == OK && out->batch)
+        st = out->batch(out->arg, ctx, batch, sink->plan->result_columns_count);
+    return st;
+}
+
+/* Keeps a copy for a portal that is fetched in parts. */
+static Status keep_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    RunSink *sink = arg;
+
+    return result_store_add(ctx, sink->run->portal->rows, batch, sink->plan->result_columns_count);
+}
+
+/* Sends up to rows_max kept rows; *suspended if more may be left. */
+static Status send_kept(Session *session, Run *run, bool *suspended)
+{
+    Status st = OK;
+    Portal *portal = run->portal;
+    RunSink sink = {session, run, run_plan(run)};
+    uint64_t left = run->rows_max ? run->rows_max : UINT64_MAX;
+
+    while (left && portal->row_at < result_store_rows(portal->rows)) {
+        Batch part;
+        TRY(result_store_read(&session->ctx, run->scope, portal->rows, portal->row_at, &part));
+        part.rows_count = (uint32_t)MIN(left, part.rows_count);
+        TRY(send_batch(&sink, &session->ctx, &part));
+        run->rows += part.rows_count;
+        left -= part.rows_count;
+        portal->row_at += part.rows_count;
+    }
+    *suspended = left == 0;
+done:
+    return st;
+}
+
+static bool returns_rows(const Run *run)
+{
+    return run->ast->kind == AST_SELECT || run_plan(run)->result_columns_count > 0;
+}
+
+/* NULL: the plan is more than a look-up by key. */
+static PointQuery *find_point(Run *run)
+{
+    Prepared *prepared = run->prepared;
+
+    if (prepared == NULL)
+        return point_query_new(run->scope, &run->plan);
+    if (!prepared->point_known)
+        prepared->point = point_query_new(prepared->plan.scope, &prepared->plan);
+    prepared->point_known = true;
+    return prepared->point;
+}
+
+static Status run_point(Session *session, Run *run, PointQuery *point, const Snapshot *snapshot,
+                        RunSink *sink)
+{
+    Status st = OK;
+    Batch found;
+
+    TRY(point_query_look(&session->ctx, run->scope, point, snapshot, run->params, &found));
+    run->rows = found.rows_count;
+    if (found.rows_count)
+        TRY(send_batch(sink, &session->ctx, &found));
+done:
+    return st;
+}
+
+static Status run_pipelines(Session *session, Run *run, const Snapshot *snapshot,
+                            const ExecSink *sink)
+{
+    const PlannedStatement *plan = run_plan(run);
+    ExecEnv env;
+
+    session_exec_env(session, snapshot, run->params, run->params_count, &env);
+    env.counters = session_count_plan(session, plan);
+    env.progress = &session->progress;
+    atomic_store_explicit(&session->progress.done, 0, memory_order_relaxed);
+    atomic_store_explicit(&session->progress.whole, 0, memory_order_relaxed);
+    Status st = exec_run(&session->ctx, run->scope, plan, &env, sink, &run->rows);
+    if (st == OK && env.counters)
+        session_keep_plan(session, plan, env.counters);
+    return st;
+}
+
+static Status execute_once(Session *session, Run *run)
+{
+    Status st = OK;
+    const PlannedStatement *plan = run_plan(run);
+    const Snapshot *snapshot = NULL;
+    RunSink sink = {session, run, plan};
+    bool keeps = run->portal && run->portal->rows;
+    ExecSink exec_sink = {.batch = keeps ? keep_batch : send_batch, .arg = &sink};
+    bool durable_read =
+        plan->reads_only && session->block != BLOCK_EXPLICIT && !txn_has_written(session->txn);
+    PointQuery *point;
+
+    if (!plan->reads_only && txn_read_only(session->txn) && run->ast->kind != AST_SELECT)
+        FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
+             ast_command_tag(run->ast));
+    TRY(session_past_check(session, plan));
+    concurrency_choose(session);
+    TRY(txn_statement_begin(&session->ctx, session->txn, durable_read, &snapshot));
+    scope_reset(run->scope);
+    replay_forget_rows(session);
+    run->rows_sent = false;
+    advisory_mark(session->advisory);
+    point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(run);
+    st = point ? run_point(session, run, point, snapshot, &sink)
+               : run_pipelines(session, run, snapshot, &exec_sink);
+    if (st == OK && returns_rows(run) && !keeps)
+        st = send_columns(&sink, &session->ctx);
+    if (st == OK)
+        txn_statement_end(session->txn);
+    else
+        txn_statement_abort(session->txn);
+    if (st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL)
+        advisory_undo(session->advisory);
+done:
+    return st;
+}
+
+static Status execute(Session *session, Run *run)
+{
+    Status st = OK;
+    bool suspended = false;
+    Portal *portal = run->portal;
+
+    if (portal && portal->done) {
+        if (!returns_rows(run))
+            FAIL(&session->ctx, E_NOT_IN_PREREQUISITE_STATE, "portal \"%.*s\" cannot be run",
+                 (int)portal->name.len, portal->name.ptr);
+        run->rows = 0; /* all have been fetched */
+    } else if (portal && (run->rows_max || portal->rows)) {
+        if (!portal->complete) {
+            /* Anew: a run that was given up may have left rows. */
+            portal->rows = result_store_new(
+                portal->scope, storage_files(session->node->storage), session->node->temp_dir,
+                (size_t)settings_int(session->settings, SETTING_WORK_MEM));
+            TRY(execute_once(session, run));
+            portal->complete = true;
+        }
+        if (run->declared) {
+            TRY(session_cursor_ready(session, run));
+        } else if (returns_rows(run)) {
+            run->rows = 0;
+            TRY(send_kept(session, run, &suspended));
+        }
+    } else {
+        TRY(execute_once(session, run));
+        if (portal)
+            portal->done = true;
+    }
+    run->suspended = suspended;
+done:
+    return st;
+}
+
+static char *tag_append(char *at, const char *text)
+{
+    size_t bytes = strlen(text);
+
+    memcpy(at, text, bytes);
+    return at + bytes;
+}
+
+static void make_tag(Run *run)
+{
+    const char *command = ast_command_tag(run->ast);
+
+    if (run->tag[0])
+        return;
+    if (!session_is_planned(run->ast->kind)) {
+        snprintf(run->tag, sizeof run->tag, "%s", command);
+        return;
+    }
+    /* Without printf, which would be a noticeable part of a short statement. */
+    char *at = tag_append(run->tag, command);
+    at = tag_append(at, run->ast->kind == AST_INSERT ? " 0 " : " ");
+    at[int64_format(at, (int64_t)run->rows)] = '\0';
+}
+
+static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
+{
+    Status st = OK;
+
+    if (run->phase == RUN_PREPARE) {
+        TRY(session_txn_ensure(session));
+        TRY(take_plan(session, run));
+        run->phase = RUN_EXECUTE;
+    }
+    if (!on_pool && !run_plan(run)->is_short)
+        return RUN_POOL;
+    do {
+        error_clear(&session->ctx);
+        TRY(plan_and_lock(session, run));
+        st = execute(session, run);
+    } while (st == STATUS_RETRY);
+done:
+    return session_answer(session, st);
+}
+
+RunAnswer session_run(Session *session, Run *run, bool on_pool)
+{
+    RunAnswer answer;
+
+    session->waits_for_lock = false;
+    session_lock_wait_end(session);
+    if (ctx_check_cancel(&session->ctx) != OK)
+        return RUN_FAILED;
+    if (run->phase == RUN_PREPARE && session_check_failed(session, run->ast) != OK)
+        return RUN_FAILED;
+    if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_EXECUTE)) {
+        if (session_execute_statement(session, run) != OK)
+            return RUN_FAILED;
+    }
+    if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_DECLARE_CURSOR)) {
+        if (session_declare_cursor(session, run) != OK)
+            return RUN_FAILED;
+    }
+    if (run->phase == RUN_COPY)
+        answer = on_pool ? session_copy_continue(session, run) : RUN_POOL;
+    else if (session_is_planned(run->ast->kind))
+        answer = run_planned(session, run, on_pool);
+    else
+        answer = session_utility(session, run, on_pool);
+    if (answer == RUN_OK)
+        make_tag(run);
+    return answer;
+}

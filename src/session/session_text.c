@@ -1,0 +1,349 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Results that are text made here: SHOW's value and EXPLAIN's lines, one text column. One thread at
+// a time.
+#include "session/session_text.h"
+#include "session/explain/explain_tree.h"
+
+#include "os/clock.h"
+
+#include <stdio.h>
+
+#define EXPLAIN_COLUMN "QUERY PLAN"
+
+/* A statement without a plan whose result is one text column. */
+static void text_statement(Scope *scope, const char *column, PlannedStatement *out)
+{
+    *out = (PlannedStatement){.result_columns_count = 1};
+    out->result_columns = scope_new(scope, PlanColumn);
+    out->result_columns[0] = (PlanColumn){.type = sql_type(OID_TEXT), .name = column};
+    out->result_tables = scope_new(scope, Oid);
+    out->result_attnums = scope_new(scope, int16_t);
+}
+
+/* The columns of another statement, as they are now. */
+static void describe_as(Session *session, Prepared *prepared, const PlannedStatement *target)
+{
+    Scope *scope = prepared->scope;
+    uint32_t count = target->result_columns_count;
+
+    if (count == 0)
+        return;
+    PlannedStatement *plan = &prepared->plan;
+    *plan = (PlannedStatement){.scope = scope_open(session->scope, "plan"),
+                               .result_columns_count = count,
+                               .returns_rows = true};
+    plan->result_columns = scope_new_array(scope, PlanColumn, count);
+    plan->result_tables = scope_new_array(scope, Oid, count);
+    plan->result_attnums = scope_new_array(scope, int16_t, count);
+    for (uint32_t i = 0; i < count; i++) {
+        plan->result_columns[i] = target->result_columns[i];
+        plan->result_columns[i].name = scope_strdup(scope, target->result_columns[i].name);
+    }
+}
+
+/* EXECUTE and FETCH give the columns of what they name; if there is none, running them says so. */
+static void describe_named(Session *session, Prepared *prepared)
+{
+    const AstNode *ast = prepared->statement->body;
+    const Prepared *target = NULL;
+
+    if (ast->kind == AST_EXECUTE) {
+        target = strmap_get(session->prepared, ((const AstExecute *)ast)->name);
+    } else if (!((const AstFetch *)ast)->move) {
+        const Portal *portal = strmap_get(session->portals, ((const AstFetch *)ast)->cursor);
+        target = portal ? portal->prepared : NULL;
+    }
+    if (target)
+        describe_as(session, prepared, &target->plan);
+}
+
+/* The parameters of a DECLARE are those of its query. */
+static Status describe_declare(Session *session, Prepared *prepared)
+{
+    const AstDeclareCursor *ast = (const AstDeclareCursor *)prepared->statement->body;
+    PlannedStatement plan;
+    Status st = session_plan(session, ast->query, prepared->text, &prepared->params,
+                             &prepared->params_count, &plan);
+
+    if (st != OK)
+        return st;
+    SqlType *params = scope_new_array(prepared->scope, SqlType, MAX(prepared->params_count, 1));
+    for (uint32_t i = 0; i < prepared->params_count; i++)
+        params[i] = prepared->params[i];
+    prepared->params = params;
+    session_plan_free(&plan);
+    return OK;
+}
+
+Status session_describe_utility(Session *session, Prepared *prepared)
+{
+    const AstNode *ast = prepared->statement->body;
+    const char *column = EXPLAIN_COLUMN;
+
+    if (ast->kind == AST_SHOW) {
+        SettingId id = setting_find(((const AstShow *)ast)->name);
+        column = id == SETTINGS_COUNT ? "setting" : setting_info(id)->name;
+    } else if (ast->kind == AST_EXECUTE || ast->kind == AST_FETCH) {
+        describe_named(session, prepared);
+        return OK;
+    } else if (ast->kind == AST_DECLARE_CURSOR) {
+        return describe_declare(session, prepared);
+    } else if (ast->kind != AST_EXPLAIN) {
+        return OK;
+    }
+    text_statement(prepared->scope, column, &prepared->plan);
+    prepared->plan.scope = scope_open(session->scope, "plan");
+    return OK;
+}
+
+Status session_send_text(Session *session, const char *column, const Str *lines, uint32_t count)
+{
+    Status st = OK;
+    Scope *scope = session->request.scope;
+    const SessionSink *sink = &session->options.sink;
+    const Run *run = &session->request.run;
+    PlannedStatement statement;
+
+    text_statement(scope, column, &statement);
+    if (sink->columns && run->want_columns)
+        TRY(sink->columns(sink->arg, &session->ctx, &statement));
+    for (uint32_t first = 0; sink->batch && first < count; first += BATCH_ROWS_MAX) {
+        uint32_t rows = MIN(count - first, BATCH_ROWS_MAX);
+        Vector texts;
+        vector_init_flat(&texts, scope, sql_type(OID_TEXT), rows);
+        for (uint32_t i = 0; i < rows; i++)
+            vector_flat(&texts, StrView)[i] =
+                strview_make(lines[first + i].ptr, lines[first + i].len);
+        Batch batch = {.rows_count = rows, .columns_count = 1, .columns = &texts};
+        TRY(sink->batch(sink->arg, &session->ctx, &batch, 1));
+    }
+done:
+    return st;
+}
+
+typedef struct ExplainFormat {
+    const char *name;
+    void (*write)(StrBuf *out, const ExplainTree *tree); /* NULL: the text itself */
+} ExplainFormat;
+
+static const ExplainFormat explain_formats[] = {
+    {"text", NULL},
+    {"json", explain_json},
+    {"dot", explain_dot},
+    {"html", explain_html},
+};
+
+typedef struct ExplainOptions {
+    bool analyze;
+    bool costs;
+    bool summary; /* times below the plan */
+    const ExplainFormat *format;
+} ExplainOptions;
+
+static Status read_format(Session *session, const AstOption *option, const ExplainFormat **out)
+{
+    Str name;
+    Status st = ast_option_string(&session->ctx, session->request.scope, option, &name);
+
+    if (st != OK)
+        return st;
+    for (uint32_t i = 0; i < ARRAY_COUNT(explain_formats); i++) {
+        *out = &explain_formats[i];
+        if (str_equal_nocase(name, str_from((*out)->name)))
+            return OK;
+    }
+    st = error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                     "EXPLAIN format \"%.*s\" is not supported", (int)name.len, name.ptr);
+    error_hint(&session->ctx, "The formats are text, json, dot and html.");
+    return st;
+}
+
+static Status read_options(Session *session, const AstExplain *ast, ExplainOptions *out)
+{
+    static const char *const accepted[] = {"verbose", "buffers", "timing", "settings", "wal"};
+    Status st = OK;
+    bool summary_given = false;
+
+    *out = (ExplainOptions){.costs = true, .format = explain_formats};
+    for (uint32_t i = 0; i < ast->options.count; i++) {
+        const AstOption *option = (const AstOption *)ast->options.items[i];
+        bool ignored;
+        bool known = false;
+        if (str_is(option->name, "analyze")) {
+            TRY(ast_option_bool(&session->ctx, option, &out->analyze));
+            continue;
+        }
+        if (str_is(option->name, "costs")) {
+            TRY(ast_option_bool(&session->ctx, option, &out->costs));
+            continue;
+        }
+        if (str_is(option->name, "summary")) {
+            TRY(ast_option_bool(&session->ctx, option, &out->summary));
+            summary_given = true;
+            continue;
+        }
+        if (str_is(option->name, "format")) {
+            TRY(read_format(session, option, &out->format));
+            continue;
+        }
+        for (uint32_t k = 0; k < ARRAY_COUNT(accepted); k++)
+            known = known || str_is(option->name, accepted[k]);
+        if (!known)
+            FAIL(&session->ctx, E_SYNTAX, "unrecognized EXPLAIN option \"%.*s\"",
+                 (int)option->name.len, option->name.ptr);
+        TRY(ast_option_bool(&session->ctx, option, &ignored));
+    }
+    if (!summary_given)
+        out->summary = out->analyze;
+done:
+    return st;
+}
+
+static Status discard_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    (void)arg;
+    (void)ctx;
+    (void)batch;
+    return OK;
+}
+
+ExecCounters *session_count_plan(Session *session, const PlannedStatement *statement)
+{
+    if (session->slow_ns == INT64_MAX)
+        return NULL;
+    ExecCounters *counters = scope_new(session->request.scope, ExecCounters);
+    counters->count = statement->nodes_count;
+    counters->nodes = scope_new_array(session->request.scope, ExecCounter, counters->count + 1);
+    return counters;
+}
+
+void session_keep_plan(Session *session, const PlannedStatement *statement,
+                       const ExecCounters *counters)
+{
+    if (clock_mono_ns() - session->run_started_ns < session->slow_ns)
+        return;
+    strbuf_clear(&session->slow_plan);
+    plan_print(&session->slow_plan, statement->plan, true, counters);
+}
+
+/* `what` has the parameters' values. */
+static Status run_counted(Session *session, Run *run, const Run *what, const PlannedStatement *plan,
+                          ExecCounters *counters)
+{
+    Status st = OK;
+    const Snapshot *snapshot = NULL;
+    ExecSink sink = {.batch = discard_batch};
+    ExecEnv env;
+    TxnVerdict verdict = TXN_GRANTED;
+
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
+                           false, &verdict));
+        if (verdict != TXN_GRANTED)
+            return STATUS_LOCK_WAIT;
+    }
+    do {
+        error_clear(&session->ctx);
+        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+        session_exec_env(session, snapshot, what->params, what->params_count, &env);
+        memset(counters->nodes, 0, sizeof(ExecCounter) * counters->count);
+        env.counters = counters;
+        st = exec_run(&session->ctx, run->scope, plan, &env, &sink, &run->rows);
+        if (st == OK)
+            txn_statement_end(session->txn);
+        else
+            txn_statement_abort(session->txn);
+    } while (st == STATUS_RETRY);
+done:
+    return st;
+}
+
+static Status send_lines(Session *session, Str text)
+{
+    Scope *scope = session->request.scope;
+    ARRAY(Str) lines = {0};
+
+    while (text.len) {
+        const char *end = memchr(text.ptr, '\n', text.len);
+        size_t length = end ? (size_t)(end - text.ptr) : text.len;
+        array_push(scope, &lines, (Str){text.ptr, length});
+        length += end != NULL;
+        text = (Str){text.ptr + length, text.len - length};
+    }
+    return session_send_text(session, EXPLAIN_COLUMN, lines.data, lines.count);
+}
+
+/* One value, with its newlines. */
+static Status send_document(Session *session, const ExplainFormat *format, Str text)
+{
+    StrBuf document;
+    ExplainTree tree;
+
+    strbuf_init(&document);
+    explain_tree_read(session->request.scope, text, &tree);
+    format->write(&document, &tree);
+    Str value = strbuf_str(&document);
+    Status st = session_send_text(session, EXPLAIN_COLUMN, &value, 1);
+    strbuf_free(&document);
+    return st;
+}
+
+/* The statement that is explained: EXECUTE stands for the prepared one with its arguments. */
+static Status explained(Session *session, const Run *run, Run *out)
+{
+    Status st = OK;
+
+    *out = (Run){.scope = run->scope,
+                 .text = run->text,
+                 .ast = ((const AstExplain *)run->ast)->statement,
+                 .params = run->params,
+                 .params_count = run->params_count};
+    if (ast_is(out->ast, AST_EXECUTE))
+        TRY(session_execute_statement(session, out));
+    if (!session_is_planned(out->ast->kind))
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "EXPLAIN %s is not supported",
+             ast_command_tag(out->ast));
+done:
+    return st;
+}
+
+Status session_explain(Session *session, Run *run)
+{
+    Status st = OK;
+    PlannedStatement plan = {0};
+    ExplainOptions options;
+    ExecCounters counters = {0};
+    Run what = {0};
+    StrBuf text;
+
+    strbuf_init(&text);
+    TRY(read_options(session, (const AstExplain *)run->ast, &options));
+    TRY(session_txn_ensure(session));
+    TRY(explained(session, run, &what));
+    SqlType *params = what.held ? what.held->params : NULL;
+    uint32_t params_count = what.held ? what.held->params_count : 0;
+    int64_t planning_ns = clock_mono_ns();
+    TRY(session_plan(session, what.ast, what.text, &params, &params_count, &plan));
+    planning_ns = clock_mono_ns() - planning_ns;
+    int64_t running_ns = clock_mono_ns();
+    if (options.analyze) {
+        counters.count = plan.nodes_count;
+        counters.nodes = scope_new_array(session->request.scope, ExecCounter, counters.count);
+        TRY(run_counted(session, run, &what, &plan, &counters));
+    }
+    running_ns = clock_mono_ns() - running_ns;
+    plan_print(&text, plan.plan, options.costs, options.analyze ? &counters : NULL);
+    if (options.summary)
+        strbuf_printf(&text, "Planning Time: %.3f ms\n", (double)planning_ns / 1e6);
+    if (options.summary && options.analyze)
+        strbuf_printf(&text, "Execution Time: %.3f ms\n", (double)running_ns / 1e6);
+    TRY(options.format->write ? send_document(session, options.format, strbuf_str(&text))
+                              : send_lines(session, strbuf_str(&text)));
+    snprintf(run->tag, sizeof run->tag, "EXPLAIN");
+done:
+    strbuf_free(&text);
+    session_plan_free(&plan);
+    session_prepared_unref(what.held);
+    return st;
+}

@@ -1,0 +1,443 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session's transaction: begun by the first statement that needs one, ended by COMMIT, ROLLBACK
+// or the end of the request. Settings changed inside it go back with it. One thread at a time.
+#include "session/session_concurrency.h"
+#include "session/session_constraints.h"
+#include "session/session_cursor.h"
+#include "session/session_int.h"
+#include "session/session_past.h"
+#include "session/session_replay.h"
+#include "session/session_temp.h"
+
+#include "catalog/acl.h"
+#include "exec/referential/referential.h"
+#include "os/clock.h"
+#include "txn/prepared.h"
+
+/* A session's own thread waits for no slower disk. */
+#define LEAD_NS_MAX 1000000
+
+Catalog *session_catalog(Session *session)
+{
+    return session->catalog;
+}
+
+static Isolation isolation_from(int64_t choice)
+{
+    static const Isolation by_choice[] = {ISOLATION_SERIALIZABLE, ISOLATION_REPEATABLE_READ,
+                                          ISOLATION_READ_COMMITTED, ISOLATION_READ_COMMITTED};
+    return by_choice[choice];
+}
+
+Status session_txn_ensure(Session *session)
+{
+    Status st = OK;
+
+    if (session->txn) {
+        catalog_refresh(session->catalog);
+        return OK;
+    }
+    TxnOptions options = {
+        .isolation = session->isolation,
+        .read_only = session->read_only,
+        .deferrable = session->deferrable,
+        .autocommit = session->block == BLOCK_NONE,
+        .wake = session->options.wake,
+        .wake_arg = session->options.wake_arg,
+        .pid = session->info.backend_pid,
+    };
+    session->info.transaction_start_us = clock_wall_us() - EPOCH_2000_US;
+    session->io.now_us = session->info.transaction_start_us;
+    TRY(txn_begin(&session->ctx, atomic_load(&session->node->txns), &options, &session->txn));
+    activity_transaction(session, txn_id(session->txn), session->info.transaction_start_us);
+    scope_reset(session->txn_scope);
+    session->catalog =
+        catalog_open(session->node->catalogs, session->txn_scope, session->database, session->txn);
+    catalog_set_session(session->catalog, &session->info);
+    catalog_set_temp(session->catalog, session->temp);
+    session->deferred = deferred_keys_new(session->txn_scope);
+    TRY(session_past_begin(session));
+done:
+    return st;
+}
+
+/* A handle for binding and look-ups outside a transaction. */
+static void open_plain_catalog(Session *session)
+{
+    scope_reset(session->txn_scope);
+    session->catalog =
+        catalog_open(session->node->catalogs, session->txn_scope, session->database, NULL);
+    catalog_set_session(session->catalog, &session->info);
+    catalog_set_temp(session->catalog, session->temp);
+}
+
+/* As in PostgreSQL, a setting of the user's own that goes is empty from then on, not unknown. */
+static void keep_custom_names(const Settings *from, Settings *to)
+{
+    Str name, value;
+
+    for (uint32_t i = 0; settings_custom_at(from, i, &name, &value); i++) {
+        if (settings_custom(to, name).ptr == NULL)
+            settings_set_custom(to, name, STR(""));
+    }
+}
+
+static void keep_settings(Session *session, Settings *kept, Settings *dropped)
+{
+    if (kept) {
+        keep_custom_names(session->settings, kept);
+        settings_free(session->settings);
+        session->settings = kept;
+        session_apply_settings(session);
+    }
+    settings_free(dropped);
+    session->settings_before = NULL;
+    session->settings_after = NULL;
+}
+
+static void drop_savepoints(Session *session)
+{
+    for (Savepoint *at = session->savepoints; at; at = at->outer) {
+        settings_free(at->settings);
+        settings_free(at->settings_after);
+    }
+    session->savepoints = NULL;
+}
+
+static void back_to_defaults(Session *session)
+{
+    const Settings *settings = session->settings;
+
+    session_close_portals(session, false);
+    activity_transaction(session, 0, 0);
+    session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
+    session->block = BLOCK_NONE;
+    session->txn = NULL;
+    replay_end(session);
+    session->deferred = NULL;
+    drop_savepoints(session);
+    session->isolation =
+        isolation_from(settings_int(settings, SETTING_DEFAULT_TRANSACTION_ISOLATION));
+    session->read_only = settings_bool(settings, SETTING_DEFAULT_TRANSACTION_READ_ONLY);
+    session->deferrable = settings_bool(settings, SETTING_DEFAULT_TRANSACTION_DEFERRABLE);
+    open_plain_catalog(session);
+}
+
+static void wake_durable(DurableWaiter *waiter, Status status)
+{
+    Session *session = (Session *)((char *)waiter - offsetof(Session, durable));
+    void (*wake)(void *) = session->options.wake;
+    void *arg = session->options.wake_arg;
+
+    atomic_store(&session->durable_state, status == OK ? 1 : 2);
+    if (wake)
+        wake(arg);
+    atomic_fetch_sub(&session->durable_wakes, 1);
+}
+
+static void await_durable(Session *session, Timestamp durable_ts, bool *waits)
+{
+    Storage *storage = session->node->storage;
+
+    *waits = false;
+    if (durable_ts == 0)
+        return;
+    if (session->leads_flushes && storage_flush_ns(storage) < LEAD_NS_MAX)
+        storage_lead_flush(storage);
+    session->durable.ts = durable_ts;
+    session->durable.wake = wake_durable;
+    atomic_store(&session->durable_state, 0);
+    atomic_fetch_add(&session->durable_wakes, 1);
+    *waits = !storage_on_durable(storage, &session->durable);
+    if (!*waits)
+        atomic_fetch_sub(&session->durable_wakes, 1);
+}
+
+/* synchronous_commit's second choice. */
+static bool acknowledges_early(const Session *session)
+{
+    return settings_int(session->settings, SETTING_SYNCHRONOUS_COMMIT) == 1;
+}
+
+/* Commits, or prepares under a name. */
+static Status end_txn(Session *session, const PreparedInfo *prepared, bool *waits)
+{
+    Status st = OK;
+    Timestamp durable_ts = 0;
+    bool early = prepared == NULL && acknowledges_early(session);
+
+    *waits = false;
+    if (session_check_deferred(session) != OK || session_temp_before_commit(session) != OK) {
+        st = session->ctx.error.status;
+        session_txn_abort(session);
+        return st;
+    }
+    if (session->txn) {
+        Txn *txn = session->txn;
+        bool has_written = txn_has_written(txn);
+        st = prepared ? txn_prepare(&session->ctx, txn, prepared, &durable_ts)
+                      : txn_try_commit(&session->ctx, txn, &durable_ts);
+        if (st == E_SERIALIZATION_FAILURE && !prepared) {
+            session->request.lost = replay_is_possible(session, true);
+            if (session->request.lost)
+                return st;
+            txn_abort(txn);
+        }
+        session->txn = NULL;
+        if (st == OK && has_written)
+            concurrency_note_won(session);
+    }
+    if (st != OK) {
+        keep_settings(session, session->settings_before, session->settings_after);
+        back_to_defaults(session);
+        return st;
+    }
+    keep_settings(session, session->settings_after, session->settings_before);
+    session_keep_cursors(session);
+    back_to_defaults(session);
+    if (early)
+        txn_acknowledge_early(atomic_load(&session->node->txns), durable_ts);
+    else
+        await_durable(session, durable_ts, waits);
+    return OK;
+}
+
+Status session_txn_commit(Session *session, bool *waits)
+{
+    return end_txn(session, NULL, waits);
+}
+
+void session_txn_abort(Session *session)
+{
+    if (session->txn)
+        txn_abort(session->txn);
+    session->txn = NULL;
+    session->waits_for_lock = false;
+    keep_settings(session, session->settings_before, session->settings_after);
+    back_to_defaults(session);
+}
+
+static void roll_back_to(Session *session, TxnSavepoint mark)
+{
+    txn_cancel_wait(session->txn);
+    txn_rollback_to(session->txn, mark);
+    catalog_refresh(session->catalog);
+}
+
+/* A failed block keeps nobody waiting: what it did since the last savepoint is undone at once. */
+void session_txn_fail(Session *session)
+{
+    if (session->block == BLOCK_EXPLICIT || session->block == BLOCK_FAILED) {
+        if (session->txn && session->block == BLOCK_EXPLICIT)
+            roll_back_to(session, session->savepoints ? session->savepoints->mark : TXN_BEGINNING);
+        session->block = BLOCK_FAILED;
+        return;
+    }
+    session_txn_abort(session);
+}
+
+static void set_modes(Session *session, const AstTransactionModes *modes)
+{
+    static const Isolation by_level[] = {ISOLATION_READ_COMMITTED, ISOLATION_READ_COMMITTED,
+                                         ISOLATION_READ_COMMITTED, ISOLATION_REPEATABLE_READ,
+                                         ISOLATION_SERIALIZABLE};
+
+    if (modes->isolation != AST_ISOLATION_NONE)
+        session->isolation = by_level[modes->isolation];
+    if (modes->read_only != AST_UNSAID)
+        session->read_only = modes->read_only == AST_ON;
+    if (modes->deferrable != AST_UNSAID)
+        session->deferrable = modes->deferrable == AST_ON;
+}
+
+static RunAnswer begin_block(Session *session, const AstTransaction *statement)
+{
+    if (session->block == BLOCK_EXPLICIT) {
+        session_notice(session, NOTICE_WARNING, "25001",
+                       "there is already a transaction in progress");
+        return RUN_OK;
+    }
+    session->block = BLOCK_EXPLICIT;
+    set_modes(session, &statement->modes);
+    Status st = session_txn_ensure(session);
+    if (st == OK)
+        st = txn_set(&session->ctx, session->txn, session->isolation, session->read_only,
+                     session->deferrable);
+    if (st == OK)
+        return RUN_OK;
+    session_txn_abort(session);
+    return RUN_FAILED;
+}
+
+static RunAnswer end_block(Session *session, bool commit, bool chain)
+{
+    static const AstIsolation levels[] = {
+        [ISOLATION_READ_COMMITTED] = AST_ISOLATION_READ_COMMITTED,
+        [ISOLATION_REPEATABLE_READ] = AST_ISOLATION_REPEATABLE_READ,
+        [ISOLATION_SERIALIZABLE] = AST_ISOLATION_SERIALIZABLE,
+    };
+    AstTransaction again = {.kind = AST_TX_BEGIN,
+                            .modes = {.isolation = levels[session->isolation],
+                                      .read_only = session->read_only ? AST_ON : AST_OFF,
+                                      .deferrable = session->deferrable ? AST_ON : AST_OFF}};
+    bool waits = false;
+    RunAnswer answer = RUN_OK;
+
+    if (session->block != BLOCK_EXPLICIT && session->block != BLOCK_FAILED) {
+        if (chain)
+            return session_answer(session,
+                                  error_raise(&session->ctx, E_NO_ACTIVE_TRANSACTION,
+                                              "%s AND CHAIN can only be used in transaction blocks",
+                                              commit ? "COMMIT" : "ROLLBACK"));
+        session_notice(session, NOTICE_WARNING, "25P01", "there is no transaction in progress");
+    }
+    if (commit && session->block != BLOCK_FAILED)
+        answer = session_answer(session, session_txn_commit(session, &waits));
+    else
+        session_txn_abort(session);
+    if (answer == RUN_OK && chain)
+        answer = begin_block(session, &again);
+    session->request.committing = waits;
+    return answer;
+}
+
+static Savepoint *find_savepoint(Session *session, Str name)
+{
+    Savepoint *at = session->savepoints;
+
+    while (at && !str_equal(at->name, name))
+        at = at->outer;
+    if (at == NULL)
+        error_raise(&session->ctx, E_INVALID_SAVEPOINT, "savepoint \"%.*s\" does not exist",
+                    (int)name.len, name.ptr);
+    return at;
+}
+
+static const char *savepoint_command(AstTransactionKind kind)
+{
+    return kind == AST_TX_SAVEPOINT ? "SAVEPOINT"
+           : kind == AST_TX_RELEASE ? "RELEASE SAVEPOINT"
+                                    : "ROLLBACK TO SAVEPOINT";
+}
+
+static RunAnswer savepoint_statement(Session *session, const AstTransaction *statement)
+{
+    Savepoint *savepoint;
+
+    if (session->block != BLOCK_EXPLICIT && session->block != BLOCK_FAILED)
+        return session_answer(session, error_raise(&session->ctx, E_NO_ACTIVE_TRANSACTION,
+                                                   "%s can only be used in transaction blocks",
+                                                   savepoint_command(statement->kind)));
+    if (statement->kind == AST_TX_SAVEPOINT) {
+        savepoint = scope_new(session->txn_scope, Savepoint);
+        savepoint->name = str_copy(session->txn_scope, statement->savepoint);
+        savepoint->mark = txn_savepoint(session->txn);
+        savepoint->outer = session->savepoints;
+        session->savepoints = savepoint;
+        return RUN_OK;
+    }
+    savepoint = find_savepoint(session, statement->savepoint);
+    if (savepoint == NULL)
+        return RUN_FAILED;
+    if (statement->kind == AST_TX_RELEASE) {
+        session_settings_release(session, savepoint);
+        session->savepoints = savepoint->outer;
+        return RUN_OK;
+    }
+    session_close_cursors_since(session, savepoint);
+    session_settings_rollback(session, savepoint);
+    roll_back_to(session, savepoint->mark);
+    session->savepoints = savepoint;
+    session->block = BLOCK_EXPLICIT;
+    return RUN_OK;
+}
+
+/* PREPARE TRANSACTION: the transaction leaves the session. */
+static RunAnswer prepare_block(Session *session, const AstTransaction *statement)
+{
+    bool waits = false;
+    PreparedInfo info = {.name = statement->gid,
+                         .owner = session->role,
+                         .database = session->database,
+                         .prepared_us = clock_wall_us()};
+
+    if (session->block != BLOCK_EXPLICIT) {
+        if (session->block != BLOCK_FAILED)
+            session_notice(session, NOTICE_WARNING, "25P01", "there is no transaction in progress");
+        session_txn_abort(session);
+        return RUN_OK;
+    }
+    if (info.name.len > PREPARED_NAME_BYTES_MAX)
+        return session_answer(session, error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
+                                                   "transaction identifier \"%.*s\" is too long",
+                                                   (int)info.name.len, info.name.ptr));
+    info.transaction = txn_id(session->txn);
+    RunAnswer answer = session_answer(session, end_txn(session, &info, &waits));
+    session->request.committing = waits;
+    return answer;
+}
+
+/* Whose it is: others, and other databases, leave it alone. Unknown names are found out later. */
+static Status check_prepared(Session *session, Str name)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "prepared transactions");
+    PreparedInfo *all;
+    uint32_t count;
+
+    txn_list_prepared(atomic_load(&session->node->txns), scope, &all, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!str_equal(all[i].name, name))
+            continue;
+        if (all[i].owner != session->role && !acl_is_superuser(session->catalog, session->role)) {
+            error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE,
+                        "permission denied to finish prepared transaction");
+            error_hint(&session->ctx,
+                       "Must be superuser or the user that prepared the transaction.");
+            st = E_INSUFFICIENT_PRIVILEGE;
+        } else if (all[i].database != session->database) {
+            error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                        "prepared transaction belongs to another database");
+            error_hint(&session->ctx, "Connect to the database where the transaction was prepared "
+                                      "to finish it.");
+            st = E_FEATURE_NOT_SUPPORTED;
+        }
+    }
+    scope_close(scope);
+    return st;
+}
+
+static RunAnswer finish_prepared(Session *session, const AstTransaction *statement)
+{
+    Status st = OK;
+    Timestamp durable_ts = 0;
+    bool waits = false;
+
+    TRY(session_check_no_block(session, &statement->node));
+    TRY(check_prepared(session, statement->gid));
+    TRY(txn_finish_prepared(&session->ctx, atomic_load(&session->node->txns), statement->gid,
+                            statement->kind == AST_TX_COMMIT_PREPARED, &durable_ts));
+    await_durable(session, durable_ts, &waits);
+    session->request.committing = waits;
+done:
+    return session_answer(session, st);
+}
+
+RunAnswer session_transaction_statement(Session *session, const AstTransaction *statement)
+{
+    switch (statement->kind) {
+    case AST_TX_BEGIN:
+    case AST_TX_START: return begin_block(session, statement);
+    case AST_TX_COMMIT:
+    case AST_TX_ROLLBACK:
+        return end_block(session, statement->kind == AST_TX_COMMIT, statement->chain);
+    case AST_TX_SAVEPOINT:
+    case AST_TX_RELEASE:
+    case AST_TX_ROLLBACK_TO: return savepoint_statement(session, statement);
+    case AST_TX_PREPARE: return prepare_block(session, statement);
+    case AST_TX_COMMIT_PREPARED:
+    case AST_TX_ROLLBACK_PREPARED: break;
+    }
+    return finish_prepared(session, statement);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Enums and names of types. The forms of values (types/io.h) ask for them through the session's
+// reg_input and reg_output, which are session_hooks.c's.
+#ifndef DBASPOT_API_SESSION_TYPES_H
+#define DBASPOT_API_SESSION_TYPES_H
+
+#include "session/session_int.h"
+
+Status session_enum_input(Session *session, Ctx *ctx, Oid type, Str label, int64_t *out);
+bool session_enum_output(Session *session, Oid type, int64_t value, StrBuf *out);
+/* For TypeIoContext: any reg* type, enums. */
+Status session_reg_input(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out);
+bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out);
+
+/* session_functions.c: regprocedure, regoper, regoperator; output: regproc too. */
+Status session_function_input(Ctx *ctx, Oid type, Str text, int64_t *out);
+/* False: there is none. */
+bool session_function_output(Oid type, Oid oid, StrBuf *out);
+/* 'numeric(3)[]'::regtype; 42704. */
+Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out);
+
+#endif

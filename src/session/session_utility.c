@@ -1,0 +1,449 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Statements that have no plan: data definition, PREPARE, LOCK, VACUUM, EXPLAIN and their like.
+// What writes runs inside the transaction as a planned statement does. One thread at a time.
+#include "session/session_constraints.h"
+#include "session/session_cursor.h"
+#include "session/session_temp.h"
+#include "session/session_text.h"
+
+#include "catalog/acl.h"
+
+#include <stdio.h>
+
+bool session_utility_is_quick(AstKind kind)
+{
+    switch (kind) {
+    case AST_TRANSACTION:
+    case AST_SET:
+    case AST_SHOW:
+    case AST_PREPARE:
+    case AST_DEALLOCATE:
+    case AST_DISCARD:
+    case AST_UNSUPPORTED: return true;
+    default: return false;
+    }
+}
+
+static Status not_supported(Session *session, const AstNode *ast)
+{
+    const char *command = ast_command_tag(ast);
+
+    if (ast->kind == AST_UNSUPPORTED) {
+        Str feature = ((const AstUnsupported *)ast)->feature;
+        return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED, "%.*s is not supported",
+                           (int)feature.len, feature.ptr);
+    }
+    return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED, "%s is not supported", command);
+}
+
+static void ddl_notice(void *arg, const char *sqlstate, const char *message)
+{
+    session_notice(arg, NOTICE_NOTICE, sqlstate, "%s", message);
+}
+
+Status session_check_no_block(Session *session, const AstNode *ast)
+{
+    if (session->block == BLOCK_NONE)
+        return OK;
+    if (session->block == BLOCK_IMPLICIT)
+        return error_raise(&session->ctx, E_ACTIVE_SQL_TRANSACTION,
+                           "%s cannot be executed from a function or multi-command string",
+                           ast_command_tag(ast));
+    return error_raise(&session->ctx, E_ACTIVE_SQL_TRANSACTION,
+                       "%s cannot run inside a transaction block", ast_command_tag(ast));
+}
+
+void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
+                     DdlEnv *out)
+{
+    session_bind_env(session, bind, NULL, 0);
+    bind->text = text;
+    *out = (DdlEnv){.bind = bind,
+                    .storage = session->node->storage,
+                    .source = text,
+                    .notice = ddl_notice,
+                    .notice_arg = session};
+    session_exec_env(session, snapshot, NULL, 0, &out->exec);
+}
+
+static Status run_ddl(Session *session, Run *run)
+{
+    Status st = OK;
+    const Snapshot *snapshot = NULL;
+    BindEnv bind;
+    DdlEnv env;
+
+    if (ddl_needs_no_block(run->ast))
+        TRY(session_check_no_block(session, run->ast));
+    TRY(session_txn_ensure(session));
+    if (txn_read_only(session->txn))
+        FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
+             ast_command_tag(run->ast));
+    do {
+        error_clear(&session->ctx);
+        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+        catalog_refresh(session->catalog);
+        session_ddl_env(session, run->text, snapshot, &bind, &env);
+        scope_reset(run->scope);
+        st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
+        if (st == OK)
+            txn_statement_end(session->txn);
+        else
+            txn_statement_abort(session->txn);
+    } while (st == STATUS_RETRY);
+    if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS &&
+        !((const AstCreateTableAs *)run->ast)->with_no_data)
+        snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)env.rows);
+done:
+    return st;
+}
+
+static const Object *find_relation(Session *session, const AstName *name)
+{
+    const Object *object = session_find_relation(session, name);
+
+    if (object == NULL)
+        error_raise(&session->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",
+                    (int)name->name.len, name->name.ptr);
+    return object;
+}
+
+/* LOCK TABLE asks for one of the privileges whose statements take such locks. */
+static Status check_lock(Session *session, const Object *object, TableLock mode)
+{
+    uint32_t enough = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE;
+
+    if (mode == TABLE_ACCESS_SHARE)
+        enough = ACL_SELECT;
+    else if (mode == TABLE_ROW_EXCLUSIVE)
+        enough |= ACL_INSERT;
+    if (acl_privileges(session->catalog, session->role, object) & enough)
+        return OK;
+    return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for table %.*s",
+                       (int)object->name.len, object->name.ptr);
+}
+
+static Status lock_statement(Session *session, const AstLock *ast)
+{
+    Status st = OK;
+    TxnVerdict verdict;
+
+    if (session->block == BLOCK_NONE)
+        return error_raise(&session->ctx, E_NO_ACTIVE_TRANSACTION,
+                           "LOCK TABLE can only be used in transaction blocks");
+    TRY(session_txn_ensure(session));
+    for (uint32_t i = 0; i < ast->tables.count; i++) {
+        const Object *object =
+            find_relation(session, &((const AstTableRef *)ast->tables.items[i])->name);
+        if (object == NULL)
+            return E_UNDEFINED_TABLE;
+        TRY(check_lock(session, object, (TableLock)ast->mode));
+        TRY(txn_lock_table(&session->ctx, session->txn, object->oid, (TableLock)ast->mode,
+                           ast->nowait, &verdict));
+        if (verdict != TXN_GRANTED)
+            return STATUS_LOCK_WAIT;
+    }
+done:
+    return st;
+}
+
+typedef struct TableList {
+    Session *session;
+    Scope *scope;
+    const char *verb; /* what is to be done with them */
+    ARRAY(Oid) oids;
+} TableList;
+
+/* Others' tables are passed over. */
+static bool collect_table(void *arg, const Object *object)
+{
+    TableList *list = arg;
+    Session *session = list->session;
+
+    if (!acl_has_role(session->catalog, session->role, object->owner)) {
+        session_notice(session, NOTICE_WARNING, "01000",
+                       "skipping \"%.*s\" --- only table or database owner can %s it",
+                       (int)object->name.len, object->name.ptr, list->verb);
+        return true;
+    }
+    array_push(list->scope, &list->oids, object->oid);
+    return true;
+}
+
+/* The tables that the statement names, or all. */
+static Status collect_tables(Session *session, const AstVacuum *ast, TableList *list)
+{
+    for (uint32_t i = 0; i < ast->tables.count; i++) {
+        const AstVacuumTable *item = (const AstVacuumTable *)ast->tables.items[i];
+        const Object *object = find_relation(session, &item->table->name);
+        if (object == NULL)
+            return E_UNDEFINED_TABLE;
+        if (object->kind == OBJECT_TABLE)
+            collect_table(list, object);
+        else
+            session_notice(session, NOTICE_WARNING, "01000",
+                           "skipping \"%.*s\" --- cannot vacuum or analyze non-tables",
+                           (int)object->name.len, object->name.ptr);
+    }
+    if (ast->tables.count == 0)
+        catalog_each(session->catalog, OBJECT_TABLE, collect_table, list);
+    return OK;
+}
+
+/* Again if somebody else has just changed one of the tables. */
+static Status analyze(Session *session, Run *run, const TableList *list)
+{
+    Status st = OK;
+    const Snapshot *snapshot = NULL;
+    BindEnv bind;
+    DdlEnv env;
+
+    TRY(session_txn_ensure(session));
+    do {
+        error_clear(&session->ctx);
+        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+        catalog_refresh(session->catalog);
+        session_ddl_env(session, run->text, snapshot, &bind, &env);
+        for (uint32_t i = 0; i < list->oids.count && st == OK; i++) {
+            const Object *table = catalog_by_oid(session->catalog, list->oids.data[i]);
+            if (table)
+                st = ddl_analyze(&session->ctx, run->scope, &env, (const Table *)table);
+        }
+        if (st == OK)
+            txn_statement_end(session->txn);
+        else
+            txn_statement_abort(session->txn);
+    } while (st == STATUS_RETRY);
+done:
+    return st;
+}
+
+/* What is new in the tables goes to the column store; then everything is flushed. */
+static Status settle(Session *session, const TableList *list)
+{
+    Status st = OK;
+    Storage *storage = session->node->storage;
+
+    for (uint32_t i = 0; i < list->oids.count; i++) {
+        const Object *table = catalog_by_oid(session->catalog, list->oids.data[i]);
+        if (table)
+            TRY(storage_settle(&session->ctx, storage, ((const Table *)table)->relation_id));
+    }
+    TRY(storage_checkpoint(&session->ctx, storage));
+done:
+    return st;
+}
+
+/* Background work does the same by itself, in time; with ANALYZE it gathers statistics too. */
+static Status vacuum(Session *session, Run *run)
+{
+    Status st = OK;
+    const AstVacuum *ast = (const AstVacuum *)run->ast;
+    const AstOption *option = ast_option_find(&ast->options, "analyze");
+    TableList list = {
+        .session = session, .scope = run->scope, .verb = ast->vacuum ? "vacuum" : "analyze"};
+    bool wants_statistics = !ast->vacuum;
+
+    if (ast->vacuum)
+        TRY(session_check_no_block(session, run->ast));
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &wants_statistics));
+    TRY(collect_tables(session, ast, &list));
+    if (ast->vacuum)
+        TRY(settle(session, &list));
+    if (wants_statistics)
+        TRY(analyze(session, run, &list));
+done:
+    return st;
+}
+
+static Status set_statement(Session *session, const AstSet *ast)
+{
+    Status st = OK;
+    Scope *scope = session->request.scope;
+    Str text;
+    SettingId id = ast->name.ptr ? setting_find(ast->name) : SETTINGS_COUNT;
+    AstSetForm form = id == SETTING_SEARCH_PATH ? AST_SET_IDENTIFIERS
+                      : id == SETTING_DATESTYLE ? AST_SET_LIST
+                                                : AST_SET_SCALAR;
+
+    switch (ast->kind) {
+    case AST_SET_VALUE:
+        TRY(ast_set_text(&session->ctx, scope, ast, form, &text));
+        return session_set(session, ast->name, text, ast->local);
+    case AST_SET_DEFAULT:
+    case AST_SET_RESET:
+        if (id == SETTINGS_COUNT)
+            return session_set(session, ast->name, STR(""), ast->local);
+        return session_set(session, ast->name,
+                           settings_show(session_initial_settings(session), scope, id), ast->local);
+    case AST_SET_RESET_ALL:
+        for (int i = 0; i < SETTINGS_COUNT; i++) {
+            if (setting_info((SettingId)i)->context == SETTING_CONTEXT_SESSION &&
+                i != SETTING_ROLE && i != SETTING_SESSION_AUTHORIZATION)
+                settings_reset(session->settings, session_initial_settings(session), (SettingId)i);
+        }
+        session_apply_settings(session);
+        return OK;
+    case AST_SET_TRANSACTION:
+    case AST_SET_SESSION_CHARACTERISTICS: return session_set_modes(session, ast);
+    case AST_SET_CURRENT:
+    case AST_SET_SNAPSHOT:
+        return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "this form of SET is not supported");
+    }
+done:
+    return st;
+}
+
+static Status show_all(Session *session)
+{
+    Scope *scope = session->request.scope;
+    Str *lines = scope_new_array(scope, Str, SETTINGS_COUNT);
+
+    for (int i = 0; i < SETTINGS_COUNT; i++) {
+        Str value = settings_show(session->settings, scope, (SettingId)i);
+        lines[i] = str_from(scope_printf(scope, "%s = %.*s", setting_info((SettingId)i)->name,
+                                         (int)value.len, value.ptr));
+    }
+    return session_send_text(session, "setting", lines, SETTINGS_COUNT);
+}
+
+static Status show_statement(Session *session, const AstShow *ast)
+{
+    SettingId id = setting_find(ast->name);
+
+    if (str_is(ast->name, "all"))
+        return show_all(session);
+    Str value = str_from(session_setting(session, session->request.scope, ast->name));
+    if (value.ptr == NULL)
+        return error_raise(&session->ctx, E_UNDEFINED_OBJECT,
+                           "unrecognized configuration parameter \"%.*s\"", (int)ast->name.len,
+                           ast->name.ptr);
+    const char *column =
+        id == SETTINGS_COUNT ? str_to_c(session->request.scope, ast->name) : setting_info(id)->name;
+    return session_send_text(session, column, &value, 1);
+}
+
+static void forget_prepared(Session *session)
+{
+    uint32_t at = 0;
+    Str name;
+    void *value;
+
+    while (strmap_next(session->prepared, &at, &name, &value)) {
+        if (name.len == 0)
+            continue;
+        session_close_statement(session, ((Prepared *)value)->name);
+        at = 0;
+    }
+}
+
+static Status discard(Session *session, const AstDiscard *ast)
+{
+    Status st = OK;
+
+    if (ast->target == AST_DISCARD_ALL)
+        TRY(session_check_no_block(session, &ast->node));
+    if (ast->target == AST_DISCARD_ALL || ast->target == AST_DISCARD_TEMP) {
+        TRY(session_txn_ensure(session));
+        TRY(session_temp_drop(session));
+    }
+    if (ast->target != AST_DISCARD_ALL)
+        return OK;
+    TRY(session_close_cursor(session, &(AstClose){0}));
+    forget_prepared(session);
+    advisory_unlock_all(session->advisory);
+    TRY(set_statement(session, &(AstSet){.kind = AST_SET_RESET_ALL}));
+    TRY(set_statement(session,
+                      &(AstSet){.kind = AST_SET_RESET, .name = STR("session_authorization")}));
+done:
+    return st;
+}
+
+static Status deallocate(Session *session, const AstDeallocate *ast)
+{
+    if (ast->name.ptr == NULL) {
+        forget_prepared(session);
+        return OK;
+    }
+    if (session_prepared_find(session, ast->name) == NULL)
+        return E_INVALID_STATEMENT_NAME;
+    session_close_statement(session, ast->name);
+    return OK;
+}
+
+static Status checkpoint(Session *session)
+{
+    if (!acl_is_superuser(session->catalog, session->role))
+        return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE,
+                           "must be superuser to do CHECKPOINT");
+    return storage_checkpoint(&session->ctx, session->node->storage);
+}
+
+/* Nobody can listen here, so NOTIFY and UNLISTEN have nothing to do. */
+static Status notify(Session *session, const AstNotify *ast)
+{
+    return ast->kind == AST_NOTIFY_LISTEN ? not_supported(session, &ast->node) : OK;
+}
+
+/* Migrations ask for plpgsql, which every database of PostgreSQL has. */
+static Status create_extension(Session *session, const AstCreateExtension *ast)
+{
+    Status st = OK;
+
+    if (!str_is(ast->name, "plpgsql"))
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "extension \"%.*s\" is not available",
+             (int)ast->name.len, ast->name.ptr);
+    if (!ast->if_not_exists)
+        FAIL(&session->ctx, E_DUPLICATE_OBJECT, "extension \"plpgsql\" already exists");
+    session_notice(session, NOTICE_NOTICE, "42710",
+                   "extension \"plpgsql\" already exists, skipping");
+done:
+    return st;
+}
+
+static Status utility(Session *session, Run *run)
+{
+    const AstNode *ast = run->ast;
+
+    if (ddl_handles(ast->kind))
+        return run_ddl(session, run);
+    switch (ast->kind) {
+    case AST_SET: return set_statement(session, (const AstSet *)ast);
+    case AST_SHOW: return show_statement(session, (const AstShow *)ast);
+    case AST_PREPARE: return session_prepare_statement(session, run);
+    case AST_DEALLOCATE: return deallocate(session, (const AstDeallocate *)ast);
+    case AST_DISCARD: return discard(session, (const AstDiscard *)ast);
+    case AST_NOTIFY: return notify(session, (const AstNotify *)ast);
+    case AST_CREATE_EXTENSION: return create_extension(session, (const AstCreateExtension *)ast);
+    case AST_LOCK: return lock_statement(session, (const AstLock *)ast);
+    case AST_SET_CONSTRAINTS:
+        return session_set_constraints(session, (const AstSetConstraints *)ast);
+    case AST_VACUUM: return vacuum(session, run);
+    case AST_CHECKPOINT: return checkpoint(session);
+    case AST_EXPLAIN: return session_explain(session, run);
+    case AST_FETCH: return session_fetch(session, run);
+    case AST_CLOSE: return session_close_cursor(session, (const AstClose *)ast);
+    default: return not_supported(session, ast);
+    }
+}
+
+RunAnswer session_utility(Session *session, Run *run, bool on_pool)
+{
+    const AstNode *ast = run->ast;
+
+    if (ast->kind == AST_TRANSACTION) {
+        const AstTransaction *statement = (const AstTransaction *)ast;
+        if ((statement->kind == AST_TX_COMMIT && session->block == BLOCK_FAILED) ||
+            (statement->kind == AST_TX_PREPARE && session->block != BLOCK_EXPLICIT))
+            snprintf(run->tag, sizeof run->tag, "ROLLBACK");
+        return session_transaction_statement(session, statement);
+    }
+    if (!on_pool && !session_utility_is_quick(ast->kind))
+        return RUN_POOL;
+    if (ast->kind == AST_COPY)
+        return session_copy(session, run);
+    return session_answer(session, utility(session, run));
+}

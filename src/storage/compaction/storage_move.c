@@ -1,0 +1,624 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Moving rows to tier 5, on the flusher's thread. A move reads a table as a snapshot at `through`
+// does, a timestamp that no open snapshot lies below, writes what it sees into files, makes them
+// durable and switches the manifest. Only segments in which much is new are written again; new rows
+// behind the last one of a large file get files of their own. A table that fills a generation is
+// moved before the generation is flushed, so that its rows never go through tier 3. Scans pay for
+// each row that lies above the files, so a table is moved when few rows are new, too, once its long
+// scans have paid as much as the move costs: about a row merged for each that is written. Of two
+// unknown futures that is never much worse than the better one (the ski rental problem), and a
+// table that is written all the time and scanned now and then is left alone. The rows that a
+// statement wrote before it became a bulk load follow at once: each look at a row of the files
+// would search among them first.
+#include "storage/storage_core.h"
+
+#include "base/array.h"
+#include "base/memory.h"
+#include "os/clock.h"
+#include "storage/ros/writer.h"
+#include "storage/table/table_int.h"
+
+/* How long a flush waits for a snapshot that is older than what it could move instead. */
+#define SNAPSHOT_WAIT_NS INT64_C(200000000)
+#define POLL_NS          INT64_C(2000000)
+/* A segment is written again when one in so many of its rows is new. */
+#define NEW_SHARE        8
+/* A table this many times smaller than a row group stays as rows, whatever is asked for. */
+#define SMALL_SHARE      8
+/* The same for eager moves, which rest this many times as long as they took. */
+#define EAGER_SHARE      64
+#define EAGER_ROWS_MIN   4096
+#define REST_SHARE       4
+#define REST_NS_MIN      INT64_C(250000000)
+#define LOOK_NS_MIN      INT64_C(250000000)
+#define LOOK_NS_MAX      INT64_C(16000000000)
+/* Row groups a file. */
+#define FILE_GROUPS      16
+/* A file with less than one in so many of a file's rows is written again together with the new rows
+   behind it; two neighbours with less than one in so many become one. */
+#define LARGE_SHARE      2
+#define SMALL_FILE_SHARE 8
+/* So many pairs of those side by side are too many. */
+#define SCATTERED_FILES  16
+
+typedef struct Move {
+    Storage *storage;
+    Scope *scope;
+    StorageTable table;
+    uint32_t group_rows;
+    uint32_t file_rows;
+    bool all; /* whatever is new, however little */
+    Snapshot snapshot;
+    const RosTable *old; /* NULL: the table has nothing in tier 5 yet */
+    ARRAY(Segment) segments;
+    bool changed;
+    KeyRange pending; /* to be written again, if has_pending */
+    bool has_pending;
+} Move;
+
+/* --- what is new ---------------------------------------------------------------------------- */
+
+typedef struct News {
+    uint64_t count; /* of keys; counting stops where it is enough */
+    Str first_key;
+} News;
+
+static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64_t enough,
+                            News *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "news");
+    TableMergeSpec spec = {.relation = move->old->relation,
+                           .range.low = move->old->segments[segment].low,
+                           .floor = move->old->segments[segment].through,
+                           .tombstones = true};
+    Str *keys = scope_new_array(scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
+    TableMerge *merge;
+    uint32_t count;
+
+    *out = (News){0};
+    spec.range.has_high = ros_table_high(move->old, segment, &spec.range.high);
+    TRY(table_merge_open(ctx, scope, &move->snapshot, &spec, &merge));
+    do {
+        TRY(table_merge_next(ctx, merge, keys, keys + BATCH_ROWS_MAX, BATCH_ROWS_MAX, &count));
+        if (out->count == 0 && count)
+            out->first_key = str_copy(move->scope, keys[0]);
+        out->count += count;
+    } while (count && out->count < enough);
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* --- writing -------------------------------------------------------------------------------- */
+
+static Status copy_rows(Ctx *ctx, Move *move, Scope *scope, RosWriter *writer)
+{
+    Status st = OK;
+    const RowSchema *schema = relation_schema(move->table.relation);
+    uint32_t *columns = scope_new_array(scope, uint32_t, schema->columns_count + 1);
+    ScanSpec spec = {.relation = move->table.relation,
+                     .columns = columns,
+                     .columns_count = schema->columns_count,
+                     .range = move->pending,
+                     .with_key = true};
+    TableScan *scan;
+    Batch batch;
+
+    for (uint32_t i = 0; i < schema->columns_count; i++)
+        columns[i] = i;
+    TRY(table_scan_open(ctx, scope, &move->snapshot, &spec, &scan));
+    for (;;) {
+        TRY(table_scan_next(ctx, scan, &batch));
+        if (batch.rows_count == 0)
+            break;
+        TRY(ros_writer_add(ctx, writer, &batch));
+        atomic_fetch_add(&move->storage->mover.moved_rows, batch.rows_count);
+        if (atomic_load(&move->storage->halted))
+            FAIL(ctx, E_ADMIN_SHUTDOWN, "the database is being closed");
+    }
+done:
+    return st;
+}
+
+/* Writes the pending range, which becomes segments of their own. */
+static Status write_pending(Ctx *ctx, Move *move)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "move");
+    RosWriterSpec spec = {.store = &move->storage->ros,
+                          .relation = move->table.relation->id,
+                          .schema = relation_schema(move->table.relation),
+                          .names = move->table.names,
+                          .compression = move->table.compression,
+                          .bloom = move->table.bloom,
+                          .bloom_count = move->table.bloom_count,
+                          .group_rows = move->group_rows,
+                          .file_rows = move->file_rows};
+    Segment segment = {.low = move->pending.low, .through = move->snapshot.read_ts};
+    RosFile *const *files;
+    RosWriter *writer;
+    uint32_t count;
+
+    if (!move->has_pending)
+        goto done;
+    TRY(ros_writer_open(ctx, move->scope, &spec, &writer));
+    TRY(copy_rows(ctx, move, scope, writer));
+    TRY(ros_writer_finish(ctx, writer, &files, &count));
+    for (uint32_t i = 0; i < MAX(count, 1u); i++) {
+        segment.file = count ? files[i] : NULL;
+        if (i > 0)
+            segment.low = files[i]->groups[0].first_key;
+        array_push(move->scope, &move->segments, segment);
+    }
+    move->has_pending = false;
+    move->changed = true;
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* --- what is written again ------------------------------------------------------------------ */
+
+/* [low, end of the segment) is to be written, in one go with what is pending before it. */
+static void make_pending(Move *move, uint32_t segment, Str low)
+{
+    if (!move->has_pending)
+        move->pending.low = low;
+    move->has_pending = true;
+    move->pending.has_high = ros_table_high(move->old, segment, &move->pending.high);
+}
+
+static bool is_small(const Move *move, const Segment *segment)
+{
+    return segment->since <= move->snapshot.read_ts &&
+           (!segment->file || segment->file->rows_count < move->file_rows / SMALL_FILE_SHARE);
+}
+
+/* The segment is small, and so is the one before it: both are written again, as one. */
+static bool joins_last(Move *move, uint32_t at)
+{
+    const Segment *last = move->segments.count ? &array_last(&move->segments) : NULL;
+
+    if (move->has_pending || !last || !is_small(move, last) ||
+        !is_small(move, &move->old->segments[at]))
+        return false;
+    make_pending(move, at, last->low);
+    move->segments.count--;
+    return true;
+}
+
+static Status keep(Ctx *ctx, Move *move, Segment segment, bool nothing_new)
+{
+    Status st = OK;
+
+    TRY(write_pending(ctx, move));
+    if (nothing_new && segment.through < move->snapshot.read_ts) {
+        segment.through = move->snapshot.read_ts;
+        move->changed = true;
+    }
+    array_push(move->scope, &move->segments, segment);
+done:
+    return st;
+}
+
+static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
+{
+    Status st = OK;
+    Segment segment = move->old->segments[at];
+    const RosFile *file = segment.file;
+    bool fresh = segment.since > move->snapshot.read_ts; /* a load that it does not see */
+    uint64_t enough = MAX(move->group_rows, file ? file->rows_count / NEW_SHARE : 0);
+    News news;
+
+    if (fresh)
+        return keep(ctx, move, segment, false);
+    if (move->all)
+        enough = 1;
+    else if (move->storage->mover.eager == move->table.relation->id)
+        enough = file ? MAX(file->rows_count / EAGER_SHARE / 2, 1) : EAGER_ROWS_MIN;
+    if (joins_last(move, at))
+        goto done;
+    TRY(look_for_news(ctx, move, at, enough, &news));
+    if (news.count < enough)
+        return keep(ctx, move, segment, news.count == 0);
+    if (file && file->rows_count >= move->file_rows / LARGE_SHARE &&
+        str_compare(news.first_key, file->last_key) > 0) {
+        TRY(keep(ctx, move, segment, true));
+        make_pending(move, at, news.first_key);
+    } else {
+        make_pending(move, at, segment.low);
+    }
+done:
+    return st;
+}
+
+/* --- a move --------------------------------------------------------------------------------- */
+
+static Status run_move(Ctx *ctx, Move *move)
+{
+    Status st = OK;
+    Storage *storage = move->storage;
+    RelationId relation = move->table.relation->id;
+    bool switched;
+
+    if (!move->old)
+        move->has_pending = true; /* all of it */
+    for (uint32_t i = 0; move->old && i < move->old->segments_count; i++)
+        TRY(treat_segment(ctx, move, i));
+    TRY(write_pending(ctx, move));
+    if (!move->changed)
+        goto done;
+    TableSwitch change = {
+        .relation = relation,
+        .table = ros_table_new(relation, move->segments.data, move->segments.count),
+        .loaded_ts = move->old ? move->old->loaded_ts : 0,
+    };
+    TRY(storage_switch_table(ctx, storage, &change, &switched));
+    atomic_fetch_add(&storage->mover.moves_count, 1);
+done:
+    return st;
+}
+
+/* A table that columns would do no good. */
+static bool is_small_table(Storage *storage, const StorageTable *table)
+{
+    uint64_t rows, bytes;
+
+    storage_relation_size(storage, table->relation->id, &rows, &bytes);
+    return !table->always && rows < MAX(storage->options.group_rows / SMALL_SHARE, 1u);
+}
+
+/* True if the table can be moved at `through`. */
+static bool is_movable(Storage *storage, const StorageTable *table, const RosTable *old,
+                       Timestamp through)
+{
+    if (table->rows_only || table->since > through || through < storage->load_ts || through == 0)
+        return false;
+    if (!old && is_small_table(storage, table))
+        return false;
+    for (uint32_t i = 0; old && i < old->segments_count; i++)
+        ASSERT(old->segments[i].through <= through || old->segments[i].since > through);
+    return true;
+}
+
+static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, bool all)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "move");
+    Move move = {.storage = storage, .scope = scope, .all = all};
+
+    if (!storage->options.describe ||
+        !storage->options.describe(storage->options.describe_arg, scope, relation, &move.table))
+        goto done;
+    move.group_rows = move.table.group_rows ? move.table.group_rows : storage->options.group_rows;
+    move.file_rows = move.group_rows * FILE_GROUPS;
+    move.snapshot.read_ts = storage_hold_horizon(storage);
+    move.snapshot.view = storage_view_pin(storage);
+    move.old = manifest_table(move.snapshot.view->manifest, relation);
+    if (is_movable(storage, &move.table, move.old, move.snapshot.read_ts)) {
+        atomic_store(&storage->mover.moved_rows, 0);
+        atomic_store(&storage->mover.moving, relation);
+        st = run_move(ctx, &move);
+        atomic_store(&storage->mover.moving, 0);
+    }
+    storage_view_unpin(move.snapshot.view);
+    storage_let_horizon(storage);
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* --- when ----------------------------------------------------------------------------------- */
+
+static Unmoved *find_unmoved(Mover *mover, RelationId relation)
+{
+    for (uint32_t i = 0; i < mover->unmoved_count; i++) {
+        if (mover->unmoved[i].relation == relation)
+            return &mover->unmoved[i];
+    }
+    return NULL;
+}
+
+void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versions, Timestamp ts)
+{
+    Mover *mover = &storage->mover;
+    Unmoved *unmoved = find_unmoved(mover, relation);
+
+    if (relation < RELATION_ID_USER_MIN || !storage->options.describe || versions == 0)
+        return;
+    if (!unmoved) {
+        if (mover->unmoved_count == mover->unmoved_cap) {
+            mover->unmoved_cap = MAX(16, 2 * mover->unmoved_cap);
+            mover->unmoved =
+                mem_realloc(mover->unmoved, mover->unmoved_cap * sizeof *mover->unmoved);
+        }
+        unmoved = &mover->unmoved[mover->unmoved_count++];
+        *unmoved = (Unmoved){.relation = relation};
+    }
+    unmoved->versions += versions;
+    unmoved->last_ts = MAX(unmoved->last_ts, ts);
+}
+
+/* Tier 3 may have some of what was moved: the merger sees to it that it goes. */
+static void ask_for_purge(Storage *storage, RelationId relation)
+{
+    Mover *mover = &storage->mover;
+    uint32_t at = 0;
+
+    mutex_lock(&storage->structure_mutex);
+    while (at < mover->purges_count && mover->purges[at].relation != relation)
+        at++;
+    /* Without room other compactions do it, some day. */
+    if (at < PURGES_MAX) {
+        mover->purges[at] = (Purge){relation, storage->manifest->number};
+        mover->purges_count = MAX(mover->purges_count, at + 1);
+    }
+    condition_broadcast(&storage->changed);
+    mutex_unlock(&storage->structure_mutex);
+}
+
+/* Moves it and starts counting anew, whatever came of it: the next attempt is due when as much is
+   new again. */
+static Status move_and_forget(Ctx *ctx, Storage *storage, RelationId relation, bool all)
+{
+    Mover *mover = &storage->mover;
+    Unmoved *unmoved = find_unmoved(mover, relation);
+    uint64_t moves = atomic_load(&mover->moves_count);
+    Status st = move_table(ctx, storage, relation, all);
+
+    if (unmoved) {
+        if (atomic_load(&mover->moves_count) > moves)
+            ask_for_purge(storage, relation);
+        *unmoved = mover->unmoved[--mover->unmoved_count];
+    }
+    return st;
+}
+
+static void try_move(Storage *storage, RelationId relation)
+{
+    int64_t started_ns = clock_mono_ns();
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (move_and_forget(&ctx, storage, relation, false) != OK)
+        error_clear(&ctx); /* the rows stay where they are, which is as right */
+    ctx_free(&ctx);
+    int64_t ended_ns = clock_mono_ns();
+    storage->mover.rests_until_ns =
+        ended_ns + MAX(REST_SHARE * (ended_ns - started_ns), REST_NS_MIN);
+}
+
+int64_t storage_next_look_locked(Storage *storage)
+{
+    Mover *mover = &storage->mover;
+    size_t bytes = generation_bytes(storage->layers[0].generation);
+
+    if (storage->manifest->tables_count == 0 || !storage->writing)
+        return INT64_MAX;
+    /* Where nothing is written any more, less and less often. */
+    mover->look_ns =
+        bytes == mover->looked_bytes ? MIN(2 * mover->look_ns, LOOK_NS_MAX) : LOOK_NS_MIN;
+    mover->looked_bytes = bytes;
+    return clock_mono_ns() + mover->look_ns;
+}
+
+/* True if enough rows lie above the table's files to be moved for the sake of its readers: scans
+   have paid the price, or a load has left them there. */
+static bool readers_suffer(const StorageView *view, RosTable *table)
+{
+    uint64_t enough = EAGER_ROWS_MIN;
+    uint64_t news = 0;
+
+    /* The load's commit may still be on its way. */
+    if (table->loaded_ts > storage_installed_ts(view->storage) ||
+        !atomic_exchange(&table->just_loaded, false)) {
+        enough = MAX(table->rows_count / EAGER_SHARE, enough);
+        if (atomic_load_explicit(table->news_met, memory_order_relaxed) < table->rows_count)
+            return false;
+    }
+    for (uint32_t i = 0; i < view->generations_count; i++) {
+        if (generation_last_ts(view->generations[i]) > table->least_through)
+            news += generation_relation_rows(view->generations[i], table->relation);
+    }
+    return news >= enough;
+}
+
+void storage_freeze_for_readers(Storage *storage)
+{
+    Mover *mover = &storage->mover;
+
+    mover->eager = 0;
+    if (!storage->options.describe || storage->options.retention_us ||
+        clock_mono_ns() < mover->rests_until_ns || storage_horizon(storage) == mover->stuck_ts)
+        return;
+    StorageView *view = storage_view_pin(storage);
+    for (uint32_t i = 0; i < view->manifest->tables_count && !mover->eager; i++) {
+        if (readers_suffer(view, view->manifest->tables[i]))
+            mover->eager = view->manifest->tables[i]->relation;
+    }
+    storage_view_unpin(view);
+    if (!mover->eager)
+        return;
+    mutex_lock(&storage->commit_mutex);
+    storage_freeze_locked(storage);
+    mutex_unlock(&storage->commit_mutex);
+}
+
+/* False if a snapshot below `ts` stays open until the deadline; it is not waited for twice. */
+static bool await_horizon(Storage *storage, Timestamp ts, int64_t deadline)
+{
+    Timestamp horizon = storage_horizon(storage);
+
+    while (horizon < ts && horizon != storage->mover.stuck_ts && !storage->options.retention_us &&
+           !atomic_load(&storage->halted)) {
+        if (clock_mono_ns() >= deadline) {
+            storage->mover.stuck_ts = horizon;
+            break;
+        }
+        mutex_lock(&storage->structure_mutex);
+        condition_wait_until(&storage->changed, &storage->structure_mutex,
+                             clock_mono_ns() + POLL_NS);
+        mutex_unlock(&storage->structure_mutex);
+        horizon = storage_horizon(storage);
+    }
+    return horizon >= ts;
+}
+
+void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generations,
+                               uint32_t count, Timestamp last_ts)
+{
+    Scope *scope = scope_open(NULL, "before flush");
+    int64_t deadline = clock_mono_ns() + SNAPSHOT_WAIT_NS;
+
+    for (uint32_t i = 0; i < count && storage->options.describe; i++) {
+        RelationId *ids;
+        uint32_t ids_count = generation_relations(generations[i], scope, &ids);
+
+        for (uint32_t j = 0; j < ids_count; j++) {
+            const Unmoved *unmoved = find_unmoved(&storage->mover, ids[j]);
+            uint64_t versions = generation_relation_rows(generations[i], ids[j]) +
+                                (unmoved ? unmoved->versions : 0);
+
+            uint64_t enough = storage->mover.eager == ids[j] ? (uint64_t)EAGER_ROWS_MIN
+                                                             : storage->options.group_rows;
+
+            if (ids[j] >= RELATION_ID_USER_MIN && versions >= enough &&
+                await_horizon(storage, last_ts, deadline))
+                try_move(storage, ids[j]);
+        }
+    }
+    scope_close(scope);
+}
+
+/* --- requests ------------------------------------------------------------------------------- */
+
+Status storage_settle(Ctx *ctx, Storage *storage, RelationId relation)
+{
+    Status st = OK;
+    SettleRequest request = {.relation = relation};
+
+    if (!storage->wos || !storage->options.describe || storage->options.read_only)
+        return OK;
+    mutex_lock(&storage->structure_mutex);
+    request.next = storage->mover.requests;
+    storage->mover.requests = &request;
+    storage->nudged = true;
+    condition_broadcast(&storage->changed);
+    while (!request.done)
+        condition_wait(&storage->changed, &storage->structure_mutex);
+    mutex_unlock(&storage->structure_mutex);
+    if (request.status != OK)
+        FAIL(ctx, request.status, "%s", request.message);
+done:
+    mem_free(request.message);
+    return st;
+}
+
+static bool answer_request(Storage *storage)
+{
+    SettleRequest *request;
+    Ctx ctx;
+
+    mutex_lock(&storage->structure_mutex);
+    request = storage->mover.requests;
+    if (request)
+        storage->mover.requests = request->next;
+    mutex_unlock(&storage->structure_mutex);
+    if (!request)
+        return false;
+    ctx_init(&ctx);
+    Status st = move_and_forget(&ctx, storage, request->relation, true);
+    mutex_lock(&storage->structure_mutex);
+    request->status = st;
+    request->message = st == OK ? NULL : mem_strdup(ctx.error.message);
+    request->done = true;
+    condition_broadcast(&storage->changed);
+    mutex_unlock(&storage->structure_mutex);
+    ctx_free(&ctx);
+    return true;
+}
+
+/* --- small files ---------------------------------------------------------------------------- */
+
+static bool is_scattered(const Storage *storage, const RosTable *table)
+{
+    uint32_t small_rows = storage->options.group_rows * (FILE_GROUPS / SMALL_FILE_SHARE);
+    const RosFile *before = NULL;
+    bool small_before = false;
+    uint32_t pairs = 0; /* that a move makes one of */
+
+    for (uint32_t i = 0; i < table->segments_count; i++) {
+        const RosFile *file = table->segments[i].file;
+        bool small = !file || file->rows_count < small_rows;
+
+        pairs += small && small_before && (file || before);
+        small_before = small;
+        before = file;
+    }
+    return pairs >= SCATTERED_FILES;
+}
+
+/* A table that loads have left in many small files; 0: none, or a snapshot is in the way. */
+static RelationId scattered_table(Storage *storage)
+{
+    Manifest *manifest = storage_manifest(storage);
+    Timestamp horizon = storage_horizon(storage);
+    RelationId found = 0;
+
+    for (uint32_t i = 0; i < manifest->tables_count && !found; i++) {
+        RosTable *table = manifest->tables[i];
+
+        if (table->loaded_ts > horizon || atomic_exchange(&table->looked_at, true))
+            continue;
+        if (is_scattered(storage, table))
+            found = table->relation;
+    }
+    manifest_unref(manifest);
+    return found;
+}
+
+static bool files_wait(const Storage *storage)
+{
+    const Manifest *manifest = storage->manifest;
+
+    for (uint32_t i = 0; i < manifest->tables_count && storage->options.describe; i++) {
+        const RosTable *table = manifest->tables[i];
+
+        if (!atomic_load(&table->looked_at) ||
+            (atomic_load(&table->just_loaded) && !storage->options.retention_us))
+            return true;
+    }
+    return false;
+}
+
+bool storage_moves_wait(const Storage *storage)
+{
+    if (files_wait(storage))
+        return true;
+    for (uint32_t i = 0; i < storage->mover.unmoved_count; i++) {
+        if (storage->mover.unmoved[i].versions >= storage->options.group_rows)
+            return true;
+    }
+    return false;
+}
+
+bool storage_move_due(Storage *storage)
+{
+    Mover *mover = &storage->mover;
+
+    if (answer_request(storage))
+        return true;
+    for (uint32_t i = 0; i < mover->unmoved_count; i++) {
+        if (mover->unmoved[i].versions >= storage->options.group_rows &&
+            storage_horizon(storage) >= mover->unmoved[i].last_ts) {
+            try_move(storage, mover->unmoved[i].relation);
+            return true;
+        }
+    }
+    RelationId scattered = storage->options.describe ? scattered_table(storage) : 0;
+    if (scattered)
+        try_move(storage, scattered);
+    return scattered != 0;
+}

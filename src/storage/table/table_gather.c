@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Gathered news are those of a whole row group as of a timestamp: each key's newest version, where
+// the key stands in the group, and, as columns, what scans have wanted. Who reads at or above that
+// timestamp takes them, and merges only versions that are newer. They are gathered anew when scans
+// have merged as many versions as gathering costs, so that constant writing makes neither the one
+// nor the other expensive. A group has room for two sets: readers below the newer one still use the
+// older. Any thread.
+#include "storage/table/table_news.h"
+
+#include "base/array.h"
+
+/* News of less than one in so many of a group's rows are merged each time. */
+#define GATHER_SHARE     1024u
+/* One in so many bytes of the cache is the most that the news of a group may take. */
+#define CACHE_SHARE      16u
+/* After an attempt that failed, so many times as many versions are merged before the next. */
+#define RETRY_FACTOR     8u
+/* A larger dictionary is not looked into for new values. */
+#define SHARED_CODES_MAX 64u
+
+/* News on their way into the cache. */
+typedef struct Gathering {
+    const Snapshot *snapshot;
+    const NewsSpec *spec;
+    const Gathered *base; /* the set before, or NULL */
+    Scope *own;           /* of what is needed meanwhile */
+    Scope *cached;
+    const Chunk *file_keys;
+    ARRAY(Str) keys;
+    ARRAY(Str) rows;
+    ARRAY(NewsPlace) places;
+    Str live; /* one of the rows, ptr NULL: all were deleted */
+} Gathering;
+
+/* --- rows ----------------------------------------------------------------------------------- */
+
+static Status add_row(Ctx *ctx, Gathering *self, Str key, Str row, NewsPlace place)
+{
+    Status st = OK;
+    bool exact;
+    void *bytes;
+
+    if (place == NEWS_PLACE_UNKNOWN) {
+        uint32_t at = ros_keys_find(self->file_keys, key, 0, self->file_keys->rows_count, &exact);
+        place = news_place(at, exact);
+    }
+    if (!row.ptr && place % 2 == 0)
+        goto done; /* it hides nothing */
+    TRY(scope_alloc_data(ctx, self->cached, key.len + row.len, &bytes));
+    memcpy(bytes, key.ptr, key.len);
+    if (row.len)
+        memcpy((char *)bytes + key.len, row.ptr, row.len);
+    if (row.ptr)
+        row = self->live = str_make((char *)bytes + key.len, row.len);
+    array_push(self->own, &self->keys, str_make(bytes, key.len));
+    array_push(self->own, &self->rows, row);
+    array_push(self->own, &self->places, place);
+done:
+    return st;
+}
+
+static Status add_rows(Ctx *ctx, Gathering *self)
+{
+    Status st = OK;
+    NewsSpec spec = *self->spec;
+    /* Nobody's own writes, and nobody reads them yet. */
+    Snapshot snapshot = {.view = self->snapshot->view, .read_ts = self->snapshot->read_ts};
+    NewsReader *reader = news_reader_new(self->own);
+    const Chunk *keys = NULL;
+    NewsBlock block;
+
+    spec.range = spec.whole;
+    spec.file = NULL;
+    spec.wanted = NULL;
+    TRY(ros_file_pin(ctx, self->spec->file, spec.group, ROS_KEY_COLUMN, &keys));
+    self->file_keys = keys;
+    TRY(news_open_on(ctx, self->own, reader, &snapshot, &spec, self->base));
+    do {
+        TRY(news_next(ctx, reader, BATCH_ROWS_MAX, &block));
+        for (uint32_t i = 0; i < block.count; i++)
+            TRY(add_row(ctx, self, block.keys[i], block.rows[i],
+                        block.places ? block.places[i] : NEWS_PLACE_UNKNOWN));
+    } while (!block.is_last);
+done:
+    if (keys)
+        column_cache_unpin(keys);
+    return st;
+}
+
+/* --- columns -------------------------------------------------------------------------------- */
+
+static void want(uint32_t *columns, uint32_t *count, uint32_t column)
+{
+    for (uint32_t i = 0; i < *count; i++) {
+        if (columns[i] == column)
+            return;
+    }
+    columns[(*count)++] = column;
+}
+
+/* Positions in the schema: what is wanted now, and what the set before has. */
+static uint32_t choose_columns(const Gathering *self, uint32_t **out)
+{
+    const WantedColumns *wanted = self->spec->wanted;
+    const RowSchema *schema = relation_schema(wanted->relation);
+    uint32_t count = 0;
+
+    *out = scope_new_array(self->own, uint32_t, schema->columns_count);
+    for (uint32_t i = 0; i < wanted->count; i++)
+        want(*out, &count, wanted->columns[i]);
+    for (uint32_t i = 0; self->base && i < self->base->columns_count; i++) {
+        for (uint32_t at = 0; at < schema->columns_count; at++) {
+            if (schema->columns[at].column_id == self->base->columns[i].column_id)
+                want(*out, &count, at);
+        }
+    }
+    return count;
+}
+
+/* Texts get the codes that the row group's own chunk has for them; false: some have none. */
+static bool share_codes(const Gathering *self, const Chunk *chunk, Vector *v)
+{
+    uint32_t count = self->rows.count;
+    uint32_t *codes = scope_new_array(self->own, uint32_t, count);
+
+    if (chunk->form != CHUNK_CODES || chunk->dictionary_count > SHARED_CODES_MAX)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        codes[i] = chunk_find_code(chunk, v, i);
+        if (codes[i] == chunk->dictionary_count)
+            return false;
+    }
+    v->form = VECTOR_DICT;
+    v->indexes = codes;
+    v->values = (void *)chunk->dictionary;
+    v->validity = (uint64_t *)chunk->validity;
+    return true;
+}
+
+static Status make_column(Ctx *ctx, const Gathering *self, Vector *v, NewsColumn *out)
+{
+    Status st = OK;
+    uint32_t column = ros_file_column(self->spec->file, out->column_id);
+    const Chunk *chunk = NULL;
+
+    if (v->phys == PHYS_STRING && column != UINT32_MAX)
+        chunk = ros_file_peek(self->spec->file, self->spec->group, column);
+    out->codes_of_file = chunk && share_codes(self, chunk, v);
+    st = chunk_make(ctx, self->cached, v, self->rows.count, &out->chunk);
+    if (chunk)
+        column_cache_unpin(chunk);
+    return st;
+}
+
+/* Deleted rows have numbers too, but nobody asks for their values: any row's will do. */
+static Status make_columns(Ctx *ctx, Gathering *self, Gathered *out)
+{
+    Status st = OK;
+    const Relation *relation = self->spec->wanted->relation;
+    uint32_t *wanted;
+    uint32_t count = choose_columns(self, &wanted), rows_count = self->rows.count;
+    NewsColumn *columns = scope_new_array(self->cached, NewsColumn, count);
+    Str *rows = scope_new_array(self->own, Str, rows_count);
+    Batch batch;
+
+    out->columns = columns;
+    out->columns_count = count;
+    for (uint32_t i = 0; i < count; i++)
+        columns[i].column_id = relation_schema(relation)->columns[wanted[i]].column_id;
+    if (!self->live.ptr)
+        goto done;
+    for (uint32_t i = 0; i < rows_count; i++)
+        rows[i] = self->rows.data[i].ptr ? self->rows.data[i] : self->live;
+    const RowCodec *codec = row_codec_new(self->own, relation, wanted, count);
+    TRY(row_decode(ctx, self->own, codec, rows, rows_count, &batch));
+    for (uint32_t i = 0; i < count; i++)
+        TRY(make_column(ctx, self, &batch.columns[i], &columns[i]));
+done:
+    return st;
+}
+
+/* --- the cache ------------------------------------------------------------------------------ */
+
+static Status keep_list(Ctx *ctx, Scope *scope, const void *from, size_t bytes, void **out)
+{
+    Status st = scope_alloc_data(ctx, scope, bytes, out);
+
+    if (st == OK && bytes)
+        memcpy(*out, from, bytes);
+    return st;
+}
+
+static Status keep_lists(Ctx *ctx, const Gathering *self, Gathered *out)
+{
+    Status st = OK;
+    uint32_t count = self->keys.count;
+    const KeyRange *whole = &self->spec->whole;
+    void *keys, *rows, *places;
+
+    TRY(keep_list(ctx, self->cached, self->keys.data, count * sizeof(Str), &keys));
+    TRY(keep_list(ctx, self->cached, self->rows.data, count * sizeof(Str), &rows));
+    TRY(keep_list(ctx, self->cached, self->places.data, count * sizeof(NewsPlace), &places));
+    out->count = count;
+    out->keys = keys;
+    out->rows = rows;
+    out->places = places;
+    out->whole = (KeyRange){.low = str_copy(self->cached, whole->low), .has_high = whole->has_high};
+    if (whole->has_high)
+        out->whole.high = str_copy(self->cached, whole->high);
+done:
+    return st;
+}
+
+static Status load(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
+{
+    Status st = OK;
+    Gathering *self = arg;
+    Gathered *gathered = scope_new(scope, Gathered);
+
+    self->own = scope_open(NULL, "gathering");
+    self->cached = scope;
+    scope_set_budget(scope, column_cache_room(self->spec->file->store->cache) / CACHE_SHARE);
+    gathered->ts = self->snapshot->read_ts;
+    TRY(add_rows(ctx, self));
+    TRY(keep_lists(ctx, self, gathered));
+    if (self->spec->wanted)
+        TRY(make_columns(ctx, self, gathered));
+    *out = (Chunk){.values = gathered, .rows_count = gathered->count};
+done:
+    scope_close(self->own);
+    return st;
+}
+
+static bool is_same_range(const KeyRange *a, const KeyRange *b)
+{
+    return str_equal(a->low, b->low) && a->has_high == b->has_high &&
+           (!a->has_high || str_equal(a->high, b->high));
+}
+
+const Chunk *gathered_find(const NewsSpec *spec, Timestamp read_ts)
+{
+    GroupNews *news = &spec->file->news[spec->group];
+    uint32_t latest = atomic_load(&news->latest);
+    Timestamp through = spec->table->segments[spec->segment].through;
+
+    for (uint32_t i = 0; i < ARRAY_COUNT(news->slots); i++) {
+        CacheSlot *slot = &news->slots[(latest + i) % ARRAY_COUNT(news->slots)];
+        const Chunk *chunk = column_cache_peek(spec->file->store->cache, slot);
+        const Gathered *gathered = gathered_of(chunk);
+
+        if (gathered && gathered->ts <= read_ts && gathered->ts >= through &&
+            is_same_range(&gathered->whole, &spec->whole))
+            return chunk;
+        if (chunk)
+            column_cache_unpin(chunk);
+    }
+    return NULL;
+}
+
+/* REQUIRES: news->busy is ours. */
+static Status renew(Ctx *ctx, Gathering *self, GroupNews *news, const Chunk **chunk)
+{
+    Status st = OK;
+    RosStore *store = self->spec->file->store;
+    uint32_t next = (atomic_load(&news->latest) + 1) % ARRAY_COUNT(news->slots);
+    uint32_t met = atomic_exchange(&news->met, 0);
+    const Chunk *renewed;
+
+    /* Who reads the past, or finds the older set in use, goes without. */
+    if (self->snapshot->read_ts <= news->ts || !column_cache_drop(store->cache, &news->slots[next]))
+        goto done;
+    st = column_cache_pin(ctx, store->cache, &news->slots[next], load, self, &renewed);
+    if (st == E_OUT_OF_MEMORY) {
+        error_clear(ctx);
+        st = OK;
+        atomic_store(&news->enough, MIN(met, UINT32_MAX / RETRY_FACTOR) * RETRY_FACTOR);
+        goto done;
+    }
+    TRY(st);
+    if (*chunk)
+        column_cache_unpin(*chunk);
+    *chunk = renewed;
+    news->ts = self->snapshot->read_ts;
+    atomic_store(&news->enough, renewed->rows_count);
+    atomic_store(&news->latest, next);
+    atomic_fetch_add_explicit(&store->gathers_count, 1, memory_order_relaxed);
+done:
+    return st;
+}
+
+Status gathered_renew(Ctx *ctx, const Snapshot *snapshot, const NewsSpec *spec, const Chunk **chunk)
+{
+    GroupNews *news = &spec->file->news[spec->group];
+    uint32_t rows = spec->file->groups[spec->group].rows_count;
+    Gathering self = {.snapshot = snapshot, .spec = spec, .base = gathered_of(*chunk)};
+
+    if (atomic_load(&news->met) <= (uint64_t)atomic_load(&news->enough) + rows / GATHER_SHARE ||
+        atomic_exchange(&news->busy, true))
+        return OK;
+    Status st = renew(ctx, &self, news, chunk);
+    atomic_store(&news->busy, false);
+    return st;
+}
+
+void gathered_note_merged(const NewsSpec *spec, uint32_t versions)
+{
+    atomic_fetch_add_explicit(&spec->file->news[spec->group].met, versions, memory_order_relaxed);
+}

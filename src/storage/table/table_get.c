@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rows by key: own writes, then the generations from the newest to the oldest, then tier 3, then
+// tier 5. The first that has a version at or below read_ts has the newest one (TABLE-1), so the
+// search ends there, also at a tombstone. Any thread.
+#include "storage/table/table_int.h"
+
+/* What the delta store says of a key. */
+typedef struct Found {
+    const DeltaVersion *version; /* NULL: no version that counts */
+    bool ask_wos;                /* tier 3 may have one newer than `floor` */
+    Timestamp floor;             /* what is at or below it counts in tier 5 only */
+    RosFile *file;               /* where the key's row may be there; NULL: nowhere */
+    Timestamp file_ts;           /* a time at or after that row's, which all who see it see */
+} Found;
+
+/* What is at or below `above` need not be found. */
+static Found find_in_delta(const Snapshot *snapshot, const KeyPlace *at, Timestamp above)
+{
+    const StorageView *view = snapshot->view;
+    const RosTable *table = snapshot_table(snapshot, at->relation);
+    Timestamp ts = snapshot->read_ts;
+    Found found = {0};
+
+    if (table) {
+        const Segment *segment = &table->segments[ros_table_find(table, at->key)];
+
+        found.file = segment_file(segment, ts);
+        found.floor = segment->through;
+        found.file_ts = MAX(segment->through, segment->since);
+        ASSERT(found.floor <= ts || segment->since > ts); /* ROS-2 */
+        if (found.file_ts <= above)
+            found.file = NULL;
+    }
+    found.floor = MAX(found.floor, above);
+    for (uint32_t i = 0; i < view->generations_count; i++) {
+        if (found.floor && generation_last_ts(view->generations[i]) <= found.floor)
+            continue;
+        const DeltaVersion *version =
+            generation_get(view->generations[i], at->relation, at->key, ts);
+        if (!version)
+            continue;
+        if (version->commit_ts > found.floor)
+            found.version = version;
+        return found; /* whatever else there is, is older */
+    }
+    found.ask_wos = view_asks_wos(view, found.floor);
+    return found;
+}
+
+static Status get_from_file(Ctx *ctx, Scope *scope, RosFile *file, Str key, Str *row, bool *found)
+{
+    Status st = OK;
+    uint32_t at;
+
+    TRY(ros_file_find(ctx, file, key, &at, found));
+    if (!*found)
+        goto done;
+    uint32_t group = ros_file_group(file, at);
+    at -= file->groups[group].first_row;
+    FileRows one = {file, group, &at, 1};
+    TRY(table_file_rows(ctx, scope, &one, NULL, row));
+done:
+    return st;
+}
+
+Status table_get_above(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const KeyPlace *at,
+                       Str *row, bool *found, RosFile **file)
+{
+    Status st = OK;
+    WosVersion stored;
+
+    *found = false;
+    *file = NULL;
+    if (snapshot->observer)
+        snapshot->observer->note(snapshot->observer, at->relation, NULL, &at->key);
+    if (snapshot->own) {
+        WriteFound own =
+            writeset_get_at(snapshot->own, at->relation, at->key, snapshot_own_mark(snapshot), row);
+        *found = own == WRITE_ROW;
+        snapshot_count(snapshot, COUNT_MEMORY, *found);
+        if (own != WRITE_ABSENT)
+            goto done;
+    }
+    Found newest = find_in_delta(snapshot, at, 0);
+    if (newest.version) {
+        *found = !delta_version_is_tombstone(newest.version);
+        snapshot_count(snapshot, COUNT_MEMORY, *found);
+        *row = delta_version_row(newest.version);
+        goto done;
+    }
+    if (newest.ask_wos) {
+        TRY(wos_get(ctx, scope, snapshot->view->wos, at->relation, at->key, snapshot->read_ts,
+                    &stored, found));
+        if (*found && stored.commit_ts > newest.floor) {
+            *found = !stored.tombstone;
+            snapshot_count(snapshot, COUNT_STORE, *found);
+            *row = stored.row;
+            goto done;
+        }
+        *found = false;
+    }
+    *file = newest.file;
+done:
+    return st;
+}
+
+Status table_get(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation, Str key,
+                 Str *row, bool *found)
+{
+    Status st = OK;
+    KeyPlace at = {relation, key};
+    RosFile *file;
+
+    TRY(table_get_above(ctx, scope, snapshot, &at, row, found, &file));
+    if (file) {
+        TRY(get_from_file(ctx, scope, file, key, row, found));
+        snapshot_count(snapshot, COUNT_FILES, *found);
+    }
+done:
+    return st;
+}
+
+Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
+                    Timestamp *newest, bool *live)
+{
+    Status st = OK;
+    Snapshot snapshot = {.view = (StorageView *)view, .read_ts = TIMESTAMP_MAX};
+    Found found = find_in_delta(&snapshot, at, above);
+    uint32_t row;
+
+    *newest = found.version ? found.version->commit_ts : 0;
+    *live = found.version && !delta_version_is_tombstone(found.version);
+    if (found.version)
+        goto done;
+    if (found.ask_wos) {
+        TRY(wos_newest(ctx, view->wos, at->relation, at->key, newest, live));
+        if (*newest > found.floor)
+            goto done;
+        *newest = 0;
+        *live = false;
+    }
+    if (found.file) {
+        TRY(ros_file_find(ctx, found.file, at->key, &row, live));
+        *newest = *live ? found.file_ts : 0;
+    }
+done:
+    return st;
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The merge below table scans: own writes, delta generations and tier 3 as one stream of visible
+// rows in key order. Also the newest state of a key, for storage.c. Private to this room.
+#ifndef DBASPOT_STORAGE_TABLE_INT_H
+#define DBASPOT_STORAGE_TABLE_INT_H
+
+#include "storage/ros/rows.h"
+#include "storage/storage_int.h"
+#include "storage/table/table.h"
+#include "storage/write/writeset_int.h"
+
+typedef struct TableMerge TableMerge;
+
+typedef struct TableMergeSpec {
+    RelationId relation;
+    KeyRange range;
+    bool descending;
+    /* Versions at or below it are passed over: they count in tier 5 only. */
+    Timestamp floor;
+    /* Deletions are given too, with a row whose ptr is NULL. */
+    bool tombstones;
+} TableMergeSpec;
+
+/* Its memory and tier 3's cursor belong to `scope`; the range's bytes are copied. */
+Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
+                        const TableMergeSpec *spec, TableMerge **out);
+/* Up to `max` rows into rows[] and keys[] (keys may be NULL); *count 0 at the end. The bytes live
+   until the next call. */
+Status table_merge_next(Ctx *ctx, TableMerge *merge, Str *keys, Str *rows, uint32_t max,
+                        uint32_t *count);
+
+/* Rows of tier 5 as the bytes they would be in the tiers above; keys may be NULL. */
+Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows);
+
+/* As table_get, without tier 5: *file is where the key's row may be if none was found, or NULL. */
+Status table_get_above(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const KeyPlace *at,
+                       Str *row, bool *found, RosFile **file);
+
+/* As storage_newest and storage_newer, in a view. */
+Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
+                    Timestamp *newest, bool *live);
+
+/* What tier 5 has of a relation; NULL: nothing. */
+static inline const RosTable *snapshot_table(const Snapshot *snapshot, RelationId relation)
+{
+    const Manifest *manifest = snapshot->manifest;
+
+    return manifest_table(manifest ? manifest : snapshot->view->manifest, relation);
+}
+
+static inline void snapshot_count(const Snapshot *snapshot, TierCount what, uint64_t rows)
+{
+    if (snapshot->counts)
+        atomic_fetch_add_explicit(&(*snapshot->counts)[what], rows, memory_order_relaxed);
+}
+
+/* Own writes below this number are seen. */
+static inline WriteMark snapshot_own_mark(const Snapshot *snapshot)
+{
+    return snapshot->own_mark ? snapshot->own_mark : UINT64_MAX;
+}
+
+#endif

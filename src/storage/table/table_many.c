@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Many rows by key: what index joins ask for. Keys whose newest version lies above tier 5 are taken
+// as rows and decoded; the others are brought into the order of the row groups they belong to, so
+// that each group's chunks are pinned once, looked into, and their values put where they belong.
+// Any thread.
+#include "storage/table/table_int.h"
+
+#include <stdlib.h>
+
+/* A key that may be in tier 5. */
+typedef struct Wanted {
+    RosFile *file;
+    uint32_t group;
+    uint32_t key; /* its number */
+    uint32_t row; /* of the group, once it is found; UINT32_MAX: it is not there */
+} Wanted;
+
+typedef struct Fetch {
+    Scope *scope;
+    const RowCodec *codec;
+    const Str *keys;
+    bool *found;
+    uint32_t *places; /* by key: its row in the result */
+    Str *rows;        /* those that lie above tier 5, and their keys' numbers */
+    uint32_t *rows_keys;
+    uint32_t rows_count;
+    Wanted *wanted;
+    uint32_t wanted_count;
+} Fetch;
+
+/* --- finding -------------------------------------------------------------------------------- */
+
+static int compare_wanted(const void *a, const void *b)
+{
+    const Wanted *x = a, *y = b;
+
+    if (x->file != y->file)
+        return x->file < y->file ? -1 : 1;
+    if (x->group != y->group)
+        return x->group < y->group ? -1 : 1;
+    return (x->key > y->key) - (x->key < y->key);
+}
+
+static void sort_wanted(const Fetch *fetch)
+{
+    for (uint32_t i = 1; i < fetch->wanted_count; i++) {
+        if (compare_wanted(&fetch->wanted[i - 1], &fetch->wanted[i]) > 0) {
+            qsort(fetch->wanted, fetch->wanted_count, sizeof *fetch->wanted, compare_wanted);
+            return;
+        }
+    }
+}
+
+/* How many from `first` on are of the same group. */
+static uint32_t run_of(const Fetch *fetch, uint32_t first)
+{
+    uint32_t end = first + 1;
+
+    while (end < fetch->wanted_count && fetch->wanted[end].file == fetch->wanted[first].file &&
+           fetch->wanted[end].group == fetch->wanted[first].group)
+        end++;
+    return end - first;
+}
+
+/* Looks a group's keys up; neighbours in order are found from each other in few steps. */
+static Status find_run(Ctx *ctx, const Fetch *fetch, Wanted *run, uint32_t count)
+{
+    Status st = OK;
+    const Chunk *keys = NULL;
+    uint32_t low = 0, i = 0;
+    bool exact;
+
+    for (; i < count && ros_file_dense_row(run->file, run->group, fetch->keys[run[i].key], &low);
+         i++) {
+        run[i].row = low;
+        fetch->found[run[i].key] = true;
+    }
+    if (i == count)
+        goto done;
+    TRY(ros_rows_pin(ctx, run->file, run->group, ROS_KEY_COLUMN, count - i, &keys));
+    for (low = 0; i < count; i++) {
+        Str key = fetch->keys[run[i].key];
+
+        if (!keys) {
+            TRY(ros_rows_find(ctx, run->file, run->group, key, &low, &exact));
+        } else {
+            if (low == keys->rows_count || (low && str_compare(chunk_string(keys, low), key) > 0))
+                low = 0;
+            low = ros_keys_find(keys, key, low, keys->rows_count, &exact);
+        }
+        run[i].row = exact ? low : UINT32_MAX;
+        fetch->found[run[i].key] = exact;
+    }
+done:
+    if (keys)
+        column_cache_unpin(keys);
+    return st;
+}
+
+/* Sets found[], and gathers where the rows are. */
+static Status find_all(Ctx *ctx, const Snapshot *snapshot, RelationId relation, Fetch *fetch,
+                       uint32_t count)
+{
+    Status st = OK;
+    uint32_t place = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        Wanted *wanted = &fetch->wanted[fetch->wanted_count];
+        KeyPlace at = {relation, fetch->keys[i]};
+
+        wanted->key = i;
+        TRY(table_get_above(ctx, fetch->scope, snapshot, &at, &fetch->rows[fetch->rows_count],
+                            &fetch->found[i], &wanted->file));
+        if (fetch->found[i])
+            fetch->rows_keys[fetch->rows_count++] = i;
+        else if (wanted->file)
+            wanted->group = ros_file_group_of_key(wanted->file, fetch->keys[i]);
+        fetch->wanted_count += !fetch->found[i] && wanted->file && wanted->group != UINT32_MAX;
+    }
+    sort_wanted(fetch);
+    for (uint32_t i = 0, run; i < fetch->wanted_count; i += run) {
+        run = run_of(fetch, i);
+        TRY(find_run(ctx, fetch, &fetch->wanted[i], run));
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        fetch->places[i] = place;
+        place += fetch->found[i];
+    }
+    snapshot_count(snapshot, COUNT_FILES, place - fetch->rows_count);
+done:
+    return st;
+}
+
+/* --- values --------------------------------------------------------------------------------- */
+
+/* Row i of `from` becomes row places[i] of `to`, which is flat. */
+static void scatter(Scope *scope, const Vector *from, const uint32_t *places, uint32_t count,
+                    uint32_t rows, Vector *to)
+{
+    size_t size = phys_size[to->phys];
+
+    for (uint32_t i = 0; i < count; i++) {
+        const char *value = (const char *)from->values + vector_index(from, i) * size;
+        char *at = (char *)to->values + places[i] * size;
+
+        switch (size) {
+        case 4: memcpy(at, value, 4); break;
+        case 8: memcpy(at, value, 8); break;
+        case 16: memcpy(at, value, 16); break;
+        default: memcpy(at, value, size); break;
+        }
+    }
+    for (uint32_t i = 0; from->validity && i < count; i++) {
+        if (vector_is_null(from, i))
+            bitmap_clear(vector_make_validity(to, scope, rows), places[i]);
+    }
+}
+
+/* The columns of a group's rows that were found. */
+static Status read_run(Ctx *ctx, const Fetch *fetch, const Wanted *run, uint32_t count, Batch *out)
+{
+    Status st = OK;
+    uint32_t *rows = scope_new_array(fetch->scope, uint32_t, 2 * (size_t)count);
+    uint32_t *places = rows + count, found = 0;
+    FileRows from = {run->file, run->group, rows, 0};
+    ChunkBuffer buffer;
+    Vector values;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (run[i].row == UINT32_MAX)
+            continue;
+        rows[found] = run[i].row;
+        places[found++] = fetch->places[run[i].key];
+    }
+    from.count = found;
+    for (uint32_t c = 0; found && c < out->columns_count; c++) {
+        const RowColumn *column = row_codec_column(fetch->codec, c);
+        uint32_t at = ros_file_column(run->file, column->column_id);
+
+        if (at == UINT32_MAX) {
+            datum_to_vector(&column->missing, fetch->scope, &values);
+            scatter(fetch->scope, &values, places, found, out->rows_count, &out->columns[c]);
+            continue;
+        }
+        chunk_buffer_init(&buffer, fetch->scope, column->type, found);
+        TRY(ros_rows_read(ctx, fetch->scope, &from, at, &buffer, &values));
+        scatter(fetch->scope, &values, places, found, out->rows_count, &out->columns[c]);
+    }
+done:
+    return st;
+}
+
+/* The rows that were found above tier 5. */
+static Status read_rows(Ctx *ctx, const Fetch *fetch, Batch *out)
+{
+    Status st = OK;
+    uint32_t *places = scope_new_array(fetch->scope, uint32_t, fetch->rows_count);
+    Batch rows;
+
+    if (fetch->rows_count == 0)
+        goto done;
+    for (uint32_t i = 0; i < fetch->rows_count; i++)
+        places[i] = fetch->places[fetch->rows_keys[i]];
+    TRY(row_decode(ctx, fetch->scope, fetch->codec, fetch->rows, fetch->rows_count, &rows));
+    for (uint32_t c = 0; c < out->columns_count; c++)
+        scatter(fetch->scope, &rows.columns[c], places, fetch->rows_count, out->rows_count,
+                &out->columns[c]);
+done:
+    return st;
+}
+
+/* --- one row -------------------------------------------------------------------------------- */
+
+/* Room for one value of a column. */
+typedef struct One {
+    union {
+        Numeric numeric; /* the largest */
+        char bytes[sizeof(Numeric)];
+    };
+    uint64_t validity;
+    uint32_t index;
+} One;
+
+static Status read_one(Ctx *ctx, const Fetch *fetch, const Wanted *wanted, Batch *out)
+{
+    Status st = OK;
+    One *ones = scope_new_array(fetch->scope, One, out->columns_count);
+    FileRows from = {wanted->file, wanted->group, &wanted->row, 1};
+
+    for (uint32_t c = 0; c < out->columns_count; c++) {
+        const RowColumn *column = row_codec_column(fetch->codec, c);
+        uint32_t at = ros_file_column(wanted->file, column->column_id);
+        ChunkBuffer buffer = {ones[c].bytes, &ones[c].index, &ones[c].validity};
+
+        if (at == UINT32_MAX) {
+            datum_to_vector(&column->missing, fetch->scope, &out->columns[c]);
+            continue;
+        }
+        TRY(ros_rows_read(ctx, fetch->scope, &from, at, &buffer, &out->columns[c]));
+        out->columns[c].type = column->type;
+    }
+done:
+    return st;
+}
+
+/* What a statement about one row costs is mostly this. */
+static Status get_one(Ctx *ctx, const Snapshot *snapshot, RelationId relation, const Fetch *fetch,
+                      Batch *out)
+{
+    Status st = OK;
+    KeyPlace place = {relation, fetch->keys[0]};
+    Wanted wanted = {.key = 0};
+    Str row;
+
+    *out = (Batch){.columns_count = row_codec_columns_count(fetch->codec)};
+    TRY(table_get_above(ctx, fetch->scope, snapshot, &place, &row, fetch->found, &wanted.file));
+    if (fetch->found[0]) {
+        TRY(row_decode(ctx, fetch->scope, fetch->codec, &row, 1, out));
+        goto done;
+    }
+    if (wanted.file)
+        wanted.group = ros_file_group_of_key(wanted.file, place.key);
+    if (wanted.file && wanted.group != UINT32_MAX)
+        TRY(find_run(ctx, fetch, &wanted, 1));
+    out->rows_count = fetch->found[0];
+    snapshot_count(snapshot, COUNT_FILES, out->rows_count);
+    out->columns = scope_new_array(fetch->scope, Vector, out->columns_count);
+    if (fetch->found[0])
+        TRY(read_one(ctx, fetch, &wanted, out));
+done:
+    return st;
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+static Status get_rows(Ctx *ctx, const Snapshot *snapshot, RelationId relation, Fetch *fetch,
+                       uint32_t count, Batch *out)
+{
+    Status st = OK;
+    uint32_t columns_count = row_codec_columns_count(fetch->codec);
+    Vector *columns = scope_new_array(fetch->scope, Vector, columns_count);
+
+    TRY(find_all(ctx, snapshot, relation, fetch, count));
+    uint32_t rows_count = count ? fetch->places[count - 1] + fetch->found[count - 1] : 0;
+    for (uint32_t i = 0; i < columns_count; i++)
+        vector_init_flat(&columns[i], fetch->scope, row_codec_column(fetch->codec, i)->type,
+                         rows_count);
+    *out = (Batch){rows_count, columns_count, columns};
+    for (uint32_t i = 0, run; i < fetch->wanted_count; i += run) {
+        run = run_of(fetch, i);
+        TRY(read_run(ctx, fetch, &fetch->wanted[i], run, out));
+    }
+    TRY(read_rows(ctx, fetch, out));
+done:
+    return st;
+}
+
+Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Relation *relation,
+                      const RowCodec *codec, const Str *keys, uint32_t count, bool *found,
+                      Batch *out)
+{
+    Status st = OK;
+    Str *rows = scope_new_array(scope, Str, count + 1);
+    uint32_t rows_count = 0;
+
+    if (snapshot_table(snapshot, relation->id)) {
+        Fetch fetch = {.scope = scope, .codec = codec, .keys = keys, .found = found, .rows = rows};
+
+        if (count == 1)
+            return get_one(ctx, snapshot, relation->id, &fetch, out);
+        fetch.places = scope_new_array(scope, uint32_t, 2 * (size_t)count);
+        fetch.rows_keys = fetch.places + count;
+        fetch.wanted = scope_new_array(scope, Wanted, count + 1);
+        return get_rows(ctx, snapshot, relation->id, &fetch, count, out);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(table_get(ctx, scope, snapshot, relation->id, keys[i], &rows[rows_count], &found[i]));
+        rows_count += found[i];
+    }
+    TRY(row_decode(ctx, scope, codec, rows, rows_count, out));
+done:
+    return st;
+}

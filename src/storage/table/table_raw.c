@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rows as bytes: raw scans, and rows of tier 5 put together again as the rows they were, for those
+// who ask by key. One thread a scan.
+#include "storage/table/table_walk.h"
+
+/* --- rows of a file ------------------------------------------------------------------------- */
+
+Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows)
+{
+    Status st = OK;
+    RosFile *file = from->file;
+    uint32_t columns = file->schema.columns_count, count = from->count;
+    Vector *vectors = scope_new_array(scope, Vector, columns + 1);
+    size_t *ends = scope_new_array(scope, size_t, count);
+    const RowSchema *schema = &file->schema;
+    Relation relation = {file->relation, &schema, 1};
+    Batch batch = {count, columns, vectors + 1};
+    StrBuf *bytes = scope_new(scope, StrBuf);
+    ChunkBuffer buffer;
+
+    strbuf_init_in(bytes, scope);
+    for (uint32_t i = keys ? 0 : 1; i <= columns; i++) {
+        /* The file's word for a type may lack what a row does not need. */
+        SqlType type = i == ROS_KEY_COLUMN ? sql_type(OID_BYTEA) : schema->columns[i - 1].type;
+
+        chunk_buffer_init(&buffer, scope, type, count);
+        TRY(ros_rows_read(ctx, scope, from, i, &buffer, &vectors[i]));
+        vectors[i].type = type;
+    }
+    TRY(row_encode_batch(ctx, &relation, &batch, 0, count, bytes, ends));
+    for (uint32_t i = 0; i < count; i++) {
+        size_t start = i ? ends[i - 1] : 0;
+
+        rows[i] = str_make(bytes->ptr + start, ends[i] - start);
+        if (keys)
+            keys[i] = strview_str(&vector_at(&vectors[ROS_KEY_COLUMN], StrView, i));
+    }
+done:
+    return st;
+}
+
+/* --- raw scans ------------------------------------------------------------------------------ */
+
+struct RawScan {
+    TableWalk *walk;
+    Scope *copies; /* rows of tier 5 that the last call gave */
+};
+
+Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation,
+                           KeyRange range, bool descending, RawScan **out)
+{
+    RawScan *scan = scope_new(scope, RawScan);
+    WalkSpec spec = {.range = range, .descending = descending};
+
+    *out = scan;
+    if (snapshot_table(snapshot, relation))
+        scan->copies = scope_open(scope, "raw scan");
+    return table_walk_open(ctx, scope, snapshot, relation, &spec, &scan->walk);
+}
+
+/* All places of the step as the file has them, as bytes. */
+static Status copy_file_rows(Ctx *ctx, RawScan *scan, const WalkRows *step, Str *keys, Str *rows)
+{
+    uint32_t *places = scope_new_array(scan->copies, uint32_t, step->count);
+    FileRows from = {step->file, step->group, places, step->count};
+
+    walk_file_rows(step, places);
+    return table_file_rows(ctx, scan->copies, &from, keys, rows);
+}
+
+Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint32_t max,
+                           uint32_t *count)
+{
+    Status st = OK;
+    WalkRows step;
+
+    if (scan->copies)
+        scope_reset(scan->copies);
+    TRY(table_walk_next(ctx, scan->walk, MIN(max, (uint32_t)BATCH_ROWS_MAX), &step));
+    *count = step.count;
+    if (step.count == 0)
+        goto done;
+    if (!step.file) {
+        memcpy(keys, step.new_keys, step.count * sizeof *keys);
+        memcpy(values, step.new_rows, step.count * sizeof *values);
+        goto done;
+    }
+    TRY(copy_file_rows(ctx, scan, &step, keys, values));
+    for (uint32_t i = 0; i < step.new_count; i++) {
+        keys[step.new_at[i]] = step.new_keys[i];
+        values[step.new_at[i]] = step.new_rows[i];
+    }
+done:
+    return st;
+}

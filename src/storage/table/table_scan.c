@@ -1,0 +1,557 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Table scans: vectors out of a walk. Rows of tier 5 are read from chunks of the columnar cache,
+// pinned while their row group is being read; rows of the tiers above are decoded, or were once for
+// all scans (table_gather.c), and take their places among them. The first batches are small and
+// grow, so that a scan of a few rows does not pay for room for thousands. One thread a scan.
+#include "storage/table/table_walk.h"
+
+#define FIRST_ROWS      64
+#define ROWS_GROW       8
+/* A dictionary that new values are looked up in. */
+#define WOVEN_CODES_MAX 64u
+
+/* A column on its way into batches. */
+typedef struct Column {
+    SqlType type;
+    const RowColumn *source; /* NULL: the key */
+    uint32_t at;             /* in the file that was read last; UINT32_MAX: it has none */
+    const Chunk *chunk;      /* pinned; NULL: none, or too few rows are wanted */
+    Vector few;              /* their values, by place */
+    ChunkBuffer buffer;
+    ChunkBuffer gathered;
+    ChunkBuffer woven;
+} Column;
+
+/* Columns that are read together. */
+typedef struct ColumnSet {
+    uint32_t first; /* of the scan's columns */
+    uint32_t count;
+    bool with_key; /* the last one is the key */
+    Column *columns;
+    RowCodec *codec;   /* of the others */
+    uint32_t rows_max; /* what the buffers have room for */
+    RowBuffer *rows;
+    StrView *keys; /* of new rows */
+    Vector *vectors;
+    /* Where the pins are. */
+    RosFile *file;
+    uint32_t group;
+    bool few; /* only what was cached is pinned */
+} ColumnSet;
+
+struct TableScan {
+    Scope *scope;
+    TableWalk *walk;
+    ColumnSet sets[2]; /* of table_scan_next and table_scan_rest */
+    uint32_t rows_max;
+    WalkRows rows; /* of the last batch */
+    uint32_t *picked_rows, *picked_at, *picked_gathered, *picked_gathered_at;
+    Str *picked_new;
+    Str *picked_keys;
+};
+
+/* --- opening -------------------------------------------------------------------------------- */
+
+static void unpin_set(ColumnSet *set)
+{
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (set->columns[i].chunk)
+            column_cache_unpin(set->columns[i].chunk);
+        set->columns[i].chunk = NULL;
+    }
+}
+
+static void unpin_all(void *arg)
+{
+    TableScan *scan = arg;
+
+    unpin_set(&scan->sets[0]);
+    unpin_set(&scan->sets[1]);
+}
+
+static void init_set(Scope *scope, ColumnSet *set, const ScanSpec *spec, uint32_t first,
+                     uint32_t end)
+{
+    const RowSchema *schema = relation_schema(spec->relation);
+
+    set->first = first;
+    set->with_key = spec->with_key && end == spec->columns_count;
+    set->count = end - first + set->with_key;
+    set->codec = row_codec_new(scope, spec->relation, spec->columns + first, end - first);
+    set->columns = scope_new_array(scope, Column, set->count);
+    set->vectors = scope_new_array(scope, Vector, set->count);
+    for (uint32_t i = 0; i < end - first; i++) {
+        set->columns[i].source = &schema->columns[spec->columns[first + i]];
+        set->columns[i].type = set->columns[i].source->type;
+    }
+    if (set->with_key)
+        set->columns[set->count - 1].type = sql_type(OID_BYTEA);
+}
+
+Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const ScanSpec *spec,
+                       TableScan **out)
+{
+    TableScan *scan = scope_new(scope, TableScan);
+    uint32_t early = spec->early_count ? spec->early_count : spec->columns_count;
+    WantedColumns *wanted = scope_new(scope, WantedColumns);
+    WalkSpec walk = {.range = spec->range,
+                     .descending = spec->descending,
+                     .zones = spec->zones,
+                     .zones_count = spec->zones_count,
+                     .wanted = wanted};
+
+    ASSERT(early <= spec->columns_count);
+    uint32_t *columns = scope_new_array(scope, uint32_t, spec->columns_count);
+    if (spec->columns_count)
+        memcpy(columns, spec->columns, spec->columns_count * sizeof *columns);
+    *wanted = (WantedColumns){spec->relation, columns, spec->columns_count};
+    scan->scope = scope;
+    init_set(scope, &scan->sets[0], spec, 0, early);
+    if (spec->early_count)
+        init_set(scope, &scan->sets[1], spec, early, spec->columns_count);
+    scope_defer(scope, unpin_all, scan);
+    *out = scan;
+    return table_walk_open(ctx, scope, snapshot, spec->relation->id, &walk, &scan->walk);
+}
+
+/* The file's rows as they lie there, without a new one among them. */
+static bool is_one_run(const WalkRows *rows)
+{
+    return rows->file && !rows->file_rows && rows->runs_count == 1 && rows->new_count == 0 &&
+           rows->gathered_count == 0;
+}
+
+/* Buffers for what the step has; those that were outgrown stay in the scope. */
+static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRows *from)
+{
+    bool grows = set->rows_max < rows;
+
+    if (grows) {
+        set->rows_max = rows;
+        set->rows = NULL;
+    }
+    if (from->new_count && !set->rows) {
+        set->rows = row_buffer_new(scope, set->codec, rows, 0);
+        if (set->with_key)
+            set->keys = scope_new_array(scope, StrView, rows);
+    }
+    for (uint32_t i = 0; i < set->count; i++) {
+        Column *column = &set->columns[i];
+
+        if (grows)
+            column->buffer.values = column->gathered.values = column->woven.values = NULL;
+        if (from->file && !column->buffer.values)
+            chunk_buffer_init(&column->buffer, scope, column->type, rows);
+        if (from->gathered_count && !column->gathered.values)
+            chunk_buffer_init(&column->gathered, scope, column->type, rows);
+        if (!walk_is_bytes(from) && !is_one_run(from) && !column->woven.values)
+            chunk_buffer_init(&column->woven, scope, column->type, rows);
+    }
+}
+
+/* --- rows of tier 5 ------------------------------------------------------------------------- */
+
+/* The set's chunks of the row group. */
+static Status pin_set(Ctx *ctx, ColumnSet *set, const WalkRows *rows)
+{
+    Status st = OK;
+
+    /* Neighbouring segments may share a file, of which one needs few rows, the other many. */
+    if (set->file == rows->file && set->group == rows->group && (rows->few || !set->few))
+        goto done;
+    unpin_set(set);
+    if (set->file != rows->file) {
+        for (uint32_t i = 0; i < set->count; i++) {
+            Column *column = &set->columns[i];
+            column->at = column->source ? ros_file_column(rows->file, column->source->column_id)
+                                        : ROS_KEY_COLUMN;
+        }
+    }
+    set->file = rows->file;
+    set->group = rows->group;
+    set->few = rows->few;
+    for (uint32_t i = 0; i < set->count; i++) {
+        Column *column = &set->columns[i];
+
+        if (column->at != UINT32_MAX && rows->few)
+            column->chunk = ros_file_peek(set->file, set->group, column->at);
+        else if (column->at != UINT32_MAX)
+            TRY(ros_file_pin(ctx, set->file, set->group, column->at, &column->chunk));
+    }
+done:
+    if (st != OK) {
+        unpin_set(set);
+        set->file = NULL;
+    }
+    return st;
+}
+
+/* What is in no chunk that is pinned. */
+static Status read_few(Ctx *ctx, Scope *scope, ColumnSet *set, const WalkRows *rows)
+{
+    Status st = OK;
+    uint32_t *places = NULL;
+
+    for (uint32_t i = 0; i < set->count; i++) {
+        Column *column = &set->columns[i];
+
+        if (column->chunk || column->at == UINT32_MAX)
+            continue;
+        if (!places) {
+            places = scope_new_array(scope, uint32_t, rows->count);
+            walk_file_rows(rows, places);
+        }
+        FileRows from = {rows->file, rows->group, places, rows->count};
+        TRY(ros_rows_read(ctx, scope, &from, column->at, &column->buffer, &column->few));
+        column->few.type = column->type;
+    }
+done:
+    return st;
+}
+
+/* A column that the file is older than: its default for all rows. */
+static void read_missing(const Column *column, Vector *out)
+{
+    *out = (Vector){.type = column->type,
+                    .phys = (uint8_t)type_phys(column->type),
+                    .form = VECTOR_CONST,
+                    .values = column->buffer.values};
+    if (column->source->missing.is_null) {
+        column->buffer.validity[0] = 0;
+        out->validity = column->buffer.validity;
+    } else {
+        memcpy(out->values, column->source->missing.bytes, phys_size[out->phys]);
+    }
+}
+
+/* The column's rows of one run. */
+static void read_run(const Column *column, const WalkRun *run, const ChunkBuffer *buffer,
+                     Vector *out)
+{
+    if (column->chunk)
+        chunk_read(column->chunk, run->first, run->count, buffer, out);
+    else if (column->at != UINT32_MAX)
+        *out = column->few;
+    else
+        read_missing(column, out);
+    out->type = column->type;
+}
+
+/* --- rows of the tiers above ---------------------------------------------------------------- */
+
+static Status read_new_rows(Ctx *ctx, ColumnSet *set, const WalkRows *rows, Vector *out)
+{
+    Status st = OK;
+    Batch batch;
+
+    TRY(row_decode_into(ctx, set->codec, rows->new_rows, rows->new_count, set->rows, &batch));
+    if (batch.columns_count)
+        memcpy(out, batch.columns, batch.columns_count * sizeof *out);
+    if (!set->with_key)
+        goto done;
+    for (uint32_t i = 0; i < rows->new_count; i++)
+        set->keys[i] = strview_make(rows->new_keys[i].ptr, rows->new_keys[i].len);
+    out[set->count - 1] = (Vector){
+        .type = sql_type(OID_BYTEA), .phys = PHYS_STRING, .form = VECTOR_FLAT, .values = set->keys};
+done:
+    return st;
+}
+
+/* Those that are columns already. */
+static void read_gathered(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vector *out)
+{
+    const Column *column = &set->columns[at];
+    StrView *keys = column->gathered.values;
+
+    if (column->source) {
+        chunk_gather(&rows->columns->columns[set->first + at]->chunk, rows->gathered,
+                     rows->gathered_count, &column->gathered, out);
+        out->type = column->type;
+        return;
+    }
+    for (uint32_t i = 0; i < rows->gathered_count; i++) {
+        Str key = rows->columns->keys[rows->gathered[i]];
+        keys[i] = strview_make(key.ptr, key.len);
+    }
+    *out = (Vector){.type = column->type, .phys = PHYS_STRING, .form = VECTOR_FLAT, .values = keys};
+}
+
+/* --- all together --------------------------------------------------------------------------- */
+
+/* out[at + i] = from[i], or, if there are places, out[places[i]] = from[i]. */
+#define DEFINE_PUT(name, T)                                                                   \
+    static void name(const Vector *from, uint32_t count, uint32_t at, const uint32_t *places, \
+                     void *values)                                                            \
+    {                                                                                         \
+        T *out = (T *)values + at;                                                            \
+                                                                                              \
+        if (places) {                                                                         \
+            for (uint32_t i = 0; i < count; i++)                                              \
+                out[places[i]] = vector_at(from, T, i);                                       \
+        } else if (from->form != VECTOR_FLAT) {                                               \
+            for (uint32_t i = 0; i < count; i++)                                              \
+                out[i] = vector_at(from, T, i);                                               \
+        } else if (from->values != out) {                                                     \
+            memcpy(out, from->values, count * sizeof(T));                                     \
+        }                                                                                     \
+    }
+DEFINE_PUT(put_1, uint8_t)
+DEFINE_PUT(put_2, uint16_t)
+DEFINE_PUT(put_4, uint32_t)
+DEFINE_PUT(put_8, uint64_t)
+DEFINE_PUT(put_16, uint128_t)
+DEFINE_PUT(put_32, Numeric)
+
+typedef void (*Put)(const Vector *from, uint32_t count, uint32_t at, const uint32_t *places,
+                    void *values);
+static const Put put_by_width[] = {put_1, put_2, put_4, put_8, put_16, put_32};
+
+/* A flat vector that is put together, and whether it has NULLs so far. */
+typedef struct Woven {
+    Vector vector;
+    uint64_t *validity;
+    uint32_t rows_count;
+    uint32_t width; /* 2^width bytes a value */
+} Woven;
+
+/* Puts `count` values at `at` and on, or at places[]. */
+static void put_values(Woven *woven, const Vector *from, uint32_t count, uint32_t at,
+                       const uint32_t *places)
+{
+    put_by_width[woven->width](from, count, at, places, woven->vector.values);
+    if (!from->validity && !woven->vector.validity)
+        return;
+    if (!woven->vector.validity) {
+        woven->vector.validity = woven->validity;
+        memset(woven->validity, 0xff, bitmap_words(woven->rows_count) * sizeof(uint64_t));
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t place = places ? places[i] : at + i;
+
+        if (vector_is_null(from, i))
+            bitmap_clear(woven->validity, place);
+        else
+            bitmap_set(woven->validity, place);
+    }
+}
+
+/* The codes that a chunk has for new values; false: it lacks one. */
+static bool put_codes(const Chunk *chunk, const Vector *from, uint32_t count,
+                      const uint32_t *places, uint32_t *codes)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t code = chunk_find_code(chunk, from, i);
+
+        if (code == chunk->dictionary_count)
+            return false;
+        codes[places[i]] = code;
+    }
+    return true;
+}
+
+/* Texts of a few values keep their dictionary, by which they are grouped and filtered; false: a new
+   one is not in it. `shared`: gathered ones have its codes. */
+static bool weave_codes(const Column *column, const WalkRows *rows, const Vector *fresh,
+                        const Vector *gathered, bool shared, Vector *out)
+{
+    const Chunk *chunk = column->chunk;
+    uint32_t *codes = column->woven.indexes;
+    Vector woven = {0};
+
+    if (chunk->dictionary_count > WOVEN_CODES_MAX)
+        return false;
+    if (rows->file_rows)
+        chunk_gather(chunk, rows->file_rows, rows->count, &column->woven, &woven);
+    for (uint32_t i = 0; i < rows->runs_count && !rows->file_rows; i++) {
+        const WalkRun *run = &rows->runs[i];
+        ChunkBuffer buffer = column->woven;
+
+        buffer.indexes = codes + run->at;
+        chunk_read(chunk, run->first, run->count, &buffer, &woven);
+    }
+    for (uint32_t i = 0; i < rows->gathered_count && shared; i++)
+        codes[rows->gathered_at[i]] = gathered->indexes[i];
+    if (!shared && !put_codes(chunk, gathered, rows->gathered_count, rows->gathered_at, codes))
+        return false;
+    if (!put_codes(chunk, fresh, rows->new_count, rows->new_at, codes))
+        return false;
+    woven.type = column->type;
+    woven.indexes = codes;
+    *out = woven;
+    return true;
+}
+
+static void put_file_rows(const Column *column, const WalkRows *rows, Woven *woven)
+{
+    Vector from;
+
+    if (rows->file_rows || (!column->chunk && column->at != UINT32_MAX)) {
+        if (column->chunk)
+            chunk_gather(column->chunk, rows->file_rows, rows->count, &column->buffer, &from);
+        else if (column->at != UINT32_MAX)
+            from = column->few;
+        else
+            read_missing(column, &from);
+        put_values(woven, &from, rows->count, 0, NULL);
+        return;
+    }
+    for (uint32_t i = 0; i < rows->runs_count; i++) {
+        const WalkRun *run = &rows->runs[i];
+        ChunkBuffer buffer = column->buffer;
+
+        /* Most values need not be copied once more. */
+        buffer.values = (char *)column->woven.values + (size_t)run->at * (1u << woven->width);
+        read_run(column, run, column->chunk ? &buffer : &column->buffer, &from);
+        put_values(woven, &from, run->count, run->at, NULL);
+    }
+}
+
+/* The file's rows, then the gathered and the other new ones (`*out` has these) in their places. */
+static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vector *out)
+{
+    const Column *column = &set->columns[at];
+    const Chunk *chunk = rows->file ? column->chunk : NULL;
+    uint8_t phys = (uint8_t)type_phys(column->type);
+    Woven woven = {.vector = {.type = column->type,
+                              .phys = phys,
+                              .form = VECTOR_FLAT,
+                              .values = column->woven.values},
+                   .validity = column->woven.validity,
+                   .rows_count = rows->count,
+                   .width = (uint32_t)__builtin_ctz(phys_size[phys])};
+    bool any_new = rows->new_count + rows->gathered_count > 0, shared = false;
+    Vector gathered = {0};
+
+    ASSERT(phys_size[phys] == 1u << woven.width && woven.width < ARRAY_COUNT(put_by_width));
+    if (rows->gathered_count) {
+        read_gathered(set, at, rows, &gathered);
+        shared = column->source && rows->columns->columns[set->first + at]->codes_of_file;
+    }
+    if (!rows->file && rows->new_count == 0) {
+        *out = gathered;
+    } else if (rows->file_rows && !any_new && chunk) {
+        /* Nothing to weave in: texts keep their dictionary. */
+        chunk_gather(chunk, rows->file_rows, rows->count, &column->buffer, out);
+    } else if (!any_new || !chunk || chunk->form != CHUNK_CODES ||
+               !weave_codes(column, rows, out, &gathered, shared, out)) {
+        if (rows->file)
+            put_file_rows(column, rows, &woven);
+        if (rows->gathered_count)
+            put_values(&woven, &gathered, rows->gathered_count, 0, rows->gathered_at);
+        if (rows->new_count)
+            put_values(&woven, out, rows->new_count, 0, rows->new_at);
+        *out = woven.vector;
+    }
+}
+
+static Status read_set(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows *rows, Batch *out)
+{
+    Status st = OK;
+
+    make_room(scan->scope, set, scan->rows_max, rows);
+    if (rows->file)
+        TRY(pin_set(ctx, set, rows));
+    if (rows->file && rows->few)
+        TRY(read_few(ctx, scan->scope, set, rows));
+    if (rows->new_count)
+        TRY(read_new_rows(ctx, set, rows, set->vectors));
+    for (uint32_t i = 0; !walk_is_bytes(rows) && i < set->count; i++) {
+        if (is_one_run(rows))
+            read_run(&set->columns[i], rows->runs, &set->columns[i].buffer, &set->vectors[i]);
+        else
+            weave(set, i, rows, &set->vectors[i]);
+    }
+    *out = (Batch){rows->count, set->count, set->vectors};
+done:
+    return st;
+}
+
+/* --- scanning ------------------------------------------------------------------------------- */
+
+Status table_scan_next(Ctx *ctx, TableScan *scan, Batch *out)
+{
+    Status st = OK;
+
+    if (scan->rows_max < BATCH_ROWS_MAX)
+        scan->rows_max =
+            scan->rows_max ? MIN(scan->rows_max * ROWS_GROW, (uint32_t)BATCH_ROWS_MAX) : FIRST_ROWS;
+    TRY(table_walk_next(ctx, scan->walk, scan->rows_max, &scan->rows));
+    TRY(read_set(ctx, scan, &scan->sets[0], &scan->rows, out));
+done:
+    return st;
+}
+
+/* Row `at` of the tiers above that the batch has as bytes. */
+static void pick_new(TableScan *scan, uint32_t at, uint32_t place, WalkRows *out)
+{
+    scan->picked_at[out->new_count] = place;
+    scan->picked_keys[out->new_count] = scan->rows.new_keys[at];
+    scan->picked_new[out->new_count++] = scan->rows.new_rows[at];
+}
+
+/* The last batch's rows that are named, as a step of their own. */
+static void pick_rows(TableScan *scan, const uint32_t *rows, uint32_t count, WalkRows *out)
+{
+    const WalkRows *all = &scan->rows;
+    uint32_t run = 0, fresh = 0, gathered = 0;
+
+    *out = *all;
+    out->count = count;
+    out->new_count = out->gathered_count = 0;
+    out->file_rows = scan->picked_rows;
+    out->new_rows = scan->picked_new;
+    out->new_keys = scan->picked_keys;
+    out->new_at = scan->picked_at;
+    out->gathered = scan->picked_gathered;
+    out->gathered_at = scan->picked_gathered_at;
+    if (is_one_run(all)) {
+        uint32_t first = all->runs->first;
+
+        for (uint32_t i = 0; i < count; i++)
+            scan->picked_rows[i] = first + (rows ? rows[i] : i);
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t place = rows ? rows[i] : i;
+
+        scan->picked_rows[i] = 0;
+        if (walk_is_bytes(all)) {
+            pick_new(scan, place, i, out);
+            continue;
+        }
+        while (fresh < all->new_count && all->new_at[fresh] < place)
+            fresh++;
+        while (gathered < all->gathered_count && all->gathered_at[gathered] < place)
+            gathered++;
+        if (fresh < all->new_count && all->new_at[fresh] == place) {
+            pick_new(scan, fresh, i, out);
+        } else if (gathered < all->gathered_count && all->gathered_at[gathered] == place) {
+            scan->picked_gathered[out->gathered_count] = all->gathered[gathered];
+            scan->picked_gathered_at[out->gathered_count++] = i;
+        } else {
+            scan->picked_rows[i] = walk_file_row(all, place, &run);
+        }
+    }
+    if (out->new_count + out->gathered_count == count)
+        out->file = NULL;
+}
+
+Status table_scan_rest(Ctx *ctx, TableScan *scan, const uint32_t *rows, uint32_t count, Batch *out)
+{
+    WalkRows picked;
+
+    ASSERT(count <= scan->rows.count);
+    if (count == scan->rows.count)
+        return read_set(ctx, scan, &scan->sets[1], &scan->rows, out);
+    if (!scan->picked_rows) {
+        scan->picked_rows = scope_new_array(scan->scope, uint32_t, 4 * (size_t)BATCH_ROWS_MAX);
+        scan->picked_at = scan->picked_rows + BATCH_ROWS_MAX;
+        scan->picked_gathered = scan->picked_at + BATCH_ROWS_MAX;
+        scan->picked_gathered_at = scan->picked_gathered + BATCH_ROWS_MAX;
+        scan->picked_new = scope_new_array(scan->scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
+        scan->picked_keys = scan->picked_new + BATCH_ROWS_MAX;
+    }
+    pick_rows(scan, rows, count, &picked);
+    return read_set(ctx, scan, &scan->sets[1], &picked, out);
+}

@@ -1,0 +1,477 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A load gathers rows in blocks; its helper thread encodes them into files while the caller makes
+// the next ones. Before a batch is taken, its keys are compared with the last ones, with the
+// transaction's own writes, and with the next key that the table has: behind that one another file
+// begins. A load that is whole is a table of its own (ros/manifest.h), laid over the table's for
+// the transaction's snapshots, and by its commit for everybody (storage_load.c). See load.h.
+#include "storage/write/load.h"
+
+#include "base/array.h"
+#include "base/memory.h"
+#include "storage/ros/writer.h"
+#include "storage/storage_core.h"
+#include "storage/table/table_int.h"
+#include "storage/write/gap.h"
+
+#define BLOCK_ROWS  16384u
+#define BLOCK_BYTES ((size_t)8 << 20)
+#define FILE_GROUPS 16
+
+/* Rows on their way to the helper. */
+typedef struct Block {
+    Scope *scope;
+    bool begins_file;
+    uint32_t rows_count;
+    ARRAY(Batch) batches;
+} Block;
+
+struct TableLoad {
+    TableLoad *next; /* the transaction's next one */
+    WriteMark number;
+    Storage *storage;
+    const WriteSet *set;
+    RelationId relation;
+    Scope *scope;
+    RosTable *loaded; /* NULL: not finished */
+    /* Keys. */
+    StrBuf last_key;
+    StrBuf limit; /* the next key that the table has */
+    bool has_limit;
+    bool looked;       /* `limit` is known */
+    bool begins_file;  /* the next batch does */
+    ARRAY(Str) starts; /* first keys of files that do not go on where another ends */
+    Block *filling;
+    /* The helper; its writer's memory is its own until it ends. */
+    Scope *files;
+    RosWriter *writer;
+    Thread helper;
+    Mutex mutex;
+    Condition changed;
+    Block *waiting; /* guarded, and what follows */
+    bool ending;
+    bool given_up;
+    Status status;
+    Ctx ctx; /* the helper's */
+};
+
+/* --- the helper ------------------------------------------------------------------------------ */
+
+static Status write_block(Ctx *ctx, RosWriter *writer, const Block *block)
+{
+    Status st = OK;
+
+    if (block->begins_file)
+        TRY(ros_writer_cut(ctx, writer));
+    for (uint32_t i = 0; i < block->batches.count; i++)
+        TRY(ros_writer_add(ctx, writer, &block->batches.data[i]));
+done:
+    return st;
+}
+
+static void helper_main(void *arg)
+{
+    TableLoad *load = arg;
+
+    mutex_lock(&load->mutex);
+    for (;;) {
+        while (!load->waiting && !load->ending)
+            condition_wait(&load->changed, &load->mutex);
+        Block *block = load->waiting;
+        if (!block)
+            break;
+        bool wanted = load->status == OK && !load->given_up;
+        load->waiting = NULL;
+        condition_signal(&load->changed);
+        mutex_unlock(&load->mutex);
+        Status st = wanted ? write_block(&load->ctx, load->writer, block) : OK;
+        scope_close(block->scope);
+        mutex_lock(&load->mutex);
+        if (st != OK)
+            load->status = st;
+    }
+    mutex_unlock(&load->mutex);
+}
+
+static Block *new_block(void)
+{
+    Scope *scope = scope_open(NULL, "loaded rows");
+    Block *block = scope_new(scope, Block);
+
+    block->scope = scope;
+    return block;
+}
+
+/* What was gathered goes to the helper, as soon as that has taken what it was given before. */
+static Status hand_over(Ctx *ctx, TableLoad *load)
+{
+    Status st = OK;
+
+    mutex_lock(&load->mutex);
+    while (load->waiting)
+        condition_wait(&load->changed, &load->mutex);
+    st = load->status;
+    if (st == OK) {
+        load->waiting = load->filling;
+        load->filling = new_block();
+        condition_signal(&load->changed);
+    } else {
+        error_adopt(ctx, &load->ctx);
+    }
+    mutex_unlock(&load->mutex);
+    return st;
+}
+
+static void end_helper(TableLoad *load, bool given_up)
+{
+    mutex_lock(&load->mutex);
+    load->ending = true;
+    load->given_up = given_up;
+    condition_signal(&load->changed);
+    mutex_unlock(&load->mutex);
+    thread_join(&load->helper);
+}
+
+/* --- life ------------------------------------------------------------------------------------ */
+
+static void free_load(TableLoad *load)
+{
+    end_helper(load, true);
+    ros_table_unref(load->loaded);
+    if (load->filling)
+        scope_close(load->filling->scope);
+    scope_close(load->files); /* files that do not count are removed */
+    mutex_free(&load->mutex);
+    condition_free(&load->changed);
+    ctx_free(&load->ctx);
+    scope_close(load->scope);
+}
+
+void writeset_drop_loads(WriteSet *set, WriteMark mark, RelationId relation)
+{
+    TableLoad **at = &set->loads;
+
+    while (*at) {
+        TableLoad *load = *at;
+
+        if (load->number < mark || (relation && load->relation != relation)) {
+            at = &load->next;
+            continue;
+        }
+        *at = load->next;
+        free_load(load);
+    }
+}
+
+static void add_to_set(WriteSet *set, TableLoad *load)
+{
+    TableLoad **at = &set->loads;
+
+    while (*at)
+        at = &(*at)->next;
+    *at = load;
+    load->number = set->next_number++;
+}
+
+Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLoad **out)
+{
+    Status st = OK;
+    const StorageTable *table = spec->table;
+    uint32_t group_rows = table->group_rows ? table->group_rows : storage->options.group_rows;
+    RosWriterSpec files = {.store = &storage->ros,
+                           .relation = table->relation->id,
+                           .schema = relation_schema(table->relation),
+                           .names = table->names,
+                           .compression = table->compression,
+                           .group_rows = group_rows,
+                           .file_rows = group_rows * FILE_GROUPS,
+                           .bloom = table->bloom,
+                           .bloom_count = table->bloom_count};
+
+    *out = NULL;
+    if (!storage->wos || !storage->options.describe || table->rows_only)
+        goto done;
+    Scope *scope = scope_open(NULL, "load");
+    TableLoad *load = scope_new(scope, TableLoad);
+    load->scope = scope;
+    load->storage = storage;
+    load->set = spec->set;
+    load->relation = files.relation;
+    load->files = scope_open(NULL, "loaded files");
+    load->filling = new_block();
+    strbuf_init_in(&load->last_key, scope);
+    strbuf_init_in(&load->limit, scope);
+    mutex_init(&load->mutex);
+    condition_init(&load->changed);
+    ctx_init(&load->ctx);
+    add_to_set(spec->set, load);
+    TRY(ros_writer_open(ctx, load->files, &files, &load->writer));
+    TRY(thread_start(ctx, &load->helper, "load", helper_main, load));
+    *out = load;
+done:
+    return st;
+}
+
+/* Looks for the first key at or behind `from` that the table has, whoever may see it (LOAD-1). */
+static Status look_for_limit(Ctx *ctx, TableLoad *load, Str from)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "limit");
+    Str key;
+
+    TRY(gap_end(ctx, scope, load->storage, load->set, &(KeyPlace){load->relation, from}, &key,
+                &load->has_limit));
+    strbuf_clear(&load->limit);
+    if (load->has_limit)
+        strbuf_append_str(&load->limit, key);
+    load->looked = true;
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* --- rows ------------------------------------------------------------------------------------ */
+
+static Str key_at(const Vector *keys, uint32_t row)
+{
+    return strview_str(&vector_at(keys, StrView, row));
+}
+
+static bool ascend(const TableLoad *load, const Vector *keys, uint32_t rows)
+{
+    Str last = strbuf_str(&load->last_key);
+
+    for (uint32_t i = 0; i < rows; i++) {
+        Str key = key_at(keys, i);
+
+        if (str_compare(last, key) >= 0)
+            return false;
+        last = key;
+    }
+    return true;
+}
+
+/* True if the transaction has written one of the keys as a row, or deleted it. Others in between do
+   no harm: once committed they are newer than what the files' places had before. */
+static bool is_written(const TableLoad *load, const Vector *keys, uint32_t rows)
+{
+    Str last = key_at(keys, rows - 1), row;
+    KeyRange range = {.low = key_at(keys, 0), .high = last, .has_high = true};
+    DeltaIter iter;
+    uint32_t at = 0;
+
+    delta_iter_open_writes(&iter, load->set, load->relation, range, false);
+    while (delta_iter_next(&iter)) {
+        for (uint32_t i = 0; i < iter.count; i++) {
+            Str written = delta_version_key(iter.block[i]);
+            while (str_compare(key_at(keys, at), written) < 0)
+                at++; /* no further than the last one, which is behind the range */
+            if (str_equal(key_at(keys, at), written))
+                return true;
+        }
+    }
+    return writeset_get(load->set, load->relation, last, &row) != WRITE_ABSENT;
+}
+
+Status table_load_fits(Ctx *ctx, TableLoad *load, const Vector *keys, uint32_t rows, const Str *end,
+                       LoadFit *out)
+{
+    Status st = OK;
+    Str first = key_at(keys, 0), last = key_at(keys, rows - 1);
+
+    *out = !ascend(load, keys, rows) ? LOAD_UNSORTED : LOAD_NO_ROOM;
+    if (*out == LOAD_UNSORTED || is_written(load, keys, rows))
+        goto done;
+    if (!load->looked || (load->has_limit && str_compare(strbuf_str(&load->limit), first) <= 0)) {
+        TRY(look_for_limit(ctx, load, first));
+        load->begins_file = true;
+    }
+    if (end && (!load->has_limit || str_compare(*end, strbuf_str(&load->limit)) < 0)) {
+        strbuf_clear(&load->limit);
+        strbuf_append_str(&load->limit, *end);
+        load->has_limit = true;
+    }
+    if (!load->has_limit || str_compare(last, strbuf_str(&load->limit)) < 0)
+        *out = LOAD_FITS;
+done:
+    return st;
+}
+
+Status table_load_add(Ctx *ctx, TableLoad *load, const Batch *rows)
+{
+    Status st = OK;
+    const Vector *keys = &rows->columns[rows->columns_count - 1];
+    Block *block = load->filling;
+    Batch copy = {.rows_count = rows->rows_count, .columns_count = rows->columns_count};
+
+    if (load->begins_file && block->rows_count) {
+        TRY(hand_over(ctx, load));
+        block = load->filling;
+    }
+    if (load->begins_file)
+        array_push(load->scope, &load->starts, str_copy(load->scope, key_at(keys, 0)));
+    block->begins_file = block->begins_file || load->begins_file;
+    load->begins_file = false;
+    copy.columns = scope_new_array(block->scope, Vector, copy.columns_count);
+    for (uint32_t i = 0; i < copy.columns_count; i++)
+        TRY(vector_copy_flat(ctx, block->scope, &rows->columns[i], rows->rows_count, true,
+                             &copy.columns[i]));
+    array_push(block->scope, &block->batches, copy);
+    block->rows_count += rows->rows_count;
+    strbuf_clear(&load->last_key);
+    strbuf_append_str(&load->last_key, key_at(keys, rows->rows_count - 1));
+    if (block->rows_count >= BLOCK_ROWS || scope_data_bytes(block->scope) >= BLOCK_BYTES)
+        TRY(hand_over(ctx, load));
+done:
+    return st;
+}
+
+/* --- the end --------------------------------------------------------------------------------- */
+
+/* The least key behind the file's. */
+static Str end_of(Scope *scope, const RosFile *file)
+{
+    size_t len = file->last_key.len;
+    char *end = scope_alloc(scope, len + 1);
+
+    memcpy(end, file->last_key.ptr, len);
+    return str_make(end, len + 1);
+}
+
+/* The load as a table: its files, and nothing between those that are not neighbours. */
+static RosTable *make_table(TableLoad *load, RosFile *const *files, uint32_t count)
+{
+    Scope *scope = load->scope;
+    ARRAY(Segment) segments = {0};
+    uint32_t start = 0;
+
+    array_push(scope, &segments, (Segment){0});
+    for (uint32_t i = 0; i < count; i++) {
+        Str first = files[i]->groups[0].first_key;
+        bool starts = start < load->starts.count && str_equal(load->starts.data[start], first);
+
+        start += starts;
+        if (starts && i > 0 && str_compare(end_of(scope, files[i - 1]), first) < 0)
+            array_push(scope, &segments, (Segment){.low = end_of(scope, files[i - 1])});
+        array_push(scope, &segments, (Segment){.low = first, .since = 1, .file = files[i]});
+    }
+    array_push(scope, &segments, (Segment){.low = end_of(scope, files[count - 1])});
+    return ros_table_new(load->relation, segments.data, segments.count);
+}
+
+Status table_load_finish(Ctx *ctx, TableLoad *load)
+{
+    Status st = OK;
+    RosFile *const *files;
+    uint32_t count;
+
+    TRY(hand_over(ctx, load));
+    end_helper(load, false);
+    if (load->status != OK)
+        error_adopt(ctx, &load->ctx);
+    TRY(load->status);
+    TRY(ros_writer_finish(ctx, load->writer, &files, &count));
+    if (count)
+        load->loaded = make_table(load, files, count);
+done:
+    return st;
+}
+
+/* --- for the transaction --------------------------------------------------------------------- */
+
+void snapshot_add_loads(Snapshot *snapshot)
+{
+    const TableLoad *load = snapshot->own ? snapshot->own->loads : NULL;
+    LoadTime time = {.through = snapshot->read_ts};
+
+    snapshot->manifest = load ? manifest_ref(snapshot->view->manifest) : NULL;
+    for (; load; load = load->next) {
+        Manifest *before = snapshot->manifest;
+
+        if (!load->loaded)
+            continue;
+        RosTable *table =
+            ros_table_overlay(manifest_table(before, load->relation), load->loaded, time);
+        snapshot->manifest = manifest_replace(before, load->relation, table);
+        manifest_unref(before);
+    }
+}
+
+void snapshot_drop_loads(Snapshot *snapshot)
+{
+    manifest_unref(snapshot->manifest);
+    snapshot->manifest = NULL;
+}
+
+Status writeset_has_loaded(Ctx *ctx, const WriteSet *set, RelationId relation, Str key, bool *found)
+{
+    Status st = OK;
+    uint32_t row;
+
+    *found = false;
+    for (const TableLoad *load = set->loads; load && !*found; load = load->next) {
+        if (!load->loaded || load->relation != relation)
+            continue;
+        RosFile *file = load->loaded->segments[ros_table_find(load->loaded, key)].file;
+        if (file)
+            TRY(ros_file_find(ctx, file, key, &row, found));
+    }
+done:
+    return st;
+}
+
+/* Rows of a row group become writes, but for those that were written again since. */
+static Status unload_group(Ctx *ctx, WriteSet *set, RosFile *file, uint32_t group)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "unload");
+    uint32_t places[BATCH_ROWS_MAX];
+    FileRows from = {.file = file, .group = group, .rows = places};
+    uint32_t rows_count = file->groups[group].rows_count;
+
+    for (uint32_t first = 0; first < rows_count; first += from.count) {
+        from.count = MIN(rows_count - first, (uint32_t)BATCH_ROWS_MAX);
+        Str *keys = scope_new_array(scope, Str, 2 * (size_t)from.count);
+        Str *rows = keys + from.count, row;
+
+        for (uint32_t i = 0; i < from.count; i++)
+            places[i] = first + i;
+        TRY(table_file_rows(ctx, scope, &from, keys, rows));
+        for (uint32_t i = 0; i < from.count; i++) {
+            if (writeset_get(set, file->relation, keys[i], &row) == WRITE_ABSENT)
+                TRY(writeset_put(ctx, set, file->relation, keys[i], rows[i], TIMESTAMP_MAX));
+        }
+        scope_reset(scope);
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status writeset_unload(Ctx *ctx, WriteSet *set)
+{
+    Status st = OK;
+
+    for (const TableLoad *load = set->loads; load; load = load->next) {
+        for (uint32_t i = 0; load->loaded && i < load->loaded->segments_count; i++) {
+            RosFile *file = load->loaded->segments[i].file;
+
+            for (uint32_t group = 0; file && group < file->groups_count; group++)
+                TRY(unload_group(ctx, set, file, group));
+        }
+    }
+    writeset_drop_loads(set, 0, 0);
+done:
+    return st;
+}
+
+const RosTable *load_table(const TableLoad *load)
+{
+    ASSERT(load->ending); /* its statement has finished it */
+    return load->loaded;
+}
+
+const TableLoad *load_next(const TableLoad *load)
+{
+    return load->next;
+}

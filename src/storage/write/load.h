@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Bulk loads: rows that a statement puts straight into files of tier 5, beside the log and the
+// delta store. They belong to the transaction's write set: its later statements see them, rolling
+// back past their beginning removes the files, the commit makes them count. Only keys that ascend,
+// and among which the table has nothing, can be loaded; others are written as rows. A load belongs
+// to one thread; a helper of its own encodes what it was given.
+#ifndef DBASPOT_STORAGE_LOAD_H
+#define DBASPOT_STORAGE_LOAD_H
+
+#include "storage/table/table.h"
+
+typedef struct TableLoad TableLoad;
+
+typedef struct LoadSpec {
+    WriteSet *set;             /* the transaction's */
+    const StorageTable *table; /* what it points to must live until table_load_finish */
+} LoadSpec;
+
+/* *out NULL: the table's rows do not go to files. REQUIRES: until the transaction ends nobody else
+   writes the keys that are loaded; something was committed before, as the table's own making. */
+Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLoad **out);
+typedef enum LoadFit {
+    LOAD_FITS,
+    LOAD_UNSORTED, /* the keys do not ascend, from the last ones loaded on */
+    LOAD_NO_ROOM,  /* there is another row among them */
+} LoadFit;
+
+/* Whether rows with these keys, a column of type bytea, can be loaded. `end`: nobody else writes
+   keys from them on to there; NULL: none behind them at all. */
+Status table_load_fits(Ctx *ctx, TableLoad *load, const Vector *keys, uint32_t rows, const Str *end,
+                       LoadFit *out);
+/* The schema's columns, then the keys. REQUIRES: the last call of table_load_fits said LOAD_FITS.
+ */
+Status table_load_add(Ctx *ctx, TableLoad *load, const Batch *rows);
+/* The files are whole and durable; the transaction's next snapshot sees them. */
+Status table_load_finish(Ctx *ctx, TableLoad *load);
+
+/* For snapshots of the transaction: they see its loads so far, until _drop. */
+void snapshot_add_loads(Snapshot *snapshot);
+void snapshot_drop_loads(Snapshot *snapshot);
+/* True if the transaction has loaded a row with this key. */
+Status writeset_has_loaded(Ctx *ctx, const WriteSet *set, RelationId relation, Str key,
+                           bool *found);
+/* Its loads become writes as if they had never been loaded. */
+Status writeset_unload(Ctx *ctx, WriteSet *set);
+
+// --- inside storage/ ----------------------------------------------------------------------------
+
+/* Removes the loads at and after the mark; relation 0: of all. */
+void writeset_drop_loads(WriteSet *set, WriteMark mark, RelationId relation);
+/* What was loaded, as a table of its own; NULL: nothing. */
+const struct RosTable *load_table(const TableLoad *load);
+/* The transaction's next load, NULL: none. */
+const TableLoad *load_next(const TableLoad *load);
+
+#endif
