@@ -12,26 +12,15 @@
 #include "catalog/acl.h"
 #include "catalog/codec.h"
 #include "catalog/manager_int.h"
+#include "catalog/replica.h"
 #include "catalog/statistics.h"
 #include "catalog/temporary.h"
+#include "catalog/version_int.h"
+#include "storage/replica/replica.h"
+#include "txn/replica.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-/* One decoded object. */
-typedef struct Entry {
-    _Atomic uint32_t refs;
-    Scope *scope;
-    const Object *object;
-} Entry;
-
-struct CatalogVersion {
-    _Atomic uint32_t refs;
-    uint64_t id;
-    Scope *scope;
-    U64Map *by_oid;  /* Entry */
-    StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
-};
 
 /* A change of this transaction; entry NULL: removed. */
 typedef struct Change {
@@ -76,138 +65,6 @@ struct Catalog {
     bool published;
 };
 
-static Entry *entry_ref(Entry *entry)
-{
-    atomic_fetch_add_explicit(&entry->refs, 1, memory_order_relaxed);
-    return entry;
-}
-
-static void entry_unref(void *arg)
-{
-    Entry *entry = arg;
-
-    if (atomic_fetch_sub_explicit(&entry->refs, 1, memory_order_acq_rel) == 1)
-        scope_close(entry->scope);
-}
-
-/* Tables, indexes, sequences and views share a namespace per schema; types have another. */
-static char name_space(ObjectKind kind)
-{
-    switch (kind) {
-    case OBJECT_DATABASE: return 'D';
-    case OBJECT_ROLE: return 'U';
-    case OBJECT_SCHEMA: return 'S';
-    case OBJECT_TYPE: return 'T';
-    default: return 'R';
-    }
-}
-
-static Str name_key(Scope *scope, ObjectKind kind, Oid database, Oid schema, Str name)
-{
-    char space = name_space(kind);
-    char *bytes = scope_alloc(scope, 1 + 2 * sizeof(Oid) + name.len);
-
-    bytes[0] = space;
-    memcpy(bytes + 1, &database, sizeof database);
-    memcpy(bytes + 1 + sizeof(Oid), &schema, sizeof schema);
-    if (name.len)
-        memcpy(bytes + 1 + 2 * sizeof(Oid), name.ptr, name.len);
-    return (Str){bytes, 1 + 2 * sizeof(Oid) + name.len};
-}
-
-static Str object_key(Scope *scope, const Object *object)
-{
-    Oid schema = object->kind == OBJECT_SCHEMA ? 0 : object->schema;
-    return name_key(scope, object->kind, object->database, schema, object->name);
-}
-
-/* Decodes into a fresh entry with one reference. CAT-2: nobody changes it after it is published. */
-static Status entry_decode(Ctx *ctx, Str bytes, uint64_t version, Entry **out)
-{
-    Scope *scope = scope_open(NULL, "catalog object");
-    Object *object;
-    Status st = catalog_decode(ctx, scope, bytes, &object);
-
-    if (st != OK) {
-        scope_close(scope);
-        return st;
-    }
-    object->version = version;
-    Entry *entry = scope_new(scope, Entry);
-    atomic_init(&entry->refs, 1);
-    entry->scope = scope;
-    entry->object = object;
-    *out = entry;
-    return OK;
-}
-
-static CatalogVersion *version_new(uint64_t id)
-{
-    CatalogVersion *version = mem_alloc_zero(sizeof *version);
-
-    atomic_init(&version->refs, 1);
-    version->id = id;
-    version->scope = scope_open(NULL, "catalog version");
-    version->by_oid = u64map_new(version->scope);
-    version->by_name = strmap_new(version->scope);
-    return version;
-}
-
-/* Takes over the caller's reference. */
-static void version_add(CatalogVersion *version, Entry *entry)
-{
-    u64map_put(version->by_oid, entry->object->oid, entry);
-    strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
-}
-
-static void version_remove(CatalogVersion *version, Oid oid)
-{
-    Entry *entry = u64map_remove(version->by_oid, oid);
-
-    if (entry == NULL)
-        return;
-    Str key = object_key(version->scope, entry->object);
-    if (strmap_get(version->by_name, key) == entry)
-        strmap_remove(version->by_name, key);
-    entry_unref(entry);
-}
-
-static void version_unref(void *arg)
-{
-    CatalogVersion *version = arg;
-    uint32_t at = 0;
-    uint64_t oid;
-    void *entry;
-
-    if (atomic_fetch_sub_explicit(&version->refs, 1, memory_order_acq_rel) != 1)
-        return;
-    while (u64map_next(version->by_oid, &at, &oid, &entry))
-        entry_unref(entry);
-    scope_close(version->scope);
-    mem_free(version);
-}
-
-static CatalogVersion *version_copy(const CatalogVersion *from, uint64_t id)
-{
-    CatalogVersion *version = version_new(id);
-    uint32_t at = 0;
-    uint64_t oid;
-    void *entry;
-
-    while (u64map_next(from->by_oid, &at, &oid, &entry))
-        version_add(version, entry_ref(entry));
-    return version;
-}
-
-static CatalogVersion *current_ref(CatalogManager *manager)
-{
-    mutex_lock(&manager->mutex);
-    CatalogVersion *version = manager->current;
-    atomic_fetch_add_explicit(&version->refs, 1, memory_order_relaxed);
-    mutex_unlock(&manager->mutex);
-    return version;
-}
-
 static Status load(Ctx *ctx, CatalogManager *manager, Scope *scope, CatalogVersion *version)
 {
     Status st = OK;
@@ -236,6 +93,13 @@ done:
     return st;
 }
 
+Status catalog_manager_promote(Ctx *ctx, CatalogManager *manager)
+{
+    if (u64map_count(manager->current->by_oid) == 0)
+        return catalog_bootstrap(ctx, manager);
+    return temp_drop_leftovers(ctx, manager);
+}
+
 Status catalog_manager_open(Ctx *ctx, TxnManager *txns, Storage *storage, CatalogManager **out)
 {
     Status st = OK;
@@ -248,9 +112,8 @@ Status catalog_manager_open(Ctx *ctx, TxnManager *txns, Storage *storage, Catalo
     counters_open(manager);
     manager->current = version_new(1);
     TRY(load(ctx, manager, scope_open(manager->scope, "load"), manager->current));
-    if (u64map_count(manager->current->by_oid) == 0)
-        TRY(catalog_bootstrap(ctx, manager));
-    TRY(temp_drop_leftovers(ctx, manager));
+    if (!storage_is_replica(storage))
+        TRY(catalog_manager_promote(ctx, manager));
     *out = manager;
 done:
     if (st != OK)
@@ -295,7 +158,7 @@ Catalog *catalog_open(CatalogManager *manager, Scope *scope, Oid database, Txn *
     return catalog;
 }
 
-void catalog_refresh(Catalog *catalog)
+static void see_current(Catalog *catalog)
 {
     CatalogVersion *old = catalog->base;
 
@@ -303,6 +166,27 @@ void catalog_refresh(Catalog *catalog)
         return;
     catalog->base = current_ref(catalog->manager);
     version_unref(old);
+}
+
+void catalog_refresh(Catalog *catalog)
+{
+    if (!catalog->txn || !txn_is_pinned(catalog->txn))
+        see_current(catalog);
+}
+
+void catalog_begin_statement(Catalog *catalog)
+{
+    Timestamp read_ts;
+
+    /* A version is published just before its commit is installed (CAT-1), so it is never older than
+     * the snapshot, and newer only for a moment. */
+    while (txn_pin_snapshot(catalog->txn, &read_ts)) {
+        see_current(catalog);
+        if (catalog->base->commit_ts <= read_ts)
+            return;
+        thread_yield();
+    }
+    catalog_refresh(catalog);
 }
 
 /* Looks at the session's own objects as they are now. */
@@ -677,11 +561,9 @@ static void publish(Catalog *catalog, Timestamp commit_ts)
     publish_local(catalog, commit_ts);
     if (version == NULL)
         return;
-    mutex_lock(&manager->mutex);
-    manager->current = version;
-    atomic_store_explicit(&manager->current_id, version->id, memory_order_release);
-    mutex_unlock(&manager->mutex);
-    version_unref(old);
+    /* Statements planned with it must not read at an older durable snapshot. */
+    txn_acknowledge_early(manager->txns, commit_ts);
+    set_current(manager, version, commit_ts);
 }
 
 static void end_change(void *arg, Timestamp commit_ts)
@@ -937,7 +819,7 @@ done:
 
 Oid catalog_new_oid(Catalog *catalog)
 {
-    return (Oid)counter_next(catalog->manager, COUNTER_OID);
+    return (Oid)counter_next(catalog->manager, catalog->txn, COUNTER_OID);
 }
 
 Oid catalog_new_type_oid(Catalog *catalog)
@@ -947,5 +829,5 @@ Oid catalog_new_type_oid(Catalog *catalog)
 
 RelationId catalog_new_relation_id(Catalog *catalog)
 {
-    return (RelationId)counter_next(catalog->manager, COUNTER_RELATION);
+    return (RelationId)counter_next(catalog->manager, catalog->txn, COUNTER_RELATION);
 }

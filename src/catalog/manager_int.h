@@ -27,8 +27,8 @@ typedef enum Counter { COUNTER_OID = 1, COUNTER_RELATION = 2 } Counter;
 
 void counters_open(CatalogManager *manager);
 void counters_close(CatalogManager *manager);
-/* The next id, reserved ahead in the log. An I/O failure there is fatal later, at the commit. */
-int64_t counter_next(CatalogManager *manager, Counter counter);
+/* The next id, reserved ahead in the log. If that fails, so does the commit of `txn`. */
+int64_t counter_next(CatalogManager *manager, Txn *txn, Counter counter);
 
 /* Databases, schemas and the superuser of an empty storage, in one transaction. */
 Status catalog_bootstrap(Ctx *ctx, CatalogManager *manager);

@@ -8,9 +8,12 @@
 #include "base/array.h"
 #include "base/map.h"
 #include "catalog/manager_int.h"
+#include "storage/replica/replica.h"
 
-#define RESERVE_MIN 32
-#define RESERVE_MAX 1024
+#define RESERVE_MIN   32
+#define RESERVE_MAX   1024
+/* Identifiers for transactions that cannot commit, far above those in use. */
+#define DOOMED_ID_MIN (INT64_C(1) << 29)
 
 /* What the row holds: the next value would be last + increment (or last if not called yet). */
 typedef struct SequenceRow {
@@ -29,6 +32,7 @@ struct SequenceTable {
     Scope *scope;
     Mutex mutex;
     U64Map *states;
+    _Atomic uint32_t doomed_count;
 };
 
 void counters_open(CatalogManager *manager)
@@ -244,7 +248,7 @@ Status sequence_next(Ctx *ctx, CatalogManager *manager, const Sequence *sequence
     return next_value(ctx, manager, sequence, state_key(sequence), out);
 }
 
-int64_t counter_next(CatalogManager *manager, Counter counter)
+int64_t counter_next(CatalogManager *manager, Txn *txn, Counter counter)
 {
     Ctx ctx;
     int64_t value = 0;
@@ -259,8 +263,10 @@ int64_t counter_next(CatalogManager *manager, Counter counter)
     ctx_init(&ctx);
     Status st = next_value(&ctx, manager, &sequence, counter, &value);
     ctx_free(&ctx);
-    ASSERT(st == OK && "ids are used up, or the log has failed");
-    return value;
+    if (st == OK)
+        return value;
+    txn_doom(txn, st);
+    return DOOMED_ID_MIN + atomic_fetch_add(&manager->sequences->doomed_count, 1);
 }
 
 Status sequence_set(Ctx *ctx, CatalogManager *manager, const Sequence *sequence, int64_t value,
@@ -291,6 +297,15 @@ Status sequence_state(Ctx *ctx, CatalogManager *manager, const Sequence *sequenc
     Status st = OK;
     SequenceState *state;
 
+    if (storage_is_replica(manager->storage)) { /* a cached state would go stale */
+        SequenceRow row = {.last = sequence->first};
+        bool found;
+
+        st = read_row(ctx, manager, state_key(sequence), &row, &found);
+        *value = row.last;
+        *is_called = row.is_called;
+        return st;
+    }
     mutex_lock(&manager->sequences->mutex);
     TRY(state_of(ctx, manager, state_key(sequence), sequence->first, &state));
     *value = state->now.last;

@@ -4,7 +4,6 @@
 // so that they tell the truth after any crash. See temporary.h.
 #include "catalog/temporary.h"
 
-#include "base/memory.h"
 #include "catalog/manager_int.h"
 
 /* Each change of a temporary object writes this row: a transaction that writes nothing has no
@@ -44,32 +43,14 @@ done:
     return st;
 }
 
-typedef struct Leftover {
-    Storage *storage;
-    RelationId relation;
-} Leftover;
-
-static void drop_leftover(void *arg, Timestamp commit_ts)
-{
-    Leftover *leftover = arg;
-
-    if (commit_ts)
-        storage_relation_drop_at(leftover->storage, leftover->relation, commit_ts);
-    mem_free(leftover);
-}
-
-static Status drop_one(Ctx *ctx, CatalogManager *manager, Txn *txn, Str key)
+static Status drop_one(Ctx *ctx, Txn *txn, Str key)
 {
     RelationId relation = 0;
 
     for (size_t i = 0; i < key.len; i++)
         relation = relation << 8 | (unsigned char)key.ptr[i];
-    if (relation != TOUCHED) {
-        Leftover *leftover = mem_alloc(sizeof *leftover);
-        *leftover = (Leftover){manager->storage, relation};
-        txn_on_end(txn, drop_leftover, leftover);
-    }
-    return txn_delete_unlocked(ctx, txn, RELATION_TEMPORARY, key);
+    Status st = relation == TOUCHED ? OK : txn_drop_relation(ctx, txn, relation);
+    return st == OK ? txn_delete_unlocked(ctx, txn, RELATION_TEMPORARY, key) : st;
 }
 
 Status temp_drop_leftovers(Ctx *ctx, CatalogManager *manager)
@@ -90,7 +71,7 @@ Status temp_drop_leftovers(Ctx *ctx, CatalogManager *manager)
     do {
         TRY(table_raw_scan_next(ctx, scan, keys, values, ARRAY_COUNT(keys), &count));
         for (uint32_t i = 0; i < count; i++)
-            TRY(drop_one(ctx, manager, txn, keys[i]));
+            TRY(drop_one(ctx, txn, keys[i]));
     } while (count);
     txn_statement_end(txn);
     scope_reset(scope);

@@ -238,15 +238,12 @@ Status ddl_validate_not_null(Ddl *d, const Table *table, const Column *column);
 Status ddl_build_index(Ddl *d, const Table *table, const Index *index);
 /* XX002 if its entries are not those of the table's rows. REQUIRES: TABLE_SHARE. */
 Status ddl_check_index(Ddl *d, const Table *table, const Index *index);
-/* Drops the relation's rows when the transaction commits. (What a new one got goes with the
-   transaction's write set if it does not.) */
-void ddl_drop_relation_later(Ddl *d, RelationId relation);
 RelationId ddl_new_relation(Ddl *d);
 /* AST pieces over stored names. */
 AstNode *ddl_ast_column(Ddl *d, Str name);
 AstNode *ddl_ast_table(Ddl *d, const Object *table);
 
-void ddl_drop_table_relations(Ddl *d, const Table *table);
+Status ddl_drop_table_relations(Ddl *d, const Table *table);
 
 /* Copies the rows of `from` into the draft's table, which has a new relation and new relations for
    its secondary indexes, and puts all of it into the catalog. values[i]: the new row's i-th column

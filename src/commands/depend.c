@@ -487,9 +487,9 @@ Status ddl_remove(Ddl *d, const Object *object)
         const Table *table = (const Table *)object;
         for (uint32_t i = 0; i < table->indexes_count; i++)
             TRY(catalog_remove(d->ctx, d->catalog, table->indexes[i]->object.oid));
-        ddl_drop_table_relations(d, table);
+        TRY(ddl_drop_table_relations(d, table));
     } else if (object->kind == OBJECT_INDEX && !((const Index *)object)->clustered) {
-        ddl_drop_relation_later(d, ((const Index *)object)->relation_id);
+        TRY(txn_drop_relation(d->ctx, d->txn, ((const Index *)object)->relation_id));
     }
 done:
     return st;

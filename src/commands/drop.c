@@ -225,7 +225,7 @@ Status ddl_empty_table(Ddl *d, const Table *table)
         index.relation_id = index.clustered ? draft.table.relation_id : ddl_new_relation(d);
         TRY(catalog_put(d->ctx, d->catalog, &index.object));
     }
-    ddl_drop_table_relations(d, table);
+    TRY(ddl_drop_table_relations(d, table));
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 #include "node/node.h"
 
 #include "base/memory.h"
+#include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "node/auto_analyze.h"
@@ -12,6 +13,8 @@
 #include "os/sysinfo.h"
 #include "session/node_state.h"
 #include "sql/sql.h"
+#include "storage/replica/replica.h"
+#include "txn/replica.h"
 
 static Timestamp horizon(void *arg)
 {
@@ -67,6 +70,7 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
         .group_rows = (uint32_t)settings_int(node->settings, SETTING_ROW_GROUP_ROWS),
         .retention_us = settings_int(node->settings, SETTING_VERSION_RETENTION) * 1000,
         .read_only = options->read_only,
+        .replica = options->replica,
     };
 
     if (key_file.len)
@@ -102,13 +106,38 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->catalogs = catalogs;
     rwlock_unlock(&node->catalogs_lock);
     TRY(exec_pool_open(ctx, node->threads, &node->pool));
-    if (!options->read_only)
+    if (!options->read_only && !options->replica)
         TRY(auto_analyze_start(ctx, node, &node->statistics));
     *out = node;
 done:
     if (st != OK)
         node_close(node);
     return st;
+}
+
+Status node_apply(Ctx *ctx, Node *node, const StreamRecord *record)
+{
+    WriteSet *set;
+    Status st = storage_receive(ctx, node->storage, record, &set);
+
+    return st == OK && set ? catalog_apply(ctx, node->catalogs, set, record->commit_ts) : st;
+}
+
+Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
+{
+    Status st = OK;
+
+    TRY(storage_promote(ctx, node->storage, outbox));
+    TRY(catalog_manager_promote(ctx, node->catalogs));
+    TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
+    TRY(auto_analyze_start(ctx, node, &node->statistics));
+done:
+    return st;
+}
+
+Status node_promote(Ctx *ctx, Node *node)
+{
+    return node_lead(ctx, node, NULL);
 }
 
 /* While the catalog can still tell what tables look like: what is new goes where it belongs. */
@@ -123,13 +152,14 @@ static void flush(Node *node)
     ctx_free(&ctx);
 }
 
-void node_close(Node *node)
+static void close_node(Node *node, bool flushes)
 {
     if (node == NULL)
         return;
     auto_analyze_stop(node->statistics);
     exec_pool_close(node->pool);
-    flush(node);
+    if (flushes)
+        flush(node);
     rwlock_lock_write(&node->catalogs_lock);
     CatalogManager *catalogs = node->catalogs;
     node->catalogs = NULL;
@@ -137,7 +167,10 @@ void node_close(Node *node)
     catalog_manager_close(catalogs);
     /* Background threads ask for the horizon until storage is closed. */
     TxnManager *txns = atomic_exchange(&node->txns, NULL);
-    storage_close(node->storage);
+    if (flushes)
+        storage_close(node->storage);
+    else
+        storage_close_fast(node->storage);
     txn_manager_close(txns);
     activity_list_free(node->activity);
     statement_stats_free(node->statements);
@@ -146,4 +179,14 @@ void node_close(Node *node)
     mutex_free(&node->settings_mutex);
     scope_close(node->scope);
     mem_free(node);
+}
+
+void node_close(Node *node)
+{
+    close_node(node, true);
+}
+
+void node_close_fast(Node *node)
+{
+    close_node(node, false);
 }

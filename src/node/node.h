@@ -6,15 +6,29 @@
 #define DBASPOT_NODE_NODE_H
 
 #include "session/session.h"
+#include "storage/replica/outbox.h"
 
 typedef struct NodeOptions {
     const char *dir;          /* NULL: in memory */
     const Settings *settings; /* node-wide values (memory_limit, threads …); copied */
     bool read_only;           /* the directory stays as it is, changes live in memory */
+    bool replica;             /* sessions only read; changes come through node_apply */
 } NodeOptions;
 
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);
 /* Every session must be closed. */
 void node_close(Node *node);
+/* The same without flushing: the next start replays the log. */
+void node_close_fast(Node *node);
+
+/* Installs the next record of a commit stream in a replica, beside its readers. Commits that it has
+ * already are skipped. After an error, repeat from the first record of that transaction. One thread
+ * at a time, which is also the one that promotes. */
+Status node_apply(Ctx *ctx, Node *node, const StreamRecord *record);
+/* The replica becomes a lone primary; its sessions stay open. After an error, close the node. */
+Status node_promote(Ctx *ctx, Node *node);
+/* The same, but its commits are replicated through the outbox, which must outlive the node and be
+ * closed before it. */
+Status node_lead(Ctx *ctx, Node *node, Outbox *outbox);
 
 #endif

@@ -5,6 +5,7 @@
 #include "session/node_state.h"
 
 #include "os/sysinfo.h"
+#include "txn/replica.h"
 
 size_t node_memory_limit(const Settings *settings)
 {
@@ -46,4 +47,9 @@ void node_set_settings(Node *node, const Settings *settings)
 void node_set_control(Node *node, const NodeControl *control)
 {
     node->control = *control;
+}
+
+bool node_is_replica(const Node *node)
+{
+    return txn_manager_is_replica(atomic_load(&node->txns));
 }

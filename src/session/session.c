@@ -13,6 +13,7 @@
 #include "catalog/acl.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "storage/replica/outbox.h"
 
 #include <stdio.h>
 
@@ -446,6 +447,8 @@ static int awaits_log(Session *session)
     session->request.committing = false;
     if (state == 2)
         error_raise(&session->ctx, E_IO, "the log could not be written");
+    if (state == 3 && outbox_outcome_unknown(&session->ctx) != OK)
+        atomic_store(&session->cancel, false); /* this error must not be replaced */
     return 0;
 }
 

@@ -20,6 +20,8 @@ typedef struct Session Session;
 size_t node_memory_limit(const Settings *settings);
 WorkerPool *node_pool(Node *node);
 Storage *node_storage(Node *node);
+/* It applies a commit stream and has not been promoted. Any thread. */
+bool node_is_replica(const Node *node);
 CatalogManager *node_catalog(Node *node);
 const Settings *node_settings(const Node *node);
 

@@ -183,7 +183,7 @@ struct Session {
     Mutex sequence_mutex; /* guards the two above: nextval may run on workers */
     DurableWaiter durable;
     bool leads_flushes;
-    _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed */
+    _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */
     _Atomic uint32_t durable_wakes; /* on their way: the session must not go before they are done */
     _Atomic bool cancel;
     _Atomic(CancelReason) cancel_reason;

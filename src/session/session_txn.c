@@ -11,8 +11,10 @@
 #include "session/session_temp.h"
 
 #include "catalog/acl.h"
+#include "catalog/replica.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
+#include "storage/replica/replica.h"
 #include "txn/prepared.h"
 
 /* A session's own thread waits for no slower disk. */
@@ -35,7 +37,7 @@ Status session_txn_ensure(Session *session)
     Status st = OK;
 
     if (session->txn) {
-        catalog_refresh(session->catalog);
+        catalog_begin_statement(session->catalog);
         return OK;
     }
     TxnOptions options = {
@@ -56,6 +58,7 @@ Status session_txn_ensure(Session *session)
         catalog_open(session->node->catalogs, session->txn_scope, session->database, session->txn);
     catalog_set_session(session->catalog, &session->info);
     catalog_set_temp(session->catalog, session->temp);
+    catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
     TRY(session_past_begin(session));
 done:
@@ -130,7 +133,7 @@ static void wake_durable(DurableWaiter *waiter, Status status)
     void (*wake)(void *) = session->options.wake;
     void *arg = session->options.wake_arg;
 
-    atomic_store(&session->durable_state, status == OK ? 1 : 2);
+    atomic_store(&session->durable_state, status == OK ? 1 : status == E_OUTCOME_UNKNOWN ? 3 : 2);
     if (wake)
         wake(arg);
     atomic_fetch_sub(&session->durable_wakes, 1);

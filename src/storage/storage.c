@@ -117,7 +117,8 @@ static bool collector_dropped(void *arg, RelationId relation)
 }
 
 /* A directory of another format is left alone, a new one is marked. Format 1 had no tier 5, format
-   2 no loads: they become one of today's, which a program from then must not open. */
+   2 no loads, format 3 no logged drops: they become one of today's, which a program from then must
+   not open. */
 static Status check_format(Ctx *ctx, Scope *scope, Storage *storage)
 {
     Status st = OK;
@@ -255,6 +256,7 @@ static void close_wos(Storage *storage)
 static void destroy(Storage *storage)
 {
     mem_tell_surplus(NULL, NULL);
+    receiver_free(storage->replication.receiver);
     storage_views_close(storage);
     for (uint32_t i = 0; i < storage->layers_count; i++)
         generation_unref(storage->layers[i].generation);
@@ -291,6 +293,10 @@ Status storage_open_on(Ctx *ctx, const StorageOptions *options, Files *files, St
         TRY(open_wos(ctx, storage));
     }
     TRY(storage_recover(ctx, storage));
+    storage_replay_drops(storage);
+    atomic_store(&storage->replication.is_replica, options->replica);
+    if (options->replica)
+        wal_set_lazy(storage->wal, REPLICA_SYNC_NS);
     if (storage->wos) {
         TRY(storage_replay_loads(ctx, storage));
         if (!storage->options.read_only)
@@ -337,6 +343,7 @@ static Status settle(Ctx *ctx, Storage *storage)
     Status st = OK;
 
     TRY(wal_check(ctx, storage->wal));
+    TRY(wal_wait_durable(ctx, storage->wal, storage->last_ts)); /* REPLICA-1 */
     TRY(storage_checkpoint(ctx, storage));
     TRY(storage_set_flushed(ctx, storage, wal_durable_position(storage->wal), storage->last_ts));
 done:
@@ -353,6 +360,11 @@ void storage_close(Storage *storage)
     if (storage->wos && !storage->options.read_only && settle(&ctx, storage) != OK)
         error_clear(&ctx); /* the log keeps what could not be flushed */
     ctx_free(&ctx);
+    storage_close_fast(storage);
+}
+
+void storage_close_fast(Storage *storage)
+{
     stop_threads(storage);
     close_wos(storage);
     wal_close(storage->wal);
@@ -382,26 +394,6 @@ OutsideFiles *storage_outside_files(Storage *storage)
 Timestamp storage_installed_ts(const Storage *storage)
 {
     return wal_installed_ts(storage->wal);
-}
-
-Timestamp storage_durable_ts(const Storage *storage)
-{
-    return wal_durable_ts(storage->wal);
-}
-
-bool storage_on_durable(Storage *storage, DurableWaiter *waiter)
-{
-    return wal_on_durable(storage->wal, waiter);
-}
-
-Status storage_wait_durable(Ctx *ctx, Storage *storage, Timestamp ts)
-{
-    return wal_wait_durable(ctx, storage->wal, ts);
-}
-
-void storage_lead_flush(Storage *storage)
-{
-    wal_lead_flush(storage->wal);
 }
 
 int64_t storage_flush_ns(const Storage *storage)

@@ -53,6 +53,7 @@ typedef struct StorageOptions {
     int64_t retention_us;
     uint32_t group_rows; /* rows a row group of tier 5 has; a smaller table stays as rows (61440) */
     bool read_only;      /* the directory stays as it is, what is committed lives in memory */
+    bool replica;        /* it applies a commit stream until it is promoted (replica/replica.h) */
     KeyProvider keys;    /* encrypts the directory, which must be new or encrypted; zeros: none */
 } StorageOptions;
 
@@ -62,6 +63,10 @@ typedef struct StorageOptions {
 Status storage_open(Ctx *ctx, const StorageOptions *options, Storage **out);
 /* Stops the threads, flushes, closes. NULL allowed. */
 void storage_close(Storage *storage);
+/* The same without flushing: the next start replays the log. */
+void storage_close_fast(Storage *storage);
+/* Raises E_LEADER_CHANGED. */
+Status storage_leader_changed(Ctx *ctx);
 
 /* Where temporary files are made, so that they are encrypted if the directory is. */
 Files *storage_files(Storage *storage);

@@ -13,17 +13,20 @@
 
 #include "os/paged.h"
 #include "os/thread.h"
+#include "storage/compaction/storage_drop.h"
 #include "storage/compaction/storage_files.h"
 #include "storage/outside.h"
+#include "storage/replica/replica_int.h"
 #include "storage/wal/wal.h"
 
 #define LAYERS_MAX               128u
-#define FORMAT_VERSION           3u
+#define FORMAT_VERSION           4u
 #define VIEWS_MAX                4096u
 #define VIEW_PINS_BITS           52
 #define META_FLUSHED             STR("flushed")
 #define META_FORMAT              STR("format")
 #define META_DROPPED             STR("dropped/")
+#define META_DROPPING            STR("dropping/")
 #define META_FILES               STR("ros/")
 #define META_HISTORY             STR("history")
 #define FLUSH_LAYERS_MAX         8u
@@ -105,6 +108,7 @@ typedef struct DroppedRelation {
     Timestamp ts;
     bool effective; /* now: rows of it are dropped wherever they are met */
     bool recorded;  /* in tier 3's meta, its rows there are deleted */
+    bool saved;     /* tier 3's meta has it as pending */
 } DroppedRelation;
 
 struct Storage {
@@ -115,6 +119,7 @@ struct Storage {
     uint8_t key[CIPHER_KEY_BYTES];
     File *lock_file;
     Wal *wal;
+    Replication replication;
     Wos *wos; /* NULL: memory only */
     RosStore ros;
     OutsideFiles *outside;
@@ -242,17 +247,6 @@ Status storage_set_flushed(Ctx *ctx, Storage *storage, LogPosition position, Tim
 /* Drops the oldest flushed layers while memory is short. REQUIRES(structure_mutex). */
 void storage_evict_locked(Storage *storage, ViewState **dead);
 size_t storage_layers_bytes_locked(const Storage *storage);
-
-/* --- storage_drop.c ------------------------------------------------------------------------ */
-bool storage_is_dropped(Storage *storage, RelationId relation);
-/* Bytes of dropped relations in a generation. */
-size_t storage_dropped_bytes(Storage *storage, const DeltaGeneration *generation);
-/* Makes those effective whose time has come; true if there are some to be recorded. */
-bool storage_ripen_drops(Storage *storage);
-/* Deletes their rows from tier 3, and says so in meta. */
-Status storage_record_drops(Ctx *ctx, Storage *storage);
-Status storage_read_drops(Ctx *ctx, Storage *storage);
-bool storage_has_unripe_drops(Storage *storage);
 
 /* --- storage_merge.c ----------------------------------------------------------------------- */
 void storage_merger_main(void *arg);

@@ -47,7 +47,9 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     manager->serial = serial_ring_new(storage);
     atomic_store(&manager->next_id, storage_installed_ts(storage) + 1);
     mutex_init(&manager->prepared_mutex);
-    TRY(prepared_restore(ctx, manager));
+    manager->is_replica = storage_is_replica(storage);
+    if (!manager->is_replica)
+        TRY(prepared_restore(ctx, manager));
     *out = manager;
 done:
     if (st != OK)
@@ -116,7 +118,7 @@ Isolation txn_isolation(const Txn *txn)
 
 bool txn_read_only(const Txn *txn)
 {
-    return txn->options.read_only;
+    return txn->options.read_only || txn->is_pinned;
 }
 
 bool txn_has_written(const Txn *txn)
@@ -218,7 +220,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
         return newer_row(ctx, true);
     if (was_stale)
         txn->read_from_ts = txn->snapshot.read_ts;
-    if (!txn->has_snapshot || !one_snapshot(txn))
+    if (!txn->has_snapshot || !(one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
     txn->snapshot.view = storage_view_pin(manager->storage);
     txn->snapshot.own = txn->writes;
@@ -271,7 +273,7 @@ void txn_consequence_end(Txn *txn, const Snapshot *outer)
 void txn_statement_end(Txn *txn)
 {
     txn_drop_view(txn);
-    if (!one_snapshot(txn)) {
+    if (!one_snapshot(txn) && !txn->is_pinned) {
         snapshot_withdraw(txn->slot);
         txn->has_snapshot = false;
     }
@@ -583,7 +585,7 @@ done:
 
 static Status check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
-    if (txn->options.read_only)
+    if (txn_read_only(txn))
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
                            "cannot execute this statement in a read-only transaction");
     if (txn->writes == NULL) {
@@ -746,6 +748,8 @@ Status txn_lock_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, RowLock mo
     Str own;
 
     *skipped = false;
+    if (txn->is_pinned)
+        FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot lock rows on a read-only replica");
     TRY(enter_relation(ctx, txn, relation, &state, verdict));
     if (*verdict != TXN_GRANTED)
         goto done;
@@ -778,6 +782,8 @@ Status txn_lock_table(Ctx *ctx, Txn *txn, uint32_t object, TableLock mode, bool 
     HeldTable wanted = {object, mode, txn->releases};
 
     *verdict = TXN_GRANTED;
+    if (txn->is_pinned) /* its catalog and snapshot cannot change under it */
+        goto done;
     /* Statement after statement about one table asks for nothing new. */
     if (txn->last_table.object == object && txn->last_table.mode == mode &&
         txn->last_table.releases == txn->releases)
@@ -894,6 +900,9 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
 
     *durable_ts = txn->read_from_ts;
     txn_drop_view(txn);
+    if (txn->doom != OK)
+        FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
+             error_condition(txn->doom));
     if (txn_has_written(txn)) {
         TRY(txn_lock_writes(ctx, txn));
         if (txn->serial)
@@ -947,6 +956,17 @@ void txn_forget_relation(Txn *txn, RelationId relation)
 {
     if (txn->writes)
         writeset_drop_relation(txn->writes, relation);
+}
+
+Status txn_drop_relation(Ctx *ctx, Txn *txn, RelationId relation)
+{
+    return txn_put_unlocked(ctx, txn, RELATION_DROPS, (Str){(char *)&relation, sizeof relation},
+                            STR(""));
+}
+
+void txn_doom(Txn *txn, Status status)
+{
+    txn->doom = status;
 }
 
 void txn_abort(Txn *txn)

@@ -162,6 +162,11 @@ void txn_undo_writes(Txn *txn, TxnSavepoint savepoint);
 /* Forgets all that was written into a relation that no commit has ever written to. No undo. */
 void txn_forget_relation(Txn *txn, RelationId relation);
 
+/* The relation's rows are reclaimed once the transaction has committed. */
+Status txn_drop_relation(Ctx *ctx, Txn *txn, RelationId relation);
+/* It uses an identifier whose reservation could not be logged: its commit fails with `status`. */
+void txn_doom(Txn *txn, Status status);
+
 /* Hooks run inside the commit's critical section in commit order (publishing a catalog version), or
    at abort (commit_ts 0), also when a savepoint before them is rolled back. */
 typedef void (*TxnHook)(void *arg, Timestamp commit_ts);

@@ -6,8 +6,10 @@
 #define DBASPOT_TXN_TXN_INT_H
 
 #include "os/thread.h"
+#include "storage/replica/replica.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
+#include "txn/replica.h"
 #include "txn/row_ids.h"
 #include "txn/serial.h"
 #include "txn/snapshot.h"
@@ -38,6 +40,7 @@ struct TxnManager {
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
     _Atomic uint64_t next_id;
     _Atomic uint32_t open_count;
+    _Atomic bool is_replica;
     /* A relation, and below it how many of its rows are to be locked as they are written, because a
        transaction that did not has lost there. Of two that share a place the last counts. */
     _Atomic uint64_t contended[CONTENDED_SLOTS];
@@ -65,6 +68,8 @@ struct Txn {
     SnapshotSlot *slot;
     Snapshot snapshot;
     bool has_snapshot;      /* slot published, view pinned */
+    bool is_pinned;         /* see txn_pin_snapshot */
+    Status doom;            /* see txn_doom */
     bool is_stale;          /* a row was newer than the snapshot of a SERIALIZABLE transaction */
     bool runs_again;        /* the statement is undone and run again: it has read nothing yet */
     bool writes_rows;       /* of tables */

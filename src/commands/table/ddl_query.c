@@ -19,28 +19,6 @@
 
 // --- relations ----------------------------------------------------------------------------------
 
-typedef struct RelationDrop {
-    Storage *storage;
-    RelationId relation;
-} RelationDrop;
-
-static void drop_relation(void *arg, Timestamp commit_ts)
-{
-    RelationDrop *drop = arg;
-
-    if (commit_ts)
-        storage_relation_drop_at(drop->storage, drop->relation, commit_ts);
-    mem_free(drop);
-}
-
-void ddl_drop_relation_later(Ddl *d, RelationId relation)
-{
-    RelationDrop *drop = mem_alloc(sizeof *drop);
-
-    *drop = (RelationDrop){d->env->storage, relation};
-    txn_on_end(d->txn, drop_relation, drop);
-}
-
 RelationId ddl_new_relation(Ddl *d)
 {
     return catalog_new_relation_id(d->catalog);
@@ -528,13 +506,17 @@ done:
     return st;
 }
 
-void ddl_drop_table_relations(Ddl *d, const Table *table)
+Status ddl_drop_table_relations(Ddl *d, const Table *table)
 {
-    ddl_drop_relation_later(d, table->relation_id);
+    Status st = OK;
+
+    TRY(txn_drop_relation(d->ctx, d->txn, table->relation_id));
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (!table->indexes[i]->clustered)
-            ddl_drop_relation_later(d, table->indexes[i]->relation_id);
+            TRY(txn_drop_relation(d->ctx, d->txn, table->indexes[i]->relation_id));
     }
+done:
+    return st;
 }
 
 Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values)
@@ -558,7 +540,7 @@ Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values)
     if (st != OK)
         return rewrite_error(d, from, st);
     TRY(put_rewritten(d, &to->table));
-    ddl_drop_table_relations(d, from);
+    TRY(ddl_drop_table_relations(d, from));
 done:
     return st;
 }

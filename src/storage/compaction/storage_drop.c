@@ -6,6 +6,7 @@
 // cannot bring the rows back; it goes when the log that could is gone.
 #include "storage/storage_core.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 
 #include <stdlib.h>
@@ -61,6 +62,41 @@ void storage_relation_drop_at(Storage *storage, RelationId relation, Timestamp c
     storage->nudged = true;
     condition_broadcast(&storage->changed);
     mutex_unlock(&storage->structure_mutex);
+}
+
+/* `commit_ts` 0: each note has its own. */
+static void schedule_notes(Storage *storage, DeltaIter *iter, Timestamp commit_ts)
+{
+    while (delta_iter_next(iter)) {
+        for (uint32_t i = 0; i < iter->count; i++) {
+            ByteReader key = {.rest = delta_version_key(iter->block[i])};
+            RelationId relation = bytes_take_u32(&key);
+
+            if (relation >= RELATION_ID_USER_MIN)
+                storage_relation_drop_at(storage, relation,
+                                         commit_ts ? commit_ts : iter->block[i]->commit_ts);
+        }
+    }
+}
+
+void storage_commit_drops(Storage *storage, const WriteSet *set, Timestamp commit_ts)
+{
+    DeltaIter iter;
+
+    if (!writeset_has_relation(set, RELATION_DROPS))
+        return;
+    delta_iter_open_writes(&iter, set, RELATION_DROPS, (KeyRange){0}, false);
+    schedule_notes(storage, &iter, commit_ts);
+}
+
+void storage_replay_drops(Storage *storage)
+{
+    DeltaIter iter;
+
+    for (uint32_t i = 0; i < storage->layers_count; i++) {
+        delta_iter_open(&iter, storage->layers[i].generation, RELATION_DROPS, (KeyRange){0}, false);
+        schedule_notes(storage, &iter, 0);
+    }
 }
 
 bool storage_is_dropped(Storage *storage, RelationId relation)
@@ -147,9 +183,35 @@ static bool next_to_record(Storage *storage, RelationId *out)
     return found;
 }
 
-static Str note_key(Scope *scope, RelationId relation)
+static Str note_key(Scope *scope, Str prefix, RelationId relation)
 {
-    return str_from(scope_printf(scope, "%s%08x", META_DROPPED.ptr, relation));
+    return str_from(scope_printf(scope, "%s%08x", prefix.ptr, relation));
+}
+
+static RelationId noted_relation(Scope *scope, Str prefix, Str key)
+{
+    return (RelationId)strtoul(str_to_c(scope, key) + prefix.len, NULL, 16);
+}
+
+Status storage_save_drops(Ctx *ctx, Storage *storage, Timestamp ts)
+{
+    Scope *scope = scope_open(NULL, "drops");
+    ARRAY(WosMeta) notes = {0};
+
+    rwlock_lock_write(&storage->dropped_lock);
+    for (uint32_t i = 0; i < storage->dropped_count; i++) {
+        DroppedRelation *drop = &storage->dropped[i];
+
+        if (drop->recorded || drop->ts > ts)
+            continue;
+        drop->saved = true;
+        array_push(scope, &notes,
+                   (WosMeta){note_key(scope, META_DROPPING, drop->relation), STR(""), false});
+    }
+    rwlock_unlock(&storage->dropped_lock);
+    Status st = notes.count ? wos_meta_write(ctx, storage->wos, notes.data, notes.count) : OK;
+    scope_close(scope);
+    return st;
 }
 
 Status storage_record_drops(Ctx *ctx, Storage *storage)
@@ -161,15 +223,21 @@ Status storage_record_drops(Ctx *ctx, Storage *storage)
 
     while (next_to_record(storage, &relation)) {
         LogPosition position = wal_end(storage->wal);
-        WosMeta note = {note_key(scope, relation), {(char *)&position, sizeof position}, false};
+        WosMeta note = {
+            note_key(scope, META_DROPPED, relation), {(char *)&position, sizeof position}, false};
 
         TableSwitch change = {.relation = relation, .extra = &note};
 
         TRY(storage_switch_table(ctx, storage, &change, &switched));
         TRY(wos_delete_relation(ctx, storage->wos, relation));
         rwlock_lock_write(&storage->dropped_lock);
-        storage->dropped[find_locked(storage, relation)].recorded = true;
+        DroppedRelation *drop = &storage->dropped[find_locked(storage, relation)];
+        bool saved = drop->saved;
+        drop->recorded = true;
         rwlock_unlock(&storage->dropped_lock);
+        note = (WosMeta){.key = note_key(scope, META_DROPPING, relation), .remove = true};
+        if (saved)
+            TRY(wos_meta_write(ctx, storage->wos, &note, 1));
     }
 done:
     scope_close(scope);
@@ -183,11 +251,16 @@ Status storage_read_drops(Ctx *ctx, Storage *storage)
     Str *keys;
     uint32_t count;
 
+    TRY(wos_meta_list(ctx, scope, storage->wos, META_DROPPING, &keys, &count));
+    for (uint32_t i = 0; i < count; i++)
+        add(storage, &(DroppedRelation){.relation = noted_relation(scope, META_DROPPING, keys[i]),
+                                        .effective = true,
+                                        .saved = true});
     TRY(wos_meta_list(ctx, scope, storage->wos, META_DROPPED, &keys, &count));
     for (uint32_t i = 0; i < count; i++) {
-        const char *digits = str_to_c(scope, keys[i]) + META_DROPPED.len;
-        DroppedRelation drop = {
-            .relation = (RelationId)strtoul(digits, NULL, 16), .effective = true, .recorded = true};
+        DroppedRelation drop = {.relation = noted_relation(scope, META_DROPPED, keys[i]),
+                                .effective = true,
+                                .recorded = true};
         LogPosition position = 0;
         Str value;
         bool found;

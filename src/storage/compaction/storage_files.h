@@ -40,6 +40,9 @@ Status storage_note_loads(Ctx *ctx, WriteSet *set);
 /* The loads count for those who read at commit_ts or later. REQUIRES(manifest_mutex, commit_mutex),
    and a spare view. */
 void storage_publish_loads_locked(Storage *storage, const WriteSet *set, Timestamp commit_ts);
+/* The load notes of a write set from another node, oldest load first, and what one describes. */
+uint32_t storage_list_load_notes(Scope *scope, const WriteSet *set, const DeltaVersion ***out);
+Status storage_read_load_note(Ctx *ctx, Storage *storage, const DeltaVersion *note, RosTable **out);
 /* After the log was replayed: the manifest gets the loads that it names. */
 Status storage_replay_loads(Ctx *ctx, Storage *storage);
 

@@ -132,6 +132,7 @@ Status storage_set_flushed(Ctx *ctx, Storage *storage, LogPosition position, Tim
     uint64_t value[2] = {position, ts};
     WosMeta edit = {META_FLUSHED, {(const char *)value, sizeof value}, false};
 
+    TRY(storage_save_drops(ctx, storage, ts));
     TRY(storage_save_tables(ctx, storage, &edit));
     mutex_lock(&storage->structure_mutex);
     storage->flushed_position = position;

@@ -162,7 +162,8 @@ Status storage_merge(Ctx *ctx, Storage *storage, const MergeSpec *spec)
     Source *sources = scope_new_array(scope, Source, spec->count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (ids[i] != RELATION_LOADS && !storage_is_dropped(storage, ids[i]))
+        if (ids[i] != RELATION_LOADS && ids[i] != RELATION_DROPS &&
+            !storage_is_dropped(storage, ids[i]))
             TRY(merge_relation(ctx, storage, spec, ids[i], sources));
     }
 done:

@@ -501,6 +501,8 @@ Status storage_settle(Ctx *ctx, Storage *storage, RelationId relation)
 
     if (!storage->wos || !storage->options.describe || storage->options.read_only)
         return OK;
+    /* The horizon follows the local WAL, which lags where commits are durable elsewhere. */
+    TRY(wal_wait_durable(ctx, storage->wal, storage_durable_ts(storage)));
     mutex_lock(&storage->structure_mutex);
     request.next = storage->mover.requests;
     storage->mover.requests = &request;

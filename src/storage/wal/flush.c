@@ -111,9 +111,21 @@ static void fail(Wal *wal, const Ctx *ctx)
     atomic_store(&wal->failed, true);
 }
 
-void wal_flush_once(Wal *wal)
+/* The first sequence that is unpublished or above the limit. */
+static uint64_t writable_head(const Wal *wal)
 {
     uint64_t head = atomic_load(&wal->head);
+    Timestamp limit_ts = atomic_load(&wal->gate.limit_ts);
+
+    while (head > atomic_load(&wal->flushed_sequence) &&
+           atomic_load(&wal->slots[(head - 1) % WAL_SLOTS].commit_ts) > limit_ts)
+        head--;
+    return head;
+}
+
+void wal_flush_once(Wal *wal)
+{
+    uint64_t head = writable_head(wal);
     const WalSlot *slot = &wal->slots[(head - 1) % WAL_SLOTS];
     Ctx ctx;
 
@@ -298,6 +310,15 @@ static void join_group(Wal *wal, Timestamp ts)
         lead(wal, true);
 }
 
+static Status await_limit(Ctx *ctx, Wal *wal, Timestamp ts)
+{
+    mutex_lock(&wal->wait_mutex);
+    while (atomic_load(&wal->gate.limit_ts) < ts && !atomic_load(&wal->gate.is_final))
+        condition_wait(&wal->gate.moved, &wal->wait_mutex);
+    mutex_unlock(&wal->wait_mutex);
+    return atomic_load(&wal->gate.limit_ts) < ts ? storage_leader_changed(ctx) : OK;
+}
+
 Status wal_wait_durable(Ctx *ctx, Wal *wal, Timestamp ts)
 {
     Status st = OK;
@@ -306,6 +327,8 @@ Status wal_wait_durable(Ctx *ctx, Wal *wal, Timestamp ts)
         wal_await_installed(wal, ts);
         return OK;
     }
+    if (atomic_load(&wal->gate.limit_ts) < ts)
+        TRY(await_limit(ctx, wal, ts));
     while (atomic_load(&wal->durable_ts) < ts) {
         TRY(wal_check(ctx, wal));
         if (atomic_load(&wal->installed_ts) < ts)
@@ -377,7 +400,7 @@ static bool await_work_locked(Wal *wal)
 {
     while (!wal->stopping && !(wal->flush_asked && !wal->flushing)) {
         if (!wal->flush_asked && atomic_exchange(&wal->armed, false)) {
-            int64_t deadline = clock_mono_ns() + WAL_LAZY_NS;
+            int64_t deadline = clock_mono_ns() + atomic_load(&wal->gate.lazy_ns);
 
             while (!wal->stopping && !wal->flush_asked &&
                    condition_wait_until(&wal->work, &wal->wait_mutex, deadline)) {

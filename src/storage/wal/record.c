@@ -26,13 +26,17 @@ bool record_extensions_valid(const char *fields, size_t bytes)
 bool record_parse(const char *segment, size_t size, uint32_t number, size_t offset,
                   RecordHeader *header)
 {
-    const char *at = segment + offset;
+    return offset <= size &&
+           record_parse_at(segment + offset, size - offset, log_position(number, offset), header);
+}
 
-    if (offset > size || size - offset < sizeof *header)
+bool record_parse_at(const char *at, size_t size, LogPosition position, RecordHeader *header)
+{
+    if (size < sizeof *header)
         return false;
     memcpy(header, at, sizeof *header);
-    if (header->position != log_position(number, offset) || header->length > size - offset ||
-        header->length < sizeof *header || header->payload_bytes > header->length - sizeof *header)
+    if (header->position != position || header->length > size || header->length < sizeof *header ||
+        header->payload_bytes > header->length - sizeof *header)
         return false;
     if (header->checksum !=
         crc32c(0, at + sizeof header->checksum, header->length - sizeof header->checksum))
@@ -51,6 +55,37 @@ CipherText record_text(const RecordHeader *header)
     static_assert(sizeof header->position <= sizeof text.nonce, "a position is a nonce");
     memcpy(text.nonce, &header->position, sizeof header->position);
     return text;
+}
+
+bool record_open(const char *at, const RecordHeader *header, Cipher *cipher, StrBuf *plaintext,
+                 WalRecord *out)
+{
+    Str payload = {at + sizeof *header, header->payload_bytes};
+    const char *end = payload.ptr + payload.len;
+    RecordExtension seal = {0};
+
+    *out = (WalRecord){
+        .kind = header->kind,
+        .partition = header->partition,
+        .user = header->user,
+        .txn_id = header->txn_id,
+        .commit_ts = header->commit_ts,
+        .batch = header->batch,
+        .position = header->position,
+        .end = header->position + align_up(header->length, WAL_ALIGN),
+        .payload = payload,
+    };
+    if (!cipher)
+        return true;
+    CipherText text = record_text(header);
+    strbuf_clear(plaintext);
+    text.pieces[0] =
+        (CipherPiece){payload.ptr, strbuf_reserve(plaintext, payload.len + 1), payload.len};
+    out->payload.ptr = plaintext->ptr;
+    if ((size_t)(at + header->length - end) >= RECORD_SEAL_BYTES)
+        memcpy(&seal, end, sizeof seal);
+    return seal.tag == RECORD_SEAL && seal.bytes == CIPHER_TAG_BYTES &&
+           cipher_open(cipher, &text, (const uint8_t *)end + sizeof seal);
 }
 
 static uint32_t header_checksum(const SegmentHeader *header)

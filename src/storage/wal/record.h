@@ -84,6 +84,12 @@ CipherText record_text(const RecordHeader *header);
 /* The record at `offset` of the segment's bytes, if a whole one that belongs there is. */
 bool record_parse(const char *segment, size_t size, uint32_t number, size_t offset,
                   RecordHeader *header);
+/* The same for `size` bytes that start at `position`. */
+bool record_parse_at(const char *at, size_t size, LogPosition position, RecordHeader *header);
+/* Decodes a parsed record. With a cipher the payload is decrypted into `plaintext`; false if it
+ * fails authentication. */
+bool record_open(const char *at, const RecordHeader *header, Cipher *cipher, StrBuf *plaintext,
+                 WalRecord *out);
 /* True if the extension fields after the payload are well-formed. */
 bool record_extensions_valid(const char *fields, size_t bytes);
 

@@ -43,43 +43,10 @@ static bool later_record_proves(const char *bytes, size_t size, uint32_t number,
     return false;
 }
 
-/* The payload as it was before it was sealed, in recovery->opened. */
-static Status open_payload(Ctx *ctx, Recovery *recovery, const char *bytes,
-                           const RecordHeader *header, Str *payload)
-{
-    Status st = OK;
-    CipherText text = record_text(header);
-    const char *end = payload->ptr + payload->len;
-    size_t rest = (size_t)(bytes + log_offset(header->position) + header->length - end);
-    RecordExtension seal = {0};
-
-    strbuf_clear(&recovery->opened);
-    text.pieces[0] =
-        (CipherPiece){payload->ptr, strbuf_reserve(&recovery->opened, payload->len), payload->len};
-    if (rest >= RECORD_SEAL_BYTES)
-        memcpy(&seal, end, sizeof seal);
-    if (seal.tag != RECORD_SEAL || seal.bytes != CIPHER_TAG_BYTES ||
-        !cipher_open(recovery->cipher, &text, (const uint8_t *)end + sizeof seal))
-        TRY(damaged(ctx, recovery->wal, header->position, "a record is not as it was encrypted"));
-    *payload = str_make(recovery->opened.ptr, payload->len);
-done:
-    return st;
-}
-
 static Status apply_record(Ctx *ctx, Recovery *recovery, const char *bytes,
                            const RecordHeader *header)
 {
-    WalRecord record = {
-        .kind = header->kind,
-        .partition = header->partition,
-        .user = header->user,
-        .txn_id = header->txn_id,
-        .commit_ts = header->commit_ts,
-        .batch = header->batch,
-        .position = header->position,
-        .end = header->position + align_up(header->length, WAL_ALIGN),
-        .payload = {bytes + log_offset(header->position) + sizeof *header, header->payload_bytes},
-    };
+    WalRecord record;
     Status st = OK;
 
     if (header->version != WAL_RECORD_VERSION || header->kind < WAL_COMMIT ||
@@ -88,8 +55,9 @@ static Status apply_record(Ctx *ctx, Recovery *recovery, const char *bytes,
              header->kind, header->version);
     if (header->kind == WAL_SKIP)
         goto done;
-    if (recovery->cipher)
-        TRY(open_payload(ctx, recovery, bytes, header, &record.payload));
+    if (!record_open(bytes + log_offset(header->position), header, recovery->cipher,
+                     &recovery->opened, &record))
+        TRY(damaged(ctx, recovery->wal, header->position, "a record is not as it was encrypted"));
     TRY(recovery->options->apply(ctx, recovery->options->apply_arg, &record));
     recovery->found.newest_ts = MAX(recovery->found.newest_ts, header->commit_ts);
 done:

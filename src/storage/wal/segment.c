@@ -11,7 +11,7 @@ enum { ZERO_BYTES = 1 << 18, SYNC_EVERY = 1 << 22 };
 
 char *wal_segment_path(const Wal *wal, uint32_t number)
 {
-    return mem_printf("%s/%08x.log", wal->dir, number);
+    return mem_printf(WAL_SEGMENT_PATH, wal->dir, number);
 }
 
 static Status write_zeros(Ctx *ctx, File *file, uint64_t bytes)

@@ -24,6 +24,16 @@ static void raise_ts(_Atomic Timestamp *at, Timestamp ts)
     }
 }
 
+static void arm_flusher(Wal *wal)
+{
+    if (wal->dir && !atomic_load_explicit(&wal->armed, memory_order_relaxed) &&
+        !atomic_exchange(&wal->armed, true)) {
+        mutex_lock(&wal->wait_mutex);
+        condition_signal(&wal->work);
+        mutex_unlock(&wal->wait_mutex);
+    }
+}
+
 void wal_publish(Wal *wal, const WalPlace *place)
 {
     WalSlot *slot = &wal->slots[place->sequence % WAL_SLOTS];
@@ -39,12 +49,32 @@ void wal_publish(Wal *wal, const WalPlace *place)
         if (atomic_compare_exchange_strong(&wal->head, &head, head + 1))
             raise_ts(&wal->installed_ts, ts);
     }
-    if (wal->dir && !atomic_load_explicit(&wal->armed, memory_order_relaxed) &&
-        !atomic_exchange(&wal->armed, true)) {
-        mutex_lock(&wal->wait_mutex);
-        condition_signal(&wal->work);
-        mutex_unlock(&wal->wait_mutex);
-    }
+    arm_flusher(wal);
+}
+
+void wal_set_lazy(Wal *wal, int64_t ns)
+{
+    atomic_store(&wal->gate.lazy_ns, ns);
+}
+
+void wal_set_limit(Wal *wal, Timestamp ts)
+{
+    mutex_lock(&wal->wait_mutex);
+    atomic_store(&wal->gate.limit_ts, ts);
+    condition_broadcast(&wal->gate.moved);
+    mutex_unlock(&wal->wait_mutex);
+    if (atomic_load(&wal->space_waiters))
+        wal_flush_ask(wal);
+    arm_flusher(wal);
+}
+
+void wal_finalize_limit(Wal *wal)
+{
+    mutex_lock(&wal->wait_mutex);
+    atomic_store(&wal->gate.is_final, true);
+    condition_broadcast(&wal->gate.moved);
+    mutex_unlock(&wal->wait_mutex);
+    wal_space_wake(wal);
 }
 
 void wal_await_installed(Wal *wal, Timestamp commit_ts)
@@ -108,7 +138,7 @@ static void wait_for_space_locked(Wal *wal, size_t bytes, bool for_spare)
     wal_flush_ask(wal);
     bool waits = for_spare ? wal->turns_count == WAL_TURNS_MAX || !wal_spare_answered(wal)
                            : !has_room_locked(wal, bytes);
-    if (waits && !atomic_load(&wal->failed))
+    if (waits && !atomic_load(&wal->failed) && !atomic_load(&wal->gate.is_final))
         condition_wait(&wal->space, &wal->reserve_mutex);
     atomic_fetch_sub(&wal->space_waiters, 1);
 }
@@ -152,6 +182,8 @@ static Status make_room_locked(Ctx *ctx, Wal *wal, size_t bytes)
         bool turned = false;
 
         TRY(wal_check(ctx, wal));
+        if (atomic_load(&wal->gate.is_final))
+            return storage_leader_changed(ctx);
         if (!has_room_locked(wal, bytes)) {
             wait_for_space_locked(wal, bytes, false);
         } else if (log_offset(wal->next_position) + bytes <= wal->capacity) {
@@ -367,6 +399,9 @@ static Wal *make(const WalOptions *options)
     condition_init(&wal->space);
     condition_init(&wal->work);
     condition_init(&wal->prepare);
+    condition_init(&wal->gate.moved);
+    atomic_init(&wal->gate.limit_ts, TIMESTAMP_MAX);
+    atomic_init(&wal->gate.lazy_ns, WAL_LAZY_NS);
     return wal;
 }
 
@@ -386,6 +421,7 @@ static void destroy(Wal *wal)
     condition_free(&wal->space);
     condition_free(&wal->work);
     condition_free(&wal->prepare);
+    condition_free(&wal->gate.moved);
     cipher_free(wal->cipher);
     mem_free(wal->segments);
     mem_free(wal->prepare_message);

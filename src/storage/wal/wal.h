@@ -12,6 +12,8 @@
 #include "os/file.h"
 #include "storage/storage.h"
 
+#define WAL_LAZY_NS 5000000 /* how long a commit that nobody waits for may stay in memory */
+
 typedef struct Wal Wal;
 
 /* A place in the log: segment number in the upper half, byte offset in the lower. Only grows. */
@@ -111,6 +113,13 @@ bool wal_on_durable(Wal *wal, DurableWaiter *waiter);
 Status wal_wait_durable(Ctx *ctx, Wal *wal, Timestamp ts);
 void wal_lead_flush(Wal *wal);
 int64_t wal_flush_ns(const Wal *wal);
+
+/* Replaces WAL_LAZY_NS. */
+void wal_set_lazy(Wal *wal, int64_t ns);
+/* Commits above `ts` stay in the ring until the limit is raised. Initially there is no limit. */
+void wal_set_limit(Wal *wal, Timestamp ts);
+/* The limit will not rise again: waits for anything above it end with E_LEADER_CHANGED. */
+void wal_finalize_limit(Wal *wal);
 
 /* Nothing before `keep` will be replayed: earlier segments are recycled or removed. */
 void wal_trim(Wal *wal, LogPosition keep);

@@ -14,12 +14,20 @@
 #include "storage/wal/pace.h"
 #include "storage/wal/record.h"
 
-#define WAL_SLOTS       8192u /* records reserved and not yet written, at most */
-#define WAL_TURNS_MAX   16u   /* segments that the ring may run into ahead of the writer */
-#define WAL_SPARES_MAX  2u
-#define WAL_SEGMENT_MIN ((size_t)1 << 20)
-#define WAL_PAYLOAD_MAX ((size_t)256 << 10)
-#define WAL_LAZY_NS     5000000 /* how long a commit that nobody waits for may stay in memory */
+#define WAL_SLOTS        8192u /* records reserved and not yet written, at most */
+#define WAL_TURNS_MAX    16u   /* segments that the ring may run into ahead of the writer */
+#define WAL_SPARES_MAX   2u
+#define WAL_SEGMENT_MIN  ((size_t)1 << 20)
+#define WAL_PAYLOAD_MAX  ((size_t)256 << 10)
+#define WAL_SEGMENT_PATH "%s/%08x.log"
+
+/* Which published commits may be written, and how soon if nobody waits for them. */
+typedef struct WalGate {
+    _Atomic Timestamp limit_ts;
+    _Atomic bool is_final;
+    _Atomic int64_t lazy_ns;
+    Condition moved; /* with wait_mutex */
+} WalGate;
 
 /* What became of a reserved record; slots[sequence % WAL_SLOTS]. */
 typedef struct WalSlot {
@@ -106,6 +114,7 @@ struct Wal {
     _Atomic uint64_t arrivals; /* wishes to hear of durability, so far */
     _Atomic bool armed;        /* the flusher knows that there is something to write some day */
     Thread flusher;
+    WalGate gate;
 
     _Atomic bool failed;
     char *failure; /* set before `failed` */

@@ -173,6 +173,33 @@ static void add_to_set(WriteSet *set, TableLoad *load)
     load->number = set->next_number++;
 }
 
+static TableLoad *new_load(WriteSet *set, RelationId relation)
+{
+    Scope *scope = scope_open(NULL, "load");
+    TableLoad *load = scope_new(scope, TableLoad);
+
+    load->scope = scope;
+    load->set = set;
+    load->relation = relation;
+    load->files = scope_open(NULL, "loaded files");
+    load->filling = new_block();
+    strbuf_init_in(&load->last_key, scope);
+    strbuf_init_in(&load->limit, scope);
+    mutex_init(&load->mutex);
+    condition_init(&load->changed);
+    ctx_init(&load->ctx);
+    add_to_set(set, load);
+    return load;
+}
+
+void writeset_adopt_load(WriteSet *set, RosTable *table)
+{
+    TableLoad *load = new_load(set, table->relation);
+
+    load->loaded = table;
+    load->ending = true;
+}
+
 Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLoad **out)
 {
     Status st = OK;
@@ -191,20 +218,8 @@ Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLo
     *out = NULL;
     if (!storage->wos || !storage->options.describe || table->rows_only)
         goto done;
-    Scope *scope = scope_open(NULL, "load");
-    TableLoad *load = scope_new(scope, TableLoad);
-    load->scope = scope;
+    TableLoad *load = new_load(spec->set, files.relation);
     load->storage = storage;
-    load->set = spec->set;
-    load->relation = files.relation;
-    load->files = scope_open(NULL, "loaded files");
-    load->filling = new_block();
-    strbuf_init_in(&load->last_key, scope);
-    strbuf_init_in(&load->limit, scope);
-    mutex_init(&load->mutex);
-    condition_init(&load->changed);
-    ctx_init(&load->ctx);
-    add_to_set(spec->set, load);
     TRY(ros_writer_open(ctx, load->files, &files, &load->writer));
     TRY(thread_start(ctx, &load->helper, "load", helper_main, load));
     *out = load;

@@ -54,4 +54,7 @@ const struct RosTable *load_table(const TableLoad *load);
 /* The transaction's next load, NULL: none. */
 const TableLoad *load_next(const TableLoad *load);
 
+/* Adds a finished load that another node made; the reference passes. */
+void writeset_adopt_load(WriteSet *set, struct RosTable *table);
+
 #endif

@@ -68,7 +68,10 @@ typedef struct CommitHook {
 typedef struct Commit {
     uint64_t payload_bytes; /* of its record; pieces apart */
     size_t set_bytes, set_weight;
-    Timestamp ts;
+    Timestamp ts; /* preset when a replica applies */
+    uint64_t txn_id;
+    Shipment shipment;
+    bool skipped; /* its hook refused it, after it had taken a timestamp */
     WalPlace place;
     const OpenBatch *batch;      /* of its pieces */
     DeltaGeneration *generation; /* a reference */
@@ -266,15 +269,19 @@ static Status enter_locked(Ctx *ctx, Storage *storage, StorageCommitHook hook, v
 {
     Status st = OK;
 
-    out->ts = next_ts_locked(storage);
+    if (out->ts == 0)
+        out->ts = next_ts_locked(storage);
     TRY(wal_reserve(ctx, storage->wal, out->payload_bytes, out->ts, &out->place));
     out->generation = NULL;
     st = hook ? hook(ctx, hook_arg, out->ts) : OK;
     if (st != OK) {
         storage->last_ts = out->ts;
         wal_skip(storage->wal, &out->place);
+        out->skipped = true;
         goto done;
     }
+    if (out->shipment.outbox)
+        shipment_commit_locked(&out->shipment, out->ts);
     if (out->set_bytes >= MIN(OWN_GENERATION_BYTES, storage->options.generation_bytes))
         out->generation = add_own_locked(storage, out);
     storage->last_ts = out->ts;
@@ -316,8 +323,8 @@ done:
     return st;
 }
 
-Status storage_commit(Ctx *ctx, Storage *storage, WriteSet *set, uint64_t txn_id,
-                      StorageCommitHook hook, void *hook_arg, Timestamp *commit_ts)
+static Status run_commit(Ctx *ctx, Storage *storage, WriteSet *set, const CommitHook *hook,
+                         Commit *commit)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "commit");
@@ -325,33 +332,81 @@ Status storage_commit(Ctx *ctx, Storage *storage, WriteSet *set, uint64_t txn_id
     OpenBatch batch = {0};
 
     TRY(storage_note_loads(ctx, set));
-    Commit commit = {.payload_bytes = writeset_encoded_bytes(set),
-                     .set_bytes = writeset_bytes(set),
-                     .set_weight = storage_weight(writeset_bytes(set), writeset_heap_bytes(set)),
-                     .batch = &batch};
-    TRY(throttle(ctx, storage, commit.payload_bytes));
+    commit->payload_bytes = writeset_encoded_bytes(set);
+    commit->set_bytes = writeset_bytes(set);
+    commit->set_weight = storage_weight(commit->set_bytes, writeset_heap_bytes(set));
+    commit->batch = &batch;
+    TRY(throttle(ctx, storage, commit->payload_bytes));
+    if (commit->shipment.outbox)
+        TRY(shipment_begin(ctx, scope, &commit->shipment, set));
     if (storage->dir) {
         encoder = writeset_encoder_new(scope, set);
-        TRY(write_pieces(ctx, storage, encoder, txn_id, &batch, &commit.payload_bytes));
+        TRY(write_pieces(ctx, storage, encoder, commit->txn_id, &batch, &commit->payload_bytes));
     } else {
-        commit.payload_bytes = 0;
+        commit->payload_bytes = 0;
     }
-    TRY(enter(ctx, storage, set, &(CommitHook){hook, hook_arg}, &batch, &commit));
-    WalRecord record = {
-        .kind = WAL_COMMIT, .txn_id = txn_id, .commit_ts = commit.ts, .batch = batch.position};
-    write_record(storage->wal, &commit.place, &record, encoder);
-    generation_install(commit.generation, set, commit.ts);
-    generation_unref(commit.generation);
-    wal_publish(storage->wal, &commit.place);
-    wal_await_installed(storage->wal, commit.ts);
+    TRY(enter(ctx, storage, set, hook, &batch, commit));
+    WalRecord record = {.kind = WAL_COMMIT,
+                        .txn_id = commit->txn_id,
+                        .commit_ts = commit->ts,
+                        .batch = batch.position};
+    write_record(storage->wal, &commit->place, &record, encoder);
+    storage_commit_drops(storage, set, commit->ts);
+    generation_install(commit->generation, set, commit->ts);
+    generation_unref(commit->generation);
+    wal_publish(storage->wal, &commit->place);
+    wal_await_installed(storage->wal, commit->ts);
     atomic_fetch_add_explicit(&storage->commits_count, 1, memory_order_relaxed);
-    *commit_ts = commit.ts;
 done:
+    commit->batch = NULL;
+    if (commit->shipment.outbox)
+        shipment_end(&commit->shipment, &ctx->error);
     if (st != OK && batch.position) {
         mutex_lock(&storage->commit_mutex);
         close_batch_locked(storage, &batch);
         mutex_unlock(&storage->commit_mutex);
     }
     scope_close(scope);
+    return st;
+}
+
+/* Readers wait for the timestamp of a skipped commit to become durable, but only real commits are
+ * replicated. An empty one takes the confirmed timestamp past it. */
+static void commit_nothing(Storage *storage)
+{
+    WriteSet *set = writeset_new();
+    Timestamp ts;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (storage_commit(&ctx, storage, set, 0, NULL, NULL, &ts) != OK)
+        error_clear(&ctx); /* the outbox is closing, which ends those waits */
+    writeset_free(set);
+}
+
+Status storage_commit(Ctx *ctx, Storage *storage, WriteSet *set, uint64_t txn_id,
+                      StorageCommitHook hook, void *hook_arg, Timestamp *commit_ts)
+{
+    if (storage_is_replica(storage))
+        return error_raise(ctx, E_READ_ONLY_TRANSACTION, "cannot write on a read-only replica");
+    Commit commit = {.txn_id = txn_id,
+                     .shipment.outbox = atomic_load(&storage->replication.outbox)};
+    Status st = run_commit(ctx, storage, set, &(CommitHook){hook, hook_arg}, &commit);
+
+    if (st == OK)
+        *commit_ts = commit.ts;
+    if (commit.skipped && commit.shipment.outbox)
+        commit_nothing(storage);
+    return st;
+}
+
+Status storage_apply(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp commit_ts,
+                     StorageCommitHook hook, void *hook_arg)
+{
+    Commit commit = {.ts = commit_ts};
+
+    ASSERT(storage_is_replica(storage) && commit_ts > storage_installed_ts(storage));
+    Status st = run_commit(ctx, storage, set, &(CommitHook){hook, hook_arg}, &commit);
+    ASSERT(!commit.skipped);
     return st;
 }

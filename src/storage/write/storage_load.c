@@ -82,12 +82,39 @@ void storage_publish_loads_locked(Storage *storage, const WriteSet *set, Timesta
 
 typedef ARRAY(const DeltaVersion *) Notes;
 
+/* Zeros if the key is malformed. */
+static NoteKey key_of(const DeltaVersion *note)
+{
+    NoteKey key = {0};
+
+    if (delta_version_key(note).len == sizeof key)
+        memcpy(&key, delta_version_key(note).ptr, sizeof key);
+    return key;
+}
+
+/* The order in which one transaction made its loads: a later one may lie within an earlier one. */
+static int compare_files(const void *a, const void *b)
+{
+    uint64_t left = key_of(*(const DeltaVersion *const *)a).file;
+    uint64_t right = key_of(*(const DeltaVersion *const *)b).file;
+
+    return (left > right) - (left < right);
+}
+
 static int compare_times(const void *a, const void *b)
 {
     Timestamp left = (*(const DeltaVersion *const *)a)->commit_ts;
     Timestamp right = (*(const DeltaVersion *const *)b)->commit_ts;
 
-    return (left > right) - (left < right);
+    return left == right ? compare_files(a, b) : (left > right) - (left < right);
+}
+
+static void collect_notes(Scope *scope, DeltaIter *iter, Notes *out)
+{
+    while (delta_iter_next(iter)) {
+        for (uint32_t at = 0; at < iter->count; at++)
+            array_push(scope, out, iter->block[at]);
+    }
 }
 
 /* What the replayed commits say of loads, in their order. */
@@ -97,31 +124,49 @@ static void find_notes(const Storage *storage, Scope *scope, Notes *out)
 
     for (uint32_t i = 0; i < storage->layers_count; i++) {
         delta_iter_open(&iter, storage->layers[i].generation, RELATION_LOADS, (KeyRange){0}, false);
-        while (delta_iter_next(&iter)) {
-            for (uint32_t at = 0; at < iter.count; at++)
-                array_push(scope, out, iter.block[at]);
-        }
+        collect_notes(scope, &iter, out);
     }
     if (out->count)
         qsort(out->data, out->count, sizeof *out->data, compare_times);
 }
 
-static Status replay_load(Ctx *ctx, Storage *storage, const DeltaVersion *note)
+uint32_t storage_list_load_notes(Scope *scope, const WriteSet *set, const DeltaVersion ***out)
+{
+    Notes notes = {0};
+    DeltaIter iter;
+
+    delta_iter_open_writes(&iter, set, RELATION_LOADS, (KeyRange){0}, false);
+    collect_notes(scope, &iter, &notes);
+    if (notes.count)
+        qsort(notes.data, notes.count, sizeof *notes.data, compare_files);
+    *out = notes.data;
+    return notes.count;
+}
+
+Status storage_read_load_note(Ctx *ctx, Storage *storage, const DeltaVersion *note, RosTable **out)
+{
+    RelationId relation = key_of(note).relation;
+
+    if (relation == 0)
+        return error_raise(ctx, E_DATA_CORRUPTED, "the log names a load that cannot be read");
+    return ros_table_decode(ctx, &storage->ros, relation, delta_version_row(note), out);
+}
+
+/* `saved` is the manifest before replay: one commit may have several loads of a table. */
+static Status replay_load(Ctx *ctx, Storage *storage, const Manifest *saved,
+                          const DeltaVersion *note)
 {
     Status st = OK;
     LoadTime time = {.through = note->commit_ts - 1, .since = note->commit_ts};
     RosTable *loaded = NULL;
-    NoteKey key;
+    NoteKey key = key_of(note);
+    const RosTable *known = manifest_table(saved, key.relation);
 
-    if (delta_version_key(note).len != sizeof key)
-        FAIL(ctx, E_DATA_CORRUPTED, "the log names a load that cannot be read");
-    memcpy(&key, delta_version_key(note).ptr, sizeof key);
-    const RosTable *before = manifest_table(storage->manifest, key.relation);
-    if ((before && before->loaded_ts >= note->commit_ts) ||
-        storage_is_dropped(storage, key.relation))
+    if ((known && known->loaded_ts >= note->commit_ts) || storage_is_dropped(storage, key.relation))
         goto done;
-    TRY(ros_table_decode(ctx, &storage->ros, key.relation, delta_version_row(note), &loaded));
-    RosTable *table = ros_table_overlay(before, loaded, time);
+    TRY(storage_read_load_note(ctx, storage, note, &loaded));
+    RosTable *table =
+        ros_table_overlay(manifest_table(storage->manifest, key.relation), loaded, time);
     table->unsaved = true;
     storage_replace_table(storage, key.relation, table);
 done:
@@ -171,7 +216,7 @@ Status storage_replay_loads(Ctx *ctx, Storage *storage)
         TRY(take_back(ctx, storage, manifest->tables[i]));
     find_notes(storage, scope, &notes);
     for (uint32_t i = 0; i < notes.count; i++)
-        TRY(replay_load(ctx, storage, notes.data[i]));
+        TRY(replay_load(ctx, storage, manifest, notes.data[i]));
 done:
     manifest_unref(manifest);
     scope_close(scope);

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Immutable, reference-counted catalog versions and their objects. Local commits (catalog.c) and
+// replicated ones (replica.c) build the next version from these. Any thread.
+#ifndef DBASPOT_CATALOG_VERSION_INT_H
+#define DBASPOT_CATALOG_VERSION_INT_H
+
+#include "base/map.h"
+#include "base/memory.h"
+#include "catalog/codec.h"
+#include "catalog/manager_int.h"
+
+/* One decoded object. */
+typedef struct Entry {
+    _Atomic uint32_t refs;
+    Scope *scope;
+    const Object *object;
+} Entry;
+
+struct CatalogVersion {
+    _Atomic uint32_t refs;
+    uint64_t id;
+    Timestamp commit_ts; /* that made it; 0: loaded at the start */
+    Scope *scope;
+    U64Map *by_oid;  /* Entry */
+    StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
+};
+
+static inline Entry *entry_ref(Entry *entry)
+{
+    atomic_fetch_add_explicit(&entry->refs, 1, memory_order_relaxed);
+    return entry;
+}
+
+static inline void entry_unref(void *arg)
+{
+    Entry *entry = arg;
+
+    if (atomic_fetch_sub_explicit(&entry->refs, 1, memory_order_acq_rel) == 1)
+        scope_close(entry->scope);
+}
+
+/* Tables, indexes, sequences and views share a namespace per schema; types have another. */
+static inline char name_space(ObjectKind kind)
+{
+    switch (kind) {
+    case OBJECT_DATABASE: return 'D';
+    case OBJECT_ROLE: return 'U';
+    case OBJECT_SCHEMA: return 'S';
+    case OBJECT_TYPE: return 'T';
+    default: return 'R';
+    }
+}
+
+static inline Str name_key(Scope *scope, ObjectKind kind, Oid database, Oid schema, Str name)
+{
+    char space = name_space(kind);
+    char *bytes = scope_alloc(scope, 1 + 2 * sizeof(Oid) + name.len);
+
+    bytes[0] = space;
+    memcpy(bytes + 1, &database, sizeof database);
+    memcpy(bytes + 1 + sizeof(Oid), &schema, sizeof schema);
+    if (name.len)
+        memcpy(bytes + 1 + 2 * sizeof(Oid), name.ptr, name.len);
+    return (Str){bytes, 1 + 2 * sizeof(Oid) + name.len};
+}
+
+static inline Str object_key(Scope *scope, const Object *object)
+{
+    Oid schema = object->kind == OBJECT_SCHEMA ? 0 : object->schema;
+    return name_key(scope, object->kind, object->database, schema, object->name);
+}
+
+/* Decodes into a fresh entry with one reference. CAT-2: nobody changes it after it is published. */
+static inline Status entry_decode(Ctx *ctx, Str bytes, uint64_t version, Entry **out)
+{
+    Scope *scope = scope_open(NULL, "catalog object");
+    Object *object;
+    Status st = catalog_decode(ctx, scope, bytes, &object);
+
+    if (st != OK) {
+        scope_close(scope);
+        return st;
+    }
+    object->version = version;
+    Entry *entry = scope_new(scope, Entry);
+    atomic_init(&entry->refs, 1);
+    entry->scope = scope;
+    entry->object = object;
+    *out = entry;
+    return OK;
+}
+
+static inline CatalogVersion *version_new(uint64_t id)
+{
+    CatalogVersion *version = mem_alloc_zero(sizeof *version);
+
+    atomic_init(&version->refs, 1);
+    version->id = id;
+    version->scope = scope_open(NULL, "catalog version");
+    version->by_oid = u64map_new(version->scope);
+    version->by_name = strmap_new(version->scope);
+    return version;
+}
+
+/* Takes over the caller's reference. */
+static inline void version_add(CatalogVersion *version, Entry *entry)
+{
+    u64map_put(version->by_oid, entry->object->oid, entry);
+    strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
+}
+
+static inline void version_remove(CatalogVersion *version, Oid oid)
+{
+    Entry *entry = u64map_remove(version->by_oid, oid);
+
+    if (entry == NULL)
+        return;
+    Str key = object_key(version->scope, entry->object);
+    if (strmap_get(version->by_name, key) == entry)
+        strmap_remove(version->by_name, key);
+    entry_unref(entry);
+}
+
+static inline void version_unref(void *arg)
+{
+    CatalogVersion *version = arg;
+    uint32_t at = 0;
+    uint64_t oid;
+    void *entry;
+
+    if (atomic_fetch_sub_explicit(&version->refs, 1, memory_order_acq_rel) != 1)
+        return;
+    while (u64map_next(version->by_oid, &at, &oid, &entry))
+        entry_unref(entry);
+    scope_close(version->scope);
+    mem_free(version);
+}
+
+static inline CatalogVersion *version_copy(const CatalogVersion *from, uint64_t id)
+{
+    CatalogVersion *version = version_new(id);
+    uint32_t at = 0;
+    uint64_t oid;
+    void *entry;
+
+    while (u64map_next(from->by_oid, &at, &oid, &entry))
+        version_add(version, entry_ref(entry));
+    return version;
+}
+
+static inline CatalogVersion *current_ref(CatalogManager *manager)
+{
+    mutex_lock(&manager->mutex);
+    CatalogVersion *version = manager->current;
+    atomic_fetch_add_explicit(&version->refs, 1, memory_order_relaxed);
+    mutex_unlock(&manager->mutex);
+    return version;
+}
+
+static inline void set_current(CatalogManager *manager, CatalogVersion *version,
+                               Timestamp commit_ts)
+{
+    CatalogVersion *old = manager->current;
+
+    version->commit_ts = commit_ts;
+    mutex_lock(&manager->mutex);
+    manager->current = version;
+    atomic_store_explicit(&manager->current_id, version->id, memory_order_release);
+    mutex_unlock(&manager->mutex);
+    version_unref(old);
+}
+
+#endif

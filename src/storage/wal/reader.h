@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Random access to durable records of a log that is being written. The caller keeps the segments
+// from being trimmed and reads only below wal_durable_position. One thread at a time.
+#ifndef DBASPOT_STORAGE_WAL_READER_H
+#define DBASPOT_STORAGE_WAL_READER_H
+
+#include "storage/wal/wal.h"
+
+typedef struct WalReader WalReader;
+
+/* `files`, `key` and `dir` as in WalOptions; they must outlive the reader. */
+WalReader *wal_reader_new(Files *files, const uint8_t *key, const char *dir);
+/* NULL allowed. */
+void wal_reader_free(WalReader *reader);
+/* The record at `position`, or the first one after it if a segment starts or ends there; the next
+   one is at out->end. WAL_SKIP records are returned too. *found is false if no record lies before
+   `end`, a durable position. The payload lives until the next call. E_DATA_CORRUPTED for damage,
+   E_UNDEFINED_FILE for a trimmed segment. */
+Status wal_read(Ctx *ctx, WalReader *reader, LogPosition position, LogPosition end, WalRecord *out,
+                bool *found);
+
+#endif

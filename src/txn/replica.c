@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Pinned snapshots, and the promotion of a replica's transaction manager.
+// The contract is in replica.h.
+#include "txn/txn_int.h"
+
+bool txn_manager_is_replica(const TxnManager *manager)
+{
+    return atomic_load(&manager->is_replica);
+}
+
+Status txn_manager_promote(Ctx *ctx, TxnManager *manager)
+{
+    Status st = OK;
+    uint64_t first_id = storage_installed_ts(manager->storage) + 1;
+    uint64_t id = atomic_load(&manager->next_id);
+
+    while (id < first_id && !atomic_compare_exchange_weak(&manager->next_id, &id, first_id)) {
+    }
+    TRY(prepared_restore(ctx, manager));
+    atomic_store(&manager->is_replica, false);
+done:
+    return st;
+}
+
+bool txn_is_pinned(const Txn *txn)
+{
+    return txn->is_pinned;
+}
+
+bool txn_keeps_snapshot(const Txn *txn)
+{
+    return txn->past_ts || (txn->has_read && txn->options.isolation != ISOLATION_READ_COMMITTED);
+}
+
+bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
+{
+    TxnManager *manager = txn->manager;
+    bool is_replica = txn_manager_is_replica(manager);
+
+    if (LIKELY(!is_replica && !txn->is_pinned) || txn_keeps_snapshot(txn) || txn->snapshot.view)
+        return false;
+    txn->is_pinned = txn->has_snapshot = is_replica;
+    if (!is_replica) { /* promoted: table locks must be taken from now on */
+        snapshot_withdraw(txn->slot);
+        txn->releases++;
+        return false;
+    }
+    *read_ts = snapshot_publish(manager->snapshots, txn->slot, manager->storage, true);
+    txn->snapshot.read_ts = *read_ts;
+    return true;
+}
+
+bool txn_commit_blocks(const Txn *txn)
+{
+    return txn->writes && storage_commit_blocks(txn->manager->storage, txn->writes);
+}
