@@ -4,6 +4,7 @@
 // The contract, and which thread may call, stands in the header.
 #include "base/settings.h"
 
+#include "base/bytes.h"
 #include "base/memory.h"
 
 #include <errno.h>
@@ -354,4 +355,52 @@ Str settings_plain(const Settings *settings, Scope *scope, SettingId id)
     if (info->unit == SETTING_UNIT_BYTES)
         number >>= 10;
     return str_from(scope_printf(scope, "%lld", (long long)number));
+}
+
+static bool same_value(const SettingValue *a, const SettingValue *b)
+{
+    return a->number == b->number && a->real == b->real && str_is(str_from(a->text), b->text);
+}
+
+void settings_encode(StrBuf *out, const Settings *settings, const Settings *base)
+{
+    Scope *scope = NULL;
+
+    for (int id = 0; id < SETTINGS_COUNT; id++) {
+        if (setting_rows[id].context != SETTING_CONTEXT_SESSION ||
+            same_value(&settings->values[id], &base->values[id]))
+            continue;
+        scope = scope ? scope : scope_open(NULL, "settings");
+        bytes_put_u8(out, false);
+        bytes_put_str(out, str_from(setting_rows[id].name));
+        bytes_put_str(out, settings_show(settings, scope, (SettingId)id));
+    }
+    for (const CustomSetting *at = settings->custom; at; at = at->next) {
+        bytes_put_u8(out, true);
+        bytes_put_str(out, str_from(at->name));
+        bytes_put_str(out, str_from(at->value));
+    }
+    scope_close(scope);
+}
+
+Status settings_decode(Ctx *ctx, Settings *settings, Str bytes)
+{
+    Status st = OK;
+    ByteReader reader = {.rest = bytes};
+
+    while (reader.rest.len) {
+        bool is_custom = bytes_take_u8(&reader);
+        Str name = bytes_take_str(&reader);
+        Str value = bytes_take_str(&reader);
+        SettingId id = setting_find(name);
+
+        if (reader.bad)
+            FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed session settings");
+        if (is_custom)
+            settings_set_custom(settings, name, value);
+        else if (id != SETTINGS_COUNT)
+            TRY(settings_set(ctx, settings, id, value));
+    }
+done:
+    return st;
 }

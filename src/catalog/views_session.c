@@ -28,6 +28,11 @@ Status view_pg_cursors(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     return ask(ctx, writer, catalog, "pg_cursors");
 }
 
+Status view_dbaspot_nodes(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "nodes");
+}
+
 Status view_dbaspot_running(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "running");

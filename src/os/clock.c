@@ -64,3 +64,11 @@ void sim_clock_jump_us(SimClock *clock, int64_t us)
 {
     atomic_fetch_add(&clock->wall_us, us);
 }
+
+int64_t clock_boot_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+}

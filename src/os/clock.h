@@ -33,4 +33,7 @@ void sim_clock_advance_us(SimClock *clock, int64_t us);
 /* Moves the wall clock alone, as an administrator or NTP does. */
 void sim_clock_jump_us(SimClock *clock, int64_t us);
 
+/* As clock_mono_ns, but it also counts while the machine is suspended: for leases. */
+int64_t clock_boot_ns(void);
+
 #endif

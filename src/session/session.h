@@ -12,6 +12,7 @@
 
 #include "base/settings.h"
 #include "exec/exec.h"
+#include "session/route/cluster_control.h"
 
 typedef struct Node Node;
 typedef struct Session Session;
@@ -48,6 +49,7 @@ typedef struct NodeControl {
     bool (*rotate_log)(void *arg);
     /* A connection by its backend_pid: its statement, or all of it. */
     bool (*stop)(void *arg, int32_t pid, bool terminate);
+    ClusterControl cluster;
 } NodeControl;
 /* Before the first session is opened. */
 void node_set_control(Node *node, const NodeControl *control);

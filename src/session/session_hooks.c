@@ -209,6 +209,8 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
     bool handled;
     Status st = control_server(session, ctx, what, args, out, &handled);
 
+    if (st == OK && !handled)
+        st = session_cluster_function(session, ctx, what, args, out, &handled);
     if (st != OK || handled) {
         *is_null = false;
         return st;

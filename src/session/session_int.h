@@ -10,6 +10,7 @@
 #include "os/thread.h"
 #include "session/node_state.h"
 #include "session/result_store.h"
+#include "session/route/route_int.h"
 #include "session/session_locks.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
@@ -38,6 +39,7 @@ typedef struct Prepared {
     bool from_sql; /* PREPARE: EXECUTE finds it */
     int64_t made_us;
     uint64_t text_hash; /* of the statement, 0: not needed yet */
+    PreparedTwin twin;
 } Prepared;
 
 typedef struct Savepoint Savepoint;
@@ -195,6 +197,7 @@ struct Session {
     int64_t now_ns, now_us;          /* for the next statement; 0: ask the clocks. us: since 2000 */
     int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
     StrBuf slow_plan;
+    Routing routing;
 };
 
 /* Without a full barrier, which each statement would pay for several times. */

@@ -345,7 +345,12 @@ const char *session_setting(Session *session, Scope *scope, Str name)
         custom = settings_custom(session->settings, name);
         return custom.ptr ? str_to_c(scope, custom) : NULL;
     case SETTING_TRANSACTION_ISOLATION: return isolation_name(session->isolation);
-    case SETTING_TRANSACTION_READ_ONLY: return session->read_only ? "on" : "off";
+    case SETTING_TRANSACTION_READ_ONLY: /* a cluster node forwards writes; a standby cannot */
+        return session->read_only ||
+                       (node_is_replica(session->node) && !session->node->control.cluster.arg)
+                   ? "on"
+                   : "off";
+    case SETTING_IN_HOT_STANDBY: return session_in_recovery(session) ? "on" : "off";
     case SETTING_TRANSACTION_DEFERRABLE: return session->deferrable ? "on" : "off";
     case SETTING_IS_SUPERUSER:
         return acl_is_superuser(session->catalog, session->role) ? "on" : "off";

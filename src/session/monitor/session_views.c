@@ -165,6 +165,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return write_prepared(arg, writer);
     if (strcmp(name, "pg_stat_statements") == 0)
         return statement_stats_write(arg, writer);
+    if (strcmp(name, "nodes") == 0)
+        return session_write_nodes(arg, writer);
     if (strcmp(name, "running") == 0)
         return activity_write_running(arg, writer);
     ASSERT(strcmp(name, "pg_cursors") == 0);

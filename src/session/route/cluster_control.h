@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What SQL can ask of the cluster around a node: the rows of dbaspot.nodes and the administration
+// functions. The server supplies the implementation; any thread calls it.
+#ifndef DBASPOT_SESSION_ROUTE_CLUSTER_CONTROL_H
+#define DBASPOT_SESSION_ROUTE_CLUSTER_CONTROL_H
+
+#include "base/str.h"
+
+typedef struct ClusterNodeRow {
+    uint32_t id;
+    const char *address; /* for clients */
+    const char *role;
+    bool live;
+    const char *region;
+    const char *zone;
+    uint64_t lag;
+    const char *version;
+    const char *cluster_address;
+    bool read_only;
+    bool draining;
+    uint64_t term;
+} ClusterNodeRow;
+
+typedef enum ClusterCommand {
+    CLUSTER_DRAIN,
+    CLUSTER_RESUME,
+    CLUSTER_REMOVE,
+    CLUSTER_TRANSFER_LEADER, /* node 0: any suitable one */
+} ClusterCommand;
+
+typedef struct ClusterControl {
+    void *arg; /* NULL: the node is in no cluster */
+    /* Returns the number of rows, which are in `scope`. */
+    uint32_t (*list)(void *arg, Scope *scope, ClusterNodeRow **out);
+    /* Validates the command and starts it; dbaspot.nodes shows when it is done. */
+    Status (*command)(void *arg, Ctx *ctx, ClusterCommand command, uint32_t node);
+} ClusterControl;
+
+#endif

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where a cluster node runs a session's statements, and how a session moves between nodes. The
+// server describes the node's state before each message; the session decides, before a statement
+// has any effect, whether it can run here. Threads as in session.h.
+#ifndef DBASPOT_SESSION_ROUTE_ROUTE_H
+#define DBASPOT_SESSION_ROUTE_ROUTE_H
+
+#include "session/session.h"
+
+typedef struct RouteContext {
+    bool enabled;       /* false: everything runs here */
+    bool is_leader;     /* this node serves the session's writes */
+    bool has_lease;     /* no other node can have been elected */
+    bool confirmed;     /* a read barrier has passed since the message arrived */
+    bool has_leader;    /* some leader is known */
+    bool reads_locally; /* a read-only replica */
+    bool is_relayed;    /* the client is connected to another node */
+} RouteContext;
+
+typedef enum Route {
+    ROUTE_HERE,
+    ROUTE_CONFIRM, /* after a read barrier */
+    ROUTE_LEADER,
+} Route;
+
+void session_set_route(Session *session, const RouteContext *context);
+/* Before a Parse; before a Bind or the Describe of a statement. */
+Route session_route_parse(Session *session, Str text);
+Route session_route_bind(Session *session, Str portal, Str statement);
+/* After a simple query has ended. Other than ROUTE_HERE: it stopped before some statement, and
+   continues there when it is started again, here or after a move. */
+Route session_take_route(Session *session);
+/* That query will not be continued. */
+void session_abandon_query(Session *session);
+
+/* It has temporary objects, session advisory locks or held cursors, which cannot move. */
+bool session_is_bound(const Session *session);
+/* Its transaction, if any, can move: it holds no writes, locks, snapshot, savepoints or portals. */
+bool session_can_move(const Session *session);
+/* Its transaction block ran on a leader that is gone: the next statement fails with 40001. */
+void session_lose_block(Session *session);
+/* True once after session_cancel, for a request that is not being stepped here. */
+bool session_take_cancel(Session *session);
+/* Its statement_timeout; 0: none. */
+int64_t session_statement_timeout_ms(const Session *session);
+
+/* Encodes settings, roles, prepared statements and the transaction block for a twin session, and
+   rolls the block back here. Unless `complete`, what the twin has already is left out. */
+void session_export(Session *session, bool complete, StrBuf *out);
+/* REQUIRES: no transaction is open. After an error, close the session. */
+Status session_import(Ctx *ctx, Session *session, Str state);
+
+#endif

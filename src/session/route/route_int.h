@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of a Session that routing owns, and what the rest of the layer calls.
+// One thread at a time.
+#ifndef DBASPOT_SESSION_ROUTE_ROUTE_INT_H
+#define DBASPOT_SESSION_ROUTE_ROUTE_INT_H
+
+#include "session/route/route.h"
+#include "sql/ast.h"
+
+typedef struct Routing {
+    RouteContext context;
+    Route verdict;       /* of the simple query that stopped */
+    uint32_t resume_at;  /* its next statement */
+    Timestamp seen_ts;   /* local reads must not be older */
+    uint32_t twin_count; /* prepared statements that the twin session has */
+    bool has_led;        /* the transaction has run a statement on this node as the leader */
+    bool block_lost;
+} Routing;
+
+/* Of a prepared statement. */
+typedef struct PreparedTwin {
+    bool is_shared;  /* the twin session has it */
+    bool is_dormant; /* imported, and not parsed yet */
+    uint64_t shape;  /* a hash of the result types that the client knows; 0: none */
+} PreparedTwin;
+
+/* False: the statement of a simple query must not run here now. */
+bool route_admit(Session *session, const AstNode *ast, Str text);
+/* Raises the pending error of session_lose_block. */
+Status route_check_lost(Session *session, const AstNode *ast);
+uint64_t route_result_shape(const PlannedStatement *plan);
+
+/* The client is connected to a standby, or to a cluster node other than the leader. */
+bool session_in_recovery(const Session *session);
+/* dbaspot.nodes, for a RowWriter. */
+Status session_write_nodes(Session *session, void *writer);
+/* pg_is_in_recovery() and the dbaspot_cluster_ functions; *handled false: another function. */
+Status session_cluster_function(Session *session, Ctx *ctx, const char *name, const Datum *args,
+                                int64_t *out, bool *handled);
+
+#endif
