@@ -260,6 +260,16 @@ void writer_real(RowWriter *writer, double value)
         vector_flat(v, double)[writer->row] = value;
 }
 
+void writer_interval(RowWriter *writer, Interval value)
+{
+    Vector *v = next_column(writer);
+
+    if (v == NULL)
+        return;
+    ASSERT(v->phys == PHYS_INTERVAL);
+    vector_flat(v, Interval)[writer->row] = value;
+}
+
 void writer_text(RowWriter *writer, Str text)
 {
     Vector *v = next_column(writer);

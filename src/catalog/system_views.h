@@ -56,6 +56,7 @@ Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
 void writer_bool(RowWriter *writer, bool value);
 void writer_int(RowWriter *writer, int64_t value); /* any integer or oid column */
 void writer_real(RowWriter *writer, double value);
+void writer_interval(RowWriter *writer, Interval value);
 void writer_text(RowWriter *writer, Str text); /* text, name, "char", arrays already packed */
 void writer_c(RowWriter *writer, const char *text);
 void writer_null(RowWriter *writer);

@@ -216,6 +216,7 @@ done:
 Status func_date_trunc_timestamptz(KERNEL_PARAMS)
 {
     Status st = OK;
+    TimeZone space;
     const TimeZone *zone = zone_of(call);
     FieldName name = {0};
 
@@ -223,7 +224,7 @@ Status func_date_trunc_timestamptz(KERNEL_PARAMS)
         if (!kernel_row_valid(out, i))
             continue;
         if (call->func->args_count > 2)
-            TRY(func_find_zone(call->ctx, KERNEL_STR(2), &zone));
+            TRY(func_find_zone(call->ctx, KERNEL_STR(2), &space, &zone));
         TRY(timestamptz_trunc(call->ctx, name_at(args[0], i, &name), KERNEL_ARG(int64_t, 1), zone,
                               &vector_flat(out, int64_t)[i]));
     }

@@ -42,8 +42,16 @@ KERNEL_TRY_ROWS(func_make_timestamp, TRY(make_local(call, args, i, &KERNEL_RESUL
 KERNEL_TRY_ROWS(func_make_timestamptz, {
     const TimeZone *zone = zone_of(call);
     int64_t local;
-    if (call->func->args_count > 6)
-        TRY(func_find_zone(call->ctx, KERNEL_STR(6), &zone));
+    TimeZone space;
+    if (call->func->args_count > 6) {
+        bool is_offset;
+        int32_t offset_s;
+        TRY(datetime_parse_offset(call->ctx, KERNEL_STR(6), &is_offset, &offset_s));
+        if (is_offset)
+            zone = timezone_at_offset(offset_s, &space);
+        else
+            TRY(func_find_zone(call->ctx, KERNEL_STR(6), &space, &zone));
+    }
     TRY(make_local(call, args, i, &local));
     TRY(timestamp_to_timestamptz(call->ctx, local, zone, &KERNEL_RESULT(int64_t)));
 })
@@ -123,10 +131,7 @@ static void print_time_of_day(StrBuf *buf, int64_t instant, const TimeZone *zone
                   days + 3 * date_day_of_week(timestamp_to_date(local)),
                   months + 3 * (at.month - 1), at.day, at.hour, at.minute, at.second, at.us,
                   at.year);
-    if (offset == 0)
-        strbuf_append_c(buf, "UTC");
-    else
-        strbuf_printf(buf, "%+03d%02d", offset / 3600, (offset < 0 ? -offset : offset) / 60 % 60);
+    strbuf_append_c(buf, timezone_abbreviation_at(zone, instant));
 }
 
 KERNEL_TEXT_ROWS(func_timeofday,
@@ -134,16 +139,11 @@ KERNEL_TEXT_ROWS(func_timeofday,
 
 /* --- AT TIME ZONE --- */
 
-Status func_find_zone(Ctx *ctx, Str name, const TimeZone **out)
+Status func_find_zone(Ctx *ctx, Str name, TimeZone *space, const TimeZone **out)
 {
-    int32_t offset_s;
-    bool is_dst;
-
-    if (timezone_abbreviation(name, &offset_s, &is_dst)) {
-        *out = timezone_fixed(offset_s);
-        return OK;
-    }
-    *out = timezone_find(name);
+    *out = timezone_abbreviation(name);
+    if (*out == NULL)
+        *out = timezone_lookup(name, space);
     if (*out)
         return OK;
     return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "time zone \"%.*s\" not recognized",
@@ -151,25 +151,26 @@ Status func_find_zone(Ctx *ctx, Str name, const TimeZone **out)
 }
 
 /* The zone in the first argument: a name, or an offset as an interval. */
-static Status zone_argument(FuncCall *call, const Vector *const *args, uint32_t i,
+static Status zone_argument(FuncCall *call, const Vector *const *args, uint32_t i, TimeZone *space,
                             const TimeZone **out)
 {
     if (args[0]->phys != PHYS_INTERVAL)
-        return func_find_zone(call->ctx, KERNEL_STR(0), out);
+        return func_find_zone(call->ctx, KERNEL_STR(0), space, out);
     Interval offset = KERNEL_ARG(Interval, 0);
     if (offset.months || offset.days)
         return error_raise(call->ctx, E_INVALID_PARAMETER_VALUE,
                            "interval time zone must not include months or days");
     if (offset.us <= -100 * US_PER_HOUR || offset.us >= 100 * US_PER_HOUR)
         return error_raise(call->ctx, E_INVALID_PARAMETER_VALUE, "time zone offset out of range");
-    *out = timezone_fixed((int32_t)(offset.us / US_PER_SECOND));
+    *out = timezone_at_offset((int32_t)(offset.us / US_PER_SECOND), space);
     return OK;
 }
 
 #define AT_TIME_ZONE(name, convert)                                                     \
     KERNEL_TRY_ROWS(name, {                                                             \
         const TimeZone *zone;                                                           \
-        TRY(zone_argument(call, args, i, &zone));                                       \
+        TimeZone space;                                                                 \
+        TRY(zone_argument(call, args, i, &space, &zone));                               \
         TRY(convert(call->ctx, KERNEL_ARG(int64_t, 1), zone, &KERNEL_RESULT(int64_t))); \
     })
 

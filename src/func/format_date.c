@@ -148,6 +148,7 @@ typedef struct Shown {
     bool has_zone;
     int32_t offset_s;
     const TimeZone *zone;
+    const char *zone_abbreviation;
 } Shown;
 
 typedef struct Writer {
@@ -273,11 +274,9 @@ static Status put_zone(Writer *w)
     default:
         if (!s->has_zone)
             break;
-        if (s->zone && s->zone != timezone_utc())
-            return error_raise(w->ctx, E_FEATURE_NOT_SUPPORTED,
-                               "to_char pattern \"%s\" is only supported in time zone UTC",
-                               spelled);
-        strbuf_append_c(w->buf, spelled[0] == 't' ? "utc" : "UTC");
+        for (const char *c = s->zone_abbreviation; *c; c++)
+            strbuf_append_char(
+                w->buf, spelled[0] == 't' && *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c);
     }
     return OK;
 }
@@ -490,6 +489,7 @@ KERNEL_TEXT_ROWS(func_to_char_timestamptz, {
     }
     TRY(timestamptz_to_timestamp(call->ctx, at, shown.zone, &local));
     shown.offset_s = timezone_offset(shown.zone, at);
+    shown.zone_abbreviation = timezone_abbreviation_at(shown.zone, at);
     show_moment(local, &shown);
     TRY(put_all(call, KERNEL_STR(1), &shown, &buf));
 })

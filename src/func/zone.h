@@ -9,6 +9,6 @@
 #include "types/timezone.h"
 
 /* An IANA name, an abbreviation or a POSIX form; E_INVALID_PARAMETER_VALUE if it is none. */
-Status func_find_zone(Ctx *ctx, Str name, const TimeZone **out);
+Status func_find_zone(Ctx *ctx, Str name, TimeZone *space, const TimeZone **out);
 
 #endif

@@ -7,40 +7,7 @@
 #include "session/session_past.h"
 
 #include "catalog/acl.h"
-#include "types/timezone.h"
-
-/* "ISO, MDY": a style and an order, either may be missing. */
-static bool read_date_style(Str text, TypeIoContext *io)
-{
-    static const char *const styles[] = {"iso", "sql", "postgres", "german"};
-    static const char *const orders[] = {"mdy", "dmy", "ymd"};
-    Str rest = text;
-
-    while (rest.len) {
-        size_t end = 0;
-        bool known = false;
-        while (end < rest.len && rest.ptr[end] != ',')
-            end++;
-        Str word = str_trim((Str){rest.ptr, end});
-        for (uint32_t i = 0; i < ARRAY_COUNT(styles); i++) {
-            if (str_equal_nocase(word, str_from(styles[i]))) {
-                io->date_style = (uint8_t)i;
-                known = true;
-            }
-        }
-        for (uint32_t i = 0; i < ARRAY_COUNT(orders); i++) {
-            if (str_equal_nocase(word, str_from(orders[i]))) {
-                io->date_order = (uint8_t)i;
-                known = true;
-            }
-        }
-        if (!known)
-            return false;
-        end = MIN(end + 1, rest.len);
-        rest = (Str){rest.ptr + end, rest.len - end};
-    }
-    return true;
-}
+#include "types/datetime.h"
 
 static const char *const style_names[] = {"ISO", "SQL", "Postgres", "German"};
 static const char *const order_names[] = {"MDY", "DMY", "YMD"};
@@ -51,7 +18,7 @@ void session_apply_settings(Session *session)
     TypeIoContext *io = &session->io;
     int64_t digits = settings_int(settings, SETTING_EXTRA_FLOAT_DIGITS);
 
-    read_date_style(settings_string(settings, SETTING_DATESTYLE), io);
+    date_style_parse(settings_string(settings, SETTING_DATESTYLE), io);
     io->interval_style = (uint8_t)settings_int(settings, SETTING_INTERVALSTYLE);
     io->bytea_escape = settings_int(settings, SETTING_BYTEA_OUTPUT) == 1;
     io->float_shorter = digits > 0 ? 0 : (uint8_t)(1 - digits);
@@ -85,7 +52,7 @@ static Status check_value(Session *session, SettingId id, Str value)
 
     switch (id) {
     case SETTING_DATESTYLE:
-        if (!read_date_style(value, &io))
+        if (!date_style_parse(value, &io))
             return error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
                                "invalid value for parameter \"DateStyle\": \"%.*s\"",
                                (int)value.len, value.ptr);
@@ -263,9 +230,11 @@ static Str canonical(Session *session, SettingId id, Str value)
 
     if (id == SETTING_CLIENT_ENCODING)
         return STR("UTF8");
+    if (id == SETTING_TIMEZONE)
+        return str_from(timezone_name(timezone_find(value)));
     if (id != SETTING_DATESTYLE)
         return value;
-    read_date_style(value, &io);
+    date_style_parse(value, &io);
     return str_from(scope_printf(session->request.scope, "%s, %s", style_names[io.date_style],
                                  order_names[io.date_order]));
 }

@@ -5,6 +5,7 @@
 #include "sql/ast.h"
 
 #include "sql/deparse.h"
+#include "types/datetime.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -191,12 +192,34 @@ done:
 
 // --- SET ---------------------------------------------------------------------------------------
 
+/* INTERVAL '2' HOUR means two hours. An invalid text is passed on, for the setting to refuse. */
+static void append_zone_interval(StrBuf *buf, const AstCast *cast)
+{
+    Str text = ((const AstConst *)cast->arg)->text;
+    const AstList *mods = &cast->type->typmods;
+    int32_t typmod;
+    Interval offset;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    strbuf_append_c(buf, "INTERVAL ");
+    if (mods->count > 0 &&
+        type_make_typmod(&ctx, OID_INTERVAL, &((const AstConst *)mods->items[0])->integer, 1,
+                         &typmod) == OK &&
+        interval_parse(&ctx, text, typmod, NULL, &offset) == OK) {
+        strbuf_append_char(buf, '\'');
+        interval_print(buf, offset, NULL);
+        strbuf_append_char(buf, '\'');
+    } else {
+        sql_quote_literal(buf, text);
+    }
+    ctx_free(&ctx);
+}
+
 static void append_set_value(Scope *scope, StrBuf *buf, const AstNode *value, AstSetForm form)
 {
     if (value->kind == AST_CAST) {
-        const AstCast *cast = (const AstCast *)value;
-        strbuf_append_c(buf, "INTERVAL ");
-        sql_quote_literal(buf, ((const AstConst *)cast->arg)->text);
+        append_zone_interval(buf, (const AstCast *)value);
         return;
     }
     ASSERT(value->kind == AST_CONST);

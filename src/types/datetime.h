@@ -75,6 +75,10 @@ Status timestamp_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *
 Status timestamptz_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, int64_t *out);
 Status interval_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, Interval *out);
 
+/* An ISO 8601 offset such as "+05:30", east of UTC; *found is false for any other zone name. */
+Status datetime_parse_offset(Ctx *ctx, Str text, bool *found, int32_t *offset_s);
+/* Applies a DateStyle setting such as "ISO, MDY"; false for unknown or conflicting words. */
+bool date_style_parse(Str text, TypeIoContext *io);
 void date_print(StrBuf *out, int32_t date, const TypeIoContext *io);
 void time_print(StrBuf *out, int64_t time);
 void timestamp_print(StrBuf *out, int64_t timestamp, const TypeIoContext *io);

@@ -142,12 +142,10 @@ static char *put_offset(char *at, int32_t offset_s)
 }
 
 /* The zone behind a time in the styles that write a name. */
-static char *put_zone(char *at, int32_t offset_s, const TypeIoContext *io)
+static char *put_zone(char *at, int64_t instant, const TypeIoContext *io)
 {
     *at++ = ' ';
-    if (io == NULL || io->zone == NULL || io->zone == timezone_utc())
-        return put_text(at, "UTC");
-    return put_offset(at, offset_s);
+    return put_text(at, timezone_abbreviation_at(io->zone, instant));
 }
 
 /* A local timestamp; `zoned`: with its offset behind it. */
@@ -177,7 +175,8 @@ static void print(StrBuf *out, int64_t local, bool zoned, int32_t offset_s, cons
         at = put_time(at, time);
     }
     if (zoned)
-        at = style == DATE_STYLE_ISO ? put_offset(at, offset_s) : put_zone(at, offset_s, io);
+        at = style == DATE_STYLE_ISO ? put_offset(at, offset_s)
+                                     : put_zone(at, local - offset_s * US_PER_SECOND, io);
     at = put_era(at, date.year);
     out->len += (size_t)(at - start);
 }

@@ -40,6 +40,8 @@ typedef struct Decoder {
     DateTimeSpecial special; /* epoch and infinities: nothing else counts */
     int32_t offset_s;        /* with SEEN_ZONE, unless zone is set */
     const TimeZone *zone;
+    TimeZone zone_space;
+    bool zone_abbreviated;
     const char *unknown_zone;
 } Decoder;
 
@@ -267,9 +269,29 @@ static DateTimeError decode_zone(const char *field, int32_t *offset_s)
     return *p ? DATETIME_BAD_FORMAT : DATETIME_OK;
 }
 
+Status datetime_parse_offset(Ctx *ctx, Str text, bool *found, int32_t *offset_s)
+{
+    char field[32] = {0};
+
+    *found = false;
+    if (text.len == 0 || text.len >= sizeof field)
+        return OK;
+    memcpy(field, text.ptr, text.len);
+    if (is_digit(field[0]))
+        return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
+                           "invalid input syntax for type numeric time zone: \"%s\"", field);
+    DateTimeError error =
+        field[0] == '+' || field[0] == '-' ? decode_zone(field, offset_s) : DATETIME_BAD_FORMAT;
+    if (error == DATETIME_ZONE_OVERFLOW)
+        return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "numeric time zone \"%s\" out of range",
+                           field);
+    *found = error == DATETIME_OK;
+    return OK;
+}
+
 static DateTimeError decode_zone_name(Decoder *d, const char *field, int *mask)
 {
-    d->zone = timezone_find(str_from(field));
+    d->zone = timezone_lookup(str_from(field), &d->zone_space);
     *mask = SEEN_ZONE;
     return d->zone ? DATETIME_OK : DATETIME_BAD_FORMAT;
 }
@@ -469,14 +491,15 @@ static DateTimeError decode_month(Decoder *d, int month, int *mask)
 
 static DateTimeError decode_word(Decoder *d, const char *field, int *mask)
 {
-    int32_t offset;
-    bool dst;
+    const TimeZone *zone = timezone_abbreviation(str_from(field));
     int value;
 
     *mask = 0;
-    if (timezone_abbreviation(str_from(field), &offset, &dst)) {
+    if (zone) {
         *mask = SEEN_ZONE;
-        d->offset_s = offset;
+        d->offset_s = timezone_offset(zone, 0);
+        d->zone = timezone_is_fixed(zone) ? NULL : zone;
+        d->zone_abbreviated = true;
         return DATETIME_OK;
     }
     switch (datetime_word(field, &value)) {
@@ -558,7 +581,8 @@ static DateTimeError finish(Decoder *d)
         if (time_too_large(d->hour, &d->at))
             return DATETIME_FIELD_OVERFLOW;
         /* A zone whose offset changes needs a date. */
-        if (d->zone && !timezone_is_fixed(d->zone) && (d->seen & SEEN_DATE) != SEEN_DATE)
+        if (!d->zone_abbreviated && !timezone_is_fixed(d->zone) &&
+            (d->seen & SEEN_DATE) != SEEN_DATE)
             return DATETIME_BAD_FORMAT;
         return d->seen & SEEN_TIME ? DATETIME_OK : DATETIME_BAD_FORMAT;
     }

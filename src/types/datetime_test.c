@@ -223,8 +223,6 @@ static int64_t utc(int32_t year, int32_t month, int32_t day, int32_t hour)
 static void test_time_zones(void **state)
 {
     const TimeZone *berlin = timezone_find(STR("europe/BERLIN"));
-    int32_t offset;
-    bool dst;
 
     (void)state;
     assert_non_null(berlin);
@@ -245,10 +243,9 @@ static void test_time_zones(void **state)
     assert_string_equal(timezone_name(timezone_fixed(7200)), "<+02>-02");
     assert_string_equal(timezone_name(timezone_fixed(-12600)), "<-03:30>+03:30");
     assert_int_equal(timezone_offset(timezone_find(STR("UTC+3")), 0), -10800);
-    assert_true(timezone_abbreviation(STR("cest"), &offset, &dst));
-    assert_int_equal(offset, 7200);
-    assert_true(dst);
-    assert_false(timezone_abbreviation(STR("XYZ"), &offset, &dst));
+    assert_int_equal(timezone_offset(timezone_abbreviation(STR("cest")), 0), 7200);
+    assert_true(timezone_is_dst(timezone_abbreviation(STR("cest")), 0));
+    assert_null(timezone_abbreviation(STR("XYZ")));
 }
 
 static void test_make(void **state)

@@ -432,3 +432,49 @@ DateTimeError datetime_decode_time(const char *text, bool minute_second, int64_t
     out->us = (int32_t)__builtin_rint(fraction * 1000000.0);
     return DATETIME_OK;
 }
+
+bool date_style_parse(Str text, TypeIoContext *io)
+{
+    enum { STYLE, ORDER, DEFAULT };
+    static const struct {
+        const char *word;
+        int part, value;
+    } words[] = {
+        {"iso", STYLE, DATE_STYLE_ISO},
+        {"sql", STYLE, DATE_STYLE_SQL},
+        {"postgres", STYLE, DATE_STYLE_POSTGRES},
+        {"postgresql", STYLE, DATE_STYLE_POSTGRES},
+        {"german", STYLE, DATE_STYLE_GERMAN},
+        {"ymd", ORDER, DATE_ORDER_YMD},
+        {"dmy", ORDER, DATE_ORDER_DMY},
+        {"euro", ORDER, DATE_ORDER_DMY},
+        {"european", ORDER, DATE_ORDER_DMY},
+        {"mdy", ORDER, DATE_ORDER_MDY},
+        {"us", ORDER, DATE_ORDER_MDY},
+        {"noneuro", ORDER, DATE_ORDER_MDY},
+        {"noneuropean", ORDER, DATE_ORDER_MDY},
+        {"default", DEFAULT, 0},
+    };
+    int given[] = {-1, -1, -1};
+
+    while (text.len > 0) {
+        const char *comma = memchr(text.ptr, ',', text.len);
+        size_t end = comma ? (size_t)(comma - text.ptr) : text.len, i = 0;
+        Str word = str_trim(str_make(text.ptr, end));
+        while (i < ARRAY_COUNT(words) && !str_equal_nocase(word, str_from(words[i].word)))
+            i++;
+        if (i == ARRAY_COUNT(words) ||
+            (given[words[i].part] >= 0 && given[words[i].part] != words[i].value))
+            return false;
+        given[words[i].part] = words[i].value;
+        end += comma != NULL;
+        text = str_make(text.ptr + end, text.len - end);
+    }
+    if (given[STYLE] == DATE_STYLE_GERMAN && given[ORDER] < 0)
+        given[ORDER] = DATE_ORDER_DMY;
+    if (given[STYLE] >= 0 || given[DEFAULT] >= 0)
+        io->date_style = (uint8_t)MAX(given[STYLE], DATE_STYLE_ISO);
+    if (given[ORDER] >= 0 || given[DEFAULT] >= 0)
+        io->date_order = (uint8_t)MAX(given[ORDER], DATE_ORDER_MDY);
+    return true;
+}

@@ -1,41 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Time zones out of ICU: see timezone.h. Zones hang in one list that only grows, by compare and
-// swap, so readers need no lock; two threads that read the same zone at once may both add it, which
-// does no harm. ICU's calendar is asked for all transitions up to TABLE_YEARS_END.
+// Finding time zones and their offsets: see timezone.h. The POSIX zones that sessions set are kept
+// in a hash table that only grows, by compare and swap, so readers need no lock; two threads that
+// add the same zone at once may both succeed, which does no harm.
 #include "types/timezone.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
+#include "types/datetime.h"
+#include "types/float.h"
+#include "types/tz/tzdata.h"
 
 #include <stdio.h>
-#include <unicode/ucal.h>
-#include <unicode/uenum.h>
 
-#define SECONDS_1970_TO_2000 INT64_C(946684800)
-/* 400 Gregorian years, after which days and weekdays repeat. */
-#define CYCLE_S              INT64_C(12622780800)
-/* 1800-01-01 and 2440-01-01, in seconds since 2000. */
-#define TABLE_START_S        INT64_C(-6311347200)
-#define TABLE_END_S          INT64_C(13885084800)
-#define SECOND_US            INT64_C(1000000)
-#define DAY_S                INT64_C(86400)
+#define SECOND_US        INT64_C(1000000)
+#define DAY_S            INT64_C(86400)
+#define NAME_BYTES_MAX   255
+#define OFFSET_HOURS_END 168
+/* Bounds the memory that SET TIME ZONE can pin. */
+#define INTERNED_MAX     65536
 
-typedef struct Transition {
-    int64_t at_s; /* seconds since 2000-01-01 UTC */
-    int32_t offset_s;
-    bool is_dst;
-} Transition;
+typedef struct Interned {
+    struct Interned *next;
+    TimeZone zone;
+    char name[];
+} Interned;
 
-struct TimeZone {
-    TimeZone *next;
-    char *name;
-    Transition *transitions; /* [0].at_s is INT64_MIN */
-    uint32_t count;
-};
-
-static Transition utc_transition = {INT64_MIN, 0, false};
-static TimeZone utc_zone = {.name = (char *)"UTC", .transitions = &utc_transition, .count = 1};
-static _Atomic(TimeZone *) zones;
+static const TimeZone utc_zone = {.name = "UTC", .rule.standard.abbreviation = "UTC"};
+static const TimeZone gmt_zone = {.name = "GMT", .rule.standard.abbreviation = "GMT"};
+static _Atomic(Interned *) buckets[1024];
+static _Atomic uint32_t interned_count;
 
 const TimeZone *timezone_utc(void)
 {
@@ -47,102 +41,50 @@ const char *timezone_name(const TimeZone *zone)
     return zone ? zone->name : utc_zone.name;
 }
 
-static const TimeZone *find_known(Str name)
+const TimeZone *timezone_lookup(Str name, TimeZone *space)
 {
     if (str_equal_nocase(name, STR("UTC")))
         return &utc_zone;
-    for (TimeZone *zone = atomic_load(&zones); zone; zone = zone->next) {
-        if (str_equal_nocase(name, str_from(zone->name)))
-            return zone;
-    }
-    return NULL;
+    if (str_equal_nocase(name, STR("GMT")))
+        return &gmt_zone;
+    const TimeZone *zone = tzdata_find(name);
+    if (zone)
+        return zone;
+    *space = (TimeZone){0};
+    return name.len <= NAME_BYTES_MAX && posix_rule_parse(name, &space->rule) ? space : NULL;
 }
 
-static const TimeZone *publish(TimeZone *zone)
+const TimeZone *timezone_at_offset(int32_t offset_s, TimeZone *space)
 {
-    zone->next = atomic_load(&zones);
-    while (!atomic_compare_exchange_weak(&zones, &zone->next, zone))
+    *space = (TimeZone){.rule.standard.offset_s = offset_s};
+    return space;
+}
+
+static const TimeZone *intern(Str name)
+{
+    TimeZone space;
+    const TimeZone *zone = timezone_lookup(name, &space);
+    char upper[NAME_BYTES_MAX + 1] = {0};
+
+    if (zone == NULL || zone->name)
+        return zone;
+    for (size_t i = 0; i < name.len; i++)
+        upper[i] = name.ptr[i] >= 'a' && name.ptr[i] <= 'z' ? (char)(name.ptr[i] - 'a' + 'A')
+                                                            : name.ptr[i];
+    _Atomic(Interned *) *bucket = &buckets[hash_memory(upper, name.len) % ARRAY_COUNT(buckets)];
+    for (Interned *at = atomic_load(bucket); at; at = at->next) {
+        if (strcmp(at->name, upper) == 0)
+            return &at->zone;
+    }
+    if (atomic_load(&interned_count) >= INTERNED_MAX)
+        return NULL;
+    atomic_fetch_add(&interned_count, 1);
+    Interned *made = mem_alloc_zero(sizeof *made + name.len + 1);
+    made->zone = space;
+    made->zone.name = memcpy(made->name, upper, name.len);
+    while (!atomic_compare_exchange_weak(bucket, &made->next, made))
         continue;
-    return zone;
-}
-
-static void add_transition(TimeZone *zone, uint32_t *cap, Transition transition)
-{
-    if (zone->count == *cap) {
-        *cap = *cap ? *cap * 2 : 16;
-        zone->transitions = mem_realloc(zone->transitions, *cap * sizeof(Transition));
-    }
-    zone->transitions[zone->count++] = transition;
-}
-
-static Transition read_calendar(UCalendar *calendar, int64_t at_s, UErrorCode *error)
-{
-    ucal_setMillis(calendar, (double)(at_s + SECONDS_1970_TO_2000) * 1000, error);
-    int32_t offset_ms = ucal_get(calendar, UCAL_ZONE_OFFSET, error);
-    int32_t dst_ms = ucal_get(calendar, UCAL_DST_OFFSET, error);
-    return (Transition){at_s, (offset_ms + dst_ms) / 1000, dst_ms != 0};
-}
-
-static const TimeZone *read_zone(const UChar *id, int32_t length, const char *name)
-{
-    UErrorCode error = U_ZERO_ERROR;
-    uint32_t cap = 0;
-    UDate next_ms;
-
-    UCalendar *calendar = ucal_open(id, length, "en_US", UCAL_GREGORIAN, &error);
-    if (U_FAILURE(error))
-        return NULL;
-    TimeZone *zone = mem_alloc_zero(sizeof *zone);
-    zone->name = mem_strdup(name);
-    Transition first = read_calendar(calendar, TABLE_START_S, &error);
-    first.at_s = INT64_MIN;
-    add_transition(zone, &cap, first);
-    while (ucal_getTimeZoneTransitionDate(calendar, UCAL_TZ_TRANSITION_NEXT, &next_ms, &error) &&
-           U_SUCCESS(error)) {
-        int64_t at_s = (int64_t)(next_ms / 1000) - SECONDS_1970_TO_2000;
-        if (at_s >= TABLE_END_S)
-            break;
-        add_transition(zone, &cap, read_calendar(calendar, at_s, &error));
-    }
-    ucal_close(calendar);
-    return publish(zone);
-}
-
-/* ICU knows its zones by exact names; we are asked in any case. */
-static const TimeZone *find_icu(Str name)
-{
-    UErrorCode error = U_ZERO_ERROR;
-    const TimeZone *zone = NULL;
-    int32_t length;
-    const char *id;
-
-    UEnumeration *ids = ucal_openTimeZones(&error);
-    if (U_FAILURE(error))
-        return NULL;
-    while ((id = uenum_next(ids, &length, &error)) != NULL && U_SUCCESS(error)) {
-        UChar wide[64];
-        if (!str_equal_nocase(name, str_from(id)) || length >= (int32_t)ARRAY_COUNT(wide))
-            continue;
-        for (int32_t i = 0; i < length; i++)
-            wide[i] = (UChar)id[i];
-        zone = read_zone(wide, length, id);
-        break;
-    }
-    uenum_close(ids);
-    return zone;
-}
-
-static const TimeZone *make_fixed(const char *name, int32_t offset_s)
-{
-    const TimeZone *known = find_known(str_from(name));
-
-    if (known)
-        return known;
-    TimeZone *zone = mem_alloc_zero(sizeof *zone);
-    uint32_t cap = 0;
-    zone->name = mem_strdup(name);
-    add_transition(zone, &cap, (Transition){INT64_MIN, offset_s, false});
-    return publish(zone);
+    return &made->zone;
 }
 
 static int format_offset(char *out, size_t bytes, char sign, int32_t offset_s)
@@ -164,64 +106,40 @@ const TimeZone *timezone_fixed(int32_t offset_s)
     format_offset(east, sizeof east, offset_s < 0 ? '-' : '+', offset_s);
     format_offset(west, sizeof west, offset_s < 0 ? '+' : '-', offset_s);
     snprintf(name, sizeof name, "<%s>%s", east, west);
-    return make_fixed(name, offset_s);
+    return intern(str_from(name));
 }
 
-/* What ends the name in a POSIX form. */
-static bool ends_name(char c)
+static const TimeZone *find_offset(double offset_s)
 {
-    return (c >= '0' && c <= '9') || c == ',' || c == '-' || c == '+';
+    return __builtin_fabs(offset_s) < OFFSET_HOURS_END * 3600 ? timezone_fixed((int32_t)offset_s)
+                                                              : NULL;
 }
 
-/* "EST5", "<+02>-02", "UTC+3:30": a name, then hours west of UTC. */
-static const TimeZone *find_posix(Str name)
+static const TimeZone *find_interval(Str quoted)
 {
-    const char *p = name.ptr;
-    const char *end = p + name.len;
-    int32_t parts[3] = {0};
-    char text[64];
+    Ctx ctx;
+    Interval offset;
 
-    if (p < end && *p == '<') {
-        while (p < end && *p != '>')
-            p++;
-        p += p < end;
-    } else {
-        while (p < end && !ends_name(*p))
-            p++;
-    }
-    if (name.len >= sizeof text)
+    if (quoted.len < 2 || quoted.ptr[0] != '\'' || quoted.ptr[quoted.len - 1] != '\'')
         return NULL;
-    bool plain = p == name.ptr; /* a bare number: hours east, as SET TIME ZONE -5 means it */
-    bool negative = p < end && *p == '-';
-    p += p < end && (*p == '-' || *p == '+');
-    for (int i = 0; i < 3; i++) {
-        const char *start = p;
-        for (; p < end && p - start < 3 && *p >= '0' && *p <= '9'; p++)
-            parts[i] = parts[i] * 10 + (*p - '0');
-        if (p == start)
-            return NULL;
-        if (p < end && *p == ':')
-            p++;
-        else
-            break;
-    }
-    if (p != end || parts[0] > 167 || parts[1] > 59 || parts[2] > 59)
+    ctx_init(&ctx);
+    Status st = interval_parse(&ctx, str_make(quoted.ptr + 1, quoted.len - 2), -1, NULL, &offset);
+    ctx_free(&ctx);
+    if (st != OK || offset.months || offset.days)
         return NULL;
-    int32_t west_s = parts[0] * 3600 + parts[1] * 60 + parts[2];
-    memcpy(text, name.ptr, name.len);
-    text[name.len] = '\0';
-    return make_fixed(text, negative != plain ? west_s : -west_s);
+    return find_offset((double)offset.us / SECOND_US);
 }
 
 const TimeZone *timezone_find(Str name)
 {
-    const TimeZone *zone = find_known(name);
+    const Str keyword = STR("interval");
+    double hours;
 
-    if (zone == NULL && name.len > 0)
-        zone = find_icu(name);
-    if (zone == NULL && name.len > 0)
-        zone = find_posix(name);
-    return zone;
+    if (name.len > keyword.len && str_equal_nocase(str_make(name.ptr, keyword.len), keyword))
+        return find_interval(str_trim(str_make(name.ptr + keyword.len, name.len - keyword.len)));
+    if (name.len > 0 && float_parse(name, &hours) == FLOAT_OK)
+        return find_offset(hours * 3600);
+    return intern(name);
 }
 
 /* The last transition at or before `at_s`. */
@@ -245,45 +163,50 @@ static int64_t floor_seconds(int64_t us)
     return us >= 0 ? us / SECOND_US : -((-(us + 1)) / SECOND_US) - 1;
 }
 
-/* Folds instants beyond the table into its last 400 years. */
-static int64_t fold(int64_t at_s)
+static ZonePeriod period_at(const TimeZone *zone, int64_t at_s)
 {
-    if (at_s >= TABLE_END_S)
-        at_s -= ((at_s - TABLE_END_S) / CYCLE_S + 1) * CYCLE_S;
-    return at_s;
+    zone = zone ? zone : &utc_zone;
+    uint32_t at = find_transition(zone, at_s);
+
+    if (at + 1 >= zone->count)
+        return posix_rule_period(&zone->rule, at_s);
+    return (ZonePeriod){&zone->transitions[at], zone->transitions[at + 1].at_s};
 }
 
 int32_t timezone_offset(const TimeZone *zone, int64_t utc_us)
 {
     if (timezone_is_fixed(zone))
-        return zone ? zone->transitions[0].offset_s : 0;
-    return zone->transitions[find_transition(zone, fold(floor_seconds(utc_us)))].offset_s;
+        return zone ? zone->rule.standard.offset_s : 0;
+    return period_at(zone, floor_seconds(utc_us)).type->offset_s;
 }
 
 bool timezone_is_fixed(const TimeZone *zone)
 {
-    return zone == NULL || zone->count == 1;
+    return zone == NULL || (zone->count <= 1 && !zone->rule.has_dst);
 }
 
 bool timezone_is_dst(const TimeZone *zone, int64_t utc_us)
 {
-    if (timezone_is_fixed(zone))
-        return false;
-    return zone->transitions[find_transition(zone, fold(floor_seconds(utc_us)))].is_dst;
+    return period_at(zone, floor_seconds(utc_us)).type->is_dst;
+}
+
+const char *timezone_abbreviation_at(const TimeZone *zone, int64_t utc_us)
+{
+    return period_at(zone, floor_seconds(utc_us)).type->abbreviation;
 }
 
 int32_t timezone_offset_local(const TimeZone *zone, int64_t local_us)
 {
     if (timezone_is_fixed(zone))
-        return zone ? zone->transitions[0].offset_s : 0;
+        return timezone_offset(zone, 0);
     /* The first transition after the day before decides, as in DetermineTimeZoneOffset. */
-    int64_t local_s = fold(floor_seconds(local_us));
-    uint32_t at = find_transition(zone, local_s - DAY_S);
-    int32_t before = zone->transitions[at].offset_s;
-    if (at + 1 == zone->count)
+    int64_t local_s = floor_seconds(local_us);
+    ZonePeriod period = period_at(zone, local_s - DAY_S);
+    int32_t before = period.type->offset_s;
+    int64_t boundary = period.end_s;
+    if (boundary > local_s + 8 * DAY_S)
         return before;
-    int64_t boundary = zone->transitions[at + 1].at_s;
-    int32_t after = zone->transitions[at + 1].offset_s;
+    int32_t after = period_at(zone, boundary).type->offset_s;
     int64_t before_s = local_s - before;
     int64_t after_s = local_s - after;
     if (before_s < boundary && after_s < boundary)
@@ -291,26 +214,4 @@ int32_t timezone_offset_local(const TimeZone *zone, int64_t local_us)
     if (before_s > boundary && after_s >= boundary)
         return after;
     return before_s > after_s ? before : after;
-}
-
-bool timezone_abbreviation(Str name, int32_t *offset_s, bool *is_dst)
-{
-    static const struct {
-        const char *name;
-        int32_t offset_s;
-        bool is_dst;
-    } rows[] = {
-#define TIMEZONE_ABBREVIATION(name, offset_s, is_dst) {name, offset_s, is_dst},
-#include "types/timezone_abbreviations.def"
-#undef TIMEZONE_ABBREVIATION
-    };
-
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        if (str_equal_nocase(name, str_from(rows[i].name))) {
-            *offset_s = rows[i].offset_s;
-            *is_dst = rows[i].is_dst;
-            return true;
-        }
-    }
-    return false;
 }
