@@ -62,19 +62,15 @@ static Batch *open_batch(dbaspot_appender *appender)
 static Status store(Ctx *ctx, dbaspot_appender *appender, Vector *v, uint32_t row, Datum *value)
 {
     Status st = OK;
-    void *bytes;
 
     if (value->is_null)
         bitmap_clear(vector_make_validity(v, appender->piece, BATCH_ROWS_MAX), row);
     else if (v->validity)
         bitmap_set(v->validity, row);
-    if (v->phys == PHYS_STRING && value->is_null) {
-        value->string = (StrView){0};
-    } else if (v->phys == PHYS_STRING && value->string.len > STRVIEW_INLINE_MAX) {
-        TRY(scope_alloc_data(ctx, appender->piece, value->string.len, &bytes));
-        memcpy(bytes, value->string.ptr, value->string.len);
-        value->string.ptr = bytes;
-    }
+    if (value->is_null)
+        memset(value->bytes, 0, sizeof value->bytes);
+    else if (phys_has_payload(v->phys))
+        TRY(value_own(ctx, appender->piece, v->phys, value->bytes));
     memcpy((char *)v->values + (size_t)row * phys_size[v->phys], value->bytes, phys_size[v->phys]);
 done:
     return st;

@@ -156,8 +156,7 @@ int stmt_bind(dbaspot_stmt *stmt, uint32_t at, const Datum *value)
     scope_reset(stmt->scratch);
     TRY(convert(&ctx, stmt, value, type, &converted));
     *param = converted;
-    if (!converted.is_null && type_phys(type) == PHYS_STRING &&
-        converted.string.len > STRVIEW_INLINE_MAX) {
+    if (datum_payload(&converted)) {
         StrBuf *bytes = &stmt->param_bytes[at - 1];
         strbuf_clear(bytes);
         strbuf_append_str(bytes, strview_str(&converted.string));

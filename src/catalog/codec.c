@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/statistics.h"
+#include "types/numeric.h"
 
 /* Format 1 had no privileges, limits, foreign keys and types, format 2 no check options and INCLUDE
    columns, format 3 no sampled rows, format 4 no `since`; they are read, not written. */
@@ -90,6 +91,25 @@ static void code_array(Coder *c, uint32_t *count, void **items, size_t item_byte
     *items = scope_alloc(c->scope, item_bytes * MAX(*count, 1));
 }
 
+/* The text of a long numeric follows its fixed part, which is stored without the pointer. */
+static void code_numeric(Coder *c, Numeric *value, bool is_null)
+{
+    Numeric fixed = is_null ? (Numeric){0} : *value;
+    Str text = {0};
+
+    if (c->out && fixed.kind == NUMERIC_LONG) {
+        text = strview_str(&value->text);
+        fixed.coefficient = 0;
+    }
+    code(c, &fixed);
+    if (fixed.kind == NUMERIC_LONG && !is_null) {
+        code_str(c, &text);
+        c->failed |= !numeric_view_long(text, &fixed);
+    }
+    if (c->out == NULL)
+        *value = fixed;
+}
+
 static void code_datum(Coder *c, Datum *datum)
 {
     code(c, &datum->type);
@@ -105,7 +125,10 @@ static void code_datum(Coder *c, Datum *datum)
             datum->string = strview_make(text.ptr, text.len);
         return;
     }
-    code(c, &datum->bytes);
+    if (type_phys(datum->type) == PHYS_NUMERIC)
+        code_numeric(c, &datum->numeric, false);
+    else
+        code(c, &datum->bytes);
 }
 
 static void code_key(Coder *c, KeyColumn *key)
@@ -249,6 +272,11 @@ static void code_relation(Coder *c, Relation *relation)
 
 static void code_values(Coder *c, Vector *v, uint32_t rows)
 {
+    if (v->phys == PHYS_NUMERIC) {
+        for (uint32_t row = 0; row < rows; row++)
+            code_numeric(c, vector_flat(v, Numeric) + row, vector_is_null(v, row));
+        return;
+    }
     if (v->phys != PHYS_STRING) {
         code_bytes(c, v->values, (size_t)phys_size[v->phys] * rows);
         return;

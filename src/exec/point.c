@@ -172,7 +172,7 @@ Status point_query_run(Ctx *ctx, Scope *scope, PointQuery *query, const Snapshot
     TRY(point_query_look(ctx, scope, query, snapshot, params, out));
     for (uint32_t i = 0; out->rows_count && i < out->columns_count; i++) {
         Vector found = out->columns[i];
-        if (found.form != VECTOR_FLAT || found.phys == PHYS_STRING)
+        if (found.form != VECTOR_FLAT || phys_has_payload(found.phys))
             TRY(vector_copy_flat(ctx, scope, &found, 1, true, &out->columns[i]));
     }
 done:

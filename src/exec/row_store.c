@@ -102,35 +102,6 @@ done:
     return st;
 }
 
-/* The bytes of rows [at, at + rows) move into the store. */
-static Status own_strings(Ctx *ctx, RowStore *store, Vector *out, uint32_t at, uint32_t rows)
-{
-    Status st = OK;
-    StrView *views = (StrView *)out->values + at;
-    size_t bytes = 0;
-    void *memory;
-
-    for (uint32_t row = 0; row < rows; row++) {
-        if (out->validity && !bitmap_get(out->validity, at + row))
-            views[row] = (StrView){0};
-        else if (views[row].len > STRVIEW_INLINE_MAX)
-            bytes += views[row].len;
-    }
-    if (bytes == 0)
-        goto done;
-    TRY(scope_alloc_data(ctx, store->scope, bytes, &memory));
-    char *to = memory;
-    for (uint32_t row = 0; row < rows; row++) {
-        if (views[row].len <= STRVIEW_INLINE_MAX)
-            continue;
-        memcpy(to, views[row].ptr, views[row].len);
-        views[row].ptr = to;
-        to += views[row].len;
-    }
-done:
-    return st;
-}
-
 static Status append_range(Ctx *ctx, RowStore *store, const Batch *in, uint32_t first,
                            uint32_t rows)
 {
@@ -144,8 +115,7 @@ static Status append_range(Ctx *ctx, RowStore *store, const Batch *in, uint32_t 
         ASSERT(span.v->phys == out->phys);
         append_values(out, &span);
         TRY(append_validity(ctx, store, out, &span));
-        if (out->phys == PHYS_STRING)
-            TRY(own_strings(ctx, store, out, at, rows));
+        TRY(vector_own(ctx, store->scope, out, at, rows));
     }
     to->rows_count += rows;
     store->rows_count += rows;

@@ -124,7 +124,8 @@ bool sorter_bound(const Sorter *sorter, uint32_t column, Datum *out)
     const TupleField *field = &sorter->layout.fields[column];
 
     if (sorter->threshold == NULL || field->phys == PHYS_STRING ||
-        tuple_field_is_null(field, sorter->threshold_tuple))
+        tuple_field_is_null(field, sorter->threshold_tuple) ||
+        value_payload(field->phys, sorter->threshold_tuple + field->offset))
         return false;
     *out = (Datum){.type = field->type};
     memcpy(out->bytes, sorter->threshold_tuple + field->offset, phys_size[field->phys]);

@@ -114,10 +114,8 @@ done:
 
 static bool long_string(const TupleField *field, Tuple tuple, StrView **out)
 {
-    if (field->phys != PHYS_STRING)
-        return false;
-    *out = (StrView *)(tuple + field->offset);
-    return (*out)->len > STRVIEW_INLINE_MAX && !tuple_field_is_null(field, tuple);
+    *out = value_payload(field->phys, tuple + field->offset);
+    return *out && !tuple_field_is_null(field, tuple);
 }
 
 Status spill_write(Ctx *ctx, SpillFile *file, Tuple tuple, Str key)

@@ -127,14 +127,15 @@ done:
         }                                                                                       \
     } while (0)
 
-static Status scatter_strings(Ctx *ctx, TupleBuffer *buffer, uint32_t offset, const TupleRows *rows)
+static Status scatter_strings(Ctx *ctx, TupleBuffer *buffer, const TupleField *field,
+                              const TupleRows *rows)
 {
     Status st = OK;
     char *to;
 
     for (uint32_t i = 0; i < rows->count; i++) {
-        StrView *view = (StrView *)(rows->tuples[rows->rows[i]] + offset);
-        if (view->len <= STRVIEW_INLINE_MAX)
+        StrView *view = value_payload(field->phys, rows->tuples[rows->rows[i]] + field->offset);
+        if (view == NULL)
             continue;
         TRY(tuple_buffer_heap(ctx, buffer, view->len, &to));
         memcpy(to, view->ptr, view->len);
@@ -175,7 +176,7 @@ Status tuple_scatter(Ctx *ctx, TupleBuffer *buffer, uint32_t at, const Vector *v
     }
     if (v->validity)
         scatter_nulls(field, v, to);
-    return field->phys == PHYS_STRING ? scatter_strings(ctx, buffer, offset, to) : OK;
+    return phys_has_payload(field->phys) ? scatter_strings(ctx, buffer, field, to) : OK;
 }
 
 Status tuple_buffer_append(Ctx *ctx, TupleBuffer *buffer, const Batch *batch, const TupleRows *rows)
@@ -201,8 +202,8 @@ Status tuple_buffer_copy(Ctx *ctx, TupleBuffer *buffer, Tuple tuple, Tuple *out)
     memcpy(*out, tuple, layout->tuple_bytes);
     for (uint32_t i = 0; i < layout->fields_count; i++) {
         const TupleField *field = &layout->fields[i];
-        if (field->phys == PHYS_STRING && !tuple_field_is_null(field, tuple))
-            TRY(scatter_strings(ctx, buffer, field->offset, &rows));
+        if (phys_has_payload(field->phys) && !tuple_field_is_null(field, tuple))
+            TRY(scatter_strings(ctx, buffer, field, &rows));
     }
 done:
     return st;
@@ -309,9 +310,10 @@ void tuple_gather(const TupleLayout *layout, uint32_t at, Tuple const *tuples, u
 #define EQUAL_FLOAT(a, b)  (*(a) == *(b) || (*(a) != *(a) && *(b) != *(b)))
 #define EQUAL_16(a, b)     ((a)->words[0] == (b)->words[0] && (a)->words[1] == (b)->words[1])
 #define EQUAL_STRING(a, b) strview_equal((a), (b))
-#define EQUAL_NUMERIC(a, b)                                                                    \
-    ((a)->scale == (b)->scale && (a)->kind == (b)->kind ? (a)->coefficient == (b)->coefficient \
-                                                        : numeric_compare((a), (b)) == 0)
+#define EQUAL_NUMERIC(a, b)                                                \
+    ((a)->scale == (b)->scale && ((a)->kind | (b)->kind) == NUMERIC_FINITE \
+         ? (a)->coefficient == (b)->coefficient                            \
+         : numeric_compare((a), (b)) == 0)
 
 #define MATCH(T, EQUAL)                                                                           \
     do {                                                                                          \

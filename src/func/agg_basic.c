@@ -3,6 +3,7 @@
 // count, sum, avg, bool_and, bool_or. Integers add up in 128 bits, so partial sums cannot overflow;
 // what does not fit the result type fails at the end, as PostgreSQL's sums do. See agg.h.
 #include "func/agg.h"
+#include "func/numeric/sum.h"
 #include "types/datetime.h"
 #include "types/numeric.h"
 
@@ -77,7 +78,7 @@ bool agg_count_few(const Vector *const *in, const AggFew *few, void *const *stat
     return in[0]->validity == NULL && agg_count_star_few(in, few, states);
 }
 
-/* Sums of bigints. A NumericState begins like this. */
+/* Sums of bigints. A NumericSum begins like this. */
 typedef struct SumState {
     int64_t count;
     int64_t padding;
@@ -259,10 +260,10 @@ Status agg_sum_int8_finish(AggCall *call, void *const *states, uint32_t count, V
 
 INT_AGG(avg_int)
 
-static Status average(Ctx *ctx, const Numeric *sum, int64_t count, Numeric *out)
+static Status average(Ctx *ctx, Scope *scope, const Numeric *sum, int64_t count, Numeric *out)
 {
     Numeric divisor = numeric_from_int64(count);
-    return numeric_div(ctx, sum, &divisor, out);
+    return numeric_div(ctx, scope, sum, &divisor, out);
 }
 
 Status agg_avg_int_finish(AggCall *call, void *const *states, uint32_t count, Vector *out)
@@ -277,52 +278,45 @@ Status agg_avg_int_finish(AggCall *call, void *const *states, uint32_t count, Ve
             continue;
         }
         Numeric total = numeric_from_scaled(sum, 0);
-        TRY(average(call->ctx, &total, values, &vector_flat(out, Numeric)[i]));
+        TRY(average(call->ctx, call->scope, &total, values, &vector_flat(out, Numeric)[i]));
     }
 done:
     return st;
 }
 
-/* Numerics: scaled ones add as integers, the others as Numeric. One of the two is in use, by the
-   argument's type; the state ends after it. */
-typedef struct NumericState {
-    int64_t count;
-    int64_t padding;
-    union {
-        int128_t scaled;
-        Numeric sum;
-    };
-} NumericState;
+/* Numerics: a NumericSum, cut before its scale where the type tells that. A plain numeric and its
+   narrow form, numeric(38,s), have the same state. */
+static bool state_has_scale(SqlType type)
+{
+    return !type_is_scaled(type) || type_numeric_precision(type) == NUMERIC_PRECISION_MAX;
+}
 
 static uint32_t numeric_state_bytes(SqlType type)
 {
-    return type_phys(type) == PHYS_NUMERIC ? sizeof(NumericState)
-                                           : offsetof(NumericState, scaled) + sizeof(int128_t);
+    return state_has_scale(type) ? sizeof(NumericSum) : sizeof(SumState);
 }
 
-static bool is_scaled(const AggCall *call)
+static NumericSum load_sum(const AggCall *call, const void *state)
 {
-    return type_phys(call->arg_types[0]) != PHYS_NUMERIC;
+    if (state_has_scale(call->arg_types[0]))
+        return *(const NumericSum *)state;
+    NumericSum sum = {.scale = type_numeric_scale(call->arg_types[0])};
+    memcpy(&sum, state, sizeof(SumState));
+    return sum;
 }
 
-static Status add_scaled(Ctx *ctx, NumericState *s, int128_t value, int64_t count)
+static Status add_sum(AggCall *call, void *state, NumericSum from)
 {
-    if (UNLIKELY(__builtin_add_overflow(s->scaled, value, &s->scaled)))
-        return numeric_overflow(ctx);
-    s->count += count;
-    return OK;
-}
-
-static Status add_numeric(Ctx *ctx, NumericState *s, const Numeric *value, int64_t count)
-{
-    Status st = OK;
-
-    if (s->count == 0)
-        s->sum = *value;
-    else
-        TRY(numeric_add(ctx, &s->sum, value, &s->sum));
-    s->count += count;
-done:
+    if (state_has_scale(call->arg_types[0]))
+        return numeric_sum_combine(call, state, &from);
+    SumState *s = state;
+    if (from.overflow == NULL && numeric_sum_try(&s->sum, from.partial)) {
+        s->count += from.count;
+        return OK;
+    }
+    NumericSum sum = load_sum(call, state);
+    Status st = numeric_sum_combine(call, &sum, &from);
+    memcpy(state, &sum, sizeof(SumState));
     return st;
 }
 
@@ -330,21 +324,28 @@ static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void
                              void *one)
 {
     Status st = OK;
+    bool has_scale = state_has_scale(call->arg_types[0]);
+    int scale = v->phys == PHYS_NUMERIC ? 0 : type_numeric_scale(v->type);
 
     if (is_plain_sum(v, one))
-        return add_scaled(call->ctx, one, sum_values(v->values, rows), rows);
+        return add_sum(call, one, (NumericSum){rows, NULL, sum_values(v->values, rows), scale});
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t at = vector_index(v, i);
         if (v->validity && !bitmap_get(v->validity, at))
             continue;
-        NumericState *s = one ? one : states[i];
-        if (v->phys == PHYS_INT64) {
-            s->scaled += ((const int64_t *)v->values)[at]; /* 2^64 rows before it overflows */
-            s->count++;
-        } else if (v->phys == PHYS_INT128) {
-            TRY(add_scaled(call->ctx, s, ((const int128_t *)v->values)[at], 1));
+        void *state = one ? one : states[i];
+        SumState *s = state;
+        bool aligned = !has_scale || ((NumericSum *)state)->scale == scale;
+        s->count++;
+        if (v->phys == PHYS_INT64 && aligned) {
+            s->sum += ((const int64_t *)v->values)[at]; /* 2^62 rows before it overflows */
+        } else if (v->phys == PHYS_NUMERIC) {
+            TRY(numeric_sum_add(call, state, &((const Numeric *)v->values)[at]));
         } else {
-            TRY(add_numeric(call->ctx, s, &((const Numeric *)v->values)[at], 1));
+            int128_t value = v->phys == PHYS_INT64 ? ((const int64_t *)v->values)[at]
+                                                   : ((const int128_t *)v->values)[at];
+            if (!aligned || !numeric_sum_try(&s->sum, value))
+                TRY(add_sum(call, state, (NumericSum){.partial = value, .scale = scale}));
         }
     }
 done:
@@ -353,13 +354,7 @@ done:
 
 static Status numeric_combine(AggCall *call, void *into, const void *from)
 {
-    const NumericState *f = from;
-
-    if (f->count == 0)
-        return OK;
-    if (is_scaled(call))
-        return add_scaled(call->ctx, into, f->scaled, f->count);
-    return add_numeric(call->ctx, into, &f->sum, f->count);
+    return add_sum(call, into, load_sum(call, from));
 }
 
 #define NUMERIC_AGG(prefix)                                                                 \
@@ -385,29 +380,23 @@ static Status numeric_combine(AggCall *call, void *into, const void *from)
 NUMERIC_AGG(sum_numeric)
 NUMERIC_AGG(avg_numeric)
 
-static Numeric state_sum(const AggCall *call, const NumericState *s)
-{
-    return is_scaled(call) ? numeric_from_scaled(s->scaled, type_numeric_scale(call->arg_types[0]))
-                           : s->sum;
-}
-
 Status agg_sum_numeric_finish(AggCall *call, void *const *states, uint32_t count, Vector *out)
 {
+    Status st = OK;
+
     for (uint32_t i = 0; i < count; i++) {
-        const NumericState *s = states[i];
-        int128_t limit = int128_pow10[NUMERIC_PRECISION_MAX];
+        const SumState *s = states[i];
         if (s->count == 0) {
             bitmap_clear(vector_make_validity(out, call->scope, count), i);
-            continue;
+        } else if (out->phys == PHYS_INT128) { /* it fits: see func_derive_numeric_sum */
+            vector_flat(out, int128_t)[i] = s->sum;
+        } else {
+            NumericSum sum = load_sum(call, s);
+            TRY(numeric_sum_total(call, &sum, &vector_flat(out, Numeric)[i]));
         }
-        if (is_scaled(call) && (s->scaled >= limit || s->scaled <= -limit))
-            return numeric_overflow(call->ctx);
-        if (out->phys == PHYS_INT128)
-            vector_flat(out, int128_t)[i] = s->scaled;
-        else
-            vector_flat(out, Numeric)[i] = state_sum(call, s);
     }
-    return OK;
+done:
+    return st;
 }
 
 Status agg_avg_numeric_finish(AggCall *call, void *const *states, uint32_t count, Vector *out)
@@ -415,13 +404,15 @@ Status agg_avg_numeric_finish(AggCall *call, void *const *states, uint32_t count
     Status st = OK;
 
     for (uint32_t i = 0; i < count; i++) {
-        const NumericState *s = states[i];
+        const SumState *s = states[i];
         if (s->count == 0) {
             bitmap_clear(vector_make_validity(out, call->scope, count), i);
             continue;
         }
-        Numeric sum = state_sum(call, s);
-        TRY(average(call->ctx, &sum, s->count, &vector_flat(out, Numeric)[i]));
+        NumericSum state = load_sum(call, s);
+        Numeric sum;
+        TRY(numeric_sum_total(call, &state, &sum));
+        TRY(average(call->ctx, call->scope, &sum, s->count, &vector_flat(out, Numeric)[i]));
     }
 done:
     return st;
@@ -509,12 +500,25 @@ static bool have_room(void *const *states, uint32_t count)
     return room;
 }
 
+/* True if the vector's integers have the scale of every state. */
+static bool scales_agree(const Vector *v, void *const *states, uint32_t count)
+{
+    bool agree = true;
+
+    if (v->type.oid != OID_NUMERIC || !state_has_scale(v->type))
+        return true;
+    for (uint32_t i = 0; i < count; i++)
+        agree &= ((const NumericSum *)states[i])->scale == type_numeric_scale(v->type);
+    return agree;
+}
+
 bool agg_sum_few(const Vector *const *in, const AggFew *few, void *const *states)
 {
     bool narrow = in[0]->phys == PHYS_INT16 || in[0]->phys == PHYS_INT32;
     FewSums sums;
 
     if (in[0]->validity || in[0]->form == VECTOR_CONST ||
+        !scales_agree(in[0], states, few->groups_count) ||
         (narrow && !have_room(states, few->groups_count)))
         return false;
     for (uint32_t lane = 0; lane < ARRAY_COUNT(sums); lane++)
@@ -535,7 +539,7 @@ bool agg_sum_few(const Vector *const *in, const AggFew *few, void *const *states
     }
     return true;
 }
-static_assert(offsetof(SumState, sum) == offsetof(NumericState, scaled), "one kernel for both");
+static_assert(offsetof(SumState, sum) == offsetof(NumericSum, partial), "one kernel for both");
 static_assert(BATCH_ROWS_MAX <= 2048, "the sums of a batch fit 64 bits");
 
 typedef struct FloatState {

@@ -113,12 +113,8 @@ Status agg_values_push(AggCall *call, AggValues *s, Datum element)
         s->elements = bytes;
         s->cap = cap;
     }
-    if (!element.is_null && type_phys(element.type) == PHYS_STRING &&
-        element.string.len > STRVIEW_INLINE_MAX) {
-        TRY(scope_alloc_data(call->ctx, call->scope, element.string.len, &bytes));
-        memcpy(bytes, strview_bytes(&element.string), element.string.len);
-        element.string = strview_make(bytes, element.string.len);
-    }
+    if (!element.is_null)
+        TRY(value_own(call->ctx, call->scope, type_phys(element.type), element.bytes));
     s->elements[s->count++] = element;
 done:
     return st;

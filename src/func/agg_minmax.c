@@ -40,26 +40,11 @@ static Vector state_vector(const AggCall *call, const ExtremeState *s)
 
 static Status keep(AggCall *call, ExtremeState *s, const Vector *v, uint32_t at)
 {
-    Status st = OK;
-
     size_t size = phys_size[v->phys];
 
     s->any = true;
-    if (v->phys != PHYS_STRING) {
-        memcpy(held_value(s, size), (const char *)v->values + at * size, size);
-        return OK;
-    }
-    Str text = strview_str(&((const StrView *)v->values)[at]);
-    if (text.len > STRVIEW_INLINE_MAX) {
-        void *bytes;
-        TRY(scope_alloc_data(call->ctx, call->scope, text.len, &bytes));
-        memcpy(bytes, text.ptr, text.len);
-        text.ptr = bytes;
-    }
-    StrView view = strview_make(text.ptr, text.len);
-    memcpy(held_value(s, sizeof view), &view, sizeof view);
-done:
-    return st;
+    memcpy(held_value(s, size), (const char *)v->values + at * size, size);
+    return value_own(call->ctx, call->scope, v->phys, held_value(s, size));
 }
 
 static Status offer(AggCall *call, ExtremeState *s, const Vector *v, uint32_t row, bool max)
@@ -68,6 +53,8 @@ static Status offer(AggCall *call, ExtremeState *s, const Vector *v, uint32_t ro
         Vector held = state_vector(call, s);
         int order = vector_compare(v, row, &held, 0);
         bool tie = order == 0 && v->phys != PHYS_STRING; /* 24:00:00 and 1 day: the later one */
+        if (tie && v->phys == PHYS_NUMERIC)
+            tie = vector_at(v, Numeric, row).scale != vector_at(&held, Numeric, 0).scale;
         if (!tie && !beats(order, max))
             return OK;
     }

@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Variance and standard deviation. Integers and numerics: exact sums of x and x*x as 128- and
-// 256-bit integers at the largest scale seen, one division at the end, so that digits are
-// PostgreSQL's. Floats: Youngs and Cramer's method, as PostgreSQL. See agg.h.
+// Variance and standard deviation. Integers and numerics: exact sums of x and x*x, one
+// division at the end, so that digits are PostgreSQL's. Floats: Youngs and Cramer's method, as
+// PostgreSQL. See agg.h.
 #include "func/agg.h"
-#include "types/numeric.h"
-#include "types/wide.h"
+#include "func/numeric/sum.h"
 
 #include <math.h>
 
 typedef struct VarState {
-    int128_t sum;
-    Wide squares; /* sum of x * x */
-    int64_t count;
-    int32_t scale; /* sum is scaled by it, squares by twice as much */
-    bool special;  /* a NaN or an infinity was seen: the result is NaN */
+    NumericSum sum;
+    NumericSum squares;
 } VarState;
 
 AGG_BYTES(var_pop, VarState)
@@ -22,117 +18,30 @@ AGG_BYTES(var_samp, VarState)
 AGG_BYTES(stddev_pop, VarState)
 AGG_BYTES(stddev_samp, VarState)
 
-static uint128_t magnitude(int128_t x)
+static Numeric value_at(const Vector *v, uint32_t row, int scale)
 {
-    return x < 0 ? -(uint128_t)x : (uint128_t)x;
-}
-
-/* False if the sum needs more than 256 bits. */
-static bool add_wide(Wide *into, const Wide *by)
-{
-    unsigned carry = 0;
-
-    for (int i = 0; i < 4; i++) {
-        uint64_t sum;
-        unsigned over = __builtin_add_overflow(into->words[i], by->words[i], &sum);
-        over += __builtin_add_overflow(sum, (uint64_t)carry, &into->words[i]);
-        carry = over;
+    switch (v->phys) {
+    case PHYS_INT16: return numeric_from_int64(vector_at(v, int16_t, row));
+    case PHYS_INT32: return numeric_from_int64(vector_at(v, int32_t, row));
+    case PHYS_INT64: return numeric_from_scaled(vector_at(v, int64_t, row), scale);
+    case PHYS_INT128: return numeric_from_scaled(vector_at(v, int128_t, row), scale);
+    default: return vector_at(v, Numeric, row);
     }
-    return carry == 0;
-}
-
-/* a - b. REQUIRES: a >= b. */
-static Wide subtract_wide(const Wide *a, const Wide *b)
-{
-    Wide result;
-    unsigned borrow = 0;
-
-    for (int i = 0; i < 4; i++) {
-        uint64_t difference;
-        unsigned under = __builtin_sub_overflow(a->words[i], b->words[i], &difference);
-        under += __builtin_sub_overflow(difference, (uint64_t)borrow, &result.words[i]);
-        borrow = under;
-    }
-    return result;
-}
-
-/* x * m, false if it needs more than 256 bits. */
-static bool multiply_wide(Wide *x, uint128_t m)
-{
-    Wide low = wide_mul((uint128_t)x->words[1] << 64 | x->words[0], m);
-    Wide high = wide_mul((uint128_t)x->words[3] << 64 | x->words[2], m);
-
-    if (high.words[2] | high.words[3])
-        return false;
-    Wide shifted = {{0, 0, high.words[0], high.words[1]}};
-    *x = low;
-    return add_wide(x, &shifted);
-}
-
-/* Brings the sums to a larger scale. */
-static bool rescale(VarState *s, int32_t scale)
-{
-    int32_t by = scale - s->scale;
-
-    s->scale = scale;
-    if (s->count == 0)
-        return true;
-    return !__builtin_mul_overflow(s->sum, int128_pow10[by], &s->sum) &&
-           multiply_wide(&s->squares, (uint128_t)int128_pow10[by]) &&
-           multiply_wide(&s->squares, (uint128_t)int128_pow10[by]);
-}
-
-static Status add_value(Ctx *ctx, VarState *s, int128_t x, int32_t scale)
-{
-    bool fits = scale <= s->scale || rescale(s, scale);
-
-    if (scale < s->scale)
-        fits = fits && !__builtin_mul_overflow(x, int128_pow10[s->scale - scale], &x);
-    if (!fits || __builtin_add_overflow(s->sum, x, &s->sum))
-        return numeric_overflow(ctx);
-    Wide square = wide_mul(magnitude(x), magnitude(x));
-    if (!add_wide(&s->squares, &square))
-        return numeric_overflow(ctx);
-    s->count++;
-    return OK;
-}
-
-static Status add_numeric(Ctx *ctx, VarState *s, const Numeric *x)
-{
-    if (!numeric_is_special(x))
-        return add_value(ctx, s, x->coefficient, x->scale);
-    s->special = true;
-    s->count++;
-    return OK;
 }
 
 static Status update(AggCall *call, const Vector *v, uint32_t rows, void *const *states, void *one)
 {
     Status st = OK;
-    SqlType type = call->arg_types[0];
-    int32_t scale =
-        type.oid == OID_NUMERIC && v->phys != PHYS_NUMERIC ? type_numeric_scale(type) : 0;
+    int scale = type_is_scaled(v->type) ? type_numeric_scale(v->type) : 0;
 
     for (uint32_t i = 0; i < rows; i++) {
-        uint32_t at = vector_index(v, i);
-        if (v->validity && !bitmap_get(v->validity, at))
+        if (vector_is_null(v, i))
             continue;
         VarState *s = one ? one : states[i];
-        switch (v->phys) {
-        case PHYS_INT16:
-            TRY(add_value(call->ctx, s, ((const int16_t *)v->values)[at], scale));
-            break;
-        case PHYS_INT32:
-            TRY(add_value(call->ctx, s, ((const int32_t *)v->values)[at], scale));
-            break;
-        case PHYS_INT64:
-            TRY(add_value(call->ctx, s, ((const int64_t *)v->values)[at], scale));
-            break;
-        case PHYS_INT128:
-            TRY(add_value(call->ctx, s, ((const int128_t *)v->values)[at], scale));
-            break;
-        default: TRY(add_numeric(call->ctx, s, &((const Numeric *)v->values)[at])); break;
-        }
+        Numeric x = value_at(v, i, scale);
+        TRY(numeric_sum_add(call, &s->sum, &x));
+        TRY(numeric_sum_add_square(call, &s->squares, &x));
+        s->sum.count++;
     }
 done:
     return st;
@@ -141,80 +50,34 @@ done:
 static Status combine(AggCall *call, void *into, const void *from)
 {
     VarState *s = into;
-    VarState f = *(const VarState *)from;
-    int32_t scale = MAX(s->scale, f.scale);
+    const VarState *f = from;
+    Status st = numeric_sum_combine(call, &s->sum, &f->sum);
 
-    if (!rescale(s, scale) || !rescale(&f, scale) ||
-        __builtin_add_overflow(s->sum, f.sum, &s->sum) || !add_wide(&s->squares, &f.squares))
-        return numeric_overflow(call->ctx);
-    s->count += f.count;
-    s->special |= f.special;
-    return OK;
+    return st == OK ? numeric_sum_combine(call, &s->squares, &f->squares) : st;
 }
 
-/* dividend / divisor, where the dividend has more digits than a Numeric: the quotient gets as many
-   digits behind the point as fit. */
-static Status divide_wide(Ctx *ctx, const Wide *dividend, int scale, uint128_t divisor,
-                          Numeric *out)
-{
-    for (int kept = MIN(scale, NUMERIC_PRECISION_MAX); kept >= 0; kept--) {
-        uint128_t remainder = 0;
-        Wide quotient = *dividend;
-        for (int drop = scale - kept; drop > 0; drop -= NUMERIC_PRECISION_MAX)
-            quotient = wide_div(
-                &quotient, (uint128_t)int128_pow10[MIN(drop, NUMERIC_PRECISION_MAX)], &remainder);
-        quotient = wide_div(&quotient, divisor, &remainder);
-        if (remainder >= divisor - remainder)
-            quotient = wide_add(&quotient, 1);
-        if (!wide_fits_128(&quotient) || int128_digits(wide_low(&quotient)) > NUMERIC_PRECISION_MAX)
-            continue;
-        *out = numeric_from_scaled((int128_t)wide_low(&quotient), kept);
-        return OK;
-    }
-    return numeric_overflow(ctx);
-}
-
-static Status variance(Ctx *ctx, const VarState *s, bool sample, Numeric *out)
+/* (n * squares - sum^2) / (n * (n - sample)); an infinite input makes the difference NaN. */
+static Status finish_one(AggCall *call, const VarState *s, bool sample, bool deviation,
+                         Numeric *out)
 {
     Status st = OK;
-    Wide scaled = s->squares;
-    Wide square = wide_mul(magnitude(s->sum), magnitude(s->sum));
-    uint128_t divisor = (uint128_t)s->count * (uint128_t)(s->count - sample);
+    Numeric sum, count = numeric_from_int64(s->sum.count);
+    Numeric divisor = numeric_from_scaled((int128_t)s->sum.count * (s->sum.count - sample), 0);
 
-    *out = numeric_from_int64(0);
-    if (s->special) {
-        *out = numeric_special(NUMERIC_NAN);
+    TRY(numeric_sum_total(call, &s->sum, &sum));
+    TRY(numeric_sum_total(call, &s->squares, out));
+    TRY(numeric_mul(call->ctx, call->scope, &sum, &sum, &sum));
+    TRY(numeric_mul(call->ctx, call->scope, out, &count, out));
+    TRY(numeric_sub(call->ctx, call->scope, out, &sum, out));
+    if (numeric_is_special(out))
+        goto done;
+    if (numeric_signum(out) <= 0) {
+        *out = numeric_from_int64(0);
         goto done;
     }
-    if (!multiply_wide(&scaled, (uint128_t)s->count))
-        TRY(numeric_overflow(ctx));
-    if (wide_compare(&scaled, &square) <= 0)
-        goto done;
-    Wide dividend = subtract_wide(&scaled, &square);
-    bool fits = wide_fits_128(&dividend) && 2 * s->scale <= NUMERIC_PRECISION_MAX &&
-                int128_digits(wide_low(&dividend)) <= NUMERIC_PRECISION_MAX;
-    if (!fits) {
-        TRY(divide_wide(ctx, &dividend, 2 * s->scale, divisor, out));
-        goto done;
-    }
-    Numeric a = numeric_from_scaled((int128_t)wide_low(&dividend), 2 * s->scale);
-    Numeric b = numeric_from_scaled((int128_t)divisor, 0);
-    TRY(numeric_div(ctx, &a, &b, out));
-done:
-    return st;
-}
-
-static Status finish_one(Ctx *ctx, const VarState *s, bool sample, bool deviation, Numeric *out)
-{
-    Status st = OK;
-    Numeric zero = {0};
-
-    TRY(variance(ctx, s, sample, out));
-    if (deviation && numeric_compare(out, &zero) != 0 && !numeric_is_special(out)) {
-        int scale = out->scale;
-        TRY(numeric_sqrt(ctx, out, out));
-        TRY(numeric_round(ctx, out, scale, out));
-    }
+    TRY(numeric_div(call->ctx, call->scope, out, &divisor, out));
+    if (deviation)
+        TRY(numeric_sqrt_to_scale(call->ctx, call->scope, out, out->scale, out));
 done:
     return st;
 }
@@ -226,10 +89,10 @@ static Status finish(AggCall *call, void *const *states, uint32_t count, Vector 
 
     for (uint32_t i = 0; i < count; i++) {
         const VarState *s = states[i];
-        if (s->count <= sample)
+        if (s->sum.count <= sample)
             bitmap_clear(vector_make_validity(out, call->scope, count), i);
         else
-            TRY(finish_one(call->ctx, s, sample, deviation, &vector_flat(out, Numeric)[i]));
+            TRY(finish_one(call, s, sample, deviation, &vector_flat(out, Numeric)[i]));
     }
 done:
     return st;

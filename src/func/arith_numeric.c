@@ -2,7 +2,8 @@
 //
 // Arithmetic on numerics. Scaled operands (numeric(p,s) in 64 or 128 bits) stay scaled where the
 // result type holds the value: the binder derives it with the functions here. Everything else goes
-// through Numeric, which carries its own scale. A result beyond 38 digits is an error.
+// through Numeric, which carries its own scale. Where the type is too wide but the values are
+// not, a reader that accepts narrow vectors (FuncCall) still gets scaled integers.
 #include "func/derive.h"
 #include "func/kernel.h"
 #include "types/array.h"
@@ -14,15 +15,15 @@
 
 static SqlType numeric_of(int whole, int scale)
 {
-    if (scale > NUMERIC_PRECISION_MAX)
+    if (whole + scale > NUMERIC_PRECISION_MAX)
         return sql_type(OID_NUMERIC);
-    return type_numeric(MAX(MIN(whole + scale, NUMERIC_PRECISION_MAX), 1), scale);
+    return type_numeric(MAX(whole + scale, 1), scale);
 }
 
 static bool scaled_types(const SqlType *args, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (args[i].oid != OID_NUMERIC || args[i].typmod < 0 || type_numeric_scale(args[i]) < 0)
+        if (!type_is_scaled(args[i]) || type_numeric_scale(args[i]) < 0)
             return false;
     }
     return true;
@@ -58,7 +59,9 @@ SqlType func_derive_numeric_sum(const SqlType *args, uint32_t args_count)
 {
     if (args_count != 1 || !scaled_types(args, 1))
         return sql_type(OID_NUMERIC);
-    return type_numeric(NUMERIC_PRECISION_MAX, type_numeric_scale(args[0]));
+    /* Room for 10^13 rows, and always 128 bits. */
+    int scale = type_numeric_scale(args[0]);
+    return numeric_of(MAX(whole_digits(args[0]) + 13, 19 - scale), scale);
 }
 
 SqlType func_derive_element(const SqlType *args, uint32_t args_count)
@@ -91,7 +94,8 @@ static Numeric numeric_at(const Vector *v, uint32_t row)
     return numeric_from_scaled(scaled_at(v, row), scale_of(v));
 }
 
-typedef Status (*NumericOp)(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out);
+typedef Status (*NumericOp)(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b,
+                            Numeric *out);
 
 /* Row by row through Numeric; the result may be scaled all the same. */
 static Status numeric_rows(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out,
@@ -99,6 +103,10 @@ static Status numeric_rows(FuncCall *call, const Vector *const *args, uint32_t r
 {
     Status st = OK;
 
+    if (call->may_narrow) { /* undoes try_scaled */
+        out->type = call->result_type;
+        out->phys = (uint8_t)type_phys(out->type);
+    }
     for (uint32_t i = 0; i < rows; i++) {
         if (!kernel_row_valid(out, i))
             continue;
@@ -106,7 +114,7 @@ static Status numeric_rows(FuncCall *call, const Vector *const *args, uint32_t r
         Numeric b = numeric_at(args[1], i);
         Numeric r;
         int128_t scaled;
-        TRY(op(call->ctx, &a, &b, &r));
+        TRY(op(call->ctx, call->scope, &a, &b, &r));
         if (out->phys == PHYS_NUMERIC) {
             ((Numeric *)out->values)[i] = r;
             continue;
@@ -121,10 +129,19 @@ done:
     return st;
 }
 
-static bool all_scaled(const Vector *const *args, const Vector *out)
+/* True if the result can be tried in scaled integers, for which `out` is then set up. */
+static bool try_scaled(const FuncCall *call, const Vector *const *args, int scale, Vector *out)
 {
-    return args[0]->phys != PHYS_NUMERIC && args[1]->phys != PHYS_NUMERIC &&
-           out->phys != PHYS_NUMERIC;
+    if (args[0]->phys == PHYS_NUMERIC || args[1]->phys == PHYS_NUMERIC)
+        return false;
+    if (out->phys != PHYS_NUMERIC)
+        return true;
+    if (!call->may_narrow || scale > NUMERIC_PRECISION_MAX || scale_of(args[0]) < 0 ||
+        scale_of(args[1]) < 0)
+        return false;
+    out->type = type_numeric(NUMERIC_PRECISION_MAX, scale);
+    out->phys = PHYS_INT128;
+    return true;
 }
 
 static bool all_int64(const Vector *const *args)
@@ -166,7 +183,7 @@ static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t row
         bad |= __builtin_add_overflow(x, y, &r);
         if (UNLIKELY(bad || beyond_38_digits(r))) {
             if (kernel_row_valid(out, i))
-                return numeric_overflow(call->ctx);
+                return numeric_rows(call, args, rows, out, sign > 0 ? numeric_add : numeric_sub);
             r = 0;
         }
         if (out->phys == PHYS_INT64)
@@ -179,14 +196,14 @@ static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t row
 
 Status func_numeric_add(KERNEL_PARAMS)
 {
-    if (!all_scaled(args, out))
+    if (!try_scaled(call, args, MAX(scale_of(args[0]), scale_of(args[1])), out))
         return numeric_rows(call, args, rows, out, numeric_add);
     return scaled_add(call, args, rows, out, 1);
 }
 
 Status func_numeric_sub(KERNEL_PARAMS)
 {
-    if (!all_scaled(args, out))
+    if (!try_scaled(call, args, MAX(scale_of(args[0]), scale_of(args[1])), out))
         return numeric_rows(call, args, rows, out, numeric_sub);
     return scaled_add(call, args, rows, out, -1);
 }
@@ -204,7 +221,7 @@ static bool mul_narrow(const Vector *const *args, uint32_t rows, int64_t *r)
 
 Status func_numeric_mul(KERNEL_PARAMS)
 {
-    if (!all_scaled(args, out))
+    if (!try_scaled(call, args, scale_of(args[0]) + scale_of(args[1]), out))
         return numeric_rows(call, args, rows, out, numeric_mul);
     if (all_int64(args)) {
         const int64_t *a = args[0]->values;
@@ -225,7 +242,7 @@ Status func_numeric_mul(KERNEL_PARAMS)
         if (UNLIKELY(__builtin_mul_overflow(scaled_at(args[0], i), scaled_at(args[1], i), &r) ||
                      beyond_38_digits(r))) {
             if (kernel_row_valid(out, i))
-                return numeric_overflow(call->ctx);
+                return numeric_rows(call, args, rows, out, numeric_mul);
             r = 0;
         }
         ((int128_t *)out->values)[i] = r;
@@ -249,24 +266,27 @@ Status func_numeric_div_trunc(KERNEL_PARAMS)
 }
 
 /* Sign changes keep the type, so each form maps to itself. */
-#define SIGN_KERNEL(name, scaled_expr, numeric_expr)                  \
-    Status name(KERNEL_PARAMS)                                        \
-    {                                                                 \
-        for (uint32_t i = 0; i < rows; i++) {                         \
-            if (out->phys == PHYS_NUMERIC) {                          \
-                Numeric x = numeric_at(args[0], i);                   \
-                ((Numeric *)out->values)[i] = (numeric_expr);         \
-                continue;                                             \
-            }                                                         \
-            int128_t x = scaled_at(args[0], i);                       \
-            if (out->phys == PHYS_INT64)                              \
-                ((int64_t *)out->values)[i] = (int64_t)(scaled_expr); \
-            else                                                      \
-                ((int128_t *)out->values)[i] = (scaled_expr);         \
-        }                                                             \
-        return OK;                                                    \
+#define SIGN_KERNEL(name, scaled_expr, numeric_expr)                                 \
+    Status name(KERNEL_PARAMS)                                                       \
+    {                                                                                \
+        for (uint32_t i = 0; i < rows; i++) {                                        \
+            if (out->phys == PHYS_NUMERIC) {                                         \
+                Numeric x = numeric_at(args[0], i), *r = (Numeric *)out->values + i; \
+                Status st = kernel_row_valid(out, i) ? (numeric_expr) : OK;          \
+                if (st != OK)                                                        \
+                    return st;                                                       \
+                continue;                                                            \
+            }                                                                        \
+            int128_t x = scaled_at(args[0], i);                                      \
+            if (out->phys == PHYS_INT64)                                             \
+                ((int64_t *)out->values)[i] = (int64_t)(scaled_expr);                \
+            else                                                                     \
+                ((int128_t *)out->values)[i] = (scaled_expr);                        \
+        }                                                                            \
+        return OK;                                                                   \
     }
 
-SIGN_KERNEL(func_numeric_uminus, (int128_t)(0 - (uint128_t)x), numeric_negate(x))
-SIGN_KERNEL(func_numeric_uplus, x, x)
-SIGN_KERNEL(func_numeric_abs, x < 0 ? (int128_t)(0 - (uint128_t)x) : x, numeric_abs(x))
+SIGN_KERNEL(func_numeric_uminus, (int128_t)(0 - (uint128_t)x),
+            numeric_negate(call->ctx, call->scope, &x, r))
+SIGN_KERNEL(func_numeric_uplus, x, (*r = x, OK))
+SIGN_KERNEL(func_numeric_abs, x < 0 ? (int128_t)(0 - (uint128_t)x) : x, (*r = numeric_abs(x), OK))

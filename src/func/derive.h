@@ -19,7 +19,7 @@ SqlType func_derive_second(const SqlType *args, uint32_t args_count);
 SqlType func_derive_element(const SqlType *args, uint32_t args_count);
 /* The array type of the first argument. */
 SqlType func_derive_array(const SqlType *args, uint32_t args_count);
-/* sum(numeric(p,s)) -> numeric(38,s). */
+/* sum(numeric(p,s)) -> numeric(p+13,s), or plain numeric beyond 38 digits. */
 SqlType func_derive_numeric_sum(const SqlType *args, uint32_t args_count);
 /* What extract() gives for a field: whole numbers that are never infinite are narrow. */
 SqlType func_derive_field(Str name);

@@ -6,6 +6,7 @@
 #include "func/format_number.h"
 
 #include "func/rows.h"
+#include "types/decimal/digits.h"
 #include "types/float.h"
 #include "types/numeric.h"
 
@@ -469,29 +470,29 @@ static void write_scientific_hashes(StrBuf *buf, const NumberPattern *p)
 
 /* PostgreSQL finds a numeric's exponent before it rounds: 9.99 as 9.9EEEE is 10.0e+00. An integer
    goes through printf there, and is 1.0e+01. */
-static Status numeric_scientific(Ctx *ctx, StrBuf *buf, const NumberPattern *p, Numeric x,
-                                 bool integer)
+static Status numeric_scientific(Ctx *ctx, Scope *scope, StrBuf *buf, const NumberPattern *p,
+                                 Numeric x, bool integer)
 {
     Status st = OK;
     StrBuf digits;
-    Numeric rounded = numeric_abs(x);
+    NumericDigits all;
 
     strbuf_init(&digits);
     if (numeric_is_special(&x)) {
         write_scientific_hashes(buf, p);
         goto done;
     }
-    rounded.scale = 0; /* its digits are what matters */
-    int count = int128_digits((uint128_t)rounded.coefficient);
-    Scientific shown = {.negative = x.coefficient < 0, .whole = 1};
-    shown.exponent = count ? count - 1 - x.scale : 0;
-    if (count > p->post + 1) {
-        TRY(numeric_round(ctx, &rounded, p->post + 1 - count, &rounded));
-        bool carried = int128_digits((uint128_t)rounded.coefficient) > count;
-        shown.exponent += carried && integer;
-        shown.whole += carried && !integer;
-    }
-    numeric_print(&digits, &rounded);
+    digits_of(&x, &all);
+    int exponent = all.exponent;
+    Scientific shown = {.negative = all.sign < 0, .whole = 1};
+    shown.exponent = all.count ? exponent - 1 : 0;
+    TRY(numeric_round(ctx, scope, &x, p->post + 1 - exponent, &x));
+    digits_of(&x, &all);
+    bool carried = all.exponent > exponent;
+    shown.exponent += carried && integer;
+    shown.whole += carried && !integer;
+    for (int i = 0; i < all.count; i++)
+        strbuf_append_char(&digits, (char)('0' + digits_at(&all, i)));
     shown.digits = strbuf_str(&digits);
     write_scientific(buf, shown, p->post);
 done:
@@ -499,12 +500,12 @@ done:
     return st;
 }
 
-static Status power_of_ten(Ctx *ctx, Numeric *x, int exponent)
+static Status power_of_ten(Ctx *ctx, Scope *scope, Numeric *x, int exponent)
 {
-    if (exponent > NUMERIC_PRECISION_MAX)
-        return numeric_overflow(ctx);
-    Numeric factor = numeric_from_scaled(int128_pow10[exponent], 0);
-    return numeric_mul(ctx, x, &factor, x);
+    Numeric factor;
+    Status st = numeric_from_int128(ctx, scope, 1, -exponent, &factor);
+
+    return st == OK ? numeric_mul(ctx, scope, x, &factor, x) : st;
 }
 
 /* Appends zeros behind the point: a Numeric holds fewer digits than a pattern may ask for. */
@@ -534,12 +535,12 @@ static Status numeric_to_char(FuncCall *call, Numeric x, Str format, bool intege
             FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "integer out of range");
         TRY(write_roman_number(call->ctx, &w, whole, &text));
     } else if (w.p.scientific) {
-        TRY(numeric_scientific(call->ctx, buf, &w.p, x, integer));
+        TRY(numeric_scientific(call->ctx, call->scope, buf, &w.p, x, integer));
     } else {
         if (w.p.multi)
-            TRY(power_of_ten(call->ctx, &x, w.p.multiplier));
+            TRY(power_of_ten(call->ctx, call->scope, &x, w.p.multiplier));
         w.p.pre += w.p.multiplier;
-        TRY(numeric_round(call->ctx, &x, MIN(w.p.post, NUMERIC_PRECISION_MAX), &x));
+        TRY(numeric_round(call->ctx, call->scope, &x, w.p.post, &x));
         numeric_print(&text, &x);
         if (!numeric_is_special(&x))
             pad_fraction(&text, w.p.post);

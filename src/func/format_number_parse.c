@@ -182,17 +182,18 @@ static Status finish(FuncCall *call, const NumberReader *r, Numeric *out)
     if (r->sign == '-')
         strbuf_append_char(&text, '-');
     strbuf_append_str(&text, digits);
-    TRY(numeric_parse(call->ctx, strbuf_str(&text), out));
+    TRY(numeric_parse(call->ctx, call->scope, strbuf_str(&text), out));
     int precision = r->p->pre + r->p->multiplier + r->read_post;
-    if (precision == 0 && out->coefficient != 0)
+    if (precision == 0 && numeric_signum(out) != 0)
         FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "numeric field overflow");
-    if (precision > 0 && precision <= NUMERIC_PRECISION_MAX)
-        TRY(numeric_apply_typmod(call->ctx, out, type_numeric(precision, r->read_post)));
+    if (precision > 0 && precision <= 1000)
+        TRY(numeric_apply_typmod(call->ctx, call->scope, out,
+                                 type_numeric(precision, r->read_post)));
     if (r->p->multi) {
         Numeric ten = numeric_from_int64(10);
         Numeric exponent = numeric_from_int64(-r->p->multiplier);
-        TRY(numeric_power(call->ctx, &ten, &exponent, &ten));
-        TRY(numeric_mul(call->ctx, out, &ten, out));
+        TRY(numeric_power(call->ctx, call->scope, &ten, &exponent, &ten));
+        TRY(numeric_mul(call->ctx, call->scope, out, &ten, out));
     }
 done:
     strbuf_free(&text);

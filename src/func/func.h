@@ -117,7 +117,7 @@ struct FuncCall {
     uint32_t args_count; /* as called: defaults left out, a VARIADIC tail counted */
     SqlType result_type;
     /* The reader looks at the vector for the width of a scaled numeric: one whose type takes 128
-       bits may come in 64 where all of its values fit. */
+       bits may come in 64 where all of its values fit, and a plain numeric as numeric(38,s). */
     bool may_narrow;
     const TypeIoContext *io;
     const SessionInfo *session;
@@ -134,6 +134,7 @@ typedef struct AggCall {
     SqlType result_type;
     int64_t shift; /* for the finish of integer sums: each value was smaller by this */
     const TypeIoContext *io;
+    bool states_are_copied; /* by memcpy, so what they point to must not be overwritten */
 } AggCall;
 
 /* Rows of few groups: row i is of group codes[i], and rows_of[group] are there. */

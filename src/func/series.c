@@ -11,6 +11,7 @@ typedef struct Series {
     int64_t last;
     int64_t step;
     Numeric next_numeric;
+    StrBuf next_text; /* of a long one, between calls */
     Interval interval;
     bool ended;
 } Series;
@@ -107,6 +108,7 @@ static Status start_numerics(FuncCall *call, Series *series, const Datum *args, 
     if (numeric_compare(step, &zero) == 0)
         TRY(zero_step(call->ctx));
     series->next_numeric = args[0].numeric;
+    strbuf_init_in(&series->next_text, call->state_scope);
 done:
     return st;
 }
@@ -123,6 +125,7 @@ Status set_series_numeric(FuncCall *call, const Datum *args, uint32_t args_count
 
     if (fresh)
         TRY(start_numerics(call, series, args, &step));
+    TRY(value_own(call->ctx, call->scope, PHYS_NUMERIC, &series->next_numeric));
     bool up = numeric_compare(&step, &zero) > 0;
     while (out->rows_count < BATCH_ROWS_MAX && !series->ended) {
         int order = numeric_compare(&series->next_numeric, &args[1].numeric);
@@ -130,7 +133,13 @@ Status set_series_numeric(FuncCall *call, const Datum *args, uint32_t args_count
         if (series->ended)
             break;
         values[out->rows_count++] = series->next_numeric;
-        TRY(numeric_add(call->ctx, &series->next_numeric, &step, &series->next_numeric));
+        TRY(numeric_add(call->ctx, call->scope, &series->next_numeric, &step,
+                        &series->next_numeric));
+    }
+    if (series->next_numeric.kind == NUMERIC_LONG) {
+        strbuf_clear(&series->next_text);
+        numeric_print(&series->next_text, &series->next_numeric);
+        series->next_numeric.text.ptr = series->next_text.ptr;
     }
     *done = series->ended;
 done:

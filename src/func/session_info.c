@@ -361,15 +361,20 @@ KERNEL_TEXT_ROWS(func_pg_size_pretty, append_size(&buf, KERNEL_ARG(int64_t, 0));
 
 KERNEL_TEXT_ROWS(func_pg_size_pretty_numeric, {
     Numeric size = KERNEL_ARG(Numeric, 0);
-    if (numeric_is_special(&size))
-        FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value overflows numeric format");
-    if (size.coefficient < 10240 * int128_pow10[MIN(size.scale, 30)] &&
-        size.coefficient > -10240 * int128_pow10[MIN(size.scale, 30)]) {
+    Numeric limit = numeric_from_int64(10240), magnitude = numeric_abs(size);
+    if (numeric_compare(&magnitude, &limit) < 0) {
         numeric_print(&buf, &size);
         strbuf_append_c(&buf, " bytes");
     } else {
-        TRY(numeric_trunc(call->ctx, &size, 0, &size));
-        append_size(&buf, size.coefficient);
+        TRY(numeric_trunc(call->ctx, call->scope, &size, 0, &size));
+        if (size.kind == NUMERIC_FINITE) {
+            append_size(&buf, size.coefficient);
+        } else {
+            Numeric petabyte = numeric_from_int64(INT64_C(1) << 50);
+            TRY(numeric_div(call->ctx, call->scope, &size, &petabyte, &size));
+            numeric_print(&buf, &size);
+            strbuf_append_c(&buf, " PB");
+        }
     }
 })
 

@@ -62,18 +62,12 @@ uint64_t result_store_rows(const ResultStore *store)
 
 /* --- writing --- */
 
-static bool is_long_string(const Vector *v, uint32_t row)
-{
-    return v->phys == PHYS_STRING && ((const StrView *)v->values)[row].len > STRVIEW_INLINE_MAX &&
-           !(v->validity && !bitmap_get(v->validity, row));
-}
-
 static size_t string_bytes(const Vector *v, uint32_t rows)
 {
     size_t bytes = 0;
 
-    for (uint32_t row = 0; v->phys == PHYS_STRING && row < rows; row++)
-        bytes += is_long_string(v, row) ? ((const StrView *)v->values)[row].len : 0;
+    for (uint32_t row = 0; phys_has_payload(v->phys) && row < rows; row++)
+        bytes += vector_payload(v, row) ? vector_payload(v, row)->len : 0;
     return bytes;
 }
 
@@ -103,8 +97,8 @@ static void pack_column(StrBuf *out, const Vector *v, uint32_t rows)
         strbuf_append(out, v->validity, bitmap_words(rows) * sizeof(uint64_t));
     strbuf_append(out, v->values, (size_t)rows * phys_size[v->phys]);
     for (uint32_t row = 0; row < rows; row++) {
-        if (is_long_string(v, row))
-            strbuf_append_str(out, strview_str((const StrView *)v->values + row));
+        if (vector_payload(v, row))
+            strbuf_append_str(out, strview_str(vector_payload(v, row)));
     }
 }
 
@@ -181,9 +175,9 @@ static char *unpack_column(char *at, uint32_t rows, Vector *out)
     memcpy(out->values, at, (size_t)rows * phys_size[out->phys]);
     at += (size_t)rows * phys_size[out->phys];
     for (uint32_t row = 0; row < rows; row++) {
-        if (!is_long_string(out, row))
+        if (!vector_payload(out, row))
             continue;
-        StrView *view = (StrView *)out->values + row;
+        StrView *view = vector_payload(out, row);
         view->ptr = at;
         at += view->len;
     }

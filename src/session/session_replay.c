@@ -146,7 +146,7 @@ static const Datum *copy_params(Scope *scope, const Run *run, size_t *bytes)
     for (uint32_t i = 0; i < run->params_count; i++) {
         params[i] = datum_copy(scope, &run->params[i]);
         *bytes += sizeof(Datum);
-        if (!params[i].is_null && type_phys(params[i].type) == PHYS_STRING)
+        if (datum_payload(&params[i]))
             *bytes += params[i].string.len;
     }
     return params;

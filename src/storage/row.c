@@ -38,6 +38,8 @@ static uint32_t numeric_bytes(const Numeric *value)
 {
     uint32_t bytes = 1;
 
+    if (value->kind == NUMERIC_LONG)
+        return value->text.len;
     if (value->kind != NUMERIC_FINITE || value->coefficient == 0)
         return 1;
     for (;; bytes++) {
@@ -51,6 +53,10 @@ static uint32_t put_numeric(char *out, const Numeric *value)
 {
     uint32_t bytes = numeric_bytes(value);
 
+    if (value->kind == NUMERIC_LONG) {
+        memcpy(out, value->text.ptr, bytes);
+        return bytes;
+    }
     ASSERT(bytes <= ROW_NUMERIC_BYTES_MAX);
     out[0] = (char)((uint32_t)value->kind << 6 | (uint32_t)value->scale);
     memcpy(out + 1, &value->coefficient, bytes - 1);

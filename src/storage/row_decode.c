@@ -7,6 +7,7 @@
 // What a row says of its own lengths is checked before it is believed. Any thread; a RowBuffer
 // belongs to one.
 #include "storage/row_int.h"
+#include "types/numeric.h"
 
 #define PIECE_ROWS     128
 #define NOT_IN_VERSION UINT32_MAX
@@ -213,9 +214,13 @@ static bool read_numerics(const Piece *piece, const RowSlot *slot, Numeric *valu
         const char *bytes;
         uint32_t len;
         Numeric *out = &values[piece->first + i];
-        if (!variable_slice(piece->plan, &piece->rows[piece->first + i], slot->at, &bytes, &len) ||
-            len > ROW_NUMERIC_BYTES_MAX)
+        if (!variable_slice(piece->plan, &piece->rows[piece->first + i], slot->at, &bytes, &len))
             return false;
+        if (len > ROW_NUMERIC_BYTES_MAX) {
+            if (!numeric_view_long(str_make(bytes, len), out))
+                return false;
+            continue;
+        }
         *out = (Numeric){0};
         if (len == 0)
             continue;

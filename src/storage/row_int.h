@@ -9,7 +9,8 @@
 #include "storage/row.h"
 
 #define ROW_VERSION_BYTES     2
-/* A numeric in the variable part: one byte (kind << 6 | scale), then the coefficient's bytes. */
+/* A numeric in the variable part: one byte (kind << 6 | scale), then the coefficient's bytes.
+   Anything longer is the text of a long numeric. */
 #define ROW_NUMERIC_BYTES_MAX 17
 static_assert(NUMERIC_PRECISION_MAX < 64, "a scale fits six bits");
 

@@ -2,7 +2,8 @@
 //
 // The compact form of arrays. Bytes: element oid (4), dimensions (1), flags (1), element width (2),
 // count (4), then a length and a lower bound a dimension (4 each), a validity bit an element if
-// flagged, then values, or count + 1 offsets (4 each) and the strings' bytes.
+// flagged, then values, or count + 1 offsets (4 each) and the strings' bytes. Numerics
+// take the second form if one of them is long.
 #include "types/array.h"
 
 #include "base/hash.h"
@@ -74,6 +75,35 @@ static Status corrupt(Ctx *ctx)
     return error_raise(ctx, E_DATA_CORRUPTED, "stored array is malformed");
 }
 
+static bool element_is_null(const ArrayView *array, uint32_t at)
+{
+    return array->validity && !(array->validity[at / 8] >> (at % 8) & 1);
+}
+
+static Str element_bytes(const ArrayView *array, uint32_t at)
+{
+    const char *values = (const char *)array->values;
+
+    if (array->width)
+        return str_make(values + (size_t)at * array->width, array->width);
+    uint32_t from = get_u32(array->offsets + (size_t)at * 4);
+    return str_make(values + from, get_u32(array->offsets + (size_t)at * 4 + 4) - from);
+}
+
+/* Stored bytes must not pass for the pointer of a long numeric. */
+static Status check_numerics(Ctx *ctx, Str bytes)
+{
+    ArrayView view;
+
+    array_view(bytes, &view);
+    for (uint32_t i = 0; view.element.oid == OID_NUMERIC && i < view.count; i++) {
+        Datum datum = {.type = view.element};
+        if (!element_is_null(&view, i) && !datum_from_flat_bytes(element_bytes(&view, i), &datum))
+            return corrupt(ctx);
+    }
+    return OK;
+}
+
 Status array_check(Ctx *ctx, Str bytes)
 {
     const uint8_t *start = (const uint8_t *)bytes.ptr;
@@ -98,14 +128,15 @@ Status array_check(Ctx *ctx, Str bytes)
     }
     uint16_t width;
     memcpy(&width, start + 6, sizeof width);
-    if (stored != (start[4] ? count : 0) || width != width_of(sql_type(element->oid)))
+    if (stored != (start[4] ? count : 0) ||
+        (width != width_of(sql_type(element->oid)) && (width || element->oid != OID_NUMERIC)))
         return corrupt(ctx);
     need += start[5] & FLAG_NULLS ? (stored + 7) / 8 : 0;
     need += width ? (size_t)stored * width : ((size_t)stored + 1) * 4;
     if (bytes.len < need)
         return corrupt(ctx);
     if (width)
-        return bytes.len == need ? OK : corrupt(ctx);
+        return bytes.len == need ? check_numerics(ctx, bytes) : corrupt(ctx);
     array_view(bytes, &view);
     uint32_t last = 0;
     for (uint32_t i = 0; i <= stored; i++) {
@@ -114,7 +145,7 @@ Status array_check(Ctx *ctx, Str bytes)
             return corrupt(ctx);
         last = offset;
     }
-    return bytes.len == need + last ? OK : corrupt(ctx);
+    return bytes.len == need + last ? check_numerics(ctx, bytes) : corrupt(ctx);
 }
 
 Datum array_get(const ArrayView *array, uint32_t at)
@@ -122,16 +153,23 @@ Datum array_get(const ArrayView *array, uint32_t at)
     Datum datum = {.type = array->element};
 
     ASSERT(at < array->count);
-    if (array->validity && !(array->validity[at / 8] >> (at % 8) & 1)) {
+    Str bytes = element_bytes(array, at);
+    if (element_is_null(array, at))
         datum.is_null = true;
-    } else if (array->width) {
-        memcpy(datum.bytes, array->values + (size_t)at * array->width, array->width);
-    } else {
-        uint32_t from = get_u32(array->offsets + (size_t)at * 4);
-        uint32_t to = get_u32(array->offsets + (size_t)at * 4 + 4);
-        datum.string = strview_make((const char *)array->values + from, to - from);
-    }
+    else if (array->width)
+        memcpy(datum.bytes, bytes.ptr, bytes.len);
+    else if (array->element.oid == OID_NUMERIC)
+        datum_from_flat_bytes(bytes, &datum);
+    else
+        datum.string = strview_make(bytes.ptr, bytes.len);
     return datum;
+}
+
+static Str variable_bytes(const Datum *element)
+{
+    if (element->is_null || element->type.oid == OID_NUMERIC)
+        return datum_flat_bytes(element);
+    return strview_str(&element->string);
 }
 
 /* Writes everything behind the header. */
@@ -157,9 +195,9 @@ static void pack_elements(uint8_t *at, const Datum *elements, uint32_t count, ui
     uint32_t offset = 0;
     for (uint32_t i = 0; i < count; i++) {
         at = put_u32(at, offset);
-        if (elements[i].is_null || elements[i].string.len == 0)
+        Str text = variable_bytes(&elements[i]);
+        if (text.len == 0)
             continue;
-        Str text = strview_str(&elements[i].string);
         memcpy(bytes + offset, text.ptr, text.len);
         offset += (uint32_t)text.len;
     }
@@ -183,12 +221,16 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
             FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "array size exceeds the maximum allowed (%d)",
                  ARRAY_ELEMENTS_MAX);
     }
+    for (uint64_t i = 0; element.oid == OID_NUMERIC && i < count; i++) {
+        if (datum_payload(&elements[i]))
+            width = 0;
+    }
     size_t bytes = HEADER_BYTES + 8 * (size_t)shape->dimensions;
     bytes += width ? count * width : (count + 1) * 4;
     for (uint64_t i = 0; i < count; i++) {
         nulls |= elements[i].is_null;
         if (width == 0 && !elements[i].is_null)
-            bytes += elements[i].string.len;
+            bytes += variable_bytes(&elements[i]).len;
     }
     bytes += nulls ? (count + 7) / 8 : 0;
     if (bytes > BYTES_MAX)

@@ -39,7 +39,8 @@ static Status store(const CastCall *call, Vector *out, uint32_t row, const Numer
 
     if (out->phys == PHYS_NUMERIC) {
         ((Numeric *)out->values)[row] = *value;
-        return OK;
+        return numeric_apply_typmod(call->ctx, call->scope, (Numeric *)out->values + row,
+                                    out->type);
     }
     Status st = numeric_to_scaled(call->ctx, value, out->type, &scaled);
     if (st == OK)
@@ -60,6 +61,8 @@ static Status ints_to_numeric(const CastCall *call, const Vector *in, uint32_t r
         int128_t scaled;
         if (out->phys == PHYS_NUMERIC) {
             ((Numeric *)out->values)[row] = numeric_from_int64(x);
+            if (out->type.typmod >= 0 && cast_row_valid(in, row))
+                TRY(store(call, out, row, (Numeric *)out->values + row));
         } else if (scale >= 0 && scale <= 18 &&
                    (scaled = x * int128_pow10[scale],
                     scaled < int128_pow10[type_numeric_precision(out->type)] &&
@@ -101,7 +104,9 @@ INT_TO_NUMERIC(cast_int8_numeric, int64_t)
             if (!cast_row_valid(in, row))                                           \
                 continue;                                                           \
             if (out->phys == PHYS_NUMERIC) {                                        \
-                TRY(convert(call->ctx, from[row], (Numeric *)out->values + row));   \
+                Numeric x;                                                          \
+                TRY(convert(call->ctx, call->scope, from[row], &x));                \
+                TRY(store(call, out, row, &x));                                     \
             } else {                                                                \
                 TRY(convert_scaled(call->ctx, from[row], out->type, &scaled));      \
                 store_scaled(out, row, scaled);                                     \
@@ -160,7 +165,6 @@ Status cast_numeric_float8(const CastCall *call, const Vector *in, uint32_t rows
     double *to = out->values;
     int scale = in->phys == PHYS_INT64 ? type_numeric_scale(in->type) : -1;
 
-    (void)call;
     for (uint32_t row = 0; row < rows; row++) {
         if (!cast_row_valid(in, row))
             continue;
@@ -169,7 +173,12 @@ Status cast_numeric_float8(const CastCall *call, const Vector *in, uint32_t rows
             to[row] = (double)x / float_exact_pow10(scale);
         } else {
             Numeric numeric = load(in, row);
-            to[row] = numeric_to_double(&numeric);
+            if (numeric.kind != NUMERIC_LONG)
+                to[row] = numeric_to_double(&numeric);
+            else if (float_parse(strview_str(&numeric.text), &to[row]) != FLOAT_OK)
+                return error_raise(call->ctx, E_NUMERIC_OUT_OF_RANGE,
+                                   "\"%.*s\" is out of range for type double precision",
+                                   (int)numeric.text.len, numeric.text.ptr);
         }
     }
     return OK;

@@ -33,7 +33,6 @@ static const CastCase cases[] = {
 static const CastCase own_cases[] = {
     {OID_FLOAT8, -1, "NaN", OID_NUMERIC, ((5 << 16) | 2) + 4,
      "ERROR 0A000 NaN in a numeric type with a precision is not supported"},
-    {OID_FLOAT8, -1, "1e300", OID_NUMERIC, -1, "ERROR 22003 value overflows numeric format"},
 };
 
 static void append_visible(StrBuf *out, const Datum *datum, const TypeIoContext *io)

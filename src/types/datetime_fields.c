@@ -258,8 +258,8 @@ static Status extract_timestamp(Ctx *ctx, const FieldName *name, Oid type, int64
         Numeric day = numeric_from_int64((int64_t)date + EPOCH_JULIAN);
         Numeric part = numeric_from_int64(time);
         Numeric whole = numeric_from_int64(US_PER_DAY);
-        Status st = numeric_div(ctx, &part, &whole, &part);
-        return st == OK ? numeric_add(ctx, &day, &part, out) : st;
+        Status st = numeric_div(ctx, NULL, &part, &whole, &part);
+        return st == OK ? numeric_add(ctx, NULL, &day, &part, out) : st;
     }
     if (extract_time(field, time, out))
         return OK;

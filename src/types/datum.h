@@ -31,6 +31,17 @@ static inline Datum datum_null(SqlType type)
     return (Datum){.type = type, .is_null = true};
 }
 
+/* See value_payload; NULL for SQL NULL. */
+static inline StrView *datum_payload(const Datum *datum)
+{
+    return datum->is_null ? NULL : value_payload(type_phys(datum->type), datum->bytes);
+}
+
+/* The value as self-contained bytes, which point into the datum or its payload; none for NULL. */
+Str datum_flat_bytes(const Datum *datum);
+/* The reverse, sharing the bytes, for out->type. False if they are no such value. */
+bool datum_from_flat_bytes(Str bytes, Datum *out);
+
 /* A copy whose string bytes lie in `scope`. */
 Datum datum_copy(Scope *scope, const Datum *datum);
 /* Row `row` of a vector (string bytes shared). */

@@ -31,7 +31,7 @@ const TypeIo *io_jsonb_find(Oid oid);
    name for the error. */
 Status io_parse_int64(Ctx *ctx, Str text, int64_t low, int64_t high, const char *name,
                       int64_t *out);
-Status io_parse_numeric(Ctx *ctx, SqlType type, Str text, Datum *out);
+Status io_parse_numeric(Ctx *ctx, Scope *scope, SqlType type, Str text, Datum *out);
 /* A numeric that was read with a typmod, as arrays hold it: with its own scale. */
 void io_unscale_numeric(Datum *datum);
 /* varchar(n) and char(n): checks the length, cuts blanks. Shares the text's bytes. */

@@ -2,6 +2,7 @@
 //
 // Text and binary forms of boolean, the integers, oid and its relatives, floating point, numeric
 // and uuid: fixed-width values. See io_int.h for how io.c finds them.
+#include "types/decimal/digits.h"
 #include "types/float.h"
 #include "types/io_int.h"
 #include "types/numeric.h"
@@ -290,13 +291,13 @@ FLOAT_IO(float8, double, uint64_t, float64, 8, float_parse, float_print, "double
 
 /* --- numeric --- */
 
-static Status store_numeric(Ctx *ctx, SqlType type, const Numeric *value, Datum *out)
+static Status store_numeric(Ctx *ctx, Scope *scope, SqlType type, const Numeric *value, Datum *out)
 {
     int128_t scaled = 0;
 
     if (type_phys(type) == PHYS_NUMERIC) {
         out->numeric = *value;
-        return OK;
+        return numeric_apply_typmod(ctx, scope, &out->numeric, type);
     }
     Status st = numeric_to_scaled(ctx, value, type, &scaled);
     if (type_phys(type) == PHYS_INT64)
@@ -306,12 +307,14 @@ static Status store_numeric(Ctx *ctx, SqlType type, const Numeric *value, Datum 
     return st;
 }
 
-Status io_parse_numeric(Ctx *ctx, SqlType type, Str text, Datum *out)
+Status io_parse_numeric(Ctx *ctx, Scope *scope, SqlType type, Str text, Datum *out)
 {
     int128_t scaled = 0;
 
-    if (type_phys(type) == PHYS_NUMERIC)
-        return numeric_parse(ctx, text, &out->numeric);
+    if (type_phys(type) == PHYS_NUMERIC) {
+        Status st = numeric_parse(ctx, scope, text, &out->numeric);
+        return st == OK ? numeric_apply_typmod(ctx, scope, &out->numeric, type) : st;
+    }
     Status st = numeric_parse_scaled(ctx, text, type, &scaled);
     if (type_phys(type) == PHYS_INT64)
         out->int64 = (int64_t)scaled;
@@ -326,13 +329,14 @@ void io_unscale_numeric(Datum *datum)
         return;
     int scale = type_numeric_scale(datum->type);
     int128_t value = type_phys(datum->type) == PHYS_INT64 ? datum->int64 : datum->int128;
-    datum->numeric = numeric_from_scaled(value, scale);
+    if (type_is_scaled(datum->type))
+        datum->numeric = numeric_from_scaled(value, scale);
     datum->type.typmod = -1;
 }
 
 static Status numeric_input(IO_ARGS)
 {
-    return io_parse_numeric(ctx, type, text, out);
+    return io_parse_numeric(ctx, scope, type, text, out);
 }
 
 static void numeric_output(OUTPUT_ARGS)
@@ -354,7 +358,7 @@ static void numeric_output(OUTPUT_ARGS)
 #define WIRE_NEG_INF  0xf000
 
 /* Base-10000 digits -> a plain text, which numeric_parse reads. */
-static Status receive_finite(Ctx *ctx, Str bytes, int count, Numeric *out)
+static Status receive_finite(Ctx *ctx, Scope *scope, Str bytes, int count, Numeric *out)
 {
     Status st = OK;
     int weight = (int16_t)io_get_be(bytes.ptr + 2, 2);
@@ -370,8 +374,6 @@ static Status receive_finite(Ctx *ctx, Str bytes, int count, Numeric *out)
             FAIL(ctx, E_INVALID_BINARY, "invalid digit in external \"numeric\" value");
         first += first == i && io_get_be(bytes.ptr + 8 + 2 * i, 2) == 0;
     }
-    if (first < count && weight - first > 10)
-        TRY(numeric_overflow(ctx));
     if (sign == WIRE_NEGATIVE)
         strbuf_append_char(&text, '-');
     int last_place = -((scale + 3) / 4);
@@ -383,7 +385,7 @@ static Status receive_finite(Ctx *ctx, Str bytes, int count, Numeric *out)
                       at >= 0 && at < count ? (int)io_get_be(bytes.ptr + 8 + 2 * at, 2) : 0);
     }
     text.len -= (size_t)(-last_place * 4 - scale);
-    TRY(numeric_parse(ctx, strbuf_str(&text), out));
+    TRY(numeric_parse(ctx, scope, strbuf_str(&text), out));
 done:
     strbuf_free(&text);
     return st;
@@ -403,51 +405,31 @@ static Status numeric_receive(IO_ARGS)
     case WIRE_NEGATIVE:
         if (io_get_be(text.ptr + 6, 2) > 0x3fff)
             FAIL(ctx, E_INVALID_BINARY, "invalid scale in external \"numeric\" value");
-        TRY(receive_finite(ctx, text, count, &value));
+        TRY(receive_finite(ctx, scope, text, count, &value));
         break;
     case WIRE_NAN: value = numeric_special(NUMERIC_NAN); break;
     case WIRE_POS_INF: value = numeric_special(NUMERIC_POS_INF); break;
     case WIRE_NEG_INF: value = numeric_special(NUMERIC_NEG_INF); break;
     default: FAIL(ctx, E_INVALID_BINARY, "invalid sign in external \"numeric\" value");
     }
-    st = store_numeric(ctx, type, &value, out);
+    st = store_numeric(ctx, scope, type, &value, out);
 done:
     return st;
 }
 
 static void send_finite(StrBuf *out, const Numeric *x)
 {
-    char buffer[128];
-    StrBuf text = {.ptr = buffer, .cap = sizeof buffer};
-    char digits[128];
-    uint16_t groups[32];
-    int count = 0;
+    NumericDigits digits;
 
-    /* Digits with zeros before and behind, so that groups of four meet the point. */
-    scaled_print(&text, x->coefficient < 0 ? -x->coefficient : x->coefficient, 0);
-    int whole = (int)text.len - x->scale; /* digits before the point; may be negative */
-    int before = whole > 0 ? (4 - whole % 4) % 4 : 4 - whole;
-    int length = (before + (int)text.len + 3) / 4 * 4;
-    int weight = (whole > 0 ? before + whole : 4) / 4 - 1;
-    memset(digits, '0', sizeof digits);
-    memcpy(digits + before, text.ptr, text.len);
-    for (int i = 0; i < length; i += 4) {
-        uint16_t group = 0;
-        for (int j = 0; j < 4; j++)
-            group = (uint16_t)(group * 10 + (digits[i + j] - '0'));
-        if (group == 0 && count == 0)
-            weight--;
-        else
-            groups[count++] = group;
-    }
-    while (count && groups[count - 1] == 0)
-        count--;
+    digits_of(x, &digits);
+    int weight = digits_weight(&digits);
+    int count = digits.count ? weight - ((digits.exponent - digits.count) >> 2) + 1 : 0;
     io_put_be(out, (uint64_t)count, 2);
-    io_put_be(out, (uint64_t)(count ? weight : 0), 2);
-    io_put_be(out, x->coefficient < 0 ? WIRE_NEGATIVE : 0, 2);
+    io_put_be(out, (uint64_t)weight, 2);
+    io_put_be(out, digits.sign < 0 ? WIRE_NEGATIVE : 0, 2);
     io_put_be(out, (uint64_t)x->scale, 2);
     for (int i = 0; i < count; i++)
-        io_put_be(out, groups[i], 2);
+        io_put_be(out, (uint64_t)digits_group(&digits, i), 2);
 }
 
 static void numeric_send(OUTPUT_ARGS)

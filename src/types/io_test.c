@@ -36,8 +36,7 @@ static const IoCase datetime_cases[] = {
 static const IoCase own_cases[] = {
     {OID_NUMERIC, ((10 << 16) | 2) + 4, "NaN",
      "ERROR 0A000 NaN in a numeric type with a precision is not supported"},
-    {OID_NUMERIC, -1, "1234567890123456789012345678901234567890",
-     "ERROR 22003 value overflows numeric format"},
+    {OID_NUMERIC, -1, "1e131072", "ERROR 22003 value overflows numeric format"},
     {OID_NUMERIC, -1, "1.000000000000000000000000000000000000000000000",
      "1.0000000000000000000000000000000000000"},
     {OID_VARCHAR, 7, "abcd", "ERROR 22001 value too long for type character varying(3)"},

@@ -72,6 +72,11 @@ Numeric jsonb_number(Str value)
 {
     int128_t coefficient = value.ptr[value.len - 1] < 0 ? -1 : 0;
 
+    if (value.len > 2 + sizeof coefficient) { /* a long number is stored as its text */
+        Numeric number = {0};
+        numeric_view_long(str_make(value.ptr + 1, value.len - 1), &number);
+        return number;
+    }
     memcpy(&coefficient, value.ptr + 2, value.len - 2);
     return numeric_from_scaled(coefficient, (int8_t)value.ptr[1]);
 }

@@ -26,6 +26,7 @@ typedef struct Frame {
 struct JsonbBuilder {
     StrBuf out, keys, spare;
     StrBuf items, frames, text;
+    Scope *scope;
     bool too_deep;
 };
 
@@ -33,6 +34,7 @@ JsonbBuilder *jsonb_builder_new(Scope *scope)
 {
     JsonbBuilder *b = scope_new(scope, JsonbBuilder);
 
+    b->scope = scope;
     strbuf_init_in(&b->out, scope);
     strbuf_init_in(&b->keys, scope);
     strbuf_init_in(&b->spare, scope);
@@ -99,6 +101,10 @@ void jsonb_put_number(JsonbBuilder *b, const Numeric *value)
     size_t length = sizeof coefficient;
 
     ASSERT(!numeric_is_special(value));
+    if (value->kind == NUMERIC_LONG) {
+        put_scalar(b, TAG_NUMBER, strview_str(&value->text));
+        return;
+    }
     bytes[0] = (char)value->scale;
     memcpy(bytes + 1, &coefficient, sizeof coefficient);
     /* A byte may go if it only repeats the sign of the one below. */
@@ -250,7 +256,7 @@ static Status put_number(Ctx *ctx, JsonbBuilder *b, Str text)
     Status st = OK;
     Numeric number;
 
-    TRY(numeric_parse(ctx, text, &number));
+    TRY(numeric_parse(ctx, b->scope, text, &number));
     jsonb_put_number(b, &number);
 done:
     return st;

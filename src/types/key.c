@@ -8,7 +8,8 @@
 //   interval   its span in microseconds (a month is 30 days, as PostgreSQL compares), 16 bytes
 //   numeric    a class byte (-inf, negative, 0, positive, inf, NaN), then for finite ones the
 //   decimal
-//              exponent and pairs of digits + 1, ended by 0; inverted if negative
+//              exponent and pairs of digits + 1, ended by 0; inverted if negative. An exponent
+//              beyond one byte is 00 or FF and three more
 //   bytes      00 as 00 FF, ended by 00 00
 //   arrays     each element led by 01, or 02 for a NULL, ended by 00; then the number of
 //   dimensions,
@@ -18,6 +19,7 @@
 
 #include "base/array.h"
 #include "types/array.h"
+#include "types/decimal/digits.h"
 #include "types/jsonb.h"
 #include "types/record.h"
 
@@ -28,9 +30,9 @@ enum { CLASS_NEG_INF, CLASS_NEGATIVE, CLASS_ZERO, CLASS_POSITIVE, CLASS_POS_INF,
 
 enum { ELEMENTS_END, ELEMENT, ELEMENT_NULL };
 
-#define EXPONENT_BIAS     128
-#define NUMERIC_BYTES_MAX (2 + NUMERIC_PRECISION_MAX / 2 + 2)
-#define PLAIN_BYTES_MAX   32
+#define EXPONENT_BIAS       128
+#define LONG_EXPONENT_BYTES 3
+#define PLAIN_BYTES_MAX     32
 
 /* --- putting -------------------------------------------------------------------------------- */
 
@@ -80,54 +82,37 @@ static int128_t interval_span(const Interval *interval)
     return days * DAY_US + interval->us;
 }
 
-/* The class of a numeric; of a finite one also its digits, without zeros at the end, and where the
-   decimal point lies: 0.d1d2… * 10^exponent. */
-static uint32_t numeric_digits(const Numeric *value, uint8_t *digits, uint32_t *count,
-                               int32_t *exponent)
+static void append_numeric(StrBuf *out, const Numeric *value)
 {
-    *count = 0;
-    if (value->kind != NUMERIC_FINITE)
-        return value->kind == NUMERIC_NAN       ? CLASS_NAN
-               : value->kind == NUMERIC_POS_INF ? CLASS_POS_INF
-                                                : CLASS_NEG_INF;
-    if (value->coefficient == 0)
-        return CLASS_ZERO;
-    bool negative = value->coefficient < 0;
-    uint128_t rest = negative ? -(uint128_t)value->coefficient : (uint128_t)value->coefficient;
-    uint8_t reversed[NUMERIC_PRECISION_MAX + 1];
-    uint32_t all = 0;
-    for (; rest; rest /= 10)
-        reversed[all++] = (uint8_t)(rest % 10);
-    uint32_t zeros = 0;
-    while (reversed[zeros] == 0)
-        zeros++;
-    for (uint32_t i = all; i > zeros; i--)
-        digits[(*count)++] = reversed[i - 1];
-    *exponent = (int32_t)all - value->scale;
-    return negative ? CLASS_NEGATIVE : CLASS_POSITIVE;
+    NumericDigits digits;
+
+    if (numeric_is_special(value)) {
+        strbuf_append_char(out, value->kind == NUMERIC_NAN       ? CLASS_NAN
+                                : value->kind == NUMERIC_POS_INF ? CLASS_POS_INF
+                                                                 : CLASS_NEG_INF);
+        return;
+    }
+    digits_of(value, &digits);
+    strbuf_append_char(out, (char)(CLASS_ZERO + digits.sign));
+    if (digits.sign == 0)
+        return;
+    uint8_t *to =
+        (uint8_t *)strbuf_reserve(out, (size_t)digits.count / 2 + 3 + LONG_EXPONENT_BYTES);
+    size_t at = 0;
+    to[at++] = (uint8_t)MAX(MIN(digits.exponent + EXPONENT_BIAS, 0xff), 0);
+    if (to[0] == 0 || to[0] == 0xff) {
+        put_int(to + at, digits.exponent, LONG_EXPONENT_BYTES);
+        at += LONG_EXPONENT_BYTES;
+    }
+    for (int i = 0; i < digits.count; i += 2)
+        to[at++] = (uint8_t)(digits_at(&digits, i) * 10 + digits_at(&digits, i + 1) + 1);
+    to[at++] = 0;
+    for (size_t i = 0; digits.sign < 0 && i < at; i++)
+        to[i] = (uint8_t)~to[i];
+    out->len += at;
 }
 
-static uint32_t put_numeric(uint8_t *out, const Numeric *value)
-{
-    uint8_t digits[NUMERIC_PRECISION_MAX + 2];
-    uint32_t count, at = 0;
-    int32_t exponent;
-    uint32_t class = numeric_digits(value, digits, &count, &exponent);
-
-    out[at++] = (uint8_t) class;
-    if (class != CLASS_NEGATIVE && class != CLASS_POSITIVE)
-        return at;
-    uint8_t invert = class == CLASS_NEGATIVE ? 0xff : 0;
-    out[at++] = (uint8_t)(exponent + EXPONENT_BIAS) ^ invert;
-    if (count % 2)
-        digits[count++] = 0;
-    for (uint32_t i = 0; i < count; i += 2)
-        out[at++] = (uint8_t)(digits[i] * 10 + digits[i + 1] + 1) ^ invert;
-    out[at++] = 0 ^ invert;
-    return at;
-}
-
-/* Everything but byte strings; returns how many bytes. */
+/* Everything but byte strings and numerics; returns how many bytes. */
 static uint32_t put_plain(uint8_t *out, PhysType phys, const void *value)
 {
     switch (phys) {
@@ -140,7 +125,7 @@ static uint32_t put_plain(uint8_t *out, PhysType phys, const void *value)
     case PHYS_FLOAT64: put_u64(out, float64_order(*(const double *)value), 8); return 8;
     case PHYS_INTERVAL: put_int128(out, interval_span(value)); return 16;
     case PHYS_UUID: memcpy(out, value, 16); return 16;
-    case PHYS_NUMERIC: return put_numeric(out, value);
+    case PHYS_NUMERIC:
     case PHYS_STRING:
     case PHYS_COUNT: break;
     }
@@ -198,6 +183,8 @@ static void append_not_null(StrBuf *out, SqlType type, PhysType phys, const void
             append_array(out, bytes);
         else
             append_bytes(out, bytes);
+    } else if (phys == PHYS_NUMERIC) {
+        append_numeric(out, value);
     } else {
         uint8_t *to = (uint8_t *)strbuf_reserve(out, PLAIN_BYTES_MAX);
         out->len += put_plain(to, phys, value);
@@ -305,7 +292,6 @@ void key_append(StrBuf *out, const KeyColumn *column, const Vector *v, uint32_t 
 {
     const char *values = v->values;
 
-    static_assert(NUMERIC_BYTES_MAX <= PLAIN_BYTES_MAX, "a numeric fits");
     append_value(
         out, column, (PhysType)v->phys,
         vector_is_null(v, row) ? NULL : values + (size_t)vector_index(v, row) * phys_size[v->phys]);
@@ -367,7 +353,7 @@ static bool get_interval(const uint8_t *in, Interval *out)
 }
 
 /* Bytes read, 0 = malformed. `invert` is 0xff for DESC. */
-static size_t get_numeric(Str key, uint8_t invert, Numeric *out)
+static size_t get_numeric(Ctx *ctx, Scope *scope, Str key, uint8_t invert, Numeric *out)
 {
     static const uint8_t kinds[] = {[CLASS_NEG_INF] = NUMERIC_NEG_INF,
                                     [CLASS_ZERO] = NUMERIC_FINITE,
@@ -387,29 +373,34 @@ static size_t get_numeric(Str key, uint8_t invert, Numeric *out)
     }
     uint8_t flip = invert ^ (class == CLASS_NEGATIVE ? 0xff : 0);
     int32_t exponent = ((uint8_t)key.ptr[at++] ^ flip) - EXPONENT_BIAS;
-    uint128_t coefficient = 0;
-    int32_t digits = 0;
-    for (;; at++) {
-        uint32_t pair = at < key.len ? (uint8_t)key.ptr[at] ^ flip : 0;
-        if (at == key.len || pair > 100 || digits > NUMERIC_PRECISION_MAX)
+    if (exponent == -EXPONENT_BIAS || exponent == 0xff - EXPONENT_BIAS) {
+        uint8_t bytes[LONG_EXPONENT_BYTES];
+        if (key.len < at + sizeof bytes)
             return 0;
-        if (pair == 0)
-            break;
-        coefficient = coefficient * 100 + (pair - 1);
-        digits += 2;
+        for (size_t i = 0; i < sizeof bytes; i++)
+            bytes[i] = (uint8_t)key.ptr[at++] ^ flip;
+        exponent = (int32_t)get_int(bytes, sizeof bytes);
     }
-    if (coefficient % 10 == 0 && coefficient) {
-        coefficient /= 10;
-        digits--;
-    }
-    /* 0.ddd * 10^exponent = coefficient * 10^(exponent - digits) */
-    for (; digits < exponent && digits <= NUMERIC_PRECISION_MAX; digits++)
-        coefficient *= 10;
-    if (digits < exponent || digits - exponent > NUMERIC_PRECISION_MAX || coefficient == 0)
+    const char *end = memchr(key.ptr + at, flip, key.len - at);
+    if (end == NULL || end == key.ptr + at)
         return 0;
-    out->scale = digits - exponent;
-    out->coefficient = class == CLASS_NEGATIVE ? -(int128_t)coefficient : (int128_t)coefficient;
-    return at + 1;
+    char *text = scope_alloc(scope, 2 * (size_t)(end - key.ptr) + 24), *to = text;
+    *to++ = class == CLASS_NEGATIVE ? '-' : '+';
+    *to++ = '.';
+    for (; key.ptr + at < end; at++) {
+        int pair = ((uint8_t)key.ptr[at] ^ flip) - 1;
+        if (pair > 99)
+            return 0;
+        *to++ = (char)('0' + pair / 10);
+        *to++ = (char)('0' + pair % 10);
+    }
+    to -= to[-1] == '0';
+    *to++ = 'e';
+    to += int64_format(to, exponent);
+    Status st = numeric_parse(ctx, scope, str_make(text, (size_t)(to - text)), out);
+    if (st == E_NUMERIC_OUT_OF_RANGE)
+        error_clear(ctx); /* the caller reports a malformed key */
+    return st == OK ? at + 1 : 0;
 }
 
 /* Bytes read, 0 = malformed. */
@@ -547,7 +538,7 @@ static size_t get_value(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key
     if (phys == PHYS_STRING)
         return get_bytes(scope, key, invert, &out->string);
     if (phys == PHYS_NUMERIC)
-        return get_numeric(key, invert, &out->numeric);
+        return get_numeric(ctx, scope, key, invert, &out->numeric);
     uint8_t plain[PLAIN_BYTES_MAX];
     size_t bytes = plain_bytes[phys];
     if (key.len < bytes)

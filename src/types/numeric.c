@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decimal arithmetic on 128-bit coefficients, with 256-bit intermediates where a product or a
-// dividend needs them. See numeric.h for scales and overflow.
+// dividend needs them. What does not fit goes to decimal/decimal.h. See numeric.h.
 #include "types/numeric.h"
 
 #include "base/hash.h"
+#include "types/decimal/decimal.h"
+#include "types/decimal/digits.h"
 #include "types/wide.h"
 
 #define P18                    ((int128_t)1000000000000000000LL)
 #define DIGITS_MAX             NUMERIC_PRECISION_MAX
 #define MIN_SIGNIFICANT_DIGITS 16 /* NUMERIC_MIN_SIG_DIGITS */
+#define QUOTIENT_SCALE_MAX     1000
 
 const int128_t int128_pow10[DIGITS_MAX + 1] = {
     1,
@@ -80,11 +83,7 @@ int int128_digits(uint128_t x)
 
 Status numeric_overflow(Ctx *ctx)
 {
-    Status st = error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "value overflows numeric format");
-
-    error_hint(ctx, "A numeric value has at most %d digits; use double precision beyond that.",
-               DIGITS_MAX);
-    return st;
+    return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "value overflows numeric format");
 }
 
 Numeric numeric_special(NumericKind kind)
@@ -137,10 +136,25 @@ static bool multiply_pow10(uint128_t x, int digits, uint128_t *out)
     return true;
 }
 
+static Numeric trim_long(Numeric x)
+{
+    NumericDigits digits;
+
+    digits_of(&x, &digits);
+    int scale = MAX(digits.count - digits.exponent, 0);
+    if (MAX(digits.exponent, 0) + scale <= DIGITS_MAX)
+        return make(digits_leading(&digits, digits.exponent + scale), scale);
+    x.text.len -= (uint32_t)(x.scale - scale + (scale == 0 && x.scale > 0));
+    x.scale = scale;
+    return x;
+}
+
 Numeric numeric_trim(Numeric x)
 {
     if (numeric_is_special(&x))
         return x;
+    if (x.kind == NUMERIC_LONG)
+        return trim_long(x);
     if (x.coefficient == 0)
         x.scale = 0;
     while (x.scale > 0 && x.coefficient % 10 == 0) {
@@ -150,31 +164,49 @@ Numeric numeric_trim(Numeric x)
     return x;
 }
 
-/* The number digits * 10^-scale where digits may be too many: gives up zeros behind the point. */
-static Status fit(Ctx *ctx, Wide digits, int scale, bool negative, Numeric *out)
+/* True if both have a coefficient. */
+static bool both_short(const Numeric *a, const Numeric *b)
 {
-    Wide limit = wide_from(pow10_of(DIGITS_MAX));
+    return a->kind == NUMERIC_FINITE && b->kind == NUMERIC_FINITE;
+}
 
-    if ((digits.words[0] | digits.words[1] | digits.words[2] | digits.words[3]) == 0) {
-        *out = make(0, MIN(scale, DIGITS_MAX));
-        return OK;
-    }
-    while (scale > DIGITS_MAX || wide_compare(&digits, &limit) >= 0) {
-        uint128_t rest;
-        Wide shorter = wide_div(&digits, 10, &rest);
-        if (rest != 0 || scale == 0)
-            return numeric_overflow(ctx);
-        digits = shorter;
-        scale--;
-    }
-    *out = make(with_sign(wide_low(&digits), negative), scale);
-    return OK;
+/* False if the value needs the long form. */
+static bool make_short(int128_t coefficient, int scale, Numeric *out)
+{
+    if (magnitude(coefficient) >= pow10_of(DIGITS_MAX) || scale > DIGITS_MAX)
+        return false;
+    *out = make(coefficient, scale);
+    return true;
+}
+
+/* Both coefficients at the larger scale; false if they do not fit. */
+static bool align(const Numeric *a, const Numeric *b, int128_t *x, int128_t *y)
+{
+    *x = a->coefficient;
+    *y = b->coefficient;
+    if (!both_short(a, b))
+        return false;
+    if (a->scale < b->scale)
+        return !__builtin_mul_overflow(a->coefficient, int128_pow10[b->scale - a->scale], x);
+    return a->scale == b->scale ||
+           !__builtin_mul_overflow(b->coefficient, int128_pow10[a->scale - b->scale], y);
+}
+
+typedef Decimal (*ExactOp)(Calculation *c, Decimal a, Decimal b);
+
+static NOINLINE Status compute_long(Ctx *ctx, Scope *scope, ExactOp op, const Numeric *a,
+                                    const Numeric *b, Numeric *out)
+{
+    Calculation c = decimal_begin(ctx, scope);
+    Decimal result = op(&c, decimal_from(&c, a), decimal_from(&c, b));
+
+    return decimal_finish(&c, decimal_round(&c, result, MIN(result.scale, NUMERIC_SCALE_MAX)), out);
 }
 
 /* NaN and infinities of a sum; `b_sign` -1 for a difference. False if both are finite. */
 static bool add_special(const Numeric *a, const Numeric *b, bool subtract, Numeric *out)
 {
-    int b_kind = b->kind;
+    int b_kind = b->kind == NUMERIC_LONG ? NUMERIC_FINITE : b->kind;
 
     if (!numeric_is_special(a) && !numeric_is_special(b))
         return false;
@@ -189,72 +221,68 @@ static bool add_special(const Numeric *a, const Numeric *b, bool subtract, Numer
     return true;
 }
 
-static Status add_finite(Ctx *ctx, Numeric a, Numeric b, Numeric *out)
+Status numeric_add(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
 {
-    for (int attempt = 0; attempt < 2; attempt++) {
-        int scale = MAX(a.scale, b.scale);
-        uint128_t left, right;
-        if (multiply_pow10(magnitude(a.coefficient), scale - a.scale, &left) &&
-            multiply_pow10(magnitude(b.coefficient), scale - b.scale, &right)) {
-            /* Two numbers below 10^38 add up to less than 2^128. */
-            bool a_negative = a.coefficient < 0;
-            bool b_negative = b.coefficient < 0;
-            bool less = left < right;
-            uint128_t sum = a_negative == b_negative ? left + right
-                            : less                   ? right - left
-                                                     : left - right;
-            bool negative = a_negative == b_negative ? a_negative : less ? b_negative : a_negative;
-            return fit(ctx, wide_from(sum), scale, negative, out);
-        }
-        a = numeric_trim(a);
-        b = numeric_trim(b);
-    }
-    return numeric_overflow(ctx);
+    int128_t x, y, result;
+
+    if (align(a, b, &x, &y) && !__builtin_add_overflow(x, y, &result) &&
+        make_short(result, MAX(a->scale, b->scale), out))
+        return OK;
+    return add_special(a, b, false, out) ? OK : compute_long(ctx, scope, decimal_add, a, b, out);
 }
 
-Status numeric_add(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
+Status numeric_sub(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
 {
-    if (add_special(a, b, false, out))
-        return OK;
-    return add_finite(ctx, *a, *b, out);
-}
+    int128_t x, y, result;
 
-Status numeric_sub(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
-{
-    if (add_special(a, b, true, out))
+    if (align(a, b, &x, &y) && !__builtin_sub_overflow(x, y, &result) &&
+        make_short(result, MAX(a->scale, b->scale), out))
         return OK;
-    return add_finite(ctx, *a, numeric_negate(*b), out);
+    return add_special(a, b, true, out) ? OK : compute_long(ctx, scope, decimal_sub, a, b, out);
 }
 
 /* -1, 0, 1; infinities have signs, NaN is not asked. */
-static int sign_of(const Numeric *x)
+int numeric_signum(const Numeric *x)
 {
+    if (x->kind == NUMERIC_LONG) {
+        NumericDigits digits;
+        digits_of(x, &digits);
+        return digits.sign;
+    }
     if (numeric_is_special(x))
         return x->kind == NUMERIC_POS_INF ? 1 : -1;
     return (x->coefficient > 0) - (x->coefficient < 0);
 }
 
-Status numeric_mul(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
+Status numeric_mul(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
 {
     if (numeric_is_special(a) || numeric_is_special(b)) {
         if (a->kind == NUMERIC_NAN || b->kind == NUMERIC_NAN) {
             *out = numeric_special(NUMERIC_NAN);
             return OK;
         }
-        int sign = sign_of(a) * sign_of(b);
+        int sign = numeric_signum(a) * numeric_signum(b);
         *out = numeric_special(sign == 0  ? NUMERIC_NAN
                                : sign > 0 ? NUMERIC_POS_INF
                                           : NUMERIC_NEG_INF);
         return OK;
     }
-    bool negative = (a->coefficient < 0) != (b->coefficient < 0);
-    Wide product = wide_mul(magnitude(a->coefficient), magnitude(b->coefficient));
-    return fit(ctx, product, a->scale + b->scale, negative, out);
+    int128_t product;
+    if (both_short(a, b) && !__builtin_mul_overflow(a->coefficient, b->coefficient, &product) &&
+        make_short(product, a->scale + b->scale, out))
+        return OK;
+    return compute_long(ctx, scope, decimal_mul, a, b, out);
 }
 
 /* Weight of the first digit to the base 10000, and that digit: what PostgreSQL's rule looks at. */
 static int base10000_weight(const Numeric *x, int *first)
 {
+    if (x->kind == NUMERIC_LONG) {
+        NumericDigits all;
+        digits_of(x, &all);
+        *first = digits_group(&all, 0);
+        return digits_weight(&all);
+    }
     uint128_t coefficient = magnitude(x->coefficient);
     int digits = int128_digits(coefficient);
 
@@ -281,7 +309,7 @@ int numeric_div_scale(const Numeric *a, const Numeric *b)
     int scale = MIN_SIGNIFICANT_DIGITS - weight * 4;
     scale = MAX(scale, a->scale);
     scale = MAX(scale, b->scale);
-    return MAX(scale, 0);
+    return MIN(scale, QUOTIENT_SCALE_MAX);
 }
 
 /* a * 10^shift / b with its remainder; false if the dividend does not fit 256 bits. */
@@ -318,9 +346,9 @@ static Status division_special(Ctx *ctx, const Numeric *a, const Numeric *b, Num
     } else if (numeric_is_special(a) && numeric_is_special(b)) {
         *out = numeric_special(NUMERIC_NAN);
     } else if (numeric_is_special(a)) {
-        if (b->coefficient == 0)
+        if (numeric_signum(b) == 0)
             return error_raise(ctx, E_DIVISION_BY_ZERO, "division by zero");
-        bool positive = sign_of(a) * sign_of(b) > 0;
+        bool positive = numeric_signum(a) * numeric_signum(b) > 0;
         *out = numeric_special(positive ? NUMERIC_POS_INF : NUMERIC_NEG_INF);
     } else {
         *out = make(0, 0);
@@ -345,51 +373,59 @@ static bool divide_short(const Numeric *a, const Numeric *b, int scale, Numeric 
     return true;
 }
 
-Status numeric_div(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
+static bool make_quotient(const Numeric *a, const Numeric *b, const Wide *size, int scale,
+                          Numeric *out)
 {
-    Wide limit = wide_from(pow10_of(DIGITS_MAX));
+    if (!wide_fits_128(size) || wide_low(size) >= pow10_of(DIGITS_MAX))
+        return false;
+    *out = make(with_sign(wide_low(size), (a->coefficient < 0) != (b->coefficient < 0)), scale);
+    return true;
+}
+
+Status numeric_div(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
+{
     Wide quotient;
     uint128_t rest, divisor;
 
     if (numeric_is_special(a) || numeric_is_special(b))
         return division_special(ctx, a, b, out);
-    if (b->coefficient == 0)
+    if (numeric_signum(b) == 0)
         return error_raise(ctx, E_DIVISION_BY_ZERO, "division by zero");
-    int scale = MIN(numeric_div_scale(a, b), DIGITS_MAX);
-    if (divide_short(a, b, scale, out))
+    int scale = numeric_div_scale(a, b);
+    bool is_short = both_short(a, b) && scale <= DIGITS_MAX;
+    if (is_short && divide_short(a, b, scale, out))
         return OK;
-    for (; scale >= 0; scale--) {
-        if (!divide_shifted(a, b, scale + b->scale - a->scale, &quotient, &rest, &divisor))
-            continue;
-        if (rest >= divisor - rest)
-            quotient = wide_add(&quotient, 1);
-        if (wide_compare(&quotient, &limit) < 0) {
-            bool negative = (a->coefficient < 0) != (b->coefficient < 0);
-            *out = make(with_sign(wide_low(&quotient), negative), scale);
+    if (is_short && divide_shifted(a, b, scale + b->scale - a->scale, &quotient, &rest, &divisor)) {
+        quotient = wide_add(&quotient, rest >= divisor - rest);
+        if (make_quotient(a, b, &quotient, scale, out))
             return OK;
-        }
     }
-    return numeric_overflow(ctx);
+    Calculation c = decimal_begin(ctx, scope);
+    return decimal_finish(&c, decimal_div(&c, decimal_from(&c, a), decimal_from(&c, b), scale),
+                          out);
 }
 
-Status numeric_div_trunc(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
+Status numeric_div_trunc(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
 {
     Wide quotient;
     uint128_t rest, divisor;
 
     if (numeric_is_special(a) || numeric_is_special(b))
         return division_special(ctx, a, b, out);
-    if (b->coefficient == 0)
+    if (numeric_signum(b) == 0)
         return error_raise(ctx, E_DIVISION_BY_ZERO, "division by zero");
-    if (!divide_shifted(a, b, b->scale - a->scale, &quotient, &rest, &divisor))
-        return numeric_overflow(ctx);
-    return fit(ctx, quotient, 0, (a->coefficient < 0) != (b->coefficient < 0), out);
+    if (both_short(a, b) && divide_shifted(a, b, b->scale - a->scale, &quotient, &rest, &divisor) &&
+        make_quotient(a, b, &quotient, 0, out))
+        return OK;
+    Calculation c = decimal_begin(ctx, scope);
+    return decimal_finish(&c, decimal_div_trunc(&c, decimal_from(&c, a), decimal_from(&c, b), 0),
+                          out);
 }
 
-Status numeric_mod(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
+Status numeric_mod(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
 {
     if (a->kind == NUMERIC_NAN || b->kind == NUMERIC_NAN || numeric_is_special(a)) {
-        if (a->kind != NUMERIC_NAN && b->kind == NUMERIC_FINITE && b->coefficient == 0)
+        if (a->kind != NUMERIC_NAN && !numeric_is_special(b) && numeric_signum(b) == 0)
             return error_raise(ctx, E_DIVISION_BY_ZERO, "division by zero");
         *out = numeric_special(NUMERIC_NAN);
         return OK;
@@ -398,33 +434,26 @@ Status numeric_mod(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out)
         *out = *a;
         return OK;
     }
-    if (b->coefficient == 0)
+    if (numeric_signum(b) == 0)
         return error_raise(ctx, E_DIVISION_BY_ZERO, "division by zero");
-    int scale = MAX(a->scale, b->scale);
-    Wide dividend = wide_mul(magnitude(a->coefficient), pow10_of(scale - a->scale));
-    uint128_t divisor, rest;
-    if (multiply_pow10(magnitude(b->coefficient), scale - b->scale, &divisor))
-        wide_div(&dividend, divisor, &rest);
-    else
-        rest = magnitude(a->coefficient); /* then a has the larger scale, and |a| < |b| */
-    return fit(ctx, wide_from(rest), scale, a->coefficient < 0, out);
+    int128_t x, y;
+    if (align(a, b, &x, &y) && make_short(x % y, MAX(a->scale, b->scale), out))
+        return OK;
+    return compute_long(ctx, scope, decimal_mod, a, b, out);
 }
 
-Numeric numeric_negate(Numeric x)
+Status numeric_negate(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out)
 {
-    if (x.kind == NUMERIC_POS_INF)
-        x.kind = NUMERIC_NEG_INF;
-    else if (x.kind == NUMERIC_NEG_INF)
-        x.kind = NUMERIC_POS_INF;
-    x.coefficient = -x.coefficient;
-    return x;
+    return numeric_sub(ctx, scope, &(Numeric){0}, x, out);
 }
 
 Numeric numeric_abs(Numeric x)
 {
     if (x.kind == NUMERIC_NEG_INF)
         x.kind = NUMERIC_POS_INF;
-    if (x.coefficient < 0)
+    if (x.kind == NUMERIC_LONG && x.text.ptr[0] == '-')
+        x.text = strview_make(x.text.ptr + 1, x.text.len - 1);
+    if (x.kind == NUMERIC_FINITE && x.coefficient < 0)
         x.coefficient = -x.coefficient;
     return x;
 }
@@ -433,11 +462,12 @@ Numeric numeric_sign(Numeric x)
 {
     if (x.kind == NUMERIC_NAN)
         return x;
-    return make(sign_of(&x), 0);
+    return make(numeric_signum(&x), 0);
 }
 
 /* To `scale` digits behind the point (below 0: before it), rounding or cutting. */
-static Status set_scale(Ctx *ctx, const Numeric *x, int scale, bool round, Numeric *out)
+static Status set_scale(Ctx *ctx, Scope *scope, const Numeric *x, int scale, bool round,
+                        Numeric *out)
 {
     uint128_t value = magnitude(x->coefficient);
     bool negative = x->coefficient < 0;
@@ -446,60 +476,66 @@ static Status set_scale(Ctx *ctx, const Numeric *x, int scale, bool round, Numer
         *out = *x;
         return OK;
     }
-    if (scale >= x->scale) {
-        /* Zeros to show: as many as 38 digits allow. */
-        int room = DIGITS_MAX - MAX(int128_digits(value), x->scale);
-        int more = MIN(MIN(scale, DIGITS_MAX) - x->scale, room);
-        *out = make(x->coefficient * int128_pow10[MAX(more, 0)], x->scale + MAX(more, 0));
-        return OK;
+    scale = MAX(MIN(scale, NUMERIC_SCALE_MAX), -NUMERIC_WHOLE_DIGITS_MAX - 1);
+    if (x->kind == NUMERIC_FINITE) {
+        int kept = MIN(scale, x->scale), shown = MAX(scale, 0);
+        value = round ? divide_pow10_round(value, x->scale - kept)
+                      : divide_pow10(value, x->scale - kept);
+        if (multiply_pow10(value, shown - kept, &value) &&
+            make_short(with_sign(value, negative), shown, out))
+            return OK;
     }
-    value =
-        round ? divide_pow10_round(value, x->scale - scale) : divide_pow10(value, x->scale - scale);
-    if (scale < 0 && !multiply_pow10(value, -scale, &value))
-        return numeric_overflow(ctx);
-    return fit(ctx, wide_from(value), MAX(scale, 0), negative, out);
+    Calculation c = decimal_begin(ctx, scope);
+    return decimal_finish(
+        &c, (round ? decimal_round : decimal_trunc)(&c, decimal_from(&c, x), scale), out);
 }
 
-Status numeric_round(Ctx *ctx, const Numeric *x, int scale, Numeric *out)
+Status numeric_round(Ctx *ctx, Scope *scope, const Numeric *x, int scale, Numeric *out)
 {
-    return set_scale(ctx, x, MAX(MIN(scale, 2000), -2000), true, out);
+    return set_scale(ctx, scope, x, scale, true, out);
 }
 
-Status numeric_trunc(Ctx *ctx, const Numeric *x, int scale, Numeric *out)
+Status numeric_trunc(Ctx *ctx, Scope *scope, const Numeric *x, int scale, Numeric *out)
 {
-    return set_scale(ctx, x, MAX(MIN(scale, 2000), -2000), false, out);
+    return set_scale(ctx, scope, x, scale, false, out);
 }
 
-static Status integer_towards(Ctx *ctx, const Numeric *x, bool up, Numeric *out)
+static Status integer_towards(Ctx *ctx, Scope *scope, const Numeric *x, bool up, Numeric *out)
 {
-    if (numeric_is_special(x)) {
-        *out = *x;
-        return OK;
-    }
-    int128_t unit = int128_pow10[x->scale];
-    int128_t whole = x->coefficient / unit;
-    int128_t rest = x->coefficient % unit;
-    if (up && rest > 0)
-        whole++;
-    else if (!up && rest < 0)
-        whole--;
-    return fit(ctx, wide_from(magnitude(whole)), 0, whole < 0, out);
+    Status st = OK;
+    Numeric whole;
+
+    TRY(numeric_trunc(ctx, scope, x, 0, &whole));
+    int order = numeric_compare(x, &whole);
+    Numeric step = make(up ? order > 0 : -(order < 0), 0);
+    TRY(numeric_add(ctx, scope, &whole, &step, out));
+done:
+    return st;
 }
 
-Status numeric_ceil(Ctx *ctx, const Numeric *x, Numeric *out)
+Status numeric_ceil(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out)
 {
-    return integer_towards(ctx, x, true, out);
+    return integer_towards(ctx, scope, x, true, out);
 }
 
-Status numeric_floor(Ctx *ctx, const Numeric *x, Numeric *out)
+Status numeric_floor(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out)
 {
-    return integer_towards(ctx, x, false, out);
+    return integer_towards(ctx, scope, x, false, out);
 }
 
 bool numeric_to_int64(const Numeric *x, int64_t *out)
 {
     if (numeric_is_special(x))
         return false;
+    if (x->kind == NUMERIC_LONG) {
+        NumericDigits digits;
+        digits_of(x, &digits);
+        return digits.exponent < DIGITS_MAX &&
+               numeric_to_int64(
+                   &(Numeric){.coefficient = digits_leading(&digits, digits.exponent + 1),
+                              .scale = 1},
+                   out);
+    }
     uint128_t value = divide_pow10_round(magnitude(x->coefficient), x->scale);
     uint128_t limit = (uint128_t)1 << 63;
     if (value > limit || (value == limit && x->coefficient > 0))
@@ -539,6 +575,8 @@ Status scaled_rescale(Ctx *ctx, int128_t value, int scale, SqlType type, int128_
 
 Status numeric_to_scaled(Ctx *ctx, const Numeric *x, SqlType type, int128_t *out)
 {
+    if (UNLIKELY(x->kind == NUMERIC_LONG))
+        return numeric_parse_scaled(ctx, strview_str(&x->text), type, out);
     if (LIKELY(!numeric_is_special(x)))
         return scaled_rescale(ctx, x->coefficient, x->scale, type, out);
     if (x->kind == NUMERIC_NAN) {
@@ -553,13 +591,22 @@ Status numeric_to_scaled(Ctx *ctx, const Numeric *x, SqlType type, int128_t *out
     return st;
 }
 
-Status numeric_apply_typmod(Ctx *ctx, Numeric *x, SqlType type)
+Status numeric_apply_typmod(Ctx *ctx, Scope *scope, Numeric *x, SqlType type)
 {
-    int128_t value;
-    Status st = numeric_to_scaled(ctx, x, type, &value);
+    Status st = OK;
+    NumericDigits digits;
+    int128_t unused;
 
-    if (st == OK)
-        *x = numeric_from_scaled(value, type_numeric_scale(type));
+    if (type.typmod < 0 || x->kind == NUMERIC_NAN)
+        return OK;
+    if (numeric_is_special(x))
+        return numeric_to_scaled(ctx, x, type, &unused);
+    TRY(numeric_round(ctx, scope, x, type_numeric_scale(type), x));
+    digits_of(x, &digits);
+    if (digits.sign != 0 &&
+        digits.exponent > type_numeric_precision(type) - type_numeric_scale(type))
+        TRY(field_overflow(ctx, type));
+done:
     return st;
 }
 
@@ -579,8 +626,11 @@ int scaled_compare(int128_t a, int a_scale, int128_t b, int b_scale)
 
 static int special_rank(const Numeric *x)
 {
-    static const int8_t ranks[] = {
-        [NUMERIC_FINITE] = 0, [NUMERIC_NAN] = 2, [NUMERIC_POS_INF] = 1, [NUMERIC_NEG_INF] = -1};
+    static const int8_t ranks[] = {[NUMERIC_FINITE] = 0,
+                                   [NUMERIC_LONG] = 0,
+                                   [NUMERIC_NAN] = 2,
+                                   [NUMERIC_POS_INF] = 1,
+                                   [NUMERIC_NEG_INF] = -1};
 
     return ranks[x->kind];
 }
@@ -589,6 +639,8 @@ int numeric_compare(const Numeric *a, const Numeric *b)
 {
     if (numeric_is_special(a) || numeric_is_special(b))
         return special_rank(a) - special_rank(b);
+    if (UNLIKELY(!both_short(a, b)))
+        return digits_compare(a, b);
     return scaled_compare(a->coefficient, a->scale, b->coefficient, b->scale);
 }
 
@@ -618,5 +670,5 @@ uint64_t numeric_hash(const Numeric *x)
 {
     if (numeric_is_special(x))
         return hash_u64(0xdead0000ULL + (uint64_t)x->kind);
-    return scaled_hash(x->coefficient, x->scale);
+    return x->kind == NUMERIC_LONG ? digits_hash(x) : scaled_hash(x->coefficient, x->scale);
 }

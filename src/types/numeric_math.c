@@ -1,172 +1,125 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Roots, exponentials, logarithms and powers of decimals. Values come from integer square roots and
-// from fixed-point series (fixed.h); the number of digits shown is PostgreSQL's choice for the same
-// input, cut to what 38 digits hold.
-#include "types/fixed.h"
-#include "types/numeric.h"
+// Roots, exponentials, logarithms, powers and divisors of numerics: their domains, special values
+// and result scales, which are PostgreSQL's choice for the same input. The digits come from
+// decimal/decimal.h.
+#include "types/decimal/decimal.h"
+#include "types/decimal/digits.h"
 #include "types/wide.h"
 
 #include <math.h>
 
-#define DIGITS_MAX             NUMERIC_PRECISION_MAX
 #define MIN_SIGNIFICANT_DIGITS 16
+#define RESULT_SCALE_MAX       1000
+#define EXP_ARGUMENT_END       6000
+#define FACTORIAL_MAX          32177
 #define LOG10_E                0.434294481903252
-
-static uint128_t magnitude(int128_t x)
-{
-    return x < 0 ? -(uint128_t)x : (uint128_t)x;
-}
-
-static Numeric make(bool negative, uint128_t size, int scale)
-{
-    return (Numeric){.coefficient = negative ? -(int128_t)size : (int128_t)size, .scale = scale};
-}
 
 static int clamp_scale(int scale, int low)
 {
-    return MAX(MIN(MAX(scale, low), 1000), 0);
+    return MAX(MIN(MAX(scale, low), RESULT_SCALE_MAX), 0);
 }
 
-/* Digits to the base 10000, as PostgreSQL holds them: its estimates look at the first few. */
-typedef struct Base10000 {
-    int weight;
-    int count; /* without zeros at the end */
-    int digits[12];
-} Base10000;
-
-static Base10000 to_base10000(const Numeric *x)
+static bool is_negative(const Numeric *x)
 {
-    Base10000 out = {0};
-    uint128_t size = magnitude(x->coefficient);
-    int digits = int128_digits(size);
+    return x->kind != NUMERIC_NAN && numeric_signum(x) < 0;
+}
 
-    if (digits == 0)
-        return out;
-    int exponent = digits - 1 - x->scale;
-    out.weight = exponent >= 0 ? exponent / 4 : -((3 - exponent) / 4);
-    int take = exponent - out.weight * 4 + 1;
-    while (digits > 0) {
-        int part = MIN(take, digits);
-        uint128_t unit = (uint128_t)int128_pow10[digits - part];
-        int digit = (int)(size / unit);
-        size %= unit;
-        digits -= part;
-        for (int i = part; i < take; i++)
-            digit *= 10;
-        out.digits[out.count++] = digit;
-        take = 4;
-    }
-    while (out.count && out.digits[out.count - 1] == 0)
-        out.count--;
-    return out;
+static bool is_zero(const Numeric *x)
+{
+    return !numeric_is_special(x) && numeric_signum(x) == 0;
+}
+
+/* The result of a calculation whose magnitude is out of reach: an error, or zero. */
+static Decimal out_of_reach(Calculation *c, bool too_large, int scale)
+{
+    if (too_large && c->status == OK)
+        c->status = numeric_overflow(c->ctx);
+    return (Decimal){.scale = scale};
 }
 
 /* Decimal weight of ln(x): PostgreSQL's estimate_ln_dweight. */
-static int ln_weight(const Numeric *x)
+static int ln_weight(Calculation *c, const Numeric *x)
 {
     Numeric low = {.coefficient = 9, .scale = 1};
     Numeric high = {.coefficient = 11, .scale = 1};
-    Numeric unit = {.coefficient = int128_pow10[x->scale], .scale = x->scale};
+    NumericDigits digits;
 
     if (numeric_compare(x, &low) >= 0 && numeric_compare(x, &high) <= 0) {
-        Numeric rest = {.coefficient = x->coefficient - unit.coefficient, .scale = x->scale};
-        if (rest.coefficient == 0)
-            return 0;
-        Base10000 digits = to_base10000(&rest);
-        return digits.weight * 4 + (int)log10(digits.digits[0]);
+        Decimal rest = decimal_sub(c, decimal_from(c, x), decimal_from_scaled(c, 1, 0));
+        return rest.count == 0 ? 0 : decimal_exponent(rest) - 1;
     }
-    Base10000 digits = to_base10000(x);
-    if (digits.count == 0)
-        return 0;
-    double first = digits.digits[0];
-    int weight = digits.weight * 4;
-    if (digits.count > 1) {
-        first = first * 10000 + digits.digits[1];
-        weight -= 4;
-    }
-    double ln = log(first) + weight * 2.302585092994046;
-    return (int)log10(fabs(ln));
+    digits_of(x, &digits);
+    double first = digits_group(&digits, 0) * 10000 + digits_group(&digits, 1);
+    return (int)log10(fabs(log(first) + (digits_weight(&digits) - 1) * 4 * M_LN10));
 }
 
-/* x with `scale` digits behind the point, or as many as fit. */
-static Status from_fixed(Ctx *ctx, const Fixed *x, int scale, Numeric *out)
+Status numeric_sqrt_to_scale(Ctx *ctx, Scope *scope, const Numeric *x, int scale, Numeric *out)
 {
-    uint128_t size;
+    int shift = 2 * scale - x->scale;
 
-    for (scale = MIN(scale, DIGITS_MAX); scale >= 0; scale--) {
-        if (fixed_to_decimal(x, scale, &size) && size < (uint128_t)int128_pow10[DIGITS_MAX]) {
-            *out = make(x->negative, size, scale);
-            return OK;
-        }
+    /* A square of up to 74 digits has a root that fits a coefficient. */
+    if (x->kind == NUMERIC_FINITE && scale <= NUMERIC_PRECISION_MAX && shift >= 0 &&
+        shift <= NUMERIC_PRECISION_MAX - 2) {
+        Wide square = wide_mul((uint128_t)x->coefficient, (uint128_t)int128_pow10[shift]);
+        uint128_t root = wide_sqrt(&square);
+        /* (root + 1/2)^2 = root * (root + 1) + 1/4 */
+        Wide middle = wide_mul(root, root + 1);
+        *out = numeric_from_scaled((int128_t)root + (wide_compare(&square, &middle) > 0), scale);
+        return OK;
     }
-    return numeric_overflow(ctx);
+    Calculation c = decimal_begin(ctx, scope);
+    return decimal_finish(&c, decimal_sqrt(&c, decimal_from(&c, x), scale), out);
 }
 
-Status numeric_sqrt(Ctx *ctx, const Numeric *x, Numeric *out)
+Status numeric_sqrt(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out)
 {
-    if (x->kind == NUMERIC_NEG_INF || (x->kind == NUMERIC_FINITE && x->coefficient < 0))
+    NumericDigits digits;
+
+    if (is_negative(x))
         return error_raise(ctx, E_INVALID_ARGUMENT_FOR_POWER,
                            "cannot take square root of a negative number");
     if (numeric_is_special(x)) {
         *out = *x;
         return OK;
     }
-    int weight = to_base10000(x).weight * 2 + 1;
-    int scale = MIN(clamp_scale(MIN_SIGNIFICANT_DIGITS - weight, x->scale), DIGITS_MAX);
-    /* The root of coefficient * 10^(2 * scale - x's scale) must have at most 38 digits. */
-    int digits = int128_digits(magnitude(x->coefficient));
-    while (scale > 0 && digits + 2 * scale - x->scale > 2 * DIGITS_MAX)
-        scale--;
-    int shift = 2 * scale - x->scale;
-    uint128_t size = magnitude(x->coefficient);
-    /* What is cut here is less than one, and cannot reach the quarter that rounding looks at. */
-    if (shift < 0) {
-        size /= (uint128_t)int128_pow10[-shift];
-        shift = 0;
-    }
-    Wide square = wide_mul(size, (uint128_t)int128_pow10[MIN(shift, DIGITS_MAX)]);
-    if (shift > DIGITS_MAX)
-        square = wide_mul_u128(&square, (uint128_t)int128_pow10[shift - DIGITS_MAX]);
-    uint128_t root = wide_sqrt(&square);
-    /* (root + 1/2)^2 = root * (root + 1) + 1/4 */
-    Wide middle = wide_mul(root, root + 1);
-    int order = wide_compare(&square, &middle);
-    *out = make(false, root + (order > 0), scale);
-    return OK;
+    digits_of(x, &digits);
+    int weight = digits_weight(&digits) * 2 + 1;
+    return numeric_sqrt_to_scale(ctx, scope, x,
+                                 clamp_scale(MIN_SIGNIFICANT_DIGITS - weight, x->scale), out);
 }
 
-Status numeric_exp(Ctx *ctx, const Numeric *x, Numeric *out)
+static Decimal bounded_exp(Calculation *c, Decimal x, int scale)
+{
+    if (fabs(decimal_to_double(x)) >= EXP_ARGUMENT_END)
+        return out_of_reach(c, !x.negative, scale);
+    return decimal_exp(c, x, scale);
+}
+
+Status numeric_exp(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out)
 {
     if (numeric_is_special(x)) {
         *out = x->kind == NUMERIC_NEG_INF ? (Numeric){0} : *x;
         return OK;
     }
-    double weight = numeric_to_double(x) * LOG10_E;
-    if (weight >= DIGITS_MAX + 1)
-        return numeric_overflow(ctx);
-    int scale = clamp_scale(MIN_SIGNIFICANT_DIGITS - (int)MAX(weight, -2000.0), x->scale);
-    if (weight < -DIGITS_MAX - 1) {
-        *out = make(false, 0, DIGITS_MAX);
-        return OK;
-    }
-    Fixed argument = fixed_from_decimal(x->coefficient, x->scale);
-    Fixed result = fixed_exp(&argument);
-    return from_fixed(ctx, &result, scale, out);
+    double weight = fmin(fmax(numeric_to_double(x) * LOG10_E, -2000), 2000);
+    int scale = clamp_scale(MIN_SIGNIFICANT_DIGITS - (int)weight, x->scale);
+    Calculation c = decimal_begin(ctx, scope);
+    return decimal_finish(&c, bounded_exp(&c, decimal_from(&c, x), scale), out);
 }
 
 /* What has no logarithm. */
 static Status check_logarithm(Ctx *ctx, const Numeric *x)
 {
-    if (x->kind == NUMERIC_NEG_INF || (x->kind == NUMERIC_FINITE && x->coefficient < 0))
+    if (is_negative(x))
         return error_raise(ctx, E_INVALID_ARGUMENT_FOR_LOG,
                            "cannot take logarithm of a negative number");
-    if (x->kind == NUMERIC_FINITE && x->coefficient == 0)
+    if (is_zero(x))
         return error_raise(ctx, E_INVALID_ARGUMENT_FOR_LOG, "cannot take logarithm of zero");
     return OK;
 }
 
-Status numeric_ln(Ctx *ctx, const Numeric *x, Numeric *out)
+Status numeric_ln(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out)
 {
     Status st = check_logarithm(ctx, x);
 
@@ -176,13 +129,12 @@ Status numeric_ln(Ctx *ctx, const Numeric *x, Numeric *out)
         *out = *x;
         return OK;
     }
-    Fixed argument = fixed_from_decimal(x->coefficient, x->scale);
-    Fixed result = fixed_ln(&argument);
-    return from_fixed(ctx, &result, clamp_scale(MIN_SIGNIFICANT_DIGITS - ln_weight(x), x->scale),
-                      out);
+    Calculation c = decimal_begin(ctx, scope);
+    int scale = clamp_scale(MIN_SIGNIFICANT_DIGITS - ln_weight(&c, x), x->scale);
+    return decimal_finish(&c, decimal_ln(&c, decimal_from(&c, x), scale), out);
 }
 
-Status numeric_log(Ctx *ctx, const Numeric *base, const Numeric *x, Numeric *out)
+Status numeric_log(Ctx *ctx, Scope *scope, const Numeric *base, const Numeric *x, Numeric *out)
 {
     Status st = OK;
 
@@ -200,28 +152,29 @@ Status numeric_log(Ctx *ctx, const Numeric *base, const Numeric *x, Numeric *out
         *out = *x;
         goto done;
     }
-    Fixed divisor = fixed_from_decimal(base->coefficient, base->scale);
-    Fixed dividend = fixed_from_decimal(x->coefficient, x->scale);
-    divisor = fixed_ln(&divisor);
-    dividend = fixed_ln(&dividend);
-    if (numeric_compare(base, &(Numeric){.coefficient = 1}) == 0)
-        FAIL(ctx, E_DIVISION_BY_ZERO, "division by zero");
-    int scale = clamp_scale(MIN_SIGNIFICANT_DIGITS - (ln_weight(x) - ln_weight(base)),
-                            MAX(base->scale, x->scale));
-    Fixed quotient = fixed_div(&dividend, &divisor);
-    TRY(from_fixed(ctx, &quotient, scale, out));
+    Calculation c = decimal_begin(ctx, scope);
+    int x_weight = ln_weight(&c, x), base_weight = ln_weight(&c, base);
+    int scale =
+        clamp_scale(MIN_SIGNIFICANT_DIGITS - (x_weight - base_weight), MAX(base->scale, x->scale));
+    int digits = scale + x_weight - base_weight + 8;
+    Decimal dividend = decimal_ln(&c, decimal_from(&c, x), MAX(digits - x_weight, 0));
+    Decimal divisor = decimal_ln(&c, decimal_from(&c, base), MAX(digits - base_weight, 0));
+    TRY(decimal_finish(&c, decimal_div(&c, dividend, divisor, scale), out));
 done:
     return st;
 }
 
 static bool is_integer(const Numeric *x)
 {
-    return x->coefficient % int128_pow10[x->scale] == 0;
+    return numeric_trim(*x).scale == 0;
 }
 
 static bool is_odd(const Numeric *x)
 {
-    return x->coefficient / int128_pow10[x->scale] % 2 != 0;
+    NumericDigits digits;
+
+    digits_of(x, &digits);
+    return digits_at(&digits, digits.exponent - 1) % 2 != 0;
 }
 
 /* |base| compared with 1. */
@@ -236,8 +189,8 @@ static int compare_size_with_one(const Numeric *base)
 static Status power_special(Ctx *ctx, const Numeric *base, const Numeric *exponent, Numeric *out)
 {
     const Numeric unit = {.coefficient = 1};
-    bool base_one = base->kind == NUMERIC_FINITE && numeric_compare(base, &unit) == 0;
-    bool exponent_zero = exponent->kind == NUMERIC_FINITE && exponent->coefficient == 0;
+    bool base_one = numeric_compare(base, &unit) == 0;
+    bool exponent_zero = is_zero(exponent);
 
     *out = unit;
     if (base_one || exponent_zero)
@@ -246,9 +199,8 @@ static Status power_special(Ctx *ctx, const Numeric *base, const Numeric *expone
         *out = numeric_special(NUMERIC_NAN);
         return OK;
     }
-    bool base_zero = base->kind == NUMERIC_FINITE && base->coefficient == 0;
-    bool negative_exponent = exponent->kind == NUMERIC_NEG_INF ||
-                             (exponent->kind == NUMERIC_FINITE && exponent->coefficient < 0);
+    bool base_zero = is_zero(base);
+    bool negative_exponent = is_negative(exponent);
     if (base_zero && negative_exponent)
         return error_raise(ctx, E_INVALID_ARGUMENT_FOR_POWER,
                            "zero raised to a negative power is undefined");
@@ -270,85 +222,110 @@ static Status power_special(Ctx *ctx, const Numeric *base, const Numeric *expone
     return OK;
 }
 
-/* log10(|x|), from its first digits. */
-static double decimal_log(const Numeric *x)
+static Decimal power_of_integer(Calculation *c, const Numeric *base, int32_t exponent)
 {
-    Base10000 digits = to_base10000(x);
-    double first = digits.digits[0];
-    int weight = digits.weight * 4;
+    Decimal x = decimal_from(c, base);
+    int scale = clamp_scale(MIN_SIGNIFICANT_DIGITS, base->scale);
+    double weight = decimal_log10(x) * exponent;
 
-    for (int i = 1; i < digits.count && i * 4 < 16; i++) {
-        first = first * 10000 + digits.digits[i];
-        weight -= 4;
-    }
-    return log10(first) + weight;
+    if (weight > NUMERIC_WHOLE_DIGITS_MAX + 1 || weight + 1 < -scale ||
+        (x.count == 0 && exponent != 0))
+        return out_of_reach(c, weight > 0, scale);
+    return decimal_power(c, x, exponent, scale);
 }
 
-/* Scale of the result: a 32-bit integer exponent asks only for the base's. */
-static int power_scale(const Numeric *base, const Numeric *exponent, bool integer)
+/* exp(exponent * ln(|base|)). The scale follows from an estimate with 8 digits of the logarithm. */
+static Decimal power_by_logarithm(Calculation *c, const Numeric *base, const Numeric *exponent)
 {
-    double power = numeric_to_double(exponent);
-
-    if (integer && power >= INT32_MIN && power <= INT32_MAX)
-        return clamp_scale(MIN_SIGNIFICANT_DIGITS, base->scale);
-    double weight = 0;
-    if (base->coefficient != 0) {
-        /* PostgreSQL's estimate has about 8 digits of the logarithm, and so have we. */
-        Numeric size = numeric_abs(*base);
-        double unit = pow(10, MAX(8 - ln_weight(&size), 0));
-        double ln = round(decimal_log(base) / LOG10_E * unit) / unit;
-        double product = ln * power * unit;
-        /* The nudge is for halves that binary fractions miss. */
-        weight = round(product + copysign(1e-6, product)) / unit * LOG10_E;
-    }
-    weight = MAX(MIN(weight, 2000.0), -2000.0);
-    return clamp_scale(MIN_SIGNIFICANT_DIGITS - (int)weight, MAX(base->scale, exponent->scale));
-}
-
-/* base^exponent by exp(exponent * ln(|base|)); base is neither 0 nor 1. */
-static Status power_by_logarithm(Ctx *ctx, const Numeric *base, const Numeric *exponent, int scale,
-                                 Numeric *out)
-{
+    if (is_zero(base))
+        return (Decimal){.scale = MIN_SIGNIFICANT_DIGITS};
     Numeric size = numeric_abs(*base);
-    Fixed ln = fixed_from_decimal(size.coefficient, size.scale);
-    Fixed factor = fixed_from_decimal(exponent->coefficient, exponent->scale);
-
-    ln = fixed_ln(&ln);
-    ln = fixed_mul(&ln, &factor);
-    double estimate = fixed_to_double(&ln);
-    if (estimate > 90)
-        return numeric_overflow(ctx);
-    if (estimate < -95) {
-        *out = make(false, 0, MIN(scale, DIGITS_MAX));
-        return OK;
-    }
-    Fixed result = fixed_exp(&ln);
-    result.negative = base->coefficient < 0 && is_odd(exponent);
-    return from_fixed(ctx, &result, scale, out);
+    Decimal x = decimal_from(c, &size), factor = decimal_from(c, exponent);
+    int extra = 8 - ln_weight(c, &size), ln_scale = MAX(extra, 0);
+    double estimate = decimal_to_double(
+        decimal_round(c, decimal_mul(c, decimal_ln(c, x, ln_scale), factor), ln_scale));
+    if (fabs(estimate) > EXP_ARGUMENT_END + 20)
+        return out_of_reach(c, estimate > 0, RESULT_SCALE_MAX);
+    int weight = (int)(estimate * LOG10_E);
+    int scale = clamp_scale(MIN_SIGNIFICANT_DIGITS - weight, MAX(base->scale, exponent->scale));
+    ln_scale = MAX(MAX(scale + weight, 0) + extra, 0);
+    Decimal result = bounded_exp(
+        c, decimal_round(c, decimal_mul(c, decimal_ln(c, x, ln_scale), factor), ln_scale), scale);
+    result.negative = is_negative(base) && is_odd(exponent);
+    return result;
 }
 
-Status numeric_power(Ctx *ctx, const Numeric *base, const Numeric *exponent, Numeric *out)
+Status numeric_power(Ctx *ctx, Scope *scope, const Numeric *base, const Numeric *exponent,
+                     Numeric *out)
 {
     if (numeric_is_special(base) || numeric_is_special(exponent))
         return power_special(ctx, base, exponent, out);
     bool integer = is_integer(exponent);
-    if (base->coefficient == 0 && exponent->coefficient < 0)
+    if (is_zero(base) && is_negative(exponent))
         return error_raise(ctx, E_INVALID_ARGUMENT_FOR_POWER,
                            "zero raised to a negative power is undefined");
-    if (base->coefficient < 0 && !integer)
+    if (is_negative(base) && !integer)
         return error_raise(ctx, E_INVALID_ARGUMENT_FOR_POWER,
                            "a negative number raised to a non-integer power yields a complex "
                            "result");
-    int scale = power_scale(base, exponent, integer);
-    if (exponent->coefficient == 0 || compare_size_with_one(base) == 0) {
-        bool negative = base->coefficient < 0 && is_odd(exponent);
-        scale = MIN(scale, DIGITS_MAX - 1);
-        *out = make(negative, (uint128_t)int128_pow10[scale], scale);
+    Calculation c = decimal_begin(ctx, scope);
+    int64_t whole;
+    if (integer && numeric_to_int64(exponent, &whole) && whole == (int32_t)whole)
+        return decimal_finish(&c, power_of_integer(&c, base, (int32_t)whole), out);
+    return decimal_finish(&c, power_by_logarithm(&c, base, exponent), out);
+}
+
+Status numeric_gcd(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
+{
+    if (numeric_is_special(a) || numeric_is_special(b)) {
+        *out = numeric_special(NUMERIC_NAN);
         return OK;
     }
-    if (base->coefficient == 0) {
-        *out = make(false, 0, MIN(integer ? scale : MIN_SIGNIFICANT_DIGITS, DIGITS_MAX));
-        return OK;
+    Calculation c = decimal_begin(ctx, scope);
+    Decimal pair[] = {decimal_from(&c, a), decimal_from(&c, b)};
+    for (int step = 1; pair[1].count > 0; step++) {
+        Decimal rest = decimal_mod(&c, pair[0], pair[1]);
+        pair[0] = pair[1];
+        pair[1] = rest;
+        if (step % 16 == 0)
+            decimal_keep_only(&c, pair, 2);
     }
-    return power_by_logarithm(ctx, base, exponent, scale, out);
+    pair[0].negative = false;
+    return decimal_finish(&c, decimal_trunc(&c, pair[0], MAX(a->scale, b->scale)), out);
+}
+
+Status numeric_lcm(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out)
+{
+    Status st = OK;
+    Numeric x;
+
+    TRY(numeric_gcd(ctx, scope, a, b, &x));
+    int scale = x.scale;
+    if (!is_zero(&x))
+        TRY(numeric_div_trunc(ctx, scope, a, &x, &x));
+    TRY(numeric_mul(ctx, scope, &x, b, &x));
+    x = numeric_abs(x);
+    TRY(numeric_trunc(ctx, scope, &x, scale, out));
+done:
+    return st;
+}
+
+static Decimal product_of_range(Calculation *c, int64_t low, int64_t high)
+{
+    int64_t middle = (low + high) / 2;
+
+    if (low >= high)
+        return decimal_from_scaled(c, low, 0);
+    return decimal_mul(c, product_of_range(c, low, middle), product_of_range(c, middle + 1, high));
+}
+
+Status numeric_factorial(Ctx *ctx, Scope *scope, int64_t n, Numeric *out)
+{
+    if (n < 0)
+        return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE,
+                           "factorial of a negative number is undefined");
+    if (n > FACTORIAL_MAX)
+        return numeric_overflow(ctx);
+    Calculation c = decimal_begin(ctx, scope);
+    return decimal_finish(&c, product_of_range(&c, 1, n), out);
 }

@@ -26,9 +26,9 @@ static const NumericCase cases[] = {
 #undef NUMERIC_CASE
 };
 
-typedef Status (*Binary)(Ctx *ctx, const Numeric *a, const Numeric *b, Numeric *out);
-typedef Status (*Unary)(Ctx *ctx, const Numeric *x, Numeric *out);
-typedef Status (*Rounding)(Ctx *ctx, const Numeric *x, int scale, Numeric *out);
+typedef Status (*Binary)(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out);
+typedef Status (*Unary)(Ctx *ctx, Scope *scope, const Numeric *x, Numeric *out);
+typedef Status (*Rounding)(Ctx *ctx, Scope *scope, const Numeric *x, int scale, Numeric *out);
 
 static const struct {
     const char *name;
@@ -46,11 +46,13 @@ static const struct {
     {"trunc", NULL, NULL, numeric_trunc},
 };
 
+static Scope *scope;
+
 static Numeric parse(Ctx *ctx, const char *text)
 {
     Numeric x = {0};
 
-    assert_int_equal(numeric_parse(ctx, str_from(text), &x), OK);
+    assert_int_equal(numeric_parse(ctx, scope, str_from(text), &x), OK);
     return x;
 }
 
@@ -86,11 +88,11 @@ static void run_case(Ctx *ctx, const NumericCase *c, StrBuf *out)
         if (strcmp(operations[i].name, c->op) != 0)
             continue;
         if (operations[i].binary)
-            st = operations[i].binary(ctx, &a, &b, &result);
+            st = operations[i].binary(ctx, scope, &a, &b, &result);
         else if (operations[i].unary)
-            st = operations[i].unary(ctx, &a, &result);
+            st = operations[i].unary(ctx, scope, &a, &result);
         else
-            st = operations[i].rounding(ctx, &a, (int)b.coefficient, &result);
+            st = operations[i].rounding(ctx, scope, &a, (int)b.coefficient, &result);
     }
     if (st == OK)
         numeric_print(out, &result);
@@ -166,36 +168,36 @@ static void test_wide_square_root(void **state)
     }
 }
 
-/* Beyond 38 digits: zeros go, then it is an error; quotients are cut. */
+/* Long calculations end at the range of the type, the memory budget, or a cancellation. */
 static void test_limits(void **state)
 {
     Ctx ctx;
-    StrBuf text;
     Numeric out;
+    _Atomic bool cancel = true;
 
     (void)state;
     ctx_init(&ctx);
-    strbuf_init(&text);
-    Numeric large = parse(&ctx, "99999999999999999999999999999999999999");
-    Numeric one = parse(&ctx, "1");
-    assert_int_equal(numeric_add(&ctx, &large, &one, &out), E_NUMERIC_OUT_OF_RANGE);
+    Numeric large = parse(&ctx, "9e131071");
+    assert_int_equal(numeric_add(&ctx, scope, &large, &large, &out), E_NUMERIC_OUT_OF_RANGE);
     assert_string_equal(ctx.error.message, "value overflows numeric format");
-    assert_non_null(ctx.error.hint);
     error_clear(&ctx);
-    Numeric zeros = parse(&ctx, "2.00000000000000000000");
-    assert_int_equal(numeric_mul(&ctx, &zeros, &zeros, &out), OK);
-    numeric_print(&text, &out);
-    assert_string_equal(strbuf_c(&text), "4.0000000000000000000000000000000000000");
-    Numeric small = parse(&ctx, "0.00000000000000000001");
-    assert_int_equal(numeric_mul(&ctx, &small, &small, &out), E_NUMERIC_OUT_OF_RANGE);
-    error_clear(&ctx);
-    Numeric three = parse(&ctx, "3.00000000000000000000000000");
-    Numeric wide = parse(&ctx, "10000000000000000");
-    assert_int_equal(numeric_div(&ctx, &wide, &three, &out), OK);
-    strbuf_clear(&text);
-    numeric_print(&text, &out);
-    assert_string_equal(strbuf_c(&text), "3333333333333333.3333333333333333333333");
-    strbuf_free(&text);
+    Numeric x = parse(&ctx, "7e300"), y = parse(&ctx, "1.5");
+    for (size_t i = 0; i < ARRAY_COUNT(operations); i++) {
+        Status st = E_OUT_OF_MEMORY;
+        for (size_t budget = 1; st == E_OUT_OF_MEMORY; budget += 1 + budget / 8) {
+            Scope *small = scope_open(scope, "small");
+            scope_set_budget(small, budget);
+            st = operations[i].binary  ? operations[i].binary(&ctx, small, &x, &y, &out)
+                 : operations[i].unary ? operations[i].unary(&ctx, small, &x, &out)
+                                       : operations[i].rounding(&ctx, small, &x, 2, &out);
+            assert_true(budget > 1 || st == E_OUT_OF_MEMORY);
+            error_clear(&ctx);
+            scope_close(small);
+        }
+        assert_int_equal(st, operations[i].unary == numeric_exp ? E_NUMERIC_OUT_OF_RANGE : OK);
+    }
+    ctx.cancel = &cancel;
+    assert_int_equal(numeric_sqrt(&ctx, scope, &large, &out), E_QUERY_CANCELED);
     ctx_free(&ctx);
 }
 
@@ -250,5 +252,8 @@ int main(void)
         cmocka_unit_test(test_scaled_conversions),
     };
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    scope = scope_open(NULL, "test");
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    scope_close(scope);
+    return failed;
 }

@@ -3,10 +3,12 @@
 // Decimals to and from text. A text is scanned once into the places of its digits and its exponent;
 // coefficients are then made at the scale that is wanted, with the short plain forms that tables
 // are made of on a path of their own.
+#include "types/decimal/digits.h"
 #include "types/float.h"
 #include "types/numeric.h"
 
-#define DIGITS_MAX NUMERIC_PRECISION_MAX
+#define DIGITS_MAX   NUMERIC_PRECISION_MAX
+#define EXPONENT_MAX (INT32_MAX / 2)
 
 /* A scanned decimal: its digits are those of `whole` and then of `fraction`. */
 typedef struct DecimalText {
@@ -36,7 +38,7 @@ static Str take_digits(const char **at, const char *end)
     return str_make(start, (size_t)(*at - start));
 }
 
-/* Reads e[+-]digits at *at, if it is there. Exponents beyond +-100000 are as good as that. */
+/* Reads e[+-]digits at *at, if it is there. Exponents beyond +-EXPONENT_MAX are as good as that. */
 static bool take_exponent(const char **at, const char *end, int64_t *out)
 {
     const char *p = *at;
@@ -53,7 +55,7 @@ static bool take_exponent(const char **at, const char *end, int64_t *out)
     if (digits.len == 0)
         return false;
     for (size_t i = 0; i < digits.len; i++)
-        value = MIN(value * 10 + (digits.ptr[i] - '0'), 100000);
+        value = MIN(value * 10 + (digits.ptr[i] - '0'), EXPONENT_MAX);
     *out = negative ? -value : value;
     *at = p;
     return true;
@@ -138,33 +140,53 @@ static bool parse_special(Str text, Numeric *out)
     return false;
 }
 
-Status numeric_parse(Ctx *ctx, Str text, Numeric *out)
+/* The exact value, in the short form if it fits (TYPES-5). */
+static Status to_numeric(Ctx *ctx, Scope *scope, const DecimalText *text, Numeric *out)
+{
+    Status st = OK;
+    int64_t count = (int64_t)(text->whole.len + text->fraction.len);
+    int64_t scale = MAX(count - text->point, 0), first = 0;
+    uint128_t value;
+    void *bytes;
+
+    if (scale > NUMERIC_SCALE_MAX || text->point >= EXPONENT_MAX)
+        return numeric_overflow(ctx);
+    if (scale <= DIGITS_MAX && to_coefficient(text, (int)scale, &value)) {
+        *out = numeric_from_scaled(text->negative ? -(int128_t)value : (int128_t)value, (int)scale);
+        return OK;
+    }
+    while (first < count && digit_at(text, first) == 0)
+        first++;
+    int64_t whole = MAX(text->point - first, 1);
+    if (whole > NUMERIC_WHOLE_DIGITS_MAX)
+        return numeric_overflow(ctx);
+    TRY(scope_alloc_data(ctx, scope, (size_t)(whole + scale + 2), &bytes));
+    char *to = bytes;
+    if (text->negative && first < count)
+        *to++ = '-';
+    for (int64_t at = text->point - whole; at < text->point + scale; at++) {
+        if (at == text->point)
+            *to++ = '.';
+        *to++ = (char)('0' + digit_at(text, at));
+    }
+    *out = (Numeric){.text = strview_make(bytes, (size_t)(to - (char *)bytes)),
+                     .scale = (int32_t)scale,
+                     .kind = NUMERIC_LONG};
+done:
+    return st;
+}
+
+Status numeric_parse(Ctx *ctx, Scope *scope, Str text, Numeric *out)
 {
     DecimalText decimal;
     Str trimmed = str_trim(text);
-    uint128_t value = 0;
 
     if (!scan(trimmed, &decimal)) {
         if (parse_special(trimmed, out))
             return OK;
         return bad_syntax(ctx, text);
     }
-    /* Zeros at the end that do not fit are not shown; digits that do not fit are an error. */
-    int64_t last = (int64_t)(decimal.whole.len + decimal.fraction.len);
-    int64_t scale = last - decimal.point;
-    while (last > 0 && scale > 0 && digit_at(&decimal, last - 1) == 0 &&
-           (scale > DIGITS_MAX || last > DIGITS_MAX)) {
-        last--;
-        scale--;
-    }
-    scale = MAX(scale, 0);
-    if (last == 0)
-        scale = MIN(scale, DIGITS_MAX);
-    if (scale > DIGITS_MAX || !to_coefficient(&decimal, (int)scale, &value))
-        return numeric_overflow(ctx);
-    *out = (Numeric){.coefficient = decimal.negative ? -(int128_t)value : (int128_t)value,
-                     .scale = (int32_t)scale};
-    return OK;
+    return to_numeric(ctx, scope, &decimal, out);
 }
 
 /* [-]digits[.digits] of at most 18 digits with no more than `scale` behind the point. */
@@ -271,6 +293,22 @@ static char *format_u128(char *end, uint128_t value)
     return format_u64(end, (uint64_t)value);
 }
 
+Status numeric_from_int128(Ctx *ctx, Scope *scope, int128_t coefficient, int scale, Numeric *out)
+{
+    char buffer[64], *end = buffer + sizeof buffer;
+    uint128_t size = coefficient < 0 ? -(uint128_t)coefficient : (uint128_t)coefficient;
+
+    if (LIKELY(scale >= 0 && scale <= DIGITS_MAX && size < (uint128_t)int128_pow10[DIGITS_MAX])) {
+        *out = (Numeric){.coefficient = coefficient, .scale = scale};
+        return OK;
+    }
+    const char *start = format_u128(end, size);
+    DecimalText text = {.negative = coefficient < 0,
+                        .whole = str_make(start, (size_t)(end - start)),
+                        .point = end - start - scale};
+    return to_numeric(ctx, scope, &text, out);
+}
+
 size_t int64_format(char *out, int64_t value)
 {
     char buffer[24];
@@ -318,8 +356,21 @@ void numeric_print(StrBuf *out, const Numeric *x)
 
     if (numeric_is_special(x))
         strbuf_append_c(out, names[x->kind]);
+    else if (x->kind == NUMERIC_LONG)
+        strbuf_append_str(out, strview_str(&x->text));
     else
         scaled_print(out, x->coefficient, x->scale);
+}
+
+static double long_to_double(const Numeric *x)
+{
+    NumericDigits digits;
+    double value;
+
+    if (float_parse(strview_str(&x->text), &value) == FLOAT_OK)
+        return value;
+    digits_of(x, &digits);
+    return digits.sign * (digits.exponent > 0 ? __builtin_inf() : 0);
 }
 
 double numeric_to_double(const Numeric *x)
@@ -329,6 +380,7 @@ double numeric_to_double(const Numeric *x)
     uint128_t size = x->coefficient < 0 ? -(uint128_t)x->coefficient : (uint128_t)x->coefficient;
 
     switch (x->kind) {
+    case NUMERIC_LONG: return long_to_double(x);
     case NUMERIC_NAN: return __builtin_nan("");
     case NUMERIC_POS_INF: return __builtin_inf();
     case NUMERIC_NEG_INF: return -__builtin_inf();
@@ -362,20 +414,14 @@ static DecimalText round_float(double value, int digits, FloatDigits *digits_out
                          .point = digits_out->count + digits_out->exponent};
 }
 
-static Status from_rounded(Ctx *ctx, double value, int digits, Numeric *out)
+static Status from_rounded(Ctx *ctx, Scope *scope, double value, int digits, Numeric *out)
 {
     FloatDigits decimal;
-    uint128_t coefficient;
 
     if (special_of_float(value, out))
         return OK;
     DecimalText text = round_float(value, digits, &decimal);
-    int64_t scale = MAX(-decimal.exponent, 0);
-    if (scale > DIGITS_MAX || !to_coefficient(&text, (int)scale, &coefficient))
-        return numeric_overflow(ctx);
-    *out = (Numeric){.coefficient = value < 0 ? -(int128_t)coefficient : (int128_t)coefficient,
-                     .scale = (int32_t)scale};
-    return OK;
+    return to_numeric(ctx, scope, &text, out);
 }
 
 static Status scaled_from_rounded(Ctx *ctx, double value, int digits, SqlType type, int128_t *out)
@@ -389,14 +435,14 @@ static Status scaled_from_rounded(Ctx *ctx, double value, int digits, SqlType ty
     return to_scaled(ctx, &text, type, out);
 }
 
-Status numeric_from_double(Ctx *ctx, double value, Numeric *out)
+Status numeric_from_double(Ctx *ctx, Scope *scope, double value, Numeric *out)
 {
-    return from_rounded(ctx, value, 15, out);
+    return from_rounded(ctx, scope, value, 15, out);
 }
 
-Status numeric_from_float(Ctx *ctx, float value, Numeric *out)
+Status numeric_from_float(Ctx *ctx, Scope *scope, float value, Numeric *out)
 {
-    return from_rounded(ctx, (double)value, 6, out);
+    return from_rounded(ctx, scope, (double)value, 6, out);
 }
 
 Status numeric_scaled_from_double(Ctx *ctx, double value, SqlType type, int128_t *out)

@@ -65,24 +65,9 @@ bool record_next(RecordReader *reader, Datum *out)
     if (header.length < 0)
         return true;
     out->is_null = false;
-    if (type_phys(out->type) == PHYS_STRING)
-        out->string = strview_make(reader->at, (size_t)header.length);
-    else
-        memcpy(out->bytes, reader->at, (size_t)header.length);
+    datum_from_flat_bytes(str_make(reader->at, (size_t)header.length), out);
     reader->at += header.length;
     return true;
-}
-
-/* The value's bytes: a string's own, else as it lies in a vector. */
-static Str field_bytes(const Datum *field)
-{
-    PhysType phys = type_phys(field->type);
-
-    if (field->is_null)
-        return (Str){0};
-    if (phys == PHYS_STRING)
-        return strview_str(&field->string);
-    return (Str){(const char *)field->bytes, phys_size[phys]};
 }
 
 Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, Str names,
@@ -97,7 +82,7 @@ Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, 
     for (uint32_t i = 0; i < count; i++) {
         Datum field = fields[i];
         io_unscale_numeric(&field);
-        bytes += FIELD_HEADER_BYTES + field_bytes(&field).len;
+        bytes += FIELD_HEADER_BYTES + datum_flat_bytes(&field).len;
     }
     if (bytes > BYTES_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "row size exceeds the maximum allowed (%d)",
@@ -111,7 +96,7 @@ Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, 
     for (uint32_t i = 0; i < count; i++) {
         Datum field = fields[i];
         io_unscale_numeric(&field);
-        Str value = field_bytes(&field);
+        Str value = datum_flat_bytes(&field);
         FieldHeader header = {field.type.oid, field.type.typmod,
                               field.is_null ? -1 : (int32_t)value.len};
         memcpy(at, &header, sizeof header);

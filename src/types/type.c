@@ -84,7 +84,7 @@ const TypeInfo *type_by_name(Str name)
 
 PhysType type_phys(SqlType type)
 {
-    if (type.oid == OID_NUMERIC && type.typmod >= 4)
+    if (type_is_scaled(type))
         return type_numeric_precision(type) <= 18 ? PHYS_INT64 : PHYS_INT128;
     const TypeInfo *info = type_info(type.oid);
     ASSERT(info != NULL);
@@ -204,15 +204,6 @@ static Status make_numeric(Ctx *ctx, const int32_t *mods, uint32_t count, int32_
     if (scale < -1000 || scale > 1000)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "NUMERIC scale %d must be between -1000 and 1000",
              scale);
-    int32_t digits = scale < 0 ? mods[0] - scale : MAX(mods[0], scale);
-    if (digits > NUMERIC_PRECISION_MAX) {
-        st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                         "numeric types of more than %d digits are not supported",
-                         NUMERIC_PRECISION_MAX);
-        error_hint(ctx, "Declare at most %d digits, or use double precision.",
-                   NUMERIC_PRECISION_MAX);
-        goto done;
-    }
     *out = type_numeric(mods[0], scale).typmod;
 done:
     return st;

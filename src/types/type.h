@@ -5,9 +5,8 @@
 //   - oid, xid, cid and reg* are PHYS_INT64 (0 .. 2^32-1), so that comparison is the plain one;
 //   - char(n) is held without its trailing blanks; output pads it to n (so typmods are derived for
 //     expressions too, as far as they are known);
-//   - numeric(p,s): p <= 18 is PHYS_INT64, p <= 38 PHYS_INT128, both scaled by 10^s; numeric
-//   without
-//     a typmod is PHYS_NUMERIC, which carries its own scale. The binder derives (p,s) for
+//   - numeric(p,s): p <= 18 is PHYS_INT64, p <= 38 PHYS_INT128, both scaled by 10^s; any other
+//     numeric is PHYS_NUMERIC, which carries its own scale. The binder derives (p,s) for
 //     expressions so that arithmetic stays on scaled integers; clients see typmod -1 for those.
 //   - bit and varbit are PHYS_STRING holding their digits, 0 and 1, whose order is the bits' own;
 //   - arrays are PHYS_STRING holding the form of types/array.h; boolean is one byte.
@@ -119,6 +118,7 @@ typedef enum TypeOid {
     OID_ANYENUM = 3500,
 } TypeOid;
 
+/* Digits of a scaled integer, and of a Numeric's coefficient. */
 #define NUMERIC_PRECISION_MAX 38
 
 typedef struct TypeInfo {
@@ -176,6 +176,15 @@ static inline int type_numeric_scale(SqlType type)
     return (((type.typmod - 4) & 0x7ff) ^ 1024) - 1024;
 }
 
+/* True for a numeric(p,s) that is held as a scaled integer. */
+static inline bool type_is_scaled(SqlType type)
+{
+    if (type.oid != OID_NUMERIC || type.typmod < 4)
+        return false;
+    int precision = type_numeric_precision(type), scale = type_numeric_scale(type);
+    return (scale < 0 ? precision - scale : MAX(precision, scale)) <= NUMERIC_PRECISION_MAX;
+}
+
 static inline bool type_equal(SqlType a, SqlType b)
 {
     return a.oid == b.oid && a.typmod == b.typmod;
@@ -185,7 +194,7 @@ static inline bool type_equal(SqlType a, SqlType b)
 #define TYPE_LENGTH_MAX 10485760
 
 /* The typmod for the modifiers written after a type: numeric(12,2) -> {12, 2}; interval's first is
-   its field mask. As PostgreSQL's errors; E_FEATURE_NOT_SUPPORTED beyond 38 digits. */
+   its field mask. As PostgreSQL's errors. */
 Status type_make_typmod(Ctx *ctx, Oid oid, const int32_t *mods, uint32_t count, int32_t *out);
 
 /* "character varying(10)", "numeric(12,2)", "timestamp(3) without time zone", "integer[]". */

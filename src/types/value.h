@@ -86,14 +86,20 @@ typedef enum NumericKind {
     NUMERIC_FINITE,
     NUMERIC_NAN,
     NUMERIC_POS_INF,
-    NUMERIC_NEG_INF
+    NUMERIC_NEG_INF,
+    NUMERIC_LONG /* finite, with more than 38 digits or a scale above 38 */
 } NumericKind;
 
-/* coefficient * 10^-scale, at most 38 digits; `scale` is what is displayed (1.50 has 2). */
+/* coefficient * 10^-scale, at most 38 digits; `scale` is what is displayed (1.50 has 2). A value
+   that does not fit is NUMERIC_LONG: a view of its text, owned as a string's bytes are (TYPES-5).
+ */
 typedef struct Numeric {
-    __int128 coefficient;
-    int32_t scale; /* 0 .. 38 (NUMERIC_PRECISION_MAX) */
-    int32_t kind;  /* NumericKind */
+    union {
+        __int128 coefficient;
+        StrView text;
+    };
+    int32_t scale;
+    int32_t kind; /* NumericKind */
     int64_t padding;
 } Numeric;
 static_assert(sizeof(Numeric) == 32, "a numeric is four words");

@@ -163,31 +163,43 @@ static void gather_validity(const Vector *v, uint32_t rows, uint64_t *out)
         out[row >> 6] |= (uint64_t)bitmap_get(v->validity, vector_index(v, row)) << (row & 63);
 }
 
-/* Moves the strings' bytes into `scope`; views of NULL rows become empty. */
-static Status deepen(Ctx *ctx, Scope *scope, Vector *v, uint32_t rows)
+Status value_own(Ctx *ctx, Scope *scope, PhysType phys, void *value)
 {
     Status st = OK;
-    StrView *views = v->values;
-    size_t bytes = 0;
+    StrView *view = value_payload(phys, value);
+    void *bytes;
+
+    if (view) {
+        TRY(scope_alloc_data(ctx, scope, view->len, &bytes));
+        view->ptr = memcpy(bytes, view->ptr, view->len);
+    }
+done:
+    return st;
+}
+
+Status vector_own(Ctx *ctx, Scope *scope, Vector *v, uint32_t first, uint32_t rows)
+{
+    Status st = OK;
+    PhysType phys = v->phys;
+    size_t size = phys_size[phys], bytes = 0;
+    char *values = v->values;
     void *at;
 
-    for (uint32_t row = 0; row < rows; row++) {
-        if (views[row].len <= STRVIEW_INLINE_MAX)
-            continue;
+    for (uint32_t row = first; phys_has_payload(phys) && row < first + rows; row++) {
         if (v->validity && !bitmap_get(v->validity, row))
-            views[row] = (StrView){0};
-        else
-            bytes += views[row].len;
+            memset(values + row * size, 0, size);
+        const StrView *view = value_payload(phys, values + row * size);
+        bytes += view ? view->len : 0;
     }
     if (bytes == 0)
         goto done;
     TRY(scope_alloc_data(ctx, scope, bytes, &at));
-    for (uint32_t row = 0; row < rows; row++) {
-        if (views[row].len <= STRVIEW_INLINE_MAX)
+    for (uint32_t row = first; row < first + rows; row++) {
+        StrView *view = value_payload(phys, values + row * size);
+        if (view == NULL)
             continue;
-        memcpy(at, views[row].ptr, views[row].len);
-        views[row].ptr = at;
-        at = (char *)at + views[row].len;
+        view->ptr = memcpy(at, view->ptr, view->len);
+        at = (char *)at + view->len;
     }
 done:
     return st;
@@ -207,8 +219,8 @@ Status vector_copy_flat(Ctx *ctx, Scope *scope, const Vector *v, uint32_t rows, 
         out->validity = validity;
         gather_validity(v, rows, out->validity);
     }
-    if (deep && v->phys == PHYS_STRING)
-        TRY(deepen(ctx, scope, out, rows));
+    if (deep)
+        TRY(vector_own(ctx, scope, out, 0, rows));
 done:
     return st;
 }

@@ -72,6 +72,37 @@ static inline bool vector_is_null(const Vector *v, uint32_t row)
 /* The values array of a flat vector, to be written. */
 #define vector_flat(v, T) ((T *)(v)->values)
 
+/* True if values of this form can point to bytes outside their vector. */
+static inline bool phys_has_payload(PhysType phys)
+{
+    return phys == PHYS_STRING || phys == PHYS_NUMERIC;
+}
+
+/* The view of a value's out-of-line bytes, NULL if it has none. Whoever keeps a value copies these
+   bytes and sets the view's `ptr` (TYPES-5). REQUIRES: the value is not NULL. */
+static inline StrView *value_payload(PhysType phys, const void *value)
+{
+    bool has = phys == PHYS_STRING
+                   ? ((const StrView *)value)->len > STRVIEW_INLINE_MAX
+                   : phys == PHYS_NUMERIC && ((const Numeric *)value)->kind == NUMERIC_LONG;
+
+    return has ? (StrView *)value : NULL;
+}
+
+/* The same for any row of a vector. */
+static inline StrView *vector_payload(const Vector *v, uint32_t row)
+{
+    if (!phys_has_payload(v->phys) || vector_is_null(v, row))
+        return NULL;
+    return value_payload(v->phys, (const char *)v->values +
+                                      (size_t)vector_index(v, row) * phys_size[v->phys]);
+}
+
+/* Copies the out-of-line bytes of a value, if any, into `scope`. REQUIRES: it is not NULL. */
+Status value_own(Ctx *ctx, Scope *scope, PhysType phys, void *value);
+/* The same for rows [first, first + rows) of a flat vector; NULL rows lose their pointers. */
+Status vector_own(Ctx *ctx, Scope *scope, Vector *v, uint32_t first, uint32_t rows);
+
 /* A flat vector with room for `rows` values, no NULLs yet (validity NULL). */
 void vector_init_flat(Vector *out, Scope *scope, SqlType type, uint32_t rows);
 /* Gives a flat vector a validity bitmap of all-valid bits if it has none; returns it. */

@@ -77,7 +77,6 @@ static void test_typmods(void **state)
         {OID_NUMERIC, 1, {0}, 0, "NUMERIC precision 0 must be between 1 and 1000"},
         {OID_NUMERIC, 2, {3, 1001}, 0, "NUMERIC scale 1001 must be between -1000 and 1000"},
         {OID_NUMERIC, 3, {1, 2, 3}, 0, "invalid NUMERIC type modifier"},
-        {OID_NUMERIC, 1, {39}, 0, "numeric types of more than 38 digits are not supported"},
         {OID_VARCHAR, 1, {10}, 14, NULL},
         {OID_VARCHAR, 1, {0}, 0, "length for type varchar must be at least 1"},
         {OID_BPCHAR, 1, {0}, 0, "length for type char must be at least 1"},

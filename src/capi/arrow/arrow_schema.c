@@ -40,7 +40,7 @@ ArrowForm arrow_form(SqlType type, char *format)
             return forms[i].form;
         }
     }
-    if (type.oid == OID_NUMERIC && type.typmod >= 0) {
+    if (type_is_scaled(type)) {
         snprintf(format, ARROW_FORMAT_MAX, "d:%d,%d", type_numeric_precision(type),
                  type_numeric_scale(type));
         return ARROW_DECIMAL;

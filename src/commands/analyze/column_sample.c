@@ -119,7 +119,7 @@ static int by_value(const void *a, const void *b)
 
 static bool is_long(const Datum *value)
 {
-    return type_phys(value->type) == PHYS_STRING && value->string.len > VALUE_BYTES_MAX;
+    return datum_payload(value) && value->string.len > VALUE_BYTES_MAX;
 }
 
 static void find_runs(const ColumnSample *sample, Scope *scope, uint32_t kept, Runs *out)

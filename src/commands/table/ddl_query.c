@@ -324,9 +324,11 @@ static Status run_index_build(Ddl *d, const Table *table, const Index *index, bo
     build.exprs = scope_new_array(d->scope, Expr *, index->columns_count);
     for (uint32_t i = 0; i < index->columns_count; i++) {
         const IndexColumn *column = &index->columns[i];
+        /* A numeric key keeps the form that was derived when the index was created. */
+        SqlType type =
+            column->key.type.oid == OID_NUMERIC ? column->key.type : sql_type(OID_INVALID);
         if (column->column == UINT32_MAX)
-            TRY(ddl_bind_stored(d, table, column->expr_sql, sql_type(OID_INVALID),
-                                &build.exprs[i]));
+            TRY(ddl_bind_stored(d, table, column->expr_sql, type, &build.exprs[i]));
     }
     if (index->predicate_sql.len)
         TRY(ddl_bind_stored(d, table, index->predicate_sql, sql_type(OID_BOOL), &build.predicate));

@@ -27,7 +27,7 @@ void eval_result_flat(Worker *worker, Eval *eval, uint32_t rows)
         out->phys = (uint8_t)phys;
     }
     if (eval->call.may_narrow)
-        out->phys = PHYS_INT128;
+        out->phys = (uint8_t)type_phys(eval->expr->type);
     out->type = eval->expr->type;
     out->form = VECTOR_FLAT;
     out->values = eval->values;
@@ -302,7 +302,7 @@ done:
 
 void eval_may_narrow(Eval *eval)
 {
-    eval->call.may_narrow = eval->fn == run_func && type_phys(eval->expr->type) == PHYS_INT128;
+    eval->call.may_narrow = eval->fn == run_func && eval->expr->type.oid == OID_NUMERIC;
 }
 
 Status eval_init_func(Worker *worker, Eval *eval)

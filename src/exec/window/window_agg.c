@@ -69,7 +69,8 @@ Status window_agg_begin(Run *run, WindowAgg *agg)
     Status st = OK;
     const WindowItem *item = agg->item;
 
-    agg->call = (AggCall){.ctx = run->worker->ctx,
+    agg->call = (AggCall){.states_are_copied = true,
+                          .ctx = run->worker->ctx,
                           .scope = run->scope,
                           .agg = item->agg,
                           .arg_types = item->arg_types,

@@ -121,7 +121,8 @@ static Status move_key(Run *run, const RangeSearch *search, uint32_t row, Bound 
         break;
     case OID_NUMERIC:
         key = decimal_at(search->keys, row);
-        TRY((minus ? numeric_sub : numeric_add)(ctx, &key, &offset->numeric, &out->decimal));
+        TRY((minus ? numeric_sub : numeric_add)(ctx, run->worker->batch, &key, &offset->numeric,
+                                                &out->decimal));
         break;
     case OID_INTERVAL:
         interval = offset->interval;

@@ -82,8 +82,8 @@ static Expr *bound_value(Optimiser *o, Expr *expr, SqlType key)
     if (key.oid == OID_NUMERIC) {
         if (type_equal(from, key))
             return expr;
-        if (from.oid == OID_NUMERIC && key.typmod < 0)
-            return cast_to(o, expr, key);
+        if (from.oid == OID_NUMERIC && !type_is_scaled(key))
+            return cast_to(o, expr, sql_type(OID_NUMERIC));
         return expr->kind == EXPR_CONST ? exact_constant(o, expr, key) : NULL;
     }
     if (from.oid == key.oid)

@@ -41,11 +41,7 @@ static uint64_t datum_signature(const Datum *datum)
 {
     if (datum->is_null)
         return 2;
-    if (type_phys(datum->type) == PHYS_STRING) {
-        Str text = strview_str(&datum->string);
-        return hash_memory(text.ptr, text.len);
-    }
-    return hash_memory(datum->bytes, phys_size[type_phys(datum->type)]);
+    return hash_str(datum_flat_bytes(datum));
 }
 
 static uint64_t expr_signature(const Block *b, const Expr *expr)

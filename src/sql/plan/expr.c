@@ -143,10 +143,7 @@ static bool datum_same(const Datum *a, const Datum *b)
         return false;
     if (a->is_null)
         return true;
-    PhysType phys = type_phys(a->type);
-    if (phys == PHYS_STRING)
-        return strview_equal(&a->string, &b->string);
-    return memcmp(a->bytes, b->bytes, phys_size[phys]) == 0;
+    return str_equal(datum_flat_bytes(a), datum_flat_bytes(b));
 }
 
 static bool agg_same(const Expr *a, const Expr *b)

@@ -132,6 +132,8 @@ static Status make_plain(Ctx *ctx, Scope *scope, const Vector *v, Chunk *out)
             memcpy((char *)values + row * size,
                    (const char *)v->values + vector_index(v, row) * size, size);
     }
+    Vector copy = {.phys = v->phys, .values = values, .validity = (uint64_t *)out->validity};
+    TRY(vector_own(ctx, scope, &copy, 0, out->rows_count));
     out->form = CHUNK_PLAIN;
     out->values = values;
 done:

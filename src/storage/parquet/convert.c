@@ -8,6 +8,7 @@
 #include "storage/parquet/bits.h"
 #include "types/array.h"
 #include "types/datetime.h"
+#include "types/decimal/decimal.h"
 
 #include <math.h>
 
@@ -149,15 +150,46 @@ static bool read_big_endian(const uint8_t *bytes, size_t width, int128_t *out)
     return true;
 }
 
+static Str decimal_bytes(const Leaf *leaf, const void *from, uint32_t at)
+{
+    if (leaf->physical == PHYSICAL_BYTES)
+        return strview_str(&((const StrView *)from)[at]);
+    return str_make((const char *)from + (size_t)at * leaf->width, leaf->width);
+}
+
+/* Decimals of more than 38 digits. */
+static Status read_long_decimals(Ctx *ctx, Scope *scope, const Leaf *leaf, const void *from,
+                                 uint32_t count, Numeric *out)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < count; i++) {
+        Str bytes = decimal_bytes(leaf, from, i);
+        if (bytes.len > (size_t)leaf->precision)
+            return numeric_overflow(ctx);
+        Calculation c = decimal_begin(ctx, scope);
+        Decimal value = {0}, radix = decimal_from_scaled(&c, 256, 0);
+        for (size_t k = 0; k < bytes.len; k++) {
+            int byte = k == 0 ? (int8_t)bytes.ptr[k] : (uint8_t)bytes.ptr[k];
+            value =
+                decimal_add(&c, decimal_mul(&c, radix, value), decimal_from_scaled(&c, byte, 0));
+        }
+        value.scale = leaf->scale;
+        TRY(decimal_finish(&c, value, &out[i]));
+    }
+done:
+    return st;
+}
+
 static bool read_decimals(const Leaf *leaf, const void *from, uint32_t count, void *out)
 {
     bool narrow = type_phys(leaf->type) == PHYS_INT64;
 
+    if (!type_is_scaled(leaf->type))
+        return false;
     for (uint32_t i = 0; i < count; i++) {
         int128_t value;
-        Str bytes = str_make((const char *)from + (size_t)i * leaf->width, leaf->width);
-        if (leaf->physical == PHYSICAL_BYTES)
-            bytes = strview_str(&((const StrView *)from)[i]);
+        Str bytes = decimal_bytes(leaf, from, i);
         if (!read_big_endian((const uint8_t *)bytes.ptr, bytes.len, &value))
             return false;
         if (!narrow)
@@ -242,6 +274,8 @@ Status values_convert(Ctx *ctx, Scope *scope, const Leaf *leaf, const void *from
     case FORM_ARRAY: return check_arrays(ctx, from, count, out);
     default: break;
     }
+    if (leaf->form == FORM_DECIMAL && !type_is_scaled(leaf->type))
+        return read_long_decimals(ctx, scope, leaf, from, count, out);
     if (read_simple(leaf, from, count, out))
         return OK;
     char *name = type_format(scope, leaf->type);

@@ -28,8 +28,8 @@ static bool read_decimal(Leaf *leaf, ValueForm form)
 {
     if (leaf->precision < 1 || leaf->scale < 0 || leaf->scale > leaf->precision)
         return refuse(leaf, "a decimal whose precision and scale make no sense");
-    if (leaf->precision > NUMERIC_PRECISION_MAX)
-        return refuse(leaf, "a decimal of more than 38 digits");
+    if (leaf->precision > (form == FORM_DECIMAL ? 1000 : NUMERIC_PRECISION_MAX))
+        return refuse(leaf, "a decimal of too many digits");
     if (leaf->physical == PHYSICAL_INT64 && leaf->precision > 18)
         return refuse(leaf, "a decimal that cannot lie in its integers");
     leaf->type = type_numeric(leaf->precision, leaf->scale);

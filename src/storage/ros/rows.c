@@ -202,7 +202,7 @@ Status ros_rows_read(Ctx *ctx, Scope *scope, const FileRows *from, uint32_t colu
     if (!chunk)
         return read_pages(ctx, scope, from, column, buffer, out);
     chunk_gather(chunk, from->rows, from->count, buffer, out);
-    if (chunk->phys == PHYS_STRING) /* the views point into it */
+    if (phys_has_payload(chunk->phys)) /* the views point into it */
         scope_defer(scope, unpin, (void *)chunk);
     else
         column_cache_unpin(chunk);

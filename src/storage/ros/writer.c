@@ -157,6 +157,8 @@ static uint32_t fitting_rows(RosWriter *writer, const Batch *batch, uint32_t fir
             if (v->phys == PHYS_STRING && !vector_is_null(v, first + row))
                 writer->string_bytes +=
                     ((const StrView *)v->values)[vector_index(v, first + row)].len;
+            else if (vector_payload(v, first + row))
+                writer->string_bytes += vector_payload(v, first + row)->len;
         }
         if (writer->string_bytes > GROUP_STRING_BYTES)
             return row + 1;

@@ -16,7 +16,7 @@ static const SqlType plain = {OID_NUMERIC, -1};
 
 SqlType numeric_type_of(const Numeric *value)
 {
-    if (numeric_is_special(value) || value->scale < 0)
+    if (value->kind != NUMERIC_FINITE || value->scale < 0)
         return plain;
     int128_t x = value->coefficient;
     int digits = int128_digits(x < 0 ? -(uint128_t)x : (uint128_t)x);

@@ -42,9 +42,9 @@ static bool datum_number(const Datum *datum, double *out)
     case PHYS_FLOAT32: *out = datum->float32; break;
     case PHYS_FLOAT64: *out = datum->float64; break;
     case PHYS_NUMERIC:
-        if (datum->numeric.kind != NUMERIC_FINITE)
+        if (!isfinite(numeric_to_double(&datum->numeric)))
             return false;
-        *out = (double)datum->numeric.coefficient * pow(10, -datum->numeric.scale);
+        *out = numeric_to_double(&datum->numeric);
         return true;
     default: return false;
     }
