@@ -14,6 +14,9 @@
 
 /* PostgreSQL's track_activity_query_size. */
 #define QUERY_BYTES_MAX 1023u
+/* How long DROP DATABASE waits for sessions that are disconnecting, and how often it checks. */
+#define VACATE_WAIT_NS  INT64_C(5000000000)
+#define VACATE_POLL_NS  2000000
 
 typedef enum ActivityState {
     STATE_IDLE,
@@ -328,4 +331,54 @@ Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate)
     return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
                        "must be a member of the role whose %s or member of pg_signal_backend",
                        terminate ? "process is being terminated" : "query is being canceled");
+}
+
+typedef ARRAY(int32_t) PidList;
+
+static void list_sessions(Session *asks, Oid database, PidList *out)
+{
+    ActivityList *list = asks->node->activity;
+
+    out->count = 0;
+    mutex_lock(&list->mutex);
+    for (const Activity *at = list->first; at; at = at->next) {
+        if (at->session->database == database)
+            array_push(asks->request.scope, out, at->session->info.backend_pid);
+    }
+    mutex_unlock(&list->mutex);
+}
+
+Status activity_vacate_database(void *arg, const Object *database, bool force)
+{
+    Status st = OK;
+    Session *session = arg;
+    Ctx *ctx = &session->ctx;
+    const NodeControl *control = &session->node->control;
+    int64_t deadline_ns = clock_mono_ns() + VACATE_WAIT_NS;
+    PidList pids = {0};
+    Event never;
+
+    event_init(&never);
+    exec_pool_wait_begin(session->node->pool);
+    list_sessions(session, database->oid, &pids);
+    for (uint32_t i = 0; force && i < pids.count; i++)
+        TRY(activity_may_stop(ctx, session, pids.data[i], true));
+    for (uint32_t i = 0; force && control->stop && i < pids.count; i++)
+        control->stop(control->arg, pids.data[i], true);
+    while (pids.count && clock_mono_ns() < deadline_ns) {
+        TRY(ctx_check_cancel(ctx));
+        event_wait_until(&never, clock_mono_ns() + VACATE_POLL_NS);
+        list_sessions(session, database->oid, &pids);
+    }
+    if (pids.count == 0)
+        goto done;
+    st = error_raise(ctx, E_OBJECT_IN_USE, "database \"%.*s\" is being accessed by other users",
+                     (int)database->name.len, database->name.ptr);
+    error_detail(ctx,
+                 pids.count == 1 ? "There is %u other session using the database."
+                                 : "There are %u other sessions using the database.",
+                 pids.count);
+done:
+    exec_pool_wait_end(session->node->pool);
+    return st;
 }

@@ -6,6 +6,7 @@
 #define DBASPOT_API_ACTIVITY_H
 
 #include "catalog/catalog.h"
+#include "catalog/object.h"
 #include "os/thread.h"
 
 /* 2000-01-01, where timestamps begin, in microseconds since 1970. */
@@ -38,5 +39,7 @@ Status activity_write_running(Session *asks, void *writer);
 /* Whether the session may end another's statement, or all of it: members of its role may, but only
    superusers a superuser's. OK if there is no such session. */
 Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate);
+/* DdlHooks.vacate_database. */
+Status activity_vacate_database(void *session, const Object *database, bool force);
 
 #endif

@@ -478,8 +478,8 @@ static Status finish_statement(Session *session, bool last, bool *waits)
     Request *request = &session->request;
 
     *waits = request->committing;
-    if (last && session->txn && session->block != BLOCK_EXPLICIT &&
-        session->block != BLOCK_FAILED) {
+    if (last && (session->txn || session->block == BLOCK_IMPLICIT) &&
+        session->block != BLOCK_EXPLICIT && session->block != BLOCK_FAILED) {
         TRY(session_txn_commit(session, waits));
         request->committing = *waits;
     }
@@ -572,8 +572,6 @@ static SessionStep step_query(Session *session, bool on_pool)
         if (!last && session->block == BLOCK_NONE)
             session->block = BLOCK_IMPLICIT;
     }
-    if (session->block == BLOCK_IMPLICIT)
-        session_txn_abort(session); /* nothing was left to commit */
     return STEP_DONE;
 }
 

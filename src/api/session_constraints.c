@@ -70,6 +70,7 @@ static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, u
     *out = made;
 done:
     session->role = role;
+    session->search_path_stale = true; /* it may have been resolved for the superuser */
     return st;
 }
 

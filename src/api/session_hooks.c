@@ -52,12 +52,12 @@ static Status check_sequence(const Session *session, Ctx *ctx, const Sequence *s
 static void remember_value(Session *session, Oid oid, int64_t value)
 {
     mutex_lock(&session->sequence_mutex);
-    int64_t *slot = u64map_get(session->sequence_values, oid);
+    Datum *slot = u64map_get(session->sequence_values, oid);
     if (slot == NULL) {
-        slot = scope_new(session->scope, int64_t);
+        slot = scope_new(session->scope, Datum);
         u64map_put(session->sequence_values, oid, slot);
     }
-    *slot = value;
+    *slot = (Datum){.int64 = value};
     session->last_sequence = oid;
     mutex_unlock(&session->sequence_mutex);
 }
@@ -82,11 +82,12 @@ static Status current_value(Session *session, Ctx *ctx, Oid oid, const Sequence 
                             int64_t *out)
 {
     mutex_lock(&session->sequence_mutex);
-    const int64_t *slot = u64map_get(session->sequence_values, oid);
-    if (slot)
-        *out = *slot;
+    const Datum *slot = u64map_get(session->sequence_values, oid);
+    bool defined = slot && !slot->is_null;
+    if (defined)
+        *out = slot->int64;
     mutex_unlock(&session->sequence_mutex);
-    if (slot)
+    if (defined)
         return OK;
     return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                        "currval of sequence \"%.*s\" is not yet defined in this session",
@@ -114,6 +115,8 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
 
     TRY(find_sequence(session, ctx, oid, &sequence));
     TRY(check_sequence(session, ctx, sequence, ACL_UPDATE));
+    if (session->read_only || (session->txn && txn_read_only(session->txn)))
+        FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute setval() in a read-only transaction");
     TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));
     if (is_called)
         remember_value(session, oid, value);
@@ -130,7 +133,7 @@ static Status hook_last_value(void *arg, Ctx *ctx, int64_t *out)
     if (sequence == NULL)
         return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                            "lastval is not yet defined in this session");
-    return current_value(session, ctx, session->last_sequence, (const Sequence *)sequence, out);
+    return hook_sequence_current(session, ctx, session->last_sequence, out);
 }
 
 static Status hook_setting_get(void *arg, Ctx *ctx, Scope *scope, Str name, bool missing_ok,
@@ -302,6 +305,7 @@ static Status input_name(Session *session, Ctx *ctx, Oid type, Str text, int64_t
     TRY(ident_parse_name(ctx, scope, text, &name));
     *out = -1;
     if (type == OID_REGCLASS) {
+        TRY(session_check_schema(session, ctx, &name));
         TRY(input_class(session, ctx, &name, out));
     } else if (type == OID_REGNAMESPACE) {
         const Schema *schema = catalog_schema(session->catalog, name.name);

@@ -8,6 +8,7 @@
 #include "api/node_int.h"
 #include "api/result_store.h"
 #include "api/session_locks.h"
+#include "api/session_role.h"
 #include "base/map.h"
 #include "exec/ddl/ddl.h"
 #include "os/thread.h"
@@ -35,7 +36,8 @@ typedef struct Prepared {
     bool point_known;         /* it has been looked whether it does */
     /* The transaction that has the plan's table locks, and since which txn_releases. */
     uint64_t locked_txn, locked_at;
-    bool from_sql; /* PREPARE: EXECUTE finds it */
+    uint64_t plan_epoch; /* the session's when the plan was made */
+    bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;
     uint64_t text_hash; /* of the statement, 0: not needed yet */
 } Prepared;
@@ -153,6 +155,7 @@ struct Session {
     Oid session_role;   /* SET SESSION AUTHORIZATION's */
     Oid login_role;     /* who has proved to be who */
     char user[NAME_BYTES_MAX + 1], session_user[NAME_BYTES_MAX + 1]; /* info's */
+    RoleState role_state;
     Oid *search_path;
     uint32_t search_path_count;
     uint64_t search_path_version;
@@ -160,6 +163,7 @@ struct Session {
     bool search_path_stale;           /* or the role: names may mean other things */
     Oid planned_role;                 /* whom the prepared statements' plans are for */
     PlannerSettings planner_settings; /* … and how they were made */
+    uint64_t plan_epoch;              /* advances when one of these or the search path changes */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */
@@ -252,10 +256,7 @@ bool session_utility_is_quick(AstKind kind);
 Status session_check_no_block(Session *session, const AstNode *ast);
 Status session_set(Session *session, Str name, Str value, bool local);
 void session_apply_settings(Session *session);
-/* A role the session may become; E_INVALID_PARAMETER_VALUE, E_INSUFFICIENT_PRIVILEGE. */
-Status session_check_role(Session *session, SettingId id, Str name);
-/* The names in the settings become the session's roles. */
-void session_apply_role(Session *session);
+void session_reset_settings(Session *session); /* RESET ALL */
 /* What RESET goes back to. */
 const Settings *session_initial_settings(const Session *session);
 Status session_set_modes(Session *session, const AstSet *ast);
@@ -290,7 +291,6 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer);
 RunAnswer session_copy(Session *session, Run *run);
 RunAnswer session_copy_continue(Session *session, Run *run);
 void session_copy_free(Run *run);
-
 /* session_hooks.c */
 extern const SessionHooks session_hooks;
 

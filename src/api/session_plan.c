@@ -89,9 +89,6 @@ void session_check_names(Session *session)
 {
     Oid path[SEARCH_PATH_MAX];
     uint32_t count = session->search_path_count;
-    uint32_t at = 0;
-    Str name;
-    void *prepared;
 
     if (count)
         memcpy(path, session->search_path, count * sizeof *path);
@@ -104,8 +101,7 @@ void session_check_names(Session *session)
         return;
     session->planned_role = session->role;
     session->planner_settings = settings;
-    while (strmap_next(session->prepared, &at, &name, &prepared))
-        ((Prepared *)prepared)->plan.catalog_version = 0;
+    session->plan_epoch++;
 }
 
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count)
@@ -204,4 +200,15 @@ const Object *session_find_relation(Session *session, const AstName *name)
     for (uint32_t i = 0; object == NULL && i < env.search_path_count; i++)
         object = catalog_relation(session->catalog, env.search_path[i], name->name);
     return object;
+}
+
+Status session_check_schema(Session *session, Ctx *ctx, const AstName *name)
+{
+    const Schema *schema = name->schema.len ? catalog_schema(session->catalog, name->schema) : NULL;
+
+    if (schema == NULL ||
+        (acl_privileges(session->catalog, session->role, &schema->object) & ACL_USAGE))
+        return OK;
+    return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
+                       (int)name->schema.len, name->schema.ptr);
 }

@@ -71,6 +71,7 @@ static Status plan_prepared(Session *session, Prepared *prepared)
     catalog_refresh(session->catalog);
     TRY(session_plan(session, prepared->statement->body, prepared->text, &prepared->params,
                      &prepared->params_count, &prepared->plan));
+    prepared->plan_epoch = session->plan_epoch;
     /* The types live with the plan: keep them when it is made anew. */
     SqlType *params = scope_new_array(prepared->scope, SqlType, MAX(prepared->params_count, 1));
     for (uint32_t i = 0; i < prepared->params_count; i++)

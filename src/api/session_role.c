@@ -6,12 +6,35 @@
 
 #include "catalog/acl.h"
 
+static void pin_name(Session *session, StrMap *names, Str name, Oid role)
+{
+    Oid *slot = strmap_get(names, name);
+
+    if (slot == NULL) {
+        slot = scope_new(session->scope, Oid);
+        strmap_put(names, str_copy(session->scope, name), slot);
+    }
+    *slot = role;
+}
+
+static Oid pinned_role(const StrMap *names, Str name, Oid otherwise)
+{
+    const Oid *slot = strmap_get(names, name);
+
+    return slot ? *slot : otherwise;
+}
+
 Status session_check_role(Session *session, SettingId id, Str name)
 {
     Status st = OK;
     Ctx *ctx = &session->ctx;
+    RoleState *state = &session->role_state;
     const Role *role;
 
+    if (state->restricted)
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE,
+             "cannot set parameter \"%s\" within security-restricted operation",
+             setting_info(id)->name);
     if (id == SETTING_ROLE && str_is(name, "none"))
         return OK;
     role = catalog_role(session->catalog, name);
@@ -25,6 +48,8 @@ Status session_check_role(Session *session, SettingId id, Str name)
     if (id == SETTING_SESSION_AUTHORIZATION && role->object.oid != session->login_role &&
         !acl_is_superuser(session->catalog, session->login_role))
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to set session authorization");
+    pin_name(session, id == SETTING_ROLE ? state->roles : state->session_roles, name,
+             role->object.oid);
 done:
     return st;
 }
@@ -39,25 +64,39 @@ static Str keep_name(char *to, Str name)
 
 void session_apply_role(Session *session)
 {
+    RoleState *state = &session->role_state;
     Str user = settings_string(session->settings, SETTING_SESSION_AUTHORIZATION);
     Str name = settings_string(session->settings, SETTING_ROLE);
-    const Role *role;
 
-    if (str_is(name, "none"))
-        name = user;
-    if (session->info.user.ptr == NULL) { /* the session opens: its roles are known */
-        session->info.user = keep_name(session->user, user);
-        session->info.session_user = keep_name(session->session_user, user);
+    if (state->restricted)
         return;
+    if (state->roles == NULL) { /* the session opens */
+        state->roles = strmap_new(session->scope);
+        state->session_roles = strmap_new(session->scope);
     }
-    if (str_equal(user, session->info.session_user) && str_equal(name, session->info.user))
-        return;
-    role = catalog_role(session->catalog, user);
-    if (role) /* else it has been dropped: its oid stays, and has no privileges */
-        session->session_role = role->object.oid;
+    session->session_role = pinned_role(state->session_roles, user, session->login_role);
+    session->role = session->info.role = pinned_role(state->roles, name, session->session_role);
     session->info.session_user = keep_name(session->session_user, user);
-    role = catalog_role(session->catalog, name);
-    if (role)
-        session->role = role->object.oid;
-    session->info.user = keep_name(session->user, name);
+    session->info.user = keep_name(session->user, str_is(name, "none") ? user : name);
+}
+
+Status session_run_as(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg)
+{
+    Session *session = arg;
+    const Object *object = catalog_by_oid(session->catalog, role);
+    Settings *settings = settings_copy(session->settings);
+    Settings *after = session->settings_after ? settings_copy(session->settings_after) : NULL;
+
+    ASSERT(!session->role_state.restricted);
+    session->role_state.restricted = true;
+    session->role = session->info.role = role;
+    session->info.user = keep_name(session->user, object ? object->name : STR(""));
+    Status st = fn(fn_arg);
+    session->role_state.restricted = false;
+    settings_free(session->settings);
+    settings_free(session->settings_after);
+    session->settings = settings;
+    session->settings_after = after;
+    session_apply_settings(session);
+    return st;
 }

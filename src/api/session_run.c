@@ -79,6 +79,7 @@ static Status plan_again(Session *session, Prepared *prepared)
     }
     session_plan_free(&prepared->plan);
     prepared->plan = plan;
+    prepared->plan_epoch = session->plan_epoch;
     prepared->point_known = false;
     prepared->locked_txn = 0;
 done:
@@ -105,7 +106,8 @@ static Status take_plan(Session *session, Run *run)
     }
     if (session->search_path_stale)
         session_check_names(session);
-    if (prepared->plan.scope && prepared->plan.catalog_version == catalog_version(session->catalog))
+    if (prepared->plan.scope && prepared->plan_epoch == session->plan_epoch &&
+        prepared->plan.catalog_version == catalog_version(session->catalog))
         goto done;
     TRY(plan_again(session, prepared));
 done:

@@ -145,7 +145,7 @@ static void report(Session *session, SettingId id)
 /* Inside a transaction: remember what to go back to, also at the innermost savepoint. */
 static void remember(Session *session, bool local)
 {
-    bool in_transaction = session->block != BLOCK_NONE;
+    bool in_transaction = session->block != BLOCK_NONE || session->txn;
     Savepoint *savepoint = session->savepoints;
 
     if (!in_transaction)
@@ -302,7 +302,7 @@ Status session_set(Session *session, Str name, Str value, bool local)
              setting_info(id)->context == SETTING_CONTEXT_NODE ? " without restarting the server"
              : setting_info(id)->context == SETTING_CONTEXT_RELOAD ? " now"
                                                                    : "");
-    if (local && session->block == BLOCK_NONE) {
+    if (local && session->block == BLOCK_NONE && session->txn == NULL) {
         session_notice(session, NOTICE_WARNING, "25P01",
                        "SET LOCAL can only be used in transaction blocks");
         goto done;
@@ -319,6 +319,8 @@ Status session_set(Session *session, Str name, Str value, bool local)
         TRY(settings_set(&session->ctx, session->settings_after, id, value));
     if (id == SETTING_SESSION_AUTHORIZATION)
         TRY(settings_set(&session->ctx, session->settings, SETTING_ROLE, STR("none")));
+    if (id == SETTING_SESSION_AUTHORIZATION && !local && session->settings_after)
+        TRY(settings_set(&session->ctx, session->settings_after, SETTING_ROLE, STR("none")));
     TRY(set_transaction_setting(session, id));
     if (id == SETTING_READ_TIMESTAMP && session->txn)
         TRY(session_past_begin(session));
@@ -326,6 +328,30 @@ Status session_set(Session *session, Str name, Str value, bool local)
     report(session, id);
 done:
     return st;
+}
+
+static void reset_all(Settings *settings, const Settings *initial)
+{
+    Str name, value;
+
+    for (SettingId id = 0; id < SETTINGS_COUNT; id++) {
+        if (setting_info(id)->context == SETTING_CONTEXT_SESSION && id != SETTING_ROLE &&
+            id != SETTING_SESSION_AUTHORIZATION)
+            settings_reset(settings, initial, id);
+    }
+    for (uint32_t i = 0; settings_custom_at(settings, i, &name, &value); i++) {
+        value = settings_custom(initial, name);
+        settings_set_custom(settings, name, value.ptr ? value : STR(""));
+    }
+}
+
+void session_reset_settings(Session *session)
+{
+    remember(session, false);
+    reset_all(session->settings, session_initial_settings(session));
+    if (session->settings_after)
+        reset_all(session->settings_after, session_initial_settings(session));
+    session_apply_settings(session);
 }
 
 static const char *isolation_name(Isolation isolation)

@@ -57,9 +57,12 @@ Status session_check_no_block(Session *session, const AstNode *ast)
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
+    static const DdlHooks hooks = {session_run_as, activity_vacate_database};
+
     session_bind_env(session, bind, NULL, 0);
     bind->text = text;
     *out = (DdlEnv){.bind = bind,
+                    .hooks = &hooks,
                     .storage = session->node->storage,
                     .source = text,
                     .notice = ddl_notice,
@@ -103,6 +106,8 @@ static const Object *find_relation(Session *session, const AstName *name)
 {
     const Object *object = session_find_relation(session, name);
 
+    if (session_check_schema(session, &session->ctx, name) != OK)
+        return NULL;
     if (object == NULL)
         error_raise(&session->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",
                     (int)name->name.len, name->name.ptr);
@@ -137,7 +142,7 @@ static Status lock_statement(Session *session, const AstLock *ast)
         const Object *object =
             find_relation(session, &((const AstTableRef *)ast->tables.items[i])->name);
         if (object == NULL)
-            return E_UNDEFINED_TABLE;
+            return session->ctx.error.status;
         TRY(check_lock(session, object, (TableLock)ast->mode));
         TRY(txn_lock_table(&session->ctx, session->txn, object->oid, (TableLock)ast->mode,
                            ast->nowait, &verdict));
@@ -178,7 +183,7 @@ static Status collect_tables(Session *session, const AstVacuum *ast, TableList *
         const AstVacuumTable *item = (const AstVacuumTable *)ast->tables.items[i];
         const Object *object = find_relation(session, &item->table->name);
         if (object == NULL)
-            return E_UNDEFINED_TABLE;
+            return session->ctx.error.status;
         if (object->kind == OBJECT_TABLE)
             collect_table(list, object);
         else
@@ -274,18 +279,15 @@ static Status set_statement(Session *session, const AstSet *ast)
         return session_set(session, ast->name, text, ast->local);
     case AST_SET_DEFAULT:
     case AST_SET_RESET:
-        if (id == SETTINGS_COUNT)
-            return session_set(session, ast->name, STR(""), ast->local);
+        if (id == SETTINGS_COUNT) {
+            text = settings_custom(session_initial_settings(session), ast->name);
+            return session_set(session, ast->name, text.ptr ? text : STR(""), ast->local);
+        }
         return session_set(session, ast->name,
                            settings_show(session_initial_settings(session), scope, id), ast->local);
     case AST_SET_RESET_ALL:
-        for (int i = 0; i < SETTINGS_COUNT; i++) {
-            if (setting_info((SettingId)i)->context == SETTING_CONTEXT_SESSION &&
-                i != SETTING_ROLE && i != SETTING_SESSION_AUTHORIZATION)
-                settings_reset(session->settings, session_initial_settings(session), (SettingId)i);
-        }
-        session_apply_settings(session);
-        return OK;
+        session_reset_settings(session);
+        return session_txn_ensure(session); /* its end applies the default transaction modes */
     case AST_SET_TRANSACTION:
     case AST_SET_SESSION_CHARACTERISTICS: return session_set_modes(session, ast);
     case AST_SET_CURRENT:
@@ -340,6 +342,16 @@ static void forget_prepared(Session *session)
     }
 }
 
+static void forget_sequences(Session *session)
+{
+    uint64_t oid;
+    void *value;
+
+    for (uint32_t at = 0; u64map_next(session->sequence_values, &at, &oid, &value);)
+        ((Datum *)value)->is_null = true;
+    session->last_sequence = 0;
+}
+
 static Status discard(Session *session, const AstDiscard *ast)
 {
     Status st = OK;
@@ -350,6 +362,8 @@ static Status discard(Session *session, const AstDiscard *ast)
         TRY(session_txn_ensure(session));
         TRY(session_temp_drop(session));
     }
+    if (ast->target == AST_DISCARD_ALL || ast->target == AST_DISCARD_SEQUENCES)
+        forget_sequences(session);
     if (ast->target != AST_DISCARD_ALL)
         return OK;
     TRY(session_close_cursor(session, &(AstClose){0}));
@@ -443,6 +457,8 @@ RunAnswer session_utility(Session *session, Run *run, bool on_pool)
     }
     if (!on_pool && !session_utility_is_quick(ast->kind))
         return RUN_POOL;
+    if (run->phase == RUN_PREPARE)
+        catalog_refresh(session->catalog); /* privileges may have been revoked */
     if (ast->kind == AST_COPY)
         return session_copy(session, run);
     return session_answer(session, utility(session, run));

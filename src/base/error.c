@@ -27,6 +27,7 @@ void ctx_init(Ctx *ctx)
 {
     Error *error = &ctx->error;
 
+    ctx->work_left = 0;
     error->status = OK;
     error->message = error->detail = error->hint = error->where = NULL;
     error->schema_name = error->table_name = error->column_name = error->constraint_name = NULL;
@@ -151,4 +152,13 @@ Status ctx_check_cancel(Ctx *ctx)
     if (ctx->cancel == NULL || !atomic_load_explicit(ctx->cancel, memory_order_relaxed))
         return OK;
     return error_raise(ctx, E_QUERY_CANCELED, "canceling statement due to user request");
+}
+
+Status ctx_charge(Ctx *ctx, uint64_t units)
+{
+    if (ctx->work_left && units >= ctx->work_left)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "work limit exceeded");
+    if (ctx->work_left)
+        ctx->work_left -= units;
+    return ctx_check_cancel(ctx);
 }

@@ -39,6 +39,7 @@ typedef struct Error {
 typedef struct Ctx {
     Error error;
     _Atomic bool *cancel; /* set by another thread to stop the statement; may be NULL */
+    uint64_t work_left;   /* see ctx_charge; 0: no limit */
 } Ctx;
 
 void ctx_init(Ctx *ctx);
@@ -68,6 +69,9 @@ const char *error_condition(Status status);
 
 /* E_QUERY_CANCELED if the statement was asked to stop. Call it once a batch. */
 Status ctx_check_cancel(Ctx *ctx);
+/* For loops that can run much longer than a scan of their input: checks for cancellation, and
+ * counts `units` (about one per byte processed) against work_left, failing with 54000 beyond it. */
+Status ctx_charge(Ctx *ctx, uint64_t units);
 
 /* The line to jump to is `done:`, the variable is `st`. */
 #define TRY(call)               \

@@ -8,11 +8,14 @@
 #if defined(__SSE2__)
 #include <immintrin.h>
 
+/* Longer needles could make the search below quadratic; memmem is linear. */
+#define PIECE_BYTES_MAX 256
+
 const char *str_find(Str text, Str piece)
 {
     size_t last = piece.len - 1;
 
-    if (piece.len < 2 || text.len < last + 16)
+    if (piece.len < 2 || piece.len > PIECE_BYTES_MAX || text.len < last + 16)
         return piece.len > text.len ? NULL : memmem(text.ptr, text.len, piece.ptr, piece.len);
     const __m128i first_byte = _mm_set1_epi8(piece.ptr[0]);
     const __m128i last_byte = _mm_set1_epi8(piece.ptr[last]);

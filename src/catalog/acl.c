@@ -141,6 +141,13 @@ uint32_t acl_privileges(const Catalog *catalog, Oid role, const Object *object)
     return collect(catalog, role, object, false);
 }
 
+bool acl_session_may_read(const Catalog *catalog, const Object *relation)
+{
+    const SessionInfo *session = catalog ? catalog_session(catalog) : NULL;
+
+    return session == NULL || (acl_privileges(catalog, session->role, relation) & ACL_SELECT);
+}
+
 uint32_t acl_grantable(const Catalog *catalog, Oid role, const Object *object)
 {
     if (acl_has_role(catalog, role, object->owner))

@@ -37,6 +37,8 @@ const char *acl_name(uint32_t privilege);
 const AclItem *acl_items(const Object *object, AclItem defaults[ACL_DEFAULTS_MAX], uint32_t *count);
 /* What the role may do, by itself, as a member of others, and as anybody. Superusers: all. */
 uint32_t acl_privileges(const Catalog *catalog, Oid role, const Object *object);
+/* Whether the current role of the catalog handle's session may see the relation's values. */
+bool acl_session_may_read(const Catalog *catalog, const Object *relation);
 /* What the role may grant: owners all. */
 uint32_t acl_grantable(const Catalog *catalog, Oid role, const Object *object);
 

@@ -63,6 +63,8 @@ struct TempCatalog {
 };
 
 struct Catalog {
+    CatalogGuard guard;
+    void *guard_arg;
     CatalogManager *manager;
     Scope *scope;
     CatalogVersion *base;
@@ -880,9 +882,18 @@ static Status put_table_index(Ctx *ctx, Catalog *catalog, Oid table_oid, Oid ind
     return put_changed(ctx, catalog, &copy.object);
 }
 
+void catalog_set_guard(Catalog *catalog, CatalogGuard guard, void *arg)
+{
+    catalog->guard = guard;
+    catalog->guard_arg = arg;
+}
+
 Status catalog_put(Ctx *ctx, Catalog *catalog, const Object *object)
 {
     Status st = OK;
+
+    if (catalog->guard)
+        TRY(catalog->guard(catalog->guard_arg, catalog_by_oid(catalog, object->oid), object));
 
     TRY(put_changed(ctx, catalog, object));
     if (object->kind == OBJECT_INDEX) {
@@ -916,6 +927,8 @@ Status catalog_remove(Ctx *ctx, Catalog *catalog, Oid oid)
     const Object *object = catalog_by_oid(catalog, oid);
 
     ASSERT(object != NULL);
+    if (catalog->guard)
+        TRY(catalog->guard(catalog->guard_arg, object, NULL));
     if (object->kind == OBJECT_INDEX)
         TRY(put_table_index(ctx, catalog, ((const Index *)object)->table, oid, NULL));
     if (catalog_is_temp(catalog, object)) {

@@ -2,6 +2,7 @@
 //
 // What ANALYZE knows, as pg_stats shows it: values are printed as arrays of their type. Called for
 // system_views.c; any thread that may read the catalog handle.
+#include "catalog/acl.h"
 #include "catalog/statistics.h"
 #include "catalog/view_int.h"
 #include "types/io.h"
@@ -53,6 +54,8 @@ static bool write_table_stats(void *arg, const Object *object)
     const Table *table = (const Table *)object;
     const Object *schema = catalog_by_oid(walk->catalog, object->schema);
 
+    if (!acl_session_may_read(walk->catalog, object))
+        return true;
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
         const ColumnStatistics *s = statistics_column(table->statistics, column->id);

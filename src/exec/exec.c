@@ -123,6 +123,8 @@ Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const
     Query *query = query_new(ctx, own, parts ? hide_writes(own, env) : env, NULL, NULL);
     ResultStage *result = scope_new(own, ResultStage);
 
+    if (!statement->authorized)
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the statement was not authorized");
     if (env->work_mem && !env->temp_dir)
         scope_set_budget(own, MAX(env->work_mem * QUERY_WORK_MEMS, QUERY_BYTES_MIN));
     result->sink = sink;

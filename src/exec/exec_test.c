@@ -72,7 +72,7 @@ static Status run_in(Fixture *f, Txn *txn, const Snapshot *snapshot, Plan *plan,
     Status st = OK;
     ExecEnv env = env_of(f, txn, snapshot);
     ExecSink sink = {collect, f};
-    PlannedStatement statement = {.plan = plan};
+    PlannedStatement statement = {.plan = plan, .authorized = true};
 
     strbuf_clear(&f->rows);
     TRY(plan_resolve(&f->ctx, f->scope, plan, NULL));

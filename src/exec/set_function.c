@@ -180,7 +180,8 @@ typedef struct SetState {
     const Vector **values;
     Batch *parts; /* by output column: the set's rows at hand */
     Vector *out;
-    Scope *scope; /* of one input row */
+    Scope *scope;  /* of one input row */
+    Scope *output; /* of one output batch */
 } SetState;
 
 static bool is_set(const Expr *expr)
@@ -202,6 +203,7 @@ static Status sets_open(Worker *worker, Stage *stage, void **out)
     state->parts = scope_new_array(worker->scope, Batch, count + 1);
     state->out = scope_new_array(worker->scope, Vector, count + 1);
     state->scope = scope_open(worker->scope, "sets");
+    state->output = scope_open(worker->scope, "set output");
     for (uint32_t i = 0; i < count; i++) {
         const Expr *expr = plan->project_set.exprs.data[i];
         if (is_set(expr))
@@ -236,6 +238,17 @@ static void pad_part(Scope *scope, const Batch *part, SqlType type, uint32_t row
     }
 }
 
+/* Later stages allocate in `scope`, so that memory does not grow with the length of a set. */
+static Status emit(Worker *worker, Stage *stage, const Batch *out, Scope *scope)
+{
+    Scope *input = worker->batch;
+
+    worker->batch = scope;
+    Status st = stage_emit(worker, stage, out);
+    worker->batch = input;
+    return st;
+}
+
 /* All rows that one input row makes. Cursors fill whole batches, so their parts stay in step. */
 static Status expand_row(Worker *worker, Stage *stage, SetState *state, const Batch *in,
                          uint32_t row)
@@ -252,7 +265,8 @@ static Status expand_row(Worker *worker, Stage *stage, SetState *state, const Ba
         Datum datum = datum_from_vector(state->values[i], row);
         datum_to_vector(&datum, state->scope, &state->out[i]);
     }
-    for (;;) {
+    while (!pipeline_stops(worker->pipeline)) {
+        scope_reset(state->output);
         rows = 0;
         for (uint32_t i = 0; i < count; i++) {
             if (state->cursors[i] == NULL)
@@ -264,11 +278,11 @@ static Status expand_row(Worker *worker, Stage *stage, SetState *state, const Ba
             break;
         for (uint32_t i = 0; i < count; i++) {
             if (state->cursors[i])
-                pad_part(state->scope, &state->parts[i], plan->columns[i].type, rows,
+                pad_part(state->output, &state->parts[i], plan->columns[i].type, rows,
                          &state->out[i]);
         }
         Batch out = {rows, count, state->out};
-        TRY(stage_push(worker, stage->next, &out));
+        TRY(emit(worker, stage, &out, state->output));
     }
 done:
     scope_reset(state->scope);

@@ -329,6 +329,7 @@ static Status fill_shape(FuncCall *call, const Vector *const *args, uint32_t row
     }
     if (*elements == 0)
         *shape = (ArrayShape){0};
+    TRY(ctx_charge(call->ctx, (uint64_t)*elements * sizeof(Datum)));
 done:
     return st;
 }
@@ -431,23 +432,27 @@ static bool has_element(const ArrayView *view, const Datum *wanted)
 }
 
 /* All (or any) of `part`'s elements are in `whole`; a NULL is in nothing. */
-static bool covers(const ArrayView *whole, const ArrayView *part, bool all)
+static Status covers(Ctx *ctx, const ArrayView *whole, const ArrayView *part, bool all,
+                     uint8_t *out)
 {
-    for (uint32_t k = 0; k < part->count; k++) {
+    Status st = OK;
+
+    *out = all;
+    for (uint32_t k = 0; k < part->count && *out == all; k++) {
         Datum element = array_get(part, k);
-        bool found = !element.is_null && has_element(whole, &element);
-        if (found != all)
-            return found;
+        TRY(ctx_charge(ctx, (uint64_t)whole->count * sizeof element));
+        *out = !element.is_null && has_element(whole, &element);
     }
-    return all;
+done:
+    return st;
 }
 
-#define CONTAINMENT(name, whole, part, all)                                \
-    KERNEL_ROWS(name, {                                                    \
-        ArrayView views[2];                                                \
-        view_argument(args, 0, i, &views[0]);                              \
-        view_argument(args, 1, i, &views[1]);                              \
-        KERNEL_RESULT(uint8_t) = covers(&views[whole], &views[part], all); \
+#define CONTAINMENT(name, whole, part, all)                                                \
+    KERNEL_TRY_ROWS(name, {                                                                \
+        ArrayView views[2];                                                                \
+        view_argument(args, 0, i, &views[0]);                                              \
+        view_argument(args, 1, i, &views[1]);                                              \
+        TRY(covers(call->ctx, &views[whole], &views[part], all, &KERNEL_RESULT(uint8_t))); \
     })
 
 CONTAINMENT(func_arraycontains, 0, 1, true)

@@ -301,6 +301,7 @@ static Status format_one(FuncCall *call, const Vector *const *args, uint32_t row
         TRY(take_argument(call, spec.width_argument, last, &argument));
         TRY(width_of_argument(call, args[argument], row, &spec));
     }
+    TRY(ctx_charge(call->ctx, (uint64_t)spec.width));
     TRY(take_argument(call, spec.argument, last, &argument));
     TRY(append_formatted(call, buf, &spec, args[argument], row));
 done:

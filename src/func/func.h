@@ -37,6 +37,13 @@ typedef SqlType (*FuncDerive)(const SqlType *args, uint32_t args_count);
 /* The same where it depends on a constant first argument, a text. */
 typedef SqlType (*FuncDeriveNamed)(Str name);
 
+/* How a function's running time grows. Only linear work may run on an event loop. */
+typedef enum FuncGrowth {
+    GROWTH_LINEAR,    /* with the size of the arguments */
+    GROWTH_PRODUCT,   /* with the size of the first argument times that of the others */
+    GROWTH_UNBOUNDED, /* with the arguments' values */
+} FuncGrowth;
+
 typedef struct FuncInfo {
     Oid oid; /* PostgreSQL's where it has one */
     const char *name;
@@ -50,6 +57,7 @@ typedef struct FuncInfo {
     FuncDerive derive; /* NULL: result with typmod -1 */
     FuncDeriveNamed derive_named;
     Volatility volatility;
+    FuncGrowth growth;
     bool strict;
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     uint16_t cost;     /* relative to an integer comparison = 1 */
@@ -61,6 +69,7 @@ typedef struct FuncInfo {
 
 struct SessionInfo {
     Str user;         /* current_user */
+    Oid role;         /* its oid */
     Str session_user; /* who logged in, or SET SESSION AUTHORIZATION */
     Str database;
     Str schema;      /* current_schema(), empty if none */

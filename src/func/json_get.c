@@ -141,10 +141,16 @@ COMPARE(func_jsonb_le, <=)
 COMPARE(func_jsonb_gt, >)
 COMPARE(func_jsonb_ge, >=)
 
-KERNEL_ROWS(func_jsonb_contains,
-            KERNEL_RESULT(uint8_t) = jsonb_contains(KERNEL_STR(0), KERNEL_STR(1));)
-KERNEL_ROWS(func_jsonb_contained,
-            KERNEL_RESULT(uint8_t) = jsonb_contains(KERNEL_STR(1), KERNEL_STR(0));)
+KERNEL_ROWS(func_jsonb_contains, {
+    KERNEL_RESULT(uint8_t) = jsonb_contains(call->ctx, KERNEL_STR(0), KERNEL_STR(1));
+    if (call->ctx->error.status != OK)
+        return call->ctx->error.status;
+})
+KERNEL_ROWS(func_jsonb_contained, {
+    KERNEL_RESULT(uint8_t) = jsonb_contains(call->ctx, KERNEL_STR(1), KERNEL_STR(0));
+    if (call->ctx->error.status != OK)
+        return call->ctx->error.status;
+})
 
 /* A key of the object, or a string of the array; a string is an array of one. */
 static bool has_key(Str value, Str key)

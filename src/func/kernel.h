@@ -117,6 +117,14 @@ static inline bool kernel_row_valid(const Vector *out, uint32_t row)
         return OK;                            \
     }
 
+/* Inside a kernel: ctx_charge, returning its error. */
+#define KERNEL_CHARGE(units)                             \
+    do {                                                 \
+        Status charged = ctx_charge(call->ctx, (units)); \
+        if (UNLIKELY(charged != OK))                     \
+            return charged;                              \
+    } while (0)
+
 #define KERNEL_ARG(T, k) (((const T *)args[k]->values)[vector_index(args[k], i)])
 #define KERNEL_STR(k)    (strview_str(&KERNEL_ARG(StrView, k)))
 #define KERNEL_RESULT(T) (((T *)out->values)[i])

@@ -8,6 +8,9 @@
 #include "base/find.h"
 #include "types/unicode.h"
 
+/* Backtracking over no more of the pattern keeps matching linear. */
+#define RETRY_BYTES_FREE 8
+
 typedef enum LikeShape { LIKE_CHAIN, LIKE_GENERAL } LikeShape;
 
 /* A chain: pieces[0] anchored at the start unless open_start, the last at the end unless open_end.
@@ -131,6 +134,8 @@ static Status general_matches(Ctx *ctx, Str text, Str pattern, bool *out)
         }
         if (retry_p == SIZE_MAX || retry_t >= text.len)
             return OK;
+        if (p - retry_p > RETRY_BYTES_FREE && ctx_charge(ctx, p - retry_p) != OK)
+            return ctx->error.status;
         retry_t = step(text, retry_t);
         t = retry_t;
         p = retry_p;

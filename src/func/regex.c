@@ -1,47 +1,67 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The PCRE2 adapter; see regex.h. JIT does the searching, the interpreter takes over where its
-// stack is too small, the DFA matcher finds the end where Perl's order of alternatives might differ
-// from PostgreSQL's. Limits on work and memory turn runaway patterns into errors.
+// The PCRE2 adapter; see regex.h. JIT does the searching within a small budget; beyond it, and for
+// patterns that PCRE2 refuses, the NFA takes over. Back references need backtracking, which a
+// callout before each item keeps cancellable.
 #include "func/regex.h"
 
+#include "base/map.h"
 #include "base/memory.h"
+#include "func/regex_nfa.h"
+#include "os/clock.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-#define MATCH_LIMIT     20000000u
-#define HEAP_LIMIT_KIB  65536u
-#define WORKSPACE_FIRST 512u
-#define WORKSPACE_MAX   (1u << 20)
+#define HEAP_LIMIT_KIB          65536u
+#define PATTERN_BYTES_MAX       (1u << 20)
+/* PCRE2's match limit applies to each start position, and a step may scan the whole text. Longer
+ * texts than this are therefore searched with a callout at each start, which watches the time. */
+#define SHORT_TEXT_BYTES        512u
+#define MATCH_LIMIT_MAX         4000u
+#define MATCH_LIMIT_TIMES_BYTES 100000000u
+#define SEARCH_GRACE_NS         1000000
+#define SEARCH_NS_PER_BYTE      50
+#define CALLOUTS_PER_CLOCK      8u
+#define CALLOUT_WORK            16u
+
+enum { CALLOUT_START = 1, CALLOUT_END = 2 };
 
 struct Regex {
     pcre2_general_context *general;
     pcre2_compile_context *compile;
     pcre2_match_context *context;
-    pcre2_code *code;
+    pcre2_code *code;    /* NULL: the NFA does everything */
+    pcre2_code *watched; /* with callouts; compiled on first use */
     pcre2_match_data *match;
     Scope *scope;
-    int *workspace; /* of the DFA matcher */
-    uint32_t workspace_ints;
-    uint32_t groups;
-    bool jit;
-    bool check_end; /* the end must be asked of the DFA matcher */
-    bool prefers_short;
+    RegexTranslation translation;
     RegexSpan *spans;
-    Str pattern;           /* PCRE2's; kept if parts of it will be asked for */
-    uint32_t options;      /* it was compiled with */
-    const RegexNode *root; /* NULL: PCRE2's groups are PostgreSQL's */
-    struct PartCode *parts;
+    Str pattern;      /* PCRE2's */
+    uint32_t options; /* it was compiled with */
+    RegexNfa *nfa;
+    StrMap *atoms;  /* by their text */
     Scope *scratch; /* of one search */
 };
 
-/* A part of the pattern, compiled by itself. */
-typedef struct PartCode {
-    struct PartCode *next;
-    RegexPart part;
+struct RegexAtom {
+    Regex *regex;
     pcre2_code *code;
-} PartCode;
+    bool constraint;
+    int8_t ascii[128]; /* 1 matches, -1 does not, 0 not tried */
+};
+
+/* One search, as its callouts see it. */
+typedef struct Search {
+    Ctx *ctx;
+    Regex *regex;
+    Str text;
+    size_t start;
+    bool wants_spans;
+    bool by_nfa;
+    uint32_t callouts;
+    int64_t started_ns;
+} Search;
 
 static void *allocate(size_t bytes, UNUSED void *arg)
 {
@@ -57,8 +77,7 @@ static void close_regex(void *arg)
 {
     Regex *regex = arg;
 
-    for (PartCode *at = regex->parts; at; at = at->next)
-        pcre2_code_free(at->code);
+    pcre2_code_free(regex->watched);
     pcre2_match_data_free(regex->match);
     pcre2_match_context_free(regex->context);
     pcre2_compile_context_free(regex->compile);
@@ -94,54 +113,71 @@ static Status open_contexts(Ctx *ctx, Regex *regex)
     if (regex->context == NULL)
         return no_memory(ctx);
     pcre2_set_newline(regex->compile, PCRE2_NEWLINE_LF);
-    pcre2_set_match_limit(regex->context, MATCH_LIMIT);
     pcre2_set_heap_limit(regex->context, HEAP_LIMIT_KIB);
     return OK;
 }
 
-static Status compile(Ctx *ctx, Regex *regex, Str pattern, const RegexTranslation *translation)
+static pcre2_code *compile(Regex *regex, Str pattern, uint32_t options, int *error)
+{
+    PCRE2_SIZE offset = 0;
+
+    return pcre2_compile((PCRE2_SPTR)(pattern.ptr ? pattern.ptr : ""), pattern.len,
+                         regex->options | options, error, &offset, regex->compile);
+}
+
+/* NULL if PCRE2 or its JIT compiler refuses the pattern. */
+static pcre2_code *compile_jit(Regex *regex, Str pattern)
 {
     int error = 0;
-    PCRE2_SIZE offset = 0;
-    uint32_t options =
-        PCRE2_UTF | PCRE2_UCP | PCRE2_NO_UTF_CHECK | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C;
+    pcre2_code *code = compile(regex, pattern, 0, &error);
 
-    if (translation->flags.ignore_case)
-        options |= PCRE2_CASELESS;
-    if (translation->ambiguous && translation->prefers_short)
-        options |= PCRE2_NO_AUTO_POSSESS;
-    regex->options = options;
-    regex->code = pcre2_compile((PCRE2_SPTR)(pattern.ptr ? pattern.ptr : ""), pattern.len, options,
-                                &error, &offset, regex->compile);
-    if (regex->code == NULL)
-        return refused(ctx, error);
-    regex->jit = pcre2_jit_compile(regex->code, PCRE2_JIT_COMPLETE) == 0;
-    regex->match = pcre2_match_data_create_from_pattern(regex->code, regex->general);
-    return regex->match ? OK : no_memory(ctx);
+    if (code && pcre2_jit_compile(code, PCRE2_JIT_COMPLETE) == 0)
+        return code;
+    pcre2_code_free(code);
+    return NULL;
+}
+
+static Status compile_backtracking(Ctx *ctx, Regex *regex)
+{
+    int error = 0;
+    const char *pattern = scope_printf(regex->scope, "(?:%.*s)(?C%d)", (int)regex->pattern.len,
+                                       regex->pattern.ptr, CALLOUT_END);
+
+    regex->watched =
+        compile(regex, str_from(pattern), PCRE2_AUTO_CALLOUT | PCRE2_NO_AUTO_POSSESS, &error);
+    return regex->watched ? OK : refused(ctx, error);
 }
 
 Status regex_compile(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, Regex **out)
 {
     Status st = OK;
-    RegexTranslation translation;
     Regex *regex = scope_new(scope, Regex);
+    RegexTranslation *translation = &regex->translation;
     StrBuf text;
 
     strbuf_init(&text);
     regex->scope = scope;
     scope_defer(scope, close_regex, regex);
-    TRY(regex_translate(ctx, scope, pattern, flags, &text, &translation));
+    if (pattern.len > PATTERN_BYTES_MAX)
+        TRY(refused(ctx, PCRE2_ERROR_PATTERN_TOO_LARGE));
+    TRY(ctx_charge(ctx, pattern.len * sizeof(RegexNode)));
+    TRY(regex_translate(ctx, scope, pattern, flags, &text, translation));
     TRY(open_contexts(ctx, regex));
-    TRY(compile(ctx, regex, strbuf_str(&text), &translation));
-    regex->groups = translation.groups;
-    regex->prefers_short = translation.prefers_short;
-    regex->check_end = translation.ambiguous && !translation.backreferences;
-    regex->spans = scope_new_array(scope, RegexSpan, regex->groups + 1);
-    if (translation.choices && translation.groups && !translation.backreferences) {
-        regex->pattern = str_copy(scope, strbuf_str(&text));
-        regex->root = translation.root;
-        regex->scratch = scope_open(scope, "regular expression");
-    }
+    regex->pattern = str_copy(scope, strbuf_str(&text));
+    regex->options = PCRE2_UTF | PCRE2_UCP | PCRE2_NO_UTF_CHECK | PCRE2_DOLLAR_ENDONLY |
+                     PCRE2_NEVER_BACKSLASH_C |
+                     (translation->flags.ignore_case ? PCRE2_CASELESS : 0);
+    if (translation->backreferences)
+        TRY(compile_backtracking(ctx, regex));
+    else
+        regex->code = compile_jit(regex, regex->pattern);
+    regex->match = pcre2_match_data_create(translation->groups + 1, regex->general);
+    if (regex->match == NULL)
+        TRY(no_memory(ctx));
+    regex->spans = scope_new_array(scope, RegexSpan, translation->groups + 1);
+    regex->nfa = regex_nfa_new(scope, regex);
+    regex->atoms = strmap_new(scope);
+    regex->scratch = scope_open(scope, "regular expression");
     *out = regex;
 done:
     strbuf_free(&text);
@@ -150,210 +186,207 @@ done:
 
 uint32_t regex_groups(const Regex *regex)
 {
-    return regex->groups;
+    return regex->translation.groups;
 }
 
-static Status failed(Ctx *ctx, int code)
-{
-    PCRE2_UCHAR message[120];
+/* --- atoms of the NFA --- */
 
-    if (code == PCRE2_ERROR_MATCHLIMIT || code == PCRE2_ERROR_HEAPLIMIT ||
-        code == PCRE2_ERROR_DEPTHLIMIT || code == PCRE2_ERROR_JIT_STACKLIMIT)
-        return error_raise(ctx, E_STATEMENT_TOO_COMPLEX,
-                           "regular expression is too complex for its input");
-    pcre2_get_error_message(code, message, sizeof message);
-    return error_raise(ctx, E_INTERNAL, "regular expression failed: %s", (const char *)message);
+static void free_code(void *code)
+{
+    pcre2_code_free(code);
 }
 
-/* *out: whether there is one. */
-static Status match(Ctx *ctx, Regex *regex, Str text, size_t start, uint32_t options, bool *out)
+Status regex_atom_compile(Ctx *ctx, Regex *regex, const RegexNode *node, RegexAtom **out)
 {
-    PCRE2_SPTR subject = (PCRE2_SPTR)(text.ptr ? text.ptr : "");
-    int code = PCRE2_ERROR_JIT_STACKLIMIT;
+    Str text = {regex->pattern.ptr + node->from, node->to - node->from};
+    int error = 0;
 
-    options |= PCRE2_NO_UTF_CHECK;
-    if (regex->jit && options == PCRE2_NO_UTF_CHECK)
-        code = pcre2_jit_match(regex->code, subject, text.len, start, options, regex->match,
-                               regex->context);
-    if (code == PCRE2_ERROR_JIT_STACKLIMIT)
-        code = pcre2_match(regex->code, subject, text.len, start, options | PCRE2_NO_JIT,
-                           regex->match, regex->context);
-    *out = code >= 0;
-    return code >= 0 || code == PCRE2_ERROR_NOMATCH ? OK : failed(ctx, code);
-}
-
-Status regex_test(Ctx *ctx, Regex *regex, Str text, bool *out)
-{
-    return match(ctx, regex, text, 0, 0, out);
-}
-
-static void grow_workspace(Regex *regex, uint32_t ints)
-{
-    regex->workspace_ints = ints;
-    regex->workspace = scope_new_array(regex->scope, int, ints);
-}
-
-/* The end of the longest (or shortest) match that starts at `start`. */
-static Status find_end(Ctx *ctx, Regex *regex, Str text, size_t start, size_t *out)
-{
-    uint32_t options = PCRE2_NO_UTF_CHECK | PCRE2_ANCHORED;
-    int code;
-
-    if (regex->prefers_short)
-        options |= PCRE2_DFA_SHORTEST;
-    if (regex->workspace == NULL)
-        grow_workspace(regex, WORKSPACE_FIRST);
-    for (;;) {
-        code =
-            pcre2_dfa_match(regex->code, (PCRE2_SPTR)text.ptr, text.len, start, options,
-                            regex->match, regex->context, regex->workspace, regex->workspace_ints);
-        if (code != PCRE2_ERROR_DFA_WSSIZE)
-            break;
-        if (regex->workspace_ints >= WORKSPACE_MAX)
-            return failed(ctx, PCRE2_ERROR_HEAPLIMIT);
-        grow_workspace(regex, regex->workspace_ints * 4);
-    }
-    if (code < 0)
-        return failed(ctx, code);
-    *out = pcre2_get_ovector_pointer(regex->match)[1];
+    *out = strmap_get(regex->atoms, text);
+    if (*out)
+        return OK;
+    pcre2_code *code = compile(regex, text, PCRE2_ANCHORED, &error);
+    if (code == NULL)
+        return refused(ctx, error);
+    scope_defer(regex->scope, free_code, code);
+    *out = scope_new(regex->scope, RegexAtom);
+    **out = (RegexAtom){.regex = regex, .code = code, .constraint = node->constraint};
+    strmap_put(regex->atoms, text, *out);
     return OK;
 }
 
-static void read_spans(Regex *regex)
+bool regex_atom_matches(RegexAtom *atom, Str text, size_t at)
 {
-    const PCRE2_SIZE *offsets = pcre2_get_ovector_pointer(regex->match);
+    PCRE2_SPTR subject = (PCRE2_SPTR)text.ptr;
+    int8_t *known = !atom->constraint && subject[at] < 0x80 ? &atom->ascii[subject[at]] : NULL;
 
-    for (uint32_t i = 0; i <= regex->groups; i++) {
-        bool took_part = offsets[2 * i] != PCRE2_UNSET;
+    if (known && *known)
+        return *known > 0;
+    bool matches = pcre2_match(atom->code, subject, text.len, at, PCRE2_NO_UTF_CHECK,
+                               atom->regex->match, NULL) >= 0;
+    if (known)
+        *known = matches ? 1 : -1;
+    return matches;
+}
+
+/* --- searching --- */
+
+static void read_spans(Regex *regex, const PCRE2_SIZE *offsets, size_t count)
+{
+    for (size_t i = 0; i <= regex->translation.groups; i++) {
+        bool took_part = i < count && offsets[2 * i] != PCRE2_UNSET;
         regex->spans[i].start = took_part ? offsets[2 * i] : REGEX_NO_MATCH;
         regex->spans[i].end = took_part ? offsets[2 * i + 1] : REGEX_NO_MATCH;
     }
 }
 
-/* Gives the match the end that PostgreSQL chooses, and the groups of a match that ends there. */
-static Status settle_end(Ctx *ctx, Regex *regex, Str text)
+/* Gives up a search that advances more slowly than the NFA would. */
+static int watch_progress(pcre2_callout_block *block, void *arg)
 {
-    Status st = OK;
-    size_t start = regex->spans[0].start;
-    size_t end = 0;
-    bool found;
+    Search *search = arg;
 
-    TRY(find_end(ctx, regex, text, start, &end));
-    if (end == regex->spans[0].end)
-        goto done;
-    regex->spans[0].end = end;
-    if (regex->groups == 0)
-        goto done;
-    Str cut = {text.ptr, end};
-    TRY(match(ctx, regex, cut, start, PCRE2_ANCHORED | PCRE2_ENDANCHORED, &found));
-    if (!found)
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
-             "groups of this regular expression are ambiguous: lookahead behind alternatives is "
-             "not supported");
-    read_spans(regex);
-done:
-    return st;
+    if (ctx_check_cancel(search->ctx) != OK)
+        return PCRE2_ERROR_CALLOUT;
+    if (++search->callouts % CALLOUTS_PER_CLOCK)
+        return 0;
+    int64_t now_ns = clock_mono_ns();
+    int64_t bytes = (int64_t)(block->start_match - search->start);
+    if (search->started_ns == 0)
+        search->started_ns = now_ns;
+    return now_ns - search->started_ns > SEARCH_GRACE_NS + bytes * SEARCH_NS_PER_BYTE
+               ? PCRE2_ERROR_MATCHLIMIT
+               : 0;
 }
 
-/* --- parts --- */
-
-static Status part_code(Ctx *ctx, Regex *regex, RegexPart part, pcre2_code **out)
+/* Keeps the preferred one of the leftmost matches, and backtracks while there may be a better. */
+static int watch_backtracking(pcre2_callout_block *block, void *arg)
 {
-    Status st = OK;
-    int error = 0;
-    PCRE2_SIZE offset = 0;
-    StrBuf text;
+    Search *search = arg;
+    Regex *regex = search->regex;
+    RegexSpan *best = &regex->spans[0];
+    bool shortest = regex->translation.prefers_short;
+    size_t end = block->current_position;
 
-    strbuf_init(&text);
-    for (PartCode *at = regex->parts; at; at = at->next) {
-        if (memcmp(&at->part, &part, sizeof part) == 0) {
-            *out = at->code;
-            goto done;
-        }
+    if (ctx_charge(search->ctx, CALLOUT_WORK) != OK)
+        return PCRE2_ERROR_CALLOUT;
+    if (block->start_match > best->start)
+        return PCRE2_ERROR_NOMATCH;
+    if (block->callout_number != CALLOUT_END)
+        return 0;
+    if (best->end == REGEX_NO_MATCH || (shortest ? end < best->end : end > best->end)) {
+        read_spans(regex, block->offset_vector, block->capture_top);
+        *best = (RegexSpan){block->start_match, end};
     }
-    strbuf_append_c(&text, "(?:");
-    strbuf_append(&text, regex->pattern.ptr + part.from, part.to - part.from);
-    strbuf_printf(&text, part.high < 0 ? "){%d,}" : "){%d,%d}", part.low, part.high);
-    PartCode *made = scope_new(regex->scope, PartCode);
-    made->part = part;
-    made->code =
-        pcre2_compile((PCRE2_SPTR)text.ptr, text.len, regex->options | PCRE2_NO_AUTO_POSSESS,
-                      &error, &offset, regex->compile);
-    if (made->code == NULL)
-        TRY(refused(ctx, error));
-    made->next = regex->parts;
-    regex->parts = made;
-    *out = made->code;
-done:
-    strbuf_free(&text);
-    return st;
+    return search->wants_spans && regex->translation.ambiguous &&
+           (shortest || end < search->text.len);
 }
 
-#define ENDS_FIRST 64u
-#define ENDS_MAX   (1u << 16)
+static Status search_backtracking(Search *search)
+{
+    Regex *regex = search->regex;
 
-Status regex_part_ends(Ctx *ctx, Regex *regex, Str text, size_t start, RegexPart part,
-                       RegexEnds *out)
+    pcre2_set_match_limit(regex->context, UINT32_MAX);
+    pcre2_set_callout(regex->context, watch_backtracking, search);
+    int code = pcre2_match(regex->watched, (PCRE2_SPTR)search->text.ptr, search->text.len,
+                           search->start, PCRE2_NO_UTF_CHECK, regex->match, regex->context);
+    if (code >= 0 || code == PCRE2_ERROR_NOMATCH)
+        return OK;
+    if (code == PCRE2_ERROR_CALLOUT)
+        return search->ctx->error.status;
+    return error_raise(search->ctx, E_STATEMENT_TOO_COMPLEX,
+                       "regular expression is too complex for its input");
+}
+
+/* Returns PCRE2's result code. */
+static int search_jit(Search *search)
+{
+    Regex *regex = search->regex;
+    size_t bytes = search->text.len - search->start;
+    pcre2_code *code = regex->code;
+    uint32_t limit = MATCH_LIMIT_MAX;
+
+    if (code && bytes > SHORT_TEXT_BYTES) {
+        if (regex->watched == NULL)
+            regex->watched = compile_jit(
+                regex, str_from(scope_printf(regex->scope, "(?C%d)(?:%.*s)", CALLOUT_START,
+                                             (int)regex->pattern.len, regex->pattern.ptr)));
+        code = regex->watched;
+        limit = (uint32_t)MIN(limit, MATCH_LIMIT_TIMES_BYTES / bytes + 2);
+        pcre2_set_callout(regex->context, watch_progress, search);
+    }
+    if (code == NULL)
+        return PCRE2_ERROR_JIT_BADOPTION;
+    pcre2_set_match_limit(regex->context, limit);
+    return pcre2_jit_match(code, (PCRE2_SPTR)search->text.ptr, search->text.len, search->start,
+                           PCRE2_NO_UTF_CHECK, regex->match, regex->context);
+}
+
+static Status search_nfa(const Search *search, size_t from, bool unanchored)
+{
+    Regex *regex = search->regex;
+    RegexScan scan = {.text = search->text,
+                      .from = from,
+                      .to = search->text.len,
+                      .unanchored = unanchored,
+                      .shortest = regex->translation.prefers_short || !search->wants_spans};
+
+    return regex_nfa_scan(search->ctx, regex->nfa,
+                          (RegexPart){regex->translation.root, false, 1, 1}, &scan,
+                          &regex->spans[0]);
+}
+
+/* Leaves a leftmost match in spans[0], or REGEX_NO_MATCH. */
+static Status find_match(Search *search)
 {
     Status st = OK;
-    pcre2_match_data *data = NULL;
-    pcre2_code *code = NULL;
-    int found = 0;
+    Regex *regex = search->regex;
 
-    TRY(part_code(ctx, regex, part, &code));
-    if (regex->workspace == NULL)
-        grow_workspace(regex, WORKSPACE_FIRST);
-    for (uint32_t room = ENDS_FIRST; found == 0; room *= 8) {
-        pcre2_match_data_free(data);
-        data = pcre2_match_data_create(room, regex->general);
-        if (data == NULL)
-            TRY(no_memory(ctx));
-        while ((found = pcre2_dfa_match(code, (PCRE2_SPTR)text.ptr, text.len, start,
-                                        PCRE2_NO_UTF_CHECK | PCRE2_ANCHORED, data, regex->context,
-                                        regex->workspace, regex->workspace_ints)) ==
-               PCRE2_ERROR_DFA_WSSIZE) {
-            if (regex->workspace_ints >= WORKSPACE_MAX)
-                TRY(failed(ctx, PCRE2_ERROR_HEAPLIMIT));
-            grow_workspace(regex, regex->workspace_ints * 4);
-        }
-        if (found == 0 && room >= ENDS_MAX)
-            TRY(failed(ctx, PCRE2_ERROR_MATCHLIMIT));
-    }
-    if (found < 0 && found != PCRE2_ERROR_NOMATCH)
-        TRY(failed(ctx, found));
-    out->count = found < 0 ? 0 : (uint32_t)found;
-    size_t *ends = scope_new_array(regex->scratch, size_t, out->count + 1);
-    for (uint32_t i = 0; i < out->count; i++)
-        ends[i] = pcre2_get_ovector_pointer(data)[2 * i + 1];
-    out->ends = ends;
+    regex->spans[0] = (RegexSpan){REGEX_NO_MATCH, REGEX_NO_MATCH};
+    if (search->text.ptr == NULL)
+        search->text = STR("");
+    TRY(ctx_charge(search->ctx, search->text.len - search->start));
+    if (regex->translation.backreferences)
+        return search_backtracking(search);
+    int code = search_jit(search);
+    if (code == PCRE2_ERROR_CALLOUT)
+        return search->ctx->error.status;
+    if (code >= 0)
+        read_spans(regex, pcre2_get_ovector_pointer(regex->match), (size_t)code);
+    search->by_nfa = code < 0 && code != PCRE2_ERROR_NOMATCH;
+    if (search->by_nfa)
+        TRY(search_nfa(search, search->start, true));
 done:
-    pcre2_match_data_free(data);
     return st;
 }
 
-/* True if PostgreSQL may choose another end than Perl; none is longer than the text. */
-static bool end_is_open(const Regex *regex, Str text)
+Status regex_test(Ctx *ctx, Regex *regex, Str text, bool *out)
 {
-    return regex->check_end && text.len && (regex->prefers_short || regex->spans[0].end < text.len);
+    Status st = find_match(&(Search){.ctx = ctx, .regex = regex, .text = text});
+
+    *out = regex->spans[0].end != REGEX_NO_MATCH;
+    return st;
 }
 
 Status regex_search(Ctx *ctx, Regex *regex, Str text, size_t start, const RegexSpan **out)
 {
     Status st = OK;
-    bool found;
+    const RegexTranslation *translation = &regex->translation;
+    Search search = {.ctx = ctx, .regex = regex, .text = text, .start = start, .wants_spans = true};
 
-    *out = NULL;
-    TRY(match(ctx, regex, text, start, 0, &found));
-    if (!found)
+    TRY(find_match(&search));
+    RegexSpan first = regex->spans[0];
+    *out = first.end == REGEX_NO_MATCH ? NULL : regex->spans;
+    if (*out == NULL || translation->backreferences)
         goto done;
-    read_spans(regex);
-    if (end_is_open(regex, text))
-        TRY(settle_end(ctx, regex, text));
-    if (regex->root)
+    /* PostgreSQL may prefer another end than Perl; none is beyond the text. */
+    if (!search.by_nfa && translation->ambiguous &&
+        (translation->prefers_short || first.end < text.len))
+        TRY(search_nfa(&search, first.start, false));
+    if (translation->groups &&
+        (translation->choices || search.by_nfa || first.end != regex->spans[0].end)) {
         scope_reset(regex->scratch);
-    if (regex->root)
-        TRY(regex_dissect(ctx, regex, text, regex->root, regex->spans));
-    *out = regex->spans;
+        TRY(regex_dissect(ctx, regex->scratch, regex->nfa, search.text, translation->root,
+                          regex->spans));
+    }
 done:
     return st;
 }

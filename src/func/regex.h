@@ -3,7 +3,7 @@
 // PostgreSQL's advanced regular expressions on PCRE2 (regex.c is its only includer): the pattern is
 // translated (regex_translate.c), compiled with JIT, and matched with limits. A match starts as far
 // left as it can; how long it is follows PostgreSQL's rule (longest, or shortest when the whole
-// expression prefers few), checked with PCRE2's DFA matcher where Perl's order could choose
+// expression prefers few), checked with the NFA (regex_nfa.h) where Perl's order could choose
 // another. A Regex is used by one thread at a time.
 #ifndef DBASPOT_FUNC_REGEX_H
 #define DBASPOT_FUNC_REGEX_H
@@ -44,7 +44,7 @@ Status regex_search(Ctx *ctx, Regex *regex, Str text, size_t start, const RegexS
 /* --- between regex.c, regex_translate.c and regex_dissect.c --- */
 
 typedef enum RegexNodeKind {
-    REGEX_PLAIN,  /* no parts of interest */
+    REGEX_PLAIN,  /* one character, a constraint or a back reference */
     REGEX_BRANCH, /* children one behind the other */
     REGEX_CHOICE, /* one of the children */
     REGEX_GROUP,  /* one child; `group` its number, 0 if it captures nothing */
@@ -58,9 +58,11 @@ typedef struct RegexNode {
     uint32_t group;
     int low, high;
     bool prefers_short;
-    bool captures; /* itself or inside */
+    bool captures;        /* itself or inside */
+    bool constraint;      /* matches no characters; of a GROUP: lookaround */
+    bool behind, negated; /* of lookaround */
     struct RegexNode *first, *last;
-    struct RegexNode *next;
+    struct RegexNode *next, *previous;
 } RegexNode;
 
 typedef struct RegexTranslation {
@@ -68,7 +70,7 @@ typedef struct RegexTranslation {
     bool prefers_short; /* the whole expression is non-greedy */
     bool ambiguous;     /* Perl's choice of the end may differ from PostgreSQL's */
     bool backreferences;
-    bool choices;     /* of several alternatives that may match at one place */
+    bool choices;     /* Perl may assign groups differently: alternatives or repetitions overlap */
     RegexFlags flags; /* with embedded options */
     RegexNode *root;
 } RegexTranslation;
@@ -77,19 +79,9 @@ typedef struct RegexTranslation {
 Status regex_translate(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, StrBuf *out,
                        RegexTranslation *translation);
 
-/* Where a part of the pattern, `low` to `high` times, may end that begins at `start`: longest
-   first. The array lives until the next search. */
-typedef struct RegexEnds {
-    const size_t *ends;
-    uint32_t count;
-} RegexEnds;
-typedef struct RegexPart {
-    uint32_t from, to; /* bytes of the pattern */
-    int low, high;
-} RegexPart;
-Status regex_part_ends(Ctx *ctx, Regex *regex, Str text, size_t start, RegexPart part,
-                       RegexEnds *out);
-/* Gives the groups the texts that PostgreSQL gives them in the match spans[0]. */
-Status regex_dissect(Ctx *ctx, Regex *regex, Str text, const RegexNode *root, RegexSpan *spans);
+/* A REGEX_PLAIN node other than a back reference, compiled by itself. */
+typedef struct RegexAtom RegexAtom;
+Status regex_atom_compile(Ctx *ctx, Regex *regex, const RegexNode *node, RegexAtom **out);
+bool regex_atom_matches(RegexAtom *atom, Str text, size_t at);
 
 #endif

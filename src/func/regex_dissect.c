@@ -3,12 +3,15 @@
 // Which text a group has, where several would do: PostgreSQL lets each part, from the left, take as
 // much as it can (or as little, if it is non-greedy) while the rest still reaches the match's end;
 // of alternatives the first that fits counts. PCRE2 would take the first alternative that lets the
-// rest succeed. Only expressions with alternatives that may begin alike come here. See regex.h.
-#include "func/regex.h"
+// rest succeed. Only expressions with alternatives that may begin alike come here, and
+// matches that the NFA found. See regex.h.
+#include "func/regex_nfa.h"
+#include "types/vector.h"
 
 typedef struct Dissection {
     Ctx *ctx;
-    Regex *regex;
+    Scope *scratch;
+    RegexNfa *nfa;
     Str text;
     RegexSpan *spans;
 } Dissection;
@@ -17,17 +20,38 @@ static Status dissect(Dissection *d, const RegexNode *node, size_t start, size_t
 
 static RegexPart part_of(const RegexNode *node)
 {
-    return (RegexPart){node->from, node->to, 1, 1};
+    return (RegexPart){node, false, 1, 1};
 }
 
 static Status reaches(Dissection *d, RegexPart part, size_t start, size_t end, bool *out)
 {
-    RegexEnds ends;
-    Status st = regex_part_ends(d->ctx, d->regex, d->text, start, part, &ends);
+    RegexScan scan = {.text = d->text, .from = start, .to = end};
+    RegexSpan found;
+    Status st = regex_nfa_scan(d->ctx, d->nfa, part, &scan, &found);
 
-    *out = false;
-    for (uint32_t i = 0; st == OK && i < ends.count && !*out; i++)
-        *out = ends.ends[i] == end;
+    *out = found.end == end;
+    return st;
+}
+
+/* Prepares a scan of the span that may end only where `rest` matches the remainder. */
+static Status scan_before(Dissection *d, RegexPart rest, RegexSpan span, RegexScan *out)
+{
+    Status st = OK;
+    size_t bytes = ((span.end - span.start) / 64 + 1) * sizeof(uint64_t);
+    RegexScan scan = {
+        .text = d->text, .from = span.end, .to = span.start, .backward = true, .base = span.start};
+    RegexSpan unused;
+    void *starts;
+
+    TRY(scope_alloc_data(d->ctx, d->scratch, bytes, &starts));
+    scan.found_ends = memset(starts, 0, bytes);
+    TRY(regex_nfa_scan(d->ctx, d->nfa, rest, &scan, &unused));
+    *out = (RegexScan){.text = d->text,
+                       .from = span.start,
+                       .to = span.end,
+                       .allowed_ends = starts,
+                       .base = span.start};
+done:
     return st;
 }
 
@@ -36,19 +60,13 @@ static Status split(Dissection *d, RegexPart first, bool prefers_short, size_t s
                     RegexPart rest, size_t end, size_t *out)
 {
     Status st = OK;
-    RegexEnds ends;
-    bool found = false;
+    RegexScan scan;
+    RegexSpan found;
 
-    TRY(regex_part_ends(d->ctx, d->regex, d->text, start, first, &ends));
-    for (uint32_t i = 0; i < ends.count && !found; i++) {
-        *out = ends.ends[prefers_short ? ends.count - 1 - i : i];
-        if (*out <= end)
-            TRY(reaches(d, rest, *out, end, &found));
-    }
-    if (!found)
-        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
-             "groups of this regular expression are ambiguous: lookaround beside alternatives is "
-             "not supported");
+    TRY(scan_before(d, rest, (RegexSpan){start, end}, &scan));
+    scan.shortest = prefers_short;
+    TRY(regex_nfa_scan(d->ctx, d->nfa, first, &scan, &found));
+    *out = MIN(found.end, end);
 done:
     return st;
 }
@@ -60,7 +78,7 @@ static Status dissect_branch(Dissection *d, const RegexNode *node, size_t start,
     for (const RegexNode *piece = node->first; piece; piece = piece->next) {
         size_t middle = end;
         if (piece->next) {
-            RegexPart rest = {piece->next->from, node->to, 1, 1};
+            RegexPart rest = {piece->next, true, 1, 1};
             TRY(split(d, part_of(piece), piece->prefers_short, start, rest, end, &middle));
         }
         TRY(dissect(d, piece, start, middle));
@@ -98,8 +116,7 @@ static Status dissect_last(Dissection *d, const RegexNode *node, size_t start, s
 {
     Status st = OK;
     const RegexNode *child = node->first;
-    RegexPart before = {child->from, child->to, node->low - 1,
-                        node->high < 0 ? -1 : node->high - 1};
+    RegexPart before = {child, false, node->low - 1, node->high < 0 ? -1 : node->high - 1};
     size_t middle = start;
 
     if (before.high != 0)
@@ -114,20 +131,30 @@ static Status dissect_repeat(Dissection *d, const RegexNode *node, size_t start,
 {
     Status st = OK;
     const RegexNode *child = node->first;
-    RegexPart rest = {child->from, child->to, 0, node->high};
+    RegexPart rest = {child, false, 0, node->high};
+    RegexScan scan = {0};
+    RegexSpan round;
 
     if (node->low > 0)
         return dissect_last(d, node, start, end);
+    if (start == end && node->high != 0 &&
+        !child->prefers_short) { /* one empty round, if possible */
+        bool fits;
+        TRY(reaches(d, part_of(child), start, end, &fits));
+        return fits ? dissect(d, child, start, end) : OK;
+    }
     while (start < end) {
-        size_t middle = end;
         rest.high -= rest.high > 0;
-        if (rest.high != 0)
-            TRY(split(d, part_of(child), node->prefers_short, start, rest, end, &middle));
-        if (middle == start)
-            middle = end; /* a round that takes nothing gets nowhere */
-        forget_groups(d, child);
-        TRY(dissect(d, child, start, middle));
-        start = middle;
+        if (rest.high >= 0 || scan.allowed_ends == NULL)
+            TRY(scan_before(d, rest, (RegexSpan){start, end}, &scan));
+        /* A round that takes nothing gets nowhere. */
+        bitmap_clear((uint64_t *)scan.allowed_ends, (uint32_t)(start - scan.base));
+        scan.from = start;
+        scan.shortest = child->prefers_short;
+        TRY(regex_nfa_scan(d->ctx, d->nfa, part_of(child), &scan, &round));
+        if (round.end >= end)
+            return dissect(d, child, start, end);
+        start = round.end;
     }
 done:
     return st;
@@ -149,9 +176,10 @@ static Status dissect(Dissection *d, const RegexNode *node, size_t start, size_t
     return dissect(d, node->first, start, end);
 }
 
-Status regex_dissect(Ctx *ctx, Regex *regex, Str text, const RegexNode *root, RegexSpan *spans)
+Status regex_dissect(Ctx *ctx, Scope *scratch, RegexNfa *nfa, Str text, const RegexNode *root,
+                     RegexSpan *spans)
 {
-    Dissection d = {.ctx = ctx, .regex = regex, .text = text, .spans = spans};
+    Dissection d = {.ctx = ctx, .scratch = scratch, .nfa = nfa, .text = text, .spans = spans};
 
     forget_groups(&d, root);
     return dissect(&d, root, spans[0].start, spans[0].end);

@@ -11,8 +11,41 @@
 #include "base/array.h"
 #include "types/unicode.h"
 
-#define DEPTH_MAX      200
-#define REPETITION_MAX 255
+#define DEPTH_MAX             200
+#define REPETITION_MAX        255
+#define COMPARED_BRANCHES_MAX 256
+
+/* Bracket items for the character classes of glibc's C.UTF-8, which PostgreSQL uses. */
+#define ALNUM "0-9A-Za-z\\p{Alphabetic}\\p{Nd}"
+#define WORD  "_" ALNUM
+#define SPACE \
+    "\\t-\\r \\x{1680}\\x{2000}-\\x{2006}\\x{2008}-\\x{200a}\\x{2028}\\x{2029}\\x{205f}\\x{3000}"
+#define UNPRINTABLE "\\p{Cc}\\p{Cn}\\x{2028}\\x{2029}"
+#define WORD_START  "(?<![" WORD "])(?=[" WORD "])"
+#define WORD_END    "(?<=[" WORD "])(?![" WORD "])"
+
+typedef struct CharClass {
+    const char *name;
+    const char *items; /* in a bracket */
+    const char *atom;  /* instead, where a bracket cannot express it */
+} CharClass;
+
+static const CharClass classes[] = {
+    {"alnum", ALNUM, NULL},
+    {"alpha", NULL, "(?![0-9])[" ALNUM "]"},
+    {"ascii", "\\x{0}-\\x{7f}", NULL},
+    {"blank", "\\t ", NULL},
+    {"cntrl", "\\p{Cc}", NULL},
+    {"digit", "0-9", NULL},
+    {"graph", NULL, "[^" SPACE UNPRINTABLE "]"},
+    {"lower", "\\p{Lowercase}\\x{1c5}\\x{1c8}\\x{1cb}\\x{1f2}", NULL},
+    {"print", NULL, "[^" UNPRINTABLE "]"},
+    {"punct", NULL, "[^" ALNUM SPACE UNPRINTABLE "]"},
+    {"space", SPACE, NULL},
+    {"upper", "\\p{Uppercase}\\p{Lt}", NULL},
+    {"xdigit", "0-9A-Fa-f", NULL},
+    {"word", WORD, NULL},
+};
 
 typedef enum Preference { PREFERS_NOTHING, PREFERS_LONG, PREFERS_SHORT } Preference;
 
@@ -26,6 +59,7 @@ typedef struct Translator {
     uint32_t variable;   /* quantifiers that may match more or less */
     uint32_t lookaround; /* depth of enclosing lookaround groups */
     uint32_t depth;
+    StrBuf atoms; /* of the current bracket: alternatives to its items, each followed by | */
 } Translator;
 
 typedef struct Piece {
@@ -51,6 +85,7 @@ static void add_child(RegexNode *node, RegexNode *child)
         node->last->next = child;
     else
         node->first = child;
+    child->previous = node->last;
     node->last = child;
     node->captures |= child->captures;
 }
@@ -249,17 +284,10 @@ static Status take_number_escape(Translator *t)
     return OK;
 }
 
-/* What a class escape is between brackets. */
+/* The bracket items of \d, \s or \w, in either case. */
 static const char *class_of(char letter)
 {
-    switch (letter) {
-    case 'd': return "0-9";
-    case 'D': return "\\x{0}-/:-\\x{10ffff}";
-    case 's': return "\\s";
-    case 'S': return "\\S";
-    case 'w': return "\\w";
-    default: return "\\W";
-    }
+    return (letter | 32) == 'd' ? "0-9" : (letter | 32) == 's' ? SPACE : WORD;
 }
 
 /* Behind a backslash, outside brackets. */
@@ -280,10 +308,10 @@ static Status take_escape(Translator *t, Piece *piece)
     char letter = t->in.ptr[t->at++];
     const char *constraint = letter == 'A'   ? "\\A"
                              : letter == 'Z' ? "\\z"
-                             : letter == 'm' ? "\\b(?=\\w)"
-                             : letter == 'M' ? "\\b(?<=\\w)"
-                             : letter == 'y' ? "\\b"
-                             : letter == 'Y' ? "\\B"
+                             : letter == 'm' ? WORD_START
+                             : letter == 'M' ? WORD_END
+                             : letter == 'y' ? "(?:" WORD_START "|" WORD_END ")"
+                             : letter == 'Y' ? "(?!" WORD_START "|" WORD_END ")"
                                              : NULL;
     if (constraint) {
         piece->constraint = true;
@@ -291,7 +319,7 @@ static Status take_escape(Translator *t, Piece *piece)
         goto done;
     }
     if (strchr("dswDSW", letter)) {
-        emit(t, "[");
+        emit(t, letter < 'a' ? "[^" : "[");
         emit(t, class_of(letter));
         emit(t, "]");
         goto done;
@@ -335,20 +363,18 @@ static void bracket_range(StrBuf *items, uint32_t low, uint32_t high, bool both_
 /* [:name:] behind its "[:". */
 static Status take_class(Translator *t, StrBuf *items)
 {
-    static const char *const names[] = {"alnum", "alpha", "ascii",  "blank", "cntrl",
-                                        "digit", "graph", "lower",  "print", "punct",
-                                        "space", "upper", "xdigit", "word"};
-
-    for (size_t k = 0; k < ARRAY_COUNT(names); k++) {
-        size_t length = strlen(names[k]);
-        if (!follows(t, names[k]) || t->in.len - t->at < length + 2 ||
+    for (size_t k = 0; k < ARRAY_COUNT(classes); k++) {
+        const CharClass *found = &classes[k];
+        size_t length = strlen(found->name);
+        if (!follows(t, found->name) || t->in.len - t->at < length + 2 ||
             memcmp(t->in.ptr + t->at + length, ":]", 2) != 0)
             continue;
-        bool any_case = t->result->flags.ignore_case && (k == 7 || k == 11);
-        if (k == 5)
-            strbuf_append_c(items, class_of('d'));
+        if (t->result->flags.ignore_case && (follows(t, "lower") || follows(t, "upper")))
+            found = &classes[1]; /* alpha */
+        if (found->items)
+            strbuf_append_c(items, found->items);
         else
-            strbuf_printf(items, "[:%s:]", any_case ? "alpha" : names[k]);
+            strbuf_printf(&t->atoms, "%s|", found->atom);
         t->at += length + 2;
         return OK;
     }
@@ -403,7 +429,10 @@ static Status take_bracket_item(Translator *t, StrBuf *items, uint32_t *out, boo
         char letter = t->in.ptr[t->at++];
         *is_class = strchr("dswDSW", letter) != NULL;
         if (*is_class) {
-            strbuf_append_c(items, class_of(letter));
+            if (letter < 'a')
+                strbuf_printf(&t->atoms, "[^%s]|", class_of(letter));
+            else
+                strbuf_append_c(items, class_of(letter));
             goto done;
         }
         TRY(take_char_escape(t, letter, out, &is_char));
@@ -440,6 +469,7 @@ static Status take_items(Translator *t, StrBuf *items)
             if (is_class || high < low)
                 TRY(invalid(t, "invalid character range"));
         }
+        TRY(ctx_charge(t->ctx, both_cases ? high - low : 0));
         bracket_range(items, low, high, both_cases);
     }
     t->at++;
@@ -454,8 +484,9 @@ static Status take_bracket(Translator *t, Piece *piece)
     bool boundary = follows(t, "[:<:]]") || follows(t, "[:>:]]");
 
     strbuf_init(&items);
+    strbuf_init(&t->atoms);
     if (boundary) {
-        emit(t, t->in.ptr[t->at + 2] == '<' ? "\\b(?=\\w)" : "\\b(?<=\\w)");
+        emit(t, t->in.ptr[t->at + 2] == '<' ? WORD_START : WORD_END);
         t->at += 6;
         piece->constraint = true;
         goto done;
@@ -464,13 +495,21 @@ static Status take_bracket(Translator *t, Piece *piece)
     t->at += negated;
     TRY(take_items(t, &items));
     bool no_case = t->result->flags.ignore_case;
-    emit(t, no_case ? "(?-i:[" : "[");
-    emit(t, negated ? "^" : "");
-    strbuf_append_str(t->out, strbuf_str(&items));
-    emit(t, negated && t->result->flags.newline_dot ? "\\n]" : "]");
+    if (negated && t->result->flags.newline_dot)
+        strbuf_append_c(&items, "\\n");
+    emit(t, no_case ? "(?-i:" : "");
+    if (t->atoms.len == 0) {
+        strbuf_printf(t->out, "[%s%s]", negated ? "^" : "", strbuf_c(&items));
+    } else {
+        if (items.len)
+            strbuf_printf(&t->atoms, "[%s]|", strbuf_c(&items));
+        strbuf_printf(t->out, negated ? "(?:(?!%.*s)(?s:.))" : "(?>%.*s)", (int)t->atoms.len - 1,
+                      t->atoms.ptr);
+    }
     emit(t, no_case ? ")" : "");
 done:
     strbuf_free(&items);
+    strbuf_free(&t->atoms);
     return st;
 }
 
@@ -531,6 +570,8 @@ static Status take_group(Translator *t, Piece *piece)
     t->depth--;
     piece->node = new_node(t, REGEX_GROUP, from);
     piece->node->group = group;
+    piece->node->behind = strchr(opening, '<') != NULL;
+    piece->node->negated = strchr(opening, '!') != NULL;
     add_child(piece->node, inner);
     piece->node->captures |= group > 0;
 done:
@@ -613,8 +654,9 @@ static Status take_quantifier(Translator *t, Piece *piece, size_t from)
     RegexNode *repeat = new_node(t, REGEX_REPEAT, from);
     repeat->low = low;
     repeat->high = high;
-    if (piece->node)
-        add_child(repeat, piece->node);
+    t->result->choices |=
+        piece->node->captures && (high != 1 || lazy || piece->node->prefers_short);
+    add_child(repeat, piece->node);
     piece->node = repeat;
     skip_blanks(t);
     if (at_quantifier(t))
@@ -675,10 +717,12 @@ static Status take_branch(Translator *t, Preference *preference, RegexNode **out
         skip_blanks(t);
         if (piece.nothing)
             continue;
-        if (at_quantifier(t))
-            TRY(take_quantifier(t, &piece, from));
         if (piece.node == NULL)
             piece.node = new_node(t, REGEX_PLAIN, from);
+        piece.node->constraint = piece.constraint;
+        piece.node->prefers_short = piece.preference == PREFERS_SHORT;
+        if (at_quantifier(t))
+            TRY(take_quantifier(t, &piece, from));
         piece.node->prefers_short = piece.preference == PREFERS_SHORT;
         add_child(branch, piece.node);
         if (*preference == PREFERS_NOTHING && !piece.constraint)
@@ -734,7 +778,8 @@ static Status take_expression(Translator *t, Preference *preference, RegexNode *
         *preference = PREFERS_LONG;
         add_child(choice, node);
         Str start = literal_start(t, at, t->at);
-        for (uint32_t i = 0; i < starts.count; i++)
+        t->result->choices |= starts.count > COMPARED_BRANCHES_MAX;
+        for (uint32_t i = 0; i < starts.count && !t->result->choices; i++)
             t->result->choices |= !are_apart(starts.data[i], start);
         array_push(t->scope, &starts, start);
     }
@@ -839,9 +884,14 @@ Status regex_translate(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, St
     *translation = (RegexTranslation){.flags = flags};
     if (!flags.literal)
         TRY(take_prefix(&t));
-    while (translation->flags.literal && more(&t))
+    translation->root = new_node(&t, REGEX_BRANCH, 0);
+    while (translation->flags.literal && more(&t)) {
+        size_t from = out->len;
         emit_literal(&t, take_char(&t));
-    TRY(take_expression(&t, &preference, &translation->root));
+        add_child(translation->root, new_node(&t, REGEX_PLAIN, from));
+    }
+    if (!translation->flags.literal)
+        TRY(take_expression(&t, &preference, &translation->root));
     if (more(&t))
         TRY(invalid(&t, "parentheses () not balanced"));
     translation->prefers_short = preference == PREFERS_SHORT;

@@ -17,7 +17,9 @@ static char *result_bytes(FuncCall *call, size_t bytes, Status *st)
         *st = error_raise(call->ctx, E_PROGRAM_LIMIT_EXCEEDED, "requested length too large");
         return NULL;
     }
-    *st = scope_alloc_data(call->ctx, call->scope, bytes, &out);
+    *st = ctx_charge(call->ctx, bytes);
+    if (*st == OK)
+        *st = scope_alloc_data(call->ctx, call->scope, bytes, &out);
     return out;
 }
 
@@ -239,11 +241,12 @@ static bool in_set(Str set, const char *p, size_t bytes)
     return false;
 }
 
-static Str trim(Str text, Str set, bool left, bool right)
+/* Stops early if ctx_charge fails. */
+static Str trim(Ctx *ctx, Str text, Str set, bool left, bool right)
 {
     while (left && text.len) {
         size_t n = char_bytes(text.ptr, text.len);
-        if (!in_set(set, text.ptr, n))
+        if (!in_set(set, text.ptr, n) || ctx_charge(ctx, set.len) != OK)
             break;
         text = (Str){text.ptr + n, text.len - n};
     }
@@ -251,7 +254,7 @@ static Str trim(Str text, Str set, bool left, bool right)
         size_t start = text.len - 1;
         while (start && ((unsigned char)text.ptr[start] & 0xC0) == 0x80)
             start--;
-        if (!in_set(set, text.ptr + start, text.len - start))
+        if (!in_set(set, text.ptr + start, text.len - start) || ctx_charge(ctx, set.len) != OK)
             break;
         text.len = start;
     }
@@ -261,7 +264,8 @@ static Str trim(Str text, Str set, bool left, bool right)
 #define TRIM_KERNEL(name, left, right)                                   \
     KERNEL_ROWS(name, {                                                  \
         Str set = call->func->args_count > 1 ? KERNEL_STR(1) : STR(" "); \
-        Str text = trim(KERNEL_STR(0), set, left, right);                \
+        Str text = trim(call->ctx, KERNEL_STR(0), set, left, right);     \
+        KERNEL_CHARGE(set.len);                                          \
         set_string(out, i, text.ptr, text.len);                          \
     })
 
@@ -273,8 +277,11 @@ KERNEL_ROWS(func_repeat, {
     Str text = KERNEL_STR(0);
     size_t times = (size_t)MAX(KERNEL_ARG(int32_t, 1), 0);
     RESULT_BYTES(bytes, text.len * times);
-    for (size_t k = 0; k < times && text.len; k++)
+    for (size_t k = 0; k < times && text.len; k++) {
+        if (k % 65536 == 65535)
+            KERNEL_CHARGE(0);
         memcpy(bytes + k * text.len, text.ptr, text.len);
+    }
     set_string(out, i, bytes, text.len * times);
 })
 
@@ -385,6 +392,7 @@ KERNEL_ROWS(func_translate, {
         bool found;
         Str c = {text.ptr + at, char_bytes(text.ptr + at, text.len - at)};
         at += c.len;
+        KERNEL_CHARGE(KERNEL_STR(1).len);
         Str mapped = translate_char(KERNEL_STR(1), KERNEL_STR(2), c, &found);
         if (mapped.len)
             memcpy(bytes + length, mapped.ptr, mapped.len);

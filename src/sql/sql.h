@@ -30,7 +30,7 @@ typedef struct BindEnv {
     PlannerSettings planner;
     const View *view;  /* whose stored query is bound: names mean what they meant then */
     bool params_fixed; /* a $n beyond params_count is 42P02: a simple query has none */
-    bool defines; /* a definition is bound, nobody reads yet: no privileges on tables are needed */
+    bool defines;      /* a definition is bound, without privilege checks: the plan cannot be run */
     /* Hears of each table, view or sequence that the statement itself names (those inside views are
        the views' affair): what CREATE VIEW keeps. May be NULL. */
     void (*named)(void *arg, const AstName *name, const Object *object);

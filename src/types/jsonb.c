@@ -194,20 +194,22 @@ uint64_t jsonb_hash(Str value)
 
 /* --- containment --- */
 
-static bool contains_nested(Str a, Str b);
+static bool contains_nested(Ctx *ctx, Str a, Str b);
 
-static bool array_has(Str array, Str wanted)
+static bool array_has(Ctx *ctx, Str array, Str wanted)
 {
     Container c = open_container(array);
 
+    if (ctx_charge(ctx, array.len) != OK)
+        return false;
     for (uint32_t i = 0; i < c.count; i++) {
-        if (contains_nested(part(&c, i), wanted))
+        if (contains_nested(ctx, part(&c, i), wanted))
             return true;
     }
     return false;
 }
 
-static bool contains_nested(Str a, Str b)
+static bool contains_nested(Ctx *ctx, Str a, Str b)
 {
     uint32_t at;
 
@@ -218,21 +220,21 @@ static bool contains_nested(Str a, Str b)
     Container c = open_container(b);
     for (uint32_t i = 0; i < c.count; i++) {
         if (jsonb_kind(a) == JSON_ARRAY) {
-            if (!array_has(a, part(&c, i)))
+            if (!array_has(ctx, a, part(&c, i)))
                 return false;
         } else if (!jsonb_find(a, part(&c, i), &at) ||
-                   !contains_nested(jsonb_at(a, at), part(&c, c.count + i))) {
+                   !contains_nested(ctx, jsonb_at(a, at), part(&c, c.count + i))) {
             return false;
         }
     }
     return true;
 }
 
-bool jsonb_contains(Str a, Str b)
+bool jsonb_contains(Ctx *ctx, Str a, Str b)
 {
     if (jsonb_kind(a) == JSON_ARRAY && jsonb_kind(b) < JSON_ARRAY)
-        return array_has(a, b);
-    return contains_nested(a, b);
+        return array_has(ctx, a, b);
+    return contains_nested(ctx, a, b);
 }
 
 /* --- text --- */

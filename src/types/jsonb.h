@@ -41,7 +41,7 @@ int jsonb_compare(Str a, Str b);
 /* Values that compare equal hash alike (TYPES-1). */
 uint64_t jsonb_hash(Str value);
 /* a @> b */
-bool jsonb_contains(Str a, Str b);
+bool jsonb_contains(Ctx *ctx, Str a, Str b); /* leaves an error in `ctx` if cancelled */
 
 /* Appends the text: {"a": 1, "b": [true, null]}; with `pretty` over lines. */
 void jsonb_print(StrBuf *out, Str value, bool pretty);

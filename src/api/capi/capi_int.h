@@ -93,7 +93,7 @@ struct dbaspot_stmt {
     bool inserts;      /* one row of values */
     InsertQuery *insert;
     uint64_t insert_txn; /* whose writer `insert` has */
-    uint64_t point_version;
+    uint64_t point_version, point_epoch;
     TypeIoContext io; /* of the session when the run began */
     Error error;      /* how the run ended, told after its rows */
     uint64_t changes;

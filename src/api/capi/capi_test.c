@@ -418,6 +418,25 @@ static void a_repeated_transaction_is_whole(void **state UNUSED)
     dbaspot_disconnect(other);
 }
 
+static void prepared_statements_follow_role_and_search_path(void **state UNUSED)
+{
+    run("CREATE ROLE low; CREATE SCHEMA other; CREATE TABLE own (a int PRIMARY KEY);"
+        "CREATE TABLE other.own (a int PRIMARY KEY); INSERT INTO own VALUES (1)");
+    dbaspot_stmt *stmt = prepare("SELECT a FROM own WHERE a = 1");
+    assert_int_equal(dbaspot_step(stmt), DBASPOT_ROW);
+    dbaspot_reset(stmt);
+    run("SET search_path = other");
+    for (int i = 0; i < 2; i++) { /* replanned, then on the point path */
+        assert_int_equal(dbaspot_step(stmt), DBASPOT_DONE);
+        dbaspot_reset(stmt);
+    }
+    run("RESET search_path; SET ROLE low");
+    assert_int_equal(dbaspot_step(stmt), DBASPOT_ERROR);
+    assert_string_equal(dbaspot_sqlstate(conn), "42501");
+    dbaspot_stmt_free(stmt);
+    run("RESET ROLE");
+}
+
 static void all_kinds_of_statements_can_be_prepared(void **state UNUSED)
 {
     static const char *const texts[] = {"BEGIN",
@@ -784,6 +803,7 @@ int main(void)
         cmocka_unit_test(a_row_outlives_the_file_it_came_from),
         cmocka_unit_test(rows_are_inserted_in_a_block),
         cmocka_unit_test(a_repeated_transaction_is_whole),
+        cmocka_unit_test(prepared_statements_follow_role_and_search_path),
         cmocka_unit_test(all_kinds_of_statements_can_be_prepared),
         cmocka_unit_test(long_results_stream),
         cmocka_unit_test(a_connection_is_used_while_rows_are_read),

@@ -14,7 +14,8 @@
 static bool is_current(Session *session, const dbaspot_stmt *stmt)
 {
     catalog_refresh(session->catalog);
-    return catalog_version(session->catalog) == stmt->prepared->plan.catalog_version;
+    return !session->search_path_stale && stmt->prepared->plan_epoch == session->plan_epoch &&
+           catalog_version(session->catalog) == stmt->prepared->plan.catalog_version;
 }
 
 /* Made anew when the statement was planned anew. */
@@ -22,9 +23,11 @@ static void look_at_plan(dbaspot_stmt *stmt)
 {
     const PlannedStatement *plan = &stmt->prepared->plan;
 
-    if (stmt->point_version == plan->catalog_version)
+    if (stmt->point_version == plan->catalog_version &&
+        stmt->point_epoch == stmt->prepared->plan_epoch)
         return;
     stmt->point_version = plan->catalog_version;
+    stmt->point_epoch = stmt->prepared->plan_epoch;
     scope_reset(stmt->point_scope);
     stmt->insert = NULL;
     stmt->point = point_query_new(stmt->point_scope, plan);

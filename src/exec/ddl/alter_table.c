@@ -33,7 +33,8 @@ static Status alter_owner(Ddl *d, const Object *object, const AstRole *ast)
     const Role *role;
 
     TRY(ddl_find_role(d, ast, &role));
-    TRY(ddl_check_member(d, role));
+    TRY(ddl_check_new_owner(d, object, role));
+    ddl_permit(d, object->oid);
     TRY(ddl_put_owner(d, object, role->object.oid));
     if (object->kind != OBJECT_TABLE)
         return OK;

@@ -17,7 +17,7 @@ Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
     if (name.ptr == NULL)
         name = owner->object.name;
     TRY(ddl_check_schema_name(d, name));
-    TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, d->bind->database), ACL_CREATE));
+    TRY(ddl_check_database(d, ACL_CREATE));
     if (owner)
         TRY(ddl_check_member(d, owner));
     if (catalog_schema(d->catalog, name)) {
@@ -102,7 +102,7 @@ done:
 Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
 {
     Status st = OK;
-    const Role *self = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    const Role *self = ddl_current_role(d);
     Database database = {.object = ddl_new_object(d, OBJECT_DATABASE, 0, ast->name),
                          .connection_limit = -1};
 
@@ -113,6 +113,7 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
     if (catalog_database(d->catalog, ast->name))
         FAIL(d->ctx, E_DUPLICATE_DATABASE, "database \"%.*s\" already exists", STR_ARGS(ast->name));
     database.object.database = 0;
+    ddl_permit(d, database.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &database.object));
     Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, STR("public"))};
     schema.object.database = database.object.oid;
@@ -122,6 +123,7 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
                       {0, schema.object.owner, ACL_USAGE, 0}};
     schema.object.acl = open;
     schema.object.acl_count = ARRAY_COUNT(open);
+    ddl_permit(d, schema.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &schema.object));
 done:
     return st;
@@ -141,6 +143,8 @@ Status ddl_alter_database(Ddl *d, const AstAlterDatabase *ast)
         const AstOption *option = (const AstOption *)ast->options.items[i];
         if (str_is(option->name, "is_template") || str_is(option->name, "allow_connections"))
             TRY(ddl_unsupported(d, option->node.location, "this option of a database is", NULL));
+        if (!str_is(option->name, "connection_limit") && !str_is(option->name, "tablespace"))
+            FAIL(d->ctx, E_SYNTAX, "option \"%.*s\" not recognized", STR_ARGS(option->name));
         TRY(database_option(d, option, &database));
     }
     TRY(catalog_put(d->ctx, d->catalog, &database.object));
@@ -165,7 +169,8 @@ static bool collect(void *arg, const Object *object)
 
 static Status remove_content(Ddl *d, Oid database)
 {
-    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA};
+    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_TYPE,
+                                       OBJECT_SCHEMA};
     Status st = OK;
     ObjectList list = {.d = d, .database = database};
 
@@ -196,6 +201,9 @@ Status ddl_drop_database(Ddl *d, const AstDropDatabase *ast)
     if (oid == d->bind->database)
         FAIL(d->ctx, E_OBJECT_IN_USE, "cannot drop the currently open database");
     TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
+    TRY(d->env->hooks->vacate_database(d->bind->session->session, &database->object,
+                                       ast_option_find(&ast->options, "force") != NULL));
+    d->cascading = true;
     Oid own = catalog_look_at(d->catalog, 0);
     st = remove_content(d, oid);
     if (st == OK)

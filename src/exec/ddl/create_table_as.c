@@ -66,7 +66,7 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     }
     if (ast->materialized_view)
         TRY(ddl_define_view(d, ast->query, &view, &query));
-    else
+    if (!ast->materialized_view || !ast->with_no_data) /* a definition's plan cannot be run */
         TRY(ddl_bind_query(d, ast->query, &query));
     ddl_draft_new(d, schema, name, &draft);
     view.populated = !ast->with_no_data;

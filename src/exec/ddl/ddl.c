@@ -5,6 +5,7 @@
 #include "exec/ddl/ddl.h"
 
 #include "exec/ddl/materialized.h"
+#include "exec/ddl/privilege.h"
 #include "exec/ddl/type_ddl.h"
 
 bool ddl_handles(AstKind kind)
@@ -95,10 +96,14 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
         TRY(ddl_lock(d, index->table, TABLE_SHARE));
         TRY(check_index(d, (const Table *)catalog_by_oid(d->catalog, index->table), index));
         break;
-    case AST_REINDEX_SCHEMA: TRY(ddl_find_schema(d, ast->name, &schema)); break;
+    case AST_REINDEX_SCHEMA:
+        TRY(ddl_find_schema(d, ast->name, &schema));
+        TRY(ddl_check_owner(d, &schema->object));
+        break;
     default:
         if (ast->name.ptr && !str_equal(ast->name, d->env->exec.session->database))
             FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "can only reindex the currently open database");
+        TRY(ddl_check_owner(d, catalog_by_oid(d->catalog, d->bind->database)));
     }
 done:
     return st;
@@ -142,12 +147,8 @@ static void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
                .txn = env->exec.txn};
 }
 
-Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement)
+static Status execute(Ddl *d, const AstNode *statement)
 {
-    Ddl ddl;
-    Ddl *d = &ddl;
-
-    ddl_init(d, ctx, scope, env);
     switch (statement->kind) {
     case AST_CREATE_TABLE: return ddl_create_table(d, (const AstCreateTable *)statement);
     case AST_CREATE_TABLE_AS: return ddl_create_table_as(d, (const AstCreateTableAs *)statement);
@@ -165,6 +166,22 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     case AST_TRUNCATE: return ddl_truncate(d, (const AstTruncate *)statement);
     default: return execute_shared(d, statement);
     }
+}
+
+Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement)
+{
+    Status st = OK;
+    Ddl d;
+
+    ddl_init(&d, ctx, scope, env);
+    if (catalog_by_oid(d.catalog, d.bind->role) == NULL)
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the current role has been dropped");
+    TRY(ddl_check_database(&d, 0));
+    catalog_set_guard(d.catalog, ddl_guard_catalog, &d);
+    st = execute(&d, statement);
+    catalog_set_guard(d.catalog, NULL, NULL);
+done:
+    return st;
 }
 
 typedef struct TableWalk {

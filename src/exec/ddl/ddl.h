@@ -9,9 +9,20 @@
 #include "exec/exec.h"
 #include "sql/sql.h"
 
+/* What commands need from their session, which is exec.session->session. */
+typedef struct DdlHooks {
+    /* Calls `fn` with `role` as the current role. It cannot change roles, and settings that it
+     * changes are restored. */
+    Status (*run_as)(void *session, Oid role, Status (*fn)(void *arg), void *arg);
+    /* Waits briefly for other sessions to leave the database, else 55006. `force` terminates them.
+     */
+    Status (*vacate_database)(void *session, const Object *database, bool force);
+} DdlHooks;
+
 typedef struct DdlEnv {
     ExecEnv exec; /* txn, snapshot, catalog, pool, session … */
     BindEnv *bind;
+    const DdlHooks *hooks;
     Storage *storage;
     Str source; /* the whole text: AST locations point into it */
     /* "relation "t" already exists, skipping": level NOTICE. */

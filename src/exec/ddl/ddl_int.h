@@ -19,6 +19,8 @@ typedef struct Ddl {
     BindEnv *bind;
     Catalog *catalog;
     Txn *txn;
+    ARRAY(Oid) permitted; /* see ddl_permit */
+    bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
 } Ddl;
 
 typedef ARRAY(Str) StrList;
@@ -76,8 +78,6 @@ const char *ddl_kind_words(ObjectKind kind);
 Object ddl_new_object(Ddl *d, ObjectKind kind, Oid schema, Str name);
 /* Puts the object back under another head (name, schema, owner, comment). */
 Status ddl_put_head(Ddl *d, const Object *object, const Object *head);
-/* The same with another owner, who has what the old one was given by himself. */
-Status ddl_put_owner(Ddl *d, const Object *object, Oid owner);
 /* 42939 for pg_something. */
 Status ddl_check_schema_name(Ddl *d, Str name);
 bool ddl_is_system_schema(Oid schema);

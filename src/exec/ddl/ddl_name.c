@@ -235,7 +235,7 @@ Status ddl_open(Ddl *d, const AstName *name, OpenSpec spec, const Object **out)
             TRY(ddl_check_owner(d, object));
         TRY(ddl_lock(d, object->oid, spec.lock));
         again = ddl_find(d, name);
-        if (again && again->oid == object->oid) {
+        if (again && again->oid == object->oid && again->owner == object->owner) {
             *out = again;
             return OK;
         }
@@ -274,6 +274,7 @@ static Status temp_schema(Ddl *d, const AstName *name, AstPersistence persistenc
     if (name->schema.ptr != NULL && !named)
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
              "cannot create temporary relation in non-temporary schema");
+    TRY(ddl_check_database(d, 0));
     database = catalog_by_oid(d->catalog, d->bind->database);
     if (!(acl_privileges(d->catalog, d->bind->role, database) & ACL_TEMPORARY))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
@@ -329,8 +330,11 @@ Status ddl_find_role(Ddl *d, const AstRole *ast, const Role **out)
                                STR_ARGS(name));
         return OK;
     }
-    *out = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
-    ASSERT(*out != NULL);
+    *out = ast->kind == AST_ROLE_SESSION_USER
+               ? catalog_role(d->catalog, d->bind->session->session_user)
+               : (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    if (*out == NULL)
+        return error_raise(d->ctx, E_UNDEFINED_OBJECT, "the session's role has been dropped");
     return OK;
 }
 

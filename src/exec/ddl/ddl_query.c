@@ -7,6 +7,7 @@
 #include "exec/ddl/materialized.h"
 
 #include "base/memory.h"
+#include "exec/ddl/privilege.h"
 #include "exec/insert.h"
 #include "exec/row_store.h"
 #include "sql/deparse.h"
@@ -91,7 +92,11 @@ static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *
     bind.defines = true; /* the statement's own work: its privileges are checked by itself */
     bind.text = (Str){0};
     bind.params_count = 0;
-    return sql_bind(d->ctx, d->scope, &bind, query, out);
+    Status st = sql_bind(d->ctx, d->scope, &bind, query, out);
+    for (uint32_t i = 0; st == OK && i < out->tables_count; i++)
+        st = ddl_check_permitted(d, catalog_by_oid(d->catalog, out->tables[i]));
+    out->authorized = st == OK;
+    return st;
 }
 
 static Status run_planned(Ddl *d, const PlannedStatement *query, const Snapshot *snapshot,

@@ -5,6 +5,7 @@
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
 #include "exec/ddl/foreign_key.h"
+#include "exec/ddl/privilege.h"
 
 #define REPORTED_MAX 100
 
@@ -504,7 +505,7 @@ static void gather(DropSet *set)
     catalog_each(set->d->catalog, OBJECT_TYPE, collect, set);
 }
 
-Status ddl_drop_run(DropSet *set)
+static Status drop_all(DropSet *set)
 {
     Status st = OK;
     Ddl *d = set->d;
@@ -534,6 +535,22 @@ Status ddl_drop_run(DropSet *set)
     }
     for (uint32_t i = 0; i < set->defaults.count; i++)
         TRY(clear_default(d, &set->defaults.data[i]));
+done:
+    return st;
+}
+
+Status ddl_drop_run(DropSet *set)
+{
+    Status st = OK;
+    Ddl *d = set->d;
+    bool nested = d->cascading;
+
+    /* With a subject, the set holds only dependents of a part of a table that is being altered. */
+    for (uint32_t i = 0; !nested && set->subject == NULL && i < set->items.count; i++)
+        TRY(ddl_check_permitted(d, set->items.data[i].object));
+    d->cascading = true;
+    st = drop_all(set);
+    d->cascading = nested;
 done:
     return st;
 }

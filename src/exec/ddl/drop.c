@@ -93,6 +93,17 @@ static Status check_materialized(Ddl *d, const AstDrop *ast, const Object *objec
     return st;
 }
 
+/* The owner of the object, or of its schema. */
+static Status check_may_drop(Ddl *d, const Object *object)
+{
+    const Object *schema = catalog_by_oid(d->catalog, object->schema);
+
+    if (schema == NULL || !acl_has_role(d->catalog, d->bind->role, schema->owner))
+        return ddl_check_owner(d, object);
+    ddl_permit(d, object->oid);
+    return OK;
+}
+
 static Status add_relation(Ddl *d, const AstDrop *ast, const AstName *name, DropSet *set)
 {
     Status st = OK;
@@ -105,9 +116,7 @@ static Status add_relation(Ddl *d, const AstDrop *ast, const AstName *name, Drop
         if (object->kind != kind)
             return wrong_kind(d, object, kind);
         TRY(check_materialized(d, ast, object));
-        const Object *schema = catalog_by_oid(d->catalog, object->schema);
-        if (!acl_has_role(d->catalog, d->bind->role, schema->owner)) /* who may drop the schema */
-            TRY(ddl_check_owner(d, object));
+        TRY(check_may_drop(d, object));
         if (kind == OBJECT_INDEX)
             TRY(ddl_lock(d, ((const Index *)object)->table, TABLE_ACCESS_EXCLUSIVE));
         TRY(ddl_lock(d, object->oid, TABLE_ACCESS_EXCLUSIVE));
@@ -141,6 +150,7 @@ static Status add_type(Ddl *d, const AstDrop *ast, const AstName *name, DropSet 
     }
     if (ast->type == AST_OBJ_DOMAIN && !type->is_domain)
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a domain", STR_ARGS(name->name));
+    TRY(check_may_drop(d, &type->object));
     TRY(ddl_lock(d, type->object.oid, TABLE_ACCESS_EXCLUSIVE));
     ddl_drop_add(set, &type->object);
 done:
@@ -290,6 +300,10 @@ Status ddl_truncate(Ddl *d, const AstTruncate *ast)
     TRY(add_referrers(d, &tables, ast->cascade));
     for (uint32_t i = 0; i < tables.count; i++) {
         const Table *table = (const Table *)catalog_by_oid(d->catalog, tables.data[i]);
+        if (table->definition)
+            return ddl_wrong_kind(d, &table->object, OBJECT_TABLE);
+        TRY(ddl_check_privilege(d, &table->object, ACL_TRUNCATE));
+        ddl_permit(d, table->object.oid);
         TRY(ddl_empty_table(d, table));
         if (ast->restart_identity)
             TRY(restart_owned(d, table));

@@ -31,6 +31,7 @@ static Status put_referrer(Ddl *d, Oid referenced, Oid referrer, bool refers)
     ddl_draft_from(d, table, &draft);
     draft.table.referrers = referrers;
     draft.table.referrers_count = count;
+    ddl_permit(d, referenced); /* REFERENCES was checked when the key was added */
     return alter_put(d, &draft, false);
 }
 
@@ -375,6 +376,7 @@ static Status check_rows(KeyDraft *k, bool has_rows)
     if (st == E_UNDEFINED_FUNCTION)
         return incompatible(k);
     TRY(st);
+    ddl_permit(d, k->referenced->object.oid);
     if (has_rows)
         TRY(ddl_run_query(d, query, ddl_fresh_snapshot(d), &sink));
 done:

@@ -186,6 +186,7 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
              acl_name(privileges & ~acl_all(object->kind) & -(privileges & ~acl_all(object->kind))),
              ddl_kind_words(object->kind));
     TRY(choose_grantor(&edit, &privileges));
+    ddl_permit(d, object->oid);
     for (uint32_t i = 0; i < count; i++)
         array_push(d->scope, &edit.items, items[i]);
     for (uint32_t i = 0; i < ast->grantees.count && privileges; i++) {

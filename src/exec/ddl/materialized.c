@@ -61,16 +61,36 @@ done:
     return st;
 }
 
+typedef struct Refresh {
+    Ddl *d;
+    const Table *table;
+} Refresh;
+
+static Status populate(void *arg)
+{
+    Status st = OK;
+    const Refresh *refresh = arg;
+    Ddl *d = refresh->d;
+    const Table *table = refresh->table;
+    PlannedStatement query;
+    ExecSink sink;
+
+    TRY(bind_definition(d, table->definition, &query));
+    TRY(ddl_copy_sink(d, table, &sink));
+    TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        TRY(ddl_build_index(d, table, table->indexes[i]));
+done:
+    return st;
+}
+
 Status ddl_refresh(Ddl *d, const AstRefresh *ast)
 {
     Status st = OK;
     const Table *table;
-    PlannedStatement query;
-    ExecSink sink;
 
     TRY(open_view(d, ast, &table));
     TRY(check_concurrent(d, ast, table));
-    TRY(bind_definition(d, table->definition, &query));
     View definition = *table->definition;
     Table changed = *table;
     definition.populated = !ast->with_no_data;
@@ -78,11 +98,8 @@ Status ddl_refresh(Ddl *d, const AstRefresh *ast)
     TRY(ddl_empty_table(d, &changed));
     if (ast->with_no_data)
         return OK;
-    table = (const Table *)catalog_by_oid(d->catalog, table->object.oid);
-    TRY(ddl_copy_sink(d, table, &sink));
-    TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
-    for (uint32_t i = 0; i < table->indexes_count; i++)
-        TRY(ddl_build_index(d, table, table->indexes[i]));
+    Refresh refresh = {d, (const Table *)catalog_by_oid(d->catalog, table->object.oid)};
+    TRY(d->env->hooks->run_as(d->bind->session->session, table->object.owner, populate, &refresh));
 done:
     return st;
 }

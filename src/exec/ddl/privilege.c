@@ -37,14 +37,14 @@ Status ddl_check_usage(Ddl *d, const AstName *name)
 
 Status ddl_check_role_admin(Ddl *d, const Role *role, const char *verb)
 {
-    const Role *self = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    const Role *self = ddl_current_role(d);
 
-    if (self && self->superuser)
+    if (self->superuser)
         return OK;
     if (role->superuser)
         return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be superuser to %s superusers",
                            verb);
-    if (self == NULL || !self->create_role)
+    if (!self->create_role)
         return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to %s role", verb);
     return OK;
 }
@@ -65,4 +65,99 @@ Status ddl_put_owner(Ddl *d, const Object *object, Oid owner)
     if (object->acl)
         head.acl = items;
     return ddl_put_head(d, object, &head);
+}
+
+const Role *ddl_current_role(const Ddl *d)
+{
+    static const Role dropped = {.object = {.kind = OBJECT_ROLE}};
+    const Object *role = catalog_by_oid(d->catalog, d->bind->role);
+
+    return role ? (const Role *)role : &dropped;
+}
+
+Status ddl_check_database(Ddl *d, uint32_t privileges)
+{
+    const Object *database = catalog_by_oid(d->catalog, d->bind->database);
+
+    if (database == NULL)
+        return error_raise(d->ctx, E_INVALID_CATALOG_NAME, "database with OID %u does not exist",
+                           d->bind->database);
+    return ddl_check_privilege(d, database, privileges);
+}
+
+Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
+{
+    Status st = OK;
+    const Role *self = ddl_current_role(d);
+    const Object *schema = catalog_by_oid(d->catalog, object->schema);
+
+    TRY(ddl_check_owner(d, object));
+    if (self->superuser || object->owner == owner->object.oid)
+        return OK;
+    TRY(ddl_check_member(d, owner));
+    if (object->kind == OBJECT_DATABASE && !self->create_db)
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to change owner of database");
+    if (object->kind == OBJECT_SCHEMA)
+        TRY(ddl_check_database(d, ACL_CREATE));
+    if (schema && !catalog_is_temp(d->catalog, object) &&
+        !(acl_privileges(d->catalog, owner->object.oid, schema) & ACL_CREATE))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
+             STR_ARGS(schema->name));
+done:
+    return st;
+}
+
+// --- deny by default ----------------------------------------------------------------------------
+
+void ddl_permit(Ddl *d, Oid object)
+{
+    array_push(d->scope, &d->permitted, object);
+}
+
+static bool is_permitted(const Ddl *d, Oid object)
+{
+    for (uint32_t i = d->permitted.count; i > 0; i--) {
+        if (d->permitted.data[i - 1] == object)
+            return true;
+    }
+    return acl_is_superuser(d->catalog, d->bind->role);
+}
+
+Status ddl_check_permitted(Ddl *d, const Object *object)
+{
+    if (is_permitted(d, object->oid))
+        return OK;
+    if (object->kind == OBJECT_ROLE)
+        return ddl_check_role_admin(d, (const Role *)object, "alter");
+    if (object->kind == OBJECT_INDEX) { /* an index follows its table */
+        const Object *table = catalog_by_oid(d->catalog, ((const Index *)object)->table);
+        if (table)
+            return ddl_check_permitted(d, table);
+    }
+    return ddl_check_owner(d, object);
+}
+
+static Status check_creation(Ddl *d, const Object *object)
+{
+    const Object *schema = catalog_by_oid(d->catalog, object->schema);
+
+    if (is_permitted(d, object->oid))
+        return OK;
+    if (catalog_is_temp(d->catalog, object))
+        return ddl_check_database(d, ACL_TEMPORARY);
+    if (object->kind == OBJECT_SCHEMA)
+        return ddl_check_database(d, ACL_CREATE);
+    if (schema)
+        return ddl_check_privilege(d, schema, ACL_CREATE);
+    return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to create %s",
+                       ddl_kind_words(object->kind));
+}
+
+Status ddl_guard_catalog(void *arg, const Object *before, const Object *after)
+{
+    Ddl *d = arg;
+
+    if (before == NULL)
+        return after ? check_creation(d, after) : OK;
+    return d->cascading ? OK : ddl_check_permitted(d, before);
 }

@@ -19,5 +19,21 @@ Status ddl_check_member(Ddl *d, const Role *role);
 Status ddl_check_role_admin(Ddl *d, const Role *role, const char *verb);
 /* A schema named in front of a relation must be usable; one that does not exist is no error. */
 Status ddl_check_usage(Ddl *d, const AstName *name);
+/* The current role; one without any attribute if it has been dropped. */
+const Role *ddl_current_role(const Ddl *d);
+/* Requires a privilege on the current database; 3D000 if it has been dropped. */
+Status ddl_check_database(Ddl *d, uint32_t privileges);
+/* Everything that OWNER TO requires of the current role and of the new owner. */
+Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner);
+/* Changes the owner, also as grantor and grantee in the object's ACL. */
+Status ddl_put_owner(Ddl *d, const Object *object, Oid owner);
+
+/* Deny by default: a command changes, drops or scans only objects that its role owns, unless it
+   has applied another rule (TRUNCATE privilege, grant option, CREATEROLE) and called this. */
+void ddl_permit(Ddl *d, Oid object);
+/* 42501 unless the object is owned or permitted. */
+Status ddl_check_permitted(Ddl *d, const Object *object);
+/* The CatalogGuard that enforces this rule; `arg` is the Ddl. */
+Status ddl_guard_catalog(void *arg, const Object *before, const Object *after);
 
 #endif

@@ -242,6 +242,8 @@ static Status rename_schema(Ddl *d, const AstRename *ast)
     if (ddl_is_system_schema(schema->object.oid))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
              STR_ARGS(schema->object.name));
+    TRY(ddl_check_owner(d, &schema->object));
+    TRY(ddl_check_database(d, ACL_CREATE));
     TRY(ddl_lock(d, schema->object.oid, TABLE_ACCESS_EXCLUSIVE));
     if (catalog_schema(d->catalog, ast->new_name))
         FAIL(d->ctx, E_DUPLICATE_SCHEMA, "schema \"%.*s\" already exists", STR_ARGS(ast->new_name));
@@ -263,8 +265,11 @@ static Status rename_database(Ddl *d, const AstRename *ast)
         FAIL(d->ctx, E_DUPLICATE_DATABASE, "database \"%.*s\" already exists",
              STR_ARGS(ast->new_name));
     TRY(ddl_check_owner(d, &database->object));
+    if (!ddl_current_role(d)->superuser && !ddl_current_role(d)->create_db)
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to rename database");
     if (database->object.oid == d->bind->database)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "current database cannot be renamed");
+    TRY(d->env->hooks->vacate_database(d->bind->session->session, &database->object, false));
     TRY(put_name(d, &database->object, ast->new_name));
 done:
     return st;
@@ -278,7 +283,7 @@ static Status rename_role(Ddl *d, const AstRename *ast)
 
     if (role == NULL)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "role \"%.*s\" does not exist", STR_ARGS(name));
-    if (role->object.oid == d->bind->role)
+    if (role->object.oid == d->bind->role || str_equal(name, d->bind->session->session_user))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "session user cannot be renamed");
     TRY(ddl_check_role_admin(d, role, "rename"));
     if (catalog_role(d->catalog, ast->new_name))
@@ -294,6 +299,7 @@ static Status rename_type(Ddl *d, const AstRename *ast)
     const UserType *type;
 
     TRY(ddl_find_type(d, &ast->object->name, false, &type));
+    TRY(ddl_check_owner(d, &type->object));
     TRY(ddl_lock(d, type->object.oid, TABLE_ACCESS_EXCLUSIVE));
     TRY(ddl_find_type(d, &ast->object->name, false, &type));
     if (catalog_type(d->catalog, type->object.schema, ast->new_name))
@@ -415,13 +421,16 @@ Status ddl_set_owner(Ddl *d, const AstSetOwner *ast)
             FAIL(d->ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
                  STR_ARGS(name));
         object = &database->object;
+    } else if (ast->type == AST_OBJ_TYPE || ast->type == AST_OBJ_DOMAIN) {
+        const UserType *type;
+        TRY(ddl_find_type(d, &ast->object->name, false, &type));
+        object = &type->object;
     } else {
         return ddl_unsupported(
             d, -1, scope_printf(d->scope, "ALTER %s ... OWNER TO is", ast_object_words(ast->type)),
             NULL);
     }
-    TRY(ddl_check_owner(d, object));
-    TRY(ddl_check_member(d, role));
+    TRY(ddl_check_new_owner(d, object, role));
     TRY(ddl_put_owner(d, object, role->object.oid));
 done:
     return st;

@@ -21,7 +21,7 @@ static Status put_memberships(Ddl *d, const Role *member, MembershipList *list)
 
 static Status check_may_grant(Ddl *d, const Role *of)
 {
-    const Role *self = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    const Role *self = ddl_current_role(d);
 
     if (of->superuser && !self->superuser)
         return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE,
@@ -40,6 +40,7 @@ static Status add_member(Ddl *d, const Role *of, Oid member_oid, bool admin)
     Membership *known = NULL;
 
     TRY(check_may_grant(d, of));
+    ddl_permit(d, member_oid);
     if (acl_belongs_to(d->catalog, of->object.oid, member_oid))
         FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "role \"%.*s\" is a member of role \"%.*s\"",
              STR_ARGS(of->object.name), STR_ARGS(member->object.name));
@@ -71,6 +72,7 @@ static Status remove_member(Ddl *d, const Role *of, Oid member_oid, bool option_
     bool found = false;
 
     TRY(check_may_grant(d, of));
+    ddl_permit(d, member_oid);
     for (uint32_t i = 0; i < member->memberships_count; i++) {
         Membership membership = member->memberships[i];
         bool is_it = membership.role == of->object.oid;
@@ -259,7 +261,7 @@ static Status must_be_superuser(Ddl *d, const char *what)
 
 static Status check_create(Ddl *d, const Role *role)
 {
-    const Role *self = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    const Role *self = ddl_current_role(d);
 
     if (self->superuser)
         return OK;
@@ -276,7 +278,7 @@ static Status check_create(Ddl *d, const Role *role)
 
 static Status check_alter(Ddl *d, const Role *from, const Role *to, const AstList *options)
 {
-    const Role *self = (const Role *)catalog_by_oid(d->catalog, d->bind->role);
+    const Role *self = ddl_current_role(d);
     bool own_password = from == self && options->count == 1 &&
                         str_is(((const AstOption *)options->items[0])->name, "password");
 
@@ -312,6 +314,7 @@ Status ddl_create_role(Ddl *d, const AstCreateRole *ast)
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "role \"%.*s\" already exists", STR_ARGS(name));
     role.object = ddl_new_object(d, OBJECT_ROLE, 0, name);
     role.object.database = 0;
+    ddl_permit(d, role.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &role.object));
     TRY(member_options(d, &ast->options, role.object.oid, false));
 done:
@@ -327,6 +330,7 @@ Status ddl_alter_role(Ddl *d, const AstAlterRole *ast)
     Role role = *found;
     TRY(role_options(d, &ast->options, &role));
     TRY(check_alter(d, found, &role, &ast->options));
+    ddl_permit(d, role.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &role.object));
     TRY(member_options(d, &ast->options, role.object.oid, ast->drop_members));
 done:
@@ -358,8 +362,8 @@ static bool note_use(void *arg, const Object *object)
 /* 2BP01 if anything in any database is the role's. */
 static Status check_unused(Ddl *d, const Role *role)
 {
-    static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_SCHEMA, OBJECT_TABLE, OBJECT_VIEW,
-                                       OBJECT_SEQUENCE};
+    static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_SCHEMA,   OBJECT_TABLE,
+                                       OBJECT_VIEW,     OBJECT_SEQUENCE, OBJECT_TYPE};
     Status st = OK;
     Uses uses = {.d = d, .role = role->object.oid};
 
@@ -404,6 +408,8 @@ static Status drop_role(Ddl *d, const Role *role)
     TRY(ddl_check_role_admin(d, role, "drop"));
     if (role->object.oid == d->bind->role)
         FAIL(d->ctx, E_OBJECT_IN_USE, "current user cannot be dropped");
+    if (str_equal(role->object.name, d->bind->session->session_user))
+        FAIL(d->ctx, E_OBJECT_IN_USE, "session user cannot be dropped");
     if (role->object.oid == OID_ROLE_POSTGRES)
         FAIL(d->ctx, E_DEPENDENT_OBJECTS,
              "cannot drop role %.*s because it is required by the database system",

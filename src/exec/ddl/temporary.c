@@ -27,7 +27,8 @@ static void init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
                .env = env,
                .bind = env->bind,
                .catalog = env->exec.catalog,
-               .txn = env->exec.txn};
+               .txn = env->exec.txn,
+               .cascading = true};
 }
 
 /* All that is in these relations was written by this transaction. */

@@ -5,6 +5,7 @@
 // rows. One thread.
 #include "exec/ddl/type_ddl.h"
 #include "exec/ddl/ddl_int.h"
+#include "exec/ddl/privilege.h"
 
 /* Between labels that are made together. */
 #define LABEL_STEP (INT64_C(1) << 32)
@@ -17,6 +18,7 @@ Status ddl_find_type(Ddl *d, const AstName *name, bool missing_ok, const UserTyp
     *out = NULL;
     if (name->schema.ptr) {
         TRY(ddl_find_schema(d, name->schema, &schema));
+        TRY(ddl_check_usage(d, name));
         *out = catalog_type(d->catalog, schema->object.oid, name->name);
     }
     for (uint32_t i = 0; name->schema.ptr == NULL && *out == NULL && i < d->bind->search_path_count;
@@ -34,6 +36,7 @@ static Status open_type(Ddl *d, const AstName *name, bool domain, UserType *out)
     const UserType *type;
 
     TRY(ddl_find_type(d, name, false, &type));
+    TRY(ddl_check_owner(d, &type->object));
     TRY(ddl_lock(d, type->object.oid, TABLE_ACCESS_EXCLUSIVE));
     TRY(ddl_find_type(d, name, false, &type));
     if (type->is_domain != domain)
@@ -333,6 +336,7 @@ static Status validate_users(Ddl *d, const UserType *type)
     for (uint32_t i = 0; i < users.tables.count; i++) {
         TRY(ddl_lock(d, users.tables.data[i], TABLE_SHARE));
         const Table *table = (const Table *)catalog_by_oid(d->catalog, users.tables.data[i]);
+        ddl_permit(d, users.tables.data[i]);
         if (table)
             TRY(ddl_validate_domain(d, table, type->object.oid));
     }

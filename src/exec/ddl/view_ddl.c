@@ -5,6 +5,7 @@
 // search path change nothing. One thread.
 #include "base/map.h"
 #include "exec/ddl/materialized.h"
+#include "exec/ddl/privilege.h"
 #include "sql/deparse.h"
 
 #define VIEWS_DEPTH_MAX 64
@@ -246,6 +247,7 @@ static Status find_old(Ddl *d, const AstCreateView *ast, Oid schema, const View 
         FAIL(d->ctx, E_DUPLICATE_TABLE, "relation \"%.*s\" already exists", STR_ARGS(name));
     if (object->kind != OBJECT_VIEW)
         return ddl_wrong_kind(d, object, OBJECT_VIEW);
+    TRY(ddl_check_owner(d, object));
     TRY(ddl_lock(d, object->oid, TABLE_ACCESS_EXCLUSIVE));
     *out = (const View *)catalog_by_oid(d->catalog, object->oid);
 done:
@@ -304,12 +306,21 @@ static Status check_updatable(Ddl *d, const AstCreateView *ast)
     return st;
 }
 
+static bool modifies_data(const Plan *plan)
+{
+    return plan && (plan->kind == PLAN_MODIFY || modifies_data(plan->children[0]) ||
+                    modifies_data(plan->children[1]));
+}
+
 Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query)
 {
     Status st = OK;
     SourceList sources = {.d = d};
 
     TRY(bind_view(d, ast, &sources, query));
+    if (modifies_data(query->plan))
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+             "materialized views must not use data-modifying statements in WITH");
     if (reads_temporary(d, &sources))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "materialized views must not use temporary tables or views");

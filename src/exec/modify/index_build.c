@@ -4,6 +4,7 @@
 // touches each piece of memory once. A unique index finds a duplicate when it meets its neighbour;
 // the table is read again for the message. Or checking that an old one has an entry for each row
 // and no other. One thread, under a table lock that keeps writers out.
+#include "catalog/acl.h"
 #include "exec/insert.h"
 #include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
@@ -54,7 +55,8 @@ static Status fail_at(Build *build, uint32_t row, Status status, const char *wha
     Status st = error_raise(writer->worker->ctx, status, "%s \"%s\"", what, name);
     strbuf_init(&text);
     index_key_text(writer, index, build->index.values, row, &text);
-    error_detail(writer->worker->ctx, "Key %s %s.", strbuf_c(&text), detail);
+    if (acl_session_may_read(writer->worker->query->env->catalog, &writer->table->object))
+        error_detail(writer->worker->ctx, "Key %s %s.", strbuf_c(&text), detail);
     row_writer_error_object(writer, NULL, name);
     strbuf_free(&text);
     return st;

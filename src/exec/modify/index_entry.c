@@ -5,6 +5,7 @@
 // appended, as it always is for other indexes. The value of every entry is the row's key.
 #include "exec/modify/row_writer.h"
 
+#include "catalog/acl.h"
 #include "sql/deparse.h"
 
 void byte_list_clear(ByteList *list, Scope *scope, uint32_t rows)
@@ -161,7 +162,8 @@ Status index_violation(RowWriter *writer, const Index *index, const Vector *cons
                             "duplicate key value violates unique constraint \"%s\"", name);
     strbuf_init(&text);
     index_key_text(writer, index, values, row, &text);
-    error_detail(ctx, "Key %s already exists.", strbuf_c(&text));
+    if (acl_session_may_read(writer->worker->query->env->catalog, &writer->table->object))
+        error_detail(ctx, "Key %s already exists.", strbuf_c(&text));
     row_writer_error_object(writer, NULL, name);
     strbuf_free(&text);
     return st;

@@ -50,7 +50,7 @@ bool insert_query_fits(const PlannedStatement *statement)
 {
     const Plan *plan = statement->plan;
 
-    if (plan == NULL || plan->kind != PLAN_MODIFY || plan->modify.kind != MODIFY_INSERT ||
+    if (!statement->authorized || plan->kind != PLAN_MODIFY || plan->modify.kind != MODIFY_INSERT ||
         plan->modify.conflict || plan->modify.has_returning ||
         plan->modify.table->foreign_keys_count)
         return false;

@@ -2,6 +2,7 @@
 //
 // NOT NULL and CHECK over a batch of new rows, and the text of a row that fails. Of a batch the
 // first row that breaks NOT NULL is reported, then the first that breaks a CHECK.
+#include "catalog/acl.h"
 #include "exec/modify/row_writer.h"
 
 #define FIELD_BYTES_MAX 64
@@ -40,10 +41,49 @@ void append_row_text(StrBuf *out, const Batch *rows, uint32_t columns_count, uin
     strbuf_append_char(out, ')');
 }
 
+/* Whether the column's new value can only have come from the statement itself. */
+static bool is_supplied(const ModifyPlan *plan, uint32_t at)
+{
+    const Column *column = &plan->table->columns[at];
+
+    if (column->generated != GENERATED_NONE)
+        return false;
+    if (plan->kind == MODIFY_UPDATE)
+        return plan->updated && plan->updated[at];
+    return plan->kind == MODIFY_INSERT && plan->conflict == NULL && column->default_sql.len == 0;
+}
+
+/* For a role without SELECT on the table: only the values that it supplied. */
+static void add_supplied_detail(RowWriter *writer, const Batch *rows, uint32_t row)
+{
+    const Table *table = writer->table;
+    Vector *columns = scope_new_array(writer->worker->batch, Vector, table->columns_count + 1);
+    Batch supplied = {.rows_count = rows->rows_count, .columns = columns};
+    StrBuf text;
+
+    strbuf_init(&text);
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (!is_supplied(writer->plan, i))
+            continue;
+        strbuf_append_c(&text, text.len ? ", " : "(");
+        strbuf_append_str(&text, table->columns[i].name);
+        columns[supplied.columns_count++] = rows->columns[i];
+    }
+    strbuf_append_c(&text, ") = ");
+    append_row_text(&text, &supplied, supplied.columns_count, row, writer->worker->query->env->io);
+    if (supplied.columns_count)
+        error_detail(writer->worker->ctx, "Failing row contains %s.", strbuf_c(&text));
+    strbuf_free(&text);
+}
+
 static void add_row_detail(RowWriter *writer, const Batch *rows, uint32_t row)
 {
     StrBuf text;
 
+    if (!acl_session_may_read(writer->worker->query->env->catalog, &writer->table->object)) {
+        add_supplied_detail(writer, rows, row);
+        return;
+    }
     strbuf_init(&text);
     append_row_text(&text, rows, writer->table->columns_count, row, writer->worker->query->env->io);
     error_detail(writer->worker->ctx, "Failing row contains %s.", strbuf_c(&text));

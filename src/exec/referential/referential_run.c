@@ -4,6 +4,7 @@
 // reads one snapshot throughout, rows that it cannot see may still reference what it removed, and
 // rows that it sees may be gone; a second look at the newest state finds out, and the transaction
 // fails as in PostgreSQL.
+#include "catalog/acl.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "exec/referential/referential.h"
 #include "types/array.h"
@@ -107,7 +108,10 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
                          "on table \"%s\"",
                          referenced_name, name, table_name);
     strbuf_init(&text);
-    add_key(&text, run, batch);
+    if (acl_session_may_read(run->env->catalog, subject))
+        add_key(&text, run, batch);
+    else
+        strbuf_append_c(&text, "Key");
     if (run->event->added)
         error_detail(ctx, "%s is not present in table \"%s\".", strbuf_c(&text), referenced_name);
     else

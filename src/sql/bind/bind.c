@@ -175,7 +175,7 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
     TRY(check_params(&b));
     if (!env->defines)
         TRY(bind_check_access(&b));
-    *out = (PlannedStatement){.scope = scope, .plan = query.plan};
+    *out = (PlannedStatement){.scope = scope, .plan = query.plan, .authorized = !env->defines};
     fill_results(&b, &query, out);
     out->params_count = env->params_count;
     if (env->params_count > 0) {

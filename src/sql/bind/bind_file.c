@@ -3,6 +3,7 @@
 // read_parquet(path, …) in FROM: files as a table. The paths and patterns are constants, because
 // the first file's schema says which columns there are; it is read while binding, the others when
 // the query runs. One thread.
+#include "catalog/acl.h"
 #include "sql/bind/query_int.h"
 #include "storage/parquet/set.h"
 #include "types/array.h"
@@ -91,6 +92,8 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
     Patterns patterns = {0};
     ParquetSet *files;
 
+    if (!acl_is_superuser(b->env->catalog, b->role))
+        FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function " FUNCTION_NAME);
     if (ast->ordinality)
         return bind_unsupported(b, ast->node.location, "WITH ORDINALITY of " FUNCTION_NAME " is");
     for (uint32_t i = 0; i < args->count; i++)

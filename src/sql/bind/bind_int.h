@@ -254,5 +254,7 @@ Status bind_find_column_here(Binder *b, Level *level, Str name, int32_t location
 
 /* What the view under work says of a name in its text; NULL if it says nothing. */
 const ViewSource *bind_view_source(const Binder *b, const AstName *name);
+/* 42501 without USAGE. */
+Status bind_check_schema(Binder *b, const Schema *schema);
 
 #endif

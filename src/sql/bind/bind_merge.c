@@ -3,6 +3,7 @@
 // MERGE: the source's rows, each with the target's row that it matches, if any. A projection finds
 // the number of the first WHEN clause that applies; the next one computes the new row of each
 // clause, where it is the one. What is then left to do is writing. One thread.
+#include "catalog/acl.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/query_int.h"
 
@@ -52,11 +53,15 @@ static Status bind_target(Binder *b, Merge *m)
         goto done;
     }
     m->table = (const Table *)object;
+    bool modifies = false;
     for (uint32_t i = 0; i < m->ast->when.count || system; i++) {
         AstMergeAction action = system ? AST_MERGE_UPDATE : when_at(m, i)->action;
+        modifies = modifies || action != AST_MERGE_NOTHING;
         if (action != AST_MERGE_NOTHING)
             TRY(bind_target_table(b, ref, verbs[action], NULL, &m->table, &view));
     }
+    if (!modifies)
+        bind_need(b, object->oid, ACL_SELECT);
 done:
     return st;
 }

@@ -172,7 +172,8 @@ static Status find_inner(Binder *b, ViewTarget *t, int32_t location)
     const SystemView *system;
 
     TRY(bind_find_relation(b, &t->from->name, -1, &object, &system));
-    if (system || (object->kind != OBJECT_TABLE && object->kind != OBJECT_VIEW)) {
+    if (system || (object->kind != OBJECT_TABLE && object->kind != OBJECT_VIEW) ||
+        (object->kind == OBJECT_TABLE && ((const Table *)object)->definition)) {
         st = refuse(b, t->view, t->verb,
                     "Views that do not select from a single table or view are not automatically "
                     "updatable.");

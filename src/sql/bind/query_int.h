@@ -62,8 +62,7 @@ void bind_use_table(Binder *b, Oid table, TableLock mode);
 void bind_need(Binder *b, Oid relation, uint32_t privileges);
 /* 42501 if the role lacks one of them. */
 Status bind_check_access(Binder *b);
-/* 42501 at once: a schema that may not be looked into, a system view for superusers. */
-Status bind_check_schema(Binder *b, const Schema *schema);
+/* 42501 at once: a system view for superusers. */
 Status bind_check_system_view(Binder *b, const SystemView *view);
 /* bind_sample.c */
 Status bind_sample(Binder *b, Level *level, const AstTableSample *ast, Plan **out);

@@ -66,9 +66,32 @@ static bool blocks(const Expr *expr)
                                        strncmp(expr->func.info->name, "pg_advisory", 11) == 0);
 }
 
+/* Bytes of a constant that multiplies the work on another argument harmlessly. */
+#define SHORT_FACTOR_BYTES 64
+
+static bool is_small_constant(const Expr *expr)
+{
+    return expr->kind == EXPR_CONST &&
+           (expr->constant.is_null || type_phys(expr->type) != PHYS_STRING ||
+            strview_str(&expr->constant.string).len <= SHORT_FACTOR_BYTES);
+}
+
+static bool is_superlinear(const Expr *expr)
+{
+    const FuncInfo *info =
+        expr->kind == EXPR_FUNC || expr->kind == EXPR_ANY ? expr->func.info : NULL;
+
+    for (uint32_t i = 1; info && info->growth == GROWTH_PRODUCT && i < expr->args_count; i++) {
+        if (!is_small_constant(expr->args[i]))
+            return true;
+    }
+    return info && info->growth == GROWTH_UNBOUNDED;
+}
+
 static bool note_long(void *arg, Expr *expr)
 {
-    if (blocks(expr) || (expr->kind == EXPR_SUBQUERY && !is_short_plan(expr->subquery.plan)))
+    if (blocks(expr) || is_superlinear(expr) ||
+        (expr->kind == EXPR_SUBQUERY && !is_short_plan(expr->subquery.plan)))
         *(bool *)arg = true;
     return true;
 }

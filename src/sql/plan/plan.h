@@ -269,6 +269,7 @@ typedef struct PlannedStatement {
     SqlType *params;
     bool reads_only;          /* no MODIFY, no locking, no volatile function that writes */
     bool is_short;            /* point or small range access: may run on the loop thread */
+    bool authorized;          /* privileges were checked; the executor refuses the plan otherwise */
     uint64_t catalog_version; /* stale when the catalog's differs */
     uint64_t joins_tried;     /* while it was planned */
     ColumnId columns_next;    /* the first ColumnId that no node uses yet */
@@ -277,7 +278,6 @@ typedef struct PlannedStatement {
     TableLock *table_modes;
     uint32_t tables_count;
 } PlannedStatement;
-
 Plan *plan_new(Scope *scope, PlanKind kind, uint32_t columns_count);
 /* Ids of columns used from outside: those in the subtree's expressions that no node in it makes. */
 typedef ARRAY(ColumnId) ColumnList;

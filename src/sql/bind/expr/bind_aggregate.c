@@ -289,6 +289,9 @@ static Status coerce_agg_args(Binder *b, const AstFuncCall *ast, Expr *agg, Poly
     if (poly->used && poly->element == OID_INVALID)
         BIND_FAIL(b, ast->node.location, E_DATATYPE_MISMATCH,
                   "could not determine polymorphic type because input has type unknown");
+    if (overload_actual(info->result, poly) == OID_INVALID)
+        BIND_FAIL(b, ast->node.location, E_UNDEFINED_OBJECT,
+                  "could not find array type for data type %s", bind_type_name(b, poly->element));
     for (uint32_t i = 0; i < agg->args_count; i++) {
         Expr **arg = &agg->args[i];
         Oid declared = overload_actual(info->args[i], poly);

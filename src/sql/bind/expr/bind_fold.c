@@ -5,6 +5,9 @@
 // room. An evaluation that fails leaves the expression as it is.
 #include "sql/bind/expr/expr_int.h"
 
+/* Planning may run on an event loop: anything more expensive is left to the executor. */
+#define EVALUATION_WORK_MAX (UINT64_C(1) << 21)
+
 static ExprEvaluator evaluator;
 
 void sql_set_evaluator(ExprEvaluator given)
@@ -20,6 +23,7 @@ bool sql_evaluate(Scope *scope, const BindEnv *env, const Expr *expr, const Batc
     if (evaluator == NULL)
         return false;
     ctx_init(&ctx);
+    ctx.work_left = EVALUATION_WORK_MAX;
     bool evaluated = evaluator(&ctx, scope, expr, env, input, out) == OK;
     ctx_free(&ctx);
     return evaluated;

@@ -239,7 +239,14 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
     if (call->variadic && info->variadic == OID_ANY)
         TRY(bind_unsupported(b, call->location, "VARIADIC arrays of any type are"));
     TRY(coerce_args(b, call, info, declared, &poly));
-    Expr *expr = expr_new(b->scope, EXPR_FUNC, result_type(b, call, info, &poly), call->args_count);
+    if (type_is_polymorphic(info->result) && !poly.used)
+        BIND_FAIL(b, call->location, E_FEATURE_NOT_SUPPORTED,
+                  "cannot determine the result type of function %s", info->name);
+    SqlType type = result_type(b, call, info, &poly);
+    if (type.oid == OID_INVALID)
+        BIND_FAIL(b, call->location, E_UNDEFINED_OBJECT,
+                  "could not find array type for data type %s", bind_type_name(b, poly.element));
+    Expr *expr = expr_new(b->scope, EXPR_FUNC, type, call->args_count);
     if (call->args_count > 0)
         memcpy(expr->args, call->args, call->args_count * sizeof *call->args);
     expr->func.info = info;

@@ -62,6 +62,10 @@ bool overload_polymorphic(const Oid *declared, const Oid *inputs, uint32_t count
         if (element == OID_INVALID || !poly_agree(out, element, compatible))
             return false;
     }
+    for (uint32_t i = 0; out->element != OID_INVALID && i < count; i++) {
+        if (overload_actual(declared[i], out) == OID_INVALID && declared[i] == OID_ANYARRAY)
+            return false; /* the element type has no array type */
+    }
     return true;
 }
 

@@ -96,6 +96,8 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
     if (ast->name.schema.ptr && catalog_schema(b->env->catalog, ast->name.schema) == NULL)
         BIND_FAIL(b, ast->node.location, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
                   STR_ARGS(ast->name.schema));
+    if (ast->name.schema.ptr && !b->stored && b->env->text.ptr) /* not in stored expressions */
+        TRY(bind_check_schema(b, catalog_schema(b->env->catalog, ast->name.schema)));
     if (info == NULL)
         user = find_user_type(b, &ast->name);
     if (info == NULL && user == NULL)

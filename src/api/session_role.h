@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The session's roles: validation of SET ROLE and SET SESSION AUTHORIZATION, and running code as
+// another role. Private to this layer; one thread at a time.
+#ifndef DBASPOT_API_SESSION_ROLE_H
+#define DBASPOT_API_SESSION_ROLE_H
+
+#include "base/map.h"
+#include "base/settings.h"
+#include "sql/ast.h"
+#include "types/type.h"
+
+typedef struct Session Session;
+
+typedef struct RoleState {
+    /* Name -> Oid as of the time each setting was checked. A rollback restores only names, which
+     * may since have been dropped or given to other roles. */
+    StrMap *roles, *session_roles;
+    bool restricted; /* inside session_run_as */
+} RoleState;
+
+/* A role the session may become; E_INVALID_PARAMETER_VALUE, E_INSUFFICIENT_PRIVILEGE. */
+Status session_check_role(Session *session, SettingId id, Str name);
+/* The names in the settings become the session's roles. */
+void session_apply_role(Session *session);
+/* DdlHooks.run_as. */
+Status session_run_as(void *session, Oid role, Status (*fn)(void *arg), void *arg);
+/* 42501 if the name is qualified with a schema that the current role may not use. */
+Status session_check_schema(Session *session, Ctx *ctx, const AstName *name);
+
+#endif

@@ -1,0 +1,44 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Expressions whose running time depends on their values stop at LIMIT and at statement_timeout.
+
+    tests/server/long_loops_test.py DBASPOT [TEST...]
+"""
+
+import sys
+import time
+
+sys.dont_write_bytecode = True
+
+from wire import Client, Server, error_of, expect, main  # noqa: E402
+
+PATIENCE_SECONDS = 10
+# Each takes minutes if it is not interrupted.
+SLOW = [
+    "count(*) FROM (SELECT generate_series(1, 2000000000000)) s",
+    r"repeat('a', 60) || '!' ~ '^(a*)*(a*)*\1\2$'",
+    r"repeat('a', 1000000) ~ '(?=(a|b)*\d)'",
+    "repeat('a', 1000000) LIKE '%' || repeat('_', 500000) || 'b'",
+    "translate(repeat('a', 500000), repeat('b', 500000), '')",
+    "ltrim(repeat('a', 500000), repeat('b', 500000) || 'a')",
+    "array_fill(1, ARRAY[200000]) && array_fill(2, ARRAY[200000])",
+    "to_jsonb(array_fill(1, ARRAY[100000]) || 2) @> to_jsonb(array_fill(2, ARRAY[100000]))",
+]
+
+
+def limit_ends_a_set_returning_function(server):
+    with Client(server) as c:
+        for arguments in ["1, 2000000000000", "'infinity'::timestamptz, '2024-01-01', '-1 year'"]:
+            expect(len(c.rows(f"SELECT generate_series({arguments}) LIMIT 3")) == 3, arguments)
+
+
+def statement_timeout_interrupts_expressions(server):
+    with Client(server) as c:
+        c.rows("SET statement_timeout = 200")
+        for expression in SLOW:
+            started = time.monotonic()
+            expect(error_of(c.run("SELECT " + expression)) == "57014", expression)
+            expect(time.monotonic() - started < PATIENCE_SECONDS, expression)
+
+
+main([limit_ends_a_set_returning_function, statement_timeout_interrupts_expressions], Server)
