@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who the session is: the role that logged in, SET SESSION AUTHORIZATION, SET ROLE. The names are
+// settings, so that they go back with a transaction; here they become roles. One thread at a time.
+#include "session/session_int.h"
+
+#include "catalog/acl.h"
+
+static void pin_name(Session *session, StrMap *names, Str name, Oid role)
+{
+    Oid *slot = strmap_get(names, name);
+
+    if (slot == NULL) {
+        slot = scope_new(session->scope, Oid);
+        strmap_put(names, str_copy(session->scope, name), slot);
+    }
+    *slot = role;
+}
+
+static Oid pinned_role(const StrMap *names, Str name, Oid otherwise)
+{
+    const Oid *slot = strmap_get(names, name);
+
+    return slot ? *slot : otherwise;
+}
+
+Status session_check_role(Session *session, SettingId id, Str name)
+{
+    Status st = OK;
+    Ctx *ctx = &session->ctx;
+    RoleState *state = &session->role_state;
+    const Role *role;
+
+    if (state->restricted)
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE,
+             "cannot set parameter \"%s\" within security-restricted operation",
+             setting_info(id)->name);
+    if (id == SETTING_ROLE && str_is(name, "none"))
+        return OK;
+    role = catalog_role(session->catalog, name);
+    if (role == NULL)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "role \"%.*s\" does not exist", (int)name.len,
+             name.ptr);
+    if (id == SETTING_ROLE &&
+        !acl_is_member(session->catalog, session->session_role, role->object.oid))
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to set role \"%.*s\"", (int)name.len,
+             name.ptr);
+    if (id == SETTING_SESSION_AUTHORIZATION && role->object.oid != session->login_role &&
+        !acl_is_superuser(session->catalog, session->login_role))
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to set session authorization");
+    pin_name(session, id == SETTING_ROLE ? state->roles : state->session_roles, name,
+             role->object.oid);
+done:
+    return st;
+}
+
+static Str keep_name(char *to, Str name)
+{
+    ASSERT(name.len <= NAME_BYTES_MAX);
+    memcpy(to, name.ptr, name.len);
+    to[name.len] = '\0';
+    return (Str){to, name.len};
+}
+
+void session_apply_role(Session *session)
+{
+    RoleState *state = &session->role_state;
+    Str user = settings_string(session->settings, SETTING_SESSION_AUTHORIZATION);
+    Str name = settings_string(session->settings, SETTING_ROLE);
+
+    if (state->restricted)
+        return;
+    if (state->roles == NULL) { /* the session opens */
+        state->roles = strmap_new(session->scope);
+        state->session_roles = strmap_new(session->scope);
+    }
+    session->session_role = pinned_role(state->session_roles, user, session->login_role);
+    session->role = session->info.role = pinned_role(state->roles, name, session->session_role);
+    session->info.session_user = keep_name(session->session_user, user);
+    session->info.user = keep_name(session->user, str_is(name, "none") ? user : name);
+}
+
+Status session_run_as(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg)
+{
+    Session *session = arg;
+    const Object *object = catalog_by_oid(session->catalog, role);
+    Settings *settings = settings_copy(session->settings);
+    Settings *after = session->settings_after ? settings_copy(session->settings_after) : NULL;
+
+    ASSERT(!session->role_state.restricted);
+    session->role_state.restricted = true;
+    session->role = session->info.role = role;
+    session->info.user = keep_name(session->user, object ? object->name : STR(""));
+    Status st = fn(fn_arg);
+    session->role_state.restricted = false;
+    settings_free(session->settings);
+    settings_free(session->settings_after);
+    session->settings = settings;
+    session->settings_after = after;
+    session_apply_settings(session);
+    return st;
+}
