@@ -223,7 +223,7 @@ static Status take_tag(void *arg, Ctx *ctx UNUSED, const char *tag)
     dbaspot_conn *conn = arg;
 
     if (conn->stmt)
-        conn->stmt->changes = conn->session->request.run.rows;
+        conn->stmt->changes = session_rows_affected(conn->session);
     else
         result_take_tag(conn, tag);
     return OK;
@@ -307,8 +307,7 @@ void conn_unref(dbaspot_conn *conn)
 
     if (atomic_fetch_sub(&conn->refs, 1) > 1)
         return;
-    if (conn->reader)
-        txn_abort(conn->reader);
+
     session_close(conn->session);
     dbaspot_result_free(conn->result);
     conn_forget_error(conn);

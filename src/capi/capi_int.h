@@ -8,10 +8,10 @@
 
 #include "dbaspot.h"
 
-#include "exec/insert.h"
-#include "exec/point.h"
 #include "node/node.h"
-#include "session/session_int.h"
+#include "os/thread.h"
+#include "session/session_handle.h"
+#include "types/export.h"
 
 struct dbaspot_db {
     _Atomic uint32_t refs; /* the program's, and one a connection */
@@ -59,7 +59,6 @@ struct dbaspot_conn {
     Feed feed;
     bool copies_in; /* the running COPY … FROM STDIN is fed by dbaspot_ingest */
     char state;     /* dbaspot_transaction_state */
-    Txn *reader;    /* for point queries outside transaction blocks; NULL: not needed yet */
     dbaspot_notice_fn notice;
     void *notice_arg;
     dbaspot_progress_fn progress;
@@ -79,6 +78,7 @@ struct dbaspot_stmt {
     Scope *scratch; /* of one conversion */
     Prepared *prepared;
     bool is_query; /* changes nothing: it may stream, and end early */
+    uint32_t params_count;
     Datum *params;
     StrBuf *param_bytes;
     uint32_t columns_count;
@@ -88,13 +88,8 @@ struct dbaspot_stmt {
     RowBatch *current; /* the batch that is read, and the row */
     uint32_t row;
     RowBatch *spare; /* to be filled again */
-    /* Short ways past the session, made for the plan of point_version: point.c. */
-    Scope *point_scope;
-    PointQuery *point; /* NULL: another kind of statement */
-    bool inserts;      /* one row of values */
-    InsertQuery *insert;
-    uint64_t insert_txn; /* whose writer `insert` has */
-    uint64_t point_version, point_epoch;
+    PointPath *point;
+    bool has_names;   /* a column needs type_exported's conversion */
     TypeIoContext io; /* of the session when the run began */
     Error error;      /* how the run ended, told after its rows */
     uint64_t changes;
@@ -131,6 +126,9 @@ void conn_settle(dbaspot_conn *conn);
 void conn_abandon(dbaspot_stmt *stmt);
 
 /* stmt.c */
+/* With parameter types (0: inferred); NULL, without an error, if it cannot be prepared so. */
+dbaspot_stmt *stmt_prepare_typed(dbaspot_conn *conn, const char *sql, const Oid *types,
+                                 uint32_t count);
 /* A parameter from a value of any type; its bytes are copied. */
 int stmt_bind(dbaspot_stmt *stmt, uint32_t at, const Datum *value);
 
@@ -139,13 +137,13 @@ int stmt_bind(dbaspot_stmt *stmt, uint32_t at, const Datum *value);
 Status stmt_take_rows(dbaspot_stmt *stmt, Ctx *ctx, const Batch *batch);
 /* Goes to the next batch of rows, starting the run if there is none: a code as dbaspot_step. */
 int stmt_next_batch(dbaspot_stmt *stmt);
+/* Starts the run and leaves its rows to be fetched: DBASPOT_OK, or the error's code. */
+int stmt_start(dbaspot_stmt *stmt);
 void row_list_free(RowList *rows);
 void row_list_append(RowList *rows, RowList *more);
 /* To be filled again, or freed. */
 void stmt_recycle(dbaspot_stmt *stmt, RowBatch *rows);
 
-/* point.c: runs it if it reads or inserts one row; false: not run. REQUIRES(conn->lock) */
-bool stmt_run_point(dbaspot_stmt *stmt);
 RowBatch *stmt_new_batch(dbaspot_stmt *stmt);
 void row_list_push(RowList *rows, RowBatch *batch);
 
@@ -195,7 +193,5 @@ Datum value_date(int32_t days);
 Datum value_timestamp(int64_t us, SqlType target);
 int32_t date_to_1970(int32_t days);
 int64_t timestamp_to_1970(int64_t us);
-/* regclass and its like leave as their names. */
-bool type_leaves_as_name(Oid oid);
 
 #endif

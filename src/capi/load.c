@@ -28,10 +28,10 @@ Status load_open(Load *load, dbaspot_conn *conn, Scope *scope, Str table, const 
     strbuf_init(&text);
     strbuf_printf(&text, "SELECT %.*s FROM %.*s", list_length, list, (int)table.len, table.ptr);
     TRY(session_prepare_handle(conn->session, strbuf_str(&text), &prepared));
-    load->columns_count = prepared->plan.result_columns_count;
+    load->columns_count = prepared_plan(prepared)->result_columns_count;
     load->types = scope_new_array(scope, SqlType, load->columns_count + 1);
     for (uint32_t i = 0; i < load->columns_count; i++)
-        load->types[i] = prepared->plan.plan->columns[i].type;
+        load->types[i] = prepared_plan(prepared)->plan->columns[i].type;
     strbuf_clear(&text);
     strbuf_printf(&text, "COPY %.*s", (int)table.len, table.ptr);
     if (columns)

@@ -31,7 +31,7 @@ dbaspot_result *result_new(const Session *session)
     Scope *scope = scope_open(NULL, "result");
     dbaspot_result *result = scope_new(scope, dbaspot_result);
 
-    scope_set_budget(scope, (size_t)settings_int(session->settings, SETTING_RESULT_MEMORY));
+    scope_set_budget(scope, (size_t)settings_int(session_settings(session), SETTING_RESULT_MEMORY));
     result->scope = scope;
     result->tag = scope_strdup(scope, "");
     return result;

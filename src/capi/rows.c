@@ -80,33 +80,6 @@ RowBatch *stmt_new_batch(dbaspot_stmt *stmt)
     return rows;
 }
 
-/* regclass and its like need the session to be read: they leave as text. */
-static Status copy_names(Ctx *ctx, Scope *scope, const Vector *v, uint32_t rows, Vector *out,
-                         const TypeIoContext *io)
-{
-    Status st = OK;
-    StrBuf text;
-
-    strbuf_init(&text);
-    vector_init_flat(out, scope, sql_type(OID_TEXT), rows);
-    for (uint32_t row = 0; row < rows; row++) {
-        void *bytes;
-        vector_flat(out, StrView)[row] = (StrView){0};
-        if (vector_is_null(v, row)) {
-            bitmap_clear(vector_make_validity(out, scope, rows), row);
-            continue;
-        }
-        strbuf_clear(&text);
-        type_output(&text, v->type, v, row, io);
-        TRY(scope_alloc_data(ctx, scope, text.len, &bytes));
-        memcpy(bytes, text.ptr, text.len);
-        vector_flat(out, StrView)[row] = strview_make(bytes, text.len);
-    }
-done:
-    strbuf_free(&text);
-    return st;
-}
-
 static Status copy_column(dbaspot_stmt *stmt, Ctx *ctx, Scope *scope, uint32_t at, const Batch *in,
                           Vector *out)
 {
@@ -116,10 +89,9 @@ static Status copy_column(dbaspot_stmt *stmt, Ctx *ctx, Scope *scope, uint32_t a
     const Vector *v = &in->columns[at];
     Vector cast;
 
-    if (type_leaves_as_name(v->type.oid))
-        return copy_names(ctx, scope, v, in->rows_count, out, io);
-    if (v->type.oid == OID_NUMERIC && column->type.oid == OID_NUMERIC &&
-        v->type.typmod != column->type.typmod) {
+    if (type_leaves_as_name(v->type.oid) ||
+        (v->type.oid == OID_NUMERIC && column->type.oid == OID_NUMERIC &&
+         v->type.typmod != column->type.typmod)) {
         TRY(cast_vector(ctx, scope, v, in->rows_count, column->type, true, io, &cast));
         v = &cast;
     }
@@ -146,7 +118,7 @@ done:
 
 static size_t kept_bytes_max(const dbaspot_stmt *stmt)
 {
-    return (size_t)settings_int(stmt->conn->session->settings, SETTING_RESULT_MEMORY);
+    return (size_t)settings_int(session_settings(stmt->conn->session), SETTING_RESULT_MEMORY);
 }
 
 static Status refuse(Ctx *ctx)
@@ -171,7 +143,7 @@ static Status keep_here(dbaspot_stmt *stmt, Ctx *ctx, RowBatch *rows)
 static Status await_room_locked(dbaspot_stmt *stmt, Ctx *ctx)
 {
     Feed *feed = &stmt->conn->feed;
-    WorkerPool *pool = stmt->conn->node->pool;
+    WorkerPool *pool = node_pool(stmt->conn->node);
     Status st = OK;
 
     while (feed->rows.bytes > FEED_BYTES_MAX && !feed->keep_all && !feed->abandoned && st == OK) {

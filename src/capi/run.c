@@ -16,13 +16,13 @@ static void wait_for_wake(dbaspot_conn *conn)
 {
     int64_t deadline_ns;
 
-    exec_pool_wait_begin(conn->node->pool);
+    exec_pool_wait_begin(node_pool(conn->node));
     while ((deadline_ns = session_deadline_ns(conn->session)) != INT64_MAX &&
            !event_wait_until(&conn->woken, deadline_ns))
         session_cancel_overdue(conn->session, clock_mono_ns());
     if (deadline_ns == INT64_MAX)
         event_wait(&conn->woken);
-    exec_pool_wait_end(conn->node->pool);
+    exec_pool_wait_end(node_pool(conn->node));
 }
 
 /* `here`: on the caller's thread, which may be asked for a pool thread instead. */
@@ -57,7 +57,8 @@ static void run_feed(void *arg)
 
 static bool is_watched(const dbaspot_conn *conn)
 {
-    return conn->progress || settings_int(conn->session->settings, SETTING_STATEMENT_TIMEOUT);
+    return conn->progress ||
+           settings_int(session_settings(conn->session), SETTING_STATEMENT_TIMEOUT);
 }
 
 /* The session's settings are the pool thread's from here on. */
@@ -70,7 +71,7 @@ static void start_feed(dbaspot_conn *conn, bool keep_all)
     feed->keep_all = keep_all;
     feed->abandoned = feed->too_many = feed->stopped = feed->finished = false;
     feed->started_ns = clock_mono_ns();
-    exec_pool_submit(conn->node->pool, run_feed, conn);
+    exec_pool_submit(node_pool(conn->node), run_feed, conn);
 }
 
 /* REQUIRES(feed->lock), which is given up while the program is told. */
@@ -143,17 +144,36 @@ static void end_stmt(dbaspot_stmt *stmt)
     conn->state = session_transaction_status(conn->session);
 }
 
+/* False: the statement was not run. */
+static bool run_point(dbaspot_stmt *stmt)
+{
+    PointKind kind = stmt->has_names ? POINT_NONE : point_path_check(stmt->point);
+
+    if (kind != POINT_READ) {
+        stmt->changes = kind == POINT_INSERT && point_path_insert(stmt->point);
+        return stmt->changes;
+    }
+    RowBatch *rows = stmt_new_batch(stmt);
+    bool ran = point_path_read(stmt->point, rows->scope, &rows->batch);
+    stmt->changes = ran && rows->batch.rows_count;
+    if (stmt->changes)
+        row_list_push(&stmt->rows, rows);
+    else
+        stmt_recycle(stmt, rows);
+    return ran;
+}
+
 void conn_run_stmt(dbaspot_stmt *stmt)
 {
     dbaspot_conn *conn = stmt->conn;
-    const PlannedStatement *plan = &stmt->prepared->plan;
+    const PlannedStatement *plan = prepared_plan(stmt->prepared);
 
     stmt->changes = 0;
-    if (stmt->prepared->statement == NULL)
+    if (prepared_is_empty(stmt->prepared))
         return;
     stmt->io = *session_io(conn->session);
     stmt->io.reg_output = NULL;
-    if (stmt_run_point(stmt))
+    if (run_point(stmt))
         return;
     conn->stmt = stmt;
     session_start_prepared(conn->session, stmt->prepared, stmt->params);

@@ -13,7 +13,7 @@
 
 static void take_columns(dbaspot_stmt *stmt)
 {
-    const PlannedStatement *plan = &stmt->prepared->plan;
+    const PlannedStatement *plan = prepared_plan(stmt->prepared);
 
     stmt->columns_count = plan->result_columns_count;
     stmt->columns = scope_new_array(stmt->scope, StmtColumn, stmt->columns_count + 1);
@@ -22,8 +22,8 @@ static void take_columns(dbaspot_stmt *stmt)
         column->name = scope_strdup(stmt->scope, plan->result_columns[i].name);
         column->oid = plan->result_columns[i].type.oid;
         column->type = plan->plan ? plan->plan->columns[i].type : plan->result_columns[i].type;
-        if (type_leaves_as_name(column->oid))
-            column->type = sql_type(OID_TEXT);
+        stmt->has_names |= type_leaves_as_name(column->oid);
+        column->type = type_exported(column->type);
     }
 }
 
@@ -36,14 +36,14 @@ static dbaspot_stmt *stmt_new(dbaspot_conn *conn, Prepared *prepared)
     stmt->scope = scope;
     stmt->scratch = scope_open(scope, "value");
     stmt->prepared = prepared;
-    stmt->point_scope = scope_open(scope, "point query");
-    stmt->point_version = UINT64_MAX;
-    stmt->is_query = prepared->plan.plan && prepared->plan.reads_only;
-    stmt->params = scope_new_array(scope, Datum, prepared->params_count + 1);
-    stmt->param_bytes = scope_new_array(scope, StrBuf, prepared->params_count + 1);
-    for (uint32_t i = 0; i < prepared->params_count; i++)
-        stmt->params[i] = datum_null(prepared->params[i]);
+    const SqlType *types = prepared_params(prepared, &stmt->params_count);
+    stmt->is_query = prepared_plan(prepared)->plan && prepared_plan(prepared)->reads_only;
+    stmt->params = scope_new_array(scope, Datum, stmt->params_count + 1);
+    stmt->param_bytes = scope_new_array(scope, StrBuf, stmt->params_count + 1);
+    for (uint32_t i = 0; i < stmt->params_count; i++)
+        stmt->params[i] = datum_null(types[i]);
     take_columns(stmt);
+    stmt->point = point_path_new(scope, conn->session, prepared, stmt->params);
     return stmt;
 }
 
@@ -57,6 +57,20 @@ int dbaspot_prepare(dbaspot_conn *conn, const char *sql, size_t length, dbaspot_
     if (session_prepare_handle(conn->session, text, &prepared) == OK)
         *out = stmt_new(conn, prepared);
     return conn_leave(conn);
+}
+
+dbaspot_stmt *stmt_prepare_typed(dbaspot_conn *conn, const char *sql, const Oid *types,
+                                 uint32_t count)
+{
+    Prepared *prepared;
+    dbaspot_stmt *stmt = NULL;
+
+    conn_enter(conn);
+    if (session_prepare_typed(conn->session, str_from(sql), types, count, &prepared) == OK)
+        stmt = stmt_new(conn, prepared);
+    error_clear(session_ctx(conn->session));
+    conn_leave(conn);
+    return stmt;
 }
 
 static void forget_run(dbaspot_stmt *stmt)
@@ -92,7 +106,7 @@ void dbaspot_stmt_free(dbaspot_stmt *stmt)
     stream_forget_stmt(stmt);
     if (stmt->spare)
         scope_close(stmt->spare->scope);
-    for (uint32_t i = 0; i < stmt->prepared->params_count; i++)
+    for (uint32_t i = 0; i < stmt->params_count; i++)
         strbuf_free(&stmt->param_bytes[i]);
     for (uint32_t i = 0; i < stmt->columns_count; i++)
         strbuf_free(&stmt->columns[i].text);
@@ -107,17 +121,17 @@ void dbaspot_stmt_free(dbaspot_stmt *stmt)
 
 uint32_t dbaspot_param_count(const dbaspot_stmt *stmt)
 {
-    return stmt->prepared->params_count;
+    return stmt->params_count;
 }
 
 uint32_t dbaspot_param_type(const dbaspot_stmt *stmt, uint32_t at)
 {
-    return stmt && at - 1 < stmt->prepared->params_count ? stmt->params[at - 1].type.oid : 0;
+    return stmt && at - 1 < stmt->params_count ? stmt->params[at - 1].type.oid : 0;
 }
 
 static Status check_param(Ctx *ctx, const dbaspot_stmt *stmt, uint32_t at)
 {
-    if (at - 1 >= stmt->prepared->params_count)
+    if (at - 1 >= stmt->params_count)
         return error_raise(ctx, E_UNDEFINED_PARAMETER, "there is no parameter $%u", at);
     if (stmt->running)
         return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
@@ -234,6 +248,20 @@ int dbaspot_bind_timestamp(dbaspot_stmt *stmt, uint32_t at, int64_t microseconds
 }
 
 // --- rows ---------------------------------------------------------------------------------------
+
+int stmt_start(dbaspot_stmt *stmt)
+{
+    dbaspot_conn *conn = stmt->conn;
+
+    mutex_lock(&conn->lock);
+    conn_forget_error(conn);
+    conn_settle(conn);
+    conn_run_stmt(stmt);
+    stmt->running = true;
+    int code = stmt->error.status ? conn_take_error(conn, &stmt->error) : DBASPOT_OK;
+    mutex_unlock(&conn->lock);
+    return code;
+}
 
 int stmt_next_batch(dbaspot_stmt *stmt)
 {

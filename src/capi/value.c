@@ -54,21 +54,6 @@ int64_t timestamp_to_1970(int64_t us)
                                             : us + US_1970_TO_2000;
 }
 
-bool type_leaves_as_name(Oid oid)
-{
-    switch (oid) {
-    case OID_REGPROC:
-    case OID_REGPROCEDURE:
-    case OID_REGOPER:
-    case OID_REGOPERATOR:
-    case OID_REGCLASS:
-    case OID_REGTYPE:
-    case OID_REGROLE:
-    case OID_REGNAMESPACE: return true;
-    default: return false;
-    }
-}
-
 bool value_convert_integer(const Datum *in, SqlType target, Datum *out)
 {
     int64_t value;
@@ -104,6 +89,11 @@ Status value_convert(Ctx *ctx, Scope *scope, const Datum *in, SqlType target,
     }
     if (value_convert_integer(in, target, out))
         return OK;
+    if (in->type.oid == OID_UUID && target.oid == OID_BYTEA) { /* Arrow's fixed_size_binary(16) */
+        Str bytes = str_copy(scope, (Str){(const char *)&in->uuid, sizeof in->uuid});
+        *out = value_blob(bytes.ptr, bytes.len);
+        return OK;
+    }
     if (in->type.oid == OID_TEXT) {
         TRY(type_check_utf8(ctx, strview_str(&in->string)));
         if (type_equal(target, in->type))
@@ -130,7 +120,18 @@ Status value_convert_vector(Ctx *ctx, Scope *scope, const Vector *in, uint32_t r
         *out = *in;
         return OK;
     }
-    if (cast_find(in->type.oid, target.oid, CAST_ASSIGNMENT) == CAST_NONE) {
+    if (in->type.oid == OID_UUID && target.oid == OID_BYTEA) {
+        vector_init_flat(out, scope, target, rows);
+        for (uint32_t row = 0; row < rows; row++) {
+            vector_flat(out, StrView)[row] =
+                strview_make((const char *)&vector_at(in, Uuid, row), sizeof(Uuid));
+            if (vector_is_null(in, row))
+                bitmap_clear(vector_make_validity(out, scope, rows), row);
+        }
+        return OK;
+    }
+    if (type_exported(target).oid != in->type.oid &&
+        cast_find(in->type.oid, target.oid, CAST_ASSIGNMENT) == CAST_NONE) {
         if (in->type.oid != OID_TEXT)
             FAIL(ctx, E_DATATYPE_MISMATCH, "a value of type %s cannot be given for type %s",
                  type_format(scope, in->type), type_format(scope, target));

@@ -148,6 +148,8 @@ void session_close(Session *session)
     activity_leave(session);
     if (session->txn)
         txn_abort(session->txn);
+    if (session->reader)
+        txn_abort(session->reader);
     session->txn = NULL;
     session_close_portals(session, true);
     session_temp_close(session);
@@ -170,6 +172,16 @@ void session_close(Session *session)
 Ctx *session_ctx(Session *session)
 {
     return &session->ctx;
+}
+
+const Settings *session_settings(const Session *session)
+{
+    return session->settings;
+}
+
+uint64_t session_rows_affected(const Session *session)
+{
+    return session->request.run.rows;
 }
 
 const TypeIoContext *session_io(const Session *session)

@@ -10,10 +10,11 @@
 #include "os/thread.h"
 #include "session/node_state.h"
 #include "session/result_store.h"
+#include "session/session_handle.h"
 #include "session/session_locks.h"
+#include "session/session_role.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
-#include "session/session_role.h"
 
 typedef enum Block {
     BLOCK_NONE,     /* each statement commits by itself */
@@ -169,6 +170,7 @@ struct Session {
     AdvisoryLocks *advisory; /* those that outlast a transaction */
     Block block;
     Txn *txn;
+    Txn *reader; /* for point reads outside transaction blocks; NULL until needed */
     Scope *txn_scope;
     TempCatalog *temp;
     Catalog *catalog; /* of the transaction, or of the request when there is none */
@@ -211,7 +213,6 @@ static inline void session_set_deadline(_Atomic int64_t *deadline, int64_t ns)
 Status session_txn_ensure(Session *session);
 /* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
 Status session_txn_commit(Session *session, bool *waits);
-void session_txn_abort(Session *session);
 /* After a failed statement: an explicit block is marked failed, everything else rolled back. */
 void session_txn_fail(Session *session);
 RunAnswer session_transaction_statement(Session *session, const AstTransaction *statement);
@@ -268,14 +269,7 @@ void session_settings_release(Session *session, Savepoint *savepoint);
 Prepared *session_prepared_find(Session *session, Str name);
 Status session_prepared_add(Session *session, Prepared *prepared);
 Status session_prepare_text(Session *session, Str name, Str text, const Oid *types, uint32_t count);
-/* Parses, binds and plans a statement that is known by its pointer alone; give it back with
-   session_prepared_unref. */
-Status session_prepare_handle(Session *session, Str text, Prepared **out);
-/* Runs it, and commits if no block is open. `params`: its parameters, of its types; they and it
-   stay until the request ends. REQUIRES: prepared->statement. */
-void session_start_prepared(Session *session, Prepared *prepared, const Datum *params);
 Prepared *session_prepared_ref(Prepared *prepared);
-void session_prepared_unref(Prepared *prepared);
 void session_portal_free(Portal *portal);
 /* They end with their transaction, but for kept cursors; `all`: these too. */
 void session_close_portals(Session *session, bool all);

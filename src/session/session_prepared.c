@@ -128,7 +128,8 @@ done:
     return st;
 }
 
-Status session_prepare_handle(Session *session, Str text, Prepared **out)
+Status session_prepare_typed(Session *session, Str text, const Oid *types, uint32_t count,
+                             Prepared **out)
 {
     Status st = OK;
     Prepared *prepared = prepared_new(session, (Str){0}, text);
@@ -136,13 +137,37 @@ Status session_prepare_handle(Session *session, Str text, Prepared **out)
     error_clear(&session->ctx);
     atomic_store_explicit(&session->cancel, false, memory_order_relaxed);
     TRY(type_check_utf8(&session->ctx, text));
-    TRY(prepare(session, prepared, NULL, 0));
+    TRY(prepare(session, prepared, types, count));
     *out = prepared;
     return OK;
 done:
     session_prepared_unref(prepared);
-    session_fail(session);
     return st;
+}
+
+Status session_prepare_handle(Session *session, Str text, Prepared **out)
+{
+    Status st = session_prepare_typed(session, text, NULL, 0, out);
+
+    if (st != OK)
+        session_fail(session);
+    return st;
+}
+
+const PlannedStatement *prepared_plan(const Prepared *prepared)
+{
+    return &prepared->plan;
+}
+
+const SqlType *prepared_params(const Prepared *prepared, uint32_t *count)
+{
+    *count = prepared->params_count;
+    return prepared->params;
+}
+
+bool prepared_is_empty(const Prepared *prepared)
+{
+    return prepared->statement == NULL;
 }
 
 void session_close_statement(Session *session, Str name)

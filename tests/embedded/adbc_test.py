@@ -3,7 +3,7 @@
 """The ADBC driver as Python's driver manager uses it: tests/embedded/adbc_test.py LIBRARY
 
 Prints:
-    9 passed, 0 failed
+    14 passed, 0 failed
 """
 
 import datetime
@@ -107,12 +107,59 @@ def the_driver_names_itself(conn, cursor):
     assert info["vendor_name"] == "dbaspot", info
 
 
+def rows(cursor, sql, *parameters):
+    cursor.execute(sql, parameters or None)
+    return cursor.fetchall()
+
+
+def temporary_replace_spares_permanent_tables(conn, cursor):
+    cursor.adbc_ingest("keep", pyarrow.record_batch({"a": [1]}))
+    cursor.adbc_ingest("keep", pyarrow.table({"a": [2]}), mode="replace", temporary=True)
+    assert rows(cursor, "SELECT * FROM public.keep p, pg_temp.keep t") == [(1, 2)]
+
+
+def returning_needs_no_fetch(conn, cursor):
+    cursor.execute("CREATE TABLE r (a int)")
+    cursor.execute("INSERT INTO r VALUES (10) RETURNING a")
+    assert rows(cursor, "INSERT INTO r VALUES ($1) RETURNING a", 2) == [(2,)]
+    assert rows(cursor, "SELECT sum(a) FROM r") == [(12,)]
+
+
+def parameters_keep_their_types(conn, cursor):
+    assert rows(cursor, "SELECT max(a) * $1, left('abc', $2) FROM r", 0.25, 2) == [(2.5, "ab")]
+    assert rows(cursor, "SELECT a FROM r WHERE a = $1", 2) == [(2,)]
+    assert rows(cursor, "SELECT a FROM r WHERE a = $1", 1.5) == []
+
+
+def enums_are_labels(conn, cursor):
+    cursor.execute("CREATE TYPE mood AS ENUM ('a', 'b')")
+    cursor.execute("CREATE TABLE m (one mood, many mood[])")
+    cursor.adbc_ingest("m", pyarrow.table({"one": ["b"], "many": [["a", None]]}), mode="append")
+    assert rows(cursor, "SELECT *, ROW(one) FROM m") == [("b", ["a", None], "(b)")]
+
+
+def ingested_values_are_checked(conn, cursor):
+    cursor.execute("CREATE TABLE checked (b bytea, t timestamp)")
+    digest = pyarrow.array([b"x" * 16], pyarrow.binary(16))
+    cursor.adbc_ingest("checked", pyarrow.table({"b": digest}), mode="append")
+    assert rows(cursor, "SELECT b FROM checked") == [(b"x" * 16,)]
+    early = pyarrow.array([-9 * 10**18], pyarrow.timestamp("us"))
+    try:
+        cursor.adbc_ingest("checked", pyarrow.table({"t": early}), mode="append")
+    except adbc_driver_manager.Error as error:
+        assert error.sqlstate == "22008", error
+    else:
+        raise AssertionError("a timestamp outside the type's range was stored")
+
+
 def main():
     passed = failed = 0
     with connect() as conn, conn.cursor() as cursor:
         for test in (values_arrive, parameters_are_bound, transactions_end_when_told,
                      errors_have_their_class, tables_are_ingested, results_stream,
-                     objects_are_listed, schemas_are_known, the_driver_names_itself):
+                     objects_are_listed, schemas_are_known, the_driver_names_itself,
+                     temporary_replace_spares_permanent_tables, returning_needs_no_fetch,
+                     parameters_keep_their_types, enums_are_labels, ingested_values_are_checked):
             try:
                 test(conn, cursor)
                 passed += 1

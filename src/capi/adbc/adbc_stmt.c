@@ -6,6 +6,7 @@
 #include "capi/arrow/arrow.h"
 #include "capi/capi_int.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
 #include "sql/ident.h"
 
@@ -19,6 +20,7 @@ typedef struct AdbcStmt {
     char *table, *schema;          /* of an ingestion */
     IngestMode mode;
     bool temporary;
+    uint64_t types_hash; /* of the parameter types that `stmt` was prepared for; 0: inferred */
 } AdbcStmt;
 
 static AdbcStatusCode stmt_new(AdbcHandle *conn, AdbcHandle *handle, AdbcError *error UNUSED)
@@ -59,6 +61,7 @@ static AdbcStatusCode set_query(AdbcHandle *handle, const char *sql, AdbcError *
 
     dbaspot_stmt_free(stmt->stmt);
     stmt->stmt = NULL;
+    stmt->types_hash = 0;
     mem_free(stmt->sql);
     stmt->sql = mem_strdup(sql);
     mem_free(stmt->table);
@@ -125,13 +128,19 @@ typedef struct OneArray {
     struct ArrowSchema schema;
 } OneArray;
 
+static void release_borrowed(struct ArrowSchema *schema)
+{
+    schema->release = NULL;
+}
+
+/* A shallow copy: the stream is read only by this driver, and outlives each use of its schema. */
 static int give_schema(struct ArrowArrayStream *self, struct ArrowSchema *out)
 {
-    OneArray *one = self->private_data;
+    const OneArray *one = self->private_data;
 
     *out = one->schema;
-    one->schema.release = NULL;
-    return out->release ? 0 : -1;
+    out->release = release_borrowed;
+    return one->schema.release ? 0 : -1;
 }
 
 static int give_array(struct ArrowArrayStream *self, struct ArrowArray *out)
@@ -145,7 +154,7 @@ static int give_array(struct ArrowArrayStream *self, struct ArrowArray *out)
 
 static const char *give_error(struct ArrowArrayStream *self UNUSED)
 {
-    return "the parameters were used already: bind them again";
+    return "the schema of the parameters has been released";
 }
 
 static void release_one(struct ArrowArrayStream *self)
@@ -247,6 +256,40 @@ done:
     return st;
 }
 
+/* Prepares the statement for the Arrow types of its parameters, so that 0.25 is not rounded to an
+ * inferred integer. Strings stay untyped, like literals. If that fails, integers are inferred too
+ * (most functions take integer, not bigint), and then all types. */
+static Status declare_types(BoundRun *run)
+{
+    Status st = OK;
+    AdbcStmt *stmt = run->stmt;
+    uint32_t count = dbaspot_param_count(stmt->stmt);
+    Oid *types = mem_alloc_zero((count + 1) * sizeof *types);
+    dbaspot_stmt *typed = NULL;
+
+    for (uint32_t i = 0; i < count && i < run->schema.n_children; i++) {
+        SqlType type;
+        TRY(arrow_type(&run->ctx, run->schema.children[i], &type));
+        types[i] = type.oid == OID_TEXT ? OID_INVALID : type.oid;
+    }
+    uint64_t hash = hash_memory(types, count * sizeof *types);
+    for (int attempt = 0; attempt < 3 && typed == NULL && hash != stmt->types_hash; attempt++) {
+        typed = stmt_prepare_typed(stmt->conn->conn, stmt->sql, types, count);
+        for (uint32_t i = 0; i < count; i++) {
+            if (attempt > 0 || types[i] == OID_INT8 || types[i] == OID_INT4)
+                types[i] = OID_INVALID;
+        }
+    }
+    if (typed) {
+        dbaspot_stmt_free(stmt->stmt);
+        stmt->stmt = typed;
+        stmt->types_hash = hash;
+    }
+done:
+    mem_free(types);
+    return st;
+}
+
 static AdbcStatusCode run_stream(BoundRun *run, AdbcError *error)
 {
     struct ArrowArrayStream *bound = &run->stmt->bound;
@@ -257,6 +300,7 @@ static AdbcStatusCode run_stream(BoundRun *run, AdbcError *error)
         return adbc_fail(error, ADBC_STATUS_INVALID_ARGUMENT, NULL,
                          message ? message : "bad stream");
     }
+    st = declare_types(run);
     while (st == OK) {
         struct ArrowArray array = {0};
         if (bound->get_next(bound, &array)) {
@@ -298,6 +342,12 @@ static AdbcStatusCode run_bound(AdbcStmt *stmt, bool keep_rows, int64_t *changes
 
 // --- ingestion ----------------------------------------------------------------------------------
 
+/* An unqualified name could resolve to a permanent table. */
+static const char *target_schema(const AdbcStmt *stmt)
+{
+    return stmt->temporary && stmt->schema == NULL ? "pg_temp" : stmt->schema;
+}
+
 /* CREATE TABLE from the stream's schema. */
 static Status create_text(Ctx *ctx, const AdbcStmt *stmt, const struct ArrowSchema *schema,
                           StrBuf *out)
@@ -307,7 +357,7 @@ static Status create_text(Ctx *ctx, const AdbcStmt *stmt, const struct ArrowSche
 
     strbuf_printf(out, "CREATE %sTABLE %s", stmt->temporary ? "TEMPORARY " : "",
                   stmt->mode == INGEST_EITHER ? "IF NOT EXISTS " : "");
-    append_qualified(out, stmt->schema, stmt->table);
+    append_qualified(out, target_schema(stmt), stmt->table);
     for (int64_t i = 0; i < schema->n_children; i++) {
         SqlType type;
         TRY(arrow_type(ctx, schema->children[i], &type));
@@ -335,7 +385,7 @@ static AdbcStatusCode create_table(AdbcStmt *stmt, AdbcError *error)
     strbuf_init(&text);
     if (stmt->mode == INGEST_REPLACE) {
         strbuf_append_c(&text, "DROP TABLE IF EXISTS ");
-        append_qualified(&text, stmt->schema, stmt->table);
+        append_qualified(&text, target_schema(stmt), stmt->table);
         code = adbc_run(error, conn, strbuf_c(&text));
         strbuf_clear(&text);
     }
@@ -365,7 +415,7 @@ static AdbcStatusCode ingest(AdbcStmt *stmt, int64_t *rows_affected, AdbcError *
     if (code == ADBC_STATUS_OK && stmt->mode != INGEST_APPEND)
         code = create_table(stmt, error);
     if (code == ADBC_STATUS_OK &&
-        dbaspot_ingest(conn, stmt->schema, stmt->table, &stmt->bound, &rows) != DBASPOT_OK)
+        dbaspot_ingest(conn, target_schema(stmt), stmt->table, &stmt->bound, &rows) != DBASPOT_OK)
         code = adbc_fail_conn(error, conn);
     if (own_block && code == ADBC_STATUS_OK && stmt->conn->autocommit)
         code = adbc_run(error, conn, "COMMIT");
@@ -413,6 +463,11 @@ static AdbcStatusCode execute(AdbcHandle *handle, struct ArrowArrayStream *out,
     if (out) {
         dbaspot_stmt_stream(stmt->stmt, out);
         stmt->stmt->stream_ended = !keep_rows;
+    }
+    if (keep_rows && !stmt->stmt->is_query && stmt_start(stmt->stmt) != DBASPOT_OK) {
+        code = adbc_fail_conn(error, stmt->conn->conn);
+        out->release(out);
+        return code;
     }
     if (rows_affected)
         *rows_affected = keep_rows ? -1 : changes;

@@ -406,7 +406,10 @@ static Status read_time(Reader *r, uint32_t row)
         return error_raise(r->ctx, E_DATETIME_OVERFLOW, "timestamp out of range");
     us = us / format->us_denominator - (us % format->us_denominator < 0);
     if (format->kind == VALUE_TIMESTAMP) {
-        vector_flat(r->out, int64_t)[row] = value_timestamp(us, r->out->type).int64;
+        int64_t stored = value_timestamp(us, r->out->type).int64;
+        if (us != INT64_MIN && stored < TIMESTAMP_FIRST)
+            return error_raise(r->ctx, E_DATETIME_OVERFLOW, "timestamp out of range");
+        vector_flat(r->out, int64_t)[row] = stored;
     } else if (format->kind == VALUE_DURATION) {
         vector_flat(r->out, Interval)[row] = (Interval){.us = us};
     } else {

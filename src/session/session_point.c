@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Short ways past the session for prepared statements that read or insert one row. Outside
+// transaction blocks a row is read at a snapshot of the connection's own reader, and only while the
+// catalog is the one that the statement was planned with: looked at again after the read, since no
+// lock keeps the table from being changed. Inside a block the block's transaction reads and writes,
+// with its locks. Whatever is not plain sailing is undone, and the session runs the statement.
+// See session_handle.h.
+#include "exec/insert.h"
+#include "exec/point.h"
+#include "os/clock.h"
+#include "session/session_concurrency.h"
+#include "session/session_int.h"
+#include "session/session_replay.h"
+
+struct PointPath {
+    Session *session;
+    Prepared *prepared;
+    const Datum *params;
+    uint64_t point_version, point_epoch; /* of the plan that the rest was made for */
+    Scope *point_scope;
+    PointQuery *point; /* NULL: another kind of statement */
+    bool inserts;      /* one row of values */
+    InsertQuery *insert;
+    uint64_t insert_txn; /* whose writer `insert` has */
+};
+
+PointPath *point_path_new(Scope *scope, Session *session, Prepared *prepared, const Datum *params)
+{
+    PointPath *path = scope_new(scope, PointPath);
+
+    *path = (PointPath){.session = session,
+                        .prepared = prepared,
+                        .params = params,
+                        .point_version = UINT64_MAX,
+                        .point_scope = scope_open(scope, "point query")};
+    return path;
+}
+
+static bool is_current(Session *session, const PointPath *path)
+{
+    catalog_refresh(session->catalog);
+    return !session->search_path_stale && path->prepared->plan_epoch == session->plan_epoch &&
+           catalog_version(session->catalog) == path->prepared->plan.catalog_version;
+}
+
+/* Made anew when the statement was planned anew. */
+static void look_at_plan(PointPath *path)
+{
+    const PlannedStatement *plan = &path->prepared->plan;
+
+    if (path->point_version == plan->catalog_version &&
+        path->point_epoch == path->prepared->plan_epoch)
+        return;
+    path->point_version = plan->catalog_version;
+    path->point_epoch = path->prepared->plan_epoch;
+    scope_reset(path->point_scope);
+    path->insert = NULL;
+    path->point = point_query_new(path->point_scope, plan);
+    path->inserts = insert_query_fits(plan);
+}
+
+static Txn *find_reader(Session *session, Ctx *ctx)
+{
+    TxnOptions options = {.isolation = ISOLATION_READ_COMMITTED, .read_only = true};
+
+    if (session->reader == NULL &&
+        txn_begin(ctx, atomic_load(&session->node->txns), &options, &session->reader) != OK)
+        return NULL;
+    return session->reader;
+}
+
+/* The block's transaction, with the statement's table locks; NULL if one is taken. */
+static Txn *lock_tables(PointPath *path, Ctx *ctx)
+{
+    Txn *txn = path->session->txn;
+    const PlannedStatement *plan = &path->prepared->plan;
+    TxnVerdict verdict = TXN_GRANTED;
+
+    if (session_has_locks(path->prepared, txn))
+        return txn;
+    for (uint32_t i = 0; i < plan->tables_count && verdict == TXN_GRANTED; i++) {
+        if (txn_lock_table(ctx, txn, plan->tables[i], plan->table_modes[i], false, &verdict) != OK)
+            return NULL;
+    }
+    if (verdict == TXN_GRANTED) {
+        session_note_locks(path->prepared, txn);
+        return txn;
+    }
+    txn_cancel_wait(txn);
+    return NULL;
+}
+
+bool point_path_read(PointPath *path, Scope *scope, Batch *out)
+{
+    Status st = STATUS_RETRY;
+    Session *session = path->session;
+    const Snapshot *snapshot;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    Txn *txn = session->txn ? lock_tables(path, &ctx) : find_reader(session, &ctx);
+    if (txn == NULL)
+        goto done;
+    TRY(txn_statement_begin(&ctx, txn, txn == session->reader, &snapshot));
+    st = point_query_run(&ctx, scope, path->point, snapshot, path->params, out);
+    txn_statement_end(txn);
+done:
+    error_clear(&ctx); /* the request meets it again, and reports it */
+    return st == OK && is_current(session, path);
+}
+
+static bool has_insert(const PointPath *path, const Txn *txn)
+{
+    return path->insert && path->insert_txn == txn_id(txn);
+}
+
+/* The writer is made once a transaction. */
+static Status make_insert(PointPath *path, Txn *txn, Ctx *ctx, const ExecEnv *env)
+{
+    Status st = OK;
+
+    scope_reset(path->point_scope);
+    path->insert = NULL;
+    TRY(insert_query_new(ctx, path->point_scope, env, &path->prepared->plan, &path->insert));
+    path->insert_txn = txn_id(txn);
+done:
+    return st;
+}
+
+static Status insert_row(PointPath *path, Txn *txn, Ctx *ctx)
+{
+    Status st = OK;
+    Session *session = path->session;
+    const Snapshot *snapshot;
+    ExecEnv env;
+
+    concurrency_choose(session);
+    if (has_insert(path, txn) && insert_query_is_plain(path->insert)) {
+        TRY(txn_insert_begin(ctx, txn));
+        st = insert_query_run(ctx, path->insert, NULL);
+    } else {
+        TRY(txn_statement_begin(ctx, txn, false, &snapshot));
+        session->info.statement_start_us = clock_wall_us() - EPOCH_2000_US;
+        session_exec_env(session, snapshot, path->params, path->prepared->params_count, &env);
+        if (!has_insert(path, txn))
+            st = make_insert(path, txn, ctx, &env);
+        if (st == OK)
+            st = insert_query_run(ctx, path->insert, &env);
+    }
+    if (st == OK) {
+        txn_statement_end(txn);
+        return OK;
+    }
+    txn_statement_abort(txn);
+    if (st == STATUS_LOCK_WAIT)
+        txn_cancel_wait(txn);
+done:
+    return st;
+}
+
+bool point_path_insert(PointPath *path)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    Txn *txn = lock_tables(path, &ctx);
+    bool inserted = txn && insert_row(path, txn, &ctx) == OK;
+    error_clear(&ctx);
+    return inserted;
+}
+
+PointKind point_path_check(PointPath *path)
+{
+    Session *session = path->session;
+    bool in_block = session->block == BLOCK_EXPLICIT && session->txn;
+
+    if ((!in_block && (session->txn || session->block != BLOCK_NONE)) || !is_current(session, path))
+        return POINT_NONE;
+    if (in_block && replay_is_wanted(session))
+        return POINT_NONE; /* the session keeps what it has run */
+    look_at_plan(path);
+    if (path->point)
+        return settings_string(session->settings, SETTING_READ_TIMESTAMP).len ? POINT_NONE
+                                                                              : POINT_READ;
+    return path->inserts && in_block && !txn_read_only(session->txn) ? POINT_INSERT : POINT_NONE;
+}
