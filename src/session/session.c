@@ -148,6 +148,8 @@ void session_close(Session *session)
     activity_leave(session);
     if (session->txn)
         txn_abort(session->txn);
+    if (session->reader)
+        txn_abort(session->reader);
     session->txn = NULL;
     session_close_portals(session, true);
     session_temp_close(session);
@@ -170,6 +172,16 @@ void session_close(Session *session)
 Ctx *session_ctx(Session *session)
 {
     return &session->ctx;
+}
+
+const Settings *session_settings(const Session *session)
+{
+    return session->settings;
+}
+
+uint64_t session_rows_affected(const Session *session)
+{
+    return session->request.run.rows;
 }
 
 const TypeIoContext *session_io(const Session *session)
@@ -478,8 +490,8 @@ static Status finish_statement(Session *session, bool last, bool *waits)
     Request *request = &session->request;
 
     *waits = request->committing;
-    if (last && session->txn && session->block != BLOCK_EXPLICIT &&
-        session->block != BLOCK_FAILED) {
+    if (last && (session->txn || session->block == BLOCK_IMPLICIT) &&
+        session->block != BLOCK_EXPLICIT && session->block != BLOCK_FAILED) {
         TRY(session_txn_commit(session, waits));
         request->committing = *waits;
     }
@@ -572,8 +584,6 @@ static SessionStep step_query(Session *session, bool on_pool)
         if (!last && session->block == BLOCK_NONE)
             session->block = BLOCK_IMPLICIT;
     }
-    if (session->block == BLOCK_IMPLICIT)
-        session_txn_abort(session); /* nothing was left to commit */
     return STEP_DONE;
 }
 

@@ -10,7 +10,9 @@
 #include "os/thread.h"
 #include "session/node_state.h"
 #include "session/result_store.h"
+#include "session/session_handle.h"
 #include "session/session_locks.h"
+#include "session/session_role.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
 
@@ -35,7 +37,8 @@ typedef struct Prepared {
     bool point_known;         /* it has been looked whether it does */
     /* The transaction that has the plan's table locks, and since which txn_releases. */
     uint64_t locked_txn, locked_at;
-    bool from_sql; /* PREPARE: EXECUTE finds it */
+    uint64_t plan_epoch; /* the session's when the plan was made */
+    bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;
     uint64_t text_hash; /* of the statement, 0: not needed yet */
 } Prepared;
@@ -153,6 +156,7 @@ struct Session {
     Oid session_role;   /* SET SESSION AUTHORIZATION's */
     Oid login_role;     /* who has proved to be who */
     char user[NAME_BYTES_MAX + 1], session_user[NAME_BYTES_MAX + 1]; /* info's */
+    RoleState role_state;
     Oid *search_path;
     uint32_t search_path_count;
     uint64_t search_path_version;
@@ -160,11 +164,13 @@ struct Session {
     bool search_path_stale;           /* or the role: names may mean other things */
     Oid planned_role;                 /* whom the prepared statements' plans are for */
     PlannerSettings planner_settings; /* … and how they were made */
+    uint64_t plan_epoch;              /* advances when one of these or the search path changes */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */
     Block block;
     Txn *txn;
+    Txn *reader; /* for point reads outside transaction blocks; NULL until needed */
     Scope *txn_scope;
     TempCatalog *temp;
     Catalog *catalog; /* of the transaction, or of the request when there is none */
@@ -207,7 +213,6 @@ static inline void session_set_deadline(_Atomic int64_t *deadline, int64_t ns)
 Status session_txn_ensure(Session *session);
 /* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
 Status session_txn_commit(Session *session, bool *waits);
-void session_txn_abort(Session *session);
 /* After a failed statement: an explicit block is marked failed, everything else rolled back. */
 void session_txn_fail(Session *session);
 RunAnswer session_transaction_statement(Session *session, const AstTransaction *statement);
@@ -252,10 +257,7 @@ bool session_utility_is_quick(AstKind kind);
 Status session_check_no_block(Session *session, const AstNode *ast);
 Status session_set(Session *session, Str name, Str value, bool local);
 void session_apply_settings(Session *session);
-/* A role the session may become; E_INVALID_PARAMETER_VALUE, E_INSUFFICIENT_PRIVILEGE. */
-Status session_check_role(Session *session, SettingId id, Str name);
-/* The names in the settings become the session's roles. */
-void session_apply_role(Session *session);
+void session_reset_settings(Session *session); /* RESET ALL */
 /* What RESET goes back to. */
 const Settings *session_initial_settings(const Session *session);
 Status session_set_modes(Session *session, const AstSet *ast);
@@ -267,14 +269,7 @@ void session_settings_release(Session *session, Savepoint *savepoint);
 Prepared *session_prepared_find(Session *session, Str name);
 Status session_prepared_add(Session *session, Prepared *prepared);
 Status session_prepare_text(Session *session, Str name, Str text, const Oid *types, uint32_t count);
-/* Parses, binds and plans a statement that is known by its pointer alone; give it back with
-   session_prepared_unref. */
-Status session_prepare_handle(Session *session, Str text, Prepared **out);
-/* Runs it, and commits if no block is open. `params`: its parameters, of its types; they and it
-   stay until the request ends. REQUIRES: prepared->statement. */
-void session_start_prepared(Session *session, Prepared *prepared, const Datum *params);
 Prepared *session_prepared_ref(Prepared *prepared);
-void session_prepared_unref(Prepared *prepared);
 void session_portal_free(Portal *portal);
 /* They end with their transaction, but for kept cursors; `all`: these too. */
 void session_close_portals(Session *session, bool all);
@@ -290,7 +285,6 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer);
 RunAnswer session_copy(Session *session, Run *run);
 RunAnswer session_copy_continue(Session *session, Run *run);
 void session_copy_free(Run *run);
-
 /* session_hooks.c */
 extern const SessionHooks session_hooks;
 
