@@ -7,6 +7,7 @@
 #include "commands/materialized.h"
 
 #include "base/memory.h"
+#include "commands/acl/privilege.h"
 #include "exec/insert.h"
 #include "exec/row_store.h"
 #include "sql/deparse.h"
@@ -69,7 +70,11 @@ static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *
     bind.defines = true; /* the statement's own work: its privileges are checked by itself */
     bind.text = (Str){0};
     bind.params_count = 0;
-    return sql_bind(d->ctx, d->scope, &bind, query, out);
+    Status st = sql_bind(d->ctx, d->scope, &bind, query, out);
+    for (uint32_t i = 0; st == OK && i < out->tables_count; i++)
+        st = ddl_check_permitted(d, catalog_by_oid(d->catalog, out->tables[i]));
+    out->authorized = st == OK;
+    return st;
 }
 
 static Status run_planned(Ddl *d, const PlannedStatement *query, const Snapshot *snapshot,
@@ -302,9 +307,11 @@ static Status run_index_build(Ddl *d, const Table *table, const Index *index, bo
     build.exprs = scope_new_array(d->scope, Expr *, index->columns_count);
     for (uint32_t i = 0; i < index->columns_count; i++) {
         const IndexColumn *column = &index->columns[i];
+        /* A numeric key keeps the form that was derived when the index was created. */
+        SqlType type =
+            column->key.type.oid == OID_NUMERIC ? column->key.type : sql_type(OID_INVALID);
         if (column->column == UINT32_MAX)
-            TRY(ddl_bind_stored(d, table, column->expr_sql, sql_type(OID_INVALID),
-                                &build.exprs[i]));
+            TRY(ddl_bind_stored(d, table, column->expr_sql, type, &build.exprs[i]));
     }
     if (index->predicate_sql.len)
         TRY(ddl_bind_stored(d, table, index->predicate_sql, sql_type(OID_BOOL), &build.predicate));
