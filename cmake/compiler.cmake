@@ -45,6 +45,9 @@ function(dbaspot_compile target)
   endif()
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
     target_compile_options(${target} PRIVATE -march=x86-64-v2)
+  else()
+    # Fused multiply-add would make floating-point results differ from those on x86-64.
+    target_compile_options(${target} PRIVATE -ffp-contract=off)
   endif()
 endfunction()
 

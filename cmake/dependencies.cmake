@@ -38,6 +38,12 @@ find_library(PG_QUERY_LIBRARY NAMES libpg_query.a)
 find_path(PG_QUERY_INCLUDE pg_query.h)
 if(NOT PG_QUERY_LIBRARY OR NOT PG_QUERY_INCLUDE)
   list(APPEND DBASPOT_MISSING libpg_query)
+else()
+  # Its parse nodes are read with the struct layouts of PostgreSQL 15's headers.
+  file(STRINGS "${PG_QUERY_INCLUDE}/pg_query.h" pg_query_version REGEX "define PG_MAJORVERSION ")
+  if(NOT pg_query_version MATCHES "\"15\"")
+    message(FATAL_ERROR "libpg_query 15 is required; ${PG_QUERY_INCLUDE}/pg_query.h has: ${pg_query_version}")
+  endif()
 endif()
 
 # PostgreSQL 15's parse nodes, for sql/parse/ alone.

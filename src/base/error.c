@@ -32,6 +32,7 @@ void ctx_init(Ctx *ctx)
     error->message = error->detail = error->hint = error->where = NULL;
     error->schema_name = error->table_name = error->column_name = error->constraint_name = NULL;
     error->position = 0;
+    error->routine = NULL;
     ctx->cancel = NULL;
 }
 

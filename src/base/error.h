@@ -33,7 +33,8 @@ typedef struct Error {
     char *table_name;
     char *column_name;
     char *constraint_name;
-    int32_t position; /* 1-based character offset into the statement text, 0 = unknown */
+    const char *routine; /* static: PostgreSQL's routine name, where drivers depend on it */
+    int32_t position;    /* 1-based character offset into the statement text, 0 = unknown */
 } Error;
 
 typedef struct Ctx {

@@ -28,16 +28,17 @@ struct Settings {
 };
 
 static const SettingInfo setting_rows[SETTINGS_COUNT] = {
-#define SETTING(id, name, kind, unit, context, initial, low, high, choices, help) \
-    [id] = {name,                                                                 \
-            SETTING_##kind,                                                       \
-            SETTING_UNIT_##unit,                                                  \
-            SETTING_CONTEXT_##context,                                            \
-            initial,                                                              \
-            low,                                                                  \
-            high,                                                                 \
-            choices,                                                              \
-            help},
+#define SETTING(id, name, kind, unit, context, initial, low, high, choices, help_, ...) \
+    [id] = {name,                                                                       \
+            SETTING_##kind,                                                             \
+            SETTING_UNIT_##unit,                                                        \
+            SETTING_CONTEXT_##context,                                                  \
+            initial,                                                                    \
+            low,                                                                        \
+            high,                                                                       \
+            choices,                                                                    \
+            .help = help_,                                                              \
+            __VA_ARGS__},
 #include "base/settings.def"
 #undef SETTING
 };

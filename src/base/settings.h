@@ -9,7 +9,7 @@
 #include "base/str.h"
 
 typedef enum SettingId {
-#define SETTING(id, name, kind, unit, context, initial, low, high, choices, help) id,
+#define SETTING(id, name, kind, unit, context, initial, low, high, choices, help, ...) id,
 #include "base/settings.def"
 #undef SETTING
     SETTINGS_COUNT
@@ -40,6 +40,10 @@ typedef struct SettingInfo {
     int64_t high;
     const char *choices;
     const char *help;
+    bool reported;   /* clients get ParameterStatus when it changes */
+    bool secret;     /* shown only to pg_read_all_settings */
+    bool privileged; /* only superusers may SET it */
+    bool no_effect;  /* accepted for compatibility with PostgreSQL */
 } SettingInfo;
 
 typedef struct Settings Settings;

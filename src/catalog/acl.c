@@ -138,7 +138,13 @@ uint32_t acl_privileges(const Catalog *catalog, Oid role, const Object *object)
 {
     if (acl_is_superuser(catalog, role))
         return acl_all(object->kind);
-    return collect(catalog, role, object, false);
+    uint32_t found = collect(catalog, role, object, false);
+    uint32_t usage = object->kind == OBJECT_SCHEMA ? ACL_USAGE : 0;
+    if (reaches(catalog, role, ROLE_READ_ALL_DATA, true, 0))
+        found |= ACL_SELECT | usage;
+    if (reaches(catalog, role, ROLE_WRITE_ALL_DATA, true, 0))
+        found |= ACL_INSERT | ACL_UPDATE | ACL_DELETE | usage;
+    return found & acl_all(object->kind);
 }
 
 bool acl_session_may_read(const Catalog *catalog, const Object *relation)

@@ -7,6 +7,7 @@
 #define DBASPOT_CATALOG_ACL_H
 
 #include "catalog/catalog.h"
+#include "catalog/predefined_roles.h"
 
 /* PostgreSQL's bits; ACL_LETTERS has the letter of each, in order. */
 enum {

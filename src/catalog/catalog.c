@@ -12,6 +12,7 @@
 #include "catalog/acl.h"
 #include "catalog/codec.h"
 #include "catalog/manager_int.h"
+#include "catalog/predefined_roles.h"
 #include "catalog/replica.h"
 #include "catalog/statistics.h"
 #include "catalog/temporary.h"
@@ -300,7 +301,7 @@ const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
         entry = u64map_get(catalog->local->by_oid, oid);
     if (change == NULL && entry == NULL)
         entry = u64map_get(catalog->base->by_oid, oid);
-    return entry && visible(catalog, entry->object) ? entry->object : NULL;
+    return entry && visible(catalog, entry->object) ? entry->object : predefined_role_by_oid(oid);
 }
 
 static bool has_key(const Object *object, ObjectKind kind, Oid database, Oid schema, Str name)
@@ -375,7 +376,9 @@ const Database *catalog_database(const Catalog *catalog, Str name)
 
 const Role *catalog_role(const Catalog *catalog, Str name)
 {
-    return (const Role *)find_named(catalog, OBJECT_ROLE, 0, 0, name);
+    const Object *role = find_named(catalog, OBJECT_ROLE, 0, 0, name);
+
+    return (const Role *)(role ? role : predefined_role_by_name(name));
 }
 
 static int by_oid(const void *a, const void *b)
@@ -415,6 +418,8 @@ void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *a
         if (entry && entry->object->kind == kind && visible(catalog, entry->object))
             array_push(scope, &found, entry->object);
     }
+    for (uint32_t i = 0; kind == OBJECT_ROLE && predefined_role_at(i); i++)
+        array_push(scope, &found, predefined_role_at(i));
     if (found.count)
         qsort(found.data, found.count, sizeof *found.data, by_oid);
     for (uint32_t i = 0; i < found.count; i++) {

@@ -151,7 +151,8 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_int(w, row->checks);
     writer_bool(w, row->kind == 'v'); /* its query is a rule */
     writer_bool(w, row->has_triggers);
-    writer_c(w, row->kind == 'r' ? "d" : "n");
+    writer_bool(w, row->kind != 'm' || ((const Table *)row->object)->definition->populated);
+    writer_c(w, row->kind == 'r' || row->kind == 'm' ? "d" : "n");
     writer_acl(w, row->object);
     write_options(w, row->object->kind == OBJECT_TABLE ? (const Table *)row->object : NULL,
                   row->options);

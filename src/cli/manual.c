@@ -20,7 +20,7 @@ static void add_settings(HelpWriter *writer)
     strbuf_init(&text);
     for (int id = 0; id < SETTINGS_COUNT; id++) {
         const SettingInfo *info = setting_info((SettingId)id);
-        if (info->context == SETTING_CONTEXT_INTERNAL)
+        if (info->context == SETTING_CONTEXT_INTERNAL || info->no_effect)
             continue;
         strbuf_clear(&name);
         strbuf_clear(&text);

@@ -34,7 +34,7 @@ void cli_print_settings(void)
 
     for (int id = 0; id < SETTINGS_COUNT; id++) {
         const SettingInfo *info = setting_info((SettingId)id);
-        if (info->context == SETTING_CONTEXT_INTERNAL)
+        if (info->context == SETTING_CONTEXT_INTERNAL || info->no_effect)
             continue;
         flag_name(info, flag, sizeof flag);
         printf("  --%-38s %s", flag, info->help);

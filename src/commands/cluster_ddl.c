@@ -3,6 +3,7 @@
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
 #include "commands/acl/privilege.h"
+#include "types/encoding.h"
 
 // --- schemas ------------------------------------------------------------------------------------
 
@@ -41,8 +42,7 @@ done:
 
 static bool is_utf8(Str name)
 {
-    return str_equal_nocase(name, STR("utf8")) || str_equal_nocase(name, STR("utf-8")) ||
-           str_equal_nocase(name, STR("unicode")) || str_is(name, "6");
+    return encoding_find(name) == encoding_find(STR("UTF8")) || str_is(name, "6");
 }
 
 static bool is_c_locale(Str name)
@@ -82,6 +82,10 @@ static Status database_option(Ddl *d, const AstOption *option, Database *databas
     } else if (str_is(name, "locale") || str_is(name, "lc_collate") || str_is(name, "lc_ctype")) {
         if (!is_c_locale(value))
             TRY(ddl_unsupported(d, option->node.location, "a locale other than C is", NULL));
+    } else if (str_is(name, "locale_provider")) {
+        if (!str_equal_nocase(value, STR("libc")))
+            TRY(ddl_unsupported(d, option->node.location, "a locale provider other than libc is",
+                                NULL));
     } else if (str_is(name, "tablespace")) {
         if (!str_is(value, "pg_default"))
             FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist", STR_ARGS(value));

@@ -142,6 +142,7 @@ done:
 Status ddl_comment(Ddl *d, const AstComment *ast)
 {
     switch (ast->type) {
+    case AST_OBJ_MATVIEW:
     case AST_OBJ_TABLE: return comment_relation(d, ast, OBJECT_TABLE);
     case AST_OBJ_INDEX: return comment_relation(d, ast, OBJECT_INDEX);
     case AST_OBJ_SEQUENCE: return comment_relation(d, ast, OBJECT_SEQUENCE);

@@ -286,6 +286,8 @@ static Status rename_role(Ddl *d, const AstRename *ast)
     if (role->object.oid == d->bind->role || str_equal(name, d->bind->session->session_user))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "session user cannot be renamed");
     TRY(ddl_check_role_admin(d, role, "rename"));
+    if (ast->new_name.len >= 3 && memcmp(ast->new_name.ptr, "pg_", 3) == 0)
+        FAIL(d->ctx, E_RESERVED_NAME, "role name \"%.*s\" is reserved", STR_ARGS(ast->new_name));
     if (catalog_role(d->catalog, ast->new_name))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "role \"%.*s\" already exists", STR_ARGS(ast->new_name));
     TRY(put_name(d, &role->object, ast->new_name));
@@ -316,6 +318,7 @@ Status ddl_rename(Ddl *d, const AstRename *ast)
     case AST_OBJ_DOMAIN: return rename_type(d, ast);
     case AST_OBJ_COLUMN: return rename_column(d, ast);
     case AST_OBJ_TABLE_CONSTRAINT: return rename_constraint(d, ast);
+    case AST_OBJ_MATVIEW:
     case AST_OBJ_TABLE:
     case AST_OBJ_INDEX:
     case AST_OBJ_VIEW:
@@ -370,7 +373,7 @@ Status ddl_set_schema(Ddl *d, const AstSetSchema *ast)
     const Schema *schema;
     const Object *object;
 
-    if (ast->type != AST_OBJ_TABLE && spec.kind == 0)
+    if (ast->type != AST_OBJ_TABLE && ast->type != AST_OBJ_MATVIEW && spec.kind == 0)
         return ddl_unsupported(
             d, -1,
             scope_printf(d->scope, "ALTER %s ... SET SCHEMA is", ast_object_words(ast->type)),

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bytes: encode and decode, digests, bits, conversion between encodings (UTF-8 is the only one),
+// Bytes: encode and decode, digests, bits, conversion between encodings (types/encoding.h),
 // unistr, random UUIDs, TABLESAMPLE's choice. See kernel.h.
 #include "base/hash.h"
 #include "func/rows.h"
 #include "os/crypto.h"
 #include "os/random.h"
+#include "types/encoding.h"
 
 static const char hex_digits[] = "0123456789abcdef";
 static const char base64_digits[] =
@@ -326,44 +327,52 @@ KERNEL_ROWS(func_bit_count, KERNEL_RESULT(int64_t) = count_bits(KERNEL_STR(0));)
 
 /* --- encodings --- */
 
-static bool is_utf8(Str name)
+static Status convert_text(FuncCall *call, Str name, bool to_utf8, Str *text)
 {
-    return str_equal_nocase(name, STR("UTF8")) || str_equal_nocase(name, STR("UTF-8")) ||
-           str_equal_nocase(name, STR("UNICODE"));
-}
+    Conversion how = {.encoding = encoding_find(name), .to_utf8 = to_utf8};
 
-static Status other_encoding(Ctx *ctx, Str name)
-{
-    Status st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "encoding \"%.*s\" is not supported",
-                            (int)name.len, name.ptr);
-    error_hint(ctx, "Text is always UTF8.");
-    return st;
+    if (how.encoding == NULL)
+        return error_raise(call->ctx, E_INVALID_PARAMETER_VALUE,
+                           "invalid %s encoding name \"%.*s\"", to_utf8 ? "source" : "destination",
+                           (int)name.len, name.ptr);
+    return how.encoding->charset
+               ? encoding_convert_value(call->ctx, call->scope, how, OID_TEXT, text)
+               : OK;
 }
 
 KERNEL_TRY_ROWS(func_convert_from, {
-    if (!is_utf8(KERNEL_STR(1)))
-        TRY(other_encoding(call->ctx, KERNEL_STR(1)));
-    TRY(type_check_utf8(call->ctx, KERNEL_STR(0)));
-    KERNEL_RESULT(StrView) = KERNEL_ARG(StrView, 0);
+    Str text = KERNEL_STR(0);
+    TRY(convert_text(call, KERNEL_STR(1), true, &text));
+    TRY(type_check_utf8(call->ctx, text));
+    kernel_share_text(out, i, text);
 })
 
 KERNEL_TRY_ROWS(func_convert_to, {
-    if (!is_utf8(KERNEL_STR(1)))
-        TRY(other_encoding(call->ctx, KERNEL_STR(1)));
-    KERNEL_RESULT(StrView) = KERNEL_ARG(StrView, 0);
+    Str text = KERNEL_STR(0);
+    TRY(convert_text(call, KERNEL_STR(1), false, &text));
+    kernel_share_text(out, i, text);
 })
 
-KERNEL_ROWS(func_pg_client_encoding, kernel_share_text(out, i, STR("UTF8"));)
+KERNEL_ROWS(func_database_encoding, kernel_share_text(out, i, STR("UTF8"));)
 
-/* Numbers of PostgreSQL's pg_wchar.h: only the two that can be asked for here. */
+KERNEL_TRY_ROWS(func_pg_client_encoding, {
+    const SessionInfo *session = call->session;
+    Str name = STR("UTF8");
+    bool found;
+    if (session && session->hooks)
+        TRY(session->hooks->setting_get(session->session, call->ctx, call->scope,
+                                        STR("client_encoding"), false, &name, &found));
+    kernel_share_text(out, i, name);
+})
+
 KERNEL_ROWS(func_pg_encoding_to_char, {
-    int32_t number = KERNEL_ARG(int32_t, 0);
-    kernel_share_text(out, i, number == 6 ? STR("UTF8") : number == 0 ? STR("SQL_ASCII") : STR(""));
+    const Encoding *encoding = encoding_by_number(KERNEL_ARG(int32_t, 0));
+    kernel_share_text(out, i, str_from(encoding ? encoding->name : ""));
 })
 
 KERNEL_ROWS(func_pg_char_to_encoding, {
-    Str name = KERNEL_STR(0);
-    KERNEL_RESULT(int32_t) = is_utf8(name) ? 6 : str_equal_nocase(name, STR("SQL_ASCII")) ? 0 : -1;
+    const Encoding *encoding = encoding_find(KERNEL_STR(0));
+    KERNEL_RESULT(int32_t) = encoding ? encoding->number : -1;
 })
 
 KERNEL_TRY_ROWS(func_normalize,

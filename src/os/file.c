@@ -38,7 +38,12 @@ static Status fail(Ctx *ctx, int error, const char *verb, const char *path)
 
 Status file_open(Ctx *ctx, Files *files, const char *path, uint32_t flags, File **out)
 {
-    int error = files->ops->open(files, path, flags, out);
+    int error;
+
+    while ((error = files->ops->open(files, path, flags, out)) == EAGAIN) {
+        if (ctx_check_cancel(ctx) != OK)
+            return E_QUERY_CANCELED;
+    }
 
     return error ? fail(ctx, error, flags & FILE_EXCLUSIVE ? "create file" : "open file", path)
                  : OK;
@@ -59,6 +64,10 @@ Status file_read_some(Ctx *ctx, File *file, void *out, size_t bytes, uint64_t of
         int error =
             file->files->ops->read(file, (char *)out + total, bytes - total, offset + total, &done);
 
+        if (error == EAGAIN && ctx_check_cancel(ctx) != OK)
+            return E_QUERY_CANCELED;
+        if (error == EAGAIN)
+            continue;
         if (error)
             return fail(ctx, error, "read file", file->path);
         if (done == 0)
@@ -94,6 +103,10 @@ Status file_write(Ctx *ctx, File *file, const void *bytes, size_t count, uint64_
 
         if (error == 0 && done == 0)
             error = ENOSPC;
+        if (error == EAGAIN && ctx_check_cancel(ctx) != OK)
+            return E_QUERY_CANCELED;
+        if (error == EAGAIN)
+            continue;
         if (error)
             return fail(ctx, error, "write file", file->path);
         total += done;

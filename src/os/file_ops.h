@@ -19,7 +19,10 @@ enum FileFlags {
     FILE_CREATE = 2,    /* if missing */
     FILE_EXCLUSIVE = 4, /* with FILE_CREATE: E_DUPLICATE_FILE if it exists */
     FILE_JOURNAL = 8,   /* with FILE_CREATE: written at its end alone, and synced in between */
-    FILE_PARKED = 16    /* only read, and neither renamed nor removed: one of very many */
+    FILE_PARKED = 16,   /* only read, and neither renamed nor removed: one of very many */
+    /* A user's file, which may be a pipe or device and is accessed in order. With FILE_WRITE it is
+       truncated, or created with mode 0644. While a pipe is not ready, calls give EAGAIN. */
+    FILE_EXTERNAL = 32
 };
 
 /* What tells a file from another, and from itself after a change. */

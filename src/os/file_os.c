@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "os/file.h"
 #include "os/parked.h"
+#include <poll.h>
 
 #include <dirent.h>
 #include <errno.h>
@@ -14,6 +15,9 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* How long a call waits for a pipe before its caller checks for cancellation. */
+#define PIPE_WAIT_MS 50
 
 typedef struct OsFile {
     File file;
@@ -47,6 +51,32 @@ static int open_parked(Files *files, const char *path, File **out)
     return 0;
 }
 
+static int open_external(const char *path, bool writes)
+{
+    int mode = (writes ? O_WRONLY | O_TRUNC : O_RDONLY) | O_CLOEXEC | O_NONBLOCK;
+    int fd = open(path, mode);
+    struct stat info;
+
+    if (fd < 0 && errno == ENOENT && writes) {
+        fd = open(path, mode | O_CREAT, 0644);
+        if (fd >= 0)
+            (void)fchmod(fd, 0644); /* whatever the umask; some file systems have no modes */
+    } else if (fd < 0 && errno == ENXIO && stat(path, &info) == 0 && S_ISFIFO(info.st_mode)) {
+        poll(NULL, 0, PIPE_WAIT_MS); /* no reader yet */
+        errno = EAGAIN;
+    }
+    return fd;
+}
+
+/* False, with errno EAGAIN, if it is not ready soon. */
+static bool await_pipe(int fd, short event)
+{
+    bool ready = poll(&(struct pollfd){.fd = fd, .events = event}, 1, PIPE_WAIT_MS) > 0;
+
+    errno = EAGAIN;
+    return ready;
+}
+
 static int os_open(Files *files, const char *path, uint32_t flags, File **out)
 {
     if (flags & FILE_PARKED)
@@ -59,7 +89,8 @@ static int os_open(Files *files, const char *path, uint32_t flags, File **out)
     if (flags & FILE_EXCLUSIVE)
         mode |= O_EXCL;
     do
-        fd = open(path, mode, 0600);
+        fd = flags & FILE_EXTERNAL ? open_external(path, flags & FILE_WRITE)
+                                   : open(path, mode, 0600);
     while (fd < 0 && errno == EINTR);
     if (fd < 0)
         return errno;
@@ -95,6 +126,8 @@ static int os_read(File *file, void *out, size_t bytes, uint64_t offset, size_t 
     do
         got = pread(fd, out, bytes, (off_t)offset);
     while (got < 0 && errno == EINTR);
+    if (got < 0 && errno == ESPIPE && await_pipe(fd, POLLIN))
+        got = read(fd, out, bytes);
     if (got < 0)
         error = errno;
     else
@@ -126,6 +159,8 @@ static int os_write(File *file, const void *bytes, size_t count, uint64_t offset
     do
         put = pwrite(fd_of(file), bytes, count, (off_t)offset);
     while (put < 0 && (errno == EINTR || (errno == EINVAL && set_direct(file, false))));
+    if (put < 0 && errno == ESPIPE && await_pipe(fd_of(file), POLLOUT))
+        put = write(fd_of(file), bytes, count);
     *done = put < 0 ? 0 : (size_t)put;
     return put < 0 ? errno : 0;
 }

@@ -44,7 +44,7 @@ static Status open_file_key(Ctx *ctx, const char *path, const uint8_t salt[CIPHE
     Status st = OK;
     Scope *scope = scope_open(NULL, "key file");
     uint8_t key[CIPHER_KEY_BYTES];
-    Str text;
+    Str text = {0};
 
     TRY(files_read_all(ctx, scope, files_os(), path, &text));
     if (!parse_key(text, key)) {
@@ -54,6 +54,8 @@ static Status open_file_key(Ctx *ctx, const char *path, const uint8_t salt[CIPHE
     }
     TRY(cipher_new(ctx, key, salt, out));
 done:
+    if (text.len)
+        cipher_forget((char *)text.ptr, text.len);
     cipher_forget(key, sizeof key);
     scope_close(scope);
     return st;

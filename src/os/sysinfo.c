@@ -4,6 +4,7 @@
 // whichever is the smallest: a container that is allowed half a core must not start sixteen
 // threads. Read when asked, nothing is kept. Any thread.
 #include "os/sysinfo.h"
+#include "os/cgroup.h"
 
 #include <fcntl.h>
 #include <sched.h>
@@ -23,35 +24,19 @@ static bool read_small(const char *path, char *out, size_t bytes)
     return got > 0;
 }
 
-/* Cores that a cgroup's CPU quota allows, rounded up; 0 if there is none. */
-static uint32_t quota_cores(void)
+static CgroupLimits own_limits(void)
 {
-    char text[64];
-    char *end;
-    uint64_t quota;
-    uint64_t period;
+    char membership[4096];
 
-    if (read_small("/sys/fs/cgroup/cpu.max", text, sizeof text)) {
-        if (text[0] < '0' || text[0] > '9')
-            return 0;
-        quota = strtoull(text, &end, 10);
-        period = strtoull(end, NULL, 10);
-    } else {
-        if (!read_small("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", text, sizeof text) || text[0] == '-')
-            return 0;
-        quota = strtoull(text, NULL, 10);
-        if (!read_small("/sys/fs/cgroup/cpu/cpu.cfs_period_us", text, sizeof text))
-            return 0;
-        period = strtoull(text, NULL, 10);
-    }
-    return period ? (uint32_t)((quota + period - 1) / period) : 0;
+    read_small("/proc/self/cgroup", membership, sizeof membership);
+    return cgroup_limits("/sys/fs/cgroup", membership);
 }
 
 uint32_t sysinfo_cores(void)
 {
     cpu_set_t set;
     uint32_t cores = 0;
-    uint32_t quota = quota_cores();
+    uint64_t quota = own_limits().cores;
 
     if (sched_getaffinity(0, sizeof set, &set) == 0)
         cores = (uint32_t)CPU_COUNT(&set);
@@ -60,25 +45,15 @@ uint32_t sysinfo_cores(void)
 
         cores = online > 0 ? (uint32_t)online : 1;
     }
-    return quota ? MIN(quota, cores) : cores;
+    return (uint32_t)MIN(quota, cores);
 }
 
 uint64_t sysinfo_memory_bytes(void)
 {
-    static const char *const limits[] = {"/sys/fs/cgroup/memory.max",
-                                         "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
     uint64_t bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    char text[64];
+    uint64_t limit = own_limits().memory_bytes;
 
-    for (size_t i = 0; i < ARRAY_COUNT(limits); i++) {
-        if (read_small(limits[i], text, sizeof text) && text[0] >= '0' && text[0] <= '9') {
-            uint64_t limit = strtoull(text, NULL, 10);
-
-            if (limit > 0 && limit < bytes)
-                bytes = limit;
-        }
-    }
-    return bytes;
+    return MIN(bytes, limit);
 }
 
 /* The number at a place of statm, in bytes. */

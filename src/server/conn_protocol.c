@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/conn_encoding.h"
 
 #include <stdio.h>
 
@@ -70,7 +71,9 @@ static void send_error(Conn *conn)
 
     conn_log_error(conn, fatal ? LOG_LEVEL_FATAL : LOG_LEVEL_ERROR, &ctx->error,
                    session_statement(conn->session));
+    size_t start = conn->out.len;
     wire_error(&conn->out, fatal ? "FATAL" : "ERROR", &ctx->error);
+    conn_encode_message(conn, start);
     error_clear(ctx);
     conn->skip_to_sync = conn->request != CONN_QUERY && conn->request != CONN_SYNC;
     conn->wants_close = conn->wants_close || fatal;
@@ -97,7 +100,9 @@ static void send_ready(Conn *conn)
     if (conn->wants_close)
         return;
     char status = session_transaction_status(conn->session);
+    session_report_settings(conn->session);
     wire_ready(&conn->out, status);
+    conn->has_answer = true;
     if (status == 'I')
         conn_formats_drop_named(conn);
     conn->idle_ns = clock_mono_ns();
@@ -152,11 +157,23 @@ static void end_request(Conn *conn)
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
 
+/* Answers to earlier requests of a pipeline must not wait for a long statement. No pool thread has
+ * the outbox yet. */
+static void release_answers(Conn *conn)
+{
+    if (!conn->has_answer)
+        return;
+    strbuf_append_str(&conn->outbox, strbuf_str(&conn->out));
+    strbuf_clear(&conn->out);
+    conn->has_answer = false;
+}
+
 static void after_step(Conn *conn, SessionStep step)
 {
     switch (step) {
     case STEP_DONE: end_request(conn); break;
     case STEP_POOL:
+        release_answers(conn);
         conn->phase = CONN_POOL;
         atomic_store(&conn->pool_done, false);
         exec_pool_submit(node_pool(conn->loop->server->node), run_on_pool, conn);
@@ -191,6 +208,18 @@ void conn_resume(Conn *conn)
     conn_process(conn);
 }
 
+/* False: the error has been sent, and `buffer` freed. */
+static bool decode_statement(Conn *conn, Str *text, StrBuf *buffer)
+{
+    strbuf_init(buffer);
+    if (conn_decode_text(conn, text, buffer) == OK)
+        return true;
+    strbuf_free(buffer);
+    session_fail(conn->session);
+    send_error(conn);
+    return false;
+}
+
 static void handle_query(Conn *conn, WireReader *reader)
 {
     Str text = wire_read_string(reader);
@@ -202,8 +231,14 @@ static void handle_query(Conn *conn, WireReader *reader)
         send_ready(conn);
         return;
     }
+    StrBuf decoded;
+    if (!decode_statement(conn, &text, &decoded)) {
+        send_ready(conn);
+        return;
+    }
     begin_statement(conn, text);
     session_start_query(conn->session, text);
+    strbuf_free(&decoded);
     step_request(conn, CONN_QUERY);
 }
 
@@ -218,11 +253,15 @@ static void handle_parse(Conn *conn, WireReader *reader)
         protocol_error(conn, "invalid message format");
         return;
     }
+    StrBuf decoded;
+    if (!decode_statement(conn, &text, &decoded))
+        return;
     types = mem_alloc(sizeof(Oid) * count);
     for (uint32_t i = 0; i < count; i++)
         types[i] = (Oid)wire_read_int32(reader);
     session_start_parse(conn->session, name, text, types, count);
     mem_free(types);
+    strbuf_free(&decoded);
     step_request(conn, CONN_PARSE);
 }
 
@@ -312,11 +351,13 @@ static void handle_describe(Conn *conn, WireReader *reader)
     }
     if (what == 'S')
         wire_params(&conn->out, statement->params, statement->params_count);
+    size_t start = conn->out.len;
     if (statement->result_columns_count || statement->returns_rows)
         wire_columns(&conn->out, statement, formats ? formats->formats : NULL,
                      formats ? formats->count : 0);
     else
         wire_empty(&conn->out, 'n');
+    conn_encode_message(conn, start);
 }
 
 static void handle_execute(Conn *conn, WireReader *reader)
@@ -493,6 +534,8 @@ void conn_process(Conn *conn)
 
     if (conn->session && conn->phase == CONN_IDLE)
         session_note_arrival(conn->session);
+    if (conn->phase != CONN_POOL && conn->out.len == 0)
+        conn->has_answer = false;
     while (goes_on && !conn->is_closing && !conn->wants_close && !conn_is_clogged(conn)) {
         goes_on = process_one(conn);
         if (conn->phase != CONN_POOL && conn->out.len > OUT_FLUSH_BYTES)

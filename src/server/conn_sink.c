@@ -5,6 +5,7 @@
 // client does not keep up the thread waits, and the pool makes up for it with another one.
 #include "base/memory.h"
 #include "server/conn.h"
+#include "server/conn_encoding.h"
 
 /* A pool thread hands results over when it has this much. */
 #define OUT_PIECE_BYTES  ((size_t)64 << 10)
@@ -55,7 +56,9 @@ static Status sink_columns(void *arg, Ctx *ctx, const PlannedStatement *statemen
     Conn *conn = arg;
 
     (void)ctx;
+    size_t start = conn->out.len;
     wire_columns(&conn->out, statement, NULL, 0);
+    conn_encode_message(conn, start);
     return OK;
 }
 
@@ -66,8 +69,10 @@ static Status sink_batch(void *arg, Ctx *ctx, const Batch *batch, uint32_t colum
     uint32_t count;
     const int16_t *formats = current_formats(conn, &count);
 
+    size_t start = conn->out.len;
     TRY(wire_rows(ctx, &conn->out, batch, columns_count, formats, count,
                   session_io(conn->session)));
+    TRY(conn_encode_rows(ctx, conn, start, batch));
     TRY(maybe_hand_over(conn, ctx));
 done:
     return st;
@@ -106,13 +111,17 @@ static void sink_notice(void *arg, NoticeLevel level, const char *sqlstate, cons
     static const char *const names[] = {"DEBUG", "LOG", "INFO", "NOTICE", "WARNING"};
     Conn *conn = arg;
 
+    size_t start = conn->out.len;
     wire_notice(&conn->out, names[level], sqlstate, message, detail, hint);
+    conn_encode_message(conn, start);
 }
 
 static void sink_parameter(void *arg, const char *name, const char *value)
 {
     Conn *conn = arg;
+    size_t start = conn->out.len;
     wire_parameter(&conn->out, name, value);
+    conn_encode_message(conn, start);
 }
 
 static Status sink_copy_in(void *arg, Ctx *ctx, int format, uint32_t columns_count)

@@ -138,31 +138,12 @@ static void answer_version(Conn *conn, const Startup *startup)
     wire_end(&conn->out, start);
 }
 
-static void greet(Conn *conn, Scope *scope)
+static void greet(Conn *conn)
 {
-    static const SettingId reported[] = {
-        SETTING_APPLICATION_NAME,
-        SETTING_CLIENT_ENCODING,
-        SETTING_DATESTYLE,
-        SETTING_DEFAULT_TRANSACTION_READ_ONLY,
-        SETTING_INTEGER_DATETIMES,
-        SETTING_IN_HOT_STANDBY,
-        SETTING_INTERVALSTYLE,
-        SETTING_IS_SUPERUSER,
-        SETTING_SERVER_ENCODING,
-        SETTING_SERVER_VERSION,
-        SETTING_SESSION_AUTHORIZATION,
-        SETTING_STANDARD_CONFORMING_STRINGS,
-        SETTING_TIMEZONE,
-    };
-
     size_t start = wire_begin(&conn->out, 'R');
     wire_put_int32(&conn->out, 0);
     wire_end(&conn->out, start);
-    for (uint32_t i = 0; i < ARRAY_COUNT(reported); i++) {
-        const char *name = setting_info(reported[i])->name;
-        wire_parameter(&conn->out, name, session_setting(conn->session, scope, str_from(name)));
-    }
+    session_report_settings(conn->session);
     start = wire_begin(&conn->out, 'K');
     wire_put_int32(&conn->out, conn->pid);
     wire_put_int32(&conn->out, conn->secret);
@@ -215,19 +196,15 @@ static void log_begin(const Conn *conn)
 }
 
 /* The client is who it says: it gets its session. */
-static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup, int32_t version)
+static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "startup");
 
     TRY(open_session(ctx, conn, startup));
-    size_t sent = conn->out.len;
     TRY(apply_parameters(ctx, scope, conn->session, startup));
     session_keep_parameters(conn->session);
-    conn->out.len = sent; /* reports of these settings: all are reported below */
-    if (version > PROTOCOL_3_0 || startup->unknown_count)
-        answer_version(conn, startup);
-    greet(conn, scope);
+    greet(conn);
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     log_begin(conn);
@@ -249,12 +226,13 @@ static void handle_startup(Conn *conn, WireReader reader, int32_t version)
 
     ctx_init(&ctx);
     TRY(read_startup(&ctx, reader, &startup));
+    if (version > PROTOCOL_3_0 || startup.unknown_count)
+        answer_version(conn, &startup);
     TRY(conn_auth_begin(&ctx, conn, startup.user, startup.database, &authenticated));
     if (authenticated) {
-        TRY(begin_session(&ctx, conn, &startup, version));
+        TRY(begin_session(&ctx, conn, &startup));
     } else {
         conn->phase = CONN_AUTH;
-        strbuf_append(&conn->startup, &version, sizeof version);
         strbuf_append_str(&conn->startup, reader.rest);
     }
 done:
@@ -268,18 +246,15 @@ void conn_process_auth(Conn *conn, char type, Str payload)
     Status st = OK;
     Startup startup;
     bool authenticated;
-    int32_t version;
     Ctx ctx;
 
     ctx_init(&ctx);
     TRY(conn_auth_message(&ctx, conn, type, payload, &authenticated));
     if (!authenticated)
         goto done;
-    Str packet = strbuf_str(&conn->startup);
-    memcpy(&version, packet.ptr, sizeof version);
-    WireReader reader = {.rest = {packet.ptr + sizeof version, packet.len - sizeof version}};
+    WireReader reader = {.rest = strbuf_str(&conn->startup)};
     TRY(read_startup(&ctx, reader, &startup));
-    TRY(begin_session(&ctx, conn, &startup, version));
+    TRY(begin_session(&ctx, conn, &startup));
     strbuf_free(&conn->startup);
     strbuf_init(&conn->startup);
 done:

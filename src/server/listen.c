@@ -148,6 +148,8 @@ static Status listen_pipe(Ctx *ctx, Server *server, Str dir, int port)
     listener->is_open = true;
     listener->stream.data = listener;
     failed = uv_pipe_bind(&listener->pipe, path);
+    if (!failed) /* whatever the umask: the directory's mode and authentication limit access */
+        failed = uv_pipe_chmod(&listener->pipe, UV_READABLE | UV_WRITABLE);
     if (!failed)
         failed = uv_listen(&listener->stream, BACKLOG, on_connection);
     if (failed)

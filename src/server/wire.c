@@ -4,9 +4,6 @@
 // length counts itself but not its type byte. Any thread.
 #include "server/wire.h"
 
-/* Of a column's description, behind its name. */
-#define COLUMN_BYTES 18u
-
 static uint32_t read_be(WireReader *reader, size_t bytes)
 {
     uint32_t value = 0;
@@ -169,6 +166,7 @@ void wire_error(StrBuf *out, const char *severity, const Error *error)
     put_field(out, 't', error->table_name);
     put_field(out, 'c', error->column_name);
     put_field(out, 'n', error->constraint_name);
+    put_field(out, 'R', error->routine);
     strbuf_append_char(out, '\0');
     wire_end(out, start);
 }

@@ -7,6 +7,9 @@
 
 #include "session/session.h"
 
+/* Of a column's description, behind its name. */
+#define COLUMN_BYTES 18u
+
 /* A received message's payload, read from the front. A read beyond its end sets `bad`. */
 typedef struct WireReader {
     Str rest;

@@ -55,6 +55,9 @@ static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *op
     if (database == NULL)
         FAIL(ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
              (int)options->database.len, options->database.ptr);
+    if (database->object.oid == OID_DATABASE_TEMPLATE0)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "database \"template0\" is not currently accepting connections");
     if (!(acl_privileges(catalog, role->object.oid, &database->object) & ACL_CONNECT)) {
         error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%.*s\"",
                     (int)options->database.len, options->database.ptr);
@@ -164,6 +167,7 @@ void session_close(Session *session)
     settings_free(session->settings_after);
     ctx_free(&session->ctx);
     strbuf_free(&session->failed);
+    strbuf_free(&session->reports.sent);
     strbuf_free(&session->slow_plan);
     mutex_free(&session->sequence_mutex);
     scope_close(session->scope);
@@ -183,6 +187,11 @@ const Settings *session_settings(const Session *session)
 uint64_t session_rows_affected(const Session *session)
 {
     return session->request.run.rows;
+}
+
+const Encoding *session_encoding(const Session *session)
+{
+    return session->encoding;
 }
 
 const TypeIoContext *session_io(const Session *session)

@@ -13,6 +13,7 @@
 #include "base/settings.h"
 #include "exec/exec.h"
 #include "session/route/cluster_control.h"
+#include "types/encoding.h"
 
 typedef struct Node Node;
 typedef struct Session Session;
@@ -200,6 +201,11 @@ int64_t session_idle_limit_ms(const Session *session);
 /* 'I' idle, 'T' in a transaction, 'E' in a failed one. */
 char session_transaction_status(const Session *session);
 const TypeIoContext *session_io(const Session *session);
+/* client_encoding; NULL if text needs no conversion. The session converts parameters and COPY data,
+ * its caller everything else. */
+const Encoding *session_encoding(const Session *session);
+/* Between requests: passes the reported settings that changed (at first: all) to the sink. */
+void session_report_settings(Session *session);
 /* The value of a setting as SHOW prints it; NULL if unknown. */
 const char *session_setting(Session *session, Scope *scope, Str name);
 

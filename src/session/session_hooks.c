@@ -10,6 +10,7 @@
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "commands/introspect/describe.h"
+#include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
 
@@ -141,6 +142,8 @@ static Status hook_setting_get(void *arg, Ctx *ctx, Scope *scope, Str name, bool
 {
     const char *value = session_setting(arg, scope, name);
 
+    if (session_check_show(arg, ctx, name) != OK)
+        return E_INSUFFICIENT_PRIVILEGE;
     *found = value != NULL;
     if (value)
         *out = str_from(value);
@@ -166,6 +169,8 @@ static Status hook_catalog_text(void *arg, Ctx *ctx, Scope *scope, const char *w
     Session *session = arg;
     BindEnv env;
 
+    if (strcmp(what, "pg_export_snapshot") == 0)
+        return session_export_snapshot(session, ctx, scope, out);
     session_bind_env(session, &env, NULL, 0);
     return describe_text(ctx, scope, &env, what, args, args_count, out, is_null);
 }
@@ -192,6 +197,7 @@ static Status control_server(Session *session, Ctx *ctx, const char *what, const
         if (!*out)
             session_notice(session, NOTICE_WARNING, "01000",
                            "PID %d is not a PostgreSQL backend process", args[0].int32);
+        TRY(ctx_check_cancel(ctx)); /* it may have been this session */
         goto done;
     }
     if (!acl_is_superuser(session->catalog, session->role))

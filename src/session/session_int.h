@@ -13,6 +13,7 @@
 #include "session/route/route_int.h"
 #include "session/session_handle.h"
 #include "session/session_locks.h"
+#include "session/session_report.h"
 #include "session/session_role.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
@@ -154,6 +155,8 @@ struct Session {
     Settings *settings_before;  /* what ROLLBACK goes back to */
     Settings *settings_after;   /* what COMMIT leaves: with SET, without SET LOCAL */
     TypeIoContext io;
+    const Encoding *encoding;
+    SettingReports reports;
     Oid database, role; /* whose privileges statements have */
     Oid session_role;   /* SET SESSION AUTHORIZATION's */
     Oid login_role;     /* who has proved to be who */

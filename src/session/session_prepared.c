@@ -207,6 +207,10 @@ static Status bind_value(Session *session, Portal *portal, uint32_t at, Str valu
         return OK;
     }
     value = str_copy(portal->scope, value);
+    if (session->encoding)
+        TRY(encoding_convert_value(&session->ctx, portal->scope,
+                                   (Conversion){.encoding = session->encoding, .to_utf8 = true},
+                                   format ? type.oid : OID_TEXT, &value));
     if (format) {
         TRY(type_receive(&session->ctx, portal->scope, type, value, &session->io, param));
     } else {

@@ -75,7 +75,10 @@ static Status plan_again(Session *session, Prepared *prepared)
                      &plan));
     if (prepared->plan.scope && !same_columns(&prepared->plan, &plan)) {
         session_plan_free(&plan);
-        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "cached plan must not change result type");
+        st = error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                         "cached plan must not change result type");
+        session->ctx.error.routine = "RevalidateCachedQuery"; /* drivers prepare again on this */
+        goto done;
     }
     session_plan_free(&prepared->plan);
     prepared->plan = plan;

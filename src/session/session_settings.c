@@ -23,26 +23,27 @@ void session_apply_settings(Session *session)
     io->bytea_escape = settings_int(settings, SETTING_BYTEA_OUTPUT) == 1;
     io->float_shorter = digits > 0 ? 0 : (uint8_t)(1 - digits);
     io->zone = timezone_find(settings_string(settings, SETTING_TIMEZONE));
+    const Encoding *encoding = encoding_find(settings_string(settings, SETTING_CLIENT_ENCODING));
+    session->encoding =
+        encoding && encoding->charset && session->options.sink.parameter ? encoding : NULL;
+    session->reports.stale = true;
     session_apply_role(session);
     session->search_path_stale = true;
 }
 
-/* True for the names of PostgreSQL's other encodings. */
-static bool is_encoding(Str name)
+static Status check_encoding(Session *session, Str name)
 {
-    static const char *const names[] = {
-        "sql_ascii", "latin1",  "latin2",  "latin3",  "latin4",  "latin5",  "latin6",
-        "latin7",    "latin8",  "latin9",  "latin10", "win1250", "win1251", "win1252",
-        "win1253",   "win1254", "win1255", "win1256", "win1257", "win1258", "win866",
-        "win874",    "koi8r",   "koi8u",   "euc_jp",  "euc_cn",  "euc_kr",  "euc_tw",
-        "sjis",      "big5",    "gbk",     "gb18030", "uhc",     "johab",
-    };
+    const Encoding *encoding = encoding_find(name);
 
-    for (uint32_t i = 0; i < ARRAY_COUNT(names); i++) {
-        if (str_equal_nocase(name, str_from(names[i])))
-            return true;
-    }
-    return false;
+    if (encoding == NULL)
+        return error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
+                           "invalid value for parameter \"client_encoding\": \"%.*s\"",
+                           (int)name.len, name.ptr);
+    if (encoding->charset && session->options.sink.parameter == NULL)
+        return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "client encoding \"%s\" is not supported for in-process clients",
+                           encoding->name);
+    return OK;
 }
 
 /* Values that need more than the table's checks. */
@@ -63,18 +64,7 @@ static Status check_value(Session *session, SettingId id, Str value)
         return error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
                            "invalid value for parameter \"TimeZone\": \"%.*s\"", (int)value.len,
                            value.ptr);
-    case SETTING_CLIENT_ENCODING:
-        if (str_equal_nocase(value, STR("utf8")) || str_equal_nocase(value, STR("utf-8")) ||
-            str_equal_nocase(value, STR("unicode")))
-            return OK;
-        if (!is_encoding(value))
-            return error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
-                               "invalid value for parameter \"client_encoding\": \"%.*s\"",
-                               (int)value.len, value.ptr);
-        error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                    "client encoding \"%.*s\" is not supported", (int)value.len, value.ptr);
-        error_hint(&session->ctx, "Use UTF8.");
-        return E_FEATURE_NOT_SUPPORTED;
+    case SETTING_CLIENT_ENCODING: return check_encoding(session, value);
     case SETTING_STANDARD_CONFORMING_STRINGS:
         if (str_equal_nocase(value, STR("on")) || str_equal_nocase(value, STR("true")) ||
             str_is(value, "1"))
@@ -84,28 +74,6 @@ static Status check_value(Session *session, SettingId id, Str value)
     case SETTING_ROLE:
     case SETTING_SESSION_AUTHORIZATION: return session_check_role(session, id, value);
     default: return OK;
-    }
-}
-
-static void report(Session *session, SettingId id)
-{
-    static const SettingId followed[] = {
-        SETTING_APPLICATION_NAME,      SETTING_CLIENT_ENCODING, SETTING_DATESTYLE,
-        SETTING_INTERVALSTYLE,         SETTING_TIMEZONE,        SETTING_STANDARD_CONFORMING_STRINGS,
-        SETTING_SESSION_AUTHORIZATION,
-    };
-    const SessionSink *sink = &session->options.sink;
-
-    if (sink->parameter && (id == SETTING_ROLE || id == SETTING_SESSION_AUTHORIZATION))
-        sink->parameter(sink->arg, "is_superuser",
-                        session_setting(session, session->request.scope, STR("is_superuser")));
-
-    for (uint32_t i = 0; sink->parameter && i < ARRAY_COUNT(followed); i++) {
-        if (followed[i] == id) {
-            Str value = settings_show(session->settings, session->request.scope, id);
-            sink->parameter(sink->arg, setting_info(id)->name,
-                            str_to_c(session->request.scope, value));
-        }
     }
 }
 
@@ -229,7 +197,7 @@ static Str canonical(Session *session, SettingId id, Str value)
     TypeIoContext io = session->io;
 
     if (id == SETTING_CLIENT_ENCODING)
-        return STR("UTF8");
+        return str_from(encoding_find(value)->name);
     if (id == SETTING_TIMEZONE)
         return str_from(timezone_name(timezone_find(value)));
     if (id != SETTING_DATESTYLE)
@@ -278,6 +246,9 @@ Status session_set(Session *session, Str name, Str value, bool local)
     }
     if (id == SETTINGS_COUNT)
         return set_custom(session, name, value, local);
+    if (setting_info(id)->privileged && !acl_is_superuser(session->catalog, session->role))
+        FAIL(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"",
+             setting_info(id)->name);
     TRY(check_value(session, id, value));
     if (id == SETTING_READ_TIMESTAMP)
         TRY(session_past_value(session, value, &value));
@@ -294,7 +265,6 @@ Status session_set(Session *session, Str name, Str value, bool local)
     if (id == SETTING_READ_TIMESTAMP && session->txn)
         TRY(session_past_begin(session));
     session_apply_settings(session);
-    report(session, id);
 done:
     return st;
 }
@@ -333,12 +303,16 @@ static const char *isolation_name(Isolation isolation)
 const char *session_setting(Session *session, Scope *scope, Str name)
 {
     SettingId id = setting_find(name);
-    Str custom;
 
+    if (id != SETTINGS_COUNT)
+        return session_setting_value(session, scope, id);
+    Str custom = settings_custom(session->settings, name);
+    return custom.ptr ? str_to_c(scope, custom) : NULL;
+}
+
+const char *session_setting_value(Session *session, Scope *scope, SettingId id)
+{
     switch (id) {
-    case SETTINGS_COUNT:
-        custom = settings_custom(session->settings, name);
-        return custom.ptr ? str_to_c(scope, custom) : NULL;
     case SETTING_TRANSACTION_ISOLATION: return isolation_name(session->isolation);
     case SETTING_TRANSACTION_READ_ONLY: /* a cluster node forwards writes; a standby cannot */
         return session->read_only ||
@@ -380,6 +354,9 @@ Status session_set_modes(Session *session, const AstSet *ast)
         TRY(session_set(
             session, defaults ? STR("default_transaction_read_only") : STR("transaction_read_only"),
             modes->read_only == AST_ON ? STR("on") : STR("off"), !defaults));
+    if (modes->deferrable != AST_UNSAID && defaults)
+        TRY(session_set(session, STR("default_transaction_deferrable"),
+                        modes->deferrable == AST_ON ? STR("on") : STR("off"), false));
     if (modes->deferrable != AST_UNSAID && !defaults)
         session->deferrable = modes->deferrable == AST_ON;
 done:

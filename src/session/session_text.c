@@ -6,6 +6,7 @@
 #include "session/explain/explain_tree.h"
 
 #include "os/clock.h"
+#include <stdlib.h>
 
 #include <stdio.h>
 
@@ -19,6 +20,55 @@ static void text_statement(Scope *scope, const char *column, PlannedStatement *o
     out->result_columns[0] = (PlanColumn){.type = sql_type(OID_TEXT), .name = column};
     out->result_tables = scope_new(scope, Oid);
     out->result_attnums = scope_new(scope, int16_t);
+}
+
+static void show_all_statement(Scope *scope, PlannedStatement *out)
+{
+    static const char *const names[] = {"name", "setting", "description"};
+
+    *out = (PlannedStatement){.result_columns_count = ARRAY_COUNT(names)};
+    out->result_columns = scope_new_array(scope, PlanColumn, ARRAY_COUNT(names));
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        out->result_columns[i] = (PlanColumn){.type = sql_type(OID_TEXT), .name = names[i]};
+}
+
+static int by_setting_name(const void *a, const void *b)
+{
+    return strcasecmp(setting_info(*(const SettingId *)a)->name,
+                      setting_info(*(const SettingId *)b)->name);
+}
+
+Status session_show_all(Session *session)
+{
+    Status st = OK;
+    Scope *scope = session->request.scope;
+    const SessionSink *sink = &session->options.sink;
+    PlannedStatement statement;
+    SettingId ids[SETTINGS_COUNT];
+    Vector columns[3];
+    Batch batch = {.columns_count = ARRAY_COUNT(columns), .columns = columns};
+
+    for (SettingId id = 0; id < SETTINGS_COUNT; id++) {
+        if (session_may_show(session, id))
+            ids[batch.rows_count++] = id;
+    }
+    qsort(ids, batch.rows_count, sizeof *ids, by_setting_name);
+    for (uint32_t i = 0; i < batch.columns_count; i++)
+        vector_init_flat(&columns[i], scope, sql_type(OID_TEXT), batch.rows_count);
+    for (uint32_t row = 0; row < batch.rows_count; row++) {
+        const SettingInfo *info = setting_info(ids[row]);
+        const char *texts[] = {info->name, session_setting_value(session, scope, ids[row]),
+                               info->help};
+        for (uint32_t i = 0; i < batch.columns_count; i++)
+            vector_flat(&columns[i], StrView)[row] = strview_make(texts[i], strlen(texts[i]));
+    }
+    show_all_statement(scope, &statement);
+    if (sink->columns && session->request.run.want_columns)
+        TRY(sink->columns(sink->arg, &session->ctx, &statement));
+    if (sink->batch)
+        TRY(sink->batch(sink->arg, &session->ctx, &batch, batch.columns_count));
+done:
+    return st;
 }
 
 /* The columns of another statement, as they are now. */
@@ -92,7 +142,10 @@ Status session_describe_utility(Session *session, Prepared *prepared)
     } else if (ast->kind != AST_EXPLAIN) {
         return OK;
     }
-    text_statement(prepared->scope, column, &prepared->plan);
+    if (ast->kind == AST_SHOW && str_is(((const AstShow *)ast)->name, "all"))
+        show_all_statement(prepared->scope, &prepared->plan);
+    else
+        text_statement(prepared->scope, column, &prepared->plan);
     prepared->plan.scope = scope_open(session->scope, "plan");
     return OK;
 }

@@ -17,5 +17,6 @@ void session_keep_plan(Session *session, const PlannedStatement *statement,
                        const ExecCounters *counters);
 /* The columns that SHOW and EXPLAIN will give, for Describe. */
 Status session_describe_utility(Session *session, Prepared *prepared);
+Status session_show_all(Session *session);
 
 #endif

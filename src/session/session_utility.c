@@ -8,6 +8,7 @@
 #include "session/session_text.h"
 
 #include "catalog/acl.h"
+#include "session/session_snapshot.h"
 
 #include <stdio.h>
 
@@ -39,7 +40,8 @@ static Status not_supported(Session *session, const AstNode *ast)
 
 static void ddl_notice(void *arg, const char *sqlstate, const char *message)
 {
-    session_notice(arg, NOTICE_NOTICE, sqlstate, "%s", message);
+    session_notice(arg, strncmp(sqlstate, "01", 2) == 0 ? NOTICE_WARNING : NOTICE_NOTICE, sqlstate,
+                   "%s", message);
 }
 
 Status session_check_no_block(Session *session, const AstNode *ast)
@@ -290,8 +292,10 @@ static Status set_statement(Session *session, const AstSet *ast)
         return session_txn_ensure(session); /* its end applies the default transaction modes */
     case AST_SET_TRANSACTION:
     case AST_SET_SESSION_CHARACTERISTICS: return session_set_modes(session, ast);
-    case AST_SET_CURRENT:
     case AST_SET_SNAPSHOT:
+        TRY(ast_set_text(&session->ctx, scope, ast, form, &text));
+        return session_import_snapshot(session, text);
+    case AST_SET_CURRENT:
         return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
                            "this form of SET is not supported");
     }
@@ -299,25 +303,14 @@ done:
     return st;
 }
 
-static Status show_all(Session *session)
-{
-    Scope *scope = session->request.scope;
-    Str *lines = scope_new_array(scope, Str, SETTINGS_COUNT);
-
-    for (int i = 0; i < SETTINGS_COUNT; i++) {
-        Str value = settings_show(session->settings, scope, (SettingId)i);
-        lines[i] = str_from(scope_printf(scope, "%s = %.*s", setting_info((SettingId)i)->name,
-                                         (int)value.len, value.ptr));
-    }
-    return session_send_text(session, "setting", lines, SETTINGS_COUNT);
-}
-
 static Status show_statement(Session *session, const AstShow *ast)
 {
     SettingId id = setting_find(ast->name);
 
     if (str_is(ast->name, "all"))
-        return show_all(session);
+        return session_show_all(session);
+    if (session_check_show(session, &session->ctx, ast->name) != OK)
+        return E_INSUFFICIENT_PRIVILEGE;
     Str value = str_from(session_setting(session, session->request.scope, ast->name));
     if (value.ptr == NULL)
         return error_raise(&session->ctx, E_UNDEFINED_OBJECT,
@@ -390,9 +383,10 @@ static Status deallocate(Session *session, const AstDeallocate *ast)
 
 static Status checkpoint(Session *session)
 {
-    if (!acl_is_superuser(session->catalog, session->role))
-        return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE,
-                           "must be superuser to do CHECKPOINT");
+    if (!acl_has_role(session->catalog, session->role, ROLE_CHECKPOINT))
+        return error_raise(
+            &session->ctx, E_INSUFFICIENT_PRIVILEGE,
+            "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT");
     return storage_checkpoint(&session->ctx, session->node->storage);
 }
 

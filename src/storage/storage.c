@@ -92,8 +92,11 @@ static Status make_dirs(Ctx *ctx, Storage *storage)
         TRY(storage_open_key(ctx, storage));
         goto done;
     }
+    bool existed;
+    TRY(files_exists(ctx, files, storage->dir, &existed));
     TRY(files_make_dir(ctx, files, storage->dir));
-    TRY(files_sync_dir(ctx, files, parent));
+    if (!existed) /* the parent of an existing directory need not be readable */
+        TRY(files_sync_dir(ctx, files, parent));
     TRY(lock_dir(ctx, storage));
     TRY(files_make_dir(ctx, storage->files, storage->dir));
     TRY(storage_open_key(ctx, storage));

@@ -167,6 +167,11 @@ Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts)
     return OK;
 }
 
+Timestamp txn_snapshot_ts(const Txn *txn)
+{
+    return txn->has_snapshot ? txn->snapshot.read_ts : 0;
+}
+
 Timestamp txn_past(const Txn *txn)
 {
     return txn->past_ts;

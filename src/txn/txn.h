@@ -75,6 +75,8 @@ Status txn_set(Ctx *ctx, Txn *txn, Isolation isolation, bool read_only, bool def
 Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts);
 /* That time, 0: it reads the present. */
 Timestamp txn_past(const Txn *txn);
+/* The read timestamp of the snapshot that it holds; 0: none. */
+Timestamp txn_snapshot_ts(const Txn *txn);
 bool txn_has_written(const Txn *txn);
 
 /* Optimism, from the next write on: so many rows are written without a lock, and locked when the

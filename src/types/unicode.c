@@ -34,6 +34,8 @@ static int32_t map(UChar *text, int32_t length)
     for (int32_t i = 0; i < length;) {
         UChar32 c;
         U16_NEXT(text, i, length, c);
+        if (c == 0x200B) /* in tables C.1.2 and B.1; libpq takes it as a space */
+            c = ' ';
         if (is_ignored(c))
             continue;
         if (c != ' ' && u_charType(c) == U_SPACE_SEPARATOR)
@@ -43,17 +45,35 @@ static int32_t map(UChar *text, int32_t length)
     return kept;
 }
 
+/* RFC 3454, tables A.1 (unassigned in Unicode 3.2) and C.2 to C.9. */
+static bool is_prohibited(UChar32 c)
+{
+    UVersionInfo age;
+
+    u_charAge(c, age);
+    return (U_GET_GC_MASK(c) & (U_GC_C_MASK | U_GC_ZL_MASK | U_GC_ZP_MASK)) || age[0] > 3 ||
+           c == 0x340 || c == 0x341 || (c >= 0x2FF0 && c <= 0x2FFB) || c == 0xFFFC || c == 0xFFFD;
+}
+
+/* With right-to-left characters, a text must begin and end with one and have no left-to-right
+ * character (RFC 3454, section 6). Like libpq, this looks at the text before normalization. */
 static bool is_allowed(const UChar *text, int32_t length)
 {
+    bool any_left = false, any_right = false, first_right = false, right = false;
+
     for (int32_t i = 0; i < length;) {
+        bool first = i == 0;
         UChar32 c;
         U16_NEXT(text, i, length, c);
-        int8_t type = u_charType(c);
-        if (type == U_CONTROL_CHAR || type == U_PRIVATE_USE_CHAR || type == U_SURROGATE ||
-            type == U_UNASSIGNED)
+        if (is_prohibited(c))
             return false;
+        UCharDirection direction = u_charDirection(c);
+        right = direction == U_RIGHT_TO_LEFT || direction == U_RIGHT_TO_LEFT_ARABIC;
+        first_right |= first && right;
+        any_right |= right;
+        any_left |= direction == U_LEFT_TO_RIGHT;
     }
-    return length > 0;
+    return length > 0 && (!any_right || (first_right && right && !any_left));
 }
 
 Str unicode_prepare_password(Scope *scope, Str text)
@@ -68,11 +88,13 @@ Str unicode_prepare_password(Scope *scope, Str text)
     if (U_FAILURE(error))
         return text;
     length = map(wide, length);
+    if (!is_allowed(wide, length))
+        return text;
     /* No character's compatible form has more than 18 units. */
     int32_t room = length * 18 + 1;
     UChar *normal = scope_alloc(scope, (size_t)room * sizeof *normal);
     length = unorm2_normalize(unorm2_getNFKCInstance(&error), wide, length, normal, room, &error);
-    if (U_FAILURE(error) || !is_allowed(normal, length))
+    if (U_FAILURE(error))
         return text;
     char *out = scope_alloc(scope, (size_t)length * 3 + 1);
     u_strToUTF8(out, length * 3 + 1, &length, normal, length, &error);

@@ -21,6 +21,15 @@ CREATE TABLE shop.sale (id int PRIMARY KEY, item int REFERENCES shop.item ON DEL
     after int, CONSTRAINT sale_after FOREIGN KEY (after) REFERENCES shop.sale DEFERRABLE INITIALLY DEFERRED);
 CREATE TABLE keyless (a int, b int NOT NULL);
 CREATE TABLE empty ();
+CREATE TYPE shop.mood AS ENUM ('low', 'high');
+CREATE DOMAIN amount AS int DEFAULT 1 CHECK (VALUE > 0);
+CREATE TABLE typed (m shop.mood, ms shop.mood[], n amount);
+INSERT INTO typed VALUES ('high', '{low}', 2);
+CREATE MATERIALIZED VIEW filled AS SELECT n FROM typed;
+CREATE MATERIALIZED VIEW unfilled AS SELECT n FROM typed WITH NO DATA;
+COMMENT ON MATERIALIZED VIEW filled IS 'a summary';
+CREATE VIEW checked AS SELECT a FROM keyless WHERE a > 0 WITH LOCAL CHECK OPTION;
+GRANT SELECT ON typed TO pg_monitor;
 CREATE UNIQUE INDEX item_lower ON shop.item (lower(name), made DESC NULLS LAST) WHERE price > 5;
 CREATE VIEW shop.cheap AS SELECT id, name FROM shop.item WHERE price < 3;
 CREATE VIEW a_first AS SELECT c.id, o."select" FROM shop.cheap c JOIN "Odd Name" o ON o.id = c.id;
@@ -71,7 +80,8 @@ def a_dump_is_restored_here():
     psql("postgres", "CREATE DATABASE original; CREATE DATABASE script; CREATE DATABASE archive;")
     psql("original", OBJECTS)
     text = dump("original")
-    for name in ("shop.item", '"Odd Name"', "item_lower", "free_sequence", "a_first", "what is sold", "FOREIGN KEY"):
+    for name in ("shop.item", '"Odd Name"', "item_lower", "free_sequence", "a_first", "what is sold", "FOREIGN KEY",
+                 "LOCAL CHECK OPTION", "REFRESH MATERIALIZED VIEW public.filled"):
         expect(name in text, True, name)
     psql("script", text)
     expect(dump("script"), text, "the copy by psql")
@@ -82,6 +92,16 @@ def a_dump_is_restored_here():
     expect(psql("script", "SELECT count(*), sum(a) FROM keyless; SELECT nextval('free_sequence');"),
            "5000|12502500\n17\n")
     psql("postgres", "DROP DATABASE script; DROP DATABASE archive;")
+
+
+def a_parallel_dump_recreates_its_database():
+    """pg_dump -j shares a snapshot; pg_restore -C -j creates the database."""
+    text = dump("original")
+    expect("REFRESH MATERIALIZED VIEW public.unfilled" in text, False)
+    with tempfile.TemporaryDirectory() as directory:
+        run("pg_dump", "-Fd", "-j2", "-f", directory + "/archive", "original")
+        run("pg_restore", "-C", "--clean", "-j2", "-d", "postgres", directory + "/archive")
+    expect(dump("original"), text)
 
 
 def a_dump_is_restored_by_postgres():
@@ -97,4 +117,4 @@ def a_dump_is_restored_by_postgres():
     psql("postgres", "DROP DATABASE back; DROP DATABASE original;")
 
 
-main([a_dump_is_restored_here, a_dump_is_restored_by_postgres])
+main([a_dump_is_restored_here, a_parallel_dump_recreates_its_database, a_dump_is_restored_by_postgres])

@@ -3,6 +3,7 @@
 // GRANT and REVOKE on tables, views, sequences, schemas and databases: edits an object's list of
 // privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer give on
 // is revoked from those he gave it to, with CASCADE, or refused. One thread.
+#include "catalog/system_views.h"
 #include "commands/acl/privilege.h"
 
 typedef ARRAY(AclItem) AclList;
@@ -158,7 +159,16 @@ static Status choose_grantor(Edit *edit, uint32_t *privileges)
     if (acl_has_role(d->catalog, role, edit->object->owner))
         return OK;
     edit->grantor = role;
-    *privileges &= acl_grantable(d->catalog, role, edit->object);
+    *privileges &= still_grantable(edit, role);
+    for (uint32_t i = 0; i < edit->items.count; i++) { /* a group may hold more grant options */
+        Oid group = edit->items.data[i].grantee;
+        uint32_t held = wanted & still_grantable(edit, group);
+        if (__builtin_popcount(held) > __builtin_popcount(*privileges) &&
+            acl_has_role(d->catalog, role, group)) {
+            edit->grantor = group;
+            *privileges = held;
+        }
+    }
     if (*privileges == 0 && acl_privileges(d->catalog, role, edit->object) == 0)
         return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %.*s",
                            ddl_kind_words(edit->object->kind), STR_ARGS(edit->object->name));
@@ -185,10 +195,10 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type %s for %s",
              acl_name(privileges & ~acl_all(object->kind) & -(privileges & ~acl_all(object->kind))),
              ddl_kind_words(object->kind));
-    TRY(choose_grantor(&edit, &privileges));
-    ddl_permit(d, object->oid);
     for (uint32_t i = 0; i < count; i++)
         array_push(d->scope, &edit.items, items[i]);
+    TRY(choose_grantor(&edit, &privileges));
+    ddl_permit(d, object->oid);
     for (uint32_t i = 0; i < ast->grantees.count && privileges; i++) {
         const AstRole *grantee = (const AstRole *)ast->grantees.items[i];
         Oid oid = 0;
@@ -203,7 +213,8 @@ static Status edit_object(Ddl *d, const AstGrant *ast, const Object *object, uin
         else
             TRY(take(&edit, oid, privileges, ast->grant_option));
     }
-    TRY(put_list(&edit));
+    if (privileges)
+        TRY(put_list(&edit));
 done:
     return st;
 }
@@ -217,7 +228,8 @@ static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, ui
     OpenSpec spec = {.lock = TABLE_SHARE_UPDATE_EXCLUSIVE, .anybody = true};
 
     if (ddl_is_system_view(d, name)) {
-        if (ast->grant && (privileges & ~(uint32_t)ACL_SELECT) == 0 && privileges)
+        const SystemView *view = system_view_find(STR("pg_catalog"), name->name);
+        if (ast->grant && privileges == ACL_SELECT && (view == NULL || !view->secret))
             return OK; /* everybody has that */
         return ddl_unsupported(d, -1, "changing the privileges of system catalogs is", NULL);
     }

@@ -159,5 +159,8 @@ Status ddl_guard_catalog(void *arg, const Object *before, const Object *after)
 
     if (before == NULL)
         return after ? check_creation(d, after) : OK;
+    if (predefined_role_by_oid(before->oid))
+        return error_raise(d->ctx, E_RESERVED_NAME, "role name \"%.*s\" is reserved",
+                           STR_ARGS(before->name));
     return d->cascading ? OK : ddl_check_permitted(d, before);
 }

@@ -410,7 +410,7 @@ static Status drop_role(Ddl *d, const Role *role)
         FAIL(d->ctx, E_OBJECT_IN_USE, "current user cannot be dropped");
     if (str_equal(role->object.name, d->bind->session->session_user))
         FAIL(d->ctx, E_OBJECT_IN_USE, "session user cannot be dropped");
-    if (role->object.oid == OID_ROLE_POSTGRES)
+    if (role->object.oid < OID_USER_MIN)
         FAIL(d->ctx, E_DEPENDENT_OBJECTS,
              "cannot drop role %.*s because it is required by the database system",
              STR_ARGS(role->object.name));

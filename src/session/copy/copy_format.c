@@ -5,6 +5,9 @@
 // with escapes or quotes are shortened in place. See copy_format.h.
 #include "session/copy/copy_format.h"
 
+/* Of a line that is quoted in an error. */
+#define SHOWN_BYTES_MAX 100
+
 struct CopyParser {
     Scope *scope;
     CopyOptions options;
@@ -20,6 +23,11 @@ struct CopyParser {
     bool has_numbers; /* \x.. or \ooo in the record: it may not be UTF-8 any more */
     bool plain;       /* no quote or backslash in the record */
     bool header_done;
+    char newline;   /* what ends a line; 0 until the first line end was seen */
+    StrBuf encoded; /* input that is not converted to UTF-8 yet */
+    Ctx decoding;   /* a conversion error, raised when the lines before it are done */
+    char shown[SHOWN_BYTES_MAX + sizeof "..."];
+    bool has_shown;
     Scope *scratch;
     uint64_t line;   /* of the next record */
     uint64_t *lines; /* by row of the last answer */
@@ -35,6 +43,11 @@ static Str rest_of(Str text, size_t at)
     return at ? (Str){text.ptr + at, text.len - at} : text;
 }
 
+static void free_ctx(void *ctx)
+{
+    ctx_free(ctx);
+}
+
 CopyParser *copy_parser_new(Scope *scope, const CopyOptions *options, uint32_t columns_count,
                             const bool *force_not_null, const bool *force_null)
 {
@@ -46,6 +59,8 @@ CopyParser *copy_parser_new(Scope *scope, const CopyOptions *options, uint32_t c
     parser->force_not_null = force_not_null;
     parser->force_null = force_null;
     strbuf_init_in(&parser->input, scope);
+    strbuf_init_in(&parser->encoded, scope);
+    scope_defer(scope, free_ctx, &parser->decoding);
     parser->scratch = scope_open(scope, "copy");
     parser->line = 1;
     parser->header_done = options->header == COPY_HEADER_NONE && options->format != COPY_BINARY;
@@ -60,6 +75,20 @@ void copy_parser_on_header(CopyParser *parser,
     parser->check_arg = arg;
 }
 
+static void decode(CopyParser *parser, Str data)
+{
+    Conversion how = {.encoding = parser->options.encoding, .to_utf8 = true};
+
+    if (parser->decoding.error.status != OK || data.len == 0)
+        return;
+    strbuf_append_str(&parser->encoded, data);
+    Str rest = strbuf_str(&parser->encoded);
+    if (encoding_convert_piece(&parser->decoding, how, &rest, &parser->input) != OK)
+        rest.len = 0;
+    memmove(parser->encoded.ptr, rest.ptr, rest.len);
+    parser->encoded.len = rest.len;
+}
+
 void copy_parser_feed(CopyParser *parser, Str data)
 {
     size_t left = parser->input.len - parser->at;
@@ -70,12 +99,19 @@ void copy_parser_feed(CopyParser *parser, Str data)
         parser->scanned -= parser->at;
         parser->at = 0;
     }
-    strbuf_append_str(&parser->input, data);
+    if (parser->options.encoding && parser->options.format != COPY_BINARY)
+        decode(parser, data);
+    else
+        strbuf_append_str(&parser->input, data);
 }
 
 void copy_parser_finish(CopyParser *parser)
 {
-    parser->finished = true;
+    if (parser->encoded.len)
+        error_raise(&parser->decoding, E_CHARACTER_NOT_IN_REPERTOIRE,
+                    "invalid byte sequence for encoding \"%s\": 0x%02x",
+                    parser->options.encoding->name, (unsigned char)parser->encoded.ptr[0]);
+    parser->finished = parser->decoding.error.status == OK;
 }
 
 uint64_t copy_parser_line(const CopyParser *parser, uint32_t row)
@@ -107,7 +143,8 @@ static bool find_csv_end(CopyParser *parser, size_t *end)
     parser->plain = parser->plain || at == parser->at;
     for (; at < input.len; at += 64) {
         Str left = rest_of(input, at);
-        uint64_t newlines = str_marks(left, '\n'), quotes = str_marks(left, parser->options.quote);
+        uint64_t newlines = str_marks(left, parser->newline),
+                 quotes = str_marks(left, parser->options.quote);
 
         if (quotes || parser->in_quotes)
             newlines &= ~between_quotes(quotes, &parser->in_quotes);
@@ -129,7 +166,8 @@ static bool find_csv_end(CopyParser *parser, size_t *end)
 static bool find_text_end(CopyParser *parser, size_t *end)
 {
     Str left = rest_of(strbuf_str(&parser->input), parser->at);
-    const char *newline = parser->scanned <= parser->at ? memchr(left.ptr, '\n', left.len) : NULL;
+    const char *newline =
+        parser->scanned <= parser->at ? memchr(left.ptr, parser->newline, left.len) : NULL;
 
     if (!newline || memchr(left.ptr, '\\', (size_t)(newline - left.ptr)))
         return false;
@@ -148,14 +186,19 @@ static bool find_record_end(CopyParser *parser, size_t *end)
     char escape = parser->options.escape;
     size_t i = MAX(parser->scanned, parser->at);
 
-    if (csv && escape == quote)
+    if (csv && escape == quote && parser->newline)
         return find_csv_end(parser, end);
-    parser->plain = !csv && find_text_end(parser, end);
+    parser->plain = !csv && parser->newline && find_text_end(parser, end);
     if (parser->plain)
         return true;
     for (; i < parser->input.len; i++) {
         char c = bytes[i];
-        if (c == '\n' && !parser->in_quotes) {
+        if (parser->newline == 0 && !parser->in_quotes && (c == '\n' || c == '\r')) {
+            if (c == '\r' && i + 1 == parser->input.len)
+                break; /* a line feed may follow */
+            parser->newline = c == '\r' && bytes[i + 1] != '\n' ? '\r' : '\n';
+        }
+        if (parser->newline && c == parser->newline && !parser->in_quotes) {
             *end = i;
             parser->scanned = i + 1;
             return true;
@@ -369,6 +412,25 @@ static bool split_fast(CopyParser *parser, Str record, Str *fields, uint32_t str
     return true;
 }
 
+/* Splitting changes the record in place, so the text for an error is kept first. */
+static void keep_shown(CopyParser *parser, Str record)
+{
+    size_t bytes = MIN(record.len, SHOWN_BYTES_MAX);
+
+    while (bytes && bytes < record.len && (record.ptr[bytes] & 0xC0) == 0x80)
+        bytes--;
+    memcpy(parser->shown, record.ptr, bytes);
+    memcpy(parser->shown + bytes, "...", sizeof "...");
+    if (bytes == record.len)
+        parser->shown[bytes] = '\0';
+    parser->has_shown = true;
+}
+
+const char *copy_parser_bad_text(const CopyParser *parser)
+{
+    return parser->has_shown ? parser->shown : NULL;
+}
+
 static Status split(Ctx *ctx, CopyParser *parser, Str record, Str *fields, uint32_t stride)
 {
     size_t at = 0;
@@ -381,6 +443,7 @@ static Status split(Ctx *ctx, CopyParser *parser, Str record, Str *fields, uint3
     if ((parser->plain || doubled) && parser->columns_count &&
         split_fast(parser, record, fields, stride))
         return OK;
+    keep_shown(parser, record);
     parser->has_numbers = false;
     for (; at <= record.len; count++) {
         if (count == parser->columns_count)
@@ -406,6 +469,8 @@ static Status take_header(Ctx *ctx, CopyParser *parser, Str record)
 
     parser->header_done = true;
     if (parser->options.header == COPY_HEADER_MATCH && parser->check_header) {
+        TRY(type_check_utf8(ctx, record));
+        keep_shown(parser, record);
         Str *names = scope_new_array(parser->scratch, Str, record.len + 2);
         uint32_t count = 0;
         for (size_t at = 0; at <= record.len; count++)
@@ -416,12 +481,12 @@ done:
     return st;
 }
 
-static uint64_t count_lines(Str record)
+static uint64_t count_lines(Str record, char newline)
 {
     uint64_t lines = 1;
 
     for (size_t i = 0; i < record.len; i++)
-        lines += record.ptr[i] == '\n';
+        lines += record.ptr[i] == newline;
     return lines;
 }
 
@@ -509,24 +574,28 @@ Status copy_parser_next(Ctx *ctx, CopyParser *parser, Str *texts, uint32_t rows_
     if (parser->options.format == COPY_BINARY)
         return next_binary(ctx, parser, texts, rows_max, rows);
     while (*rows < rows_max) {
+        parser->has_shown = false;
         TRY(next_record(ctx, parser, &record, &found));
         if (!found)
             break;
-        uint64_t line = parser->line;
-        parser->line += parser->plain ? 1 : count_lines(record);
-        if (!parser->header_done) {
+        uint64_t lines = parser->plain ? 1 : count_lines(record, parser->newline);
+        bool csv = parser->options.format == COPY_CSV;
+        if (parser->newline == '\r' && memchr(record.ptr, '\n', record.len) &&
+            !memchr(record.ptr, csv ? parser->options.quote : '\\', record.len))
+            FAIL(ctx, E_BAD_COPY_FORMAT, "%s newline found in data", csv ? "unquoted" : "literal");
+        if (parser->header_done) {
+            parser->lines[*rows] = parser->line;
+            TRY(type_check_utf8(ctx, record));
+            TRY(split(ctx, parser, record, texts + *rows, rows_max));
+            (*rows)++;
+        } else {
             TRY(take_header(ctx, parser, record));
-            continue;
         }
-        parser->lines[*rows] = line;
-        st = type_check_utf8(ctx, record);
-        if (st == OK)
-            st = split(ctx, parser, record, texts + *rows, rows_max);
-        if (st != OK) {
-            error_where(ctx, "line %llu", (unsigned long long)line);
-            goto done;
-        }
-        (*rows)++;
+        parser->line += lines;
+    }
+    if (*rows == 0 && !parser->ended) {
+        st = parser->decoding.error.status;
+        error_adopt(ctx, &parser->decoding);
     }
 done:
     return st;
@@ -644,4 +713,28 @@ void copy_write_header(StrBuf *out, const CopyOptions *options, const char *cons
     }
     strbuf_append_char(out, '\n');
     strbuf_free(&scratch);
+}
+
+Status copy_encode(Ctx *ctx, StrBuf *out, size_t start, const CopyOptions *options,
+                   const Batch *batch)
+{
+    Status st = OK;
+    Conversion how = {.encoding = options->encoding};
+    StrBuf tail;
+
+    if (how.encoding == NULL || how.encoding->charset == NULL)
+        return OK;
+    if (options->format == COPY_BINARY)
+        start += sizeof(int16_t); /* the field count */
+    strbuf_init(&tail);
+    strbuf_append_str(&tail, rest_of(strbuf_str(out), start));
+    out->len = start;
+    Str rest = strbuf_str(&tail);
+    if (options->format != COPY_BINARY)
+        TRY(encoding_convert(ctx, how, rest, out));
+    for (uint32_t i = 0; options->format == COPY_BINARY && rest.len; i++)
+        TRY(encoding_convert_field(ctx, how, batch->columns[i].type.oid, &rest, out));
+done:
+    strbuf_free(&tail);
+    return st;
 }

@@ -8,6 +8,7 @@
 
 #include "base/compress.h"
 #include "sql/ast.h"
+#include "types/encoding.h"
 #include "types/io.h"
 
 typedef enum CopyFormat { COPY_TEXT, COPY_CSV, COPY_BINARY, COPY_PARQUET } CopyFormat;
@@ -20,6 +21,7 @@ typedef struct CopyOptions {
     char escape;
     Str null;
     CopyHeader header;
+    const Encoding *encoding; /* NULL: not given */
     bool force_quote_all;
     AstNames force_quote;
     bool force_not_null_all;
@@ -45,7 +47,7 @@ void copy_parser_feed(CopyParser *parser, Str data);
 /* No more data comes: the last record may lack its newline. */
 void copy_parser_finish(CopyParser *parser);
 /* Up to rows_max records, column by column: texts[column * rows_max + row]. *rows 0: more data is
-   needed, or all is done. Errors (22P04) say the line. */
+   needed, or all is done. After an error (22P04), copy_parser_line(UINT32_MAX) is its line. */
 Status copy_parser_next(Ctx *ctx, CopyParser *parser, Str *texts, uint32_t rows_max,
                         uint32_t *rows);
 /* The first line, as fields, when HEADER MATCH asks for it; called by copy_parser_next before any
@@ -57,6 +59,8 @@ void copy_parser_on_header(CopyParser *parser,
 uint64_t copy_parser_line(const CopyParser *parser, uint32_t row);
 /* After "missing data": how many values the line behind the good rows has. */
 uint32_t copy_parser_fields(const CopyParser *parser);
+/* After an error: the beginning of the line, if it could not be split; otherwise NULL. */
+const char *copy_parser_bad_text(const CopyParser *parser);
 /* Bytes that are kept for the next call. */
 size_t copy_parser_pending(const CopyParser *parser);
 
@@ -65,6 +69,10 @@ void copy_write_row(StrBuf *out, const CopyOptions *options, const Batch *batch,
                     uint32_t columns_count, const bool *force_quote, const TypeIoContext *io);
 void copy_write_header(StrBuf *out, const CopyOptions *options, const char *const *names,
                        uint32_t count);
+/* Converts what was appended from `start` on to the options' encoding. In binary format that is one
+ * row of `batch`. */
+Status copy_encode(Ctx *ctx, StrBuf *out, size_t start, const CopyOptions *options,
+                   const Batch *batch);
 /* The same in binary: before, between and after there is what copy_binary.c says. */
 void copy_write_binary_start(StrBuf *out);
 void copy_write_binary_row(StrBuf *out, const Batch *batch, uint32_t row, uint32_t columns_count,

@@ -153,9 +153,10 @@ static Status read_option(Ctx *ctx, Scope *scope, const AstOption *option, bool 
     if (!str_is(name, "encoding"))
         FAIL(ctx, E_SYNTAX, "option \"%.*s\" not recognized", (int)name.len, name.ptr);
     TRY(ast_option_string(ctx, scope, option, &text));
-    if (!str_equal_nocase(text, STR("utf8")) && !str_equal_nocase(text, STR("utf-8")))
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "COPY encoding \"%.*s\" is not supported", (int)text.len,
-             text.ptr);
+    out->encoding = encoding_find(text);
+    if (out->encoding == NULL)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "argument to option \"encoding\" must be a valid encoding name");
 done:
     return st;
 }

@@ -8,6 +8,8 @@
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "storage/parquet/set.h"
+#include "types/cast.h"
+#include "types/export.h"
 
 static bool has_name(const ParquetColumn *columns, uint32_t count, Str name)
 {
@@ -29,8 +31,9 @@ Status copy_parquet_writer(Ctx *ctx, Scope *scope, File *file, const CopyOptions
         for (uint32_t number = 1; has_name(columns, i, name); number++)
             name = str_from(scope_printf(scope, "%s_%u", plan->result_columns[i].name, number));
         /* The plan's own type has the precision that clients are not told. */
-        columns[i] = (ParquetColumn){
-            .name = name, .type = plan->plan->columns[i].type, .field_id = PARQUET_NO_FIELD_ID};
+        columns[i] = (ParquetColumn){.name = name,
+                                     .type = type_exported(plan->plan->columns[i].type),
+                                     .field_id = PARQUET_NO_FIELD_ID};
     }
     ParquetWriterOptions writer = {.columns = columns,
                                    .columns_count = count,
@@ -38,6 +41,27 @@ Status copy_parquet_writer(Ctx *ctx, Scope *scope, File *file, const CopyOptions
                                    .level = options->compression_level,
                                    .group_rows = options->group_rows};
     return parquet_writer_open(ctx, scope, file, &writer, out);
+}
+
+Status copy_parquet_write(Ctx *ctx, ParquetWriter *writer, const Batch *rows,
+                          const TypeIoContext *io)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "exported rows");
+    Batch exported = *rows;
+
+    exported.columns = scope_new_array(scope, Vector, rows->columns_count + 1);
+    for (uint32_t i = 0; i < rows->columns_count; i++) {
+        const Vector *v = &rows->columns[i];
+        exported.columns[i] = *v;
+        if (type_leaves_as_name(v->type.oid))
+            TRY(cast_vector(ctx, scope, v, rows->rows_count, type_exported(v->type), true, io,
+                            &exported.columns[i]));
+    }
+    TRY(parquet_writer_write(ctx, writer, &exported));
+done:
+    scope_close(scope);
+    return st;
 }
 
 /* The file's column for each of the table's, into at[]. */

@@ -18,5 +18,8 @@ Status copy_parquet_writer(Ctx *ctx, Scope *scope, File *file, const CopyOptions
    columns and none of the names in another place. */
 Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const Table *table,
                            const uint32_t *column_at, uint32_t count, StrBuf *out);
+/* Writes the rows in their exported types: enums as labels. */
+Status copy_parquet_write(Ctx *ctx, ParquetWriter *writer, const Batch *rows,
+                          const TypeIoContext *io);
 
 #endif

@@ -227,6 +227,24 @@ static void error_at_line(Session *session, const CopyIn *copy, uint64_t line, c
                     (unsigned long long)line);
 }
 
+/* Completes the parser's error with the names that it does not know. */
+static void describe_bad_line(Session *session, const CopyIn *copy)
+{
+    Ctx *ctx = &session->ctx;
+    uint32_t fields = copy_parser_fields(copy->parser);
+    const char *text = copy_parser_bad_text(copy->parser);
+
+    if (fields) {
+        Str name = copy->table->columns[copy->column_at[fields]].name;
+        error_clear(ctx);
+        error_raise(ctx, E_BAD_COPY_FORMAT, "missing data for column \"%.*s\"", (int)name.len,
+                    name.ptr);
+    }
+    error_at_line(session, copy, copy_parser_line(copy->parser, UINT32_MAX), NULL);
+    if (text)
+        error_where(ctx, "%s: \"%s\"", scope_strdup(copy->scope, ctx->error.where), text);
+}
+
 /* The `at`-th column of the input, in its type's binary form. */
 static Status receive_column(Session *session, CopyIn *copy, uint32_t at, uint32_t rows,
                              Vector *out, uint32_t *bad_row)
@@ -242,7 +260,12 @@ static Status receive_column(Session *session, CopyIn *copy, uint32_t at, uint32
             bitmap_clear(vector_make_validity(out, scope, rows), i);
             continue;
         }
-        Status st = type_receive(&session->ctx, scope, type, values[i], &session->io, &value);
+        Str bytes = values[i];
+        Conversion how = {.encoding = copy->options.encoding, .to_utf8 = true};
+        Status st =
+            how.encoding ? encoding_convert_value(&session->ctx, scope, how, type.oid, &bytes) : OK;
+        if (st == OK)
+            st = type_receive(&session->ctx, scope, type, bytes, &session->io, &value);
         if (st != OK) {
             *bad_row = i;
             return st;
@@ -457,7 +480,7 @@ static Status drain(Session *session, CopyIn *copy)
         }
         st = copy_parser_next(&session->ctx, copy->parser, copy->texts, BATCH_ROWS, &rows);
         if (st != OK) {
-            error_at_line(session, copy, copy_parser_line(copy->parser, UINT32_MAX), NULL);
+            describe_bad_line(session, copy);
             st = cut_short(session, copy, rows);
             TRY(put_off(session, copy, st, rows));
         }
@@ -487,6 +510,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     copy->scope = scope;
     copy->batch_scope = scope_open(scope, "copy batch");
     TRY(copy_options(&session->ctx, scope, &ast->options, true, &copy->options));
+    if (copy->options.encoding == NULL)
+        copy->options.encoding = session->encoding;
     TRY(find_table(session, ast, &copy->table));
     strbuf_append_c(&text, "INSERT INTO ");
     append_table(session, &text, copy->table);
@@ -563,7 +588,8 @@ static Status read_file(Session *session, CopyIn *copy, Str filename)
     size_t got = 1;
     char *piece = scope_alloc(copy->scope, FILE_PIECE_BYTES);
 
-    TRY(file_open(&session->ctx, files_os(), str_to_c(copy->scope, filename), FILE_READ, &file));
+    TRY(file_open(&session->ctx, files_os(), str_to_c(copy->scope, filename),
+                  FILE_READ | FILE_EXTERNAL, &file));
     while (got) {
         TRY(file_read_some(&session->ctx, file, piece, FILE_PIECE_BYTES, offset, &got));
         offset += got;
@@ -596,15 +622,9 @@ static Status run_locked(Session *session, Run *run, const PlannedStatement *pla
 {
     Status st = OK;
     const Snapshot *snapshot;
-    TxnVerdict verdict;
     ExecEnv env;
 
-    for (uint32_t i = 0; i < plan->tables_count; i++) {
-        TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
-                           false, &verdict));
-        if (verdict != TXN_GRANTED)
-            return STATUS_LOCK_WAIT;
-    }
+    TRY(session_lock_tables(session, plan));
     do {
         error_clear(&session->ctx);
         TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
@@ -778,11 +798,13 @@ static Status copy_out_batch(void *arg, Ctx *ctx, const Batch *batch)
     if (out->parquet) {
         Batch columns = {batch->rows_count, out->columns_count, batch->columns};
         out->rows += batch->rows_count;
-        return parquet_writer_write(ctx, out->parquet, &columns);
+        return copy_parquet_write(ctx, out->parquet, &columns, &out->session->io);
     }
     for (uint32_t row = 0; row < batch->rows_count; row++) {
+        size_t start = out->buffer.len;
         copy_write_row(&out->buffer, &out->options, batch, row, out->columns_count,
                        out->force_quote, &out->session->io);
+        TRY(copy_encode(ctx, &out->buffer, start, &out->options, batch));
         out->rows++;
         TRY(send_out(out, ctx));
         if (out->buffer.len >= OUT_PIECE_BYTES)
@@ -855,9 +877,7 @@ static Status open_target(Session *session, const AstCopy *ast, CopyOut *out)
     path = str_to_c(session->request.scope, ast->filename);
     if (path[0] != '/')
         FAIL(&session->ctx, E_INVALID_NAME, "relative path not allowed for COPY to file");
-    TRY(file_open(&session->ctx, files_os(), path, FILE_READ | FILE_WRITE | FILE_CREATE,
-                  &out->file));
-    TRY(file_truncate(&session->ctx, out->file, 0));
+    TRY(file_open(&session->ctx, files_os(), path, FILE_WRITE | FILE_EXTERNAL, &out->file));
 done:
     return st;
 }
@@ -868,16 +888,10 @@ static Status run_copy_to(Session *session, Run *run, CopyOut *out, const Planne
     const SessionSink *sink = &session->options.sink;
     ExecSink exec_sink = {.batch = copy_out_batch, .arg = out};
     const Snapshot *snapshot;
-    TxnVerdict verdict;
     uint64_t rows;
     ExecEnv env;
 
-    for (uint32_t i = 0; i < plan->tables_count; i++) {
-        TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
-                           false, &verdict));
-        if (verdict != TXN_GRANTED)
-            return STATUS_LOCK_WAIT;
-    }
+    TRY(session_lock_tables(session, plan));
     TRY(open_target(session, run->ast ? (const AstCopy *)run->ast : NULL, out));
     if (out->options.format == COPY_PARQUET)
         TRY(copy_parquet_writer(&session->ctx, session->request.scope, out->file, &out->options,
@@ -886,6 +900,7 @@ static Status run_copy_to(Session *session, Run *run, CopyOut *out, const Planne
         copy_write_binary_start(&out->buffer); /* goes with the first row, as clients expect */
     if (out->options.header != COPY_HEADER_NONE) {
         write_header(out, plan, session->request.scope);
+        TRY(copy_encode(&session->ctx, &out->buffer, 0, &out->options, NULL));
         TRY(send_out(out, &session->ctx));
     }
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
@@ -919,6 +934,8 @@ static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
     strbuf_init(&out.buffer);
     TRY(session_txn_ensure(session));
     TRY(copy_options(&session->ctx, scope, &ast->options, false, &out.options));
+    if (out.options.encoding == NULL)
+        out.options.encoding = session->encoding;
     TRY(plan_copy_to(session, run, ast, &plan));
     out.columns_count = plan.result_columns_count;
     force_quote = scope_new_array(scope, bool, out.columns_count + 1);
@@ -939,10 +956,13 @@ done:
 /* The server's files are the operator's. */
 static Status check_file(Session *session, bool is_from)
 {
-    if (acl_is_superuser(session->catalog, session->role))
+    if (acl_has_role(session->catalog, session->role,
+                     is_from ? ROLE_READ_SERVER_FILES : ROLE_WRITE_SERVER_FILES))
         return OK;
-    error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "must be superuser to COPY %s a file",
-                is_from ? "from" : "to");
+    error_raise(
+        &session->ctx, E_INSUFFICIENT_PRIVILEGE,
+        "must be superuser or have privileges of the pg_%s_server_files role to COPY %s a file",
+        is_from ? "read" : "write", is_from ? "from" : "to");
     error_hint(&session->ctx, "Anyone can COPY to stdout or from stdin. psql's \\copy command also "
                               "works for anyone.");
     return E_INSUFFICIENT_PRIVILEGE;

@@ -159,6 +159,24 @@ void activity_transaction(Session *session, uint64_t id, int64_t start_us)
 
 /* --- asking ---------------------------------------------------------------------------------- */
 
+bool activity_is_visible(const Session *asks, Oid role)
+{
+    return acl_has_role(asks->catalog, asks->role, role) ||
+           acl_has_role(asks->catalog, asks->role, ROLE_READ_ALL_STATS);
+}
+
+bool activity_has_transaction(const Session *asks, uint64_t id)
+{
+    ActivityList *list = asks->node->activity;
+    bool found = false;
+
+    mutex_lock(&list->mutex);
+    for (const Activity *at = list->first; at && id && !found; at = at->next)
+        found = at->session->database == asks->database && atomic_load(&at->transaction) == id;
+    mutex_unlock(&list->mutex);
+    return found;
+}
+
 /* The columns of pg_stat_get_activity. */
 enum {
     COLUMN_DATABASE,
@@ -245,7 +263,6 @@ Status activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Da
                      uint32_t *count)
 {
     ActivityList *list = asks->node->activity;
-    const Catalog *catalog = asks->catalog;
 
     (void)ctx;
     *count = 0;
@@ -258,7 +275,7 @@ Status activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Da
         for (uint32_t i = 0; i < COLUMNS_COUNT; i++)
             row[i].is_null = true;
         mutex_lock(&activity->mutex);
-        put_row_locked(scope, activity, acl_has_role(catalog, asks->role, activity->role), row);
+        put_row_locked(scope, activity, activity_is_visible(asks, activity->role), row);
         mutex_unlock(&activity->mutex);
         (*count)++;
     }
@@ -281,7 +298,7 @@ Status activity_write_running(Session *asks, void *writer)
     mutex_lock(&list->mutex);
     for (Activity *activity = list->first; activity; activity = activity->next) {
         mutex_lock(&activity->mutex);
-        if (activity->state == STATE_ACTIVE && acl_has_role(catalog, asks->role, activity->role)) {
+        if (activity->state == STATE_ACTIVE && activity_is_visible(asks, activity->role)) {
             double progress = session_progress(activity->session);
             writer_int(writer, activity->session->info.backend_pid);
             write_name(catalog, activity->session->database, writer);
@@ -326,7 +343,8 @@ Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate)
     if (acl_is_superuser(catalog, role))
         return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "must be a superuser to %s",
                            terminate ? "terminate superuser process" : "cancel superuser query");
-    if (acl_has_role(catalog, asks->role, role))
+    if (acl_has_role(catalog, asks->role, role) ||
+        acl_has_role(catalog, asks->role, ROLE_SIGNAL_BACKEND))
         return OK;
     return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
                        "must be a member of the role whose %s or member of pg_signal_backend",

@@ -41,5 +41,9 @@ Status activity_write_running(Session *asks, void *writer);
 Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate);
 /* DdlHooks.vacate_database. */
 Status activity_vacate_database(void *session, const Object *database, bool force);
+/* Whether the session may see that role's statements. */
+bool activity_is_visible(const Session *asks, Oid role);
+/* Whether the transaction is open in the session's database. */
+bool activity_has_transaction(const Session *asks, uint64_t id);
 
 #endif

@@ -10,6 +10,8 @@
 
 static const char *category(const SettingInfo *info)
 {
+    if (info->no_effect)
+        return "No Effect";
     switch (info->context) {
     case SETTING_CONTEXT_INTERNAL: return "Preset Options";
     case SETTING_CONTEXT_NODE:
@@ -85,7 +87,7 @@ static void write_setting(Session *session, Ctx *ctx, RowWriter *writer, Setting
     writer_c(writer, category(info));
     writer_c(writer, info->help);
     writer_null(writer);
-    writer_c(writer, contexts[info->context]);
+    writer_c(writer, info->privileged ? "superuser" : contexts[info->context]);
     writer_c(writer, kinds[info->kind]);
     writer_c(writer, !str_equal(value, reset)  ? "session"
                      : !str_equal(reset, boot) ? "configuration file"
@@ -101,8 +103,10 @@ static Status write_settings(Session *session, Ctx *ctx, RowWriter *writer)
 {
     Settings *defaults = settings_new();
 
-    for (int id = 0; id < SETTINGS_COUNT; id++)
-        write_setting(session, ctx, writer, (SettingId)id, defaults);
+    for (int id = 0; id < SETTINGS_COUNT; id++) {
+        if (session_may_show(session, (SettingId)id))
+            write_setting(session, ctx, writer, (SettingId)id, defaults);
+    }
     settings_free(defaults);
     return OK;
 }

@@ -279,8 +279,7 @@ Status statement_stats_write(Session *session, RowWriter *writer)
         mutex_lock(&group->mutex);
         for (uint32_t k = 0; k < CHAINS; k++) {
             for (const Counted *at = group->chains[k]; at; at = at->next)
-                write_row(writer, at,
-                          acl_has_role(session->catalog, session->role, at->tally.role));
+                write_row(writer, at, activity_is_visible(session, at->tally.role));
         }
         mutex_unlock(&group->mutex);
     }

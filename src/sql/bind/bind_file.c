@@ -92,7 +92,7 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
     Patterns patterns = {0};
     ParquetSet *files;
 
-    if (!acl_is_superuser(b->env->catalog, b->role))
+    if (!acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES))
         FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function " FUNCTION_NAME);
     if (ast->ordinality)
         return bind_unsupported(b, ast->node.location, "WITH ORDINALITY of " FUNCTION_NAME " is");

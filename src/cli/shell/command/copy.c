@@ -69,7 +69,8 @@ static Status read_source(Shell *shell, Ctx *ctx, StrBuf *buffer, Str *out)
         output_c(&shell->out, "Enter data to be copied followed by a newline.\n"
                               "End with a backslash and a period on a line by itself.\n");
     while (!stream->is_end && buffer->len < PIECE_BYTES) {
-        if (!shell_read_line(shell, prompt ? prompt : "", &line) || str_is(line, "\\.")) {
+        if (!shell_read_line(shell, prompt ? prompt : "", &line) || str_is(line, "\\.") ||
+            str_is(line, "\\.\r")) {
             stream->is_end = true;
             break;
         }

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Exported snapshots, with which parallel pg_dump workers read one consistent state. Private to
+// this layer; one thread at a time.
+#ifndef DBASPOT_SESSION_SESSION_SNAPSHOT_H
+#define DBASPOT_SESSION_SESSION_SNAPSHOT_H
+
+#include "session/session.h"
+
+/* pg_export_snapshot(). The identifier is valid until the session's transaction ends. */
+Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *out);
+/* SET TRANSACTION SNAPSHOT. The transaction becomes read-only. */
+Status session_import_snapshot(Session *session, Str identifier);
+
+#endif
