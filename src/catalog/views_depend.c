@@ -208,13 +208,22 @@ static bool write_sequence_depends(void *arg, const Object *object)
     return true;
 }
 
+/* The query of a view or materialized view; NULL for a table. */
+static const View *query_of(const Object *object)
+{
+    return object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
+}
+
 static bool write_view_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    const View *view = (const View *)object;
+    const View *view = query_of(object);
     Part rule = {CLASS_RULE, object->oid, 0};
 
-    write_in_schema(w, object);
+    if (view == NULL)
+        return true;
+    if (object->kind == OBJECT_VIEW)
+        write_in_schema(w, object);
     write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
     for (uint32_t i = 0; i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
@@ -229,6 +238,36 @@ static bool write_view_depends(void *arg, const Object *object)
     return true;
 }
 
+static bool write_column_type_depends(void *arg, const Object *object)
+{
+    const Table *table = (const Table *)object;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        Oid type = column->domain ? column->domain : column->type.oid;
+        if (type >= OID_USER_MIN)
+            write_depend(((ViewWalk *)arg)->writer,
+                         (Part){CLASS_RELATION, object->oid, view_attnum(column->id)},
+                         (Part){CLASS_TYPE, type, 0}, "n");
+    }
+    return true;
+}
+
+static bool write_type_depends(void *arg, const Object *object)
+{
+    RowWriter *w = ((ViewWalk *)arg)->writer;
+    const UserType *type = (const UserType *)object;
+    Part self = {CLASS_TYPE, object->oid, 0};
+    Oid base = type->base_domain ? type->base_domain : type->base.oid;
+
+    write_depend(w, self, (Part){CLASS_SCHEMA, object->schema, 0}, "n");
+    if (!type->is_domain)
+        write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
+    else if (base >= OID_USER_MIN)
+        write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
+    return true;
+}
+
 Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = OK;
@@ -236,6 +275,9 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_table_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_SEQUENCE, write_sequence_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_view_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_view_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_column_type_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
 done:
     return st;
 }
@@ -244,6 +286,8 @@ static bool write_rule(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
 
+    if (query_of(object) == NULL)
+        return true;
     writer_int(w, object->oid);
     writer_int(w, object->oid);
     writer_end(w);
@@ -252,7 +296,9 @@ static bool write_rule(void *arg, const Object *object)
 
 Status view_pg_rewrite(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    return walk(ctx, writer, catalog, OBJECT_VIEW, write_rule);
+    Status st = walk(ctx, writer, catalog, OBJECT_VIEW, write_rule);
+
+    return st == OK ? walk(ctx, writer, catalog, OBJECT_TABLE, write_rule) : st;
 }
 
 // --- pg_description -----------------------------------------------------------------------------
@@ -298,6 +344,9 @@ static bool write_object_descriptions(void *arg, const Object *object)
     for (uint32_t i = 0; i < table->indexes_count; i++)
         write_description(w, (Part){CLASS_CONSTRAINT, table->indexes[i]->constraint_oid, 0},
                           table->indexes[i]->constraint_comment);
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
+        write_description(w, (Part){CLASS_CONSTRAINT, table->foreign_keys[i].oid, 0},
+                          table->foreign_keys[i].comment);
     return true;
 }
 

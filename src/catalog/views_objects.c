@@ -149,7 +149,7 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_text(w, (Str){&row->kind, 1});
     writer_int(w, row->columns);
     writer_int(w, row->checks);
-    writer_bool(w, row->kind == 'v'); /* its query is a rule */
+    writer_bool(w, row->kind == 'v' || row->kind == 'm'); /* its query is a rule */
     writer_bool(w, row->has_triggers);
     writer_bool(w, row->kind != 'm' || ((const Table *)row->object)->definition->populated);
     writer_c(w, row->kind == 'r' || row->kind == 'm' ? "d" : "n");
@@ -194,11 +194,14 @@ static bool write_sequence_class(void *arg, const Object *object)
 
 static bool write_view_class(void *arg, const Object *object)
 {
+    static const char *const options[] = {"", "check_option=local", "check_option=cascaded"};
     const View *view = (const View *)object;
 
-    write_class_row(
-        arg,
-        &(ClassRow){.object = object, .tuples = -1, .kind = 'v', .columns = view->columns_count});
+    write_class_row(arg, &(ClassRow){.object = object,
+                                     .tuples = -1,
+                                     .kind = 'v',
+                                     .columns = view->columns_count,
+                                     .options = str_from(options[view->check_option])});
     return true;
 }
 

@@ -4,6 +4,7 @@
 // each of its files of columns, dbaspot.moving one for the table whose rows become columns now,
 // dbaspot.storage one for all that the node stores. Figures are storage's estimates of now,
 // whatever the statement's snapshot.
+#include "catalog/acl.h"
 #include "catalog/manager_int.h"
 #include "catalog/view_int.h"
 #include "types/io.h"
@@ -59,8 +60,9 @@ static void write_file(void *arg, const StorageFile *file)
     writer_int(w, (int64_t)file->rows_count);
     writer_int(w, file->groups_count);
     writer_int(w, (int64_t)file->bytes);
-    write_bound(w, table, file->low);
-    write_bound(w, table, file->high);
+    bool readable = acl_session_may_read(rows->walk->catalog, rows->table);
+    write_bound(w, table, readable ? file->low : (Str){0});
+    write_bound(w, table, readable ? file->high : (Str){0});
     writer_int(w, (int64_t)file->blooms_asked);
     writer_int(w, (int64_t)file->blooms_denied);
     writer_end(w);
