@@ -178,6 +178,12 @@ struct RowWriter {
     uint32_t column;
 };
 
+Status view_unsupported(Ctx *ctx, RowWriter *writer, const Catalog *catalog UNUSED)
+{
+    return error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "%s.%s is not supported",
+                       writer->scan->view->schema, writer->scan->view->name);
+}
+
 Scope *writer_scope(RowWriter *writer)
 {
     return writer->scope;

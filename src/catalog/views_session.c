@@ -42,3 +42,8 @@ Status view_pg_stat_statements(Ctx *ctx, RowWriter *writer, const Catalog *catal
 {
     return ask(ctx, writer, catalog, "pg_stat_statements");
 }
+
+Status view_dbaspot_usage(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "usage");
+}

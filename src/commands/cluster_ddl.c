@@ -95,7 +95,13 @@ static Status database_option(Ddl *d, const AstOption *option, Database *databas
             FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid connection limit: %lld",
                  (long long)limit);
         database->connection_limit = (int32_t)limit;
-    } else if (!str_is(name, "strategy") && !str_is(name, "oid")) {
+    } else if (str_is(name, "strategy")) { /* there is nothing to copy either way */
+        if (!str_equal_nocase(value, STR("wal_log")) && !str_equal_nocase(value, STR("file_copy")))
+            FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid create database strategy \"%.*s\"",
+                 STR_ARGS(value));
+    } else if (str_is(name, "oid")) {
+        TRY(ddl_unsupported(d, option->node.location, "choosing the OID of a database is", NULL));
+    } else {
         st = error_raise(d->ctx, E_SYNTAX, "option \"%.*s\" not recognized", STR_ARGS(name));
         return ddl_at(d, option->node.location, st);
     }

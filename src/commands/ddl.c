@@ -4,9 +4,10 @@
 // One thread.
 #include "commands/ddl.h"
 
-#include "commands/materialized.h"
-#include "commands/type_ddl.h"
 #include "commands/acl/privilege.h"
+#include "commands/materialized.h"
+#include "commands/options.h"
+#include "commands/type_ddl.h"
 
 bool ddl_handles(AstKind kind)
 {
@@ -72,8 +73,40 @@ static Status check_index(Ddl *d, const Table *table, const Index *index)
     return st;
 }
 
-/* Indexes hold no garbage that rebuilding would remove: they are compared with their tables. Of a
-   schema or a database only the name is checked. */
+typedef struct IndexWalk {
+    Ddl *d;
+    Oid schema; /* 0: all */
+    OidList indexes;
+} IndexWalk;
+
+static bool add_index(void *arg, const Object *object)
+{
+    IndexWalk *walk = arg;
+
+    if (walk->schema == 0 || walk->schema == object->schema)
+        array_push(walk->d->scope, &walk->indexes, object->oid);
+    return true;
+}
+
+static Status check_indexes_in(Ddl *d, Oid schema)
+{
+    Status st = OK;
+    IndexWalk walk = {.d = d, .schema = schema};
+
+    catalog_each(d->catalog, OBJECT_INDEX, add_index, &walk);
+    for (uint32_t i = 0; i < walk.indexes.count; i++) {
+        const Index *index = (const Index *)catalog_by_oid(d->catalog, walk.indexes.data[i]);
+        if (index)
+            TRY(ddl_lock(d, index->table, TABLE_SHARE));
+        index = (const Index *)catalog_by_oid(d->catalog, walk.indexes.data[i]);
+        if (index)
+            TRY(check_index(d, (const Table *)catalog_by_oid(d->catalog, index->table), index));
+    }
+done:
+    return st;
+}
+
+/* Indexes hold no garbage that rebuilding would remove: they are compared with their tables. */
 Status ddl_reindex(Ddl *d, const AstReindex *ast)
 {
     Status st = OK;
@@ -81,6 +114,7 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
     const Object *object;
     const Schema *schema;
 
+    TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_REINDEX));
     switch (ast->kind) {
     case AST_REINDEX_TABLE:
         spec.kind = OBJECT_TABLE;
@@ -99,11 +133,14 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
     case AST_REINDEX_SCHEMA:
         TRY(ddl_find_schema(d, ast->name, &schema));
         TRY(ddl_check_owner(d, &schema->object));
+        TRY(check_indexes_in(d, schema->object.oid));
         break;
     default:
         if (ast->name.ptr && !str_equal(ast->name, d->env->exec.session->database))
             FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "can only reindex the currently open database");
         TRY(ddl_check_owner(d, catalog_by_oid(d->catalog, d->bind->database)));
+        if (ast->kind == AST_REINDEX_DATABASE) /* system catalogs have no indexes */
+            TRY(check_indexes_in(d, 0));
     }
 done:
     return st;

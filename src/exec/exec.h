@@ -7,6 +7,7 @@
 #ifndef DBASPOT_EXEC_EXEC_H
 #define DBASPOT_EXEC_EXEC_H
 
+#include "exec/usage.h"
 #include "sql/plan/counters.h"
 #include "sql/plan/plan.h"
 #include "sql/sql.h"
@@ -62,6 +63,7 @@ typedef struct ExecEnv {
     struct OutsideFiles *outside;  /* keeps columns of files; NULL: they are read each time */
     struct ExecCounters *counters; /* EXPLAIN ANALYZE; NULL: not counted */
     ExecProgress *progress;        /* NULL: nobody asks */
+    const UsageHandle *usage;      /* NULL: not counted */
     const StatementPlanner *planner;
     struct DeferredKeys *deferred;        /* the transaction's; NULL: nothing is deferred */
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */

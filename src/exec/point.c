@@ -19,6 +19,7 @@ typedef struct PointPart {
 struct PointQuery {
     const Relation *relation;
     RelationId index; /* by which the row's key is found */
+    Oid index_oid;
     bool uses_index;
     uint32_t parts_count;
     RowCodec *codec;
@@ -110,6 +111,7 @@ PointQuery *point_query_new(Scope *scope, const PlannedStatement *statement)
     }
     PointQuery *query = query_new_for(scope, &plan->scan, &spec);
     query->codec = row_codec_new(scope, query->relation, positions, count);
+    query->index_oid = scan_index_oid(&plan->scan);
     strbuf_init_in(&query->key, scope);
     return query;
 }
@@ -177,4 +179,9 @@ Status point_query_run(Ctx *ctx, Scope *scope, PointQuery *query, const Snapshot
     }
 done:
     return st;
+}
+
+Oid point_query_index(const PointQuery *query)
+{
+    return query->index_oid;
 }

@@ -18,5 +18,7 @@ Status point_query_look(Ctx *ctx, Scope *scope, PointQuery *query, const Snapsho
 /* The same as flat vectors that own their bytes in `scope`. */
 Status point_query_run(Ctx *ctx, Scope *scope, PointQuery *query, const Snapshot *snapshot,
                        const Datum *params, Batch *out);
+/* The index, or primary key, by which it finds the row. */
+Oid point_query_index(const PointQuery *query);
 
 #endif

@@ -15,6 +15,7 @@
 #define INDEX_ENTRIES      512
 
 typedef struct ScanState {
+    const ScanPlan *plan;
     Filter *filter;
     Scope *scope; /* of the morsel's cursor */
     TableScan *scan;
@@ -57,6 +58,28 @@ BoundsSpec scan_bounds_spec(Scope *scope, const ScanPlan *scan, const Visible *v
 bool scan_uses_index(const ScanPlan *scan)
 {
     return scan->method == SCAN_INDEX && !scan->index->clustered;
+}
+
+Oid scan_index_oid(const ScanPlan *scan)
+{
+    if (scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE)
+        return 0;
+    if (scan_uses_index(scan))
+        return scan->index->object.oid;
+    for (uint32_t i = 0; i < scan->table->indexes_count; i++) {
+        if (scan->table->indexes[i]->clustered)
+            return scan->table->indexes[i]->object.oid;
+    }
+    return 0;
+}
+
+void scan_count_usage(const Query *query, const ScanPlan *scan, uint64_t scans, uint64_t rows)
+{
+    Oid index = scan_index_oid(scan);
+    Oid object = index ? index : scan->table->object.oid;
+
+    usage_add(query->env->usage, object, index ? USAGE_INDEX_SCANS : USAGE_SEQ_SCANS, scans);
+    usage_add(query->env->usage, object, index ? USAGE_INDEX_ROWS : USAGE_SEQ_ROWS, rows);
 }
 
 void scan_add_key_column(Scope *scope, const Str *keys, const bool *found, uint32_t count,
@@ -106,6 +129,7 @@ static Status state_new(Worker *worker, const ScanSource *self, ScanState **out)
     Status st = OK;
     ScanState *state = scope_new(worker->scope, ScanState);
 
+    state->plan = &self->plan->scan;
     TRY(scan_filter_new(worker, self->plan, &state->filter));
     *out = state;
 done:
@@ -114,6 +138,7 @@ done:
 
 static Status filter_batch(Worker *worker, ScanState *state, Batch *batch)
 {
+    scan_count_usage(worker->query, state->plan, 0, batch->rows_count);
     if (state->filter == NULL || batch->rows_count == 0)
         return OK;
     return filter_run(worker, state->filter, batch, batch, NULL);
@@ -378,6 +403,7 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
     } else if (!scan_uses_index(scan)) {
         scan_make_zones(query, self);
     }
+    scan_count_usage(query, scan, 1, 0);
     pipeline_add(query, &self->source, to);
     return OK;
 }

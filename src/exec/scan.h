@@ -52,5 +52,9 @@ BoundsSpec scan_bounds_spec(Scope *scope, const ScanPlan *scan, const Visible *v
 /* Appends a bytea column with the keys of the rows that were found (found NULL: all). */
 void scan_add_key_column(Scope *scope, const Str *keys, const bool *found, uint32_t count,
                          Batch *batch);
+/* The index whose key the scan follows, the primary key included; 0 for a sequential scan. */
+Oid scan_index_oid(const ScanPlan *scan);
+/* Adds scans begun and rows read to the usage counters. */
+void scan_count_usage(const Query *query, const ScanPlan *scan, uint64_t scans, uint64_t rows);
 
 #endif

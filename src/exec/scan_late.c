@@ -115,6 +115,7 @@ static Status late_next(Worker *worker, Source *source, void *arg, Batch *out)
         TRY(table_scan_next(worker->ctx, state->scan, &early));
         if (early.rows_count == 0)
             break;
+        scan_count_usage(worker->query, &self->plan->scan, 0, early.rows_count);
         for (uint32_t i = 0; i < self->early_count; i++)
             state->early_columns[self->slots[i]] = early.columns[i];
         *out = (Batch){early.rows_count, self->columns_count, state->early_columns};

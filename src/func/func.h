@@ -59,6 +59,7 @@ typedef struct FuncInfo {
     Volatility volatility;
     FuncGrowth growth;
     bool strict;
+    bool restricted;   /* only superusers may call it */
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     uint16_t cost;     /* relative to an integer comparison = 1 */
     const char

@@ -46,41 +46,6 @@ KERNEL_ROWS(func_current_schema, {
         kernel_share_text(out, i, call->session->schema);
 })
 
-/* The schemas of a search_path, one a call; false at the end. "$user" names the user's schema,
-   which exists only if it was created; the hook says so. */
-static bool next_schema(Str *path, Str *out)
-{
-    while (path->len) {
-        const char *comma = memchr(path->ptr, ',', path->len);
-        size_t length = comma ? (size_t)(comma - path->ptr) : path->len;
-        Str name = str_trim((Str){path->ptr, length});
-        size_t used = length + (comma != NULL);
-        *path = (Str){path->ptr + used, path->len - used};
-        if (name.len >= 2 && name.ptr[0] == '"' && name.ptr[name.len - 1] == '"')
-            name = (Str){name.ptr + 1, name.len - 2};
-        if (name.len == 0 || str_is(name, "$user"))
-            continue;
-        *out = name;
-        return true;
-    }
-    return false;
-}
-
-KERNEL_TRY_ROWS(func_current_schemas, {
-    Datum names[32];
-    uint32_t count = 0;
-    Str path = call->session ? call->session->search_path : STR("");
-    Str name;
-    if (KERNEL_ARG(uint8_t, 0))
-        names[count++] =
-            (Datum){.type = sql_type(OID_NAME), .string = strview_make("pg_catalog", 10)};
-    while (count < ARRAY_COUNT(names) && next_schema(&path, &name))
-        names[count++] =
-            (Datum){.type = sql_type(OID_NAME), .string = strview_make(name.ptr, name.len)};
-    TRY(array_make_1d(call->ctx, call->scope, sql_type(OID_NAME), names, count,
-                      &KERNEL_RESULT(StrView)));
-})
-
 KERNEL_ROWS(func_version,
             kernel_share_text(out, i,
                               STR(SERVER_VERSION MACHINE ", compiled by " __VERSION__ ", 64-bit"));)

@@ -9,6 +9,7 @@
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "node/auto_analyze.h"
+#include "os/clock.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
 #include "session/node_state.h"
@@ -95,6 +96,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->activity = activity_list_new();
+    node->usage = usage_stats_new(node->scope);
+    node->configured_us = node->started_us = clock_wall_us() - EPOCH_2000_US;
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     sql_set_evaluator(exec_evaluate);

@@ -162,6 +162,8 @@ static Status open_session(Ctx *ctx, Conn *conn, const Startup *startup)
         .client_address = str_from(conn->client),
         .client_port = conn->client_port,
         .backend_pid = conn->pid,
+        .tls_version = conn->tls ? tls_version(conn->tls) : NULL,
+        .tls_cipher = conn->tls ? tls_cipher(conn->tls) : NULL,
         .sink = conn_sink(conn),
         .wake = conn_wake,
         .wake_arg = conn,

@@ -4,6 +4,7 @@
 // state. Thread-safe while the node is open.
 #include "session/node_state.h"
 
+#include "os/clock.h"
 #include "os/sysinfo.h"
 #include "txn/replica.h"
 
@@ -40,6 +41,7 @@ void node_set_settings(Node *node, const Settings *settings)
     mutex_lock(&node->settings_mutex);
     Settings *old = node->settings;
     node->settings = copy;
+    node->configured_us = clock_wall_us() - EPOCH_2000_US;
     mutex_unlock(&node->settings_mutex);
     settings_free(old);
 }

@@ -27,6 +27,9 @@ struct Node {
     char *temp_dir;
     ActivityList *activity;
     StatementStats *statements;
+    UsageStats *usage;
+    int64_t started_us;             /* since 2000 */
+    _Atomic int64_t configured_us;  /* when the settings were last loaded */
     struct AutoAnalyze *statistics; /* NULL: nobody keeps them fresh */
     _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
 };

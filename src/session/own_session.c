@@ -39,6 +39,7 @@ Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
                               .database = database,
                               .application_name = name,
                               .sink = *sink,
+                              .background = true,
                               .wake = wake,
                               .wake_arg = out};
 

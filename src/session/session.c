@@ -109,6 +109,8 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     };
     session->advisory = advisory_new(atomic_load(&node->txns), session->info.backend_pid);
     activity_enter(session);
+    session->usage.counters = usage_open(node->usage, session->database);
+    usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
     replay_begin(session);
     session->io.reg_input = session_reg_input;
     session->io.reg_output = session_reg_output;
@@ -149,6 +151,7 @@ void session_close(Session *session)
         thread_yield();
     end_request(session);
     statement_stats_tell(session);
+    session_usage_flush(&session->usage);
     activity_leave(session);
     if (session->txn)
         txn_abort(session->txn);
@@ -449,6 +452,8 @@ static SessionStep fail(Session *session)
     ASSERT(session->ctx.error.status != OK);
     if (session->ctx.error.status == E_SERIALIZATION_FAILURE)
         concurrency_note_lost(session);
+    usage_add(&session->usage.counters, 0, USAGE_DEADLOCKS,
+              session->ctx.error.status == E_DEADLOCK);
     tell_reason(session);
     if (session->request.running)
         free_run(session);

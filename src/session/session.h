@@ -94,6 +94,8 @@ typedef struct SessionOptions {
     Str client_address;
     uint16_t client_port;
     int32_t backend_pid;
+    const char *tls_version, *tls_cipher; /* static; NULL without TLS */
+    bool background;                      /* maintenance by the node itself */
     SessionSink sink;
     /* Called from any thread when a session that answered STEP_WAIT may be stepped again. */
     void (*wake)(void *arg);

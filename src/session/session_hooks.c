@@ -186,12 +186,14 @@ static Status control_server(Session *session, Ctx *ctx, const char *what, const
     bool terminate = strcmp(what, "pg_terminate_backend") == 0;
     bool reset = strcmp(what, "pg_stat_statements_reset") == 0;
 
-    *handled = reload || rotate || terminate || reset || strcmp(what, "pg_cancel_backend") == 0;
+    bool reset_usage = strcmp(what, "pg_stat_reset") == 0;
+    *handled = reload || reset_usage || rotate || terminate || reset ||
+               strcmp(what, "pg_cancel_backend") == 0;
     if (!*handled)
         return OK;
     if (reset)
         return statement_stats_reset(ctx, session);
-    if (!reload && !rotate) {
+    if (!reload && !rotate && !reset_usage) {
         TRY(activity_may_stop(ctx, session, args[0].int32, terminate));
         *out = control->stop && control->stop(control->arg, args[0].int32, terminate);
         if (!*out)
@@ -202,6 +204,13 @@ static Status control_server(Session *session, Ctx *ctx, const char *what, const
     }
     if (!acl_is_superuser(session->catalog, session->role))
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", what);
+    if (reset_usage) {
+        usage_reset(session->node->usage, session->database);
+        usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
+                  (uint64_t)session->info.statement_start_us);
+        *out = 0;
+        return OK;
+    }
     if (reload)
         *out = control->reload && control->reload(control->arg);
     else
@@ -224,8 +233,13 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
         *is_null = false;
         return st;
     }
+    if (strcmp(what, "pg_postmaster_start_time") == 0 || strcmp(what, "pg_conf_load_time") == 0) {
+        *out = strcmp(what, "pg_conf_load_time") ? session->node->started_us
+                                                 : atomic_load(&session->node->configured_us);
+        return OK;
+    }
     if (strncmp(what, "txid_current", 12) == 0) {
-        *is_null = session->txn == NULL;
+        *is_null = session->txn == NULL || (what[12] && !txn_has_written(session->txn));
         *out = *is_null ? 0 : (int64_t)txn_id(session->txn);
         return OK;
     }

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "commands/ddl.h"
 #include "os/thread.h"
+#include "session/monitor/session_usage.h"
 #include "session/node_state.h"
 #include "session/result_store.h"
 #include "session/route/route_int.h"
@@ -187,6 +188,7 @@ struct Session {
 
     StrMap *prepared, *portals;
     StatementTally tally; /* statement_stats.h */
+    SessionUsage usage;
     Request request;
     StrBuf failed;           /* the text of the request that has failed last */
     U64Map *sequence_values; /* currval: oid -> int64_t* */
@@ -239,8 +241,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
 const Object *session_find_relation(Session *session, const AstName *name);
 
 /* session_run.c */
-/* STATUS_LOCK_WAIT when one must be waited for. */
-Status session_lock_tables(Session *session, const PlannedStatement *plan);
+Status session_lock_tables(Session *session, const PlannedStatement *plan); /* STATUS_LOCK_WAIT */
 /* Whether the transaction has the locks that its last run of the statement took. */
 static inline bool session_has_locks(const Prepared *prepared, const Txn *txn)
 {
@@ -263,9 +264,8 @@ bool session_utility_is_quick(AstKind kind);
 Status session_check_no_block(Session *session, const AstNode *ast);
 Status session_set(Session *session, Str name, Str value, bool local);
 void session_apply_settings(Session *session);
-void session_reset_settings(Session *session); /* RESET ALL */
-/* What RESET goes back to. */
-const Settings *session_initial_settings(const Session *session);
+void session_reset_settings(Session *session);                    /* RESET ALL */
+const Settings *session_initial_settings(const Session *session); /* restored by RESET */
 Status session_set_modes(Session *session, const AstSet *ast);
 /* ROLLBACK TO and RELEASE of a savepoint. */
 void session_settings_rollback(Session *session, Savepoint *savepoint);

@@ -182,6 +182,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .temp_dir = session->node->temp_dir,
         .temp_files = storage_files(session->node->storage),
         .outside = storage_outside_files(session->node->storage),
+        .usage = &session->usage.counters,
         .planner = session_planner(session),
         .deferred = session->deferred,
     };

@@ -104,6 +104,7 @@ bool point_path_read(PointPath *path, Scope *scope, Batch *out)
         goto done;
     TRY(txn_statement_begin(&ctx, txn, txn == session->reader, &snapshot));
     st = point_query_run(&ctx, scope, path->point, snapshot, path->params, out);
+    session_usage_point_read(&session->usage, point_query_index(path->point), out->rows_count);
     txn_statement_end(txn);
 done:
     error_clear(&ctx); /* the request meets it again, and reports it */

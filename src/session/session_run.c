@@ -271,6 +271,7 @@ static Status run_point(Session *session, Run *run, PointQuery *point, const Sna
 
     TRY(point_query_look(&session->ctx, run->scope, point, snapshot, run->params, &found));
     run->rows = found.rows_count;
+    session_usage_point_read(&session->usage, point_query_index(point), found.rows_count);
     if (found.rows_count)
         TRY(send_batch(sink, &session->ctx, &found));
 done:

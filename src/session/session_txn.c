@@ -188,6 +188,7 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
             txn_abort(txn);
         }
         session->txn = NULL;
+        session_usage_end(&session->usage, st == OK);
         if (st == OK && has_written)
             concurrency_note_won(session);
     }
@@ -213,8 +214,10 @@ Status session_txn_commit(Session *session, bool *waits)
 
 void session_txn_abort(Session *session)
 {
-    if (session->txn)
+    if (session->txn) {
         txn_abort(session->txn);
+        session_usage_end(&session->usage, false);
+    }
     session->txn = NULL;
     session->waits_for_lock = false;
     keep_settings(session, session->settings_before, session->settings_after);

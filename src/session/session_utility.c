@@ -8,6 +8,7 @@
 #include "session/session_text.h"
 
 #include "catalog/acl.h"
+#include "commands/options.h"
 #include "session/session_snapshot.h"
 
 #include <stdio.h>
@@ -97,6 +98,7 @@ static Status run_ddl(Session *session, Run *run)
         else
             txn_statement_abort(session->txn);
     } while (st == STATUS_RETRY);
+    usage_prune(&session->usage.counters, session->catalog);
     if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS &&
         !((const AstCreateTableAs *)run->ast)->with_no_data)
         snprintf(run->tag, sizeof run->tag, "SELECT %llu", (unsigned long long)env.rows);
@@ -168,7 +170,9 @@ static bool collect_table(void *arg, const Object *object)
     TableList *list = arg;
     Session *session = list->session;
 
-    if (!acl_has_role(session->catalog, session->role, object->owner)) {
+    const Object *database = catalog_by_oid(session->catalog, session->database);
+    if (!acl_has_role(session->catalog, session->role, object->owner) &&
+        !(database && acl_has_role(session->catalog, session->role, database->owner))) {
         session_notice(session, NOTICE_WARNING, "01000",
                        "skipping \"%.*s\" --- only table or database owner can %s it",
                        (int)object->name.len, object->name.ptr, list->verb);
@@ -176,6 +180,21 @@ static bool collect_table(void *arg, const Object *object)
     }
     array_push(list->scope, &list->oids, object->oid);
     return true;
+}
+
+static Status check_columns(Session *session, const Table *table, const AstNames *names)
+{
+    for (uint32_t i = 0; i < names->count; i++) {
+        Str name = names->items[i];
+        uint32_t at = 0;
+        while (at < table->columns_count && !str_equal(table->columns[at].name, name))
+            at++;
+        if (at == table->columns_count)
+            return error_raise(&session->ctx, E_UNDEFINED_COLUMN,
+                               "column \"%.*s\" of relation \"%s\" does not exist", (int)name.len,
+                               name.ptr, table->object.name.ptr);
+    }
+    return OK;
 }
 
 /* The tables that the statement names, or all. */
@@ -186,6 +205,9 @@ static Status collect_tables(Session *session, const AstVacuum *ast, TableList *
         const Object *object = find_relation(session, &item->table->name);
         if (object == NULL)
             return session->ctx.error.status;
+        if (object->kind == OBJECT_TABLE &&
+            check_columns(session, (const Table *)object, &item->columns) != OK)
+            return E_UNDEFINED_COLUMN;
         if (object->kind == OBJECT_TABLE)
             collect_table(list, object);
         else
@@ -242,6 +264,16 @@ done:
     return st;
 }
 
+static void count_maintenance(Session *session, const TableList *list, UsageCounter count,
+                              UsageCounter time)
+{
+    for (uint32_t i = 0; i < list->oids.count; i++) {
+        usage_add(&session->usage.counters, list->oids.data[i], count, 1);
+        usage_add(&session->usage.counters, list->oids.data[i], time,
+                  (uint64_t)session->info.statement_start_us);
+    }
+}
+
 /* Background work does the same by itself, in time; with ANALYZE it gathers statistics too. */
 static Status vacuum(Session *session, Run *run)
 {
@@ -254,6 +286,8 @@ static Status vacuum(Session *session, Run *run)
 
     if (ast->vacuum)
         TRY(session_check_no_block(session, run->ast));
+    TRY(options_check(&session->ctx, run->scope, &ast->options,
+                      ast->vacuum ? OPTION_VACUUM : OPTION_ANALYZE));
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &wants_statistics));
     TRY(collect_tables(session, ast, &list));
@@ -261,6 +295,12 @@ static Status vacuum(Session *session, Run *run)
         TRY(settle(session, &list));
     if (wants_statistics)
         TRY(analyze(session, run, &list));
+    if (ast->vacuum)
+        count_maintenance(session, &list, USAGE_VACUUMS, USAGE_LAST_VACUUM);
+    if (wants_statistics && session->options.background)
+        count_maintenance(session, &list, USAGE_AUTO_ANALYZES, USAGE_LAST_AUTO_ANALYZE);
+    else if (wants_statistics)
+        count_maintenance(session, &list, USAGE_ANALYZES, USAGE_LAST_ANALYZE);
 done:
     return st;
 }
@@ -387,6 +427,7 @@ static Status checkpoint(Session *session)
         return error_raise(
             &session->ctx, E_INSUFFICIENT_PRIVILEGE,
             "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT");
+    usage_add(&session->usage.counters, 0, USAGE_CHECKPOINTS, 1);
     return storage_checkpoint(&session->ctx, session->node->storage);
 }
 

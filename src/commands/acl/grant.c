@@ -265,6 +265,7 @@ static Status edit_all_in_schema(Ddl *d, const AstGrant *ast, Str name, uint32_t
     const Schema *schema;
 
     TRY(ddl_find_schema(d, name, &schema));
+    TRY(ddl_check_privilege(d, &schema->object, ACL_USAGE));
     walk.schema = schema->object.oid;
     catalog_each(d->catalog, statement_kind(ast->type), note_relation, &walk);
     if (ast->type == AST_OBJ_TABLE)
@@ -316,6 +317,11 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
                                             ast->grant ? "GRANT" : "REVOKE",
                                             ast_object_words(ast->type)),
                                NULL);
+    const Role *grantor = NULL;
+    if (ast->grantor)
+        TRY(ddl_find_role(d, ast->grantor, &grantor));
+    if (grantor && grantor->object.oid != d->bind->role)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "grantor must be current user");
     TRY(read_privileges(d, ast, &privileges));
     for (uint32_t i = 0; i < ast->objects.count; i++)
         TRY(edit_named(d, ast, &((const AstObject *)ast->objects.items[i])->name, privileges));

@@ -10,6 +10,7 @@
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
+#include "types/array.h"
 
 #include <ctype.h>
 
@@ -690,6 +691,70 @@ static Status describe_result(Describe *call)
     return OK;
 }
 
+static bool path_names(Describe *call, const char *schema)
+{
+    Str name;
+
+    for (Str rest = call->env->session->search_path; ident_next(call->scope, &rest, &name);) {
+        if (str_is(name, schema))
+            return true;
+    }
+    return false;
+}
+
+/* current_schemas(include_implicit), as a packed array. */
+static Status describe_search_path(Describe *call)
+{
+    Status st = OK;
+    const BindEnv *env = call->env;
+    Datum *names = scope_new_array(call->scope, Datum, env->search_path_count + 1);
+    uint32_t count = 0;
+    StrView array;
+
+    for (uint32_t i = 0; i < env->search_path_count; i++) {
+        Oid oid = env->search_path[i];
+        const Object *schema = catalog_by_oid(call->catalog, oid);
+        bool implicit = (oid == OID_SCHEMA_PG_CATALOG && !path_names(call, "pg_catalog")) ||
+                        (oid == env->session->temp_schema && !path_names(call, "pg_temp"));
+        if (schema && (!implicit || call->args[0].boolean))
+            names[count++] = (Datum){.type = sql_type(OID_NAME),
+                                     .string = strview_make(schema->name.ptr, schema->name.len)};
+    }
+    TRY(array_make_1d(call->ctx, call->scope, sql_type(OID_NAME), names, count, &array));
+    strbuf_append_str(&call->out, strview_str(&array));
+    call->found = true;
+done:
+    return st;
+}
+
+/* A view's rule has the view's oid. */
+static Status describe_rule(Describe *call)
+{
+    const Object *view = catalog_by_oid(call->catalog, (Oid)call->args[0].int64);
+
+    if (view == NULL)
+        return OK;
+    strbuf_append_c(&call->out, "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO ");
+    ddl_append_name(&call->out, call->env, view);
+    strbuf_append_c(&call->out, " DO INSTEAD ");
+    return describe_view(call);
+}
+
+static Status describe_function(Describe *call)
+{
+    if (func_by_oid((Oid)call->args[0].int64) == NULL)
+        return OK;
+    return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                       "built-in functions have no SQL definition");
+}
+
+/* The built-in tablespaces, the only ones, have an empty location. */
+static Status describe_tablespace(Describe *call)
+{
+    call->found = true;
+    return OK;
+}
+
 /* About kinds of objects that there are none of. */
 static Status describe_none(Describe *call UNUSED)
 {
@@ -714,15 +779,16 @@ static const struct {
     {"pg_get_function_identity_arguments", describe_arguments},
     {"pg_get_function_result", describe_result},
     {"pg_get_function_sqlbody", describe_none},
-    {"pg_get_ruledef", describe_none},
+    {"current_schemas", describe_search_path},
+    {"pg_get_ruledef", describe_rule},
     {"pg_get_triggerdef", describe_none},
-    {"pg_get_functiondef", describe_none},
+    {"pg_get_functiondef", describe_function},
     {"pg_get_partkeydef", describe_none},
     {"pg_get_partition_constraintdef", describe_none},
     {"pg_get_statisticsobjdef", describe_none},
     {"pg_get_statisticsobjdef_columns", describe_none},
     {"pg_relation_filepath", describe_none},
-    {"pg_tablespace_location", describe_none},
+    {"pg_tablespace_location", describe_tablespace},
 };
 
 Status describe_text(Ctx *ctx, Scope *scope, const BindEnv *env, const char *what,

@@ -20,5 +20,12 @@ const SystemView *describe_find_system_view(const AstName *name);
 /* describe_privilege.c: no argument is NULL. */
 Status describe_privilege(Ctx *ctx, Scope *scope, const BindEnv *env, const char *what,
                           const DescribeArgs *args, int64_t *out, bool *is_null);
+/* Resolves a name or an oid. An unknown name is 42704; an unknown oid gives 0. */
+Status describe_find_tablespace(Ctx *ctx, const Datum *arg, Oid *out);
+
+enum { TABLESPACE_DEFAULT = 1663, TABLESPACE_GLOBAL = 1664 };
+
+/* A scalar, aggregate or window function has this oid. */
+bool describe_is_function(Oid oid);
 
 #endif

@@ -5,10 +5,13 @@
 // catalog handle.
 #include "commands/introspect/describe.h"
 
+#include "catalog/acl.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
+#include "sql/ident.h"
+#include "sql/parse/parse.h"
 
 typedef struct Measure {
     Ctx *ctx;
@@ -73,6 +76,33 @@ static Status table_is_visible(Measure *m)
     return OK;
 }
 
+static Status type_is_visible(Measure *m)
+{
+    const TypeInfo *info = type_info(arg_oid(m, 0));
+    const Object *type =
+        catalog_by_oid(m->catalog, info && info->element ? info->element : arg_oid(m, 0));
+
+    if (type && type->kind == OBJECT_TYPE)
+        give(m, ddl_is_visible(m->env, type));
+    else if (info && !type_is_user(info->oid))
+        give(m, 1);
+    return OK;
+}
+
+static Status function_is_visible(Measure *m)
+{
+    if (describe_is_function(arg_oid(m, 0)))
+        give(m, 1);
+    return OK;
+}
+
+static Status operator_is_visible(Measure *m)
+{
+    if (operator_by_oid(arg_oid(m, 0)))
+        give(m, 1);
+    return OK;
+}
+
 /* All of them are in pg_catalog, which is always searched. */
 static Status is_visible(Measure *m)
 {
@@ -80,7 +110,7 @@ static Status is_visible(Measure *m)
     return OK;
 }
 
-/* NULL. */
+/* NULL: there are no objects of the kind. */
 static Status unknown(Measure *m UNUSED)
 {
     return OK;
@@ -159,12 +189,62 @@ static bool add_table_size(void *arg, const Object *object)
     return true;
 }
 
-/* Of this database; the others' tables are not in sight. */
+/* Of one database, or of all (0). */
+static void add_database_size(Measure *m, Oid database)
+{
+    bool current = database == m->env->database;
+
+    catalog_each(current ? m->catalog
+                         : catalog_open(catalog_manager(m->catalog), m->scope, database, NULL),
+                 OBJECT_TABLE, add_table_size, m);
+}
+
 static Status database_size(Measure *m)
 {
+    Status st = OK;
+    bool by_name = m->args[0].type.oid != OID_OID;
+    Str name = by_name ? strview_str(&m->args[0].string) : STR("");
+    const Object *database = by_name ? (const Object *)catalog_database(m->catalog, name)
+                                     : catalog_by_oid(m->catalog, arg_oid(m, 0));
+
+    if (database == NULL && by_name)
+        FAIL(m->ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist", STR_ARGS(name));
+    if (database == NULL || database->kind != OBJECT_DATABASE)
+        return OK;
+    if (!(acl_privileges(m->catalog, m->env->role, database) & ACL_CONNECT) &&
+        !acl_has_role(m->catalog, m->env->role, ROLE_READ_ALL_STATS))
+        FAIL(m->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database %.*s",
+             STR_ARGS(database->name));
     m->found = true;
-    catalog_each(m->catalog, OBJECT_TABLE, add_table_size, m);
-    return OK;
+    add_database_size(m, database->oid);
+done:
+    return st;
+}
+
+static Status tablespace_size(Measure *m)
+{
+    Oid tablespace;
+    Status st = describe_find_tablespace(m->ctx, &m->args[0], &tablespace);
+
+    m->found = tablespace != 0;
+    if (tablespace == TABLESPACE_DEFAULT)
+        add_database_size(m, 0);
+    if (tablespace == TABLESPACE_GLOBAL)
+        m->out = relation_bytes(m, RELATION_CATALOG);
+    return st;
+}
+
+/* A relation has only the main fork. */
+static Status fork_size(Measure *m)
+{
+    Str fork = m->args_count > 1 ? strview_str(&m->args[1].string) : STR("main");
+    Status st = relation_size(m);
+
+    if (str_is(fork, "fsm") || str_is(fork, "vm") || str_is(fork, "init"))
+        m->out = 0;
+    else if (!str_is(fork, "main"))
+        return error_raise(m->ctx, E_INVALID_PARAMETER_VALUE, "invalid fork name");
+    return st;
 }
 
 // --- sequences ----------------------------------------------------------------------------------
@@ -213,6 +293,12 @@ static Status sequence_last_value(Measure *m)
     bool is_called, found;
 
     TRY(sequence_now(m, &value, &is_called, &found));
+    const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
+    if (object && !found)
+        FAIL(m->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a sequence", STR_ARGS(object->name));
+    if (object && !(acl_privileges(m->catalog, m->env->role, object) & (ACL_SELECT | ACL_USAGE)))
+        FAIL(m->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for sequence %.*s",
+             STR_ARGS(object->name));
     if (found && is_called)
         give(m, value);
 done:
@@ -232,14 +318,46 @@ static Status relation_filenode(Measure *m)
     return OK;
 }
 
-/* Only tables take changes; 28 is all of INSERT, UPDATE and DELETE in PostgreSQL's mask. */
+/* Whether the binder accepts an UPDATE of the view's column, or (NULL) a DELETE. */
+static bool accepts_change(Measure *m, const Object *view, const Column *column)
+{
+    BindEnv env = *m->env;
+    PlannedStatement plan;
+    AstList parsed;
+    StrBuf text;
+    Ctx ctx;
+
+    env.defines = true;
+    env.role = OID_ROLE_POSTGRES;
+    strbuf_init_in(&text, m->scope);
+    strbuf_append_c(&text, column ? "UPDATE " : "DELETE FROM ");
+    ddl_append_name(&text, &env, view);
+    if (column) {
+        strbuf_append_c(&text, " SET ");
+        ident_append(&text, column->name);
+        strbuf_append_c(&text, " = DEFAULT");
+    }
+    ctx_init(&ctx);
+    bool accepted = sql_parse(&ctx, m->scope, strbuf_str(&text), &parsed) == OK &&
+                    sql_bind(&ctx, m->scope, &env, parsed.items[0], &plan) == OK;
+    ctx_free(&ctx);
+    return accepted;
+}
+
 static Status is_updatable(Measure *m)
 {
+    enum { EVENT_DELETE = 16, EVENTS_ALL = 28 }; /* PostgreSQL's mask */
     const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
-    bool table = object && object->kind == OBJECT_TABLE;
+    const View *view = object && object->kind == OBJECT_VIEW ? (const View *)object : NULL;
     bool of_column = strcmp(m->what, "pg_column_is_updatable") == 0;
+    bool writes = object && object->kind == OBJECT_TABLE && !((const Table *)object)->definition;
+    bool deletes = view && accepts_change(m, object, NULL);
 
-    give(m, !table ? 0 : of_column ? 1 : 28);
+    for (uint32_t i = 0; deletes && !writes && i < view->columns_count; i++) {
+        if (!of_column || (int)i + 1 == m->args[1].int16)
+            writes = accepts_change(m, object, &view->columns[i]);
+    }
+    give(m, of_column ? writes : writes ? EVENTS_ALL : deletes ? EVENT_DELETE : 0);
     return OK;
 }
 
@@ -248,24 +366,24 @@ static const struct {
     Status (*measure)(Measure *m);
 } numbers[] = {
     {"pg_table_is_visible", table_is_visible},
-    {"pg_type_is_visible", is_visible},
-    {"pg_function_is_visible", is_visible},
-    {"pg_operator_is_visible", is_visible},
+    {"pg_type_is_visible", type_is_visible},
+    {"pg_function_is_visible", function_is_visible},
+    {"pg_operator_is_visible", operator_is_visible},
     {"pg_opclass_is_visible", is_visible},
     {"pg_opfamily_is_visible", is_visible},
     {"pg_collation_is_visible", is_visible},
-    {"pg_conversion_is_visible", is_visible},
-    {"pg_statistics_obj_is_visible", is_visible},
-    {"pg_ts_config_is_visible", is_visible},
-    {"pg_ts_dict_is_visible", is_visible},
-    {"pg_ts_parser_is_visible", is_visible},
-    {"pg_ts_template_is_visible", is_visible},
-    {"pg_relation_size", relation_size},
+    {"pg_conversion_is_visible", unknown},
+    {"pg_statistics_obj_is_visible", unknown},
+    {"pg_ts_config_is_visible", unknown},
+    {"pg_ts_dict_is_visible", unknown},
+    {"pg_ts_parser_is_visible", unknown},
+    {"pg_ts_template_is_visible", unknown},
+    {"pg_relation_size", fork_size},
     {"pg_table_size", relation_size},
     {"pg_total_relation_size", total_size},
     {"pg_indexes_size", indexes_size},
     {"pg_database_size", database_size},
-    {"pg_tablespace_size", database_size},
+    {"pg_tablespace_size", tablespace_size},
     {"pg_relation_is_publishable", never},
     {"pg_relation_is_updatable", is_updatable},
     {"pg_column_is_updatable", is_updatable},
@@ -273,8 +391,7 @@ static const struct {
     {"pg_sequence_last_value", sequence_last_value},
     {"dbaspot_sequence_value", sequence_value},
     {"dbaspot_sequence_is_called", sequence_is_called},
-    {"pg_postmaster_start_time", unknown},
-    {"pg_conf_load_time", unknown},
+
 };
 
 Status describe_number(Ctx *ctx, const BindEnv *env, Storage *storage, const char *what,

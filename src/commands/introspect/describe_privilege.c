@@ -7,6 +7,7 @@
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
 #include "sql/ident.h"
+#include "types/io.h"
 
 typedef struct Question {
     Ctx *ctx;
@@ -17,6 +18,7 @@ typedef struct Question {
     const Datum *object;
     const Datum *column;
     Str privileges;
+    uint32_t valid; /* the privileges that the kind of object has */
 } Question;
 
 static bool is_text(const Datum *arg)
@@ -91,7 +93,7 @@ static Status has_any(Question *q, uint32_t held, uint32_t grantable, int64_t *o
         if (with_option)
             word.len -= option_length;
         uint32_t bit = acl_by_name(str_trim(word));
-        if (bit == 0)
+        if (!(bit & q->valid))
             return error_raise(q->ctx, E_INVALID_PARAMETER_VALUE,
                                "unrecognized privilege type: \"%.*s\"", STR_ARGS(word));
         if (bit & (with_option ? grantable : held))
@@ -152,6 +154,7 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
         view = object ? NULL : system_view_by_oid(number(q->object));
     }
     *found = object || view;
+    q->valid = acl_all(kind);
     if (view)
         return has_any(q, view->secret && !acl_is_superuser(catalog, q->role) ? 0 : ACL_SELECT,
                        acl_is_superuser(catalog, q->role) ? ACL_SELECT : 0, out);
@@ -188,17 +191,92 @@ done:
     return st;
 }
 
-/* Functions, types and languages may be used by all. */
-static bool is_open_to_all(const char *what)
-{
-    static const char *const kinds[] = {"function",  "type",    "language", "tablespace",
-                                        "parameter", "foreign", "server"};
+// --- objects whose privileges cannot be changed -------------------------------------------------
 
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
-        if (strstr(what, kinds[i]))
+typedef struct Builtin {
+    Oid oid;
+    const char *name;
+} Builtin;
+
+/* `list` ends with oid 0. */
+static Status find_builtin(Ctx *ctx, const char *kind, const Builtin *list, const Datum *arg,
+                           Oid *out)
+{
+    while (list->oid && !(is_text(arg) ? str_is(strview_str(&arg->string), list->name)
+                                       : number(arg) == list->oid))
+        list++;
+    *out = list->oid;
+    if (*out || !is_text(arg))
+        return OK;
+    return error_raise(ctx, E_UNDEFINED_OBJECT, "%s \"%.*s\" does not exist", kind,
+                       STR_ARGS(strview_str(&arg->string)));
+}
+
+Status describe_find_tablespace(Ctx *ctx, const Datum *arg, Oid *out)
+{
+    static const Builtin list[] = {
+        {TABLESPACE_DEFAULT, "pg_default"}, {TABLESPACE_GLOBAL, "pg_global"}, {0, NULL}};
+
+    return find_builtin(ctx, "tablespace", list, arg, out);
+}
+
+bool describe_is_function(Oid oid)
+{
+    uint32_t count;
+    const WindowInfo *windows = window_rows(&count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (windows[i].oid == oid)
             return true;
     }
-    return false;
+    return func_by_oid(oid) || agg_by_oid(oid);
+}
+
+static Status find_by_reg_type(Question *q, Oid reg_type, Oid *out)
+{
+    Datum value = *q->object;
+    Status st = is_text(q->object) ? type_input(q->ctx, q->scope, sql_type(reg_type),
+                                                strview_str(&q->object->string), q->env->io, &value)
+                                   : OK;
+
+    *out = (Oid)value.int64;
+    return st;
+}
+
+/* Functions, types, languages and tablespaces have one privilege, which PUBLIC has or has not. */
+static Status has_fixed_privilege(Question *q, int64_t *out, bool *found)
+{
+    static const Builtin languages[] = {{12, "internal"}, {13, "c"}, {14, "sql"}, {0, NULL}};
+    Status st = OK;
+    Oid oid, owner = OID_ROLE_POSTGRES;
+    bool is_public = true;
+
+    q->valid = ACL_USAGE;
+    if (strstr(q->what, "_function_")) {
+        TRY(find_by_reg_type(q, OID_REGPROCEDURE, &oid));
+        *found = describe_is_function(oid);
+        is_public = func_by_oid(oid) == NULL || !func_by_oid(oid)->restricted;
+        q->valid = ACL_EXECUTE;
+    } else if (strstr(q->what, "_type_")) {
+        TRY(find_by_reg_type(q, OID_REGTYPE, &oid));
+        const TypeInfo *info = type_info(oid);
+        const Object *type =
+            catalog_by_oid(q->env->catalog, info && info->element ? info->element : oid);
+        *found = (type && type->kind == OBJECT_TYPE) || (info && !type_is_user(oid));
+        owner = type ? type->owner : owner;
+    } else if (strstr(q->what, "_language_")) {
+        TRY(find_builtin(q->ctx, "language", languages, q->object, &oid));
+        *found = oid != 0;
+    } else {
+        TRY(describe_find_tablespace(q->ctx, q->object, &oid));
+        *found = oid != 0;
+        is_public = false;
+        q->valid = ACL_CREATE;
+    }
+    uint32_t owned = acl_has_role(q->env->catalog, q->role, owner) ? q->valid : 0;
+    TRY(has_any(q, is_public ? q->valid : owned, owned, out));
+done:
+    return st;
 }
 
 Status describe_privilege(Ctx *ctx, Scope *scope, const BindEnv *env, const char *what,
@@ -212,18 +290,19 @@ Status describe_privilege(Ctx *ctx, Scope *scope, const BindEnv *env, const char
     bool found = true;
 
     *out = 1;
-    if (!is_open_to_all(what)) {
-        ASSERT(args->count > (on_column ? 2u : 1u) && at <= 1);
-        if (at == 1)
-            TRY(find_role(&q, &args->values[0], &q.role));
-        q.object = &args->values[at];
-        q.column = on_column ? &args->values[at + 1] : NULL;
-        q.privileges = strview_str(&args->values[last].string);
-        if (strcmp(what, "pg_has_role") == 0)
-            TRY(has_role(&q, out));
-        else
-            TRY(has_privilege(&q, out, &found));
-    }
+    ASSERT(args->count > (on_column ? 2u : 1u) && at <= 1);
+    if (at == 1)
+        TRY(find_role(&q, &args->values[0], &q.role));
+    q.object = &args->values[at];
+    q.column = on_column ? &args->values[at + 1] : NULL;
+    q.privileges = strview_str(&args->values[last].string);
+    if (strcmp(what, "pg_has_role") == 0)
+        TRY(has_role(&q, out));
+    else if (strstr(what, "_function_") || strstr(what, "_type_") || strstr(what, "_language_") ||
+             strstr(what, "_tablespace_"))
+        TRY(has_fixed_privilege(&q, out, &found));
+    else
+        TRY(has_privilege(&q, out, &found));
     *is_null = !found;
 done:
     return st;

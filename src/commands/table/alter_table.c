@@ -3,6 +3,7 @@
 // ALTER TABLE, VIEW, INDEX, SEQUENCE: the list of actions is run in PostgreSQL's order (what drops
 // first, then types, columns, constraints), each as a step of its own. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/options.h"
 #include "commands/table/alter_int.h"
 
 const Table *alter_table_now(const Ddl *d, Oid table)
@@ -163,6 +164,8 @@ static Status run_setting(Ddl *d, Oid oid, const AstAlterCommand *command)
     case AST_ALTER_SET_COLUMN_OPTIONS:
     case AST_ALTER_RESET_COLUMN_OPTIONS:
         TRY(ddl_table_column(d, alter_table_now(d, oid), command->name, &at));
+        if (command->kind == AST_ALTER_SET_COLUMN_OPTIONS)
+            TRY(options_check(d->ctx, d->scope, &command->options, OPTION_COLUMN));
         break;
     case AST_ALTER_SET_TABLESPACE:
     case AST_ALTER_SET_ACCESS_METHOD:

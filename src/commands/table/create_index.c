@@ -3,6 +3,7 @@
 // CREATE INDEX: one kind of index, ordered keys, called btree as everywhere; columns, expressions,
 // partial ones. The table's SHARE lock keeps writers out while it is filled. One thread.
 #include "commands/ddl_int.h"
+#include "commands/options.h"
 
 static Status check_method(Ddl *d, Str method)
 {
@@ -33,14 +34,25 @@ static Status check_supported(Ddl *d, const AstCreateIndex *ast)
     if (ast->keys.count > KEY_COLUMNS_MAX)
         FAIL(d->ctx, E_TOO_MANY_COLUMNS, "cannot use more than %d columns in an index",
              KEY_COLUMNS_MAX);
-    for (uint32_t i = 0; i < ast->options.count; i++) {
-        Str name = ((const AstOption *)ast->options.items[i])->name;
-        if (!str_is(name, "fillfactor") && !str_is(name, "deduplicate_items"))
-            FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%.*s\"",
-                 STR_ARGS(name));
-    }
+    TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_INDEX));
 done:
     return st;
+}
+
+/* PostgreSQL's B-tree classes are named TYPE_ops. */
+static bool is_operator_class(Str name)
+{
+    static const char *const others[] = {"text_pattern", "varchar_pattern", "bpchar_pattern",
+                                         "array", "enum"};
+
+    if (name.len < 5 || !str_is((Str){name.ptr + name.len - 4, 4}, "_ops"))
+        return false;
+    name.len -= 4;
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        if (str_is(name, others[i]))
+            return true;
+    }
+    return type_by_name(name) != NULL;
 }
 
 /* Operator classes change nothing where every text is in C order. */
@@ -49,8 +61,7 @@ static Status check_key_options(Ddl *d, const AstIndexKey *key)
     Str opclass = key->opclass.name;
     Str collation = key->collation.name;
 
-    if (opclass.ptr != NULL &&
-        (opclass.len < 5 || !str_is((Str){opclass.ptr + opclass.len - 4, 4}, "_ops")))
+    if (opclass.ptr != NULL && !is_operator_class(opclass))
         return error_raise(d->ctx, E_UNDEFINED_OBJECT,
                            "operator class \"%.*s\" does not exist for access method \"btree\"",
                            STR_ARGS(opclass));

@@ -5,6 +5,7 @@
 // ALTER TABLE share these. One thread.
 #include "catalog/table_layout.h"
 #include "commands/ddl_int.h"
+#include "commands/options.h"
 #include "sql/ident.h"
 
 #define ROW_SCHEMAS_MAX 60000
@@ -474,6 +475,10 @@ Status ddl_key_spec(Ddl *d, TableDraft *draft, const AstConstraint *ast, Str col
     bool of_column = column.ptr != NULL && ast->columns.count == 0;
     uint32_t count = of_column ? 1 : ast->columns.count;
 
+    TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_INDEX));
+    if (ast->tablespace.ptr && !str_is(ast->tablespace, "pg_default"))
+        FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist",
+             STR_ARGS(ast->tablespace));
     *out = (IndexSpec){.name = ast->name,
                        .unique = true,
                        .primary = ast->kind == AST_CONSTR_PRIMARY_KEY,
@@ -617,14 +622,15 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
     Str value;
 
     strbuf_init(&buf);
+    TRY(options_check(d->ctx, d->scope, options, OPTION_TABLE));
     for (uint32_t i = 0; i < options->count; i++) {
         const AstOption *option = (const AstOption *)options->items[i];
         if (option->value)
             TRY(ast_option_string(d->ctx, d->scope, option, &value));
         else
             value = STR("true");
-        if (str_is(option->name, "oids"))
-            continue; /* WITH (oids = false): what old dumps say */
+        if (str_is(option->name, "oids") || option->space.len)
+            continue; /* WITH (oids = false): what old dumps say; there is no TOAST table */
         if (str_is(option->name, "bloom"))
             TRY(bloom_ids(d, draft, value, &value));
         TRY(table_layout_set(d->ctx, &layout, option->name, value));

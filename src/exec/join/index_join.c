@@ -71,6 +71,7 @@ static void count_scan(const IndexState *state, uint64_t rows, uint64_t loops)
     ExecCounters *counters = state->worker->query->env->counters;
     uint32_t node = state->self->scan->node_id;
 
+    scan_count_usage(state->worker->query, &state->self->scan->scan, loops, rows);
     if (counters == NULL || node >= counters->count)
         return;
     atomic_fetch_add_explicit(&counters->nodes[node].rows, rows, memory_order_relaxed);

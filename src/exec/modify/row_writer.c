@@ -262,6 +262,11 @@ done:
     return st;
 }
 
+static void count_rows(const RowWriter *writer, UsageCounter counter, uint32_t rows)
+{
+    usage_add(writer->worker->query->env->usage, writer->table->object.oid, counter, rows);
+}
+
 Status row_writer_insert(RowWriter *writer, const Batch *rows)
 {
     Status st = OK;
@@ -278,6 +283,8 @@ Status row_writer_insert(RowWriter *writer, const Batch *rows)
     writer->inserted += rows->rows_count;
     TRY(row_load_begin(writer));
 done:
+    if (st == OK)
+        count_rows(writer, USAGE_INSERTED, rows->rows_count);
     return st;
 }
 
@@ -333,6 +340,7 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
         TRY(try_insert_row(writer, rows, hit));
     for (uint32_t i = first; i < writer->indexes_count && *hit == NULL; i++)
         TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
+    count_rows(writer, USAGE_INSERTED, *hit == NULL);
     if (*hit)
         txn_undo_writes(writer->txn, savepoint);
     else if (writer->referential)
@@ -462,6 +470,7 @@ Status row_writer_update(RowWriter *writer, const Batch *rows)
     }
     if (writer->referential)
         TRY(update_references(writer, rows));
+    count_rows(writer, USAGE_UPDATED, rows->rows_count);
 done:
     strbuf_free(&old_row_keys.bytes);
     return st;
@@ -491,6 +500,7 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows)
     }
     if (writer->referential)
         TRY(referential_removed(writer->referential, rows, NULL));
+    count_rows(writer, USAGE_DELETED, rows->rows_count);
 done:
     return st;
 }

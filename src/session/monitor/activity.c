@@ -197,6 +197,9 @@ enum {
     COLUMN_TRANSACTION,
     COLUMN_OLDEST,
     COLUMN_TYPE,
+    COLUMN_SSL,
+    COLUMN_SSL_VERSION,
+    COLUMN_SSL_CIPHER,
     COLUMNS_COUNT = 30,
 };
 
@@ -256,7 +259,14 @@ static void put_row_locked(Scope *scope, const Activity *activity, bool allowed,
     row[COLUMN_PORT] = (Datum){.int32 = info->client_address.len ? info->client_port : -1};
     if (transaction) /* xid has 32 bits */
         row[COLUMN_TRANSACTION] = (Datum){.int64 = (uint32_t)transaction};
-    put_text(scope, &row[COLUMN_TYPE], STR("client backend"));
+    const SessionOptions *options = &activity->session->options;
+    put_text(scope, &row[COLUMN_TYPE],
+             options->background ? STR("autovacuum worker") : STR("client backend"));
+    row[COLUMN_SSL] = (Datum){.boolean = options->tls_version != NULL};
+    if (options->tls_version) {
+        put_text(scope, &row[COLUMN_SSL_VERSION], str_from(options->tls_version));
+        put_text(scope, &row[COLUMN_SSL_CIPHER], str_from(options->tls_cipher));
+    }
 }
 
 Status activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Datum **out,

@@ -132,8 +132,8 @@ static Status write_prepared(Session *session, RowWriter *writer)
         writer_int(writer, prepared->made_us);
         writer_oids(writer, OID_REGTYPE, types, prepared->params_count);
         writer_bool(writer, prepared->from_sql);
-        writer_int(writer, 0);
-        writer_int(writer, 0);
+        writer_null(writer);   /* executions are not counted */
+        writer_int(writer, 0); /* every plan is generic */
         writer_end(writer);
     }
     return OK;
@@ -171,6 +171,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return statement_stats_write(arg, writer);
     if (strcmp(name, "nodes") == 0)
         return session_write_nodes(arg, writer);
+    if (strcmp(name, "usage") == 0)
+        return session_usage_write(arg, writer);
     if (strcmp(name, "running") == 0)
         return activity_write_running(arg, writer);
     ASSERT(strcmp(name, "pg_cursors") == 0);

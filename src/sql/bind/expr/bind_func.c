@@ -2,6 +2,7 @@
 //
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
+#include "catalog/acl.h"
 #include "sql/bind/expr/expr_int.h"
 
 #define CALL_ARGS_MAX 100
@@ -238,6 +239,11 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
 
     if (call->variadic && info->variadic == OID_ANY)
         TRY(bind_unsupported(b, call->location, "VARIADIC arrays of any type are"));
+    /* Calls without a location are the binder's own. */
+    if (info->restricted && call->location >= 0 && !b->env->defines &&
+        !acl_is_superuser(b->env->catalog,
+                          b->env->view ? b->env->view->object.owner : b->env->role))
+        FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", info->name);
     TRY(coerce_args(b, call, info, declared, &poly));
     if (type_is_polymorphic(info->result) && !poly.used)
         BIND_FAIL(b, call->location, E_FEATURE_NOT_SUPPORTED,

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Validation of storage parameters and of maintenance commands' options. Most are PostgreSQL's and
+// have no effect here, but an unknown name or a bad value is an error, as it is there. Any thread.
+#ifndef DBASPOT_COMMANDS_OPTIONS_H
+#define DBASPOT_COMMANDS_OPTIONS_H
+
+#include "sql/ast.h"
+
+typedef enum OptionUse {
+    OPTION_TABLE = 1 << 0,
+    OPTION_INDEX = 1 << 1,
+    OPTION_COLUMN = 1 << 2,
+    OPTION_VACUUM = 1 << 3,
+    OPTION_ANALYZE = 1 << 4,
+    OPTION_REINDEX = 1 << 5,
+} OptionUse;
+
+/* 22023 for a storage parameter, 42601 for a command's option. */
+Status options_check(Ctx *ctx, Scope *scope, const AstList *options, OptionUse use);
+
+#endif

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See usage.h. A database's entry is never removed, so that sessions can point to it.
+// Any thread.
+#include "exec/usage.h"
+
+#include "base/array.h"
+#include "base/map.h"
+#include "base/memory.h"
+#include "os/thread.h"
+
+#define SHARDS_COUNT      32
+#define PRUNE_ENTRIES_MIN 1024u
+
+typedef struct UsageEntry {
+    Oid database;
+    uint64_t counters[USAGE_COUNTERS];
+} UsageEntry;
+
+typedef struct UsageShard {
+    Mutex mutex;
+    Scope *scope;
+    U64Map *entries;   /* by oid */
+    uint32_t prune_at; /* entries */
+} UsageShard;
+
+struct UsageStats {
+    UsageShard *shards[SHARDS_COUNT];
+    _Atomic uint32_t sessions_count;
+};
+
+static void close_shard(void *arg)
+{
+    UsageShard *shard = arg;
+    uint64_t oid;
+    void *entry;
+
+    for (uint32_t at = 0; u64map_next(shard->entries, &at, &oid, &entry);)
+        mem_free(entry);
+    mutex_free(&shard->mutex);
+    scope_close(shard->scope);
+}
+
+UsageStats *usage_stats_new(Scope *scope)
+{
+    UsageStats *stats = scope_new(scope, UsageStats);
+
+    for (size_t i = 0; i < SHARDS_COUNT; i++) {
+        Scope *own = scope_open(NULL, "usage counters");
+        UsageShard *shard = stats->shards[i] = scope_new(own, UsageShard);
+        *shard =
+            (UsageShard){.scope = own, .entries = u64map_new(own), .prune_at = PRUNE_ENTRIES_MIN};
+        mutex_init(&shard->mutex);
+        scope_defer(scope, close_shard, shard);
+    }
+    return stats;
+}
+
+static UsageEntry *entry_locked(UsageShard *shard, Oid object, Oid database)
+{
+    UsageEntry *entry = u64map_get(shard->entries, object);
+
+    if (entry == NULL) {
+        entry = mem_alloc_zero(sizeof *entry);
+        entry->database = database;
+        u64map_put(shard->entries, object, entry);
+    }
+    return entry;
+}
+
+UsageHandle usage_open(UsageStats *stats, Oid database)
+{
+    UsageShard *shard = stats->shards[atomic_fetch_add(&stats->sessions_count, 1) % SHARDS_COUNT];
+
+    mutex_lock(&shard->mutex);
+    UsageHandle usage = {shard, entry_locked(shard, database, database)};
+    mutex_unlock(&shard->mutex);
+    return usage;
+}
+
+static void accumulate(uint64_t *counters, UsageCounter counter, uint64_t amount)
+{
+    counters[counter] =
+        counter < USAGE_LAST_VACUUM ? counters[counter] + amount : MAX(counters[counter], amount);
+}
+
+void usage_add(const UsageHandle *usage, Oid object, UsageCounter counter, uint64_t amount)
+{
+    if (usage == NULL || amount == 0)
+        return;
+    mutex_lock(&usage->shard->mutex);
+    accumulate(usage->database->counters, counter, amount);
+    if (object)
+        accumulate(entry_locked(usage->shard, object, usage->database->database)->counters, counter,
+                   amount);
+    mutex_unlock(&usage->shard->mutex);
+}
+
+static void prune_locked(UsageShard *shard, const Catalog *catalog)
+{
+    Scope *scope = scope_open(NULL, "dropped objects");
+    ARRAY(uint64_t) dropped = {0};
+    uint64_t oid;
+    void *entry;
+
+    for (uint32_t at = 0; u64map_next(shard->entries, &at, &oid, &entry);) {
+        Oid database = ((UsageEntry *)entry)->database;
+        Oid needed = database == catalog_database_oid(catalog) ? (Oid)oid : database;
+        if (oid != database && catalog_by_oid(catalog, needed) == NULL)
+            array_push(scope, &dropped, oid);
+    }
+    for (uint32_t i = 0; i < dropped.count; i++)
+        mem_free(u64map_remove(shard->entries, dropped.data[i]));
+    shard->prune_at = u64map_count(shard->entries) + PRUNE_ENTRIES_MIN;
+    scope_close(scope);
+}
+
+void usage_prune(const UsageHandle *usage, const Catalog *catalog)
+{
+    UsageShard *shard = usage->shard;
+
+    mutex_lock(&shard->mutex);
+    if (u64map_count(shard->entries) >= shard->prune_at)
+        prune_locked(shard, catalog);
+    mutex_unlock(&shard->mutex);
+}
+
+void usage_read(UsageStats *stats, Oid object, uint64_t out[USAGE_COUNTERS])
+{
+    memset(out, 0, USAGE_COUNTERS * sizeof *out);
+    for (size_t i = 0; i < SHARDS_COUNT; i++) {
+        UsageShard *shard = stats->shards[i];
+        mutex_lock(&shard->mutex);
+        const UsageEntry *entry = u64map_get(shard->entries, object);
+        for (UsageCounter counter = 0; entry && counter < USAGE_COUNTERS; counter++)
+            accumulate(out, counter, entry->counters[counter]);
+        mutex_unlock(&shard->mutex);
+    }
+}
+
+void usage_reset(UsageStats *stats, Oid database)
+{
+    uint64_t oid;
+    void *value;
+
+    for (size_t i = 0; i < SHARDS_COUNT; i++) {
+        UsageShard *shard = stats->shards[i];
+        mutex_lock(&shard->mutex);
+        for (uint32_t at = 0; u64map_next(shard->entries, &at, &oid, &value);) {
+            UsageEntry *entry = value;
+            if (entry->database == database)
+                memset(entry->counters, 0, sizeof entry->counters);
+        }
+        mutex_unlock(&shard->mutex);
+    }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Cumulative usage counters of tables, indexes and databases, behind the pg_stat_* views. They are
+// kept in memory, per node, and include work that was rolled back. Sessions are spread over shards
+// with a mutex each. Any thread.
+#ifndef DBASPOT_EXEC_USAGE_H
+#define DBASPOT_EXEC_USAGE_H
+
+#include "catalog/catalog.h"
+
+/* In the order of the columns of dbaspot.usage. */
+typedef enum UsageCounter {
+    USAGE_SEQ_SCANS,
+    USAGE_SEQ_ROWS,
+    USAGE_INDEX_SCANS,
+    USAGE_INDEX_ROWS,
+    USAGE_INSERTED,
+    USAGE_UPDATED,
+    USAGE_DELETED,
+    USAGE_VACUUMS,
+    USAGE_ANALYZES,
+    USAGE_AUTO_ANALYZES,
+    USAGE_COMMITS,
+    USAGE_ROLLBACKS,
+    USAGE_DEADLOCKS,
+    USAGE_SESSIONS,
+    USAGE_CHECKPOINTS,
+    /* Timestamps, of which the latest is kept. */
+    USAGE_LAST_VACUUM,
+    USAGE_LAST_ANALYZE,
+    USAGE_LAST_AUTO_ANALYZE,
+    USAGE_LAST_RESET,
+    USAGE_COUNTERS
+} UsageCounter;
+
+typedef struct UsageStats UsageStats;
+
+/* Where one session counts. */
+typedef struct UsageHandle {
+    struct UsageShard *shard;
+    struct UsageEntry *database;
+} UsageHandle;
+
+/* Lives as long as `scope`. */
+UsageStats *usage_stats_new(Scope *scope);
+UsageHandle usage_open(UsageStats *stats, Oid database);
+/* Counts for the object (0: none) and for the database. A NULL `usage` counts nothing. */
+void usage_add(const UsageHandle *usage, Oid object, UsageCounter counter, uint64_t amount);
+/* Once there are many entries, forgets those of objects that are no longer in the catalog. */
+void usage_prune(const UsageHandle *usage, const Catalog *catalog);
+void usage_read(UsageStats *stats, Oid object, uint64_t out[USAGE_COUNTERS]);
+/* Zeroes the counters of a database and of its objects. */
+void usage_reset(UsageStats *stats, Oid database);
+
+#endif

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session's share of the usage counters (exec/usage.h), and the view that shows them. Point
+// reads are too short to take a mutex each, so they are counted in batches. Private to this layer.
+#ifndef DBASPOT_SESSION_MONITOR_SESSION_USAGE_H
+#define DBASPOT_SESSION_MONITOR_SESSION_USAGE_H
+
+#include "exec/usage.h"
+
+#define USAGE_BATCH_READS 64
+
+typedef struct Session Session;
+
+typedef struct SessionUsage {
+    UsageHandle counters;
+    Oid index; /* of the point reads that are not counted yet */
+    uint32_t reads, rows;
+} SessionUsage;
+
+void session_usage_flush(SessionUsage *usage);
+/* At the end of a transaction. */
+void session_usage_end(SessionUsage *usage, bool committed);
+/* The rows of dbaspot.usage, for a RowWriter. */
+Status session_usage_write(Session *session, void *writer);
+
+static inline void session_usage_point_read(SessionUsage *usage, Oid index, uint32_t rows)
+{
+    if (usage->index != index || usage->reads == USAGE_BATCH_READS)
+        session_usage_flush(usage);
+    usage->index = index;
+    usage->reads++;
+    usage->rows += rows;
+}
+
+#endif
