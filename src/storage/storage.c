@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
+#include "storage/export/retention.h"
 #include "storage/table/table_int.h"
 
 #define MEMORY_LIMIT_MIN       ((size_t)8 << 20)
@@ -260,6 +261,7 @@ static void destroy(Storage *storage)
         generation_unref(storage->layers[i].generation);
     manifest_unref(storage->manifest);
     outside_files_free(storage->outside);
+    retention_close(storage);
     column_cache_free(storage->ros.cache);
     mem_free(storage->ros.dir);
     mem_free(storage->mover.unmoved);
@@ -296,6 +298,7 @@ Status storage_open_on(Ctx *ctx, const StorageOptions *options, Files *files, St
         if (!storage->options.read_only)
             TRY(storage_sweep_files(ctx, storage));
         TRY(storage_open_history(ctx, storage));
+        TRY(retention_start(ctx, storage));
     }
     TRY(start(ctx, storage));
     *out = storage;

@@ -118,6 +118,7 @@ struct Storage {
     Wos *wos; /* NULL: memory only */
     RosStore ros;
     OutsideFiles *outside;
+    struct Retention *retention; /* NULL: memory only, or read-only */
     MemoryPool pool;
     Paged *paged;           /* the pool's backing; NULL: memory only, or encrypted */
     int32_t kept_blocks;    /* of memory_keep_blocks */

@@ -6,6 +6,7 @@
 #include "storage/storage_core.h"
 
 #include "base/memory.h"
+#include "storage/export/retention.h"
 
 typedef struct ReplayBatch {
     struct ReplayBatch *next;
@@ -169,7 +170,9 @@ Status storage_recover(Ctx *ctx, Storage *storage)
                           .apply = apply,
                           .apply_arg = &replay};
     storage->last_ts = storage->flushed_ts;
-    Status st = wal_open(ctx, &options, &storage->wal);
+    Status st = retention_open(ctx, storage, &options.keep_from);
+    if (st == OK)
+        st = wal_open(ctx, &options, &storage->wal);
     while (replay.batches)
         end_batch(&replay.batches);
     mem_free(dir);

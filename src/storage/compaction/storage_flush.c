@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
+#include "storage/export/retention.h"
 
 #define RETRY_NS             INT64_C(1000000000)
 #define RIPEN_NS             INT64_C(100000000)
@@ -137,7 +138,7 @@ Status storage_set_flushed(Ctx *ctx, Storage *storage, LogPosition position, Tim
     storage->flushed_position = position;
     storage->flushed_ts = ts;
     mutex_unlock(&storage->structure_mutex);
-    wal_trim(storage->wal, position);
+    retention_note_flush(storage, position, ts);
 done:
     return st;
 }

@@ -204,14 +204,46 @@ static Status remove_file(Ctx *ctx, Wal *wal, const char *name)
     return st;
 }
 
+/* Registers the retained segments that precede `first` without a gap; *kept is the oldest. */
+static Status keep_segments(Ctx *ctx, const Recovery *recovery, uint32_t first, uint32_t *kept)
+{
+    Status st = OK;
+    Wal *wal = recovery->wal;
+    uint32_t wanted = log_segment(recovery->options->keep_from);
+    bool exists = true;
+
+    for (*kept = first; wanted && *kept > wanted && exists; *kept -= exists) {
+        char *path = wal_segment_path(wal, *kept - 1);
+
+        st = files_exists(ctx, wal->files, path, &exists);
+        mem_free(path);
+        TRY(st);
+    }
+    for (uint32_t number = *kept; number < first && st == OK; number++) {
+        char *path = wal_segment_path(wal, number);
+        File *file = NULL;
+        uint64_t bytes = 0;
+
+        st = file_open(ctx, wal->files, path, FILE_READ, &file);
+        if (st == OK)
+            st = file_size(ctx, file, &bytes);
+        wal_segment_add(wal, number, bytes);
+        file_close(file);
+        mem_free(path);
+    }
+done:
+    return st;
+}
+
 /* The numbers of the segments from `first` on; older ones and spares are removed. */
 static Status list_segments(Ctx *ctx, Scope *scope, Recovery *recovery, uint32_t first)
 {
     Status st = OK;
     Wal *wal = recovery->wal;
     char **names;
-    uint32_t count;
+    uint32_t count, kept;
 
+    TRY(keep_segments(ctx, recovery, first, &kept));
     TRY(files_list(ctx, scope, wal->files, wal->dir, &names, &count));
     recovery->numbers = scope_new_array(scope, uint32_t, count + 1);
     for (uint32_t i = 0; i < count; i++) {
@@ -221,7 +253,7 @@ static Status list_segments(Ctx *ctx, Scope *scope, Recovery *recovery, uint32_t
 
         if (segment && number >= first)
             recovery->numbers[recovery->count++] = number;
-        else if (!recovery->options->read_only && (segment || strncmp(names[i], "spare-", 6) == 0))
+        else if (!recovery->options->read_only && (segment ? number < kept : strncmp(names[i], "spare-", 6) == 0))
             TRY(remove_file(ctx, wal, names[i]));
     }
     for (uint32_t i = 0; i < recovery->count; i++) {

@@ -99,15 +99,39 @@ void wal_segment_add(Wal *wal, uint32_t number, uint64_t bytes)
     mutex_unlock(&wal->segment_mutex);
 }
 
-uint64_t wal_bytes(Wal *wal)
+uint64_t wal_bytes_between(Wal *wal, LogPosition low, LogPosition high)
 {
     uint64_t bytes = 0;
 
     mutex_lock(&wal->segment_mutex);
-    for (uint32_t i = 0; i < wal->segments_count; i++)
-        bytes += wal->segments[i].bytes;
+    for (uint32_t i = 0; i < wal->segments_count; i++) {
+        const WalSegment *segment = &wal->segments[i];
+
+        if (segment->number >= log_segment(low) && segment->number < log_segment(high))
+            bytes += segment->bytes;
+    }
     mutex_unlock(&wal->segment_mutex);
     return bytes;
+}
+
+uint64_t wal_bytes(Wal *wal)
+{
+    return wal_bytes_between(wal, 0, UINT64_MAX);
+}
+
+/* A flush stores the position first and the sequence last: if they agree, none was in between. */
+void wal_durable_point(const Wal *wal, LogPosition *position, Timestamp *ts)
+{
+    for (;; thread_yield()) {
+        uint64_t sequence = atomic_load(&wal->flushed_sequence);
+        LogPosition end = atomic_load(&wal->slots[(sequence - 1) % WAL_SLOTS].end_position);
+
+        *ts = atomic_load(&wal->durable_ts);
+        *position = atomic_load(&wal->durable_position);
+        bool agree = sequence ? *position == end : log_offset(*position) == sizeof(SegmentHeader);
+        if ((agree && sequence == atomic_load(&wal->flushed_sequence)) || atomic_load(&wal->failed))
+            return;
+    }
 }
 
 /* --- spares ---------------------------------------------------------------------------------- */

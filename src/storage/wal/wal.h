@@ -49,6 +49,7 @@ typedef struct WalOptions {
     bool read_only;       /* the files stay as they are, what is new is not written */
     WalApply apply;
     void *apply_arg;
+    LogPosition keep_from; /* segments from here to `from` stay until wal_trim; 0: none do */
 } WalOptions;
 
 /* Opens or creates the log and replays it. A torn tail is cut; damage before it is E_DATA_CORRUPTED
@@ -117,6 +118,10 @@ void wal_trim(Wal *wal, LogPosition keep);
 /* OK, or E_IO with the story when the log has failed. */
 Status wal_check(Ctx *ctx, Wal *wal);
 uint64_t wal_bytes(Wal *wal);
+/* The size of the segments from that of `low` to before that of `high`. */
+uint64_t wal_bytes_between(Wal *wal, LogPosition low, LogPosition high);
+/* wal_durable_position and wal_durable_ts of the same flush. REQUIRES: the log is written. */
+void wal_durable_point(const Wal *wal, LogPosition *position, Timestamp *ts);
 uint64_t wal_syncs(const Wal *wal);
 
 #endif

@@ -428,3 +428,19 @@ void wos_set_cache_bytes(Wos *wos, size_t bytes)
 {
     rocksdb_cache_set_capacity(wos->cache, bytes);
 }
+
+Status wos_checkpoint(Ctx *ctx, Wos *wos, const char *dir)
+{
+    char *error = NULL;
+    Status st = rocks_enter(ctx, wos);
+
+    if (st != OK)
+        return st;
+    rocksdb_checkpoint_t *checkpoint = rocksdb_checkpoint_object_create(wos->db, &error);
+    if (checkpoint) {
+        rocksdb_checkpoint_create(checkpoint, dir, 0 /* flush first */, &error);
+        rocksdb_checkpoint_object_destroy(checkpoint);
+    }
+    rocks_leave(wos);
+    return rocks_check(ctx, error);
+}

@@ -40,6 +40,8 @@ void wos_close(Wos *wos);
 /* Stops compactions, for good: what wos_close would wait for. */
 void wos_halt(Wos *wos);
 void wos_set_cache_bytes(Wos *wos, size_t bytes);
+/* Creates `dir` as a consistent copy of the store; table files are hard links. */
+Status wos_checkpoint(Ctx *ctx, Wos *wos, const char *dir);
 
 /* One version of a key. A tombstone has no row. */
 typedef struct WosVersion {

@@ -8,6 +8,7 @@
 #include "storage/write/load.h"
 
 #include "base/array.h"
+#include "storage/export/retention.h"
 #include "storage/storage_core.h"
 #include "storage/write/writeset_int.h"
 
@@ -69,6 +70,7 @@ void storage_publish_loads_locked(Storage *storage, const WriteSet *set, Timesta
         table->unsaved = true;
         atomic_store(&table->just_loaded, true);
         storage_replace_table(storage, loaded->relation, table);
+        retention_note_load(storage, loaded, commit_ts);
     }
     mutex_lock(&storage->structure_mutex);
     storage_publish_surely_locked(storage, &dead);

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A checkpoint is what a crash would leave: a RocksDB checkpoint, the Parquet files of the manifest
+// at that moment, and the log from the flushed position to its durable end. Opening the copy runs
+// ordinary recovery. See checkpoint.h.
+#include "storage/export/checkpoint.h"
+
+#include "base/array.h"
+#include "base/map.h"
+#include "storage/export/retention.h"
+#include "storage/storage_core.h"
+#include "storage/wal/record.h"
+
+typedef struct OpenCheckpoint {
+    Checkpoint public; /* first */
+    Scope *scope;
+    Storage *storage;
+    RetentionPin pin;
+    Manifest *manifest;
+    LogPosition end;
+    ARRAY(CheckpointFile) files;
+    ARRAY(const char *) sources; /* where each file is read from */
+    uint32_t first_segment;      /* index in `files` */
+} OpenCheckpoint;
+
+/* `source` NULL: it is at `path` in the data directory. */
+static Status add_file(Ctx *ctx, OpenCheckpoint *open, const char *path, const char *source)
+{
+    Status st = OK;
+    CheckpointFile entry = {.path = path};
+    File *file = NULL;
+
+    ASSERT(checkpoint_path_is_valid(str_from(path)));
+    if (!source)
+        source = scope_printf(open->scope, "%s/%s", open->storage->dir, path);
+    TRY(file_open(ctx, open->storage->raw_files, source, FILE_READ, &file));
+    TRY(file_size(ctx, file, &entry.bytes));
+    array_push(open->scope, &open->files, entry);
+    array_push(open->scope, &open->sources, source);
+done:
+    file_close(file);
+    return st;
+}
+
+static Status add_row_store(Ctx *ctx, OpenCheckpoint *open)
+{
+    Status st = OK;
+    const char *dir = open->pin.scratch_dir;
+    char **names;
+    uint32_t count;
+
+    TRY(files_list(ctx, open->scope, open->storage->raw_files, dir, &names, &count));
+    for (uint32_t i = 0; i < count; i++)
+        TRY(add_file(ctx, open, scope_printf(open->scope, "wos/%s", names[i]),
+                     scope_printf(open->scope, "%s/%s", dir, names[i])));
+done:
+    return st;
+}
+
+static Status add_column_store(Ctx *ctx, OpenCheckpoint *open)
+{
+    Status st = OK;
+    StrMap *added = strmap_new(open->scope);
+
+    for (uint32_t i = 0; i < open->manifest->tables_count; i++) {
+        const RosTable *table = open->manifest->tables[i];
+
+        for (uint32_t j = 0; j < table->segments_count; j++) {
+            RosFile *file = table->segments[j].file;
+
+            if (!file)
+                continue;
+            const char *source = ros_file_path(open->scope, file->store, file->relation, file->id);
+            if (!strmap_get(added, str_from(source)))
+                TRY(add_file(ctx, open, source + strlen(open->storage->dir) + 1, source));
+            strmap_put(added, str_from(source), file);
+        }
+    }
+done:
+    return st;
+}
+
+/* Each segment is cut where its records end, which the next one's header tells. */
+static Status add_log(Ctx *ctx, OpenCheckpoint *open)
+{
+    Status st = OK;
+    uint32_t first = log_segment(open->pin.position);
+    SegmentHeader header;
+
+    open->first_segment = open->files.count;
+    for (uint32_t number = first; number <= log_segment(open->end); number++) {
+        uint32_t index = open->files.count;
+
+        TRY(add_file(ctx, open, scope_printf(open->scope, "log/%08x.log", number), NULL));
+        open->files.data[index].bytes = log_offset(open->end);
+        TRY(checkpoint_read(ctx, &open->public, index, 0, &header, sizeof header));
+        if (!segment_header_valid(&header, number))
+            FAIL(ctx, E_DATA_CORRUPTED, "the header of log file \"%s\" is damaged",
+                 open->sources.data[index]);
+        if (number > first)
+            open->files.data[index - 1].bytes = log_offset(header.previous_end);
+    }
+done:
+    return st;
+}
+
+/* EXPORT-2: the mutex keeps out bulk loads and manifest changes, and the end is chosen last. */
+static Status capture(Ctx *ctx, OpenCheckpoint *open)
+{
+    Storage *storage = open->storage;
+
+    mutex_lock(&storage->manifest_mutex);
+    Status st = wos_checkpoint(ctx, storage->wos, open->pin.scratch_dir);
+    open->manifest = storage_manifest(storage);
+    wal_durable_point(storage->wal, &open->end, &open->public.end_ts);
+    mutex_unlock(&storage->manifest_mutex);
+    return st;
+}
+
+Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "checkpoint");
+    OpenCheckpoint *open = scope_new(scope, OpenCheckpoint);
+
+    open->scope = scope;
+    open->storage = storage;
+    TRY(retention_pin(ctx, scope, storage, &open->pin));
+    TRY(wal_wait_durable(ctx, storage->wal, storage_durable_ts(storage)));
+    TRY(capture(ctx, open));
+    if (storage->files != storage->raw_files)
+        TRY(add_file(ctx, open, "key", NULL));
+    TRY(add_row_store(ctx, open));
+    TRY(add_column_store(ctx, open));
+    TRY(add_log(ctx, open));
+    open->public.files = open->files.data;
+    open->public.files_count = open->files.count;
+    for (uint32_t i = 0; i < open->files.count; i++)
+        open->public.bytes += open->files.data[i].bytes;
+    *out = &open->public;
+done:
+    if (st != OK)
+        checkpoint_close(&open->public);
+    return st;
+}
+
+Status checkpoint_read(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index, uint64_t offset,
+                       void *out, size_t bytes)
+{
+    Status st = OK;
+    const OpenCheckpoint *open = (const OpenCheckpoint *)checkpoint;
+    File *file = NULL;
+
+    ASSERT(index < open->files.count && offset + bytes <= open->files.data[index].bytes);
+    TRY(file_open(ctx, open->storage->raw_files, open->sources.data[index], FILE_READ, &file));
+    TRY(file_read(ctx, file, out, bytes, offset));
+    /* Recovery never reads the records before the flushed position, and zeros compress. */
+    uint64_t low = MAX(offset, sizeof(SegmentHeader));
+    uint64_t high = MIN(offset + bytes, log_offset(open->pin.position));
+    if (index == open->first_segment && low < high)
+        memset((char *)out + (low - offset), 0, high - low);
+done:
+    file_close(file);
+    return st;
+}
+
+void checkpoint_close(Checkpoint *checkpoint)
+{
+    OpenCheckpoint *open = (OpenCheckpoint *)checkpoint;
+    Ctx ctx;
+
+    if (!open)
+        return;
+    if (open->pin.scratch_dir) {
+        ctx_init(&ctx);
+        if (files_remove_tree(&ctx, open->storage->raw_files, open->pin.scratch_dir) != OK)
+            error_clear(&ctx); /* swept at the next start */
+        ctx_free(&ctx);
+        retention_unpin(open->storage, &open->pin);
+    }
+    manifest_unref(open->manifest);
+    scope_close(open->scope);
+}
