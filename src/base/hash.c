@@ -16,3 +16,10 @@ uint64_t hash_xxh64(const void *bytes, size_t count)
 {
     return XXH64(bytes, count, 0);
 }
+
+uint128_t hash_xxh128(const void *bytes, size_t count, uint64_t seed)
+{
+    XXH128_hash_t hash = XXH3_128bits_withSeed(bytes, count, seed);
+
+    return (uint128_t)hash.high64 << 64 | hash.low64;
+}

@@ -10,6 +10,8 @@
 uint64_t hash_memory(const void *bytes, size_t count);
 /* XXH64 with seed 0, for formats that name it (Parquet's Bloom filters). */
 uint64_t hash_xxh64(const void *bytes, size_t count);
+/* XXH3 with 128 bits, for formats that name it (backups). */
+uint128_t hash_xxh128(const void *bytes, size_t count, uint64_t seed);
 
 /* murmur3's 64-bit finaliser. */
 static inline uint64_t hash_u64(uint64_t x)

@@ -253,6 +253,15 @@ static Status parse_number(Ctx *ctx, const SettingInfo *info, Str text, SettingV
     return OK;
 }
 
+Status setting_parse_int(Ctx *ctx, const SettingInfo *info, Str text, int64_t *out)
+{
+    SettingValue value = {0};
+    Status st = parse_number(ctx, info, text, &value);
+
+    *out = value.number;
+    return st;
+}
+
 static Status parse_choice(Ctx *ctx, const SettingInfo *info, Str text, int64_t *out)
 {
     const char *at = info->choices;
@@ -331,6 +340,8 @@ Str settings_show(const Settings *settings, Scope *scope, SettingId id)
     const SettingValue *value = &settings->values[id];
     const char *at = info->choices;
 
+    if (id == SETTING_STANDBY_OF && settings_string(settings, id).len)
+        return STR("********");
     switch (info->kind) {
     case SETTING_BOOL: return value->number ? STR("on") : STR("off");
     case SETTING_INT: return show_number(scope, info, value->number);

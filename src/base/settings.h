@@ -56,6 +56,8 @@ void settings_free(Settings *settings);
 /* Parses, checks the range and stores; 22023 with PostgreSQL's text if it does not fit. Looks at no
    context: that is the caller's (55P02). */
 Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text);
+/* Parses the value of an option that `info` describes like an INT setting, units included. */
+Status setting_parse_int(Ctx *ctx, const SettingInfo *info, Str text, int64_t *out);
 void settings_reset(Settings *settings, const Settings *from, SettingId id);
 
 bool settings_bool(const Settings *settings, SettingId id);

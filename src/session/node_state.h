@@ -27,6 +27,7 @@ struct Node {
     char *temp_dir;
     ActivityList *activity;
     StatementStats *statements;
+    struct ReplicationMonitor *replication;
     struct AutoAnalyze *statistics; /* NULL: nobody keeps them fresh */
     _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
 };

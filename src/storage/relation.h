@@ -25,6 +25,7 @@ typedef uint32_t RelationId;
 #define RELATION_PREPARED      5u
 #define RELATION_LOADS         6u /* storage's notes in the log */
 #define RELATION_DROPS         7u /* likewise; a key is the RelationId that the commit drops */
+#define RELATION_TIMELINE      8u
 #define RELATION_ID_USER_MIN   1000u
 
 /* Keys in [low, high): an empty low is the start; has_high false = to the end. */

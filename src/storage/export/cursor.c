@@ -76,6 +76,16 @@ done:
     return st;
 }
 
+Status log_cursor_peek(Ctx *ctx, LogCursor *cursor, Timestamp *out)
+{
+    WalRecord commit = {0};
+    bool found = false;
+    Status st = find_commit(ctx, cursor, &commit, &found);
+
+    *out = st == OK && found ? commit.commit_ts : 0;
+    return st;
+}
+
 static Status emit_files(Ctx *ctx, LogCursor *cursor, Timestamp ts, StreamEmit emit, void *arg)
 {
     Status st = OK;

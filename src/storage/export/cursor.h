@@ -19,5 +19,7 @@ void log_cursor_free(LogCursor *cursor);
 Status log_cursor_next(Ctx *ctx, LogCursor *cursor, StreamEmit emit, void *arg, bool *found);
 /* The last commit emitted; at first `after_ts`. */
 Timestamp log_cursor_ts(const LogCursor *cursor);
+/* The commit that log_cursor_next would emit; 0: none is durable yet. */
+Status log_cursor_peek(Ctx *ctx, LogCursor *cursor, Timestamp *out);
 
 #endif

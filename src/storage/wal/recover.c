@@ -221,7 +221,8 @@ static Status list_segments(Ctx *ctx, Scope *scope, Recovery *recovery, uint32_t
 
         if (segment && number >= first)
             recovery->numbers[recovery->count++] = number;
-        else if (!recovery->options->read_only && (segment ? number < kept : strncmp(names[i], "spare-", 6) == 0))
+        else if (!recovery->options->read_only &&
+                 (segment ? number < kept : strncmp(names[i], "spare-", 6) == 0))
             TRY(remove_file(ctx, wal, names[i]));
     }
     for (uint32_t i = 0; i < recovery->count; i++) {
