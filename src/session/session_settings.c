@@ -7,40 +7,7 @@
 #include "session/session_past.h"
 
 #include "catalog/acl.h"
-#include "types/timezone.h"
-
-/* "ISO, MDY": a style and an order, either may be missing. */
-static bool read_date_style(Str text, TypeIoContext *io)
-{
-    static const char *const styles[] = {"iso", "sql", "postgres", "german"};
-    static const char *const orders[] = {"mdy", "dmy", "ymd"};
-    Str rest = text;
-
-    while (rest.len) {
-        size_t end = 0;
-        bool known = false;
-        while (end < rest.len && rest.ptr[end] != ',')
-            end++;
-        Str word = str_trim((Str){rest.ptr, end});
-        for (uint32_t i = 0; i < ARRAY_COUNT(styles); i++) {
-            if (str_equal_nocase(word, str_from(styles[i]))) {
-                io->date_style = (uint8_t)i;
-                known = true;
-            }
-        }
-        for (uint32_t i = 0; i < ARRAY_COUNT(orders); i++) {
-            if (str_equal_nocase(word, str_from(orders[i]))) {
-                io->date_order = (uint8_t)i;
-                known = true;
-            }
-        }
-        if (!known)
-            return false;
-        end = MIN(end + 1, rest.len);
-        rest = (Str){rest.ptr + end, rest.len - end};
-    }
-    return true;
-}
+#include "types/datetime.h"
 
 static const char *const style_names[] = {"ISO", "SQL", "Postgres", "German"};
 static const char *const order_names[] = {"MDY", "DMY", "YMD"};
@@ -51,7 +18,7 @@ void session_apply_settings(Session *session)
     TypeIoContext *io = &session->io;
     int64_t digits = settings_int(settings, SETTING_EXTRA_FLOAT_DIGITS);
 
-    read_date_style(settings_string(settings, SETTING_DATESTYLE), io);
+    date_style_parse(settings_string(settings, SETTING_DATESTYLE), io);
     io->interval_style = (uint8_t)settings_int(settings, SETTING_INTERVALSTYLE);
     io->bytea_escape = settings_int(settings, SETTING_BYTEA_OUTPUT) == 1;
     io->float_shorter = digits > 0 ? 0 : (uint8_t)(1 - digits);
@@ -85,7 +52,7 @@ static Status check_value(Session *session, SettingId id, Str value)
 
     switch (id) {
     case SETTING_DATESTYLE:
-        if (!read_date_style(value, &io))
+        if (!date_style_parse(value, &io))
             return error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
                                "invalid value for parameter \"DateStyle\": \"%.*s\"",
                                (int)value.len, value.ptr);
@@ -145,7 +112,7 @@ static void report(Session *session, SettingId id)
 /* Inside a transaction: remember what to go back to, also at the innermost savepoint. */
 static void remember(Session *session, bool local)
 {
-    bool in_transaction = session->block != BLOCK_NONE;
+    bool in_transaction = session->block != BLOCK_NONE || session->txn;
     Savepoint *savepoint = session->savepoints;
 
     if (!in_transaction)
@@ -263,9 +230,11 @@ static Str canonical(Session *session, SettingId id, Str value)
 
     if (id == SETTING_CLIENT_ENCODING)
         return STR("UTF8");
+    if (id == SETTING_TIMEZONE)
+        return str_from(timezone_name(timezone_find(value)));
     if (id != SETTING_DATESTYLE)
         return value;
-    read_date_style(value, &io);
+    date_style_parse(value, &io);
     return str_from(scope_printf(session->request.scope, "%s, %s", style_names[io.date_style],
                                  order_names[io.date_order]));
 }
@@ -302,7 +271,7 @@ Status session_set(Session *session, Str name, Str value, bool local)
              setting_info(id)->context == SETTING_CONTEXT_NODE ? " without restarting the server"
              : setting_info(id)->context == SETTING_CONTEXT_RELOAD ? " now"
                                                                    : "");
-    if (local && session->block == BLOCK_NONE) {
+    if (local && session->block == BLOCK_NONE && session->txn == NULL) {
         session_notice(session, NOTICE_WARNING, "25P01",
                        "SET LOCAL can only be used in transaction blocks");
         goto done;
@@ -319,6 +288,8 @@ Status session_set(Session *session, Str name, Str value, bool local)
         TRY(settings_set(&session->ctx, session->settings_after, id, value));
     if (id == SETTING_SESSION_AUTHORIZATION)
         TRY(settings_set(&session->ctx, session->settings, SETTING_ROLE, STR("none")));
+    if (id == SETTING_SESSION_AUTHORIZATION && !local && session->settings_after)
+        TRY(settings_set(&session->ctx, session->settings_after, SETTING_ROLE, STR("none")));
     TRY(set_transaction_setting(session, id));
     if (id == SETTING_READ_TIMESTAMP && session->txn)
         TRY(session_past_begin(session));
@@ -326,6 +297,30 @@ Status session_set(Session *session, Str name, Str value, bool local)
     report(session, id);
 done:
     return st;
+}
+
+static void reset_all(Settings *settings, const Settings *initial)
+{
+    Str name, value;
+
+    for (SettingId id = 0; id < SETTINGS_COUNT; id++) {
+        if (setting_info(id)->context == SETTING_CONTEXT_SESSION && id != SETTING_ROLE &&
+            id != SETTING_SESSION_AUTHORIZATION)
+            settings_reset(settings, initial, id);
+    }
+    for (uint32_t i = 0; settings_custom_at(settings, i, &name, &value); i++) {
+        value = settings_custom(initial, name);
+        settings_set_custom(settings, name, value.ptr ? value : STR(""));
+    }
+}
+
+void session_reset_settings(Session *session)
+{
+    remember(session, false);
+    reset_all(session->settings, session_initial_settings(session));
+    if (session->settings_after)
+        reset_all(session->settings_after, session_initial_settings(session));
+    session_apply_settings(session);
 }
 
 static const char *isolation_name(Isolation isolation)
@@ -345,7 +340,12 @@ const char *session_setting(Session *session, Scope *scope, Str name)
         custom = settings_custom(session->settings, name);
         return custom.ptr ? str_to_c(scope, custom) : NULL;
     case SETTING_TRANSACTION_ISOLATION: return isolation_name(session->isolation);
-    case SETTING_TRANSACTION_READ_ONLY: return session->read_only ? "on" : "off";
+    case SETTING_TRANSACTION_READ_ONLY: /* a cluster node forwards writes; a standby cannot */
+        return session->read_only ||
+                       (node_is_replica(session->node) && !session->node->control.cluster.arg)
+                   ? "on"
+                   : "off";
+    case SETTING_IN_HOT_STANDBY: return session_in_recovery(session) ? "on" : "off";
     case SETTING_TRANSACTION_DEFERRABLE: return session->deferrable ? "on" : "off";
     case SETTING_IS_SUPERUSER:
         return acl_is_superuser(session->catalog, session->role) ? "on" : "off";
