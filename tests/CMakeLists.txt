@@ -44,10 +44,12 @@ endif()
 
 # Parquet files exchanged with pyarrow and DuckDB, which tools/setup puts into build/venv.
 if(TARGET dbaspot)
-  add_test(NAME "parquet/interop"
-    COMMAND tests/parquet/interop_test.py $<TARGET_FILE:dbaspot>
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("parquet/interop" PROPERTIES LABELS client TIMEOUT 300 SKIP_RETURN_CODE 77)
+  foreach(name interop datasets)
+    add_test(NAME "parquet/${name}"
+      COMMAND tests/parquet/${name}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("parquet/${name}" PROPERTIES LABELS client TIMEOUT 300 SKIP_RETURN_CODE 77)
+  endforeach()
 endif()
 
 # The wire suite again, under each of tests/configs.

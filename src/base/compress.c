@@ -111,7 +111,11 @@ static bool inflate_all(Str in, char *out, size_t out_bytes)
     stream.next_out = (Bytef *)out;
     stream.avail_out = (uInt)out_bytes;
     int result = inflate(&stream, Z_FINISH);
-    bool whole = result == Z_STREAM_END && stream.total_out == out_bytes;
+    /* RFC 1952, 2.2: a gzip stream is a series of members. */
+    while (result == Z_STREAM_END && stream.avail_out && stream.avail_in &&
+           inflateReset(&stream) == Z_OK)
+        result = inflate(&stream, Z_FINISH);
+    bool whole = result == Z_STREAM_END && stream.avail_out == 0;
     inflateEnd(&stream);
     return whole;
 }

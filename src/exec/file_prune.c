@@ -119,7 +119,7 @@ static bool read_filter(Query *query, const Plan *plan, const Expr *filter, File
     }
     if (column < 0)
         return false;
-    out->column = plan->virtual_table.column_at[column];
+    out->column = (uint32_t)column;
     out->values_count = end - first;
     out->values = scope_new_array(query->scope, Datum, out->values_count);
     for (uint32_t i = first; i < end; i++) {
@@ -139,10 +139,8 @@ static void add_span(Query *query, const Plan *plan, const JoinFilter *join, Fil
     if (!join_filter_span(join, plan->columns[slot].type, &ends[0], &ends[1]))
         return;
     for (uint32_t i = 0; i < 2; i++)
-        out->data[out->count++] = (FileBound){.column = plan->virtual_table.column_at[slot],
-                                              .op = i ? "<=" : ">=",
-                                              .values_count = 1,
-                                              .values = &ends[i]};
+        out->data[out->count++] = (FileBound){
+            .column = slot, .op = i ? "<=" : ">=", .values_count = 1, .values = &ends[i]};
 }
 
 Status file_bounds_new(Query *query, const Plan *plan, FileBounds *out)
@@ -175,15 +173,32 @@ static bool may_hold(const char *op, const ParquetStats *stats, const Datum *val
     }
 }
 
+static bool constant_may_hold(const FileBound *bound, const Datum *constant)
+{
+    ParquetStats stats = {.min = *constant, .max = *constant};
+
+    for (uint32_t i = 0; i < bound->values_count && !constant->is_null; i++) {
+        if (may_hold(bound->op, &stats, &bound->values[i]))
+            return true;
+    }
+    return false;
+}
+
 Status file_bounds_admit(Ctx *ctx, const FileBounds *bounds, const ParquetFile *file,
-                         uint32_t group, const uint32_t *at, bool *admitted)
+                         uint32_t group, const ParquetSource *sources, bool *admitted)
 {
     Status st = OK;
 
     *admitted = true;
     for (uint32_t i = 0; i < bounds->count && *admitted; i++) {
         const FileBound *bound = &bounds->data[i];
-        uint32_t column = at[bound->column];
+        const ParquetSource *source = &sources[bound->column];
+        if (source->kind != PARQUET_STORED) {
+            *admitted =
+                source->kind == PARQUET_WIDENED || constant_may_hold(bound, &source->constant);
+            continue;
+        }
+        uint32_t column = source->column;
         const ParquetStats *stats = parquet_stats(file, group, column);
         bool any = false;
         for (uint32_t k = 0; k < bound->values_count && !any; k++) {

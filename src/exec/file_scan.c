@@ -14,14 +14,15 @@
 #include "exec/eval/eval.h"
 #include "exec/join/join_filter.h"
 #include "storage/outside.h"
+#include "types/cast.h"
 
 #include <math.h>
 
 typedef struct KnownFile {
     const char *path;
-    ParquetFile *file; /* its File is closed */
-    uint32_t *at;      /* the file's column for each of the set's */
-    OutsideFile *kept; /* NULL: its columns are not */
+    ParquetFile *file;      /* its File is closed */
+    ParquetSource *sources; /* by column of the plan */
+    OutsideFile *kept;      /* NULL: its columns are not */
 } KnownFile;
 
 typedef struct GroupRef {
@@ -45,6 +46,8 @@ typedef struct Kept {
 
 /* Where a column comes from. */
 typedef struct FileColumn {
+    const ParquetSource *source;
+    SqlType type;
     const Chunk *chunk; /* NULL: read by the cursor */
     ChunkBuffer buffer;
     ParquetCursor *cursor;
@@ -74,23 +77,27 @@ static void release_file(void *file)
     outside_file_unref(file);
 }
 
-static Status look_into(Query *query, FilesSource *self, const char *path, const FileBounds *bounds)
+static Status look_into(Query *query, FilesSource *self, GlobMatch match, const FileBounds *bounds)
 {
     Status st = OK;
     KnownFile *known = scope_new(query->scope, KnownFile);
     File *from = NULL;
     bool admitted;
 
-    known->path = path;
-    TRY(file_open(query->ctx, files_os(), path, FILE_READ, &from));
+    known->path = match.path;
+    TRY(file_open(query->ctx, files_os(), match.path, FILE_READ, &from));
     TRY(parquet_open(query->ctx, query->scope, from, 0, &known->file));
     if (query->env->outside)
         known->kept = outside_files_get(query->env->outside, from, parquet_info(known->file));
     scope_defer(query->scope, release_file, known->kept);
-    TRY(parquet_set_match(query->ctx, query->scope, self->plan->virtual_table.files, known->file,
-                          path, &known->at));
+    const Plan *plan = self->plan;
+    ParquetMember member = {match, known->file};
+    known->sources = scope_new_array(query->scope, ParquetSource, plan->columns_count + 1);
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        TRY(parquet_set_source(query->ctx, query->scope, plan->virtual_table.files, &member,
+                               plan->virtual_table.column_at[i], &known->sources[i]));
     for (uint32_t group = 0; group < parquet_info(known->file)->groups_count; group++) {
-        TRY(file_bounds_admit(query->ctx, bounds, known->file, group, known->at, &admitted));
+        TRY(file_bounds_admit(query->ctx, bounds, known->file, group, known->sources, &admitted));
         GroupRef ref = {known, group};
         if (admitted && parquet_info(known->file)->groups[group].rows_count)
             array_push(query->scope, &self->groups, ref);
@@ -104,16 +111,14 @@ static Status files_prepare(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
     FilesSource *self = (FilesSource *)source;
-    const char **paths;
-    uint32_t count;
+    GlobMatches files;
     FileBounds bounds;
 
     TRY(file_bounds_new(query, self->plan, &bounds));
-    TRY(parquet_set_files(query->ctx, query->scope, files_os(), self->plan->virtual_table.files,
-                          &paths, &count));
-    for (uint32_t i = 0; i < count; i++) {
+    TRY(parquet_set_files(query->ctx, query->scope, self->plan->virtual_table.files, &files));
+    for (uint32_t i = 0; i < files.count; i++) {
         TRY(ctx_check_cancel(query->ctx));
-        TRY(look_into(query, self, paths[i], &bounds));
+        TRY(look_into(query, self, files.data[i], &bounds));
     }
     *morsels = self->groups.count;
 done:
@@ -155,10 +160,9 @@ static Status make_filter(Worker *worker, const Plan *plan, FilesState *state)
 
 // --- what footers tell --------------------------------------------------------------------------
 
-static const ParquetStats *stats_of(const Plan *plan, const GroupRef *ref, uint32_t column)
+static const ParquetStats *stats_of(const GroupRef *ref, uint32_t column)
 {
-    return parquet_stats(ref->from->file, ref->group,
-                         ref->from->at[plan->virtual_table.column_at[column]]);
+    return parquet_stats(ref->from->file, ref->group, ref->from->sources[column].column);
 }
 
 static bool is_all_null(const GroupRef *ref, const ParquetStats *stats)
@@ -181,7 +185,9 @@ static bool is_value(const Datum *bound)
 static bool tells_extremes(const Plan *plan, const GroupRef *ref)
 {
     for (uint32_t i = 0; i < plan->columns_count; i++) {
-        const ParquetStats *stats = stats_of(plan, ref, i);
+        if (ref->from->sources[i].kind != PARQUET_STORED)
+            return false;
+        const ParquetStats *stats = stats_of(ref, i);
         if (!is_all_null(ref, stats) &&
             !(stats->has_bounds && stats->exact && is_value(&stats->min) && is_value(&stats->max)))
             return false;
@@ -195,7 +201,7 @@ static void read_extremes(Worker *worker, const Plan *plan, FilesState *state, B
     uint32_t rows = state->told_left > 0;
 
     for (uint32_t i = 0; i < plan->columns_count && rows; i++) {
-        const ParquetStats *stats = stats_of(plan, state->told, i);
+        const ParquetStats *stats = stats_of(state->told, i);
         const Datum *bound = state->told_left == 2 ? &stats->min : &stats->max;
         vector_init_const(&state->columns[i], worker->batch, plan->columns[i].type,
                           is_all_null(state->told, stats) ? NULL : bound->bytes);
@@ -223,8 +229,11 @@ static bool peek_columns(FilesState *state, const Plan *plan, const GroupRef *re
     bool all = ref->from->kept != NULL;
 
     for (uint32_t i = 0; i < plan->columns_count && ref->from->kept; i++) {
-        state->from[i].chunk = outside_file_peek(ref->from->kept, ref->group,
-                                                 ref->from->at[plan->virtual_table.column_at[i]]);
+        if (ref->from->sources[i].kind == PARQUET_CONSTANT)
+            continue;
+        if (ref->from->sources[i].kind == PARQUET_STORED)
+            state->from[i].chunk =
+                outside_file_peek(ref->from->kept, ref->group, ref->from->sources[i].column);
         all &= state->from[i].chunk != NULL;
     }
     return all;
@@ -242,10 +251,12 @@ static Status open_columns(Worker *worker, FilesState *state, const Plan *plan, 
     scope_defer(state->scope, close_file, from);
     TRY(parquet_reopen(ctx, state->scope, ref->from->file, from, &file));
     for (uint32_t i = 0; i < plan->columns_count; i++) {
-        uint32_t at = ref->from->at[plan->virtual_table.column_at[i]];
+        uint32_t at = ref->from->sources[i].column;
         FileColumn *column = &state->from[i];
 
-        if (!column->chunk && ref->from->kept)
+        if (column->source->kind == PARQUET_CONSTANT)
+            continue;
+        if (!column->chunk && ref->from->kept && column->source->kind == PARQUET_STORED)
             column->chunk = outside_file_pin(ctx, ref->from->kept, file, from, ref->group, at);
         if (!column->chunk)
             TRY(parquet_cursor_open(ctx, state->scope, file, ref->group, at, &column->cursor));
@@ -279,6 +290,11 @@ static Status files_begin(Worker *worker, Source *source, uint32_t morsel, void 
         goto done;
     state->next_row = 0;
     state->rows_count = parquet_info(ref->from->file)->groups[ref->group].rows_count;
+    for (uint32_t i = 0; i < plan->columns_count; i++) {
+        state->from[i].source = &ref->from->sources[i];
+        state->from[i].type = plan->columns[i].type;
+        state->from[i].cursor = NULL;
+    }
     if (!peek_columns(state, plan, ref))
         TRY(open_columns(worker, state, plan, ref));
 done:
@@ -300,8 +316,18 @@ static Status read_column(Worker *worker, FilesState *state, uint32_t at, uint32
     FileColumn *from = &state->from[at];
     Vector *out = &state->columns[at];
 
+    if (from->source->kind == PARQUET_CONSTANT) {
+        const Datum *value = &from->source->constant;
+        vector_init_const(out, worker->batch, from->type, value->is_null ? NULL : value->bytes);
+        goto done;
+    }
     if (!from->chunk) {
         TRY(parquet_cursor_read(worker->ctx, from->cursor, rows, out));
+        if (from->source->kind == PARQUET_WIDENED) {
+            Vector stored = *out;
+            TRY(cast_vector(worker->ctx, worker->batch, &stored, rows, from->type, false,
+                            worker->query->env->io, out));
+        }
         if (kept->rows)
             keep_rows(worker, out, kept);
         goto done;
@@ -350,7 +376,7 @@ static void apply_joins(Worker *worker, FilesState *state, const Batch *batch, B
 static void skip_late(FilesState *state, uint32_t rows)
 {
     for (uint32_t i = 0; i < state->columns_count; i++) {
-        if (!state->early[i] && !state->from[i].chunk)
+        if (!state->early[i] && state->from[i].cursor)
             parquet_cursor_skip(state->from[i].cursor, rows);
     }
 }

@@ -10,7 +10,7 @@
 
 /* A column of the set compared with one of several values (an IN list). */
 typedef struct FileBound {
-    uint32_t column; /* of the set */
+    uint32_t column; /* of the plan */
     const char *op;  /* = < <= > >= */
     uint32_t values_count;
     Datum *values; /* of the column's type */
@@ -23,8 +23,8 @@ typedef struct FileBounds {
 
 /* What the plan's filters say; those that say nothing here are left out. */
 Status file_bounds_new(Query *query, const Plan *plan, FileBounds *out);
-/* False if no row of the group can pass. `at`: the file's column for each of the set's. */
+/* False if no row of the group can pass. `sources`: by column of the plan. */
 Status file_bounds_admit(Ctx *ctx, const FileBounds *bounds, const ParquetFile *file,
-                         uint32_t group, const uint32_t *at, bool *admitted);
+                         uint32_t group, const ParquetSource *sources, bool *admitted);
 
 #endif

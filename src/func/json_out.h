@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A value of any type as JSON text: what to_json, the builders and the aggregates give, and what
-// their twins for jsonb read. Private to this room; any thread.
+// their twins for jsonb read. Any thread.
 #ifndef DBASPOT_FUNC_JSON_OUT_H
 #define DBASPOT_FUNC_JSON_OUT_H
 

@@ -4,6 +4,7 @@
 // The contract, and which thread may call, stands in the header.
 #include "sql/ident.h"
 
+#include "catalog/object.h"
 #include "sql/parse/parse.h"
 
 static bool is_start(char c)
@@ -113,4 +114,13 @@ bool ident_next(Scope *scope, Str *list, Str *out)
     at = MIN(at + 1, rest.len);
     *list = (Str){rest.ptr + at, rest.len - at};
     return true;
+}
+
+Str ident_truncate(Str name)
+{
+    size_t length = MIN(name.len, (size_t)NAME_BYTES_MAX);
+
+    while (length && length < name.len && ((uint8_t)name.ptr[length] & 0xc0) == 0x80)
+        length--;
+    return str_make(name.ptr, length);
 }

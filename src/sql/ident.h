@@ -13,5 +13,7 @@ Status ident_parse_name(Ctx *ctx, Scope *scope, Str text, AstName *out);
 void ident_append(StrBuf *out, Str name);
 /* The next identifier of a list separated by commas; false at its end. */
 bool ident_next(Scope *scope, Str *list, Str *out);
+/* The longest prefix of whole characters that fits an identifier. */
+Str ident_truncate(Str name);
 
 #endif

@@ -305,8 +305,8 @@ def test_other_types(shell):
                   r"\x616263", "00000000-0000-0000-0000-000000000005", "{a,NULL}", "{}", "{7}",
                   "{1.50}", "{NULL}"):
         expect(f" {value} " in text.replace("\n", " "), f"{value} is missing in {text}")
-    text = shell.run(f"SELECT pair FROM {source};", fails=True)
-    expect("a structure" in text, text)
+    text = shell.run(f"SELECT pair FROM {source};")
+    expect('{"x": 1}' in text, text)
     pq.write_table(pa.table({"at": pa.array([1, None], pa.timestamp("us"))}), path,
                    use_deprecated_int96_timestamps=True)
     expect("1970-01-01 00:00:00.000001" in shell.run(f"SELECT at FROM {source};"), "INT96")

@@ -64,6 +64,21 @@ done:
     return st;
 }
 
+/* An exact match is preferred to one that ignores case. */
+static uint32_t find_column(const ParquetSet *file, Str name)
+{
+    uint32_t found = file->columns_count;
+
+    for (uint32_t i = 0; i < file->columns_count; i++) {
+        Str label = ident_truncate(file->columns[i].name);
+        if (str_equal(label, name))
+            return i;
+        if (found == file->columns_count && str_equal_nocase(label, name))
+            found = i;
+    }
+    return found;
+}
+
 /* The file's column for each of the table's, into at[]. */
 static Status match_columns(Ctx *ctx, const ParquetSet *file, Str path, const Str *names,
                             uint32_t count, uint32_t *at)
@@ -71,15 +86,13 @@ static Status match_columns(Ctx *ctx, const ParquetSet *file, Str path, const St
     uint32_t found = 0, moved = 0;
 
     for (uint32_t i = 0; i < count; i++) {
-        at[i] = 0;
-        while (at[i] < file->columns_count && !str_equal(file->columns[at[i]].name, names[i]))
-            at[i]++;
+        at[i] = find_column(file, names[i]);
         found += at[i] < file->columns_count;
         moved += at[i] < file->columns_count && at[i] != i;
     }
     if (found == count)
         return OK;
-    if (file->columns_count == count && moved == 0) {
+    if (file->stored_count == count && moved == 0) {
         for (uint32_t i = 0; i < count; i++)
             at[i] = i;
         return OK;
@@ -102,24 +115,62 @@ static void append_list(StrBuf *out, const Str *names, uint32_t count)
     }
 }
 
-Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const Table *table,
-                           const uint32_t *column_at, uint32_t count, StrBuf *out)
+/* Without a modifier: the assignment applies it, and raises errors that a cast would not. */
+static void append_type(StrBuf *out, const Catalog *catalog, Oid type)
+{
+    Oid element = type_info(type)->category == 'A' ? type_info(type)->element : OID_INVALID;
+    const Object *object = catalog_by_oid(catalog, element ? element : type);
+
+    if (!object) {
+        strbuf_printf(out, "pg_catalog.\"%s\"", type_info(type)->name);
+        return;
+    }
+    ident_append(out, catalog_by_oid(catalog, object->schema)->name);
+    strbuf_append_char(out, '.');
+    ident_append(out, object->name);
+    strbuf_append_c(out, element ? "[]" : "");
+}
+
+/* Strings go through the target's input function, as in the text formats. */
+static void append_value(StrBuf *out, const Catalog *catalog, const ParquetColumn *column,
+                         Oid target)
+{
+    Oid source = column->type.oid;
+    bool is_string = source == OID_TEXT || source == OID_VARCHAR || source == OID_TEXT_ARRAY;
+
+    if (column->untyped) {
+        strbuf_append_c(out, "NULL");
+        return;
+    }
+    ident_append(out, ident_truncate(column->name));
+    if (is_string && cast_find(source, target, CAST_ASSIGNMENT) == CAST_NONE) {
+        strbuf_append_c(out, "::");
+        append_type(out, catalog, target);
+    }
+}
+
+Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const CopyTarget *target, StrBuf *out)
 {
     Status st = OK;
+    const Column *columns = target->table->columns;
+    uint32_t count = target->count;
+    ParquetSetOptions options = {.patterns = &path, .patterns_count = 1, .hive_partitioning = true};
     Str *names = scope_new_array(scope, Str, count + 1);
     uint32_t *at = scope_new_array(scope, uint32_t, count + 1);
     ParquetSet *file;
 
     for (uint32_t i = 0; i < count; i++)
-        names[i] = table->columns[column_at[i]].name;
-    TRY(parquet_set_describe(ctx, scope, files_os(), &path, 1, &file));
+        names[i] = columns[target->column_at[i]].name;
+    TRY(parquet_set_describe(ctx, scope, &options, &file));
     TRY(match_columns(ctx, file, path, names, count, at));
     strbuf_append_c(out, " (");
     append_list(out, names, count);
     strbuf_append_c(out, ") SELECT ");
-    for (uint32_t i = 0; i < count; i++)
-        names[i] = file->columns[at[i]].name;
-    append_list(out, names, count);
+    for (uint32_t i = 0; i < count; i++) {
+        strbuf_append_c(out, i ? ", " : "");
+        append_value(out, target->catalog, &file->columns[at[i]],
+                     columns[target->column_at[i]].type.oid);
+    }
     strbuf_append_c(out, " FROM read_parquet(");
     sql_quote_literal(out, path);
     strbuf_append_char(out, ')');

@@ -659,7 +659,8 @@ static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
     TRY(find_columns(session, scope, table, &ast->columns, &column_at, &count));
     strbuf_append_c(&text, "INSERT INTO ");
     append_table(session, &text, table);
-    TRY(copy_parquet_source(&session->ctx, scope, ast->filename, table, column_at, count, &text));
+    CopyTarget target = {session->catalog, table, column_at, count};
+    TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
     TRY(run_locked(session, run, &plan, &sink));
     snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)run->rows);

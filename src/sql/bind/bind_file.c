@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // read_parquet(path, …) in FROM: files as a table. The paths and patterns are constants, because
-// the first file's schema says which columns there are; it is read while binding, the others when
-// the query runs. One thread.
+// the files' schemas determine the columns. One thread.
 #include "catalog/acl.h"
+#include "sql/bind/expr/expr_int.h"
 #include "sql/bind/query_int.h"
+#include "sql/ident.h"
 #include "storage/parquet/set.h"
 #include "types/array.h"
 
@@ -59,6 +60,31 @@ done:
     return st;
 }
 
+static Status set_option(Binder *b, Level *level, const AstNamedArg *arg,
+                         ParquetSetOptions *options)
+{
+    Status st = OK;
+    bool *option;
+    Expr *value;
+
+    if (str_is(arg->name, "union_by_name"))
+        option = &options->union_by_name;
+    else if (str_is(arg->name, "hive_partitioning"))
+        option = &options->hive_partitioning;
+    else
+        FAIL(b->ctx, E_UNDEFINED_FUNCTION, FUNCTION_NAME " has no parameter \"%s\"",
+             bind_c(b, arg->name));
+    TRY(bind_expr_in(b, level, CLAUSE_FROM_FUNCTION, arg->arg, &value));
+    TRY(bind_coerce_bool(b, value, bind_c(b, arg->name), &value));
+    value = sql_fold(b->scope, b->env, value);
+    if (value->kind != EXPR_CONST || value->constant.is_null)
+        FAIL(b->ctx, E_INVALID_PARAMETER_VALUE, "%s must be the constant true or false",
+             bind_c(b, arg->name));
+    *option = value->constant.boolean;
+done:
+    return st;
+}
+
 static Plan *plan_files(Binder *b, Level *level, const ParquetSet *files, RangeItem *item, Str name)
 {
     uint32_t count = files->columns_count;
@@ -70,11 +96,12 @@ static Plan *plan_files(Binder *b, Level *level, const ParquetSet *files, RangeI
         /* What we have no type for may be named, and fails when it is read. */
         SqlType type = column->type.oid ? column->type : sql_type(OID_TEXT);
         ColumnId id = bind_new_column(b, level);
+        Str label = ident_truncate(column->name);
         column_at[i] = i;
-        plan->columns[i] = (PlanColumn){id, type, bind_c(b, column->name)};
-        item->columns[i].name = column->name;
+        plan->columns[i] = (PlanColumn){id, type, bind_c(b, label)};
+        item->columns[i].name = label;
         item->columns[i].expr =
-            expr_column(b->scope, id, type, bind_qualified_name(b, name, column->name));
+            expr_column(b->scope, id, type, bind_qualified_name(b, name, label));
         item->columns[i].expr->column.declared = true;
     }
     plan->virtual_table.files = files;
@@ -90,17 +117,24 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
     const AstList *args = &((const AstFuncCall *)call)->args;
     Str name = ast->alias ? ast->alias->name : STR(FUNCTION_NAME);
     Patterns patterns = {0};
+    ParquetSetOptions options = {.hive_partitioning = true};
     ParquetSet *files;
 
     if (!acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES))
         FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function " FUNCTION_NAME);
     if (ast->ordinality)
         return bind_unsupported(b, ast->node.location, "WITH ORDINALITY of " FUNCTION_NAME " is");
-    for (uint32_t i = 0; i < args->count; i++)
-        TRY(add_patterns(b, level, args->items[i], &patterns));
+    for (uint32_t i = 0; i < args->count; i++) {
+        if (args->items[i]->kind == AST_NAMED_ARG)
+            TRY(set_option(b, level, (const AstNamedArg *)args->items[i], &options));
+        else
+            TRY(add_patterns(b, level, args->items[i], &patterns));
+    }
     if (patterns.count == 0)
         FAIL(b->ctx, E_UNDEFINED_FUNCTION, FUNCTION_NAME " needs the name of a file");
-    TRY(parquet_set_describe(b->ctx, b->scope, files_os(), patterns.data, patterns.count, &files));
+    options.patterns = patterns.data;
+    options.patterns_count = patterns.count;
+    TRY(parquet_set_describe(b->ctx, b->scope, &options, &files));
     RangeItem *item = bind_add_item(b, level, name, files->columns_count);
     item->table_name = STR(FUNCTION_NAME);
     *out = plan_files(b, level, files, item, name);

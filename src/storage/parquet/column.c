@@ -7,6 +7,7 @@
 #include "storage/parquet/column.h"
 
 #include "storage/parquet/convert.h"
+#include "storage/parquet/nested.h"
 
 #define CONVERT_VALUES 512
 #define SKIP_ROWS      2048
@@ -189,7 +190,7 @@ Status column_append(Ctx *ctx, PageReader *pages, ColumnOutput *out, uint32_t ro
     uint32_t skipped;
 
     ASSERT(rows <= out->rows - out->done);
-    if (pages->leaf->is_list)
+    if (pages->leaf->is_list || pages->nested)
         return column_append_lists(ctx, pages, out, rows);
     while (rows) {
         if (pages->values_left == 0)
@@ -230,7 +231,7 @@ Status column_skip(Ctx *ctx, Scope *scratch, PageReader *pages, uint32_t rows)
     Status st = OK;
     uint32_t skipped;
 
-    if (pages->leaf->is_list)
+    if (pages->leaf->is_list || pages->nested)
         return column_skip_lists(ctx, scratch, pages, rows);
     while (rows) {
         if (pages->values_left == 0) {
@@ -258,6 +259,16 @@ void output_end(const PageReader *pages, ColumnOutput *out, Vector *vector)
         vector->values = out->values;
         vector->validity = out->has_nulls ? out->validity : NULL;
     }
+}
+
+static Status open_column(Ctx *ctx, Scope *scope, const ParquetFile *file, uint32_t group,
+                          uint32_t column, PageReader *out)
+{
+    Status st = pages_open(ctx, scope, file, group, column, out);
+
+    return st == OK && out->leaf->nested
+               ? nested_open(ctx, scope, file, group, column, &out->nested)
+               : st;
 }
 
 /* ---- ranges ---- */
@@ -337,7 +348,7 @@ Status parquet_read(Ctx *ctx, Scope *scope, const ParquetFile *file, const Parqu
            (range->first_row <= group_rows && range->rows_count <= group_rows - range->first_row));
     /* What strings point into stays; pages of numbers go when they have been read. */
     bool keep = leaf_has_views(leaf) && !leaf->is_list;
-    TRY(pages_open(ctx, keep ? scope : scratch, file, range->group, range->column, &reader));
+    TRY(open_column(ctx, keep ? scope : scratch, file, range->group, range->column, &reader));
     reader.keep_pages = keep;
     reader.keep = scope;
     if (range->dictionary) {
@@ -390,7 +401,7 @@ Status parquet_cursor_open(Ctx *ctx, Scope *scope, const ParquetFile *file, uint
     cursor->batch = scope_open(scope, "parquet batch");
     cursor->type = file->info.columns[column].type;
     *out = cursor;
-    return pages_open(ctx, scope, file, group, column, &cursor->reader);
+    return open_column(ctx, scope, file, group, column, &cursor->reader);
 }
 
 Status parquet_cursor_read(Ctx *ctx, ParquetCursor *cursor, uint32_t rows, Vector *out)

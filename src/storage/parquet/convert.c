@@ -216,6 +216,21 @@ static bool read_intervals(const uint8_t *from, uint32_t count, Interval *out)
     return true;
 }
 
+static bool read_durations(const Leaf *leaf, const int64_t *from, uint32_t count, Interval *out)
+{
+    static const int64_t us_per_unit[] = {
+        [UNIT_SECONDS] = 1000000, [UNIT_MILLIS] = 1000, [UNIT_MICROS] = 1};
+
+    for (uint32_t i = 0; i < count; i++) {
+        out[i] = (Interval){0};
+        if (leaf->unit == UNIT_NANOS)
+            out[i].us = from[i] / 1000;
+        else if (__builtin_mul_overflow(from[i], us_per_unit[leaf->unit], &out[i].us))
+            return false;
+    }
+    return true;
+}
+
 static bool read_simple(const Leaf *leaf, const void *from, uint32_t count, void *out)
 {
     switch (leaf->form) {
@@ -235,6 +250,7 @@ static bool read_simple(const Leaf *leaf, const void *from, uint32_t count, void
         return true;
     case FORM_DECIMAL: return read_decimals(leaf, from, count, out);
     case FORM_INTERVAL: return read_intervals(from, count, out);
+    case FORM_DURATION: return read_durations(leaf, from, count, out);
     default: ASSERT(!"a form that needs memory"); return false;
     }
 }
@@ -299,6 +315,7 @@ bool value_from_bound(const Leaf *leaf, Str bytes, Datum *out)
     case FORM_TEXT:
     case FORM_ARRAY:
     case FORM_INTERVAL:
+    case FORM_DURATION:
     case FORM_INT96: return false;
     case FORM_FIXED:
         out->string = strview_make(bytes.ptr, bytes.len);

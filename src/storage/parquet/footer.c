@@ -4,25 +4,8 @@
 // understood, then these. Nothing is copied but what changes its form. Called when a file is
 // opened.
 #include "storage/parquet/convert.h"
+#include "storage/parquet/nested.h"
 #include "storage/parquet/thrift.h"
-
-static const int8_t compressions[] = {
-    COMPRESSION_NONE, COMPRESSION_SNAPPY, COMPRESSION_GZIP, -1, -1, -1,
-    COMPRESSION_ZSTD, COMPRESSION_LZ4};
-
-int codec_to_compression(int64_t codec)
-{
-    return codec < 0 || codec >= (int64_t)ARRAY_COUNT(compressions) ? -1 : compressions[codec];
-}
-
-int codec_from_compression(Compression compression)
-{
-    int codec = 0;
-
-    while (compressions[codec] != (int8_t)compression)
-        codec++;
-    return codec;
-}
 
 /* The metadata as it is being read. */
 typedef struct Footer {
@@ -33,10 +16,11 @@ typedef struct Footer {
     ThriftField groups_field;
     SchemaNode *nodes;
     uint32_t nodes_count;
-    uint32_t leaves_count;
+
     int32_t *columns;    /* by leaf: the column it is, or -1 */
     bool orders_unknown; /* a column's order is none that we know: trust no bounds */
     bool has_orders;
+    bool has_nested;
 } Footer;
 
 /* ConvertedType, which older files have alone. */
@@ -234,6 +218,8 @@ static Status read_file_fields(Ctx *ctx, Footer *footer)
             thrift_skip(in, &field);
         } else if (field.id == 5) {
             TRY(read_pairs(ctx, footer, &field));
+        } else if (field.id == 6) {
+            footer->file->creator = thrift_bytes(in, &field);
         } else if (field.id == 7) {
             read_orders(footer, &field);
         } else {
@@ -319,7 +305,7 @@ static void read_chunk_data(ThriftReader *in, Chunk *chunk, Bounds *bounds)
 
     while (thrift_next(in, &field)) {
         switch (field.id) {
-        case 4: chunk->compression = (int8_t)codec_to_compression(thrift_int(in, &field)); break;
+        case 4: chunk->codec = (int8_t)thrift_int(in, &field); break;
         case 5: chunk->values_count = (uint64_t)thrift_int(in, &field); break;
         case 7: chunk->bytes = (uint64_t)thrift_int(in, &field); break;
         case 9: chunk->offset = (uint64_t)thrift_int(in, &field); break;
@@ -337,7 +323,7 @@ static void read_chunk(ThriftReader *in, Chunk *chunk, Bounds *bounds)
 {
     ThriftField field = {0};
 
-    *chunk = (Chunk){.compression = -1, .stats = {.nulls_count = -1, .distinct_count = -1}};
+    *chunk = (Chunk){.codec = -1, .stats = {.nulls_count = -1, .distinct_count = -1}};
     *bounds = unknown_bounds;
     while (thrift_next(in, &field)) {
         switch (field.id) {
@@ -361,6 +347,16 @@ static void read_chunk(ThriftReader *in, Chunk *chunk, Bounds *bounds)
     }
 }
 
+/* Early parquet-mr left the dictionary page's header out of a chunk's size, at a time when
+   it did not yet record its version. */
+static void repair_chunk_size(const ParquetFile *file, Chunk *chunk)
+{
+    const uint64_t header_bytes_max = 100;
+
+    if (str_is(file->creator, "parquet-mr"))
+        chunk->bytes = MIN(chunk->bytes + header_bytes_max, file->bytes - chunk->offset);
+}
+
 /* The columns of row group `group`. */
 static Status read_chunks(Ctx *ctx, Footer *footer, const ThriftField *field, uint32_t group)
 {
@@ -368,7 +364,7 @@ static Status read_chunks(Ctx *ctx, Footer *footer, const ThriftField *field, ui
     ThriftField element;
     uint32_t count = thrift_list(&footer->in, field, &element);
 
-    if (count != footer->leaves_count)
+    if (count != file->leaves_count)
         return parquet_corrupted(ctx, file->file, file->bytes,
                                  "a row group has another number of columns than the schema");
     for (uint32_t i = 0; i < count && !footer->in.bad; i++) {
@@ -381,6 +377,14 @@ static Status read_chunks(Ctx *ctx, Footer *footer, const ThriftField *field, ui
         if (chunk.offset > file->bytes || chunk.bytes > file->bytes - chunk.offset)
             return parquet_corrupted(ctx, file->file, chunk.offset,
                                      "a column lies beyond the file's end");
+        repair_chunk_size(file, &chunk);
+        if (file->leaves[column].nested) {
+            Chunk *whole = file_chunk(file, group, (uint32_t)column);
+            whole->bytes += chunk.bytes;
+            whole->stats = chunk.stats;
+            file->nested_chunks[(size_t)group * file->leaves_count + i] = chunk;
+            continue;
+        }
         apply_bounds(footer, &file->leaves[column], &bounds, &chunk);
         *file_chunk(file, group, (uint32_t)column) = chunk;
     }
@@ -425,7 +429,7 @@ static Status read_groups(Ctx *ctx, Footer *footer)
     uint32_t count = thrift_list(&footer->in, &footer->groups_field, &element);
     size_t each = file->info.columns_count * sizeof(Chunk);
     /* Each chunk takes a byte at least, so this is bounded by the footer's size. */
-    if (each && (uint64_t)count * footer->leaves_count > (uint64_t)(footer->in.end - footer->in.at))
+    if (each && (uint64_t)count * file->leaves_count > (uint64_t)(footer->in.end - footer->in.at))
         return parquet_corrupted(ctx, file->file, file->bytes, "the row groups end too early");
     TRY(scope_alloc_data(ctx, footer->scope, count * sizeof(ParquetGroup), &groups));
     TRY(scope_alloc_data(ctx, footer->scope, count * each, &chunks));
@@ -433,6 +437,11 @@ static Status read_groups(Ctx *ctx, Footer *footer)
     file->info.groups = groups;
     file->info.groups_count = count;
     file->chunks = chunks;
+    if (footer->has_nested) {
+        TRY(scope_alloc_data(ctx, footer->scope, sizeof(Chunk) * count * file->leaves_count,
+                             &chunks));
+        file->nested_chunks = chunks;
+    }
     for (uint32_t i = 0; i < count && !footer->in.bad; i++)
         TRY(read_group(ctx, footer, i, &((ParquetGroup *)groups)[i]));
 done:
@@ -445,12 +454,15 @@ static Status map_leaves(Ctx *ctx, Footer *footer)
     const ParquetFile *file = footer->file;
     void *columns;
 
-    TRY(scope_alloc_data(ctx, footer->scope, footer->leaves_count * sizeof(int32_t), &columns));
-    memset(columns, 0xff, footer->leaves_count * sizeof(int32_t));
+    TRY(scope_alloc_data(ctx, footer->scope, file->leaves_count * sizeof(int32_t), &columns));
+    memset(columns, 0xff, file->leaves_count * sizeof(int32_t));
     footer->columns = columns;
     for (uint32_t i = 0; i < file->info.columns_count; i++) {
-        if (file->leaves[i].chunk < footer->leaves_count && file->leaves[i].reason == NULL)
-            footer->columns[file->leaves[i].chunk] = (int32_t)i;
+        const Leaf *leaf = &file->leaves[i];
+        uint32_t count = leaf->nested ? leaf->nested->leaves.count : leaf->reason == NULL;
+        footer->has_nested |= leaf->nested != NULL;
+        for (uint32_t k = 0; k < count; k++)
+            footer->columns[leaf->chunk + k] = (int32_t)i;
     }
 done:
     return st;
@@ -465,9 +477,9 @@ Status footer_read(Ctx *ctx, Scope *scope, ParquetFile *file, Str metadata)
     TRY(read_file_fields(ctx, &footer));
     if (footer.in.bad || footer.groups == NULL)
         return parquet_corrupted(ctx, file->file, file->bytes, "the metadata makes no sense");
-    TRY(schema_read_columns(ctx, scope, file, footer.nodes, footer.nodes_count,
-                            &footer.leaves_count));
+    TRY(schema_read_columns(ctx, scope, file, footer.nodes, footer.nodes_count));
     schema_apply_types(file);
+    arrow_schema_apply(scope, file);
     TRY(map_leaves(ctx, &footer));
     TRY(read_groups(ctx, &footer));
     if (footer.in.bad)

@@ -43,10 +43,20 @@ static Status damaged(Ctx *ctx, const PageReader *reader, const char *what)
 Status pages_open(Ctx *ctx, Scope *scope, const ParquetFile *file, uint32_t group, uint32_t column,
                   PageReader *out)
 {
+    ParquetRange range = {.group = group, .column = column};
+
+    return pages_open_leaf(ctx, scope, file, &range, &file->leaves[column], out);
+}
+
+Status pages_open_leaf(Ctx *ctx, Scope *scope, const ParquetFile *file, const ParquetRange *range,
+                       const Leaf *leaf, PageReader *out)
+{
     Status st = OK;
-    const Leaf *leaf = &file->leaves[column];
-    const Chunk *chunk = file_chunk(file, group, column);
-    Str name = file->info.columns[column].name;
+    const Chunk *chunk =
+        leaf == &file->leaves[range->column]
+            ? file_chunk(file, range->group, range->column)
+            : &file->nested_chunks[(size_t)range->group * file->leaves_count + leaf->chunk];
+    Str name = file->info.columns[range->column].name;
 
     *out = (PageReader){.file = file,
                         .chunk = chunk,
@@ -58,7 +68,8 @@ Status pages_open(Ctx *ctx, Scope *scope, const ParquetFile *file, uint32_t grou
                         .ahead = WINDOW_BYTES};
     out->values.scope = scope;
     out->values.check_text = !file->trusted && leaf->physical == PHYSICAL_BYTES &&
-                             leaf->type.oid != OID_BYTEA && leaf->form == FORM_SAME;
+                             leaf->type.oid != OID_BYTEA &&
+                             (leaf->form == FORM_SAME || leaf->form == FORM_TEXT);
     if (leaf->reason) {
         st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "column \"%.*s\" of \"%s\" is %s",
                          (int)MIN(name.len, 64U), name.ptr, file->file->path, leaf->reason);
@@ -69,10 +80,10 @@ Status pages_open(Ctx *ctx, Scope *scope, const ParquetFile *file, uint32_t grou
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
              "column \"%.*s\" of \"%s\" is encrypted, or lies in another file",
              (int)MIN(name.len, 64U), name.ptr, file->file->path);
-    if (chunk->compression < 0)
+    if (!codec_is_supported(chunk->codec))
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
-             "column \"%.*s\" of \"%s\" is compressed with a method that is not supported",
-             (int)MIN(name.len, 64U), name.ptr, file->file->path);
+             "column \"%.*s\" of \"%s\" is compressed with %s, which is not supported",
+             (int)MIN(name.len, 64U), name.ptr, file->file->path, codec_name(chunk->codec));
 done:
     return st;
 }
@@ -252,25 +263,24 @@ static Status load_page(Ctx *ctx, PageReader *reader, const PageHeader *page, ui
     Status st = OK;
     const char *bytes;
     char *to;
-    Compression compression = (Compression)reader->chunk->compression;
+    int codec = page->is_compressed ? (uint8_t)reader->chunk->codec : CODEC_UNCOMPRESSED;
 
     TRY(file_window(ctx, reader, reader->page_at + page->header_bytes, page->bytes, &bytes));
     if (page->has_crc && crc32_of(0, bytes, page->bytes) != page->crc)
         return damaged(ctx, reader, "a page's checksum differs");
-    if (!page->is_compressed)
-        compression = COMPRESSION_NONE;
+
     if (plain > page->bytes || plain > page->plain_bytes)
         return damaged(ctx, reader, "a page's levels are longer than the page");
     /* Numbers are copied out of the page at once, so the window will do. */
-    if (compression == COMPRESSION_NONE && !leaf_has_views(reader->leaf)) {
+    if (codec == CODEC_UNCOMPRESSED && !leaf_has_views(reader->leaf)) {
         *out = str_make(bytes, page->bytes);
         goto done;
     }
     TRY(take_buffer(ctx, reader, page->plain_bytes, &to));
     memcpy(to, bytes, plain);
     if (page->bytes > plain || page->plain_bytes > plain) {
-        st = decompress_block(ctx, compression, str_make(bytes + plain, page->bytes - plain),
-                              to + plain, page->plain_bytes - plain);
+        st = codec_decompress(ctx, codec, str_make(bytes + plain, page->bytes - plain), to + plain,
+                              page->plain_bytes - plain);
         if (st != OK)
             return page_error(ctx, reader, st);
     }
@@ -309,13 +319,14 @@ static Status begin_page(Ctx *ctx, PageReader *reader, const PageHeader *page)
     TRY(load_page(ctx, reader, page, (uint32_t)levels, &bytes));
     if (page->type == PAGE_DATA_V2) {
         const uint8_t *at = (const uint8_t *)bytes.ptr;
-        rle_read_init(&reader->repetitions, at, at + page->repetition_bytes, leaf->is_list);
+        rle_read_init(&reader->repetitions, at, at + page->repetition_bytes,
+                      bits_width(leaf->repeat_level));
         rle_read_init(&reader->definitions, at + page->repetition_bytes, at + levels, width);
         bytes = str_make(bytes.ptr + levels, bytes.len - levels);
     } else {
         if (page->levels_encoding != ENCODING_RLE && width)
             FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "levels packed in the old way are not supported");
-        holds = cut_levels(&bytes, leaf->is_list, &reader->repetitions) &&
+        holds = cut_levels(&bytes, bits_width(leaf->repeat_level), &reader->repetitions) &&
                 cut_levels(&bytes, width, &reader->definitions);
     }
     if (holds)
@@ -390,7 +401,7 @@ Status pages_dictionary(Ctx *ctx, PageReader *reader)
     PageReader before = *reader;
     PageHeader page;
 
-    if (reader->has_dictionary || reader->chunk->bytes == 0 ||
+    if (reader->has_dictionary || reader->chunk->bytes == 0 || reader->leaf->nested ||
         reader->leaf->physical == PHYSICAL_BOOLEAN)
         return OK;
     /* The current page may lie in the window. */

@@ -42,13 +42,17 @@ typedef struct PageReader {
     uint32_t values_left; /* rows, or values of lists; NULLs too */
     RleReader definitions;
     RleReader repetitions;
-    struct ListReader *list; /* list.c */
+    struct ListReader *list;     /* list.c */
+    struct NestedReader *nested; /* nested.c: it has the pages, and this reader has none */
     ValueReader values;
 } PageReader;
 
 /* E_FEATURE_NOT_SUPPORTED for columns that we have no type for. */
 Status pages_open(Ctx *ctx, Scope *scope, const ParquetFile *file, uint32_t group, uint32_t column,
                   PageReader *out);
+/* The same for one leaf of a nested column. */
+Status pages_open_leaf(Ctx *ctx, Scope *scope, const ParquetFile *file, const ParquetRange *range,
+                       const Leaf *leaf, PageReader *out);
 /* The next data page, which has values; *skipped is how many of `skip` values were left out as
    whole pages before it, without decompressing them. */
 Status pages_next(Ctx *ctx, PageReader *reader, uint32_t skip, uint32_t *skipped);

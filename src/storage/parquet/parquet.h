@@ -19,10 +19,11 @@
 
 typedef struct ParquetColumn {
     Str name;
-    SqlType type;     /* reading: OID_INVALID if we have no type for it (a struct, a map) */
+    SqlType type;     /* reading: OID_INVALID if we have no type for it  */
     int32_t field_id; /* stable through renames; PARQUET_NO_FIELD_ID: none */
     bool not_null;    /* writing: a NULL is then an error */
     bool bloom;       /* a split-block Bloom filter a row group */
+    bool untyped;     /* reading: Parquet's null type, which fits any SQL type */
 } ParquetColumn;
 
 /* Key and value of the file's own metadata. */

@@ -6,6 +6,7 @@
 #ifndef DBASPOT_STORAGE_PARQUET_PARQUET_INT_H
 #define DBASPOT_STORAGE_PARQUET_PARQUET_INT_H
 
+#include "storage/parquet/codec.h"
 #include "storage/parquet/parquet.h"
 
 #define PARQUET_MAGIC       "PAR1"
@@ -15,6 +16,9 @@
 #define PARQUET_CREATOR     "dbaspot"
 /* Pair of the file's metadata with the oid and typmod of each column. */
 #define PARQUET_TYPES_KEY   "dbaspot.types"
+/* The length and name of each column in PARQUET_TYPES_KEY. Other tools copy both pairs even when
+ * they drop or reorder columns. */
+#define PARQUET_NAMES_KEY   "dbaspot.names"
 
 /* The format's numbers. */
 typedef enum Physical {
@@ -43,10 +47,6 @@ typedef enum Encoding {
 
 enum PageType { PAGE_DATA = 0, PAGE_INDEX = 1, PAGE_DICTIONARY = 2, PAGE_DATA_V2 = 3 };
 
-/* Codecs by their number in the file; -1: none that we have. */
-int codec_to_compression(int64_t codec);
-int codec_from_compression(Compression compression);
-
 /* Ids of the union LogicalType; INTERVAL has only its ConvertedType. */
 typedef enum Logical {
     LOGICAL_NONE = 0,
@@ -68,7 +68,7 @@ typedef enum Logical {
     LOGICAL_OTHER = 16
 } Logical;
 
-enum TimeUnit { UNIT_MILLIS = 1, UNIT_MICROS = 2, UNIT_NANOS = 3 };
+enum TimeUnit { UNIT_SECONDS = 0, UNIT_MILLIS = 1, UNIT_MICROS = 2, UNIT_NANOS = 3 };
 
 /* The longest fixed values that are numbers: wider decimals have no use. */
 #define VALUE_BYTES_MAX 32
@@ -87,6 +87,7 @@ typedef enum ValueForm {
     FORM_FLOAT16,
     FORM_DECIMAL,  /* big-endian bytes -> int64 or int128 */
     FORM_INTERVAL, /* months, days, milliseconds */
+    FORM_DURATION, /* int64 in `unit` -> interval */
     FORM_FIXED,    /* fixed bytes -> bytea */
     FORM_ARRAY,    /* the bytes of an array (types/array.h) */
     FORM_TEXT      /* the SQL text of the value */
@@ -108,10 +109,12 @@ typedef struct Leaf {
        on, and has an element above it. */
     uint8_t value_level;
     uint8_t list_level;
+    uint8_t repeat_level; /* reading: the highest repetition level */
     bool is_list;
-    SqlType type;       /* of a value: an array's element type */
-    uint32_t chunk;     /* its column chunk among a row group's */
-    const char *reason; /* why its column has no type */
+    SqlType type;                      /* of a value: an array's element type */
+    uint32_t chunk;                    /* its column chunk among a row group's */
+    const char *reason;                /* why its column has no type */
+    const struct NestedColumn *nested; /* nested.h: the column consists of other leaves */
 } Leaf;
 
 /* Strings, and fixed bytes that we take as strings, are decoded as views. */
@@ -141,7 +144,7 @@ typedef struct Chunk {
     uint64_t offset; /* of the first page */
     uint64_t bytes;
     uint64_t values_count;
-    int8_t compression; /* -1: none that we have */
+    int8_t codec;
     bool elsewhere;     /* in another file, or encrypted */
     bool may_have_nans; /* which bounds do not count */
     bool bounds_hold;   /* the page index's are in our order */
@@ -160,9 +163,12 @@ struct ParquetFile {
     File *file;
     uint64_t bytes;
     bool trusted; /* texts are UTF-8 for sure */
+    Str creator;
     ParquetInfo info;
-    Leaf *leaves;  /* by column */
-    Chunk *chunks; /* by group, then column */
+    Leaf *leaves;          /* by column */
+    Chunk *chunks;         /* by group, then column */
+    uint32_t leaves_count; /* of the schema */
+    Chunk *nested_chunks;  /* by group, then Leaf.chunk; NULL without nested columns */
 };
 
 static inline Chunk *file_chunk(const ParquetFile *file, uint32_t group, uint32_t column)
@@ -178,11 +184,14 @@ Status parquet_corrupted(Ctx *ctx, const File *file, uint64_t offset, const char
 bool leaf_from_schema(Leaf *leaf);
 /* How a type is written: an array as a list of its elements' type, unless `lossless`. */
 void leaf_from_type(SqlType type, bool lossless, Leaf *out);
-/* Columns out of the schema's nodes; `leaves_count` is how many chunks a row group has. */
+/* Columns out of the schema's nodes. */
 Status schema_read_columns(Ctx *ctx, Scope *scope, ParquetFile *file, const SchemaNode *nodes,
-                           uint32_t nodes_count, uint32_t *leaves_count);
+                           uint32_t nodes_count);
 /* The exact types of a file that we wrote, from PARQUET_TYPES_KEY. */
 void schema_apply_types(ParquetFile *file);
+
+/* arrow_schema.c: types that only the embedded Arrow schema records. */
+void arrow_schema_apply(Scope *scope, ParquetFile *file);
 
 /* footer.c */
 Status footer_read(Ctx *ctx, Scope *scope, ParquetFile *file, Str metadata);

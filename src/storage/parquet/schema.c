@@ -3,6 +3,7 @@
 // Types of columns: what the file's physical and logical types mean in SQL, how an SQL type is
 // written, and which nodes of the schema make a column of ours: single values, and lists of them.
 // Called when a file is opened or begun.
+#include "storage/parquet/nested.h"
 #include "storage/parquet/parquet_int.h"
 
 static const uint32_t widths[] = {
@@ -77,8 +78,8 @@ static bool read_bytes(Leaf *leaf)
 {
     switch (leaf->logical) {
     case LOGICAL_STRING:
-    case LOGICAL_ENUM:
-    case LOGICAL_JSON: return accept(leaf, OID_TEXT, FORM_SAME);
+    case LOGICAL_ENUM: return accept(leaf, OID_TEXT, FORM_SAME);
+    case LOGICAL_JSON: return accept(leaf, OID_JSON, FORM_TEXT);
     case LOGICAL_DECIMAL: return read_decimal(leaf, FORM_DECIMAL);
     default: return accept(leaf, OID_BYTEA, FORM_SAME);
     }
@@ -263,7 +264,8 @@ static const SchemaNode *list_element(const Walk *walk, const SchemaNode *list, 
     const SchemaNode *end = walk->nodes + walk->count;
     const SchemaNode *repeated = list + 1;
 
-    if (list->children != 1 || repeated >= end || repeated->repetition != REPETITION_REPEATED)
+    if (list->repetition == REPETITION_REPEATED || list->children != 1 || repeated >= end ||
+        repeated->repetition != REPETITION_REPEATED)
         return NULL;
     levels->list_level = list->repetition == REPETITION_OPTIONAL;
     levels->value_level = levels->list_level + 1;
@@ -278,7 +280,7 @@ static const SchemaNode *list_element(const Walk *walk, const SchemaNode *list, 
     return element;
 }
 
-static Leaf read_column(const Walk *walk, const SchemaNode *node)
+static Leaf read_column(Scope *scope, uint32_t chunk, const Walk *walk, const SchemaNode *node)
 {
     Leaf levels = {0};
     Leaf leaf = node->leaf;
@@ -287,9 +289,8 @@ static Leaf read_column(const Walk *walk, const SchemaNode *node)
         const SchemaNode *element =
             leaf.logical == LOGICAL_LIST ? list_element(walk, node, &levels) : NULL;
         if (element == NULL) {
-            refuse(&leaf, leaf.logical == LOGICAL_MAP    ? "a map"
-                          : leaf.logical == LOGICAL_LIST ? "a list of lists or structures"
-                                                         : "a structure");
+            leaf.nested = nested_describe(scope, node, chunk, &leaf.reason);
+            accept(&leaf, leaf.nested ? OID_JSONB : OID_INVALID, FORM_TEXT);
             return leaf;
         }
         leaf = element->leaf;
@@ -299,6 +300,7 @@ static Leaf read_column(const Walk *walk, const SchemaNode *node)
         levels.list_level = 0;
     }
     leaf.is_list = levels.is_list;
+    leaf.repeat_level = levels.is_list;
     leaf.value_level = levels.value_level;
     leaf.list_level = levels.list_level;
     if (leaf_from_schema(&leaf) && leaf.is_list && type_info(leaf.type.oid)->array == 0)
@@ -307,7 +309,7 @@ static Leaf read_column(const Walk *walk, const SchemaNode *node)
 }
 
 Status schema_read_columns(Ctx *ctx, Scope *scope, ParquetFile *file, const SchemaNode *nodes,
-                           uint32_t nodes_count, uint32_t *leaves_count)
+                           uint32_t nodes_count)
 {
     Status st = OK;
     Walk walk = {.nodes = nodes, .count = nodes_count, .at = 1};
@@ -327,7 +329,9 @@ Status schema_read_columns(Ctx *ctx, Scope *scope, ParquetFile *file, const Sche
         uint32_t chunk = walk.leaves;
         if (!skip_node(&walk))
             return parquet_corrupted(ctx, file->file, file->bytes, "the schema ends too early");
-        Leaf leaf = read_column(&walk, node);
+        if (!file->trusted && !str_utf8_valid(node->name, NULL))
+            return parquet_corrupted(ctx, file->file, file->bytes, "a column name is not UTF-8");
+        Leaf leaf = read_column(scope, chunk, &walk, node);
         leaf.chunk = chunk;
         file->leaves[i] = leaf;
         SqlType type = leaf.type;
@@ -337,9 +341,10 @@ Status schema_read_columns(Ctx *ctx, Scope *scope, ParquetFile *file, const Sche
             (ParquetColumn){.name = node->name,
                             .type = type,
                             .field_id = node->field_id,
+                            .untyped = node->leaf.logical == LOGICAL_NULL && !leaf.is_list,
                             .not_null = node->repetition != REPETITION_OPTIONAL};
     }
-    *leaves_count = walk.leaves;
+    file->leaves_count = walk.leaves;
 done:
     return st;
 }
@@ -404,24 +409,52 @@ static bool written_as(SqlType type, const Leaf *leaf, Leaf *out)
     return same;
 }
 
+static void apply_type(ParquetFile *file, uint32_t column, SqlType type, bool rewritten)
+{
+    ParquetColumn *columns = (ParquetColumn *)(uintptr_t)file->info.columns;
+    Leaf *leaf = &file->leaves[column];
+    Leaf own;
+
+    if (rewritten && type_is_user(type.oid))
+        return;
+    /* Values may have been edited, so lengths and precisions must be checked on assignment. */
+    if (rewritten && type.oid != OID_NUMERIC)
+        type.typmod = -1;
+    if (leaf->is_list || leaf->reason || type_info(type.oid) == NULL || !typmod_holds(type) ||
+        !written_as(type, leaf, &own))
+        return;
+    leaf->type = columns[column].type = type;
+    leaf->form = own.form;
+}
+
+/* The column that the next entry of PARQUET_NAMES_KEY names; columns_count if there is none. */
+static uint32_t next_named_column(const ParquetInfo *info, Str *names)
+{
+    int64_t length;
+    uint32_t at = 0;
+
+    if (!next_number(names, &length) || (uint64_t)length > names->len)
+        return info->columns_count;
+    Str name = str_make(names->ptr, (size_t)length);
+    *names = str_make(name.ptr + name.len, names->len - name.len);
+    while (at < info->columns_count && !str_equal(info->columns[at].name, name))
+        at++;
+    return at;
+}
+
 void schema_apply_types(ParquetFile *file)
 {
-    const Str *value = parquet_value(file, STR(PARQUET_TYPES_KEY));
-    Str text = value ? *value : str_make("", 0);
-    ParquetColumn *columns = (ParquetColumn *)(uintptr_t)file->info.columns;
+    const Str *types_value = parquet_value(file, STR(PARQUET_TYPES_KEY));
+    const Str *names_value = parquet_value(file, STR(PARQUET_NAMES_KEY));
+    Str types = types_value ? *types_value : STR("");
+    Str names = names_value ? *names_value : STR("");
+    Str creator = str_make(file->creator.ptr, MIN(file->creator.len, strlen(PARQUET_CREATOR)));
+    bool rewritten = !file->trusted && !str_is(creator, PARQUET_CREATOR);
     int64_t oid, typmod;
 
-    for (uint32_t i = 0; i < file->info.columns_count; i++) {
-        Leaf *leaf = &file->leaves[i];
-        Leaf own;
-        if (!next_number(&text, &oid) || !next_number(&text, &typmod))
-            return;
-        SqlType type = {(Oid)oid, (int32_t)typmod};
-        if (leaf->is_list || leaf->reason || type_info(type.oid) == NULL || !typmod_holds(type) ||
-            !written_as(type, leaf, &own))
-            continue;
-        leaf->type = type;
-        leaf->form = own.form;
-        columns[i].type = type;
+    for (uint32_t i = 0; next_number(&types, &oid) && next_number(&types, &typmod); i++) {
+        uint32_t column = rewritten ? next_named_column(&file->info, &names) : i;
+        if (column < file->info.columns_count)
+            apply_type(file, column, (SqlType){(Oid)oid, (int32_t)typmod}, rewritten);
     }
 }

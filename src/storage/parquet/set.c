@@ -1,230 +1,220 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Patterns become paths, a part between slashes at a time; the first path's file describes the set.
-// Called when a query is planned, and again when it runs, as files come and go.
-#include "storage/parquet/set.h"
+// Merges the schemas of a set's files when a query is planned, and maps its columns to each file
+// when the query runs. The files may have changed in between.
+#include "storage/parquet/partition.h"
+#include "types/cast.h"
 
-#include "base/array.h"
-
-typedef ARRAY(const char *) Paths;
-
-static bool has_wildcard(Str text)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] == '*' || text.ptr[i] == '?' || text.ptr[i] == '[')
-            return true;
-    }
-    return false;
-}
-
-/* One character against [a-z] or [!a-z]; *pattern is left behind the bracket. */
-static bool match_set(const char **pattern, char c)
-{
-    const char *at = *pattern + 1;
-    bool negated = *at == '!' || *at == '^';
-    bool found = false;
-
-    at += negated;
-    for (const char *first = at; *at && (*at != ']' || at == first); at++) {
-        char low = *at;
-        if (at[1] == '-' && at[2] && at[2] != ']')
-            at += 2;
-        found |= c >= low && c <= *at;
-    }
-    *pattern = *at ? at + 1 : at;
-    return found != negated;
-}
-
-/* Greedy, with one place to come back to: the last star. */
-static bool match_name(const char *pattern, const char *name)
-{
-    const char *star = NULL, *star_name = NULL;
-
-    if (*name == '.' && *pattern != '.')
-        return false;
-    for (;;) {
-        const char *before = pattern;
-        if (*pattern == '*') {
-            star = ++pattern;
-            star_name = name;
-            continue;
-        }
-        if (*name == '\0' && *pattern == '\0')
-            return true;
-        if (*name && *pattern == '[' ? match_set(&pattern, *name)
-                                     : *name && (*pattern == *name || *pattern == '?')) {
-            pattern += pattern == before;
-            name++;
-            continue;
-        }
-        if (star == NULL || *star_name == '\0')
-            return false;
-        pattern = star;
-        name = ++star_name;
-    }
-}
-
-/* Everything that `rest` matches below `directory` ("" or with a slash at its end). */
-static Status expand(Ctx *ctx, Scope *scope, Files *files, Str directory, Str rest, Paths *out)
+Status parquet_set_files(Ctx *ctx, Scope *scope, const ParquetSet *set, GlobMatches *out)
 {
     Status st = OK;
-    const char *slash = memchr(rest.ptr, '/', rest.len);
-    Str part = str_make(rest.ptr, slash ? (size_t)(slash - rest.ptr) : rest.len);
-    Str below = slash ? str_make(slash + 1, rest.len - part.len - 1) : str_make("", 0);
-    char **names;
-    uint32_t count;
-    bool exists;
 
-    if (!has_wildcard(part)) {
-        char *path = scope_printf(scope, "%.*s%.*s%s", (int)directory.len, directory.ptr,
-                                  (int)part.len, part.ptr, slash ? "/" : "");
-        if (slash)
-            return expand(ctx, scope, files, str_from(path), below, out);
-        TRY(files_exists(ctx, files, path, &exists));
-        if (exists)
-            array_push(scope, out, path);
-        goto done;
-    }
-    char *in = directory.len ? str_to_c(scope, directory) : scope_strdup(scope, ".");
-    if (files_list(ctx, scope, files, in, &names, &count) != OK) {
-        /* A name that is no directory. */
-        error_clear(ctx);
-        return OK;
-    }
-    char *pattern = str_to_c(scope, part);
-    for (uint32_t i = 0; i < count; i++) {
-        if (!match_name(pattern, names[i]))
-            continue;
-        char *path = scope_printf(scope, "%.*s%s%s", (int)directory.len, directory.ptr, names[i],
-                                  slash ? "/" : "");
-        if (slash)
-            TRY(expand(ctx, scope, files, str_from(path), below, out));
-        else
-            array_push(scope, out, path);
+    *out = (GlobMatches){0};
+    for (uint32_t i = 0; i < set->options.patterns_count; i++) {
+        const char *pattern = str_to_c(scope, set->options.patterns[i]);
+        uint32_t before = out->count;
+        TRY(glob_expand(ctx, scope, pattern, out));
+        if (out->count == before)
+            FAIL(ctx, E_UNDEFINED_FILE, "no files match \"%s\"", pattern);
     }
 done:
     return st;
 }
 
-Status parquet_set_files(Ctx *ctx, Scope *scope, Files *files, const ParquetSet *set,
-                         const char ***paths, uint32_t *count)
+static SqlType as_decimal(SqlType type)
 {
-    Status st = OK;
-    Paths found = {0};
-    bool exists;
-
-    for (uint32_t i = 0; i < set->patterns_count; i++) {
-        const char *path = str_to_c(scope, set->patterns[i]);
-        uint32_t before = found.count;
-        TRY(files_exists(ctx, files, path, &exists));
-        if (exists || !has_wildcard(set->patterns[i])) {
-            /* What is not there is said when it is opened. */
-            array_push(scope, &found, path);
-            continue;
-        }
-        TRY(expand(ctx, scope, files, str_make("", 0), set->patterns[i], &found));
-        if (found.count == before)
-            FAIL(ctx, E_UNDEFINED_FILE, "no files match \"%s\"", path);
+    switch (type.oid) {
+    case OID_INT2: return type_numeric(5, 0);
+    case OID_INT4: return type_numeric(10, 0);
+    case OID_INT8: return type_numeric(19, 0);
+    default: return type;
     }
-    *paths = found.data;
-    *count = found.count;
-done:
-    return st;
 }
 
-static void copy_columns(Scope *scope, const ParquetInfo *info, ParquetSet *set)
+static SqlType common_decimal(SqlType a, SqlType b)
 {
-    ParquetColumn *columns = scope_new_array(scope, ParquetColumn, info->columns_count + 1);
-
-    for (uint32_t i = 0; i < info->columns_count; i++) {
-        columns[i] = info->columns[i];
-        columns[i].name = str_copy(scope, columns[i].name);
-    }
-    set->columns = columns;
-    set->columns_count = info->columns_count;
+    if (a.typmod < 0 || b.typmod < 0)
+        return sql_type(OID_NUMERIC);
+    int scale = MAX(type_numeric_scale(a), type_numeric_scale(b));
+    int precision = scale + MAX(type_numeric_precision(a) - type_numeric_scale(a),
+                                type_numeric_precision(b) - type_numeric_scale(b));
+    return precision > NUMERIC_PRECISION_MAX ? sql_type(OID_NUMERIC)
+                                             : type_numeric(precision, scale);
 }
+
+/* The type that both are implicitly cast to; OID_INVALID if there is none. */
+static SqlType common_type(SqlType a, SqlType b)
+{
+    if (type_equal(a, b))
+        return a;
+    if (!a.oid || !b.oid || type_info(a.oid)->category != type_info(b.oid)->category)
+        return sql_type(OID_INVALID);
+    if (type_info(a.oid)->category == 'S')
+        return sql_type(OID_TEXT);
+    Oid wider = cast_find(b.oid, a.oid, CAST_IMPLICIT) != CAST_NONE ? a.oid : b.oid;
+    if (cast_find(a.oid, wider, CAST_IMPLICIT) == CAST_NONE)
+        return sql_type(OID_INVALID);
+    if (wider == OID_NUMERIC)
+        return common_decimal(as_decimal(a), as_decimal(b));
+    return sql_type(wider == OID_FLOAT4 ? OID_FLOAT8 : wider);
+}
+
+/* Tries `expected` first, because names may repeat. Returns `count` if there is no such column. */
+static uint32_t find_column(const ParquetColumn *columns, uint32_t count, Str name,
+                            uint32_t expected)
+{
+    uint32_t at = 0;
+
+    if (expected < count && str_equal(columns[expected].name, name))
+        return expected;
+    while (at < count && !str_equal(columns[at].name, name))
+        at++;
+    return at;
+}
+
+static void add_column(Scope *scope, ParquetColumns *columns, ParquetColumn column)
+{
+    column.name = str_copy(scope, column.name);
+    array_push(scope, columns, column);
+}
+
+/* A conflict keeps the earlier type, and fails only the queries that use the column. */
+static void widen(ParquetColumn *column, const ParquetColumn *other)
+{
+    SqlType type = column->untyped ? other->type : common_type(column->type, other->type);
+
+    if (other->untyped || type.oid == OID_INVALID)
+        return;
+    column->type = type;
+    column->untyped = false;
+}
+
+typedef struct Merge {
+    Scope *scope;
+    ParquetSet *set;
+    GlobMatches files;
+    ParquetColumns columns;
+    ARRAY(ParquetSummary) summaries;
+} Merge;
 
 /* Files often have rows of their own days or keys: one file's bounds are not those of several. */
-static void summarise(Scope *scope, const ParquetFile *file, uint32_t files_count, ParquetSet *set)
+static void summarise(Merge *merge, const ParquetFile *file, uint32_t column)
 {
-    ParquetSummary *summaries = scope_new_array(scope, ParquetSummary, set->columns_count + 1);
-    double rows = (double)parquet_info(file)->rows_count;
+    ParquetSummary summary = parquet_summarise(file, column);
 
-    for (uint32_t i = 0; i < set->columns_count; i++) {
-        summaries[i] = parquet_summarise(file, i);
-        if (files_count == 1)
-            continue;
-        summaries[i].has_bounds = false;
-        if (summaries[i].distinct > rows / 2)
-            summaries[i].distinct *= files_count;
-    }
-    set->summaries = summaries;
+    summary.has_bounds &= merge->files.count == 1;
+    if (summary.distinct > (double)parquet_info(file)->rows_count / 2)
+        summary.distinct *= merge->files.count;
+    array_push(merge->scope, &merge->summaries, summary);
 }
 
-Status parquet_set_describe(Ctx *ctx, Scope *scope, Files *files, const Str *patterns,
-                            uint32_t patterns_count, ParquetSet **out)
+static Status merge_file(Ctx *ctx, Merge *merge, uint32_t number)
 {
     Status st = OK;
-    Scope *scratch = scope_open(scope, "parquet files");
-    ParquetSet *set = scope_new(scope, ParquetSet);
-    Str *copies = scope_new_array(scope, Str, patterns_count + 1);
-    const char **paths;
-    uint32_t count;
+    Scope *scratch = scope_open(merge->scope, "parquet footer");
+    uint32_t known = merge->columns.count;
     File *from = NULL;
     ParquetFile *file;
 
-    for (uint32_t i = 0; i < patterns_count; i++)
-        copies[i] = str_copy(scope, patterns[i]);
-    set->patterns = copies;
-    set->patterns_count = patterns_count;
-    TRY(parquet_set_files(ctx, scratch, files, set, &paths, &count));
-    if (count == 0)
-        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "no Parquet file is named");
-    TRY(file_open(ctx, files, paths[0], FILE_READ, &from));
+    TRY(ctx_check_cancel(ctx));
+    TRY(file_open(ctx, files_os(), merge->files.data[number].path, FILE_READ, &from));
     TRY(parquet_open(ctx, scratch, from, 0, &file));
-    copy_columns(scope, parquet_info(file), set);
-    set->rows_estimate = (double)parquet_info(file)->rows_count * count;
-    summarise(scope, file, count, set);
-    *out = set;
+    const ParquetInfo *info = parquet_info(file);
+    merge->set->rows_estimate += (double)info->rows_count;
+    for (uint32_t i = 0; i < info->columns_count; i++) {
+        uint32_t at = find_column(merge->columns.data, known, info->columns[i].name, i);
+        if (at < known) {
+            widen(&merge->columns.data[at], &info->columns[i]);
+        } else if (number == 0 || merge->set->options.union_by_name) {
+            add_column(merge->scope, &merge->columns, info->columns[i]);
+            summarise(merge, file, i);
+        }
+    }
 done:
     scope_close(scratch);
     file_close(from);
     return st;
 }
 
-Status parquet_set_match(Ctx *ctx, Scope *scope, const ParquetSet *set, const ParquetFile *file,
-                         const char *path, uint32_t **out)
+/* A stored column hides a key of the same name. */
+static void merge_partition_keys(Merge *merge, Scope *scratch)
+{
+    ParquetColumns keys = partition_columns(scratch, &merge->files);
+    ParquetColumns *columns = &merge->columns;
+    ParquetSummary summary = {.distinct = merge->files.count};
+
+    for (uint32_t i = 0; i < keys.count; i++) {
+        if (find_column(columns->data, columns->count, keys.data[i].name, 0) < columns->count)
+            continue;
+        add_column(merge->scope, columns, keys.data[i]);
+        array_push(merge->scope, &merge->summaries, summary);
+    }
+}
+
+Status parquet_set_describe(Ctx *ctx, Scope *scope, const ParquetSetOptions *options,
+                            ParquetSet **out)
 {
     Status st = OK;
-    const ParquetInfo *info = parquet_info(file);
-    uint32_t *at = scope_new_array(scope, uint32_t, set->columns_count + 1);
+    Scope *scratch = scope_open(scope, "parquet files");
+    ParquetSet *set = scope_new(scope, ParquetSet);
+    Str *patterns = scope_new_array(scope, Str, options->patterns_count);
+    Merge merge = {.scope = scope, .set = set};
 
-    for (uint32_t i = 0; i < set->columns_count; i++) {
-        const ParquetColumn *column = &set->columns[i];
-        /* Mostly they have the same order, and names may come twice. */
-        at[i] = i;
-        if (i >= info->columns_count || !str_equal(info->columns[i].name, column->name)) {
-            at[i] = 0;
-            while (at[i] < info->columns_count &&
-                   !str_equal(info->columns[at[i]].name, column->name))
-                at[i]++;
-        }
-        if (at[i] == info->columns_count)
-            FAIL(ctx, E_UNDEFINED_COLUMN,
-                 "file \"%s\" has no column \"%.*s\", as the files before it have", path,
-                 (int)column->name.len, column->name.ptr);
-        if (!type_equal(info->columns[at[i]].type, column->type)) {
-            st = error_raise(ctx, E_DATATYPE_MISMATCH,
-                             "column \"%.*s\" of file \"%s\" has type %s, but %s in the files "
-                             "before it",
-                             (int)column->name.len, column->name.ptr, path,
-                             type_format(scope, info->columns[at[i]].type),
-                             type_format(scope, column->type));
-            error_hint(ctx, "Read the files one by one, and cast the column.");
-            goto done;
-        }
-    }
-    *out = at;
+    for (uint32_t i = 0; i < options->patterns_count; i++)
+        patterns[i] = str_copy(scope, options->patterns[i]);
+    set->options = *options;
+    set->options.patterns = patterns;
+    TRY(parquet_set_files(ctx, scratch, set, &merge.files));
+    for (uint32_t i = 0; i < merge.files.count; i++)
+        TRY(merge_file(ctx, &merge, i));
+    set->stored_count = merge.columns.count;
+    if (options->hive_partitioning)
+        merge_partition_keys(&merge, scratch);
+    set->columns = merge.columns.data;
+    set->columns_count = merge.columns.count;
+    set->summaries = merge.summaries.data;
+    *out = set;
 done:
+    scope_close(scratch);
+    return st;
+}
+
+static const char *type_name(Scope *scope, SqlType type)
+{
+    return type.oid ? type_format(scope, type) : "(unsupported)";
+}
+
+Status parquet_set_source(Ctx *ctx, Scope *scope, const ParquetSet *set,
+                          const ParquetMember *member, uint32_t column, ParquetSource *out)
+{
+    Status st = OK;
+    const ParquetInfo *info = parquet_info(member->file);
+    const ParquetColumn *wanted = &set->columns[column];
+    uint32_t at = find_column(info->columns, info->columns_count, wanted->name, column);
+    const ParquetColumn *stored = at < info->columns_count ? &info->columns[at] : NULL;
+
+    *out = (ParquetSource){PARQUET_CONSTANT, at, datum_null(wanted->type)};
+    if (column >= set->stored_count)
+        return partition_value(ctx, scope, &member->match, wanted, &out->constant);
+    if (stored ? stored->untyped : set->options.union_by_name)
+        return OK;
+    if (!stored) {
+        st = error_raise(ctx, E_UNDEFINED_COLUMN,
+                         "file \"%s\" has no column \"%.*s\", as the files before it have",
+                         member->match.path, (int)wanted->name.len, wanted->name.ptr);
+        error_hint(ctx, "Use union_by_name => true to read missing columns as NULL.");
+    } else if (type_equal(stored->type, wanted->type)) {
+        out->kind = PARQUET_STORED;
+    } else if (wanted->type.oid &&
+               type_equal(common_type(wanted->type, stored->type), wanted->type)) {
+        out->kind = PARQUET_WIDENED;
+    } else {
+        st =
+            error_raise(ctx, E_DATATYPE_MISMATCH,
+                        "column \"%.*s\" of file \"%s\" has type %s, but %s in the files before it",
+                        (int)wanted->name.len, wanted->name.ptr, member->match.path,
+                        type_name(scope, stored->type), type_name(scope, wanted->type));
+        error_hint(ctx, "Read the files one by one, and cast the column.");
+    }
     return st;
 }

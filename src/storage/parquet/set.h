@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Several Parquet files read as one table: named by paths, and by patterns in which * and ? stand
-// for characters of a name and [a-z] for one of a set. The first file says which columns there are;
-// the others must have them too, in any order. Immutable once described; any thread.
+// Several Parquet files read as one table, named by the patterns of os/glob.h. Columns are matched
+// by name and get a type that holds the values of all files. Immutable once described; any thread.
 #ifndef DBASPOT_STORAGE_PARQUET_SET_H
 #define DBASPOT_STORAGE_PARQUET_SET_H
 
+#include "os/glob.h"
 #include "storage/parquet/parquet.h"
 
 /* A column in all row groups of a file. */
@@ -16,24 +16,48 @@ typedef struct ParquetSummary {
     Datum min, max;
 } ParquetSummary;
 
-typedef struct ParquetSet {
+typedef struct ParquetSetOptions {
     const Str *patterns;
     uint32_t patterns_count;
+    bool union_by_name;     /* the columns of all files, instead of the first file's */
+    bool hive_partitioning; /* see partition.h */
+} ParquetSetOptions;
+
+typedef struct ParquetSet {
+    ParquetSetOptions options;
     uint32_t columns_count;
+    uint32_t stored_count; /* the remaining columns are partition keys */
     const ParquetColumn *columns;
     double rows_estimate;
     const ParquetSummary *summaries; /* by column: what the first file lets one expect of all */
 } ParquetSet;
 
-/* Looks into the first file. E_UNDEFINED_FILE if a pattern matches none. */
-Status parquet_set_describe(Ctx *ctx, Scope *scope, Files *files, const Str *patterns,
-                            uint32_t patterns_count, ParquetSet **out);
+typedef enum ParquetSourceKind {
+    PARQUET_STORED,
+    PARQUET_WIDENED,  /* stored with a narrower type, so the reader must cast it */
+    PARQUET_CONSTANT, /* a partition key, or NULL */
+} ParquetSourceKind;
+
+/* How one file provides a column of the set. */
+typedef struct ParquetSource {
+    ParquetSourceKind kind;
+    uint32_t column; /* of the file */
+    Datum constant;
+} ParquetSource;
+
+typedef struct ParquetMember {
+    GlobMatch match;
+    ParquetFile *file;
+} ParquetMember;
+
+/* Reads all footers. E_UNDEFINED_FILE if a pattern matches no file. REQUIRES: a pattern. */
+Status parquet_set_describe(Ctx *ctx, Scope *scope, const ParquetSetOptions *options,
+                            ParquetSet **out);
 ParquetSummary parquet_summarise(const ParquetFile *file, uint32_t column);
 /* The files as they are now, in the order of the patterns, then of their names. */
-Status parquet_set_files(Ctx *ctx, Scope *scope, Files *files, const ParquetSet *set,
-                         const char ***paths, uint32_t *count);
-/* For each column of the set its position in the file. E_DATATYPE_MISMATCH, E_UNDEFINED_COLUMN. */
-Status parquet_set_match(Ctx *ctx, Scope *scope, const ParquetSet *set, const ParquetFile *file,
-                         const char *path, uint32_t **out);
+Status parquet_set_files(Ctx *ctx, Scope *scope, const ParquetSet *set, GlobMatches *out);
+/* E_DATATYPE_MISMATCH or E_UNDEFINED_COLUMN if the file cannot provide the column. */
+Status parquet_set_source(Ctx *ctx, Scope *scope, const ParquetSet *set,
+                          const ParquetMember *member, uint32_t column, ParquetSource *out);
 
 #endif

@@ -23,9 +23,10 @@ static void describe_columns(ParquetWriter *writer)
 {
     ParquetWriterOptions *options = &writer->options;
     ParquetColumn *columns = scope_new_array(writer->scope, ParquetColumn, options->columns_count);
-    StrBuf types;
+    StrBuf types, names;
 
     strbuf_init(&types);
+    strbuf_init(&names);
     writer->leaves = scope_new_array(writer->scope, Leaf, options->columns_count);
     writer->columns = scope_new_array(writer->scope, ColumnBuffer, options->columns_count);
     for (uint32_t i = 0; i < options->columns_count; i++) {
@@ -37,10 +38,15 @@ static void describe_columns(ParquetWriter *writer)
         leaf->list_level = leaf->is_list && !columns[i].not_null;
         leaf->value_level = leaf->is_list ? leaf->list_level + 2 : !columns[i].not_null;
         strbuf_printf(&types, "%s%u %d", i ? " " : "", type.oid, type.typmod);
+        strbuf_printf(&names, "%zu ", columns[i].name.len);
+        strbuf_append_str(&names, columns[i].name);
     }
     options->columns = columns;
     parquet_writer_set(writer, STR(PARQUET_TYPES_KEY), strbuf_str(&types));
+    if (!options->lossless)
+        parquet_writer_set(writer, STR(PARQUET_NAMES_KEY), strbuf_str(&names));
     strbuf_free(&types);
+    strbuf_free(&names);
 }
 
 static void free_buffers(void *arg)

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Parsing of key=value directory names, and type inference for the values. See partition.h.
+#include "storage/parquet/partition.h"
+
+#include "types/io.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#define NULL_VALUE "__HIVE_DEFAULT_PARTITION__"
+
+/* Text that does not decode to UTF-8 was not percent-encoded, and is returned unchanged. */
+static Str percent_decode(Scope *scope, Str text)
+{
+    char *bytes = str_to_c(scope, text);
+    size_t length = 0;
+
+    for (const char *at = bytes; *at; at++) {
+        if (*at == '%' && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2])) {
+            char digits[] = {at[1], at[2], '\0'};
+            bytes[length++] = (char)strtol(digits, NULL, 16);
+            at += 2;
+        } else {
+            bytes[length++] = *at;
+        }
+    }
+    return str_utf8_valid(str_make(bytes, length), NULL) ? str_make(bytes, length) : text;
+}
+
+/* Advances *path past the next directory that is named key=value. */
+static bool next_pair(Scope *scope, const char **path, ParquetPair *out)
+{
+    for (const char *end; (end = strchr(*path, '/')) != NULL;) {
+        Str part = str_make(*path, (size_t)(end - *path));
+        const char *equals = memchr(part.ptr, '=', part.len);
+        *path = end + 1;
+        if (!equals || equals == part.ptr || !str_utf8_valid(part, NULL))
+            continue;
+        out->key = percent_decode(scope, str_make(part.ptr, (size_t)(equals - part.ptr)));
+        out->value = percent_decode(scope, str_make(equals + 1, (size_t)(end - equals - 1)));
+        return true;
+    }
+    return false;
+}
+
+static bool find_value(Scope *scope, const GlobMatch *file, Str key, Str *out)
+{
+    ParquetPair pair;
+
+    for (const char *path = file->path + file->literal_bytes; next_pair(scope, &path, &pair);) {
+        if (str_equal(pair.key, key)) {
+            *out = pair.value;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool round_trips(Scope *scope, Oid type, Str text)
+{
+    Ctx ctx;
+    StrBuf printed;
+    Datum value;
+
+    ctx_init(&ctx);
+    strbuf_init(&printed);
+    if (type_input(&ctx, scope, sql_type(type), text, NULL, &value) == OK)
+        type_output_datum(&printed, &value, NULL);
+    bool same = text.len && str_equal(strbuf_str(&printed), text);
+    strbuf_free(&printed);
+    ctx_free(&ctx);
+    return same;
+}
+
+/* OID_INVALID if a file lacks the key. */
+static Oid infer_type(Scope *scope, const GlobMatches *files, Str key)
+{
+    bool integers = true, dates = true;
+    Str value;
+
+    for (uint32_t i = 0; i < files->count; i++) {
+        if (!find_value(scope, &files->data[i], key, &value))
+            return OID_INVALID;
+        if (str_is(value, NULL_VALUE))
+            continue;
+        integers = integers && round_trips(scope, OID_INT8, value);
+        dates = dates && round_trips(scope, OID_DATE, value);
+    }
+    if (integers == dates)
+        return OID_TEXT;
+    return integers ? OID_INT8 : OID_DATE;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return str_compare(((const ParquetColumn *)a)->name, ((const ParquetColumn *)b)->name);
+}
+
+ParquetColumns partition_columns(Scope *scope, const GlobMatches *files)
+{
+    ParquetColumns columns = {0};
+    const char *path = files->data[0].path + files->data[0].literal_bytes;
+    ParquetPair pair;
+
+    while (next_pair(scope, &path, &pair)) {
+        ParquetColumn column = {.name = pair.key,
+                                .type = sql_type(infer_type(scope, files, pair.key))};
+        if (column.type.oid != OID_INVALID)
+            array_push(scope, &columns, column);
+    }
+    if (columns.count)
+        qsort(columns.data, columns.count, sizeof *columns.data, compare_names);
+    return columns;
+}
+
+Status partition_value(Ctx *ctx, Scope *scope, const GlobMatch *file, const ParquetColumn *column,
+                       Datum *out)
+{
+    Str value;
+
+    if (!find_value(scope, file, column->name, &value))
+        return error_raise(ctx, E_UNDEFINED_COLUMN, "path \"%s\" has no partition key \"%.*s\"",
+                           file->path, (int)column->name.len, column->name.ptr);
+    *out = datum_null(column->type);
+    return str_is(value, NULL_VALUE) ? OK : type_input(ctx, scope, column->type, value, NULL, out);
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Hive-style partitioning: directories named key=value give a column that is constant per file.
+// Thread-safe.
+#ifndef DBASPOT_STORAGE_PARQUET_PARTITION_H
+#define DBASPOT_STORAGE_PARQUET_PARTITION_H
+
+#include "storage/parquet/set.h"
+
+typedef ARRAY(ParquetColumn) ParquetColumns;
+
+/* The keys that all files have, sorted by name. A key is bigint or date if all its values are
+   written as those types print them, and text otherwise. REQUIRES: at least one file. */
+ParquetColumns partition_columns(Scope *scope, const GlobMatches *files);
+Status partition_value(Ctx *ctx, Scope *scope, const GlobMatch *file, const ParquetColumn *column,
+                       Datum *out);
+
+#endif
