@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The objects, roles and statements of privilege_matrix_test.py."""
+
+# grantee has every privilege and reader only SELECT and USAGE. stranger may only look into the
+# schema; outsider has every privilege except that one. heir inherits from owner.
+ROLES = ["owner", "heir", "grantee", "reader", "stranger", "outsider", "manager", "analyst"]
+
+DATABASE = "CREATE DATABASE db OWNER owner"
+SETUP = [
+    *(f"CREATE ROLE {role} LOGIN" for role in ROLES),
+    DATABASE,
+    """CREATE ROLE team; CREATE ROLE spare; CREATE ROLE boss SUPERUSER; CREATE ROLE typist;
+    ALTER ROLE manager CREATEROLE CREATEDB; GRANT owner TO heir;
+    GRANT pg_read_all_data, pg_monitor TO analyst;
+    GRANT team TO owner WITH ADMIN OPTION; GRANT team TO grantee;
+    GRANT CREATE ON DATABASE matrix TO owner, grantee; GRANT ALL ON DATABASE db TO grantee;
+    CREATE SCHEMA s AUTHORIZATION owner; CREATE SCHEMA closed; CREATE SCHEMA open;
+    GRANT ALL ON SCHEMA open TO PUBLIC;
+    CREATE TYPE open.owned AS ENUM (); ALTER TYPE open.owned OWNER TO typist;
+    SET ROLE owner;
+    CREATE TABLE s.t (id int PRIMARY KEY, n int, x int CONSTRAINT c CHECK (x > 0));
+    INSERT INTO s.t VALUES (1, 1, 1); CREATE INDEX i ON s.t (n);
+    CREATE TABLE s.serial (id serial); CREATE TABLE s.identity (id int GENERATED ALWAYS AS IDENTITY);
+    CREATE VIEW s.v AS SELECT id, n FROM s.t; CREATE MATERIALIZED VIEW s.m AS SELECT id FROM s.t;
+    CREATE VIEW s.vm AS TABLE s.m; CREATE SEQUENCE s.q;
+    CREATE TYPE s.e AS ENUM ('a'); CREATE DOMAIN s.d AS int CONSTRAINT c CHECK (VALUE > 0);
+    GRANT ALL ON SCHEMA s TO grantee, team; GRANT USAGE ON SCHEMA s TO reader, stranger;
+    GRANT ALL ON ALL TABLES IN SCHEMA s TO grantee, outsider; GRANT ALL ON s.q TO grantee, outsider;
+    GRANT SELECT ON ALL TABLES IN SCHEMA s TO reader; GRANT SELECT ON s.q TO reader;
+    GRANT UPDATE ON s.t TO team WITH GRANT OPTION;
+    CREATE TABLE s.blind (id int PRIMARY KEY, n int);
+    GRANT INSERT, UPDATE, DELETE ON s.blind TO grantee; GRANT INSERT ON s.blind TO reader;
+    RESET ROLE""",
+]
+
+RELATIONS = ["s.t", "s.v", "s.m", "s.vm", "s.blind"]
+MOVABLE = ["TABLE s.t", "VIEW s.v", "MATERIALIZED VIEW s.m", "SEQUENCE s.q", "TYPE s.e", "DOMAIN s.d"]
+OBJECTS = [*MOVABLE, "INDEX s.i", "SCHEMA s"]
+GRANTABLE = ["s.t", "s.v", "s.m", "SEQUENCE s.q", "SCHEMA s", "DATABASE db"]
+
+
+def each(template, *values):
+    """The template once for each value."""
+    return [template.replace("{}", value) for value in values]
+
+
+# By statement kind of src/sql/ast.def. A string runs in a transaction that is rolled back. A tuple
+# is a statement that runs outside one, followed by those with which a superuser undoes it.
+STATEMENTS = {
+    "SELECT": [
+        *each("SELECT count(*) FROM {}", *RELATIONS, "s.q"),
+        *each("SELECT id FROM {} FOR UPDATE", "s.t", "s.v"),
+        *each("SELECT FROM {} WHERE false", "s.t", "pg_authid", "pg_shadow"),
+        *each("SELECT {} IS NULL", "nextval('s.q')", "setval('s.q', 5)", "'s.t'::regclass",
+              "pg_sequence_last_value('s.q')", "'a'::s.e", "1::s.d", "(SELECT n FROM s.t)",
+              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')",
+              "to_regclass('s.t')", "'s.e'::regtype", "pg_get_serial_sequence('s.serial', 'id')"),
+        *each("SELECT has_table_privilege('s.t', '{}')", "SELECT", "UPDATE WITH GRANT OPTION"),
+        "SELECT has_schema_privilege('s', 'CREATE'), has_database_privilege('db', 'CREATE')",
+        "SELECT last_value IS NULL FROM pg_sequences WHERE sequencename = 'q'",
+        "SELECT count(view_definition) FROM information_schema.views WHERE table_schema = 's'",
+        *each("SELECT count(*) FROM information_schema.{} WHERE table_schema = 's'",
+              "tables", "columns"),
+        "WITH d AS (DELETE FROM s.t) SELECT 1",
+    ],
+    "INSERT": [
+        *each("INSERT INTO {} VALUES (2)", *RELATIONS),
+        *each("INSERT INTO {} DEFAULT VALUES", "s.serial", "s.identity"),
+        *each("INSERT INTO s.blind VALUES (1) {}", "RETURNING n", "RETURNING 1",
+              "ON CONFLICT DO NOTHING", "ON CONFLICT (id) DO NOTHING",
+              "ON CONFLICT (id) DO UPDATE SET n = 1"),
+    ],
+    "UPDATE": [*each("UPDATE {} SET id = 3", *RELATIONS),
+               *each("UPDATE s.blind SET n = {}", "n + 1", "1 WHERE id = 1", "1 RETURNING blind")],
+    "DELETE": [*each("DELETE FROM {}", *RELATIONS, "s.blind WHERE id = 1", "s.t USING s.blind")],
+    "MERGE": each("MERGE INTO s.blind b USING s.t ON {}", "true WHEN MATCHED THEN DELETE",
+                  "b.id = t.id WHEN MATCHED THEN UPDATE SET n = 1",
+                  "false WHEN NOT MATCHED THEN INSERT VALUES (1)"),
+    "TRUNCATE": each("TRUNCATE {}", "s.t", "s.blind", "s.serial RESTART IDENTITY"),
+    "CREATE_TABLE": each("CREATE TABLE {}", "s.new ()", "public.new ()", "pg_catalog.new ()",
+                         "pg_temp.new ()", "open.new (LIKE s.t)", "open.new (a s.e)",
+                         "open.new (a int REFERENCES s.t)"),
+    "CREATE_TABLE_AS": [sql for kind in ("TABLE", "MATERIALIZED VIEW") for sql in each(
+        f"CREATE {kind} {{}}", "s.new AS SELECT 1", "open.new AS TABLE s.t",
+        "open.new AS TABLE s.t WITH NO DATA")],
+    "CREATE_INDEX": each("CREATE INDEX ON {} (id)", "s.t", "s.m"),
+    "CREATE_VIEW": ["CREATE VIEW s.new AS SELECT 1", "CREATE VIEW open.new AS TABLE s.t",
+                    "CREATE VIEW open.new AS TABLE s.t; TABLE open.new",
+                    "CREATE VIEW open.new AS TABLE s.t; DELETE FROM open.new",
+                    "CREATE OR REPLACE VIEW s.v AS SELECT 1 AS id, 2 AS n"],
+    "REFRESH": each("REFRESH MATERIALIZED VIEW s.m {}", "", "WITH NO DATA"),
+    "CREATE_SEQUENCE": each("CREATE SEQUENCE s.new {}", "", "OWNED BY s.t.n"),
+    "ALTER_SEQUENCE": each("ALTER SEQUENCE s.q {}", "RESTART", "OWNED BY s.t.n"),
+    "CREATE_ENUM": ["CREATE TYPE s.new AS ENUM ()"],
+    "ALTER_ENUM": each("ALTER TYPE s.e {}", "ADD VALUE 'b'", "RENAME VALUE 'a' TO 'b'"),
+    "CREATE_DOMAIN": ["CREATE DOMAIN s.new AS int", "CREATE DOMAIN open.new AS s.d"],
+    "ALTER_DOMAIN": each("ALTER DOMAIN s.d {}", "SET DEFAULT 1", "SET NOT NULL", "DROP CONSTRAINT c",
+                         "VALIDATE CONSTRAINT c"),
+    "CREATE_SCHEMA": each("CREATE SCHEMA new {}", "", "AUTHORIZATION team", "AUTHORIZATION boss"),
+    "CREATE_DATABASE": [(f"CREATE DATABASE new {options}", "DROP DATABASE new")
+                        for options in ("", "OWNER boss")],
+    "ALTER_DATABASE": ["ALTER DATABASE db CONNECTION LIMIT 3"],
+    "ALTER_DATABASE_SET": each("ALTER DATABASE db SET {}", "work_mem = '8MB'",
+                               "log_min_duration_statement = 1"),
+    "DROP_DATABASE": [("DROP DATABASE db", DATABASE, "GRANT ALL ON DATABASE db TO grantee")],
+    "CREATE_ROLE": each("CREATE ROLE new {}", "", "SUPERUSER", "REPLICATION", "BYPASSRLS",
+                        "IN ROLE boss", "IN ROLE team"),
+    "ALTER_ROLE": each("ALTER ROLE {}", "owner PASSWORD NULL", "owner CREATEDB", "owner SUPERUSER",
+                       "owner REPLICATION", "owner BYPASSRLS", "owner VALID UNTIL 'infinity'",
+                       "owner CONNECTION LIMIT 5", "boss PASSWORD NULL", "pg_monitor LOGIN"),
+    "ALTER_ROLE_SET": [*each("ALTER ROLE {} SET work_mem = '8MB'", "owner", "boss"),
+                       "ALTER ROLE owner SET log_min_duration_statement = 1"],
+    "DROP_ROLE": each("DROP ROLE {}", "spare", "boss", "typist", "reader", "pg_monitor"),
+    "DROP": each("DROP {} CASCADE", *OBJECTS),
+    "ALTER_TABLE": [
+        *each("ALTER TABLE s.t {}", "ADD y int", "DROP x", "ALTER x TYPE bigint", "DROP CONSTRAINT c",
+              "ALTER x SET DEFAULT 1", "ALTER x SET STATISTICS 5", "SET (fillfactor = 50)",
+              "ADD UNIQUE (x)", "VALIDATE CONSTRAINT c"),
+        "CREATE TABLE open.new (a int); ALTER TABLE open.new ADD FOREIGN KEY (a) REFERENCES s.t",
+    ],
+    "RENAME": [*each("ALTER {} RENAME TO new", *OBJECTS, "DATABASE db", "ROLE spare", "ROLE boss"),
+               *each("ALTER TABLE s.t RENAME {} TO new", "x", "CONSTRAINT c")],
+    "SET_SCHEMA": [*each("ALTER {} SET SCHEMA open", *MOVABLE),
+                   *each("ALTER {} SET SCHEMA closed", *MOVABLE)],
+    "SET_OWNER": [sql for role in ("team", "boss", "CURRENT_USER") for sql in each(
+        f"ALTER {{}} OWNER TO {role}", *MOVABLE, "SCHEMA s", "DATABASE db")],
+    "COMMENT": each("COMMENT ON {} IS 'x'", *OBJECTS, "COLUMN s.t.n", "CONSTRAINT c ON s.t",
+                    "DATABASE db", "ROLE spare", "ROLE boss"),
+    "GRANT": [*each("GRANT ALL ON {} TO spare", *GRANTABLE),
+              *each("REVOKE ALL ON {} FROM reader", *GRANTABLE),
+              *each("GRANT {} ON s.t TO spare; SELECT relacl FROM pg_class WHERE relname = 't'",
+                    "SELECT", "UPDATE", "SELECT, UPDATE")],
+    "GRANT_ROLE": [*each("GRANT {} TO spare", "team", "owner", "boss", "pg_monitor"),
+                   "REVOKE team FROM grantee"],
+    "COPY": each("COPY {}", "s.t TO STDOUT", "(TABLE s.v) TO STDOUT", "s.t FROM STDIN",
+                 "(DELETE FROM s.t RETURNING id) TO STDOUT", "s.t TO '/dev/null'",
+                 "s.t FROM '/dev/null'"),
+    "EXPLAIN": each("EXPLAIN {}; SELECT 1", "TABLE s.t", "DELETE FROM s.t", "ANALYZE DELETE FROM s.t"),
+    "PREPARE": ["DEALLOCATE ALL; PREPARE p AS DELETE FROM s.t"],
+    "EXECUTE": each("DEALLOCATE ALL; PREPARE p AS {} WHERE id = 1; EXECUTE p",
+                    "SELECT n FROM s.t", "DELETE FROM s.t"),
+    "DEALLOCATE": ["DEALLOCATE ALL"],
+    "SET": each("SET {}", "ROLE team", "ROLE boss", "SESSION AUTHORIZATION owner",
+                "work_mem = '8MB'", "log_min_duration_statement = 1"),
+    "SHOW": each("SHOW {}; SELECT 1", "work_mem", "data_directory", "hba_file"),
+    "TRANSACTION": ["SAVEPOINT a; SET ROLE team; ROLLBACK TO a; SELECT current_user"],
+    "LOCK": [sql for mode in ("ACCESS SHARE", "ROW EXCLUSIVE", "ACCESS EXCLUSIVE")
+             for sql in each(f"LOCK {{}} IN {mode} MODE", "s.t", "s.v", "s.blind")],
+    "VACUUM": [("VACUUM s.t",), "ANALYZE s.t"],
+    "REINDEX": ["REINDEX TABLE s.t", "REINDEX INDEX s.i", ("REINDEX SCHEMA s",),
+                ("REINDEX DATABASE matrix",)],
+    "CHECKPOINT": ["CHECKPOINT"],
+    "DISCARD": [("DISCARD ALL",), "DISCARD TEMP"],
+    "DECLARE_CURSOR": each("DECLARE c CURSOR {} FOR TABLE s.t", "", "WITH HOLD"),
+    "FETCH": ["DECLARE c CURSOR FOR TABLE s.v; FETCH c"],
+    "CLOSE": ["CLOSE ALL"],
+    "NOTIFY": ["NOTIFY channel", "LISTEN channel"],
+    "CREATE_EXTENSION": ["CREATE EXTENSION pg_stat_statements"],
+    "SET_CONSTRAINTS": ["SET CONSTRAINTS ALL DEFERRED"],
+}
+
+# These must fail with 0A000 for every role. Implementing one means moving it to STATEMENTS.
+UNSUPPORTED = {
+    "DO": ["DO 'BEGIN DELETE FROM s.t; END'"],
+    "CALL": ["CALL s.p()"],
+}
