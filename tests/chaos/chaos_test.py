@@ -32,7 +32,6 @@ TABLES = 3
 KEYS = 20000
 ACCOUNTS = 50
 TOTAL = 1000 * ACCOUNTS
-STOP_SECONDS_MAX = 120  # of a machine that is busy with other tests, too
 # Classes of errors that no statement may have: of the system, and internal ones.
 FORBIDDEN = ("58", "XX", "F0", "HV")
 FLAGS = ("--log-segment-size", "4MB", "--delta-generation-size", "1MB", "--row-group-rows", "2000",
@@ -312,7 +311,7 @@ class Chaos:
         for thread in threads:
             thread.join()
         expect(self.failure is None, self.failure)
-        self.server.stop(seconds=STOP_SECONDS_MAX)
+        self.server.stop()
 
 
 def main():

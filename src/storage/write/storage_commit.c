@@ -115,6 +115,7 @@ static bool replace_top_locked(Storage *storage, const Layer *top, uint32_t coun
     storage->active = layers[0].generation;
     for (uint32_t i = 0; i < count; i++)
         atomic_fetch_add(&storage->unflushed_bytes, top[i].frozen_bytes);
+    storage->nudged = true; /* a flusher that is not waiting yet misses the broadcast */
     condition_broadcast(&storage->changed);
 done:
     mutex_unlock(&storage->structure_mutex);
