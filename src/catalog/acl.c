@@ -201,3 +201,13 @@ void acl_append(StrBuf *out, const Catalog *catalog, const AclItem *item)
     strbuf_append_char(out, '/');
     append_role(out, catalog, item->grantor);
 }
+
+Status acl_check_schema_name(Ctx *ctx, const Catalog *catalog, Oid role, Str name)
+{
+    const Schema *schema = name.len ? catalog_schema(catalog, name) : NULL;
+
+    if (schema == NULL || (acl_privileges(catalog, role, &schema->object) & ACL_USAGE))
+        return OK;
+    return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
+                       (int)name.len, name.ptr);
+}

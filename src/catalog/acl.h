@@ -55,5 +55,7 @@ bool acl_is_admin(const Catalog *catalog, Oid role, Oid of);
 
 /* "alice=arwd/postgres", as PostgreSQL prints an aclitem. */
 void acl_append(StrBuf *out, const Catalog *catalog, const AclItem *item);
+/* 42501 without USAGE on the schema. An empty or unknown name passes. */
+Status acl_check_schema_name(Ctx *ctx, const Catalog *catalog, Oid role, Str name);
 
 #endif

@@ -257,6 +257,17 @@ Status ddl_find_schema(Ddl *d, Str name, const Schema **out)
                        STR_ARGS(name));
 }
 
+/* For the rest of the statement: a new temporary table may reference itself. */
+static void prepend_to_search_path(Ddl *d, Oid schema)
+{
+    Oid *path = scope_new_array(d->scope, Oid, d->bind->search_path_count + 1);
+
+    path[0] = schema;
+    memcpy(path + 1, d->bind->search_path, d->bind->search_path_count * sizeof *path);
+    d->bind->search_path = path;
+    d->bind->search_path_count++;
+}
+
 /* The session's own schema, if the object is to lie there; 0: it is not temporary. */
 static Status temp_schema(Ddl *d, const AstName *name, AstPersistence persistence, Oid *out)
 {
@@ -280,7 +291,10 @@ static Status temp_schema(Ddl *d, const AstName *name, AstPersistence persistenc
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
              "permission denied to create temporary tables in database \"%.*s\"",
              STR_ARGS(database->name));
-    TRY(catalog_make_temp_schema(d->ctx, d->catalog, out));
+    bool is_new = catalog_temp_schema(d->catalog) == 0;
+TRY(catalog_make_temp_schema(d->ctx, d->catalog, out));
+if (is_new)
+prepend_to_search_path(d, *out);
 done:
     return st;
 }

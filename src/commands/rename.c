@@ -340,7 +340,9 @@ static Status move(Ddl *d, const Object *object, const Schema *schema)
     Status st = OK;
     Object head = *object;
 
-    if (catalog_relation(d->catalog, schema->object.oid, object->name))
+    if (object->kind == OBJECT_TYPE && catalog_type(d->catalog, schema->object.oid, object->name))
+FAIL(d->ctx, E_DUPLICATE_OBJECT, "type \"%.*s\" already exists in schema \"%.*s\"", STR_ARGS(object->name), STR_ARGS(schema->object.name));
+if (catalog_relation(d->catalog, schema->object.oid, object->name))
         FAIL(d->ctx, E_DUPLICATE_TABLE, "relation \"%.*s\" already exists in schema \"%.*s\"",
              STR_ARGS(object->name), STR_ARGS(schema->object.name));
     head.schema = schema->object.oid;
@@ -364,21 +366,32 @@ done:
     return st;
 }
 
-Status ddl_set_schema(Ddl *d, const AstSetSchema *ast)
+static Status open_movable(Ddl *d, const AstSetSchema *ast, const Object **out)
 {
     Status st = OK;
-    OpenSpec spec = {.kind = relation_kind(ast->type),
-                     .lock = TABLE_ACCESS_EXCLUSIVE,
-                     .missing_ok = ast->if_exists};
-    const Schema *schema;
-    const Object *object;
+    OpenSpec spec = {.kind = relation_kind(ast->type), .lock = TABLE_ACCESS_EXCLUSIVE, .missing_ok = ast->if_exists};
+    const UserType *type;
 
-    if (ast->type != AST_OBJ_TABLE && ast->type != AST_OBJ_MATVIEW && spec.kind == 0)
-        return ddl_unsupported(
-            d, -1,
-            scope_printf(d->scope, "ALTER %s ... SET SCHEMA is", ast_object_words(ast->type)),
-            NULL);
-    TRY(ddl_open(d, &ast->object->name, spec, &object));
+    if (ast->type == AST_OBJ_TABLE || ast->type == AST_OBJ_MATVIEW || spec.kind)
+        return ddl_open(d, &ast->object->name, spec, out);
+    if (ast->type != AST_OBJ_TYPE && ast->type != AST_OBJ_DOMAIN)
+        return ddl_unsupported(d, -1, scope_printf(d->scope, "ALTER %s ... SET SCHEMA is", ast_object_words(ast->type)), NULL);
+    TRY(ddl_find_type(d, &ast->object->name, false, &type));
+    TRY(ddl_check_owner(d, &type->object));
+    TRY(ddl_lock(d, type->object.oid, TABLE_ACCESS_EXCLUSIVE));
+    TRY(ddl_find_type(d, &ast->object->name, false, &type));
+    *out = &type->object;
+done:
+    return st;
+}
+
+Status ddl_set_schema(Ddl *d, const AstSetSchema *ast)
+{
+Status st = OK;
+const Schema *schema;
+const Object *object = NULL;
+
+TRY(open_movable(d, ast, &object));
     if (object == NULL)
         return OK;
     TRY(ddl_find_schema(d, ast->new_schema, &schema));

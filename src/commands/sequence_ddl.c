@@ -187,6 +187,9 @@ static Status set_owner_column(Ddl *d, Sequence *sequence, const AstOption *opti
     if (names->count > 2)
         name.schema = names->items[names->count - 3];
     TRY(ddl_open(d, &name, (OpenSpec){.kind = OBJECT_TABLE, .lock = TABLE_ACCESS_SHARE}, &table));
+    if (table->owner != sequence->object.owner)
+        FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "sequence must have same owner as table it is linked to");
     if (table->schema != sequence->object.schema)
         FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
              "sequence must be in same schema as table it is linked to");

@@ -240,7 +240,10 @@ KERNEL_TRY_ROWS(func_to_reg, {
         KERNEL_RESULT(int64_t) = value.int64;
     else
         KERNEL_NULL(i);
+    if (ctx.error.status == E_INSUFFICIENT_PRIVILEGE)
+        st = error_raise(call->ctx, ctx.error.status, "%s", ctx.error.message);
     ctx_free(&ctx);
+    TRY(st);
 })
 
 /* --- types' names --- */

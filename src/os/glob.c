@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Depth-first pattern expansion, one path component at a time. See glob.h.
+// Depth-first pattern expansion, one path component at a time. Only the directories that
+// wildcards apply to are listed. See glob.h.
 #include "os/glob.h"
 
 #include "os/file.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Expansion of path patterns on the real file system. Thread-safe.
+// Expansion of path patterns on the real file system. Unlike glob(3), it supports `**` and can be
+// cancelled. Thread-safe.
 #ifndef DBASPOT_OS_GLOB_H
 #define DBASPOT_OS_GLOB_H
 

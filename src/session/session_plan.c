@@ -205,11 +205,5 @@ const Object *session_find_relation(Session *session, const AstName *name)
 
 Status session_check_schema(Session *session, Ctx *ctx, const AstName *name)
 {
-    const Schema *schema = name->schema.len ? catalog_schema(session->catalog, name->schema) : NULL;
-
-    if (schema == NULL ||
-        (acl_privileges(session->catalog, session->role, &schema->object) & ACL_USAGE))
-        return OK;
-    return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
-                       (int)name->schema.len, name->schema.ptr);
+    return acl_check_schema_name(ctx, session->catalog, session->role, name->schema);
 }

@@ -139,6 +139,15 @@ void session_run_free(Run *run)
     *run = (Run){0};
 }
 
+static bool locks_rows(const PlannedStatement *plan)
+{
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        if (plan->table_modes[i] == TABLE_ROW_SHARE)
+            return true;
+    }
+    return false;
+}
+
 Status session_lock_tables(Session *session, const PlannedStatement *plan)
 {
     Status st = OK;
@@ -307,9 +316,10 @@ static Status execute_once(Session *session, Run *run)
         plan->reads_only && session->block != BLOCK_EXPLICIT && !txn_has_written(session->txn);
     PointQuery *point;
 
-    if (!plan->reads_only && txn_read_only(session->txn) && run->ast->kind != AST_SELECT)
+    if (!plan->reads_only && txn_read_only(session->txn) &&
+        (run->ast->kind != AST_SELECT || locks_rows(plan)))
         FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
-             ast_command_tag(run->ast));
+             run->ast->kind == AST_SELECT ? "SELECT with row locks" : ast_command_tag(run->ast));
     TRY(session_past_check(session, plan));
     concurrency_choose(session);
     TRY(txn_statement_begin(&session->ctx, session->txn, durable_read, &snapshot));

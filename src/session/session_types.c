@@ -38,18 +38,42 @@ bool session_enum_output(Session *session, Oid type, int64_t value, StrBuf *out)
     return false;
 }
 
+/* pg_type names the array type of an enum by prefixing an underscore. */
+static bool find_array_by_name(Scope *scope, BindEnv *env, AstTypeName name, SqlType *out)
+{
+    Str *label = &name.name.name;
+    const UserType *domain;
+    Ctx ctx;
+
+    if (label->len < 2 || label->ptr[0] != '_')
+        return false;
+    *label = str_make(label->ptr + 1, label->len - 1);
+    ctx_init(&ctx);
+    bool found = sql_bind_type(&ctx, scope, env, &name, out, &domain) == OK && !domain && type_info(out->oid)->array;
+    ctx_free(&ctx);
+    if (found)
+        *out = sql_type(type_info(out->oid)->array);
+    return found;
+}
+
 Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "type name");
-    const UserType *domain;
-    AstTypeName *name;
+    const UserType *domain = NULL;
+AstTypeName *name;
     SqlType type;
     BindEnv env;
 
     session_bind_env(session, &env, NULL, 0);
     TRY(sql_parse_type(ctx, scope, text, &name));
-    TRY(sql_bind_type(ctx, scope, &env, name, &type, &domain));
+TRY(session_check_schema(session, ctx, &name->name));
+    st = sql_bind_type(ctx, scope, &env, name, &type, &domain);
+    if (st == E_UNDEFINED_OBJECT && find_array_by_name(scope, &env, *name, &type)) {
+        error_clear(ctx);
+        st = OK;
+    }
+    TRY(st);
     *out = domain ? domain->object.oid : type.oid;
 done:
     scope_close(scope);

@@ -442,7 +442,10 @@ static Status create_extension(Session *session, const AstCreateExtension *ast)
 {
     Status st = OK;
 
-    if (!str_is(ast->name, "plpgsql"))
+    TRY(session_txn_ensure(session));
+if (txn_read_only(session->txn))
+FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute CREATE EXTENSION in a read-only transaction");
+if (!str_is(ast->name, "plpgsql"))
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "extension \"%.*s\" is not available",
              (int)ast->name.len, ast->name.ptr);
     if (!ast->if_not_exists)

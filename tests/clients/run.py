@@ -30,6 +30,8 @@ CLIENTS = {
     "psycopg": [PYTHON, os.path.join(HERE, "psycopg_test.py")],
     "psycopg2": [PYTHON, os.path.join(HERE, "psycopg2_test.py")],
     "sqlalchemy": [PYTHON, os.path.join(HERE, "sqlalchemy_test.py")],
+    "asyncpg": [PYTHON, os.path.join(HERE, "asyncpg_test.py")],
+    "sequelize": ["node", os.path.join(HERE, "node", "sequelize_test.js")],
     "dump": [sys.executable, os.path.join(HERE, "dump_test.py")],
     "psql": [sys.executable, os.path.join(HERE, "psql_test.py")],
     "node": ["node", os.path.join(HERE, "node", "pg_test.js")],

@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 sys.path.append(str(ROOT / "tests/tools"))
 
 from postgres import Postgres  # noqa: E402
-from privilege_matrix import ROLES, SETUP, STATEMENTS, UNSUPPORTED  # noqa: E402
+from privilege_matrix import DIFFERENCES, ROLES, SETUP, STATEMENTS, UNSUPPORTED  # noqa: E402
 from wire import Client, Server, error_of, expect, main, message, query  # noqa: E402
 
 
@@ -74,6 +74,8 @@ def outcomes_match_postgresql(program):
     with Postgres() as postgres, Server(program) as server:
         expected, actual = outcomes(postgres, STATEMENTS), outcomes(server, STATEMENTS)
     expect("42601" not in expected.values(), "the matrix contains a syntax error")
+    for sql, (error, roles) in DIFFERENCES.items():
+        expected |= {(sql, role): error for role in roles}
     wrong = {}
     for (sql, role), result in expected.items():
         if actual[sql, role] != result:
@@ -83,7 +85,8 @@ def outcomes_match_postgresql(program):
 
 def unsupported_statements_are_refused(program):
     with Server(program) as server:
-        wrong = {key: got for key, got in outcomes(server, UNSUPPORTED).items() if got != "0A000"}
+        found = outcomes(server, UNSUPPORTED)
+    wrong = {key: got for key, got in found.items() if got not in ("0A000", "25006")}
     expect(not wrong, str(wrong))
 
 

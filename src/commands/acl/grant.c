@@ -172,7 +172,7 @@ static Status choose_grantor(Edit *edit, uint32_t *privileges)
     if (*privileges == 0 && acl_privileges(d->catalog, role, edit->object) == 0)
         return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %.*s",
                            ddl_kind_words(edit->object->kind), STR_ARGS(edit->object->name));
-    if (*privileges != wanted)
+    if (*privileges != wanted && (*privileges == 0 || edit->ast->privileges.count))
         ddl_notice(d, edit->ast->grant ? "01007" : "01006",
                    edit->ast->grant ? "%s privileges were granted for \"%.*s\""
                                     : "%s privileges could be revoked for \"%.*s\"",

@@ -5,6 +5,7 @@
 // of a view under their old names as aliases. Any thread that may read the catalog handle.
 #include "commands/introspect/describe.h"
 
+#include "catalog/acl.h"
 #include "commands/ddl_int.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/deparse.h"
@@ -81,6 +82,7 @@ static Status find_named(Describe *call, uint32_t at, const Object **out)
         return OK;
     }
     TRY(ident_parse_name(call->ctx, call->scope, arg_text(call, at), &name));
+    TRY(acl_check_schema_name(call->ctx, call->catalog, call->env->role, name.schema));
     *out = find_relation(call->env, &name);
     if (*out == NULL)
         FAIL(call->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",

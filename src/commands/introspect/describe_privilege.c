@@ -63,6 +63,7 @@ static Status find_by_name(Question *q, Str text, ObjectKind kind, const Object 
             FAIL(q->ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist", STR_ARGS(text));
     } else {
         TRY(ident_parse_name(q->ctx, q->scope, text, &name));
+        TRY(acl_check_schema_name(q->ctx, catalog, q->env->role, name.schema));
         *out = describe_find_relation(q->env, &name);
         *view = *out ? NULL : describe_find_system_view(&name);
         if (*out == NULL && *view == NULL)

@@ -32,10 +32,10 @@ Status bind_check_schema(Binder *b, const Schema *schema)
     return denied(b, "schema", schema->object.name);
 }
 
-/* Passwords are for superusers. */
+/* Passwords are for superusers and pg_read_all_data. */
 Status bind_check_system_view(Binder *b, const SystemView *view)
 {
-    if (!view->secret || acl_is_superuser(b->env->catalog, b->role))
+    if (!view->secret || acl_has_role(b->env->catalog, b->role, ROLE_READ_ALL_DATA))
         return OK;
     return denied(b, "table", str_from(view->name));
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Maps Parquet's codecs to base/compress.h. Source: Compression.md of parquet-format.
+// Maps Parquet's codecs to base/compress.h.
+// Source: Compression.md of parquet-format.
 #include "storage/parquet/codec.h"
 
 #include "storage/parquet/bits.h"

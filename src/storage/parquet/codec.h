@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parquet's compression codecs, identified by their number in the format. Thread-safe.
+// Parquet's compression codecs, identified by their number in the format. Deprecated codecs can be
+// read but are never written. Thread-safe.
 #ifndef DBASPOT_STORAGE_PARQUET_CODEC_H
 #define DBASPOT_STORAGE_PARQUET_CODEC_H
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Buffers the levels and values of a page for record assembly. See entries.h.
+// Buffers the levels and values of a page for record assembly. A row may continue on the next page,
+// so its end is known only once the following entry is buffered. See entries.h.
 #include "storage/parquet/entries.h"
 
 #include "storage/parquet/column.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parsing of key=value directory names, and type inference for the values. See partition.h.
+// Parsing of key=value directory names, and type inference for the values. Writers percent-encode
+// both parts. See partition.h.
 #include "storage/parquet/partition.h"
 
 #include "types/io.h"
