@@ -18,6 +18,7 @@ list(APPEND CMAKE_MODULE_PATH "${CMAKE_SOURCE_DIR}/cmake")
 include(GNUInstallDirs)
 include(compiler)
 include(dependencies)
+include(shim)
 include(rooms)
 
 enable_testing()
@@ -25,7 +26,7 @@ enable_testing()
 # --- the library ------------------------------------------------------------------------------------------
 dbaspot_collect_sources()
 
-# Rooms below server/ are the embedded engine; server/ and cli/ exist only in the program.
+# Layers below cluster/ are the embedded engine; cluster/, server/ and cli/ exist only in the program.
 add_library(dbaspot_engine_objects OBJECT ${DBASPOT_ENGINE_SOURCES})
 add_library(dbaspot_program_objects OBJECT ${DBASPOT_PROGRAM_SOURCES})
 foreach(target dbaspot_engine_objects dbaspot_program_objects)
@@ -37,7 +38,7 @@ target_link_libraries(dbaspot_program_objects PUBLIC dbaspot_engine_deps dbaspot
 add_library(dbaspot_core STATIC
   $<TARGET_OBJECTS:dbaspot_engine_objects> $<TARGET_OBJECTS:dbaspot_program_objects>)
 target_include_directories(dbaspot_core PUBLIC src include)
-target_link_libraries(dbaspot_core PUBLIC dbaspot_engine_deps dbaspot_program_deps)
+target_link_libraries(dbaspot_core PUBLIC dbaspot_shim dbaspot_engine_deps dbaspot_program_deps)
 set_target_properties(dbaspot_core PROPERTIES LINKER_LANGUAGE CXX)
 
 # --- the program ------------------------------------------------------------------------------------------

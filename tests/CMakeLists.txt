@@ -104,6 +104,19 @@ if(TARGET dbaspot)
   set_tests_properties("history" PROPERTIES LABELS isolation TIMEOUT 300)
 endif()
 
+# Clusters of real processes: routing, administration, the SQL suite through a follower, and histories under faults.
+if(TARGET dbaspot)
+  add_library(clock_offset MODULE cluster/clock_offset.c)
+  target_compile_definitions(clock_offset PRIVATE _GNU_SOURCE)
+  target_compile_options(clock_offset PRIVATE -fno-sanitize=all)
+  target_link_options(clock_offset PRIVATE -fno-sanitize=all)
+  foreach(test faults membership routing suite)
+    add_test(NAME "cluster/${test}" COMMAND tests/cluster/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
+  endforeach()
+endif()
+
 # Everything at once, for a few seconds.
 if(TARGET dbaspot)
   add_test(NAME "chaos" COMMAND tests/chaos/chaos_test.py $<TARGET_FILE:dbaspot>
@@ -137,7 +150,7 @@ if(TARGET dbaspot)
   endforeach()
 
   # Bugs planted in a copy of the sources; without SOAK=1 only whether their places are there.
-  foreach(folder crash fuzz random)
+  foreach(folder cluster crash fuzz random)
     add_test(NAME "${folder}/planted" COMMAND tests/${folder}/planted_test.py --soak
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("${folder}/planted" PROPERTIES LABELS ${folder} TIMEOUT 3600)

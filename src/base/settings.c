@@ -380,7 +380,7 @@ void settings_encode(StrBuf *out, const Settings *settings, const Settings *base
 
     for (int id = 0; id < SETTINGS_COUNT; id++) {
         if (setting_rows[id].context != SETTING_CONTEXT_SESSION ||
-            same_value(&settings->values[id], &base->values[id]))
+            (base && same_value(&settings->values[id], &base->values[id])))
             continue;
         scope = scope ? scope : scope_open(NULL, "settings");
         bytes_put_u8(out, false);

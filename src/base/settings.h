@@ -80,7 +80,7 @@ Str settings_custom(const Settings *settings, Str name);
 /* By number, in the order of their making; false at the end. */
 bool settings_custom_at(const Settings *settings, uint32_t at, Str *name, Str *value);
 
-/* Appends the session and custom settings that differ from `base`. */
+/* Appends the session and custom settings that differ from `base` (NULL: all). */
 void settings_encode(StrBuf *out, const Settings *settings, const Settings *base);
 /* Sets what settings_encode wrote. Names that this release does not know are skipped. */
 Status settings_decode(Ctx *ctx, Settings *settings, Str bytes);

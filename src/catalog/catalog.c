@@ -436,6 +436,11 @@ Oid catalog_temp_schema(const Catalog *catalog)
     return catalog->temp ? catalog->temp->schema : 0;
 }
 
+bool catalog_has_temp_objects(const Catalog *catalog)
+{
+    return catalog_temp_schema(catalog) && u64map_count(catalog->temp->current->by_oid) > 1;
+}
+
 bool catalog_is_temp(const Catalog *catalog, const Object *object)
 {
     return object->schema != 0 && object->schema == catalog_temp_schema(catalog);

@@ -12,4 +12,7 @@ Status temp_note_relations(Ctx *ctx, Txn *txn, const Object *before, const Objec
 /* Drops what sessions of an earlier run have left. */
 Status temp_drop_leftovers(Ctx *ctx, CatalogManager *manager);
 
+/* The session has committed temporary objects. */
+bool catalog_has_temp_objects(const Catalog *catalog);
+
 #endif

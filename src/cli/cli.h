@@ -14,6 +14,7 @@ typedef struct Subcommand {
 } Subcommand;
 
 int check_main(int argc, char **argv);
+int cluster_main(int argc, char **argv);
 int server_main(int argc, char **argv);
 int shell_main(int argc, char **argv);
 int user_main(int argc, char **argv);

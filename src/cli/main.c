@@ -15,6 +15,7 @@ const char *malloc_conf = "background_thread:true,dirty_decay_ms:2000,muzzy_deca
 static const Subcommand subcommands[] = {
     {"server", server_main, "serve a data directory to PostgreSQL clients"},
     {"shell", shell_main, "run SQL on a data directory or a server"},
+    {"cluster", cluster_main, "show and administer a replicated cluster"},
     {"check", check_main, "read all of a data directory and say what is wrong in it"},
     {"user", user_main, "add, list and drop users of a data directory or a server"},
     {"workload", workload_main, "make the data of TPC-H, run the transactions of TPC-C"},

@@ -4,9 +4,9 @@
 // One thread.
 #include "commands/ddl.h"
 
+#include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/type_ddl.h"
-#include "commands/acl/privilege.h"
 
 bool ddl_handles(AstKind kind)
 {

@@ -4,8 +4,8 @@
 // columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
-#include "commands/table/foreign_key.h"
 #include "commands/acl/privilege.h"
+#include "commands/table/foreign_key.h"
 
 #define REPORTED_MAX 100
 

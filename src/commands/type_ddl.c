@@ -4,8 +4,8 @@
 // a number between those of its neighbours, so that one can be added anywhere without touching
 // rows. One thread.
 #include "commands/type_ddl.h"
-#include "commands/ddl_int.h"
 #include "commands/acl/privilege.h"
+#include "commands/ddl_int.h"
 
 /* Between labels that are made together. */
 #define LABEL_STEP (INT64_C(1) << 32)

@@ -4,9 +4,9 @@
 // it meant and which columns it then had (ViewSource), so that renames, additions and another
 // search path change nothing. One thread.
 #include "base/map.h"
+#include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "sql/deparse.h"
-#include "commands/acl/privilege.h"
 
 #define VIEWS_DEPTH_MAX 64
 

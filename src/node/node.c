@@ -78,6 +78,30 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
     return storage_open(ctx, &storage, &node->storage);
 }
 
+Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out)
+{
+    char *path = mem_printf("%s/" NODE_RAFT_STATE, dir);
+    Status st = files_exists(ctx, files_os(), path, out);
+
+    mem_free(path);
+    return st;
+}
+
+/* A commit outside the Raft log would make this replica differ from the others. */
+static Status refuse_cluster_member(Ctx *ctx, const char *dir)
+{
+    bool is_member = false;
+
+    if (node_is_cluster_member(ctx, dir, &is_member) != OK)
+        error_clear(ctx); /* opening it reports what is wrong with the path */
+    if (!is_member)
+        return OK;
+    error_raise(ctx, E_CONFIG_FILE, "data directory \"%s\" belongs to a cluster node", dir);
+    error_hint(ctx, "Start the server with --cluster-listen, or take the directory out of its "
+                    "cluster with \"dbaspot cluster recover\".");
+    return E_CONFIG_FILE;
+}
+
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
 {
     Status st = OK;
@@ -98,6 +122,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     sql_set_evaluator(exec_evaluate);
+    if (node->dir && !options->read_only && !options->clustered)
+        TRY(refuse_cluster_member(ctx, node->dir));
     TRY(open_storage(ctx, node, options));
     TRY(txn_manager_open(ctx, node->storage, &txns));
     atomic_store(&node->txns, txns);

@@ -8,13 +8,19 @@
 #include "session/session.h"
 #include "storage/replica/outbox.h"
 
+/* In the data directory of a cluster member. */
+#define NODE_RAFT_DIR   "raft"
+#define NODE_RAFT_STATE NODE_RAFT_DIR "/state"
+
 typedef struct NodeOptions {
     const char *dir;          /* NULL: in memory */
     const Settings *settings; /* node-wide values (memory_limit, threads …); copied */
     bool read_only;           /* the directory stays as it is, changes live in memory */
     bool replica;             /* sessions only read; changes come through node_apply */
+    bool clustered; /* the cluster opens it; nobody else may change a member's directory */
 } NodeOptions;
 
+Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out);
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);
 /* Every session must be closed. */
 void node_close(Node *node);

@@ -5,6 +5,7 @@
 #include "os/tls.h"
 
 #include "base/memory.h"
+#include "os/crypto.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -12,13 +13,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PIECE_BYTES ((size_t)16 << 10) /* a record's most */
+#define PIECE_BYTES    ((size_t)16 << 10) /* a record's most */
+#define PSK_IDENTITY   "dbaspot cluster"
+#define PSK_ITERATIONS 20000u
 
 struct TlsContext {
     _Atomic uint32_t refs;
     SSL_CTX *ssl;
     uint8_t binding[TLS_BINDING_BYTES_MAX];
     size_t binding_bytes;
+    uint8_t psk[SHA256_BYTES];
 };
 
 struct Tls {
@@ -104,13 +108,40 @@ static void fill_binding(TlsContext *context)
     ERR_clear_error();
 }
 
-Status tls_context_new(Ctx *ctx, const TlsOptions *options, TlsContext **out)
+static unsigned int server_psk(SSL *ssl, const char *identity UNUSED, unsigned char *psk,
+                               unsigned int psk_max)
+{
+    const TlsContext *context = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
+
+    ASSERT(psk_max >= sizeof context->psk);
+    memcpy(psk, context->psk, sizeof context->psk);
+    return sizeof context->psk;
+}
+
+static unsigned int client_psk(SSL *ssl, const char *hint, char *identity,
+                               unsigned int identity_max, unsigned char *psk, unsigned int psk_max)
+{
+    ASSERT(identity_max >= sizeof PSK_IDENTITY);
+    memcpy(identity, PSK_IDENTITY, sizeof PSK_IDENTITY);
+    return server_psk(ssl, hint, psk, psk_max);
+}
+
+static Status use_secret(Ctx *ctx, TlsContext *context, Str secret)
+{
+    SSL_CTX_set_app_data(context->ssl, context);
+    SSL_CTX_set_psk_server_callback(context->ssl, server_psk);
+    SSL_CTX_set_psk_client_callback(context->ssl, client_psk);
+    SSL_CTX_set_ciphersuites(context->ssl, "TLS_AES_128_GCM_SHA256"); /* these keys imply SHA-256 */
+    return crypto_pbkdf2_sha256(ctx, secret, STR(PSK_IDENTITY), PSK_ITERATIONS, context->psk);
+}
+
+static Status context_new(Ctx *ctx, const TlsOptions *options, Str secret, TlsContext **out)
 {
     Status st = OK;
     TlsContext *context = mem_alloc_zero(sizeof *context);
 
     atomic_init(&context->refs, 1);
-    context->ssl = SSL_CTX_new(TLS_server_method());
+    context->ssl = SSL_CTX_new(TLS_method());
     if (context->ssl == NULL)
         FAIL(ctx, E_INTERNAL, "could not create SSL context: %s", reason());
     SSL_CTX_set_min_proto_version(context->ssl,
@@ -120,12 +151,33 @@ Status tls_context_new(Ctx *ctx, const TlsOptions *options, TlsContext **out)
     SSL_CTX_set_num_tickets(context->ssl, 0);
     SSL_CTX_set_session_cache_mode(context->ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(context->ssl, SSL_MODE_RELEASE_BUFFERS); /* most connections are idle */
-    TRY(load_files(ctx, context->ssl, options));
-    fill_binding(context);
+    if (secret.len) {
+        TRY(use_secret(ctx, context, secret));
+    } else {
+        TRY(load_files(ctx, context->ssl, options));
+        fill_binding(context);
+    }
     *out = context;
 done:
     if (st != OK)
         tls_context_unref(context);
+    return st;
+}
+
+Status tls_context_new(Ctx *ctx, const TlsOptions *options, TlsContext **out)
+{
+    return context_new(ctx, options, (Str){0}, out);
+}
+
+Status tls_peer_context_new(Ctx *ctx, const TlsOptions *options, Str secret, TlsContext **out)
+{
+    Status st = OK;
+
+    ASSERT(!options->allow_1_2 && (secret.len || options->ca_file));
+    TRY(context_new(ctx, options, secret, out));
+    if (secret.len == 0)
+        SSL_CTX_set_verify((*out)->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+done:
     return st;
 }
 
@@ -141,6 +193,7 @@ void tls_context_unref(TlsContext *context)
     if (context == NULL || atomic_fetch_sub(&context->refs, 1) != 1)
         return;
     SSL_CTX_free(context->ssl);
+    OPENSSL_cleanse(context->psk, sizeof context->psk);
     mem_free(context);
 }
 
@@ -163,6 +216,16 @@ Tls *tls_new(TlsContext *context)
     ASSERT(tls->ssl && tls->received && tls->sealed && "memory for a TLS connection");
     SSL_set_bio(tls->ssl, tls->received, tls->sealed);
     SSL_set_accept_state(tls->ssl);
+    return tls;
+}
+
+Tls *tls_connect(TlsContext *context)
+{
+    Tls *tls = tls_new(context);
+
+    /* With a secret no authority is trusted, so a peer that offers a certificate instead fails. */
+    SSL_set_verify(tls->ssl, SSL_VERIFY_PEER, NULL);
+    SSL_set_connect_state(tls->ssl);
     return tls;
 }
 
@@ -209,8 +272,9 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
     }
     if (!wants_more(tls, got))
         st = error_raise(ctx, E_PROTOCOL_VIOLATION, "%s: %s",
-                         SSL_is_init_finished(tls->ssl) ? "SSL error"
-                                                        : "could not accept SSL connection",
+                         SSL_is_init_finished(tls->ssl) || !SSL_is_server(tls->ssl)
+                             ? "SSL error"
+                             : "could not accept SSL connection",
                          reason());
     take_sealed(tls, sealed);
     ERR_clear_error();

@@ -23,10 +23,15 @@ typedef struct TlsOptions {
 
 /* E_CONFIG_FILE if a file is unreadable, broken, or a key that others may read. */
 Status tls_context_new(Ctx *ctx, const TlsOptions *options, TlsContext **out);
+/* For both ends of connections between nodes: TLS 1.3, and each end must prove itself, by the
+ * pre-shared `secret` or, if that is empty, by a certificate of the authority in `options`. */
+Status tls_peer_context_new(Ctx *ctx, const TlsOptions *options, Str secret, TlsContext **out);
 TlsContext *tls_context_ref(TlsContext *context);
 void tls_context_unref(TlsContext *context);
 
 Tls *tls_new(TlsContext *context);
+/* The connecting end, of a peer context. A tls_receive without bytes starts its handshake. */
+Tls *tls_connect(TlsContext *context);
 void tls_free(Tls *tls);
 /* Takes what came from the network. Appends what it says to `plain`, and what must be sent because
    of it (the handshake, an alert) to `sealed`. E_PROTOCOL_VIOLATION if the peer breaks the protocol

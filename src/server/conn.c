@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/socket.h"
+#include "server/route/route.h"
 
 #include <stdio.h>
 
@@ -36,6 +37,8 @@ static void after_close(uv_handle_t *handle)
     strbuf_free(&conn->sealed);
     strbuf_free(&conn->startup);
     strbuf_free(&conn->statement);
+    if (conn->route)
+        route_free(conn);
     conn_auth_free(conn);
     tls_free(conn->tls);
     config_unref(conn->config);
@@ -103,19 +106,28 @@ static void log_end(const Conn *conn)
     conn_log(conn, &(LogRecord){.level = LOG_LEVEL_LOG, .message = text});
 }
 
+void conn_close_session(Conn *conn)
+{
+    if (conn->session == NULL)
+        return;
+    server_remove_cancellable(conn->loop->server, conn);
+    session_close(conn->session);
+    conn->session = NULL;
+    conn->loop->sessions_count--;
+    server_leave(conn->loop->server);
+}
+
 /* REQUIRES: not busy, so that nobody else has the session (SERVER-2). */
 static void close_now(Conn *conn)
 {
     ASSERT(!conn->is_closing && !is_busy(conn));
     conn->is_closing = true;
     end_tls(conn);
-    if (conn->session) {
+    if (conn->session)
         log_end(conn);
-        server_remove_cancellable(conn->loop->server, conn);
-        session_close(conn->session);
-        conn->session = NULL;
-        server_leave(conn->loop->server);
-    }
+    conn_close_session(conn);
+    if (conn->route)
+        route_close(conn);
     leave_woken_list(conn);
     uv_close((uv_handle_t *)&conn->timer, after_close);
     uv_close((uv_handle_t *)&conn->stream, after_close);
@@ -371,7 +383,7 @@ static void after_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
 
 static void pause_or_resume(Conn *conn)
 {
-    bool waits = is_busy(conn) || conn_is_clogged(conn);
+    bool waits = is_busy(conn) || conn_is_clogged(conn) || (conn->route && route_is_waiting(conn));
     bool full = waits && conn->in.len - conn->in_at > INPUT_BYTES_MAX;
 
     if (conn->at_eof)
@@ -382,6 +394,16 @@ static void pause_or_resume(Conn *conn)
     } else if (!full && !conn->is_reading) {
         conn->is_reading = uv_read_start(&conn->stream, allocate, after_read) == 0;
     }
+}
+
+void conn_continue(Conn *conn)
+{
+    if (!conn->is_closing)
+        conn_process(conn);
+    if (conn->is_closing)
+        return;
+    pause_or_resume(conn);
+    conn_timer_set(conn);
 }
 
 static void keep_alive(const Conn *conn, int fd)
@@ -438,6 +460,8 @@ Conn *conn_open(Loop *loop, int fd, bool is_pipe)
     conn->handles_count = 2;
     mutex_init(&conn->mutex);
     condition_init(&conn->drained);
+    if (loop->cluster)
+        route_open(conn);
     int failed = open_stream(conn, fd);
     conn->stream.data = conn;
     conn_timer_open(conn);
@@ -518,6 +542,8 @@ void conn_woken(Conn *conn)
         if (atomic_load(&conn->is_terminated) && !conn->wants_close)
             conn_fatal(conn, E_ADMIN_SHUTDOWN,
                        "terminating connection due to administrator command");
+        else if (conn->phase == CONN_HELD || conn->phase == CONN_RELAYED)
+            route_woken(conn);
         return;
     }
     if (conn->phase == CONN_POOL)
@@ -529,7 +555,7 @@ void conn_woken(Conn *conn)
 
 void conn_shutdown(Conn *conn)
 {
-    if (conn->is_closing)
+    if (conn->is_closing || (conn->route && route_shutdown(conn)))
         return;
     conn->shutdown_ns = clock_mono_ns() + SHUTDOWN_NS;
     if (is_busy(conn))

@@ -28,9 +28,11 @@ typedef enum ConnPhase {
     CONN_STARTUP,
     CONN_AUTH, /* the client proves who it is */
     CONN_IDLE,
-    CONN_POOL, /* SERVER-1: a pool thread steps the session: the loop keeps its hands off */
-    CONN_WAIT, /* the session waits for a lock or the log */
-    CONN_COPY, /* COPY data is expected */
+    CONN_POOL,    /* SERVER-1: a pool thread steps the session: the loop keeps its hands off */
+    CONN_WAIT,    /* the session waits for a lock or the log */
+    CONN_COPY,    /* COPY data is expected */
+    CONN_HELD,    /* in a cluster: the next message waits for a leader or a read barrier */
+    CONN_RELAYED, /* in a cluster: the session is at the leader */
 } ConnPhase;
 
 /* The request that the session works on. */
@@ -73,6 +75,8 @@ struct Conn {
     ConnPhase phase;
     ConnRequest request;
     Session *session;
+    ConnRoute *route; /* NULL: a lone server */
+    bool is_replication;
     int32_t pid;
     int32_t secret;
     Conn *next_cancellable;
@@ -114,6 +118,10 @@ struct Conn {
 Conn *conn_open(Loop *loop, int fd, bool is_pipe);
 /* After the loop was woken for it. */
 void conn_woken(Conn *conn);
+/* Handles input after something other than input has let it go on. */
+void conn_continue(Conn *conn);
+/* The connection stays open. */
+void conn_close_session(Conn *conn);
 /* Says why and closes as soon as it is idle. */
 void conn_shutdown(Conn *conn);
 /* Sends what is in `out`. */
@@ -155,12 +163,20 @@ void conn_timer_set(Conn *conn);
 void conn_process(Conn *conn);
 /* Goes on with the session's request after a wait, or after the pool thread is done. */
 void conn_resume(Conn *conn);
+/* Takes the next whole message; false if it has not come yet or its length is impossible. */
+bool conn_next_message(Conn *conn, char *type, Str *payload);
+/* Answers a request that never reached the session with the error, which it takes. Unless
+ * `is_complete`, messages up to Sync are dropped. */
+void conn_fail_request(Conn *conn, Ctx *ctx, bool is_complete);
+void conn_fail_copy(Conn *conn, Str reason);
 /* FATAL error, then close. */
 void conn_fatal(Conn *conn, Status status, const char *message);
 void conn_fatal_error(Conn *conn, Ctx *ctx);
 
 /* conn_startup.c: SSLRequest, CancelRequest or StartupMessage. False: more bytes are needed. */
 bool conn_process_startup(Conn *conn);
+/* For a client that has been authenticated. */
+Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database);
 /* A message of the exchange that authenticates. */
 void conn_process_auth(Conn *conn, char type, Str payload);
 

@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "server/conn.h"
 #include "server/conn_encoding.h"
+#include "server/route/route.h"
 
 #include <stdio.h>
 
@@ -101,11 +102,24 @@ static void send_ready(Conn *conn)
         return;
     char status = session_transaction_status(conn->session);
     session_report_settings(conn->session);
+    if (conn->route)
+        route_note_ready(conn, status);
     wire_ready(&conn->out, status);
     conn->has_answer = true;
     if (status == 'I')
         conn_formats_drop_named(conn);
     conn->idle_ns = clock_mono_ns();
+}
+
+void conn_fail_request(Conn *conn, Ctx *ctx, bool is_complete)
+{
+    conn->request = is_complete ? CONN_QUERY : CONN_EXECUTE;
+    error_clear(session_ctx(conn->session));
+    error_adopt(session_ctx(conn->session), ctx);
+    session_fail(conn->session);
+    send_error(conn);
+    if (is_complete)
+        send_ready(conn);
 }
 
 /* Durations are measured only when some are logged. */
@@ -151,7 +165,8 @@ static void end_request(Conn *conn)
         send_error(conn);
     else if (conn->request == CONN_PARSE)
         wire_empty(&conn->out, '1');
-    if (conn->request == CONN_QUERY || conn->request == CONN_SYNC)
+    bool rewinds = conn->route && conn->request == CONN_QUERY && route_rewind_query(conn);
+    if ((conn->request == CONN_QUERY && !rewinds) || conn->request == CONN_SYNC)
         send_ready(conn);
     if (conn->shutdown_ns && !conn->wants_close)
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
@@ -195,6 +210,12 @@ static void step_request(Conn *conn, ConnRequest request)
         exec_pool_note_short(node_pool(conn->loop->server->node),
                              (int64_t)uv_now(&conn->loop->uv) * 1000000);
     after_step(conn, step);
+}
+
+void conn_fail_copy(Conn *conn, Str reason)
+{
+    session_copy_fail(conn->session, reason);
+    step_request(conn, conn->request);
 }
 
 void conn_resume(Conn *conn)
@@ -463,8 +484,7 @@ static bool handle_copy_message(Conn *conn, char type, Str payload, size_t *gath
     }
 }
 
-/* The next whole message; false if it has not come yet or the length is impossible. */
-static bool next_message(Conn *conn, char *type, Str *payload)
+bool conn_next_message(Conn *conn, char *type, Str *payload)
 {
     size_t bytes_max = conn->phase == CONN_AUTH ? AUTH_BYTES_MAX : MESSAGE_BYTES_MAX;
     size_t left = conn->in.len - conn->in_at;
@@ -496,7 +516,7 @@ static bool process_copy(Conn *conn)
     size_t gathered = 0;
     bool work = false;
 
-    while (!work && next_message(conn, &type, &payload))
+    while (!work && conn_next_message(conn, &type, &payload))
         work = handle_copy_message(conn, type, payload, &gathered);
     if (work)
         step_request(conn, conn->request);
@@ -508,20 +528,25 @@ static bool process_one(Conn *conn)
 {
     char type;
     Str payload;
+    Gate gate = conn->route ? route_gate(conn) : GATE_PASS;
 
+    if (gate != GATE_PASS)
+        return gate == GATE_AGAIN;
     switch (conn->phase) {
     case CONN_STARTUP: return conn_process_startup(conn);
     case CONN_AUTH:
-        if (!next_message(conn, &type, &payload))
+        if (!conn_next_message(conn, &type, &payload))
             return false;
         conn_process_auth(conn, type, payload);
         return true;
     case CONN_COPY: return process_copy(conn);
     case CONN_IDLE:
-        if (!next_message(conn, &type, &payload))
+        if (!conn_next_message(conn, &type, &payload))
             return false;
         handle_message(conn, type, &(WireReader){.rest = payload});
         return true;
+    case CONN_HELD:
+    case CONN_RELAYED:
     case CONN_POOL:
     case CONN_WAIT: break;
     }
@@ -541,9 +566,12 @@ void conn_process(Conn *conn)
         if (conn->phase != CONN_POOL && conn->out.len > OUT_FLUSH_BYTES)
             conn_flush(conn);
     }
+    if (conn->route && !conn->is_closing)
+        route_settle(conn);
     if (conn->is_closing)
         return;
-    if (conn->at_eof && !goes_on && conn->phase != CONN_POOL && conn->phase != CONN_WAIT)
+    if (conn->at_eof && !goes_on && !(conn->route && route_is_waiting(conn)) &&
+        conn->phase != CONN_POOL && conn->phase != CONN_WAIT)
         conn->wants_close = true;
     if (conn->phase == CONN_WAIT && session_awaits_log(conn->session))
         return; /* the rest of the answer comes soon: one packet for all */

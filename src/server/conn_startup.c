@@ -5,6 +5,7 @@
 // chapter 55.2.1 and 55.2.7. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/route/route.h"
 
 #include <stdio.h>
 
@@ -151,13 +152,13 @@ static void greet(Conn *conn)
     wire_ready(&conn->out, 'I');
 }
 
-static Status open_session(Ctx *ctx, Conn *conn, const Startup *startup)
+Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database)
 {
     Status st = OK;
     Server *server = conn->loop->server;
     SessionOptions options = {
-        .user = startup->user,
-        .database = startup->database,
+        .user = user,
+        .database = database,
         .application_name = STR(""),
         .client_address = str_from(conn->client),
         .client_port = conn->client_port,
@@ -172,6 +173,7 @@ static Status open_session(Ctx *ctx, Conn *conn, const Startup *startup)
     TRY(session_open(ctx, server->node, &options, &conn->session));
     session_identity(conn->session, &conn->identity);
     TRY(server_enter(ctx, server, conn));
+    conn->loop->sessions_count++;
 done:
     if (st != OK && conn->session) {
         session_close(conn->session);
@@ -201,7 +203,7 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
     Status st = OK;
     Scope *scope = scope_open(NULL, "startup");
 
-    TRY(open_session(ctx, conn, startup));
+    TRY(conn_open_session(ctx, conn, startup->user, startup->database));
     TRY(apply_parameters(ctx, scope, conn->session, startup));
     session_keep_parameters(conn->session);
     greet(conn);
@@ -317,6 +319,9 @@ bool conn_process_startup(Conn *conn)
                  "unsupported frontend protocol %u.%u: server supports 3.0 to 3.0",
                  (uint32_t)code >> 16, (uint32_t)code & 0xFFFF);
         conn_fatal(conn, E_FEATURE_NOT_SUPPORTED, text);
+        return false;
+    } else if (conn->route && !route_admit_login(conn)) {
+        conn->in_at -= length;
         return false;
     } else {
         handle_startup(conn, reader, code);

@@ -5,6 +5,7 @@
 // phase changes and looks again when it fires: a deadline may have moved. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/route/route.h"
 
 static int64_t after_ms(int64_t since_ns, int64_t ms)
 {
@@ -16,7 +17,13 @@ static int64_t deadline(const Conn *conn)
 {
     int64_t limit_ns = conn->shutdown_ns ? conn->shutdown_ns : INT64_MAX;
 
+    if (conn->route)
+        limit_ns = MIN(limit_ns, route_deadline_ns(conn));
+    if (conn->route && route_is_timeless(conn))
+        return limit_ns;
     switch (conn->phase) {
+    case CONN_HELD: break;
+    case CONN_RELAYED: return conn->at_eof ? MIN(limit_ns, conn->probe_ns) : limit_ns;
     case CONN_STARTUP:
     case CONN_AUTH:
         return MIN(limit_ns, after_ms(conn->opened_ns, conn->config->authentication_ms));
@@ -44,6 +51,8 @@ static void on_timer(uv_timer_t *timer)
         conn_timer_set(conn);
     } else if (conn->shutdown_ns && conn->shutdown_ns <= now_ns) {
         conn_lose(conn);
+    } else if (conn->route && route_deadline_ns(conn) <= now_ns) {
+        route_timeout(conn);
     } else if (conn->phase == CONN_STARTUP || conn->phase == CONN_AUTH) {
         conn_fatal(conn, E_QUERY_CANCELED, "canceling authentication due to timeout");
     } else if (conn->phase == CONN_IDLE) {

@@ -119,8 +119,8 @@ static Status listen_tcp(Ctx *ctx, Server *server, Str text, int *port)
     else
         uv_ip6_name((const struct sockaddr_in6 *)&address, host, sizeof host);
     *port = port_of(&address);
-    server_say(server, LOG_LEVEL_LOG, v4 ? "listening on %s:%d" : "listening on [%s]:%d", host,
-               *port);
+    snprintf(server->address, sizeof server->address, v4 ? "%s:%d" : "[%s]:%d", host, *port);
+    server_say(server, LOG_LEVEL_LOG, "listening on %s", server->address);
 done:
     return st;
 }

@@ -20,6 +20,9 @@ typedef struct Conn Conn;
 typedef struct Loop Loop;
 typedef struct Server Server;
 typedef struct BindParams BindParams;
+typedef struct ConnRoute ConnRoute;
+typedef struct LoopCluster LoopCluster;
+typedef struct ServerCluster ServerCluster;
 
 struct Loop {
     Server *server;
@@ -43,6 +46,9 @@ struct Loop {
     BindParams *bind_params; /* of the Bind message at hand */
     char *received;          /* what TLS will decrypt, READ_BYTES_MAX */
     bool stopping;
+    bool has_node; /* it may use server->node, which a cluster replaces at times */
+    uint32_t sessions_count;
+    LoopCluster *cluster; /* NULL: a lone server */
 };
 
 typedef struct Listener {
@@ -58,6 +64,8 @@ typedef struct Listener {
 
 struct Server {
     Node *node;
+    ServerCluster *cluster; /* NULL: a lone server */
+    char address[80];       /* that the TCP listener is bound to */
     const ServerOptions *options;
     const Settings *settings; /* as at the start: what a reload does not change */
     Log *log;
@@ -81,6 +89,11 @@ struct Server {
 
 /* server.c. Any thread. */
 void server_say(Server *server, LogLevel level, const char *format, ...) PRINTF_LIKE(3, 4);
+/* Makes it the node that is served, or ends that. REQUIRES: no loop has a node. */
+Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl cluster);
+void server_detach_node(Server *server);
+/* The loops close their connections and end. */
+void server_stop(Server *server);
 /* A reference to what new connections are handled by. */
 Config *server_config(Server *server);
 /* The first loop reads the settings again. */

@@ -11,6 +11,7 @@
 #include "os/random.h"
 #include "os/sysinfo.h"
 #include "server/conn.h"
+#include "server/route/route.h"
 
 #include <stdio.h>
 
@@ -198,8 +199,9 @@ static void reload(Server *server)
     keep_node_settings(server, settings);
     TRY(config_load(&ctx, settings, &config));
     TRY(log_configure(&ctx, server->log, settings));
-    node_set_settings(server->node, settings);
     mutex_lock(&server->config_mutex);
+    if (server->node)
+        node_set_settings(server->node, settings);
     Config *old = server->config;
     server->config = config;
     mutex_unlock(&server->config_mutex);
@@ -293,6 +295,8 @@ static void on_wake(uv_poll_t *poll, int status UNUSED, int events UNUSED)
             break;
         conn_woken(conn);
     }
+    if (loop->cluster)
+        loop_cluster_woken(loop);
     if (loop == loop->server->loops && atomic_exchange(&loop->server->reload_wanted, false))
         reload(loop->server);
     if (atomic_load(&loop->server->stopping) && !loop->stopping)
@@ -328,7 +332,8 @@ static void on_turn(uv_prepare_t *turn)
     Loop *loop = turn->data;
 
     conn_flush_answered(loop);
-    if (loop_serves_one(loop) || exec_pool_is_busy(node_pool(loop->server->node)) ||
+    if (loop_serves_one(loop) || !loop->has_node ||
+        exec_pool_is_busy(node_pool(loop->server->node)) ||
         clock_mono_ns() - loop->turn_ns < TURN_NS)
         return;
     thread_yield();
@@ -344,6 +349,7 @@ static void run_loop(void *arg)
 static void loop_open(Server *server, Loop *loop)
 {
     loop->server = server;
+    loop->has_node = server->node != NULL;
     mutex_init(&loop->mutex);
     int failed = uv_loop_init(&loop->uv);
     ASSERT(failed == 0 && waker_open(&loop->waker) && "an event loop could not be made");
@@ -372,6 +378,8 @@ static void close_any(uv_handle_t *handle, void *arg)
 
 static void loop_close(Loop *loop)
 {
+    if (loop->cluster)
+        loop_cluster_close(loop);
     uv_walk(&loop->uv, close_any, NULL);
     uv_run(&loop->uv, UV_RUN_DEFAULT);
     int busy = uv_loop_close(&loop->uv);
@@ -389,6 +397,21 @@ static void loop_free(Loop *loop)
     mutex_free(&loop->mutex);
 }
 
+static bool is_clustered(const Server *server)
+{
+    return settings_string(server->settings, SETTING_CLUSTER_LISTEN).len > 0;
+}
+
+void server_stop(Server *server)
+{
+    if (atomic_exchange(&server->stopping, true))
+        return;
+    notify_service_manager("STOPPING=1");
+    server_say(server, LOG_LEVEL_LOG, "stopping");
+    for (uint32_t i = 0; i < server->loops_count; i++)
+        waker_set(&server->loops[i].waker);
+}
+
 static void on_signal(uv_signal_t *handle, int number)
 {
     Server *server = handle->data;
@@ -397,12 +420,10 @@ static void on_signal(uv_signal_t *handle, int number)
         server_want_reload(server);
         return;
     }
-    if (atomic_exchange(&server->stopping, true))
-        return;
-    notify_service_manager("STOPPING=1");
-    server_say(server, LOG_LEVEL_LOG, "stopping");
-    for (uint32_t i = 0; i < server->loops_count; i++)
-        waker_set(&server->loops[i].waker);
+    if (server->cluster)
+        server_cluster_retire(server);
+    else
+        server_stop(server);
 }
 
 static Status serve(Ctx *ctx, Server *server)
@@ -418,6 +439,8 @@ static Status serve(Ctx *ctx, Server *server)
         uv_signal_start(&signals[i], on_signal, numbers[i]);
     }
     TRY(server_listen(ctx, server));
+    if (is_clustered(server))
+        TRY(server_cluster_open(ctx, server));
     for (; started < server->loops_count; started++)
         TRY(thread_start(ctx, &server->loops[started].thread, "loop", run_loop,
                          &server->loops[started]));
@@ -449,23 +472,67 @@ static void set_limits(Server *server)
                    server->sockets_max, (unsigned long long)files);
 }
 
-static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options)
+Status server_attach_node(Ctx *ctx UNUSED, Server *server, Node *node, ClusterControl cluster)
 {
-    Status st = OK;
-    Str dir = settings_string(options->settings, SETTING_DATA_DIRECTORY);
-    NodeOptions node = {.dir = dir.len ? dir.ptr : NULL, .settings = options->settings};
     NodeControl control = {
         .arg = server,
         .reload = reload_from_sql,
         .rotate_log = reload_from_sql, /* which opens the log anew */
         .stop = stop_connection,
+        .cluster = cluster,
     };
+
+    node_set_control(node, &control);
+    mutex_lock(&server->config_mutex);
+    server->node = node;
+    if (cluster.arg) /* they may have been reloaded */
+        node_set_settings(node, server->config->settings);
+    mutex_unlock(&server->config_mutex);
+    return OK;
+}
+
+void server_detach_node(Server *server)
+{
+    mutex_lock(&server->config_mutex);
+    server->node = NULL;
+    mutex_unlock(&server->config_mutex);
+}
+
+static Status open_lone_node(Ctx *ctx, Server *server)
+{
+    Status st = OK;
+    Str dir = settings_string(server->settings, SETTING_DATA_DIRECTORY);
+    NodeOptions options = {.dir = dir.len ? dir.ptr : NULL, .settings = server->settings};
+    Node *node;
+
+    if (settings_string(server->settings, SETTING_JOIN).len ||
+        settings_int(server->settings, SETTING_REPLICA))
+        FAIL(ctx, E_CONFIG_FILE, "--join and --replica need --cluster-listen");
+    TRY(node_open(ctx, &options, &node));
+    TRY(server_attach_node(ctx, server, node, (ClusterControl){0}));
+done:
+    return st;
+}
+
+static Status close_node(Ctx *ctx, Server *server)
+{
+    if (server->cluster)
+        return server_cluster_close(ctx, server);
+    Node *node = server->node;
+    server_detach_node(server);
+    node_close(node);
+    return OK;
+}
+
+static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options)
+{
+    Status st = OK;
 
     TRY(log_configure(ctx, server->log, options->settings));
     TRY(config_load(ctx, options->settings, &server->config));
     TRY(random_entropy(ctx, server->mock_key, sizeof server->mock_key));
-    TRY(node_open(ctx, &node, &server->node));
-    node_set_control(server->node, &control);
+    if (!is_clustered(server))
+        TRY(open_lone_node(ctx, server));
     set_limits(server);
     /* The less memory there is, the less of it may lie about: a millisecond a MiB. */
     mem_keep_freed_for(MIN((int64_t)(node_memory_limit(options->settings) >> 20), FREED_MS_MAX));
@@ -494,7 +561,8 @@ Status server_run(Ctx *ctx, const ServerOptions *options)
         loop_open(server, &server->loops[i]);
     st = serve(ctx, server);
 done:
-    node_close(server->node);
+    if (close_node(ctx, server) != OK)
+        st = ctx->error.status;
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_free(&server->loops[i]);
     config_unref(server->config);

@@ -14,6 +14,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "storage/replica/outbox.h"
+#include "txn/replica.h"
 
 #include <stdio.h>
 
@@ -294,6 +295,8 @@ void session_start_query(Session *session, Str text)
 {
     start(session, REQUEST_QUERY);
     session->request.text = str_copy(session->request.scope, text);
+    session->request.at = session->routing.resume_at;
+    session->routing.resume_at = 0;
 }
 
 void session_start_parse(Session *session, Str name, Str text, const Oid *types, uint32_t count)
@@ -396,6 +399,8 @@ static void tell_reason(Session *session)
     else if (reason == CANCEL_TRANSACTION_TIMEOUT)
         error_raise(ctx, E_TRANSACTION_TIMEOUT,
                     "terminating connection due to transaction timeout");
+    else if (reason == CANCEL_LEADER_CHANGE)
+        (void)storage_leader_changed(ctx);
     else if (reason == CANCEL_LOCK_TIMEOUT)
         error_raise(ctx, E_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
     else
@@ -468,8 +473,8 @@ static int awaits_log(Session *session)
     session->request.committing = false;
     if (state == 2)
         error_raise(&session->ctx, E_IO, "the log could not be written");
-    if (state == 3 && outbox_outcome_unknown(&session->ctx) != OK)
-        atomic_store(&session->cancel, false); /* this error must not be replaced */
+    if (state == 3)
+        (void)outbox_outcome_unknown(&session->ctx);
     return 0;
 }
 
@@ -538,6 +543,12 @@ static void note_end(Session *session)
     session->now_ns = end_ns;
 }
 
+/* Its commit would wait for the network, which an event loop must not. */
+static bool commit_blocks(const Session *session)
+{
+    return session->routing.context.enabled && session->txn && txn_commit_blocks(session->txn);
+}
+
 /* Runs the request's statement to its end: STEP_DONE when it is told, or has failed. */
 static SessionStep step_statement(Session *session, bool last, bool on_pool)
 {
@@ -553,6 +564,8 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
         replay_note_statement(session);
         request->run.is_done = true;
     }
+    if (!on_pool && commit_blocks(session))
+        return STEP_POOL;
     if (request->run.phase != RUN_FINISH && finish_statement(session, last, &waits) != OK)
         return request->lost ? STEP_POOL : fail(session);
     if (awaits_log(session))
@@ -586,6 +599,9 @@ static SessionStep step_query(Session *session, bool on_pool)
             (const AstStatement *)request->statements.items[request->at];
         bool last = request->at + 1 == request->statements.count;
         if (!request->running) {
+            if (session->routing.context.enabled &&
+                !route_admit(session, statement->body, request->text))
+                return STEP_DONE;
             start_run(session, request->text, statement->body);
             request->run.want_columns = true;
         }
@@ -721,7 +737,8 @@ SessionStep session_step(Session *session, bool on_pool)
 
     if (still_waits(session))
         return STEP_WAIT;
-    if (!on_pool && (session->request.lost || session_has_deferred(session)))
+    if (!on_pool &&
+        (session->request.lost || session_has_deferred(session) || commit_blocks(session)))
         return STEP_POOL;
     if (session->request.lost) {
         session->request.lost = false;

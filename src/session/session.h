@@ -182,6 +182,7 @@ typedef enum CancelReason {
     CANCEL_LOCK_TIMEOUT,        /* 55P03 */
     CANCEL_TRANSACTION_TIMEOUT, /* 25P04: the connection ends */
     CANCEL_SHUTDOWN,            /* 57P01: the server stops, or pg_terminate_backend() */
+    CANCEL_LEADER_CHANGE,       /* 40001 */
 } CancelReason;
 
 /* Any thread: the statement that runs or waits ends with an error. */

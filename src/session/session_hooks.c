@@ -73,6 +73,7 @@ static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     TRY(find_sequence(session, ctx, oid, &sequence));
     TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
+    atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
     TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
     remember_value(session, oid, *out);
 done:
@@ -118,6 +119,7 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
     TRY(check_sequence(session, ctx, sequence, ACL_UPDATE));
     if (session->read_only || (session->txn && txn_read_only(session->txn)))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute setval() in a read-only transaction");
+    atomic_store(&session->routing.used_sequence, true);
     TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));
     if (is_called)
         remember_value(session, oid, value);

@@ -32,6 +32,10 @@ Status session_advisory(void *arg, Ctx *ctx, const char *function, uint64_t key,
         .deadline_ns = session_deadline_of(session, SETTING_LOCK_TIMEOUT),
     };
 
+    if (session->routing.context.enabled && node_is_replica(session->node))
+        return error_raise(ctx, E_READ_ONLY_TRANSACTION,
+                           "cannot execute %s() in a transaction that reads on a replica",
+                           function);
     *out = true;
     if (strcmp(function, "pg_advisory_unlock_all") == 0) {
         advisory_unlock_all(session->advisory);

@@ -8,12 +8,14 @@
 #include "base/memory.h"
 #include "types/cast.h"
 
+static Status revive(Session *session, Prepared *prepared);
+
 Prepared *session_prepared_find(Session *session, Str name)
 {
     Prepared *prepared = strmap_get(session->prepared, name);
 
     if (prepared)
-        return prepared;
+        return prepared->twin.is_dormant && revive(session, prepared) != OK ? NULL : prepared;
     if (name.len == 0)
         error_raise(&session->ctx, E_INVALID_STATEMENT_NAME,
                     "unnamed prepared statement does not exist");
@@ -81,7 +83,7 @@ done:
     return st;
 }
 
-static Prepared *prepared_new(Session *session, Str name, Str text)
+Prepared *session_prepared_new(Session *session, Str name, Str text)
 {
     Scope *scope = scope_open(session->scope, "prepared statement");
     Prepared *prepared = scope_new(scope, Prepared);
@@ -118,7 +120,7 @@ done:
 Status session_prepare_text(Session *session, Str name, Str text, const Oid *types, uint32_t count)
 {
     Status st = OK;
-    Prepared *prepared = prepared_new(session, name, text);
+    Prepared *prepared = session_prepared_new(session, name, text);
 
     TRY(prepare(session, prepared, types, count));
     TRY(session_prepared_add(session, prepared));
@@ -132,7 +134,7 @@ Status session_prepare_typed(Session *session, Str text, const Oid *types, uint3
                              Prepared **out)
 {
     Status st = OK;
-    Prepared *prepared = prepared_new(session, (Str){0}, text);
+    Prepared *prepared = session_prepared_new(session, (Str){0}, text);
 
     error_clear(&session->ctx);
     atomic_store_explicit(&session->cancel, false, memory_order_relaxed);
@@ -278,6 +280,53 @@ static AstNode *inner_statement(const AstNode *ast)
                                     : ((const AstDeclareCursor *)ast)->query;
 }
 
+static Status parse_dormant(Session *session, Prepared *prepared)
+{
+    Status st = OK;
+    AstList statements;
+
+    if (!prepared->twin.is_dormant || prepared->statement)
+        return OK;
+    TRY(sql_parse_lazily(&session->ctx, prepared->scope, prepared->text, &statements));
+    prepared->twin.is_dormant = prepared->twin.position < statements.count;
+    if (!prepared->twin.is_dormant) /* an empty query */
+        goto done;
+    AstStatement *statement = (AstStatement *)statements.items[prepared->twin.position];
+    if (prepared->from_sql && ast_is(statement->body, AST_PREPARE))
+        statement->body = inner_statement(statement->body);
+    prepared->statement = statement;
+done:
+    return st;
+}
+
+Prepared *route_find_prepared(Session *session, Str name)
+{
+    Prepared *prepared = strmap_get(session->prepared, name);
+
+    if (prepared == NULL || parse_dormant(session, prepared) == OK)
+        return prepared;
+    error_clear(&session->ctx);
+    return NULL;
+}
+
+/* Plans a statement that was prepared on another node. */
+static Status revive(Session *session, Prepared *prepared)
+{
+    Status st = OK;
+
+    TRY(parse_dormant(session, prepared));
+    prepared->twin.is_dormant = false; /* it may EXECUTE itself */
+    if (prepared->statement)
+        TRY(plan_prepared(session, prepared));
+    if (prepared->twin.shape && prepared->twin.shape != route_result_shape(&prepared->plan)) {
+        session_plan_free(&prepared->plan);
+        st = session_result_changed(session);
+    }
+done:
+    prepared->twin.is_dormant = st != OK;
+    return st;
+}
+
 /* The text is parsed again, into memory of the statement's own: the same text gives the same tree,
    where this statement's place is known. */
 Status session_prepare_inner(Session *session, const Run *run, Str name, const SqlType *params,
@@ -285,7 +334,7 @@ Status session_prepare_inner(Session *session, const Run *run, Str name, const S
 {
     Status st = OK;
     AstList statements;
-    Prepared *prepared = prepared_new(session, name, run->text);
+    Prepared *prepared = session_prepared_new(session, name, run->text);
 
     TRY(sql_parse(&session->ctx, prepared->scope, prepared->text, &statements));
     uint32_t at = session->request.kind == REQUEST_QUERY ? session->request.at : 0;
@@ -300,6 +349,7 @@ Status session_prepare_inner(Session *session, const Run *run, Str name, const S
     for (uint32_t i = 0; i < params_count; i++)
         prepared->params[i] = params[i];
     prepared->from_sql = true;
+    prepared->twin.position = at;
     TRY(plan_prepared(session, prepared));
     *out = prepared;
     return OK;

@@ -6,7 +6,7 @@
 
 #include "catalog/acl.h"
 
-static void pin_name(Session *session, StrMap *names, Str name, Oid role)
+void session_pin_role(Session *session, StrMap *names, Str name, Oid role)
 {
     Oid *slot = strmap_get(names, name);
 
@@ -48,8 +48,8 @@ Status session_check_role(Session *session, SettingId id, Str name)
     if (id == SETTING_SESSION_AUTHORIZATION && role->object.oid != session->login_role &&
         !acl_is_superuser(session->catalog, session->login_role))
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to set session authorization");
-    pin_name(session, id == SETTING_ROLE ? state->roles : state->session_roles, name,
-             role->object.oid);
+    session_pin_role(session, id == SETTING_ROLE ? state->roles : state->session_roles, name,
+                     role->object.oid);
 done:
     return st;
 }

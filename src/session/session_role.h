@@ -28,4 +28,7 @@ Status session_run_as(void *session, Oid role, Status (*fn)(void *arg), void *ar
 /* 42501 if the name is qualified with a schema that the current role may not use. */
 Status session_check_schema(Session *session, Ctx *ctx, const AstName *name);
 
+/* Records in one of RoleState's maps which role a name meant. */
+void session_pin_role(Session *session, StrMap *names, Str name, Oid role);
+
 #endif

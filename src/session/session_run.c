@@ -42,6 +42,8 @@ static bool may_run_when_failed(const AstNode *ast)
 
 Status session_check_failed(Session *session, const AstNode *ast)
 {
+    if (UNLIKELY(session->routing.block_lost))
+        return route_check_lost(session, ast);
     if (session->block != BLOCK_FAILED || may_run_when_failed(ast))
         return OK;
     return error_raise(&session->ctx, E_IN_FAILED_TRANSACTION,
@@ -63,6 +65,13 @@ static bool same_columns(const PlannedStatement *a, const PlannedStatement *b)
     return true;
 }
 
+Status session_result_changed(Session *session)
+{
+    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED, "cached plan must not change result type");
+    session->ctx.error.routine = "RevalidateCachedQuery"; /* drivers prepare again on this */
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
 /* The parameters stay as they were: what is bound already has their types. */
 static Status plan_again(Session *session, Prepared *prepared)
 {
@@ -75,10 +84,7 @@ static Status plan_again(Session *session, Prepared *prepared)
                      &plan));
     if (prepared->plan.scope && !same_columns(&prepared->plan, &plan)) {
         session_plan_free(&plan);
-        st = error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                         "cached plan must not change result type");
-        session->ctx.error.routine = "RevalidateCachedQuery"; /* drivers prepare again on this */
-        goto done;
+        return session_result_changed(session);
     }
     session_plan_free(&prepared->plan);
     prepared->plan = plan;

@@ -99,7 +99,8 @@ static void describe_named(Session *session, Prepared *prepared)
     const Prepared *target = NULL;
 
     if (ast->kind == AST_EXECUTE) {
-        target = strmap_get(session->prepared, ((const AstExecute *)ast)->name);
+        target = session_prepared_find(session, ((const AstExecute *)ast)->name);
+        error_clear(&session->ctx); /* running it reports that */
     } else if (!((const AstFetch *)ast)->move) {
         const Portal *portal = strmap_get(session->portals, ((const AstFetch *)ast)->cursor);
         target = portal ? portal->prepared : NULL;

@@ -116,6 +116,7 @@ static void back_to_defaults(Session *session)
     activity_transaction(session, 0, 0);
     session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
     session->block = BLOCK_NONE;
+    session->routing.has_led = session->routing.block_lost = false;
     session->txn = NULL;
     replay_end(session);
     session->deferred = NULL;
@@ -188,6 +189,9 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
             txn_abort(txn);
         }
         session->txn = NULL;
+        if (session->routing.used_sequence && !has_written) /* its reservation must be durable */
+            durable_ts = storage_installed_ts(session->node->storage);
+        atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);
         if (st == OK && has_written)
             concurrency_note_won(session);
     }

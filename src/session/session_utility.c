@@ -375,7 +375,7 @@ static Status deallocate(Session *session, const AstDeallocate *ast)
         forget_prepared(session);
         return OK;
     }
-    if (session_prepared_find(session, ast->name) == NULL)
+    if (!strmap_get(session->prepared, ast->name) && !session_prepared_find(session, ast->name))
         return E_INVALID_STATEMENT_NAME;
     session_close_statement(session, ast->name);
     return OK;

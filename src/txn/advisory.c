@@ -164,3 +164,8 @@ void advisory_undo(AdvisoryLocks *locks)
             drop(locks, held);
     }
 }
+
+bool advisory_holds_any(const AdvisoryLocks *locks)
+{
+    return locks->owner.held_count > 0;
+}

@@ -34,6 +34,7 @@ Status advisory_lock(Ctx *ctx, AdvisoryLocks *locks, Txn *txn, const AdvisoryReq
 /* One of the session's; false if it has none. */
 bool advisory_unlock(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared);
 void advisory_unlock_all(AdvisoryLocks *locks);
+bool advisory_holds_any(const AdvisoryLocks *locks);
 
 /* A statement begins; if it is to be run again, what the session has locked since is unlocked. */
 void advisory_mark(AdvisoryLocks *locks);

@@ -28,9 +28,9 @@ bool txn_is_pinned(const Txn *txn)
     return txn->is_pinned;
 }
 
-bool txn_keeps_snapshot(const Txn *txn)
+bool txn_has_read_snapshot(const Txn *txn)
 {
-    return txn->past_ts || (txn->has_read && txn->options.isolation != ISOLATION_READ_COMMITTED);
+    return txn->has_read && txn->options.isolation != ISOLATION_READ_COMMITTED;
 }
 
 bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
@@ -38,7 +38,8 @@ bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
     TxnManager *manager = txn->manager;
     bool is_replica = txn_manager_is_replica(manager);
 
-    if (LIKELY(!is_replica && !txn->is_pinned) || txn_keeps_snapshot(txn) || txn->snapshot.view)
+    if (LIKELY(!is_replica && !txn->is_pinned) || txn->past_ts || txn_has_read_snapshot(txn) ||
+        txn->snapshot.view)
         return false;
     txn->is_pinned = txn->has_snapshot = is_replica;
     if (!is_replica) { /* promoted: table locks must be taken from now on */

@@ -15,8 +15,8 @@ Status txn_manager_promote(Ctx *ctx, TxnManager *manager);
    node is a primary, or the transaction keeps the snapshot that it has. */
 bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts);
 bool txn_is_pinned(const Txn *txn);
-/* It has a snapshot that all its later statements must use. */
-bool txn_keeps_snapshot(const Txn *txn);
+/* It has read at a snapshot that all its later statements must use. */
+bool txn_has_read_snapshot(const Txn *txn);
 /* See storage_commit_blocks. */
 bool txn_commit_blocks(const Txn *txn);
 

@@ -20,6 +20,7 @@ typedef struct ClusterNodeRow {
     bool read_only;
     bool draining;
     uint64_t term;
+    bool is_local; /* the node that answers */
 } ClusterNodeRow;
 
 typedef enum ClusterCommand {

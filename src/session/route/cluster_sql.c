@@ -37,6 +37,7 @@ Status session_write_nodes(Session *session, void *writer)
         writer_bool(writer, rows[i].read_only);
         writer_bool(writer, rows[i].draining);
         writer_int(writer, (int64_t)rows[i].term);
+        writer_bool(writer, rows[i].is_local);
         writer_end(writer);
     }
     return OK;

@@ -30,7 +30,7 @@ Route session_route_parse(Session *session, Str text);
 Route session_route_bind(Session *session, Str portal, Str statement);
 /* After a simple query has ended. Other than ROUTE_HERE: it stopped before some statement, and
    continues there when it is started again, here or after a move. */
-Route session_take_route(Session *session);
+Route session_take_route(Session *session, bool *has_advanced);
 /* That query will not be continued. */
 void session_abandon_query(Session *session);
 
@@ -38,16 +38,21 @@ void session_abandon_query(Session *session);
 bool session_is_bound(const Session *session);
 /* Its transaction, if any, can move: it holds no writes, locks, snapshot, savepoints or portals. */
 bool session_can_move(const Session *session);
-/* Its transaction block ran on a leader that is gone: the next statement fails with 40001. */
-void session_lose_block(Session *session);
+/* Its transaction block ran on a leader that is gone: the next statement fails with 40001, unless
+ * the client knows that the block has failed. */
+void session_lose_block(Session *session, bool has_failed);
+bool session_has_lost_block(const Session *session);
 /* True once after session_cancel, for a request that is not being stepped here. */
 bool session_take_cancel(Session *session);
 /* Its statement_timeout; 0: none. */
 int64_t session_statement_timeout_ms(const Session *session);
 
-/* Encodes settings, roles, prepared statements and the transaction block for a twin session, and
-   rolls the block back here. Unless `complete`, what the twin has already is left out. */
-void session_export(Session *session, bool complete, StrBuf *out);
+/* The role that authenticated, under which a twin session is opened. */
+Str session_login_name(const Session *session);
+/* Encodes settings, roles and prepared statements for a twin session; unless `complete`, without
+ * what the twin has already. If it `moves`, the transaction goes along and is rolled back here;
+ * otherwise the state is what a rollback would leave. */
+void session_export(Session *session, bool complete, bool moves, StrBuf *out);
 /* REQUIRES: no transaction is open. After an error, close the session. */
 Status session_import(Ctx *ctx, Session *session, Str state);
 

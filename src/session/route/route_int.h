@@ -14,16 +14,26 @@ typedef struct Routing {
     uint32_t resume_at;  /* its next statement */
     Timestamp seen_ts;   /* local reads must not be older */
     uint32_t twin_count; /* prepared statements that the twin session has */
+    bool has_advanced;   /* that query ran a statement before it stopped */
     bool has_led;        /* the transaction has run a statement on this node as the leader */
     bool block_lost;
+    _Atomic bool used_sequence;
 } Routing;
 
 /* Of a prepared statement. */
 typedef struct PreparedTwin {
-    bool is_shared;  /* the twin session has it */
-    bool is_dormant; /* imported, and not parsed yet */
-    uint64_t shape;  /* a hash of the result types that the client knows; 0: none */
+    bool is_shared;    /* the twin session has it */
+    bool is_dormant;   /* imported, and not planned yet */
+    uint32_t position; /* of its PREPARE among the statements of its text */
+    uint64_t shape;    /* a hash of the result types that the client knows; 0: none */
 } PreparedTwin;
+
+/* session_prepared.c. The first parses a dormant statement but does not plan it; NULL, without an
+ * error, if there is none. */
+struct Prepared *route_find_prepared(Session *session, Str name);
+struct Prepared *session_prepared_new(Session *session, Str name, Str text);
+/* Raises 0A000: a prepared statement's result is no longer what the client was told. */
+Status session_result_changed(Session *session);
 
 /* False: the statement of a simple query must not run here now. */
 bool route_admit(Session *session, const AstNode *ast, Str text);

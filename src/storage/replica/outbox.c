@@ -46,7 +46,7 @@ void outbox_free(Outbox *outbox)
     if (!outbox)
         return;
     ASSERT(outbox->waiters == NULL);
-    while (outbox_take(outbox, &rest))
+    while (outbox_take(outbox, false, &rest))
         strbuf_free(&rest);
     condition_free(&outbox->changed);
     mutex_free(&outbox->mutex);
@@ -65,10 +65,20 @@ void outbox_attach(Outbox *outbox, Wal *wal)
 
 // --- the consumer -------------------------------------------------------------------------------
 
-bool outbox_take(Outbox *outbox, StrBuf *out)
+bool outbox_is_empty(Outbox *outbox)
+{
+    mutex_lock(&outbox->mutex);
+    bool is_empty = outbox->first == NULL;
+    mutex_unlock(&outbox->mutex);
+    return is_empty;
+}
+
+bool outbox_take(Outbox *outbox, bool only_full, StrBuf *out)
 {
     mutex_lock(&outbox->mutex);
     OutboxChunk *chunk = outbox->first;
+    if (chunk && only_full && !chunk->next)
+        chunk = NULL;
     if (chunk) {
         outbox->first = chunk->next;
         outbox->queued_bytes -= chunk->records.len;
@@ -109,7 +119,9 @@ static void wake_through(Outbox *outbox, Timestamp ts, Status status)
 
 void outbox_confirm(Outbox *outbox, Timestamp commit_ts)
 {
-    ASSERT(!atomic_load(&outbox->closed) && commit_ts >= outbox_confirmed_ts(outbox));
+    ASSERT(!atomic_load(&outbox->closed));
+    if (commit_ts <= outbox_confirmed_ts(outbox) || outbox_confirmed_ts(outbox) == 0)
+        return; /* an entry without commits, perhaps before outbox_attach */
     wal_await_installed(outbox->wal, commit_ts); /* WAL-3 */
     atomic_store(&outbox->confirmed_ts, commit_ts);
     wake_through(outbox, commit_ts, OK);

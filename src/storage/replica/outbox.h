@@ -24,7 +24,8 @@ Outbox *outbox_new(const OutboxConsumer *consumer);
 /* NULL allowed. */
 void outbox_free(Outbox *outbox);
 /* Replaces the contents of `out` by the oldest chunk of whole records; false: there is none. */
-bool outbox_take(Outbox *outbox, StrBuf *out);
+bool outbox_take(Outbox *outbox, bool only_full, StrBuf *out);
+bool outbox_is_empty(Outbox *outbox);
 /* Commits up to this one, which was taken, are durable. */
 void outbox_confirm(Outbox *outbox, Timestamp commit_ts);
 /* Nothing more will be confirmed: waiting commits get E_OUTCOME_UNKNOWN, later ones

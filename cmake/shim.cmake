@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# The Rust static library with raft-rs and foca (src/cluster/shim). Only the program links it. It is always
+# optimized, so all presets share one cargo directory.
+
+find_program(CARGO_PROGRAM cargo HINTS "$ENV{HOME}/.cargo/bin")
+find_program(PROTOC_PROGRAM protoc)
+if(NOT CARGO_PROGRAM OR NOT PROTOC_PROGRAM)
+  message(FATAL_ERROR "Not found: cargo or protoc.\nRun tools/setup, which installs what the build needs.")
+endif()
+
+set(DBASPOT_CARGO_DIR "${CMAKE_SOURCE_DIR}/build/cargo" CACHE PATH "where cargo builds the shim")
+set(shim_dir "${CMAKE_SOURCE_DIR}/src/cluster/shim")
+set(shim_object "${CMAKE_BINARY_DIR}/dbaspot_shim.o")
+set(shim_library "${CMAKE_BINARY_DIR}/libdbaspot_shim.a")
+file(GLOB shim_sources CONFIGURE_DEPENDS "${shim_dir}/*.rs" "${shim_dir}/Cargo.*")
+
+# Without PROTOC, raft-proto's build script may run a binary that its crate bundles. Only the shim's own symbols stay
+# global: Rust's runtime defines cbrt, fmod and others, which would replace libm's and change SQL results.
+add_custom_command(OUTPUT "${shim_library}"
+  COMMAND ${CMAKE_COMMAND} -E env "PROTOC=${PROTOC_PROGRAM}"
+          "${CARGO_PROGRAM}" build --quiet --release --locked --target-dir "${DBASPOT_CARGO_DIR}"
+  COMMAND ${CMAKE_LINKER} -r -u consensus_new -u gossip_new -o "${shim_object}"
+          "${DBASPOT_CARGO_DIR}/release/libdbaspot_shim.a"
+  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=consensus_* --keep-global-symbol=gossip_*
+          --remove-section=.llvmbc --remove-section=.llvmcmd "${shim_object}"
+  COMMAND ${CMAKE_COMMAND} -E rm -f "${shim_library}"
+  COMMAND ${CMAKE_AR} rcs "${shim_library}" "${shim_object}"
+  DEPENDS ${shim_sources} WORKING_DIRECTORY "${shim_dir}" VERBATIM COMMENT "Building the Rust shim")
+add_custom_target(dbaspot_shim_build DEPENDS "${shim_library}")
+
+add_library(dbaspot_shim STATIC IMPORTED)
+set_target_properties(dbaspot_shim PROPERTIES IMPORTED_LOCATION "${shim_library}")
+add_dependencies(dbaspot_shim dbaspot_shim_build)

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `dbaspot cluster`: shows and administers a cluster through any of its nodes, as a SQL client.
+// A command calls its dbaspot_cluster_ function and repeats it until dbaspot.nodes shows the
+// result, so it survives a change of leader. `recover` works on a stopped node. One thread.
+#include "cli/cli.h"
+#include "cli/workload/pg_client.h"
+#include "cluster/cluster.h"
+#include "os/clock.h"
+#include "os/thread.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define DEFAULT_URL  "postgresql://postgres@127.0.0.1:5432/postgres"
+#define POLL_NS      INT64_C(50000000)
+#define REPEAT_POLLS 100
+#define POLLS_MAX    1200
+
+typedef struct Arguments {
+    const char *action, *url, *node, *dir, *key_file;
+    bool json, force;
+} Arguments;
+
+typedef struct Action {
+    const char *name;
+    const char *function;
+    /* An aggregate over dbaspot.nodes; $1 is the node, $2 the leader before the command. */
+    const char *is_done;
+} Action;
+
+static const Action actions[] = {
+    {"drain", "drain", "bool_or(id = $1 AND draining) AND bool_or(id <> $1 AND role = 'leader')"},
+    {"resume", "resume", "bool_or(id = $1 AND NOT draining)"},
+    {"remove", "remove", "bool_and(id <> $1)"},
+    {"transfer-leader", "transfer_leader",
+     "bool_or(role = 'leader' AND (id = $1 OR $1 = 0 AND id <> $2))"},
+};
+
+static const char *const columns[] = {"id",   "address", "role",    "live", "region",
+                                      "zone", "lag",     "version", "note"};
+
+static void usage(FILE *out)
+{
+    fputs("Usage: dbaspot cluster status [URL]\n"
+          "       dbaspot cluster transfer-leader [URL] [NODE]\n"
+          "       dbaspot cluster drain|resume|remove [URL] NODE\n"
+          "       dbaspot cluster recover --data DIR [--force] [--encryption-key-file FILE]\n\n"
+          "  status           list the nodes; works without a quorum\n"
+          "  transfer-leader  make NODE, or any other voter, the leader\n"
+          "  drain            move leadership off NODE, and its vote if a spare node exists\n"
+          "  resume           undo drain, as restarting the node does\n"
+          "  remove           take NODE out of the cluster for good\n"
+          "  recover          after the permanent loss of a majority: show how far a stopped\n"
+          "                   node's log reaches; with --force, make it a single server\n\n"
+          "  URL, --url URL   any node [" DEFAULT_URL "]\n"
+          "  NODE             an id that status shows\n"
+          "  --json           print the result as JSON\n\n"
+          "All commands but status need a superuser, and wait up to a minute for their effect.\n",
+          out);
+}
+
+static bool is_number(const char *text)
+{
+    return text[0] && strlen(text) < 10 && text[strspn(text, "0123456789")] == '\0';
+}
+
+static bool read_arguments(int argc, char **argv, Arguments *out)
+{
+    out->action = argc > 1 ? argv[1] : "";
+    for (int i = 2; i < argc; i++) {
+        const char *arg = argv[i];
+        Str flag = {arg, strcspn(arg, "=")};
+        const char **value = str_is(flag, "--url")                   ? &out->url
+                             : str_is(flag, "--data")                ? &out->dir
+                             : str_is(flag, "--encryption-key-file") ? &out->key_file
+                                                                     : NULL;
+        const char **positional = is_number(arg) ? &out->node : &out->url;
+
+        if (value && (arg[flag.len] || i + 1 < argc))
+            *value = arg[flag.len] ? arg + flag.len + 1 : argv[++i];
+        else if (strcmp(arg, "--json") == 0)
+            out->json = true;
+        else if (strcmp(arg, "--force") == 0)
+            out->force = true;
+        else if (arg[0] == '-' || *positional)
+            return false;
+        else
+            *positional = arg;
+    }
+    return true;
+}
+
+// --- status -------------------------------------------------------------------------------------
+
+static void print_table(const PgClient *client)
+{
+    int widths[ARRAY_COUNT(columns)] = {0};
+    int rows = pg_client_rows_count(client), last = (int)ARRAY_COUNT(columns) - 1;
+
+    for (int pass = 0; pass < 2; pass++) {
+        for (int row = -1; row < rows; row++) {
+            for (int i = 0; i <= last; i++) {
+                const char *text = row < 0 ? columns[i] : pg_client_value(client, row, i);
+
+                if (pass == 0)
+                    widths[i] = i == last ? 0 : MAX(widths[i], (int)strlen(text));
+                else
+                    printf("%-*s%s", widths[i], text, i == last ? "\n" : "  ");
+            }
+        }
+    }
+}
+
+static Status print_status(Ctx *ctx, PgClient *client, bool json)
+{
+    Status st = OK;
+
+    TRY(pg_client_execute(
+        ctx, client,
+        json ? "SELECT json_agg(n ORDER BY id) FROM dbaspot.nodes n"
+             : "SELECT id, address, role, CASE WHEN live THEN 'yes' ELSE 'no' END, region, zone, "
+               "lag, version, "
+               "concat_ws(', ', CASE WHEN read_only THEN 'read-only' END, CASE WHEN draining THEN "
+               "'draining' END) FROM dbaspot.nodes ORDER BY id"));
+    if (pg_client_rows_count(client) == 0 || pg_client_value(client, 0, 0)[0] == '\0')
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this server is not part of a cluster");
+    if (json)
+        puts(pg_client_value(client, 0, 0));
+    else
+        print_table(client);
+done:
+    return st;
+}
+
+// --- commands -----------------------------------------------------------------------------------
+
+/* The command would lose its own connection. */
+static Status refuse_own_removal(Ctx *ctx, Scope *scope, PgClient *client, const char *node)
+{
+    Status st = OK;
+
+    TRY(pg_client_execute(
+        ctx, client,
+        scope_printf(scope, "SELECT FROM dbaspot.nodes WHERE id = %s AND is_local", node)));
+    if (pg_client_rows_count(client))
+        FAIL(ctx, E_OBJECT_IN_USE,
+             "node %s cannot be removed through its own address: give the URL of another node",
+             node);
+done:
+    return st;
+}
+
+static Status run_action(Ctx *ctx, Scope *scope, PgClient *client, const Action *action,
+                         const char *node)
+{
+    Status st = OK;
+    const char *call = scope_printf(scope, "SELECT dbaspot_cluster_%s(%s)", action->function, node);
+    Event never;
+
+    event_init(&never);
+    if (strcmp(action->name, "remove") == 0)
+        TRY(refuse_own_removal(ctx, scope, client, node));
+    TRY(pg_client_prepare(
+        ctx, client, "done",
+        scope_printf(scope, "SELECT $1::int, $2::int, %s FROM dbaspot.nodes", action->is_done)));
+    TRY(pg_client_execute(
+        ctx, client,
+        scope_printf(scope, "%s, (SELECT id FROM dbaspot.nodes WHERE is_local)", call)));
+    const char *values[] = {node, scope_strdup(scope, pg_client_value(client, 0, 1))};
+    for (int polls = 1; polls < POLLS_MAX; polls++) {
+        event_wait_until(&never, clock_mono_ns() + POLL_NS);
+        st = pg_client_run(ctx, client, "done", values, ARRAY_COUNT(values));
+        if (st == OK && strcmp(pg_client_value(client, 0, 2), "t") == 0)
+            goto done;
+        if (st == OK && polls % REPEAT_POLLS == 0)
+            st = pg_client_execute(ctx, client, call);
+        if (st == E_CONNECTION_FAILURE)
+            goto done;
+        error_clear(ctx); /* the leader is changing */
+    }
+    FAIL(ctx, E_QUERY_CANCELED,
+         "the command has not taken effect within a minute; see \"dbaspot cluster status\"");
+done:
+    return st;
+}
+
+static Status run_online(Ctx *ctx, const Arguments *arguments, const Action *action)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "cluster command");
+    PgClient *client;
+
+    TRY(pg_client_open(ctx, scope, arguments->url ? arguments->url : DEFAULT_URL, &client));
+    TRY(pg_client_execute(ctx, client, "SET dbaspot.consistency = eventual"));
+    if (action)
+        TRY(run_action(ctx, scope, client, action, arguments->node ? arguments->node : "0"));
+    TRY(print_status(ctx, client, arguments->json));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status run_recover(Ctx *ctx, const Arguments *arguments)
+{
+    Status st = OK;
+    Settings *settings = settings_new();
+    LogPoint end;
+
+    TRY(settings_set(ctx, settings, SETTING_DATA_DIRECTORY, str_from(arguments->dir)));
+    if (arguments->key_file)
+        TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY_FILE,
+                         str_from(arguments->key_file)));
+    TRY(cluster_recover(ctx, settings, !arguments->force, &end));
+    unsigned long long term = end.term, index = end.index;
+    if (arguments->json)
+        printf("{\"term\": %llu, \"index\": %llu, \"recovered\": %s}\n", term, index,
+               arguments->force ? "true" : "false");
+    else
+        printf(
+            "This node's log ends at term %llu, index %llu.\n%s\n", term, index,
+            arguments->force
+                ? "The directory has left its cluster. Start it without --join to found a new one."
+                : "Nothing was changed. On the survivor with the highest term, then index, repeat\n"
+                  "with --force. Commits that only the lost nodes had will be gone.");
+done:
+    settings_free(settings);
+    return st;
+}
+
+int cluster_main(int argc, char **argv)
+{
+    Arguments arguments = {0};
+    const Action *action = NULL;
+    bool is_valid = read_arguments(argc, argv, &arguments);
+    bool recovers = strcmp(arguments.action, "recover") == 0;
+    Ctx ctx;
+
+    if (argc > 1 && strcmp(argv[argc - 1], "--help") == 0) {
+        usage(stdout);
+        return 0;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(actions); i++)
+        action = strcmp(arguments.action, actions[i].name) == 0 ? &actions[i] : action;
+    if (action)
+        is_valid = is_valid && (arguments.node || strcmp(action->name, "transfer-leader") == 0);
+    else
+        is_valid =
+            is_valid && !arguments.node && (recovers || strcmp(arguments.action, "status") == 0);
+    if (!is_valid || recovers != (arguments.dir && arguments.dir[0])) {
+        usage(stderr);
+        return 2;
+    }
+    ctx_init(&ctx);
+    Status st = recovers ? run_recover(&ctx, &arguments) : run_online(&ctx, &arguments, action);
+    int code = st == OK ? 0 : cli_fail(&ctx);
+    ctx_free(&ctx);
+    return code;
+}

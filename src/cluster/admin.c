@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The cluster's side of dbaspot.nodes and the administration functions. A command is checked here,
+// against the last known health, and carried out by the Raft thread. Any thread.
+#include "cluster/cluster_int.h"
+
+static uint32_t list_nodes(void *arg, Scope *scope, ClusterNodeRow **out)
+{
+    Cluster *cluster = arg;
+    ClusterShared *shared = &cluster->shared;
+    NodeId leader = atomic_load(&cluster->leader);
+
+    mutex_lock(&shared->mutex);
+    uint32_t count = shared->members.count;
+    Member *members = scope_new_array(scope, Member, count);
+    *out = scope_new_array(scope, ClusterNodeRow, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const MemberProfile *profile = &members[i].profile;
+
+        members[i] = shared->members.members[i];
+        (*out)[i] = (ClusterNodeRow){
+            .id = members[i].id,
+            .address = profile->address,
+            .role = members[i].id == leader ? "leader"
+                    : members[i].is_voter   ? "follower"
+                                            : "learner",
+            .live = shared->health[i] >= HEALTH_BEHIND,
+            .region = profile->region,
+            .zone = profile->zone,
+            .lag = shared->lag[i],
+            .version = profile->version,
+            .cluster_address = profile->cluster_address,
+            .read_only = profile->read_only,
+            .draining = members[i].is_draining || members[i].is_leaving,
+            .term = atomic_load(&cluster->term),
+            .is_local = members[i].id == cluster->id,
+        };
+    }
+    mutex_unlock(&shared->mutex);
+    return count;
+}
+
+/* Why the command cannot be carried out; NULL: it can. */
+static const char *obstacle_locked(Cluster *cluster, ClusterCommand command, const Member *member)
+{
+    const ClusterShared *shared = &cluster->shared;
+    const MemberTable *table = &shared->members;
+    bool others_can_lead = false;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        others_can_lead |= table->members[i].id != cluster->id &&
+                           placement_is_eligible(&table->members[i]) &&
+                           shared->health[i] == HEALTH_GOOD;
+    if (shared->commands_count == REQUESTS_MAX)
+        return "too many commands are pending";
+    if (command == CLUSTER_RESUME)
+        return NULL;
+    if (!member)
+        return placement_successor(table, shared->health, cluster->id)
+                   ? NULL
+                   : "no other voter is live and caught up";
+    if (command == CLUSTER_TRANSFER_LEADER)
+        return !member->is_voter                ? "the node is not a voter"
+               : !placement_is_eligible(member) ? "the node is draining"
+               : shared->health[member - table->members] != HEALTH_GOOD
+                   ? "the node is down or behind"
+                   : NULL;
+    if (member->id == cluster->id && !others_can_lead)
+        return "no other node can take over as the leader";
+    if (members_count_voters(table) > 1 &&
+        !placement_survives_without(table, shared->health, member->id))
+        return "the other live voters would not be a majority";
+    return NULL;
+}
+
+static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_t node)
+{
+    static const char *const verbs[] = {[CLUSTER_DRAIN] = "drain the node",
+                                        [CLUSTER_RESUME] = "resume the node",
+                                        [CLUSTER_REMOVE] = "remove the node",
+                                        [CLUSTER_TRANSFER_LEADER] = "transfer leadership"};
+    Status st = OK;
+    Cluster *cluster = arg;
+    ClusterShared *shared = &cluster->shared;
+
+    mutex_lock(&shared->mutex);
+    const Member *member = members_find(&shared->members, node);
+    if (atomic_load(&cluster->leader) != cluster->id)
+        FAIL(ctx, E_CANNOT_CONNECT_NOW, "cannot %s: this node is not the leader", verbs[command]);
+    if (!member && (node || command != CLUSTER_TRANSFER_LEADER))
+        FAIL(ctx, E_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)node);
+    const char *obstacle = obstacle_locked(cluster, command, member);
+    if (obstacle)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "cannot %s: %s", verbs[command], obstacle);
+    shared->commands[shared->commands_count++] = (AdminRequest){command, node};
+    waker_set(&cluster->waker);
+done:
+    mutex_unlock(&shared->mutex);
+    return st;
+}
+
+ClusterControl cluster_control(Cluster *cluster)
+{
+    return (ClusterControl){.arg = cluster, .list = list_nodes, .command = start_command};
+}

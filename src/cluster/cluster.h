@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node's membership in a replicated cluster. The cluster owns the Node: it opens it as a replica,
+// applies the Raft log to it, promotes it when elected, and reopens it when it loses leadership or
+// needs a snapshot. The host serves clients on whichever Node is attached. Thread-safe.
+#ifndef DBASPOT_CLUSTER_CLUSTER_H
+#define DBASPOT_CLUSTER_CLUSTER_H
+
+#include "cluster/net/link.h"
+#include "node/node.h"
+
+typedef struct Cluster Cluster;
+
+/* Called on the cluster's threads. Only attach and detach may block. */
+typedef struct ClusterHost {
+    void *arg;
+    void (*log)(void *arg, const char *message);
+    Status (*attach)(void *arg, Ctx *ctx, Node *node);
+    /* Returns when nothing of the host uses the node. */
+    void (*detach)(void *arg);
+    /* The view or a member's liveness has changed. */
+    void (*changed)(void *arg);
+    void (*barrier_passed)(void *arg);
+    /* Transactions that a planned transfer of leadership should wait for. */
+    uint32_t (*count_transactions)(void *arg);
+    /* Another node relays a client's session; the socket passes to the host. */
+    void (*accept_session)(void *arg, LinkSocket socket, NodeId from);
+    void (*cancel)(void *arg, int32_t pid, int32_t secret);
+    /* The host should stop and call cluster_close: after cluster_retire, or after a failure. */
+    void (*stop)(void *arg);
+} ClusterHost;
+
+/* Founds, joins or rejoins as the settings say; they must outlive the cluster. `address` is where
+   clients connect. *out is set before the host is first called, and must be closed after an error
+   too. */
+Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
+                    const ClusterHost *host, Cluster **out);
+/* Hands leadership over, if it can, and then asks the host to stop. */
+void cluster_retire(Cluster *cluster);
+/* Returns the failure that made the node stop, if any. NULL allowed. */
+Status cluster_close(Ctx *ctx, Cluster *cluster);
+
+typedef enum ClusterRole {
+    CLUSTER_CHANGING, /* the node must not be read */
+    CLUSTER_FOLLOWING,
+    CLUSTER_LEADING,
+    CLUSTER_HANDING_OVER, /* leading, but only open transactions go on */
+} ClusterRole;
+
+typedef struct ClusterView {
+    ClusterRole role;
+    NodeId self;
+    NodeId leader; /* 0: none is known */
+    bool has_lease;
+} ClusterView;
+
+ClusterView cluster_view(const Cluster *cluster);
+bool cluster_is_live(Cluster *cluster, NodeId id);
+ClusterControl cluster_control(Cluster *cluster);
+
+/* A read barrier. Once its ticket has passed, this node has applied every commit that was
+   acknowledged before the request. It passes only with a quorum. */
+uint64_t cluster_request_barrier(Cluster *cluster);
+bool cluster_barrier_passed(const Cluster *cluster, uint64_t ticket);
+
+/* A link on the caller's loop whose first frame, if the node accepts, is FRAME_WELCOME. */
+Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose purpose,
+                      const LinkEvents *events, void *owner);
+/* Cancels the statement of a relayed session; best effort. */
+void cluster_cancel(Cluster *cluster, NodeId at, int32_t pid, int32_t secret);
+
+/* Offline: applies the directory's whole Raft log, committed or not, and makes it a single
+   server's directory. With `dry_run`, only reports where the log ends. */
+Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end);
+
+#endif

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The open cluster. The Raft thread runs an event loop with the peers' links, consensus and the
+// log; the engine thread (engine.c) owns the Node; each snapshot transfer has a thread. Fields are
+// the Raft thread's unless they are atomic, immutable, or in `shared`.
+#ifndef DBASPOT_CLUSTER_CLUSTER_INT_H
+#define DBASPOT_CLUSTER_CLUSTER_INT_H
+
+#include "base/array.h"
+#include "cluster/cluster.h"
+#include "cluster/engine.h"
+#include "cluster/lease.h"
+#include "cluster/log/raft_log.h"
+#include "cluster/placement.h"
+#include "os/thread.h"
+#include "os/waker.h"
+
+#define ELECTION_TICKS 10
+#define MS_NS          INT64_C(1000000)
+#define REQUESTS_MAX   256u
+#define COMPLAINTS_MAX 16u
+#define PEER_CHANNELS  2 /* LINK_CONTROL and LINK_APPEND */
+
+typedef struct Peer {
+    Cluster *cluster;
+    NodeId id; /* 0: the slot is free; changed under shared.mutex, as is `address` */
+    char address[MEMBER_ADDRESS_BYTES];
+    Link *links[PEER_CHANNELS]; /* outgoing */
+    bool is_welcome[PEER_CHANNELS];
+    bool is_absent; /* its address refuses connections, or answers as another node */
+    bool lost_appends;
+    bool needs_snapshot;
+    int64_t live_ns; /* when it was last live */
+    int64_t heard_ns;
+    PeerStatus status;
+} Peer;
+
+/* What other threads ask of the Raft thread. */
+typedef struct AdminRequest {
+    ClusterCommand command;
+    NodeId node;
+} AdminRequest;
+
+typedef struct CancelRequest {
+    NodeId node;
+    int32_t pid, secret;
+} CancelRequest;
+
+typedef struct ClusterShared {
+    Mutex mutex; /* the Raft thread reads without it what only that thread writes */
+    MemberTable members;
+    Health health[MEMBERS_MAX]; /* by position in `members`, as is `lag` */
+    uint64_t lag[MEMBERS_MAX];
+    AdminRequest commands[REQUESTS_MAX];
+    uint32_t commands_count;
+    CancelRequest cancels[REQUESTS_MAX];
+    uint32_t cancels_count;
+    struct {
+        uint64_t hash;
+        int64_t until_ns;
+    } complaints[COMPLAINTS_MAX];
+    Ctx failure;
+} ClusterShared;
+
+/* Read-index rounds, for barriers and the lease. */
+typedef struct Rounds {
+    _Atomic uint64_t requested; /* the newest ticket */
+    uint64_t started;           /* the ticket of the last round */
+    uint64_t count;
+} Rounds;
+
+typedef struct Leadership {
+    uint64_t term;    /* that this node leads; 0: none */
+    NodeId successor; /* of a transfer under way */
+    int64_t drain_ns; /* until then the transfer waits for open transactions */
+    bool is_released; /* the transfer is in Raft's hands */
+    _Atomic bool is_handing_over;
+    int64_t ping_ns;     /* when followers are told the commit index, if no append does it */
+    int64_t campaign_ns; /* of an early election, since the leader's process is gone */
+    uint32_t campaigns_left;
+    int64_t stagger_ns;       /* its place in the order of early candidates */
+    int64_t retire_ns;        /* a node that stops waits no longer for a successor */
+    uint64_t past_commits[2]; /* commit indexes an election timeout apart, the older first */
+    StrBuf deferred_vote;     /* a request that waits for the lease promise to end */
+} Leadership;
+
+typedef struct Joiner {
+    ARRAY(char *) seeds;
+    Link *link;
+    uint32_t attempts;
+    char redirect[MEMBER_ADDRESS_BYTES];
+} Joiner;
+
+struct Cluster {
+    /* Immutable. */
+    Scope *scope;
+    const Settings *settings;
+    ClusterHost host;
+    RaftLogOptions disk;
+    LinkConfig links;
+    Member self; /* but for its id */
+    int64_t tick_ns;
+    File *lock;
+    /* For all threads. */
+    _Atomic NodeId id; /* 0: not a member yet; `log` and `engine` are set before it */
+    _Atomic NodeId leader;
+    _Atomic uint64_t term;
+    _Atomic bool retiring, stopping, failed;
+    ClusterShared shared;
+    Waker waker;
+    RaftLog *log;
+    Engine *engine;
+    /* The Raft thread. */
+    Thread thread;
+    uv_loop_t loop;
+    uv_tcp_t listener;
+    uv_poll_t wakes;
+    uv_prepare_t advance;
+    uv_timer_t ticker, alarm;
+    uint64_t ticks;
+    bool is_retired;
+    Consensus *consensus;
+    RaftStatus status; /* refreshed after each input */
+    RaftLogCursor cursor;
+    Scope *scratch;
+    StrBuf proposal;
+    uint64_t compact_index;
+    Lease lease;
+    Rounds rounds;
+    Leadership leadership;
+    Gossip *gossip;
+    Peer peers[2 * MEMBERS_MAX];
+    struct Inbound *inbound;
+    struct Transfer *transfers;
+    int64_t fetch_ns; /* no snapshot is fetched before then */
+    Joiner joiner;
+};
+
+/* cluster.c. Any thread, but for the last two. */
+void cluster_log(Cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The same, for what repeats: one line every few seconds. */
+void cluster_complain(Cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Takes the error; the node stops taking part and asks the host to stop. */
+void cluster_fail(Cluster *cluster, Ctx *ctx);
+/* The directory has a state file: opens the log, consensus, gossip and the engine. */
+Status cluster_start_member(Ctx *ctx, Cluster *cluster);
+/* The loop runs again no later than that. */
+void cluster_wake_at(Cluster *cluster, int64_t at_ns);
+
+/* setup.c: what happens before the threads start. */
+RaftLogOptions setup_disk(Scope *scope, const Settings *settings);
+Status setup_lock(Ctx *ctx, Scope *scope, const char *dir, File **out);
+Status setup_network(Ctx *ctx, Cluster *cluster, const char *address);
+/* Founds a cluster if that is asked for. *is_member false: the node has to join. */
+Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member);
+
+/* driver.c: consensus. */
+Status driver_open(Ctx *ctx, Cluster *cluster, const NodeState *state);
+void driver_receive(Cluster *cluster, Peer *from, ByteReader *payload);
+void driver_tick(Cluster *cluster);
+/* Proposes what waits, and does the work that consensus has. */
+void driver_advance(Cluster *cluster);
+void driver_process(Cluster *cluster);
+
+/* leadership.c: transfers, and early elections. */
+void leadership_transfer(Cluster *cluster, NodeId to);
+void leadership_advance(Cluster *cluster);
+void leadership_note_absent(Cluster *cluster, NodeId id);
+
+/* membership.c: changes of the member table, and the members' health. */
+void membership_install(Cluster *cluster, const MemberTable *table);
+void membership_tick(Cluster *cluster);
+void membership_refresh(Cluster *cluster);
+void membership_fail_removed(Cluster *cluster);
+void membership_advance(Cluster *cluster);
+void membership_describe(Cluster *cluster, const Member *member);
+/* Appends the answer to a joining node. */
+void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer);
+
+/* join.c */
+void join_tick(Cluster *cluster);
+
+/* peers.c: outgoing links. */
+Peer *peers_find(Cluster *cluster, NodeId id);
+/* Adds the peer or changes its address; NULL: there is no room. */
+Peer *peers_meet(Cluster *cluster, NodeId id, const char *address);
+void peers_forget(Peer *peer);
+void peers_dial(Cluster *cluster);
+/* Where frames for the peer go; NULL: they would be lost. */
+StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel);
+/* Begins a FRAME_RAFT or FRAME_GOSSIP. */
+size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind);
+void peers_flush(Cluster *cluster);
+/* OK for FRAME_WELCOME, or why the peer refused. Any thread. */
+Status peers_check_welcome(Ctx *ctx, const Frame *frame);
+
+/* inbound.c: incoming links. */
+void inbound_accept(uv_stream_t *listener, int result);
+/* Those from one node; 0: all. */
+void inbound_close(Cluster *cluster, NodeId from);
+
+/* snapshot.c */
+void snapshot_serve(Cluster *cluster, LinkSocket socket, NodeId to);
+/* The leader's log begins after `base`. */
+void snapshot_need(Cluster *cluster, const LogPoint *base);
+/* Ends the transfers that are done; `all`: waits for the others too. */
+void snapshot_reap(Cluster *cluster, bool all);
+/* Consensus has accepted the snapshot that was just offered. */
+void snapshot_accepted(void *arg);
+
+#endif

@@ -1,0 +1,418 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See engine.h. A leader installs its commits before they are confirmed, so after stepping down its
+// memory may hold commits that the cluster never will. Its WAL does not (REPLICA-1), and reopening
+// the node discards them.
+#include "base/memory.h"
+#include "cluster/cluster_int.h"
+#include "os/clock.h"
+#include "storage/replica/replica.h"
+
+/* A follower that nobody waits for applies in batches this far apart. */
+#define BATCH_INTERVAL_NS (4 * MS_NS)
+#define BATCH_ENTRIES_MAX 64u
+#define UPKEEP_NS         (500 * MS_NS)
+
+struct Engine {
+    Cluster *cluster;
+    Thread thread;
+    RaftLogCursor cursor;
+    Outbox *spent; /* the node's outbox, to be freed after it */
+    /* Changed under the mutex, read anywhere. */
+    _Atomic ClusterRole role;
+    _Atomic(Outbox *) outbox;
+    _Atomic uint64_t applied_index;
+    _Atomic uint64_t passed_ticket;
+    _Atomic Timestamp synced_ts;
+    _Atomic uint32_t reopenings; /* asked for and not done */
+    Mutex mutex;                 /* guards the rest */
+    Condition changed;
+    Node *node;
+    uint32_t borrowers;
+    uint64_t commit_index;
+    uint64_t ticket, ticket_index;
+    bool should_lead, is_resting, stopping;
+};
+
+static void notify_host(const Engine *engine)
+{
+    engine->cluster->host.changed(engine->cluster->host.arg);
+}
+
+static void pass_barrier_locked(Engine *engine)
+{
+    if (engine->ticket <= engine->passed_ticket || engine->applied_index < engine->ticket_index)
+        return;
+    engine->passed_ticket = engine->ticket;
+    engine->cluster->host.barrier_passed(engine->cluster->host.arg);
+    if (atomic_load(&engine->cluster->rounds.requested) > engine->ticket)
+        waker_set(&engine->cluster->waker);
+}
+
+// --- for the Raft thread ------------------------------------------------------------------------
+
+void engine_commit(Engine *engine, uint64_t index, bool is_own_term)
+{
+    mutex_lock(&engine->mutex);
+    ASSERT(index == engine->commit_index + 1);
+    Outbox *outbox = engine->outbox;
+    engine->commit_index = index;
+    engine->should_lead = is_own_term;
+    if (outbox) {
+        ASSERT(is_own_term); /* CLUSTER-3 */
+        outbox_confirm(outbox, raftlog_point(engine->cluster->log, index).commit_ts);
+        engine->applied_index = index;
+        pass_barrier_locked(engine);
+    } else if (!engine->is_resting || is_own_term || engine->ticket > engine->passed_ticket) {
+        condition_signal(&engine->changed);
+    }
+    mutex_unlock(&engine->mutex);
+}
+
+static void ask_to_reopen_locked(Engine *engine)
+{
+    engine->role = CLUSTER_CHANGING;
+    engine->reopenings++;
+    condition_signal(&engine->changed);
+}
+
+void engine_step_down(Engine *engine)
+{
+    mutex_lock(&engine->mutex);
+    engine->should_lead = false;
+    if (engine->outbox) {
+        ask_to_reopen_locked(engine);
+        outbox_close(engine->outbox);
+        engine->outbox = NULL;
+    }
+    mutex_unlock(&engine->mutex);
+}
+
+void engine_install(Engine *engine, uint64_t index)
+{
+    mutex_lock(&engine->mutex);
+    ASSERT(!engine->outbox);
+    engine->commit_index = index;
+    ask_to_reopen_locked(engine);
+    mutex_unlock(&engine->mutex);
+}
+
+void engine_await(Engine *engine, uint64_t ticket, uint64_t index)
+{
+    mutex_lock(&engine->mutex);
+    if (engine->ticket <= engine->passed_ticket && ticket > engine->passed_ticket) {
+        engine->ticket = ticket;
+        engine->ticket_index = index;
+        pass_barrier_locked(engine);
+    }
+    if (engine->ticket > engine->passed_ticket)
+        condition_signal(&engine->changed);
+    mutex_unlock(&engine->mutex);
+}
+
+Outbox *engine_outbox(Engine *engine)
+{
+    return engine->outbox;
+}
+
+ClusterRole engine_role(const Engine *engine)
+{
+    return engine->role;
+}
+
+uint64_t engine_applied_index(const Engine *engine)
+{
+    return engine->applied_index;
+}
+
+uint64_t engine_passed_ticket(const Engine *engine)
+{
+    return engine->passed_ticket;
+}
+
+Timestamp engine_synced_ts(const Engine *engine)
+{
+    return engine->synced_ts;
+}
+
+bool engine_is_reopening(const Engine *engine)
+{
+    return engine->reopenings > 0;
+}
+
+Storage *engine_borrow(Engine *engine)
+{
+    mutex_lock(&engine->mutex);
+    Storage *storage = engine->node && !engine->reopenings ? node_storage(engine->node) : NULL;
+    engine->borrowers += storage != NULL;
+    mutex_unlock(&engine->mutex);
+    return storage;
+}
+
+void engine_return(Engine *engine)
+{
+    mutex_lock(&engine->mutex);
+    engine->borrowers--;
+    condition_signal(&engine->changed);
+    mutex_unlock(&engine->mutex);
+}
+
+// --- the node -----------------------------------------------------------------------------------
+
+/* Each name moves by itself, so after a crash the rest follows at the next start. */
+static Status install_snapshot(Ctx *ctx, const char *dir)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "snapshot");
+    Files *files = files_os();
+    const char *from = scope_printf(scope, ENGINE_SNAPSHOT_DIR, dir);
+    uint32_t count;
+    char **names;
+    bool exists;
+
+    TRY(files_exists(ctx, files, from, &exists));
+    if (!exists)
+        goto done;
+    TRY(files_list(ctx, scope, files, from, &names, &count));
+    for (uint32_t i = 0; i < count; i++) {
+        const char *source = scope_printf(scope, "%s/%s", from, names[i]);
+        const char *target = scope_printf(scope, "%s/%s", dir, names[i]);
+
+        if (files_rename(ctx, files, source, target) == OK)
+            continue;
+        error_clear(ctx); /* a directory that is not empty is in the way */
+        TRY(files_remove_tree(ctx, files, target));
+        TRY(files_rename(ctx, files, source, target));
+    }
+    TRY(files_sync_dir(ctx, files, dir));
+    TRY(files_sync_dir(ctx, files, from));
+    TRY(files_remove_tree(ctx, files, from));
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status engine_open_node(Ctx *ctx, const Settings *settings, const char *dir, RaftLog *log,
+                        Node **out)
+{
+    Status st = OK;
+    NodeOptions options = {.dir = dir, .settings = settings, .replica = true, .clustered = true};
+
+    *out = NULL;
+    TRY(install_snapshot(ctx, dir));
+    if (raftlog_base(log).index == 0)
+        goto done;
+    TRY(node_open(ctx, &options, out));
+    if (storage_installed_ts(node_storage(*out)) < raftlog_base(log).commit_ts)
+        FAIL(ctx, E_DATA_CORRUPTED, "the database in \"%s\" is older than its Raft log", dir);
+done:
+    if (st == E_DATA_CORRUPTED)
+        error_hint(ctx, "Empty the data directory and join the cluster again.");
+    return st;
+}
+
+Status engine_apply_entry(Ctx *ctx, Node *node, const RaftEntry *entry)
+{
+    Status st = OK;
+    StreamRecord record;
+
+    for (Str rest = entry->data; rest.len && !entry->is_config;) {
+        TRY(stream_record_decode(ctx, &rest, &record));
+        TRY(node_apply(ctx, node, &record));
+    }
+done:
+    return st;
+}
+
+// --- the thread: each step is entered and left with the mutex held ------------------------------
+
+static void close_node_locked(Engine *engine, bool flushes)
+{
+    const ClusterHost *host = &engine->cluster->host;
+    Node *node = engine->node;
+
+    while (engine->borrowers)
+        condition_wait(&engine->changed, &engine->mutex);
+    engine->node = NULL;
+    mutex_unlock(&engine->mutex);
+    if (node)
+        host->detach(host->arg);
+    if (flushes)
+        node_close(node);
+    else
+        node_close_fast(node);
+    outbox_free(engine->spent);
+    engine->spent = NULL;
+    mutex_lock(&engine->mutex);
+}
+
+static Status reopen_locked(Ctx *ctx, Engine *engine)
+{
+    Cluster *cluster = engine->cluster;
+    Node *node;
+
+    close_node_locked(engine, false);
+    mutex_unlock(&engine->mutex);
+    Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log, &node);
+    if (st == OK && node)
+        st = cluster->host.attach(cluster->host.arg, ctx, node);
+    mutex_lock(&engine->mutex);
+    engine->node = node;
+    if (st != OK || --engine->reopenings > 0 || !node)
+        return st;
+    engine->applied_index =
+        raftlog_restart_point(cluster->log, storage_installed_ts(node_storage(node)),
+                              engine->commit_index)
+            .index;
+    engine->role = CLUSTER_FOLLOWING;
+    pass_barrier_locked(engine);
+    notify_host(engine);
+    return OK;
+}
+
+static Status apply_locked(Ctx *ctx, Engine *engine)
+{
+    Status st = OK;
+    RaftLog *log = engine->cluster->log;
+    uint64_t index = engine->applied_index;
+    uint64_t last = MIN(engine->commit_index, index + BATCH_ENTRIES_MAX);
+    RaftEntry entry;
+
+    engine->is_resting = true;
+    mutex_unlock(&engine->mutex);
+    for (; index < last; index++) {
+        TRY(raftlog_read(ctx, log, &engine->cursor, index + 1, &entry));
+        TRY(engine_apply_entry(ctx, engine->node, &entry));
+    }
+done:
+    mutex_lock(&engine->mutex);
+    engine->applied_index = index;
+    pass_barrier_locked(engine);
+    if (st == OK || index >= raftlog_base(log).index)
+        return st;
+    error_clear(ctx); /* a snapshot has replaced the log; engine_install follows */
+    engine->commit_index = engine->reopenings ? engine->commit_index : index;
+    return OK;
+}
+
+static void on_commits_ready(void *arg)
+{
+    waker_set(&((Cluster *)arg)->waker);
+}
+
+static void on_disk_failed(void *arg, const Error *error)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    error_raise(&ctx, error->status, "%s", error->message);
+    cluster_fail(arg, &ctx);
+}
+
+/* CLUSTER-3: everything through an entry of its own term is applied. */
+static Status lead_locked(Ctx *ctx, Engine *engine)
+{
+    OutboxConsumer consumer = {
+        .arg = engine->cluster, .ready = on_commits_ready, .failed = on_disk_failed};
+
+    engine->role = CLUSTER_CHANGING;
+    engine->outbox = engine->spent = outbox_new(&consumer);
+    mutex_unlock(&engine->mutex);
+    Status st = node_lead(ctx, engine->node, engine->spent);
+    mutex_lock(&engine->mutex);
+    if (engine->reopenings) { /* deposed meanwhile */
+        error_clear(ctx);
+        return OK;
+    }
+    if (st == OK)
+        engine->role = CLUSTER_LEADING;
+    notify_host(engine);
+    return st;
+}
+
+static Status upkeep_locked(Ctx *ctx, Engine *engine)
+{
+    if (engine->node)
+        engine->synced_ts = storage_synced_ts(node_storage(engine->node));
+    mutex_unlock(&engine->mutex);
+    Status st = raftlog_trim(ctx, engine->cluster->log);
+    mutex_lock(&engine->mutex);
+    return st;
+}
+
+static Status run_locked(Ctx *ctx, Engine *engine)
+{
+    Status st = OK;
+
+    for (int64_t upkeep_ns = 0; st == OK;) {
+        int64_t now_ns = clock_mono_ns();
+        bool follows = engine->role == CLUSTER_FOLLOWING;
+
+        if (engine->reopenings && !atomic_load(&engine->cluster->retiring)) {
+            st = reopen_locked(ctx, engine);
+        } else if (now_ns >= upkeep_ns) {
+            st = upkeep_locked(ctx, engine);
+            upkeep_ns = clock_mono_ns() + UPKEEP_NS;
+        } else if (follows && engine->applied_index < engine->commit_index) {
+            st = apply_locked(ctx, engine);
+        } else if (engine->stopping) {
+            break;
+        } else if (follows && engine->should_lead) {
+            st = lead_locked(ctx, engine);
+        } else {
+            condition_wait_until(&engine->changed, &engine->mutex,
+                                 engine->is_resting ? now_ns + BATCH_INTERVAL_NS : upkeep_ns);
+            engine->is_resting = false;
+        }
+    }
+    return st;
+}
+
+static void engine_main(void *arg)
+{
+    Engine *engine = arg;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    mutex_lock(&engine->mutex);
+    Status st = run_locked(&ctx, engine);
+    ask_to_reopen_locked(engine);
+    if (st != OK)
+        cluster_fail(engine->cluster, &ctx);
+    while (!engine->stopping)
+        condition_wait(&engine->changed, &engine->mutex);
+    close_node_locked(engine, !atomic_load(&engine->cluster->failed));
+    mutex_unlock(&engine->mutex);
+}
+
+Engine *engine_new(Cluster *cluster, uint64_t commit_index)
+{
+    Engine *engine = mem_alloc_zero(sizeof *engine);
+
+    engine->cluster = cluster;
+    engine->commit_index = commit_index;
+    engine->reopenings = 1;
+    mutex_init(&engine->mutex);
+    condition_init(&engine->changed);
+    return engine;
+}
+
+Status engine_start(Ctx *ctx, Engine *engine)
+{
+    return thread_start(ctx, &engine->thread, "apply", engine_main, engine);
+}
+
+void engine_free(Engine *engine)
+{
+    if (!engine)
+        return;
+    mutex_lock(&engine->mutex);
+    engine->stopping = true;
+    condition_signal(&engine->changed);
+    mutex_unlock(&engine->mutex);
+    thread_join(&engine->thread);
+    raftlog_cursor_close(&engine->cursor);
+    condition_free(&engine->changed);
+    mutex_free(&engine->mutex);
+    mem_free(engine);
+}

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The incoming links. TLS has authenticated the caller by the time its hello arrives; the hello
+// says which cluster and node it wants, and what for. The Raft thread.
+#include "base/memory.h"
+#include "cluster/cluster_int.h"
+#include "os/clock.h"
+
+typedef struct Inbound {
+    struct Inbound *next;
+    Cluster *cluster;
+    Link *link;
+    NodeId from; /* 0: no hello yet */
+} Inbound;
+
+static void drop(Inbound *inbound)
+{
+    Inbound **at = &inbound->cluster->inbound;
+
+    while (*at != inbound)
+        at = &(*at)->next;
+    *at = inbound->next;
+    link_close(inbound->link);
+    mem_free(inbound);
+}
+
+void inbound_close(Cluster *cluster, NodeId from)
+{
+    for (Inbound *inbound = cluster->inbound, *next; inbound; inbound = next) {
+        next = inbound->next;
+        if (from == 0 || inbound->from == from)
+            drop(inbound);
+    }
+}
+
+/* Appends the answer; true: the caller is welcome. */
+static bool answer_hello(Cluster *cluster, const Hello *hello, StrBuf *out)
+{
+    const MemberTable *table = &cluster->shared.members;
+    const char *reason = NULL;
+
+    if (!cluster->consensus) { /* expected: the leader adds a node before that node knows its id */
+        frame_put(out, FRAME_REFUSE, STR("the node at this address is still joining"));
+        return false;
+    }
+    if (hello->cluster_id != table->cluster_id) {
+        reason = "the two nodes belong to different clusters";
+    } else if (hello->to != cluster->id || hello->from == cluster->id) {
+        reason = "the address now belongs to another node than the one that was called";
+    } else if (hello->from <= table->last_id && !members_find(table, hello->from)) {
+        cluster_complain(cluster, "refused node %u at %s: it was removed from the cluster",
+                         hello->from, hello->address);
+        frame_put(out, FRAME_REMOVED, STR(""));
+        return false;
+    } else if (!peers_meet(cluster, hello->from, hello->address)) {
+        reason = "too many nodes";
+    }
+    if (reason)
+        cluster_complain(cluster, "refused node %u at %s: %s", hello->from, hello->address, reason);
+    frame_put(out, reason ? FRAME_REFUSE : FRAME_WELCOME, reason ? str_from(reason) : STR(""));
+    return reason == NULL;
+}
+
+/* Unless the link stays with this thread, `inbound` is gone afterwards. */
+static void greet(Inbound *inbound, ByteReader *payload)
+{
+    Cluster *cluster = inbound->cluster;
+    Link *link = inbound->link;
+    bool is_welcome = false;
+    LinkSocket socket;
+    Member joiner;
+    Hello hello;
+
+    hello_decode(payload, &hello);
+    if (hello.purpose == LINK_JOIN)
+        member_decode(payload, &joiner);
+    if (payload->bad)
+        return;
+    if (hello.purpose != LINK_JOIN)
+        is_welcome = answer_hello(cluster, &hello, &link->output);
+    else if (cluster->consensus)
+        membership_admit(cluster, &joiner, &link->output);
+    else
+        frame_put(&link->output, FRAME_REDIRECT, STR(""));
+    link_flush(link);
+    if (is_welcome) {
+        Peer *peer = peers_find(cluster, hello.from);
+
+        peer->heard_ns = clock_boot_ns();
+        peer->is_absent = false;
+        membership_refresh(cluster);
+    }
+    if (is_welcome && hello.purpose < PEER_CHANNELS) {
+        inbound->from = hello.from;
+        return;
+    }
+    if (is_welcome && link_detach(link, &socket)) {
+        if (hello.purpose == LINK_SESSION)
+            cluster->host.accept_session(cluster->host.arg, socket, hello.from);
+        else
+            snapshot_serve(cluster, socket, hello.from);
+    }
+    drop(inbound);
+}
+
+static void dispatch(Cluster *cluster, Peer *from, Frame *frame)
+{
+    ByteReader *payload = &frame->payload;
+    LogPoint base;
+    Member member;
+
+    from->heard_ns = clock_boot_ns();
+    switch (frame->kind) {
+    case FRAME_RAFT:
+        peer_status_decode(payload, &from->status);
+        driver_receive(cluster, from, payload);
+        break;
+    case FRAME_GOSSIP:
+        peer_status_decode(payload, &from->status);
+        gossip_receive(cluster->gossip, payload->rest);
+        break;
+    case FRAME_DESCRIBE:
+        member_decode(payload, &member);
+        if (!payload->bad && member.id == from->id)
+            membership_describe(cluster, &member);
+        break;
+    case FRAME_NEED_SNAPSHOT:
+        log_point_decode(payload, &base);
+        if (!payload->bad && from->id == cluster->status.leader)
+            snapshot_need(cluster, &base);
+        break;
+    case FRAME_CANCEL: {
+        int32_t pid = (int32_t)bytes_take_u32(payload);
+
+        cluster->host.cancel(cluster->host.arg, pid, (int32_t)bytes_take_u32(payload));
+        break;
+    }
+    default: break;
+    }
+}
+
+static Status on_received(Ctx *ctx, Link *link)
+{
+    Status st = OK;
+    Cluster *cluster = link->tcp.loop->data;
+    Frame frame;
+    bool found;
+
+    while (!atomic_load(&cluster->failed)) {
+        TRY(link_take_frame(ctx, link, &frame, &found));
+        if (!found)
+            break;
+        Inbound *inbound = link->owner;
+        if (inbound->from)
+            dispatch(cluster, peers_find(cluster, inbound->from), &frame);
+        else if (frame.kind == FRAME_HELLO)
+            greet(inbound, &frame.payload);
+        else
+            frame.payload.bad = true;
+        if (frame.payload.bad)
+            FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed frame of kind %d", (int)frame.kind);
+    }
+done:
+    return st;
+}
+
+static void on_failed(Link *link, const Error *error)
+{
+    Inbound *inbound = link->owner;
+
+    if (error->status != E_CONNECTION_FAILURE)
+        cluster_complain(inbound->cluster, "refused a cluster connection from %s: %s",
+                         link->address, error->message);
+    drop(inbound);
+}
+
+void inbound_accept(uv_stream_t *listener, int result)
+{
+    static const LinkEvents events = {.received = on_received, .failed = on_failed};
+    Cluster *cluster = listener->loop->data;
+
+    if (result < 0) {
+        cluster_complain(cluster, "could not accept a cluster connection: %s", uv_strerror(result));
+        return;
+    }
+    Inbound *inbound = mem_alloc(sizeof *inbound);
+    *inbound = (Inbound){.next = cluster->inbound,
+                         .cluster = cluster,
+                         .link = link_accept(listener, &cluster->links, &events, inbound)};
+    cluster->inbound = inbound;
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node without a state file asks its seeds, and the leader that they name, until the member
+// table has it. It keeps trying while they are down, and gives up when it is refused. The Raft
+// thread.
+#include "cluster/cluster_int.h"
+
+#include <stdio.h>
+
+/* After this many answers without admission, the wait is worth a log line. */
+#define ATTEMPTS_QUIET 30u
+
+static Status become_member(Ctx *ctx, Cluster *cluster, ByteReader *payload)
+{
+    Status st = OK;
+    NodeId id = bytes_take_u32(payload);
+    MemberTable table;
+
+    members_decode(payload, &table);
+    if (payload->bad)
+        FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed member table");
+    TRY(raftlog_create(ctx, &cluster->disk, id, &(LogPoint){0}, &table));
+    TRY(cluster_start_member(ctx, cluster));
+    peers_dial(cluster);
+done:
+    return st;
+}
+
+static Status on_received(Ctx *ctx, Link *link)
+{
+    Status st = OK;
+    Cluster *cluster = link->owner;
+    Joiner *joiner = &cluster->joiner;
+    Frame frame;
+    bool found;
+
+    TRY(link_take_frame(ctx, link, &frame, &found));
+    if (!found)
+        goto done;
+    if (frame.kind == FRAME_REDIRECT)
+        snprintf(joiner->redirect, sizeof joiner->redirect, "%.*s", (int)frame.payload.rest.len,
+                 frame.payload.rest.ptr);
+    else if (frame.kind == FRAME_JOINED)
+        TRY(become_member(ctx, cluster, &frame.payload));
+    else
+        TRY(peers_check_welcome(ctx, &frame));
+    if (frame.kind == FRAME_REDIRECT && cluster->ticks > ATTEMPTS_QUIET)
+        cluster_complain(cluster, "waiting to join: %s",
+                         joiner->redirect[0] ? "the leader has not admitted this node yet"
+                                             : "the cluster has no leader");
+    link_close(link);
+    joiner->link = NULL;
+done:
+    return st;
+}
+
+static void on_failed(Link *link, const Error *error)
+{
+    Cluster *cluster = link->owner;
+    Ctx ctx;
+
+    cluster->joiner.link = NULL;
+    if (error->status == E_CONNECTION_FAILURE) {
+        cluster_complain(cluster, "waiting to join through %s: %s", link->address, error->message);
+        return;
+    }
+    ctx_init(&ctx);
+    error_raise(&ctx, error->status, "could not join through %s: %s", link->address,
+                error->message);
+    cluster_fail(cluster, &ctx);
+}
+
+void join_tick(Cluster *cluster)
+{
+    static const LinkEvents events = {.received = on_received, .failed = on_failed};
+    Joiner *joiner = &cluster->joiner;
+
+    if (joiner->link)
+        return;
+    const char *address = joiner->redirect[0]
+                              ? joiner->redirect
+                              : joiner->seeds.data[joiner->attempts++ % joiner->seeds.count];
+    joiner->link = link_connect(&cluster->loop, &cluster->links, address, &events, cluster);
+    joiner->redirect[0] = '\0';
+    StrBuf *out = &joiner->link->output;
+    size_t start = frame_open(out, FRAME_HELLO);
+    hello_encode(out, &(Hello){.purpose = LINK_JOIN});
+    member_encode(out, &cluster->self);
+    frame_close(out, start);
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leader lease, which lets a leader answer reads without asking a quorum. A follower that
+// receives a heartbeat promises not to vote for the lease's duration. When a quorum has answered a
+// read-index round, nobody else can be elected until that long after the round began (CLUSTER-2).
+//
+// A leader releases the promises for a planned transfer by moving to an odd epoch. Times are
+// clock_boot_ns. A pure state machine for one thread; only `until_ns` is read by others.
+#ifndef DBASPOT_CLUSTER_LEASE_H
+#define DBASPOT_CLUSTER_LEASE_H
+
+#include "base/base.h"
+
+/* Part of the protocol. The least cluster_election_timeout is longer, so that a promise ends before
+ * its maker campaigns. */
+#define LEASE_NS INT64_C(300000000)
+
+typedef struct Lease {
+    _Atomic int64_t until_ns;
+    uint64_t epoch; /* rounds of another epoch grant nothing */
+    /* As a follower. */
+    int64_t promised_until_ns;
+    uint64_t promised_term, promised_epoch;
+} Lease;
+
+/* A node that starts may have promised just before it stopped. */
+void lease_init(Lease *lease, int64_t now_ns);
+/* A round that began in `epoch` has been answered by a quorum. */
+void lease_extend(Lease *lease, uint64_t epoch, int64_t began_ns);
+/* Ends the lease and voids the rounds under way. While `released`, none is taken again. */
+void lease_revoke(Lease *lease, bool released);
+/* A message of the leader of `term` is about to be answered. */
+void lease_promise(Lease *lease, uint64_t term, uint64_t epoch, int64_t now_ns);
+bool lease_allows_vote(const Lease *lease, int64_t now_ns);
+
+#endif

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See state_file.h. The format: a version byte, the magic, the fields, then a CRC-32C of
+// everything before it.
+#include "cluster/log/state_file.h"
+
+#include "base/crc32c.h"
+#include "node/node.h"
+
+#define STATE_FORMAT 1u
+#define STATE_MAGIC  STR("dbaspotR")
+
+Status state_file_read(Ctx *ctx, Scope *scope, Files *files, const char *dir, NodeState *out)
+{
+    Status st = OK;
+    const char *path = scope_printf(scope, "%s/" NODE_RAFT_STATE, dir);
+    Str bytes;
+
+    TRY(files_read_all(ctx, scope, files, path, &bytes));
+    ByteReader reader = {.rest = bytes};
+    uint8_t format = bytes_take_u8(&reader);
+    bool is_ours = str_equal(bytes_take(&reader, STATE_MAGIC.len), STATE_MAGIC);
+    if (is_ours && format > STATE_FORMAT)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "file \"%s\" has format %u, this program supports %u",
+             path, format, STATE_FORMAT);
+    out->id = bytes_take_u32(&reader);
+    log_point_decode(&reader, &out->base);
+    out->log_from = bytes_take_u64(&reader);
+    out->hard.term = bytes_take_u64(&reader);
+    out->hard.vote = bytes_take_u64(&reader);
+    out->hard.commit = bytes_take_u64(&reader);
+    members_decode(&reader, &out->members);
+    out->wrapped_key = bytes_take_str(&reader);
+    uint32_t checksum = crc32c(0, bytes.ptr, bytes.len - reader.rest.len);
+    if (!is_ours || checksum != bytes_take_u32(&reader) || reader.bad)
+        FAIL(ctx, E_DATA_CORRUPTED, "file \"%s\" is damaged", path);
+done:
+    return st;
+}
+
+Status state_file_write(Ctx *ctx, Files *files, const char *dir, const NodeState *state)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "state file");
+    const char *path = scope_printf(scope, "%s/" NODE_RAFT_STATE, dir);
+    const char *draft = scope_printf(scope, "%s.new", path);
+    File *file = NULL;
+    StrBuf out;
+
+    strbuf_init_in(&out, scope);
+    bytes_put_u8(&out, STATE_FORMAT);
+    strbuf_append_str(&out, STATE_MAGIC);
+    bytes_put_u32(&out, state->id);
+    log_point_encode(&out, &state->base);
+    bytes_put_u64(&out, state->log_from);
+    bytes_put_u64(&out, state->hard.term);
+    bytes_put_u64(&out, state->hard.vote);
+    bytes_put_u64(&out, state->hard.commit);
+    members_encode(&out, &state->members);
+    bytes_put_str(&out, state->wrapped_key);
+    bytes_put_u32(&out, crc32c(0, out.ptr, out.len));
+    TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE, &file));
+    TRY(file_write(ctx, file, out.ptr, out.len, 0));
+    TRY(file_truncate(ctx, file, out.len));
+    TRY(file_sync(ctx, file));
+    TRY(files_rename(ctx, files, draft, path));
+    TRY(files_sync_dir(ctx, files, scope_printf(scope, "%s/" NODE_RAFT_DIR, dir)));
+done:
+    file_close(file);
+    scope_close(scope);
+    return st;
+}

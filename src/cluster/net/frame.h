@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Frames of the peer protocol: version (1 byte), kind (1), payload length (4), CRC-32C of those
+// and the payload (4), then the payload. Integers are little-endian. Pure functions.
+#ifndef DBASPOT_CLUSTER_NET_FRAME_H
+#define DBASPOT_CLUSTER_NET_FRAME_H
+
+#include "base/bytes.h"
+
+#define FRAME_VERSION      1u
+#define FRAME_HEADER_BYTES 10u
+#define FRAME_PAYLOAD_MAX  ((size_t)2 << 20)
+
+/* A receiver ignores kinds that it does not know. */
+typedef enum FrameKind {
+    FRAME_HELLO = 1,          /* Hello, for LINK_JOIN also Member; always the first */
+    FRAME_WELCOME = 2,        /* no payload */
+    FRAME_REFUSE = 3,         /* the reason, as text */
+    FRAME_REMOVED = 4,        /* no payload: the caller is no longer a member */
+    FRAME_RAFT = 5,           /* PeerStatus, RaftMessage */
+    FRAME_GOSSIP = 6,         /* PeerStatus, a foca packet */
+    FRAME_DESCRIBE = 7,       /* Member: asks the leader to update the sender */
+    FRAME_JOINED = 8,         /* the new id, MemberTable */
+    FRAME_REDIRECT = 9,       /* where to ask again; empty: unknown */
+    FRAME_NEED_SNAPSHOT = 10, /* LogPoint: the leader's log begins after it */
+    FRAME_FILE = 11,          /* path, offset, bytes */
+    FRAME_SNAPSHOT_END = 12,  /* LogPoint, MemberTable */
+    FRAME_CANCEL = 13,        /* pid and secret of a relayed session */
+} FrameKind;
+
+typedef struct Frame {
+    FrameKind kind;
+    ByteReader payload;
+} Frame;
+
+/* Append the payload between the two calls. */
+size_t frame_open(StrBuf *out, FrameKind kind);
+void frame_close(StrBuf *out, size_t start);
+void frame_put(StrBuf *out, FrameKind kind, Str payload);
+/* Takes a frame off the front; *found false: more bytes are needed. E_PROTOCOL_VIOLATION. */
+Status frame_take(Ctx *ctx, Str *rest, Frame *out, bool *found);
+
+#endif

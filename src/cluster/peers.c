@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The outgoing links: two to each peer, kept open and redialled every tick. Frames for a peer that
+// is unreachable or far behind are dropped; Raft and gossip repeat what matters. The Raft thread,
+// but for cluster_connect.
+#include "cluster/cluster_int.h"
+#include "os/clock.h"
+
+#include <stdio.h>
+
+#define UNSENT_BYTES_MAX ((size_t)24 << 20)
+
+static Peer *find_slot(Cluster *cluster, NodeId id)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
+        if (cluster->peers[i].id == id)
+            return &cluster->peers[i];
+    }
+    return NULL;
+}
+
+Peer *peers_find(Cluster *cluster, NodeId id)
+{
+    return id ? find_slot(cluster, id) : NULL;
+}
+
+static void hang_up(Peer *peer, int channel)
+{
+    link_close(peer->links[channel]);
+    peer->links[channel] = NULL;
+    peer->is_welcome[channel] = false;
+}
+
+static void set_identity(Peer *peer, NodeId id, const char *address)
+{
+    for (int channel = 0; channel < PEER_CHANNELS; channel++)
+        hang_up(peer, channel);
+    mutex_lock(&peer->cluster->shared.mutex);
+    *peer = (Peer){.cluster = peer->cluster, .id = id, .live_ns = clock_boot_ns()};
+    snprintf(peer->address, sizeof peer->address, "%s", address);
+    mutex_unlock(&peer->cluster->shared.mutex);
+}
+
+Peer *peers_meet(Cluster *cluster, NodeId id, const char *address)
+{
+    Peer *peer = peers_find(cluster, id);
+
+    if (peer && strcmp(peer->address, address) == 0)
+        return peer;
+    peer = peer ? peer : find_slot(cluster, 0);
+    if (peer) {
+        peer->cluster = cluster;
+        set_identity(peer, id, address);
+    }
+    return peer;
+}
+
+void peers_forget(Peer *peer)
+{
+    if (peer->id)
+        set_identity(peer, 0, "");
+}
+
+Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose purpose,
+                      const LinkEvents *events, void *owner)
+{
+    Hello hello = {.purpose = purpose, .from = cluster->id, .to = to};
+    char address[MEMBER_ADDRESS_BYTES] = "";
+
+    memcpy(hello.address, cluster->self.profile.cluster_address, sizeof hello.address);
+    mutex_lock(&cluster->shared.mutex);
+    const Peer *peer = peers_find(cluster, to);
+    if (peer)
+        memcpy(address, peer->address, sizeof address);
+    hello.cluster_id = cluster->shared.members.cluster_id;
+    mutex_unlock(&cluster->shared.mutex);
+    Link *link = link_connect(loop, &cluster->links, address, events, owner);
+    size_t start = frame_open(&link->output, FRAME_HELLO);
+    hello_encode(&link->output, &hello);
+    frame_close(&link->output, start);
+    return link;
+}
+
+Status peers_check_welcome(Ctx *ctx, const Frame *frame)
+{
+    Str reason = frame->kind == FRAME_REFUSE ? frame->payload.rest : STR("unexpected answer");
+
+    if (frame->kind == FRAME_WELCOME)
+        return OK;
+    return error_raise(ctx, E_INVALID_AUTHORIZATION, "refused: %.*s", (int)reason.len, reason.ptr);
+}
+
+static int channel_of(const Peer *peer, const Link *link)
+{
+    return peer->links[LINK_APPEND] == link ? LINK_APPEND : LINK_CONTROL;
+}
+
+static Status on_received(Ctx *ctx, Link *link)
+{
+    Status st = OK;
+    Peer *peer = link->owner;
+    Frame frame;
+    bool found;
+
+    TRY(link_take_frame(ctx, link, &frame, &found));
+    if (!found)
+        goto done;
+    if (frame.kind == FRAME_REMOVED)
+        membership_fail_removed(peer->cluster);
+    else
+        TRY(peers_check_welcome(ctx, &frame));
+    link_limit_retransmission(link);
+    peer->is_welcome[channel_of(peer, link)] = true;
+    peer->is_absent = false;
+done:
+    return st;
+}
+
+static void on_failed(Link *link, const Error *error)
+{
+    Peer *peer = link->owner;
+    Cluster *cluster = peer->cluster;
+    int channel = channel_of(peer, link);
+    bool was_welcome = peer->is_welcome[channel];
+
+    hang_up(peer, channel);
+    if (channel == LINK_APPEND || atomic_load(&cluster->failed))
+        return;
+    cluster_complain(cluster, "no connection to node %u at %s: %s", peer->id, peer->address,
+                     error->message);
+    if (was_welcome) {
+        peers_dial(cluster);
+    } else if (link->is_refused || error->status == E_INVALID_AUTHORIZATION) {
+        peer->is_absent = true;
+        leadership_note_absent(cluster, peer->id);
+        membership_refresh(cluster);
+    }
+}
+
+void peers_dial(Cluster *cluster)
+{
+    static const LinkEvents events = {.received = on_received, .failed = on_failed};
+
+    for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
+        Peer *peer = &cluster->peers[i];
+
+        for (int channel = 0; peer->id && channel < PEER_CHANNELS; channel++) {
+            if (!peer->links[channel])
+                peer->links[channel] = cluster_connect(cluster, &cluster->loop, peer->id,
+                                                       (LinkPurpose)channel, &events, peer);
+        }
+    }
+}
+
+StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel)
+{
+    Peer *peer = peers_find(cluster, id);
+
+    if (!peer)
+        return NULL;
+    if (peer->is_welcome[channel] && link_unsent_bytes(peer->links[channel]) < UNSENT_BYTES_MAX)
+        return &peer->links[channel]->output;
+    peer->lost_appends = peer->lost_appends || channel == LINK_APPEND;
+    return NULL;
+}
+
+size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind)
+{
+    size_t start = frame_open(out, kind);
+
+    peer_status_encode(out, &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
+                                          .commit_index = cluster->status.commit,
+                                          .compact_index = cluster->compact_index,
+                                          .lease_epoch = cluster->lease.epoch});
+    return start;
+}
+
+void peers_flush(Cluster *cluster)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
+        for (int channel = 0; channel < PEER_CHANNELS; channel++) {
+            if (cluster->peers[i].links[channel])
+                link_flush(cluster->peers[i].links[channel]);
+        }
+    }
+}

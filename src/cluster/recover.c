@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Recovery from a lost majority. A survivor's log may end with entries that the lost nodes had
+// committed and acknowledged, so all of it is applied. Removing the state file is the last step;
+// until then the command can be repeated. One thread.
+#include "cluster/cluster_int.h"
+
+static Status apply_log(Ctx *ctx, Node *node, RaftLog *log)
+{
+    Status st = OK;
+    Storage *storage = node_storage(node);
+    uint64_t last = raftlog_last_index(log);
+    RaftLogCursor cursor = {0};
+    RaftEntry entry;
+
+    for (uint64_t index = raftlog_restart_point(log, storage_installed_ts(storage), last).index;
+         index < last; index++) {
+        TRY(raftlog_read(ctx, log, &cursor, index + 1, &entry));
+        TRY(engine_apply_entry(ctx, node, &entry));
+    }
+    TRY(node_promote(ctx, node));
+    TRY(storage_wait_durable(ctx, storage, storage_installed_ts(storage)));
+done:
+    raftlog_cursor_close(&cursor);
+    return st;
+}
+
+Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "recover");
+    RaftLogOptions disk = setup_disk(scope, settings);
+    const char *raft_dir = scope_printf(scope, "%s/" NODE_RAFT_DIR, disk.dir);
+    RaftLog *log = NULL;
+    File *lock = NULL;
+    Node *node = NULL;
+    NodeState state;
+    bool is_member;
+
+    TRY(node_is_cluster_member(ctx, disk.dir, &is_member));
+    if (!is_member)
+        FAIL(ctx, E_CONFIG_FILE, "\"%s\" is not the data directory of a cluster node", disk.dir);
+    TRY(setup_lock(ctx, scope, disk.dir, &lock));
+    TRY(raftlog_open(ctx, &disk, &state, &log));
+    *end = raftlog_point(log, raftlog_last_index(log));
+    if (dry_run)
+        goto done;
+    TRY(engine_open_node(ctx, settings, disk.dir, log, &node));
+    if (!node)
+        FAIL(ctx, E_CONFIG_FILE, "this node never received the database; recover another one");
+    /* From here on it may diverge, so the old cluster must refuse it even after a crash. */
+    state.members.cluster_id++;
+    TRY(raftlog_set_members(ctx, log, 0, &state.members));
+    TRY(apply_log(ctx, node, log));
+    raftlog_close(log);
+    log = NULL;
+    TRY(files_unlink(ctx, disk.files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk.dir)));
+    TRY(files_sync_dir(ctx, disk.files, raft_dir));
+    TRY(files_remove_tree(ctx, disk.files, raft_dir));
+done:
+    node_close(node);
+    raftlog_close(log);
+    file_close(lock);
+    scope_close(scope);
+    return st;
+}

@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Snapshots, for a node that the log cannot bring up to date. The node fetches a checkpoint from
+// the leader into a staging directory, outside Raft, and then offers its log position to consensus.
+// Both ends run on a thread and an event loop of their own, so their disk I/O delays no heartbeat.
+#include "base/memory.h"
+#include "cluster/cluster_int.h"
+#include "os/clock.h"
+#include "storage/export/checkpoint.h"
+
+#define STAGING_DIR "%s/" NODE_RAFT_DIR "/incoming"
+#define PIECE_BYTES ((size_t)512 << 10)
+#define SILENCE_MS  15000u
+#define POLL_MS     50u
+#define RETRY_NS    (1000 * MS_NS)
+
+typedef struct Transfer {
+    struct Transfer *next;
+    Cluster *cluster;
+    NodeId peer;
+    bool is_fetch;
+    _Atomic bool is_done;
+    Thread thread;
+    uv_loop_t loop;
+    LinkSocket socket;
+    Link *link; /* NULL: it has failed */
+    char *dir;
+    CheckpointWriter *writer;
+    Ctx ctx;
+    LogPoint point; /* index 0: not known yet */
+    MemberTable members;
+} Transfer;
+
+static void on_failed(Link *link, const Error *error)
+{
+    Transfer *transfer = link->owner;
+
+    transfer->link = NULL;
+    error_raise(&transfer->ctx, error->status, "%s", error->message);
+}
+
+static Status poll_link(Transfer *transfer, uv_run_mode mode)
+{
+    const Cluster *cluster = transfer->cluster;
+    NodeId leader = atomic_load(&cluster->leader);
+
+    uv_run(&transfer->loop, mode);
+    if (atomic_load(&cluster->stopping) ||
+        (transfer->is_fetch ? leader && leader != transfer->peer
+                            : engine_is_reopening(cluster->engine)))
+        error_raise(&transfer->ctx, E_CONNECTION_FAILURE,
+                    "the leader has changed, or this node is stopping");
+    return transfer->ctx.error.status;
+}
+
+// --- sending ------------------------------------------------------------------------------------
+
+static Status send_frame(Transfer *transfer, size_t start)
+{
+    frame_close(&transfer->link->output, start);
+    link_expect_frame(transfer->link, SILENCE_MS); /* none comes: a deadline for the write */
+    link_flush(transfer->link);
+    Status st = poll_link(transfer, UV_RUN_NOWAIT);
+    while (st == OK && link_unsent_bytes(transfer->link))
+        st = poll_link(transfer, UV_RUN_ONCE);
+    return st;
+}
+
+static Status send_file(Transfer *transfer, const Checkpoint *checkpoint, uint32_t index)
+{
+    Status st = OK;
+    const CheckpointFile *file = &checkpoint->files[index];
+    uint64_t offset = 0;
+
+    do {
+        StrBuf *out = &transfer->link->output;
+        size_t count = MIN(file->bytes - offset, PIECE_BYTES);
+        size_t start = frame_open(out, FRAME_FILE);
+
+        bytes_put_str(out, str_from(file->path));
+        bytes_put_u64(out, offset);
+        TRY(checkpoint_read(&transfer->ctx, checkpoint, index, offset, strbuf_reserve(out, count),
+                            count));
+        out->len += count;
+        offset += count;
+        TRY(send_frame(transfer, start));
+    } while (offset < file->bytes);
+done:
+    return st;
+}
+
+static Status reject_input(Ctx *ctx, Link *link UNUSED)
+{
+    return error_raise(ctx, E_PROTOCOL_VIOLATION, "unexpected input");
+}
+
+/* The checkpoint may be ahead of transfer->point, which is harmless (REPLICA-2). */
+static Status serve(Transfer *transfer)
+{
+    static const LinkEvents events = {.received = reject_input, .failed = on_failed};
+    Status st = OK;
+    Cluster *cluster = transfer->cluster;
+    Storage *storage = engine_borrow(cluster->engine);
+    Checkpoint *checkpoint = NULL;
+
+    transfer->link =
+        link_adopt(&transfer->loop, &cluster->links, transfer->socket, &events, transfer);
+    if (!storage)
+        return error_raise(&transfer->ctx, E_CONNECTION_FAILURE, "the database is being reopened");
+    TRY(checkpoint_open(&transfer->ctx, storage, &checkpoint));
+    if (checkpoint->end_ts < transfer->point.commit_ts)
+        FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the database was reopened");
+    cluster_log(cluster, "sending a snapshot of %llu bytes to node %u",
+                (unsigned long long)checkpoint->bytes, transfer->peer);
+    for (uint32_t i = 0; i < checkpoint->files_count; i++)
+        TRY(send_file(transfer, checkpoint, i));
+    size_t start = frame_open(&transfer->link->output, FRAME_SNAPSHOT_END);
+    log_point_encode(&transfer->link->output, &transfer->point);
+    members_encode(&transfer->link->output, &transfer->members);
+    st = send_frame(transfer, start);
+    while (st == OK) /* the peer closes when it has synced; the log is retained until then */
+        st = poll_link(transfer, UV_RUN_ONCE);
+    error_clear(&transfer->ctx);
+    st = OK;
+done:
+    checkpoint_close(checkpoint);
+    engine_return(cluster->engine);
+    return st;
+}
+
+// --- fetching -----------------------------------------------------------------------------------
+
+static Status take_frame(Ctx *ctx, Transfer *transfer, Frame *frame)
+{
+    Status st = OK;
+    ByteReader *payload = &frame->payload;
+
+    if (frame->kind == FRAME_FILE) {
+        Str path = bytes_take_str(payload);
+        uint64_t offset = bytes_take_u64(payload);
+
+        TRY(checkpoint_writer_put(ctx, transfer->writer, path, offset, payload->rest));
+    } else if (frame->kind == FRAME_SNAPSHOT_END) {
+        log_point_decode(payload, &transfer->point);
+        members_decode(payload, &transfer->members);
+    } else {
+        TRY(peers_check_welcome(ctx, frame));
+    }
+    if (payload->bad)
+        FAIL(ctx, E_PROTOCOL_VIOLATION, "malformed snapshot");
+done:
+    return st;
+}
+
+static Status on_received(Ctx *ctx, Link *link)
+{
+    Status st = OK;
+    Frame frame;
+
+    for (bool found = true; found;) {
+        TRY(link_take_frame(ctx, link, &frame, &found));
+        if (found)
+            TRY(take_frame(ctx, link->owner, &frame));
+    }
+    link_expect_frame(link, SILENCE_MS);
+done:
+    return st;
+}
+
+static Status fetch(Transfer *transfer)
+{
+    static const LinkEvents events = {.received = on_received, .failed = on_failed};
+    Status st = OK;
+
+    TRY(files_remove_tree(&transfer->ctx, files_os(), transfer->dir));
+    TRY(checkpoint_writer_open(&transfer->ctx, transfer->dir, &transfer->writer));
+    transfer->link = cluster_connect(transfer->cluster, &transfer->loop, transfer->peer,
+                                     LINK_SNAPSHOT, &events, transfer);
+    while (transfer->point.index == 0)
+        TRY(poll_link(transfer, UV_RUN_ONCE));
+    TRY(checkpoint_writer_finish(&transfer->ctx, transfer->writer));
+done:
+    checkpoint_writer_close(transfer->writer);
+    return st;
+}
+
+static void on_poll(uv_timer_t *timer UNUSED)
+{
+}
+
+static void transfer_main(void *arg)
+{
+    Transfer *transfer = arg;
+    Cluster *cluster = transfer->cluster;
+    uv_timer_t timer;
+
+    uv_timer_init(&transfer->loop, &timer);
+    uv_timer_start(&timer, on_poll, POLL_MS, POLL_MS);
+    if ((transfer->is_fetch ? fetch(transfer) : serve(transfer)) != OK)
+        cluster_complain(cluster, "snapshot %s node %u failed: %s",
+                         transfer->is_fetch ? "from" : "for", transfer->peer,
+                         transfer->ctx.error.message);
+    link_close(transfer->link);
+    uv_close((uv_handle_t *)&timer, NULL);
+    uv_run(&transfer->loop, UV_RUN_DEFAULT);
+    uv_loop_close(&transfer->loop);
+    atomic_store(&transfer->is_done, true);
+    waker_set(&cluster->waker);
+}
+
+// --- the Raft thread ----------------------------------------------------------------------------
+
+static bool start(Cluster *cluster, Transfer *transfer, NodeId peer)
+{
+    transfer->cluster = cluster;
+    transfer->peer = peer;
+    transfer->next = cluster->transfers;
+    cluster->transfers = transfer;
+    ctx_init(&transfer->ctx);
+    if (uv_loop_init(&transfer->loop) != 0)
+        error_raise(&transfer->ctx, E_IO, "could not create an event loop");
+    else if (thread_start(&transfer->ctx, &transfer->thread, "snapshot", transfer_main, transfer) ==
+             OK)
+        return true;
+    else
+        uv_loop_close(&transfer->loop);
+    atomic_store(&transfer->is_done, true);
+    return false;
+}
+
+void snapshot_serve(Cluster *cluster, LinkSocket socket, NodeId to)
+{
+    Transfer *transfer = mem_alloc_zero(sizeof *transfer);
+
+    transfer->socket = socket;
+    transfer->point =
+        raftlog_restart_point(cluster->log, TIMESTAMP_MAX, engine_applied_index(cluster->engine));
+    transfer->members = cluster->shared.members;
+    if (!start(cluster, transfer, to))
+        link_socket_close(socket);
+}
+
+void snapshot_need(Cluster *cluster, const LogPoint *base)
+{
+    RaftSeat seats[MEMBERS_MAX];
+
+    driver_process(cluster);
+    if (atomic_load(&cluster->failed))
+        return;
+    if (base->index <= cluster->status.commit ||
+        (base->index <= cluster->status.last_index &&
+         raftlog_point(cluster->log, base->index).term == base->term)) {
+        /* The log has that point after all: consensus only tells the leader so. */
+        consensus_restore(cluster->consensus, base->index, base->term,
+                          members_seats(&cluster->shared.members, seats));
+        return;
+    }
+    if (cluster->transfers || engine_is_reopening(cluster->engine) ||
+        clock_boot_ns() < cluster->fetch_ns)
+        return;
+    Transfer *transfer = mem_alloc_zero(sizeof *transfer);
+    transfer->is_fetch = true;
+    transfer->dir = mem_printf(STAGING_DIR, cluster->disk.dir);
+    start(cluster, transfer, (NodeId)cluster->status.leader);
+}
+
+/* The files are in place before the log is reset: a database may be ahead of its log, never behind.
+ */
+void snapshot_accepted(void *arg)
+{
+    Status st = OK;
+    Cluster *cluster = arg;
+    Transfer *transfer = cluster->transfers;
+    const char *dir = cluster->disk.dir;
+
+    while (!transfer->is_fetch)
+        transfer = transfer->next;
+    Ctx *ctx = &transfer->ctx;
+    TRY(files_rename(ctx, files_os(), transfer->dir,
+                     scope_printf(cluster->scratch, ENGINE_SNAPSHOT_DIR, dir)));
+    TRY(files_sync_dir(ctx, files_os(), scope_printf(cluster->scratch, "%s/" NODE_RAFT_DIR, dir)));
+    TRY(raftlog_reset(ctx, cluster->log, &transfer->point, &transfer->members));
+    engine_install(cluster->engine, transfer->point.index);
+    membership_install(cluster, &transfer->members);
+    cluster_log(cluster, "installing a snapshot from node %u", transfer->peer);
+done:
+    if (st != OK)
+        cluster_fail(cluster, ctx);
+}
+
+static void finish_fetch(Cluster *cluster, Transfer *transfer)
+{
+    RaftSeat seats[MEMBERS_MAX];
+
+    if (transfer->ctx.error.status == E_DISK_FULL)
+        cluster_fail(cluster, &transfer->ctx);
+    if (!atomic_load(&cluster->stopping))
+        driver_process(cluster);
+    if (transfer->ctx.error.status != OK) {
+        cluster->fetch_ns = clock_boot_ns() + RETRY_NS;
+    } else if (!atomic_load(&cluster->stopping) && !atomic_load(&cluster->failed) &&
+               !engine_is_reopening(cluster->engine)) {
+        if (transfer->members.version < cluster->shared.members.version)
+            transfer->members = cluster->shared.members;
+        consensus_restore(cluster->consensus, transfer->point.index, transfer->point.term,
+                          members_seats(&transfer->members, seats));
+        driver_process(cluster);
+    }
+    if (files_remove_tree(&transfer->ctx, files_os(), transfer->dir) != OK)
+        error_clear(&transfer->ctx); /* the next fetch tries again */
+}
+
+void snapshot_reap(Cluster *cluster, bool all)
+{
+    for (Transfer **at = &cluster->transfers; *at;) {
+        Transfer *transfer = *at;
+
+        if (!all && !atomic_load(&transfer->is_done)) {
+            at = &transfer->next;
+            continue;
+        }
+        thread_join(&transfer->thread);
+        if (transfer->is_fetch)
+            finish_fetch(cluster, transfer);
+        *at = transfer->next;
+        ctx_free(&transfer->ctx);
+        mem_free(transfer->dir);
+        mem_free(transfer);
+    }
+}

@@ -1,0 +1,449 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The gate. A held message stays in the connection's input, and nothing of it has run, so holding
+// costs no thread and survives a reopening of the node. Held connections are retried whenever the
+// cluster changes. See route.h.
+#include "base/memory.h"
+#include "os/clock.h"
+#include "server/conn_encoding.h"
+#include "server/route/route_int.h"
+
+/* Without a quorum, logins go on with the roles that this node has. */
+#define LOGIN_WAIT_NS    (1000 * ROUTE_MS_NS)
+#define QUERY_BYTES_KEPT ((size_t)32 << 10)
+/* Backend process ids are unique across nodes, as long as each stays within its range. */
+#define PID_RANGES       200
+#define PID_RANGE        10000000
+
+void route_open(Conn *conn)
+{
+    conn->route = mem_alloc_zero(sizeof *conn->route);
+}
+
+void route_close(Conn *conn)
+{
+    route_unhold(conn);
+    route_set_leading(conn, false);
+    relay_close(conn);
+    loop_cluster_check_released(conn->loop);
+}
+
+void route_free(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+
+    strbuf_free(&route->query);
+    strbuf_free(&route->saved);
+    strbuf_free(&route->relay.departure);
+    strbuf_free(&route->relay.unanswered);
+    mem_free(route);
+}
+
+void route_set_leading(Conn *conn, bool is_leading)
+{
+    if (conn->route->is_leading != is_leading)
+        atomic_fetch_add(&route_host(conn)->transactions, is_leading ? 1 : UINT32_MAX);
+    conn->route->is_leading = is_leading;
+}
+
+// --- input --------------------------------------------------------------------------------------
+
+Str route_peek(Conn *conn)
+{
+    Str payload;
+    char type;
+
+    if (!conn_next_message(conn, &type, &payload))
+        return (Str){0};
+    conn->in_at -= MESSAGE_HEADER_BYTES + payload.len;
+    return str_make(conn->in.ptr + conn->in_at, MESSAGE_HEADER_BYTES + payload.len);
+}
+
+void route_unread(Conn *conn, Str messages)
+{
+    size_t rest = conn->in.len - conn->in_at;
+
+    if (messages.len == 0)
+        return;
+    if (conn->in_at < messages.len) {
+        strbuf_reserve(&conn->in, messages.len);
+        memmove(conn->in.ptr + messages.len, conn->in.ptr + conn->in_at, rest);
+        conn->in_at = messages.len;
+        conn->in.len = messages.len + rest;
+    }
+    conn->in_at -= messages.len;
+    memcpy(conn->in.ptr + conn->in_at, messages.ptr, messages.len);
+}
+
+// --- holding ------------------------------------------------------------------------------------
+
+void route_set_deadline(Conn *conn, int64_t at_ns)
+{
+    conn->route->deadline_ns = at_ns;
+    if (!conn->is_closing)
+        conn_timer_set(conn);
+}
+
+/* Answers the next message with the error. */
+static void refuse_message(Conn *conn, Ctx *ctx)
+{
+    Str message = conn->session ? route_peek(conn) : (Str){0};
+
+    conn->route->give_up_ns = 0;
+    if (message.len == 0 || (conn->route->origin && message.ptr[0] == RELAY_STATE)) {
+        conn_fatal_error(conn, ctx);
+    } else {
+        conn->in_at += message.len;
+        conn->route->covered = 0;
+        session_abandon_query(conn->session);
+        conn_fail_request(conn, ctx,
+                          message.ptr[0] == 'Q' || message.ptr[0] == 'S' || message.ptr[0] == 'F');
+    }
+    ctx_free(ctx);
+}
+
+/* statement_timeout covers the wait too. */
+static int64_t patience_ns(const Conn *conn)
+{
+    int64_t limit_ns =
+        conn->session ? session_statement_timeout_ms(conn->session) * ROUTE_MS_NS : 0;
+
+    return limit_ns ? MIN(limit_ns, route_host(conn)->timeout_ns) : route_host(conn)->timeout_ns;
+}
+
+static void give_up(Conn *conn)
+{
+    Ctx ctx;
+
+    if (conn->route->origin && !conn->route->is_leading) {
+        twin_say_goodbye(conn);
+        return;
+    }
+    ctx_init(&ctx);
+    if (!conn->session) {
+        error_raise(&ctx, E_CANNOT_CONNECT_NOW, "the database system is starting up");
+        error_detail(&ctx, "This node is joining its cluster or reopening its database.");
+    } else if (patience_ns(conn) < route_host(conn)->timeout_ns) {
+        error_raise(&ctx, E_QUERY_CANCELED, "canceling statement due to statement timeout");
+        error_detail(&ctx, "It was waiting for a leader with a quorum.");
+    } else {
+        error_raise(&ctx, E_CANNOT_CONNECT_NOW, "this node cannot reach a leader with a quorum");
+        error_detail(&ctx, "The statement waited for cluster_timeout and was not run.");
+        error_hint(&ctx, "Reads, also of dbaspot.nodes, work without a quorum after SET "
+                         "dbaspot.consistency = eventual.");
+    }
+    refuse_message(conn, &ctx);
+}
+
+Gate route_hold(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+    LoopCluster *loop = conn->loop->cluster;
+    int64_t now_ns = clock_mono_ns();
+    bool has_limit = route->saved.len == 0; /* reopening ends by itself */
+
+    if (has_limit && !route->give_up_ns) {
+        route->give_up_ns = now_ns + patience_ns(conn);
+        if (conn->session)
+            session_take_cancel(conn->session); /* one that came too late for the last statement */
+    }
+    if (has_limit && now_ns >= route->give_up_ns) {
+        give_up(conn);
+        return GATE_AGAIN;
+    }
+    route->held_phase = conn->phase;
+    conn->phase = CONN_HELD;
+    route->next_held = loop->held;
+    route->held_link = &loop->held;
+    if (loop->held)
+        loop->held->route->held_link = &route->next_held;
+    loop->held = conn;
+    atomic_store(&loop->has_held, true);
+    if (route->changes != atomic_load(&route_host(conn)->changes)) { /* since the gate looked */
+        loop->changes = route->changes;
+        waker_set(&conn->loop->waker);
+    }
+    route_set_deadline(conn, route->relay.retry_ns > now_ns ? route->relay.retry_ns
+                             : has_limit                    ? route->give_up_ns
+                                                            : 0);
+    return GATE_STOP;
+}
+
+void route_unhold(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+
+    if (conn->phase != CONN_HELD)
+        return;
+    *route->held_link = route->next_held;
+    if (route->next_held)
+        route->next_held->route->held_link = route->held_link;
+    conn->phase = route->held_phase;
+    route->deadline_ns = 0;
+}
+
+void route_retry(Conn *conn)
+{
+    if (conn->route->saved.len && (!conn->loop->has_node || conn->loop->cluster->is_detaching)) {
+        route_unhold(conn);
+        conn->route->changes = atomic_load(&route_host(conn)->changes);
+        route_hold(conn);
+        return;
+    }
+    route_unhold(conn);
+    if (conn->route->saved.len)
+        twin_restore(conn);
+    conn_continue(conn);
+}
+
+static bool is_confirmed(const Conn *conn, size_t bytes)
+{
+    return conn->route->covered >= bytes &&
+           cluster_barrier_passed(route_host(conn)->cluster, conn->route->ticket);
+}
+
+static Gate hold_for_barrier(Conn *conn, size_t bytes)
+{
+    if (conn->route->covered < bytes) {
+        conn->route->ticket = cluster_request_barrier(route_host(conn)->cluster);
+        conn->route->covered = MAX(conn->in.len - conn->in_at, bytes);
+    }
+    return route_hold(conn);
+}
+
+// --- the gate -----------------------------------------------------------------------------------
+
+static ClusterView look(Conn *conn)
+{
+    conn->route->changes = atomic_load(&route_host(conn)->changes);
+    ClusterView view = cluster_view(route_host(conn)->cluster);
+
+    if (!conn->loop->has_node || conn->loop->cluster->is_detaching)
+        view.role = CLUSTER_CHANGING;
+    return view;
+}
+
+bool route_admit_login(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+    ClusterView view = look(conn);
+    int64_t waited_ns = conn->opened_ns + MIN(LOGIN_WAIT_NS, route_host(conn)->timeout_ns / 2);
+
+    if (view.role == CLUSTER_CHANGING || !((view.has_lease && view.role != CLUSTER_FOLLOWING) ||
+                                           is_confirmed(conn, 1) || clock_mono_ns() >= waited_ns)) {
+        if (hold_for_barrier(conn, 1) == GATE_STOP && view.role != CLUSTER_CHANGING)
+            route_set_deadline(conn, waited_ns);
+        return false;
+    }
+    route->give_up_ns = 0;
+    route->covered = 0;
+    conn->pid = (int32_t)((view.self - 1) % PID_RANGES) * PID_RANGE + conn->pid % PID_RANGE;
+    return true;
+}
+
+static Route route_message(Conn *conn, Str message)
+{
+    WireReader reader = {
+        .rest = {message.ptr + MESSAGE_HEADER_BYTES, message.len - MESSAGE_HEADER_BYTES}};
+    Route verdict = conn->route->verdict;
+    StrBuf decoded = {0};
+
+    conn->route->verdict = ROUTE_HERE;
+    if (message.ptr[0] == 'D' && wire_read_byte(&reader) == 'S')
+        return session_route_bind(conn->session, STR(""), wire_read_string(&reader));
+    if (message.ptr[0] != 'B' && message.ptr[0] != 'P')
+        return verdict;
+    Str first = wire_read_string(&reader);
+    Str second = wire_read_string(&reader);
+    if (reader.bad)
+        return ROUTE_HERE;
+    if (message.ptr[0] == 'B')
+        return session_route_bind(conn->session, first, second);
+    if (conn_decode_text(conn, &second, &decoded) == OK)
+        verdict = session_route_parse(conn->session, second);
+    strbuf_free(&decoded);
+    return verdict;
+}
+
+static Gate pass(Conn *conn, Str message)
+{
+    ConnRoute *route = conn->route;
+
+    route->covered_before = route->covered;
+    route->covered -= MIN(route->covered, message.len);
+    route->last_type = message.ptr[0];
+    if (route->last_type == 'Q') {
+        strbuf_clear(&route->query);
+        strbuf_append_str(&route->query, message);
+    } else {
+        route->give_up_ns = 0;
+    }
+    return GATE_PASS;
+}
+
+/* The transaction is counted before the role is read, so a transfer cannot miss it. */
+static ClusterView enter(Conn *conn)
+{
+    bool was_leading = conn->route->is_leading;
+
+    route_set_leading(conn, true);
+    ClusterView view = look(conn);
+    if (view.role == CLUSTER_HANDING_OVER)
+        view.role = was_leading ? CLUSTER_LEADING : CLUSTER_CHANGING;
+    route_set_leading(conn, view.role == CLUSTER_LEADING);
+    return view;
+}
+
+static Gate gate_message(Conn *conn, Str message)
+{
+    ConnRoute *route = conn->route;
+    char type = message.ptr[0];
+
+    if (route->origin && type == RELAY_CLOSE)
+        return twin_receive(conn, message) ? GATE_AGAIN : GATE_STOP;
+    if (conn->session && (conn->skip_to_sync || strchr("SHXdcf", type))) /* these read nothing */
+        return pass(conn, message);
+    ClusterView view = enter(conn);
+    if (route->origin && view.role != CLUSTER_LEADING && view.leader != view.self) {
+        twin_say_goodbye(conn);
+        return GATE_AGAIN;
+    }
+    if (view.role == CLUSTER_CHANGING || (route->origin && view.role != CLUSTER_LEADING)) {
+        route->verdict = ROUTE_HERE;
+        return route_hold(conn);
+    }
+    if (route->origin && twin_receive(conn, message))
+        return GATE_AGAIN;
+    session_set_route(conn->session,
+                      &(RouteContext){.enabled = true,
+                                      .is_leader = view.role == CLUSTER_LEADING,
+                                      .has_lease = view.has_lease,
+                                      .confirmed = is_confirmed(conn, message.len),
+                                      .has_leader = view.leader != 0,
+                                      .reads_locally = route_host(conn)->reads_locally,
+                                      .is_relayed = route->origin != 0});
+    Route verdict = route_message(conn, message);
+    if (verdict == ROUTE_CONFIRM && !is_confirmed(conn, message.len))
+        return hold_for_barrier(conn, message.len);
+    if (verdict == ROUTE_LEADER && view.role != CLUSTER_LEADING)
+        return view.leader && view.leader != view.self ? relay_depart(conn, view.leader)
+                                                       : route_hold(conn);
+    return verdict == ROUTE_HERE ? pass(conn, message) : GATE_AGAIN;
+}
+
+Gate route_gate(Conn *conn)
+{
+    if (conn->route->has_left) { /* closing with unread input could lose the goodbye */
+        conn->in_at = conn->in.len;
+        return GATE_STOP;
+    }
+    if (conn->phase == CONN_RELAYED)
+        return relay_forward(conn);
+    if (conn->phase == CONN_AUTH && look(conn).role == CLUSTER_CHANGING)
+        return route_hold(conn);
+    if (conn->is_replication ||
+        (conn->phase != CONN_IDLE && !(conn->phase == CONN_STARTUP && conn->route->origin)))
+        return GATE_PASS;
+    Str message = route_peek(conn);
+    return message.len ? gate_message(conn, message) : GATE_STOP;
+}
+
+bool route_rewind_query(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+    bool has_advanced;
+
+    route->verdict = session_take_route(conn->session, &has_advanced);
+    if (has_advanced)
+        route->give_up_ns = 0;
+    if (route->verdict != ROUTE_HERE) {
+        route_unread(conn, strbuf_str(&route->query));
+        route->covered = route->covered_before;
+    }
+    if (route->query.cap > QUERY_BYTES_KEPT)
+        strbuf_free(&route->query);
+    return route->verdict != ROUTE_HERE;
+}
+
+void route_note_ready(Conn *conn, char status)
+{
+    conn->route->last_type = 0;
+    conn->route->give_up_ns = 0;
+    if (status == 'I')
+        route_set_leading(conn, false);
+    if (conn->route->origin)
+        twin_send_state(conn);
+}
+
+// --- events -------------------------------------------------------------------------------------
+
+void route_settle(Conn *conn)
+{
+    if (conn->loop->cluster->is_detaching || (conn->route->origin && conn->loop->stopping))
+        twin_release(conn);
+    relay_settle(conn);
+}
+
+bool route_is_waiting(const Conn *conn)
+{
+    const Relay *relay = &conn->route->relay;
+
+    return conn->phase == CONN_HELD ||
+           (conn->phase == CONN_RELAYED && ((relay->awaited && !relay->is_copying) ||
+                                            link_unsent_bytes(relay->link) > RELAY_BYTES_MAX));
+}
+
+void route_woken(Conn *conn)
+{
+    Ctx ctx;
+
+    if (!conn->session || !session_take_cancel(conn->session))
+        return;
+    if (conn->phase == CONN_RELAYED) {
+        cluster_cancel(route_host(conn)->cluster, conn->route->relay.leader, conn->pid,
+                       conn->secret);
+    } else if (!conn->route->origin || conn->route->is_leading) {
+        ctx_init(&ctx);
+        error_raise(&ctx, E_QUERY_CANCELED, "canceling statement due to user request");
+        route_unhold(conn);
+        refuse_message(conn, &ctx);
+        conn_continue(conn);
+    }
+}
+
+bool route_shutdown(Conn *conn)
+{
+    if (conn->route->origin) {
+        twin_release(conn);
+        conn_flush(conn);
+        return true;
+    }
+    if (conn->phase != CONN_RELAYED || !conn->route->relay.awaited)
+        return false;
+    conn->shutdown_ns = clock_mono_ns() + RELEASE_NS; /* the client should learn the outcome */
+    conn_timer_set(conn);
+    return true;
+}
+
+bool route_is_timeless(const Conn *conn)
+{
+    return conn->route->origin &&
+           (!conn->session ||
+            (conn->phase == CONN_IDLE && session_transaction_status(conn->session) == 'I' &&
+             !session_is_bound(conn->session)));
+}
+
+int64_t route_deadline_ns(const Conn *conn)
+{
+    return conn->route->deadline_ns ? conn->route->deadline_ns : INT64_MAX;
+}
+
+void route_timeout(Conn *conn)
+{
+    conn->route->deadline_ns = 0;
+    if (conn->phase == CONN_RELAYED)
+        relay_lose(conn, false);
+    else if (conn->phase != CONN_HELD) /* it did not let go in time */
+        conn_lose(conn);
+    route_retry(conn);
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The server as the cluster's host. The cluster's threads only set flags and wake the loops; each
+// loop then takes or releases the node, and looks after its own connections.
+#include "base/memory.h"
+#include "server/route/route_int.h"
+
+// --- the cluster's threads ----------------------------------------------------------------------
+
+static void on_log(void *arg, const char *message)
+{
+    server_say(arg, LOG_LEVEL_LOG, "%s", message);
+}
+
+static void on_changed(void *arg)
+{
+    Server *server = arg;
+
+    atomic_fetch_add(&server->cluster->view_changes, 1);
+    atomic_fetch_add(&server->cluster->changes, 1);
+    for (uint32_t i = 0; i < server->loops_count; i++)
+        waker_set(&server->loops[i].waker);
+}
+
+static void on_barrier(void *arg)
+{
+    Server *server = arg;
+
+    atomic_fetch_add(&server->cluster->changes, 1);
+    for (uint32_t i = 0; i < server->loops_count; i++) {
+        if (atomic_load(&server->loops[i].cluster->has_held))
+            waker_set(&server->loops[i].waker);
+    }
+}
+
+static Status on_attach(void *arg, Ctx *ctx, Node *node)
+{
+    Server *server = arg;
+    ServerCluster *host = server->cluster;
+    Status st = server_attach_node(ctx, server, node, cluster_control(host->cluster));
+
+    mutex_lock(&host->mutex);
+    host->is_attached = st == OK;
+    mutex_unlock(&host->mutex);
+    on_changed(server);
+    return st;
+}
+
+static void on_detach(void *arg)
+{
+    Server *server = arg;
+    ServerCluster *host = server->cluster;
+
+    mutex_lock(&host->mutex);
+    host->is_attached = false;
+    on_changed(server);
+    while (host->attached_loops)
+        condition_wait(&host->released, &host->mutex);
+    mutex_unlock(&host->mutex);
+    server_detach_node(server);
+}
+
+static uint32_t count_transactions(void *arg)
+{
+    return atomic_load(&((Server *)arg)->cluster->transactions);
+}
+
+static void on_session(void *arg, LinkSocket socket, NodeId from)
+{
+    Server *server = arg;
+    Loop *loop = &server->loops[server->cluster->next_loop++ % server->loops_count];
+    Arrival *arrival = mem_alloc(sizeof *arrival);
+
+    mutex_lock(&loop->mutex);
+    *arrival = (Arrival){loop->cluster->arrivals, socket, from};
+    loop->cluster->arrivals = arrival;
+    mutex_unlock(&loop->mutex);
+    atomic_fetch_add(&server->cluster->changes, 1);
+    waker_set(&loop->waker);
+}
+
+static void on_cancel(void *arg, int32_t pid, int32_t secret)
+{
+    server_cancel(arg, pid, secret);
+}
+
+static void on_stop(void *arg)
+{
+    server_stop(arg);
+}
+
+// --- the loops ----------------------------------------------------------------------------------
+
+static void take_arrivals(Loop *loop, bool accepts)
+{
+    mutex_lock(&loop->mutex);
+    Arrival *arrival = loop->cluster->arrivals;
+    loop->cluster->arrivals = NULL;
+    mutex_unlock(&loop->mutex);
+    for (Arrival *next; arrival; arrival = next) {
+        next = arrival->next;
+        atomic_fetch_add(&loop->server->sockets_count, accepts);
+        Conn *conn = accepts ? conn_open(loop, arrival->socket.fd, false) : NULL;
+        if (conn) {
+            conn->tls = arrival->socket.tls;
+            conn->route->origin = arrival->origin;
+        } else if (accepts) {
+            tls_free(arrival->socket.tls);
+        } else {
+            link_socket_close(arrival->socket);
+        }
+        mem_free(arrival);
+    }
+}
+
+static void release_node(Loop *loop)
+{
+    ServerCluster *host = loop->server->cluster;
+
+    mutex_lock(&host->mutex);
+    host->attached_loops -= loop->has_node;
+    loop->has_node = loop->cluster->is_detaching = false;
+    condition_signal(&host->released);
+    mutex_unlock(&host->mutex);
+}
+
+void loop_cluster_check_released(Loop *loop)
+{
+    if (loop->cluster->is_detaching && loop->sessions_count == 0)
+        release_node(loop);
+}
+
+static void drop_spares(Loop *loop, NodeId but_for)
+{
+    for (uint32_t i = 0; i < SPARE_LINKS_MAX; i++) {
+        SpareLink *spare = &loop->cluster->spares[i];
+
+        if (spare->leader != but_for) {
+            link_close(spare->link);
+            *spare = (SpareLink){0};
+        }
+    }
+}
+
+static void follow_view(Loop *loop)
+{
+    ServerCluster *host = loop->server->cluster;
+    ClusterView view = cluster_view(host->cluster);
+
+    mutex_lock(&host->mutex);
+    host->attached_loops += host->is_attached && !loop->has_node;
+    loop->has_node = loop->has_node || host->is_attached;
+    bool detaches = loop->cluster->is_detaching = loop->has_node && !host->is_attached;
+    mutex_unlock(&host->mutex);
+    drop_spares(loop, view.leader);
+    for (Conn *conn = loop->conns; conn; conn = conn->next) {
+        NodeId origin = conn->route->origin;
+
+        if (conn->is_closing)
+            continue;
+        if (origin && !cluster_is_live(host->cluster, origin)) { /* its locks must not stay */
+            conn_lose(conn);
+        } else if (detaches) {
+            twin_release(conn);
+            conn_flush(conn);
+        } else if (conn->route->relay.link) {
+            relay_note_view(conn, &view);
+        }
+    }
+    loop_cluster_check_released(loop);
+}
+
+void loop_cluster_woken(Loop *loop)
+{
+    ServerCluster *host = loop->server->cluster;
+    LoopCluster *own = loop->cluster;
+    uint64_t changes = atomic_load(&host->changes);
+    uint64_t view_changes = atomic_load(&host->view_changes);
+
+    if (changes == own->changes)
+        return;
+    own->changes = changes;
+    take_arrivals(loop, !loop->stopping);
+    if (view_changes != own->view_changes)
+        follow_view(loop);
+    own->view_changes = view_changes;
+    own->retrying = own->held; /* those that are held again join a new list */
+    own->held = NULL;
+    atomic_store(&own->has_held, false);
+    if (own->retrying)
+        own->retrying->route->held_link = &own->retrying;
+    while (own->retrying)
+        route_retry(own->retrying);
+}
+
+void loop_cluster_close(Loop *loop)
+{
+    drop_spares(loop, 0);
+    release_node(loop);
+}
+
+// --- opening and closing ------------------------------------------------------------------------
+
+Status server_cluster_open(Ctx *ctx, Server *server)
+{
+    ClusterHost callbacks = {.arg = server,
+                             .log = on_log,
+                             .attach = on_attach,
+                             .detach = on_detach,
+                             .changed = on_changed,
+                             .barrier_passed = on_barrier,
+                             .count_transactions = count_transactions,
+                             .accept_session = on_session,
+                             .cancel = on_cancel,
+                             .stop = on_stop};
+    ServerCluster *host = server->cluster = mem_alloc_zero(sizeof *host);
+
+    host->timeout_ns = settings_int(server->settings, SETTING_CLUSTER_TIMEOUT) * ROUTE_MS_NS;
+    host->reads_locally = settings_int(server->settings, SETTING_REPLICA) == 1;
+    mutex_init(&host->mutex);
+    condition_init(&host->released);
+    for (uint32_t i = 0; i < server->loops_count; i++)
+        server->loops[i].cluster = mem_alloc_zero(sizeof(LoopCluster));
+    return cluster_open(ctx, server->settings, server->address, &callbacks, &host->cluster);
+}
+
+void server_cluster_retire(Server *server)
+{
+    cluster_retire(server->cluster->cluster);
+}
+
+Status server_cluster_close(Ctx *ctx, Server *server)
+{
+    ServerCluster *host = server->cluster;
+    Status st = cluster_close(ctx, host->cluster);
+
+    for (uint32_t i = 0; i < server->loops_count; i++) {
+        take_arrivals(&server->loops[i], false);
+        mem_free(server->loops[i].cluster);
+    }
+    condition_free(&host->released);
+    mutex_free(&host->mutex);
+    mem_free(host);
+    return st;
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Client connections on a cluster node. Each message passes a gate that lets it run here, holds it
+// until a leader or a read barrier is there, or relays it to the leader. A lone server has no
+// ConnRoute and calls none of this. The loop's thread, unless stated otherwise.
+#ifndef DBASPOT_SERVER_ROUTE_ROUTE_H
+#define DBASPOT_SERVER_ROUTE_ROUTE_H
+
+#include "server/conn.h"
+
+/* host.c: the cluster of a server. The first loop's thread. */
+Status server_cluster_open(Ctx *ctx, Server *server);
+/* On a signal: the server stops when leadership has been handed over. */
+void server_cluster_retire(Server *server);
+/* After the loops have ended. Returns the failure that stopped the node, if any. */
+Status server_cluster_close(Ctx *ctx, Server *server);
+/* The loop was woken, or is about to close. */
+void loop_cluster_woken(Loop *loop);
+void loop_cluster_close(Loop *loop);
+
+typedef enum Gate {
+    GATE_PASS,  /* handle the next message as a lone server would */
+    GATE_AGAIN, /* something was done; ask again */
+    GATE_STOP,
+} Gate;
+
+/* gate.c */
+void route_open(Conn *conn);
+void route_close(Conn *conn);
+void route_free(Conn *conn);
+Gate route_gate(Conn *conn);
+/* False: the StartupMessage is held until this node knows the current roles. */
+bool route_admit_login(Conn *conn);
+/* After a simple query. True: it stopped early, and is the next message again. */
+bool route_rewind_query(Conn *conn);
+/* Before every ReadyForQuery. */
+void route_note_ready(Conn *conn, char status);
+/* After input was handled. */
+void route_settle(Conn *conn);
+/* It handles no input until something else happens. */
+bool route_is_waiting(const Conn *conn);
+/* A wake in the phase CONN_HELD or CONN_RELAYED: a cancel request. */
+void route_woken(Conn *conn);
+/* True: the connection ends by itself, soon. */
+bool route_shutdown(Conn *conn);
+/* True: the start-up and idle timeouts are another node's business. */
+bool route_is_timeless(const Conn *conn);
+int64_t route_deadline_ns(const Conn *conn);
+void route_timeout(Conn *conn);
+
+#endif

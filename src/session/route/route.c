@@ -1,0 +1,346 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides where a statement runs. A transaction begins on the client's node and moves to the leader
+// at the first statement that needs it, so a statement that would tie a read-write transaction to a
+// replica goes to the leader as well. See route.h.
+#include "catalog/replica.h"
+#include "catalog/temporary.h"
+#include "session/session_int.h"
+#include "txn/replica.h"
+
+/* No statement that a follower would keep is longer; saves parsing twice. */
+#define LOCAL_TEXT_BYTES_MAX 1024u
+
+/* The choices of dbaspot.consistency. */
+typedef enum Consistency { EVENTUAL, READ_COMMITTED, LINEARIZABLE } Consistency;
+
+typedef enum Need {
+    NEED_NOTHING, /* only the session's own state */
+    NEED_CATALOG, /* as this session last saw it */
+    NEED_READ,
+    NEED_STAY, /* a read that ties the transaction to its node */
+    NEED_LEADER_IF_ANY,
+    NEED_LEADER,
+} Need;
+
+typedef struct Routed {
+    const AstNode *ast; /* NULL: an empty query */
+    Str text;
+    const Prepared *prepared;
+    bool names_portal;
+} Routed;
+
+static Consistency consistency_of(const Session *session)
+{
+    return (Consistency)settings_int(session->settings, SETTING_CONSISTENCY);
+}
+
+// --- what a statement needs ---------------------------------------------------------------------
+
+static Need need_of_transaction(const AstTransaction *statement)
+{
+    switch (statement->kind) {
+    case AST_TX_SAVEPOINT: return NEED_STAY;
+    case AST_TX_PREPARE:
+    case AST_TX_COMMIT_PREPARED:
+    case AST_TX_ROLLBACK_PREPARED: return NEED_LEADER;
+    default: return NEED_NOTHING;
+    }
+}
+
+static Need need_of_set(const AstSet *set)
+{
+    switch (set->name.ptr ? setting_find(set->name) : SETTINGS_COUNT) {
+    case SETTING_CONSISTENCY: return NEED_NOTHING;
+    case SETTING_ROLE:
+    case SETTING_SESSION_AUTHORIZATION:
+    case SETTING_READ_TIMESTAMP: return NEED_READ;
+    default: return NEED_CATALOG;
+    }
+}
+
+/* Leaves in `routed` the query inside the statement, if there is one. */
+static Need need_of(Session *session, Routed *routed)
+{
+    const AstNode *ast = routed->ast;
+    const AstCopy *copy = (const AstCopy *)ast;
+
+    switch (ast ? ast->kind : AST_DEALLOCATE) {
+    case AST_DEALLOCATE: return NEED_NOTHING;
+    case AST_TRANSACTION: return need_of_transaction((const AstTransaction *)ast);
+    case AST_SET: return need_of_set((const AstSet *)ast);
+    case AST_SHOW: return NEED_CATALOG;
+    case AST_SELECT: return NEED_READ;
+    case AST_CLOSE:
+    case AST_DISCARD: return NEED_LEADER_IF_ANY;
+    case AST_DECLARE_CURSOR:
+        routed->ast = ((const AstDeclareCursor *)ast)->query;
+        return ((const AstDeclareCursor *)ast)->hold ? NEED_LEADER : NEED_STAY;
+    case AST_COPY:
+        if (copy->is_from || copy->filename.ptr || !copy->query)
+            return copy->is_from || copy->filename.ptr ? NEED_LEADER : NEED_READ;
+        routed->ast = copy->query;
+        break;
+    case AST_EXPLAIN: routed->ast = ((const AstExplain *)ast)->statement; break;
+    case AST_PREPARE: routed->ast = ((const AstPrepare *)ast)->statement; break;
+    case AST_EXECUTE:
+        routed->prepared = route_find_prepared(session, ((const AstExecute *)ast)->name);
+        if (!routed->prepared || !routed->prepared->statement)
+            return NEED_NOTHING;
+        routed->ast = routed->prepared->statement->body;
+        routed->text = routed->prepared->text;
+        break;
+    default: return NEED_LEADER;
+    }
+    return routed->ast->kind == AST_SELECT ? NEED_READ : NEED_LEADER;
+}
+
+static void search_plan(Plan *plan, bool *found);
+
+/* Functions that write nothing, but whose state only the leader has. */
+static bool search_node(void *arg, Expr *expr)
+{
+    static const char *const prefixes[] = {"currval",          "lastval",          "pg_advisory_",
+                                           "pg_try_advisory_", "pg_prepared_xact", "txid_"};
+    bool *found = arg;
+
+    if (expr->kind == EXPR_SUBQUERY)
+        search_plan(expr->subquery.plan, found);
+    for (size_t i = 0; expr->kind == EXPR_FUNC && expr->func.info && i < ARRAY_COUNT(prefixes); i++)
+        *found = *found || strncmp(expr->func.info->name, prefixes[i], strlen(prefixes[i])) == 0;
+    return !*found;
+}
+
+static void search_expr(void *arg, Expr **expr)
+{
+    expr_walk(*expr, search_node, arg);
+}
+
+static void search_plan(Plan *plan, bool *found)
+{
+    if (!plan || *found)
+        return;
+    plan_each_expr(plan, search_expr, found);
+    search_plan(plan->children[0], found);
+    search_plan(plan->children[1], found);
+}
+
+static bool plan_needs_leader(const PlannedStatement *plan)
+{
+    bool found = !plan->reads_only;
+
+    search_plan(plan->plan, &found);
+    return found;
+}
+
+/* A query that does not bind here may name something newer than this replica. */
+static bool query_needs_leader(Session *session, const Routed *routed)
+{
+    const Prepared *prepared = routed->prepared;
+    bool needs = session->routing.context.has_leader;
+    BindEnv env;
+
+    if (session->txn)
+        catalog_begin_statement(session->catalog);
+    else
+        catalog_refresh(session->catalog);
+    if (prepared && prepared->plan.plan && prepared->plan_epoch == session->plan_epoch &&
+        !session->search_path_stale &&
+        prepared->plan.catalog_version == catalog_version(session->catalog))
+        return plan_needs_leader(&prepared->plan);
+    PlannedStatement plan = {.scope = scope_open(session->scope, "routing")};
+    uint32_t count = prepared ? prepared->params_count : 0;
+    SqlType *params = scope_new_array(plan.scope, SqlType, count + 1);
+    for (uint32_t i = 0; i < count; i++)
+        params[i] = prepared->params[i];
+    session_bind_env(session, &env, params, count);
+    env.text = routed->text;
+    if (sql_bind(&session->ctx, plan.scope, &env, routed->ast, &plan) == OK)
+        needs = plan_needs_leader(&plan);
+    error_clear(&session->ctx);
+    session_plan_free(&plan);
+    return needs;
+}
+
+// --- the decision -------------------------------------------------------------------------------
+
+bool session_is_bound(const Session *session)
+{
+    uint32_t at = 0;
+    void *portal;
+    Str name;
+
+    while (strmap_next(session->portals, &at, &name, &portal)) {
+        if (((const Portal *)portal)->cursor && ((const Portal *)portal)->cursor->kept)
+            return true;
+    }
+    return catalog_has_temp_objects(session->catalog) || advisory_holds_any(session->advisory);
+}
+
+bool session_can_move(const Session *session)
+{
+    uint32_t unnamed = strmap_get(session->portals, STR("")) != NULL;
+
+    return strmap_count(session->portals) == unnamed && !session->savepoints &&
+           session->block != BLOCK_FAILED &&
+           !(session->txn && (session->routing.has_led || txn_has_read_snapshot(session->txn)));
+}
+
+static bool leader_is_fresh(const Session *session)
+{
+    const RouteContext *node = &session->routing.context;
+
+    return node->confirmed || consistency_of(session) == EVENTUAL ||
+           (node->has_lease && consistency_of(session) == READ_COMMITTED);
+}
+
+static bool reads_locally(const Session *session)
+{
+    return consistency_of(session) == EVENTUAL || session->routing.context.reads_locally;
+}
+
+static Route route_on_replica(Session *session, const Routed *routed, Need need)
+{
+    const RouteContext *node = &session->routing.context;
+    bool is_eventual = consistency_of(session) == EVENTUAL;
+    bool is_behind = storage_installed_ts(session->node->storage) < session->routing.seen_ts;
+    bool can_move = session_can_move(session);
+    bool stays = need == NEED_STAY || routed->names_portal ||
+                 (need == NEED_READ && session->block != BLOCK_NONE &&
+                  session->isolation != ISOLATION_READ_COMMITTED);
+
+    if (can_move && stays &&
+        (!reads_locally(session) || (!session->read_only && (node->has_leader || !is_eventual))))
+        return ROUTE_LEADER;
+    if (need == NEED_NOTHING)
+        return ROUTE_HERE;
+    if (need == NEED_CATALOG)
+        return is_behind && node->has_leader && !node->confirmed ? ROUTE_CONFIRM : ROUTE_HERE;
+    if (need == NEED_LEADER_IF_ANY)
+        return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
+    if (can_move && (need == NEED_LEADER || !reads_locally(session)))
+        return ROUTE_LEADER;
+    if (!node->confirmed && (is_behind || !is_eventual) &&
+        !(session->txn && txn_has_read_snapshot(session->txn)))
+        return ROUTE_CONFIRM;
+    return can_move && routed->ast->kind == AST_SELECT && query_needs_leader(session, routed)
+               ? ROUTE_LEADER
+               : ROUTE_HERE;
+}
+
+static Route route(Session *session, Routed routed)
+{
+    Need need = need_of(session, &routed);
+
+    if (session->block == BLOCK_FAILED)
+        return ROUTE_HERE;
+    if (!session->routing.context.is_leader)
+        return route_on_replica(session, &routed, need);
+    if (need <= NEED_CATALOG)
+        return ROUTE_HERE;
+    if (!leader_is_fresh(session))
+        return ROUTE_CONFIRM;
+    session->routing.has_led = true;
+    return ROUTE_HERE;
+}
+
+void session_set_route(Session *session, const RouteContext *context)
+{
+    session->reports.stale |= context->is_leader != session->routing.context.is_leader;
+    session->routing.context = *context;
+}
+
+Route session_route_parse(Session *session, Str text)
+{
+    Route verdict = ROUTE_HERE; /* where a syntax error is reported */
+    AstList statements;
+
+    if (session->routing.context.is_leader && leader_is_fresh(session))
+        return ROUTE_HERE;
+    if (text.len > LOCAL_TEXT_BYTES_MAX && !session->routing.context.is_leader &&
+        !reads_locally(session) && session_can_move(session))
+        return ROUTE_LEADER;
+    Scope *scope = scope_open(session->scope, "routing");
+    if (type_check_utf8(&session->ctx, text) == OK &&
+        sql_parse_lazily(&session->ctx, scope, text, &statements) == OK && statements.count == 1)
+        verdict = route(session,
+                        (Routed){.ast = ((AstStatement *)statements.items[0])->body, .text = text});
+    error_clear(&session->ctx);
+    scope_close(scope);
+    return verdict;
+}
+
+Route session_route_bind(Session *session, Str portal, Str statement)
+{
+    const Prepared *prepared = route_find_prepared(session, statement);
+
+    if (!prepared)
+        return ROUTE_HERE;
+    return route(session, (Routed){.ast = prepared->statement ? prepared->statement->body : NULL,
+                                   .text = prepared->text,
+                                   .prepared = prepared,
+                                   .names_portal = portal.len > 0});
+}
+
+bool route_admit(Session *session, const AstNode *ast, Str text)
+{
+    Routing *routing = &session->routing;
+
+    routing->verdict = route(session, (Routed){.ast = ast, .text = text});
+    routing->has_advanced |= routing->verdict == ROUTE_HERE;
+    routing->resume_at = routing->verdict == ROUTE_HERE ? 0 : session->request.at;
+    return routing->verdict == ROUTE_HERE;
+}
+
+Route session_take_route(Session *session, bool *has_advanced)
+{
+    Route verdict = session->routing.verdict;
+
+    *has_advanced = session->routing.has_advanced;
+    session->routing.has_advanced = false;
+    session->routing.verdict = ROUTE_HERE;
+    return verdict;
+}
+
+void session_abandon_query(Session *session)
+{
+    session->routing.resume_at = 0;
+}
+
+// --- losses -------------------------------------------------------------------------------------
+
+void session_lose_block(Session *session, bool has_failed)
+{
+    session_txn_abort(session);
+    session->block = BLOCK_FAILED;
+    session->routing.block_lost = !has_failed;
+    session->reports.stale = true;
+}
+
+bool session_has_lost_block(const Session *session)
+{
+    return session->routing.block_lost;
+}
+
+Status route_check_lost(Session *session, const AstNode *ast)
+{
+    AstTransactionKind kind =
+        ast_is(ast, AST_TRANSACTION) ? ((const AstTransaction *)ast)->kind : AST_TX_BEGIN;
+
+    if (kind == AST_TX_ROLLBACK)
+        return OK;
+    session->routing.block_lost = false;
+    if (kind == AST_TX_COMMIT || kind == AST_TX_PREPARE)
+        session->block = BLOCK_NONE; /* the error ends the block */
+    return storage_leader_changed(&session->ctx);
+}
+
+bool session_take_cancel(Session *session)
+{
+    return atomic_exchange(&session->cancel, false);
+}
+
+int64_t session_statement_timeout_ms(const Session *session)
+{
+    return settings_int(session->settings, SETTING_STATEMENT_TIMEOUT);
+}

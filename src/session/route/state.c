@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A session's state as bytes, for its twin on the leader or for its successor on a reopened node.
+// It crosses the network with every relayed request, so settings are sent as differences from the
+// session's initial ones, and prepared statements only when they change. See route.h.
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "session/session_int.h"
+
+#define STATE_FORMAT 1u
+
+static Status malformed(Ctx *ctx)
+{
+    return error_raise(ctx, E_PROTOCOL_VIOLATION, "malformed session state");
+}
+
+// --- settings and roles -------------------------------------------------------------------------
+
+static void put_settings(StrBuf *out, const Settings *settings, const Settings *base)
+{
+    bytes_put_u8(out, settings != NULL);
+    bytes_put_u32(out, 0);
+    size_t start = out->len;
+    if (settings)
+        settings_encode(out, settings, base);
+    uint32_t length = (uint32_t)(out->len - start);
+    memcpy(out->ptr + start - sizeof length, &length, sizeof length);
+}
+
+/* Sets *changed unless *settings stays as it is. */
+static Status take_settings(Ctx *ctx, ByteReader *reader, const Settings *base, Settings **settings,
+                            bool *changed)
+{
+    bool exists = bytes_take_u8(reader);
+    Str bytes = bytes_take_str(reader);
+    StrBuf present = {0};
+
+    if (!exists)
+        return OK;
+    if (*settings)
+        settings_encode(&present, *settings, base);
+    bool is_same = *settings && str_equal(strbuf_str(&present), bytes);
+    strbuf_free(&present);
+    if (is_same)
+        return OK;
+    settings_free(*settings);
+    *settings = settings_copy(base);
+    *changed = true;
+    return settings_decode(ctx, *settings, bytes);
+}
+
+Str session_login_name(const Session *session)
+{
+    const Object *role = catalog_by_oid(session->catalog, session->login_role);
+
+    return role ? role->name : session_user(session);
+}
+
+/* The defaults of the client's node hold wherever the session runs, so all of them are sent. */
+static void put_login(StrBuf *out, const Session *session)
+{
+    bytes_put_u32(out, session->login_role);
+    bytes_put_u32(out, session->database);
+    put_settings(out, session_initial_settings(session), NULL);
+}
+
+static Status take_login(Ctx *ctx, ByteReader *reader, Session *session)
+{
+    Status st = OK;
+    Oid role = bytes_take_u32(reader);
+    Oid database = bytes_take_u32(reader);
+    Settings *unused = NULL; /* a session that takes its own state back has them */
+    bool changed;
+
+    if (role != session->login_role || database != session->database)
+        FAIL(ctx, E_ADMIN_SHUTDOWN,
+             "terminating connection because its role or database was dropped");
+    TRY(take_settings(ctx, reader, session->settings,
+                      session->settings_initial ? &unused : &session->settings_initial, &changed));
+done:
+    settings_free(unused);
+    return st;
+}
+
+static void put_roles(StrBuf *out, const StrMap *names)
+{
+    uint32_t at = 0;
+    void *role;
+    Str name;
+
+    bytes_put_u32(out, strmap_count(names));
+    while (strmap_next(names, &at, &name, &role)) {
+        bytes_put_str(out, name);
+        bytes_put_u32(out, *(const Oid *)role);
+    }
+}
+
+static void take_roles(ByteReader *reader, Session *session, StrMap *names, bool *changed)
+{
+    for (uint32_t count = bytes_take_count(reader, 8); count > 0; count--) {
+        Str name = bytes_take_str(reader);
+        Oid role = bytes_take_u32(reader);
+        const Oid *known = strmap_get(names, name);
+
+        *changed = *changed || !known || *known != role;
+        session_pin_role(session, names, name, role);
+    }
+}
+
+// --- prepared statements ------------------------------------------------------------------------
+
+uint64_t route_result_shape(const PlannedStatement *plan)
+{
+    uint64_t shape = plan->result_columns_count;
+
+    for (uint32_t i = 0; i < plan->result_columns_count; i++) {
+        const PlanColumn *column = &plan->result_columns[i];
+        uint64_t fields[] = {shape, column->type.oid, (uint32_t)column->type.typmod,
+                             hash_xxh64(column->name, strlen(column->name))};
+
+        shape = hash_xxh64(fields, sizeof fields);
+    }
+    return shape;
+}
+
+static void put_statement(StrBuf *out, Prepared *prepared, bool complete)
+{
+    bool is_new = complete || !prepared->twin.is_shared;
+
+    bytes_put_str(out, prepared->name);
+    bytes_put_u8(out, is_new);
+    prepared->twin.is_shared = true;
+    if (!is_new)
+        return;
+    bytes_put_str(out, prepared->text);
+    bytes_put_u8(out, prepared->from_sql);
+    bytes_put_u32(out, prepared->twin.position);
+    bytes_put_u64(out, (uint64_t)prepared->made_us);
+    bytes_put_u64(out,
+                  prepared->plan.plan ? route_result_shape(&prepared->plan) : prepared->twin.shape);
+    bytes_put_u32(out, prepared->params_count);
+    for (uint32_t i = 0; i < prepared->params_count; i++) {
+        bytes_put_u32(out, prepared->params[i].oid);
+        bytes_put_u32(out, (uint32_t)prepared->params[i].typmod);
+    }
+}
+
+static void take_statement(ByteReader *reader, Session *session)
+{
+    Str name = bytes_take_str(reader);
+    Prepared *prepared = strmap_get(session->prepared, name);
+
+    if (bytes_take_u8(reader)) {
+        session_close_statement(session, name);
+        prepared = session_prepared_new(session, name, bytes_take_str(reader));
+        prepared->from_sql = bytes_take_u8(reader);
+        prepared->twin.position = bytes_take_u32(reader);
+        prepared->made_us = (int64_t)bytes_take_u64(reader);
+        prepared->twin.shape = bytes_take_u64(reader);
+        prepared->twin.is_dormant = true;
+        prepared->params_count = bytes_take_count(reader, 8);
+        prepared->params = scope_new_array(prepared->scope, SqlType, prepared->params_count + 1);
+        for (uint32_t i = 0; i < prepared->params_count; i++) {
+            prepared->params[i].oid = bytes_take_u32(reader);
+            prepared->params[i].typmod = (int32_t)bytes_take_u32(reader);
+        }
+        strmap_put(session->prepared, prepared->name, prepared);
+    }
+    if (prepared)
+        prepared->twin.is_shared = true;
+}
+
+static uint32_t count_named(const Session *session)
+{
+    return strmap_count(session->prepared) - (strmap_get(session->prepared, STR("")) != NULL);
+}
+
+/* The unnamed statement changes all the time, so it goes apart from the list of the others. */
+static void put_statements(StrBuf *out, Session *session, bool complete)
+{
+    Prepared *unnamed = strmap_get(session->prepared, STR(""));
+    bool changed = complete || count_named(session) != session->routing.twin_count;
+    void *prepared;
+    Str name;
+
+    bytes_put_u8(out, unnamed != NULL);
+    if (unnamed)
+        put_statement(out, unnamed, complete);
+    for (uint32_t at = 0; !changed && strmap_next(session->prepared, &at, &name, &prepared);)
+        changed = !((Prepared *)prepared)->twin.is_shared;
+    bytes_put_u8(out, changed);
+    if (!changed)
+        return;
+    session->routing.twin_count = count_named(session);
+    bytes_put_u32(out, session->routing.twin_count);
+    for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
+        if (name.len)
+            put_statement(out, prepared, complete);
+    }
+}
+
+static void take_statements(ByteReader *reader, Session *session)
+{
+    void *prepared;
+    Str name;
+
+    if (bytes_take_u8(reader))
+        take_statement(reader, session);
+    else
+        session_close_statement(session, STR(""));
+    if (!bytes_take_u8(reader))
+        return;
+    for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);)
+        ((Prepared *)prepared)->twin.is_shared = name.len == 0;
+    for (uint32_t count = bytes_take_count(reader, 5); count > 0; count--)
+        take_statement(reader, session);
+    for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
+        if (!((Prepared *)prepared)->twin.is_shared)
+            session_close_statement(session, name);
+    }
+    session->routing.twin_count = count_named(session);
+}
+
+// --- the whole state ----------------------------------------------------------------------------
+
+void session_export(Session *session, bool complete, bool moves, StrBuf *out)
+{
+    const Settings *initial = session_initial_settings(session);
+    Routing *routing = &session->routing;
+
+    ASSERT(!moves || session_can_move(session));
+    bytes_put_u8(out, STATE_FORMAT);
+    bytes_put_u8(out, complete);
+    if (complete)
+        put_login(out, session);
+    put_roles(out, session->role_state.roles);
+    put_roles(out, session->role_state.session_roles);
+    put_settings(out, session->settings_before ? session->settings_before : session->settings,
+                 initial);
+    put_statements(out, session, complete);
+    bytes_put_str(out, strbuf_str(&session->reports.sent));
+    bytes_put_u64(out, MAX(routing->seen_ts, storage_durable_ts(session->node->storage)));
+    bytes_put_u32(out, routing->resume_at);
+    bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
+    bytes_put_u8(out, moves);
+    if (!moves)
+        return;
+    put_settings(out, session->settings_before ? session->settings : NULL, initial);
+    put_settings(out, session->settings_after, initial);
+    bytes_put_u8(out, session->isolation);
+    bytes_put_u8(out, session->read_only);
+    bytes_put_u8(out, session->deferrable);
+    bytes_put_u64(out, session->txn ? (uint64_t)session->info.transaction_start_us : 0);
+    routing->resume_at = 0;
+    session_txn_abort(session);
+}
+
+static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
+{
+    Status st = OK;
+    const Settings *initial = session_initial_settings(session);
+    Settings *inner = NULL;
+    bool changed = false;
+
+    st = take_settings(ctx, reader, initial, &inner, &changed);
+    if (inner) {
+        session->settings_before = session->settings;
+        session->settings = inner;
+        session_apply_settings(session);
+    }
+    TRY(st);
+    TRY(take_settings(ctx, reader, initial, &session->settings_after, &changed));
+    session->isolation = (Isolation)bytes_take_u8(reader);
+    session->read_only = bytes_take_u8(reader);
+    session->deferrable = bytes_take_u8(reader);
+    int64_t start_us = (int64_t)bytes_take_u64(reader);
+    if (session->isolation > ISOLATION_SERIALIZABLE || session->block > BLOCK_EXPLICIT)
+        return malformed(ctx);
+    if (start_us == 0)
+        goto done;
+    st = session_txn_ensure(session);
+    error_adopt(ctx, &session->ctx);
+    session->info.transaction_start_us = session->io.now_us = start_us;
+    session_set_deadline(&session->transaction_deadline_ns,
+                         session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
+done:
+    return st;
+}
+
+Status session_import(Ctx *ctx, Session *session, Str state)
+{
+    Status st = OK;
+    ByteReader reader = {.rest = state};
+    bool changed = false;
+
+    if (bytes_take_u8(&reader) != STATE_FORMAT || session->txn || session->settings_before)
+        return malformed(ctx);
+    if (bytes_take_u8(&reader))
+        TRY(take_login(ctx, &reader, session));
+    take_roles(&reader, session, session->role_state.roles, &changed);
+    take_roles(&reader, session, session->role_state.session_roles, &changed);
+    TRY(take_settings(ctx, &reader, session_initial_settings(session), &session->settings,
+                      &changed));
+    if (changed) {
+        session_apply_settings(session);
+        session_txn_abort(session); /* to the new defaults */
+    }
+    take_statements(&reader, session);
+    strbuf_clear(&session->reports.sent);
+    strbuf_append_str(&session->reports.sent, bytes_take_str(&reader));
+    session->routing.seen_ts = bytes_take_u64(&reader);
+    session->routing.resume_at = bytes_take_u32(&reader);
+    session->block = (Block)bytes_take_u8(&reader);
+    if (bytes_take_u8(&reader))
+        TRY(take_block(ctx, &reader, session));
+    if (reader.bad)
+        TRY(malformed(ctx));
+done:
+    return st;
+}

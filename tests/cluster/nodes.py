@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A cluster of real server processes. Each node has a loopback address of its own, so it keeps its
+ports across restarts and a packet filter can tell the nodes apart."""
+
+import json
+import os
+import pathlib
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+
+TESTS = pathlib.Path(__file__).resolve().parent.parent
+sys.path[:0] = [str(TESTS / "server"), str(TESTS / "history")]
+sys.dont_write_bytecode = True
+
+import wire  # noqa: E402
+from wire import Client, Failed, expect, wait_for  # noqa: E402
+
+__all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
+
+CLIENT_PORT, CLUSTER_PORT = 25432, 27432
+EVENTUAL = "-c dbaspot.consistency=eventual"
+UNREACHABLE = (OSError, EOFError, Failed)
+
+
+class Node:
+    def __init__(self, cluster, number, flags):
+        self.cluster = cluster
+        self.host = f"{cluster.network}.{number}"
+        self.address = (self.host, CLIENT_PORT)
+        self.cluster_address = f"{self.host}:{CLUSTER_PORT}"
+        self.url = f"postgresql://postgres@{self.host}:{CLIENT_PORT}/postgres"
+        self.disk = cluster.directory / str(number)
+        self.data = self.disk / "data"
+        self.log = cluster.directory / f"{number}.log"
+        self.flags = flags
+        self.environment = dict(os.environ)
+        self.process = None
+        self.disk.mkdir()
+
+    def __repr__(self):
+        return f"node at {self.host}"
+
+    def launch(self, *flags):
+        """Starts a server with just these flags."""
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                [self.cluster.program, "server", "--data", self.data,
+                 "--listen", f"{self.host}:{CLIENT_PORT}", *flags],
+                stdout=log, stderr=log, env=self.environment)
+        return self
+
+    def start(self, join=True):
+        seeds = ",".join(node.cluster_address for node in self.cluster.nodes if node is not self)
+        return self.launch("--cluster-listen", self.cluster_address, *self.cluster.flags,
+                           *self.flags, *(("--join", seeds) if join and seeds else ()))
+
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def exit_code(self):
+        wait_for(lambda: not self.is_running(), f"the end of {self}")
+        return self.process.returncode
+
+    def stop(self):
+        self.process.terminate()
+        expect(self.exit_code() == 0, f"{self} ended with code {self.process.returncode}")
+
+    def text(self):
+        return self.log.read_text(errors="replace")
+
+    def connect(self, **parameters):
+        return Client(self, **parameters)
+
+    def rows(self, text, **parameters):
+        with self.connect(**parameters) as client:
+            return client.rows(text)
+
+    def local(self, text):
+        """Rows from this node's own replica; None while it does not answer."""
+        try:
+            return self.rows(text, options=EVENTUAL)
+        except UNREACHABLE:
+            return None
+
+    def ready(self):
+        def answers():
+            expect(self.is_running(), f"{self} has ended")
+            return self.local("SELECT 1")
+        wait_for(answers, f"the start of {self}")
+        return self
+
+    def id(self):
+        return self.rows("SELECT id FROM dbaspot.nodes WHERE is_local", options=EVENTUAL)[0][0]
+
+    def admin(self, *arguments):
+        """Runs `dbaspot cluster` through this node; the nodes afterwards, by id."""
+        result = self.cluster.run("cluster", *arguments, "--url", self.url, "--json")
+        expect(result.returncode == 0, f"{arguments}: {result.stderr}")
+        return {str(row["id"]): row for row in json.loads(result.stdout)}
+
+
+class Cluster:
+    """A context manager. On a failure it prints the nodes' logs."""
+
+    def __init__(self, program, size=3, flags=(), directory=None):
+        self.program = program
+        self.size = size
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="dbaspot-cluster-", dir=directory))
+        chance = random.SystemRandom()
+        self.network = f"127.{chance.randrange(1, 255)}.{chance.randrange(256)}"
+        self.flags = ("--cluster-secret-file", self.secret("secret"), *flags)
+        self.nodes = []
+        self.made = []
+
+    def secret(self, name):
+        path = self.directory / name
+        path.write_text(os.urandom(32).hex() + "\n")
+        path.chmod(0o600)
+        return str(path)
+
+    def new(self, *flags, member=True):
+        """A node that is not started yet."""
+        self.made.append(Node(self, len(self.made) + 1, flags))
+        if member:
+            self.nodes.append(self.made[-1])
+        return self.made[-1]
+
+    def add(self, *flags):
+        return self.new(*flags).start().ready()
+
+    def run(self, *arguments):
+        return subprocess.run([self.program, *arguments], capture_output=True, text=True,
+                              check=False, timeout=300)
+
+    def leader(self, among=None):
+        """Waits until one of the nodes leads."""
+        found = []
+
+        def look():
+            for node in among or self.nodes:
+                if node.is_running() and node.local("SELECT pg_is_in_recovery()") == [["f"]]:
+                    found.append(node)
+                    break
+            return found
+        wait_for(look, "a leader")
+        return found[0]
+
+    def roles(self):
+        """The leader, then the others."""
+        leader = self.leader()
+        return [leader, *(node for node in self.nodes if node is not leader)]
+
+    def settle(self, voters=3, lag=0):
+        """Waits until the members are the running nodes, and have caught up."""
+        wanted = [[str(sum(node.is_running() for node in self.nodes)), str(voters), "t"]]
+        wait_for(lambda: self.leader().local(
+            "SELECT count(*), count(*) FILTER (WHERE role <> 'learner'), "
+            f"bool_and(live AND lag <= {lag}) FROM dbaspot.nodes") == wanted, "a settled cluster")
+
+    def stop(self):
+        """Followers first, so that nobody new leads and commits."""
+        for node in reversed(self.roles()):
+            if node.is_running():
+                node.stop()
+
+    def expect_equal(self, nodes, *flags):
+        """Of stopped nodes: `dbaspot check` finds no problem, and the same checksum."""
+        results = [self.run("check", node.data, *flags) for node in nodes]
+        reports = {result.stdout + result.stderr for result in results}
+        expect(all(result.returncode == 0 for result in results) and len(reports) == 1 and
+               "checksum" in results[0].stdout, f"the replicas differ: {reports}")
+
+    def __enter__(self):
+        try:
+            for _ in range(self.size):
+                self.new().start()
+            if self.size:
+                self.settle(min(self.size, 3))
+        except BaseException:
+            self.close(failed=True)
+            raise
+        return self
+
+    def close(self, failed):
+        for node in self.made:
+            if node.is_running():
+                node.kill()
+            if failed and node.process:
+                print(f"--- {node} ({node.process.returncode})\n{node.text()[-4000:]}")
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def __exit__(self, kind, value, trace):
+        failed = True
+        try:
+            for node in reversed(self.made if kind is None else []):
+                if node.is_running():
+                    node.process.send_signal(signal.SIGCONT)
+                    node.stop()
+                expect(node.process is None or not any(
+                    mark in node.text() for mark in ("Sanitizer", "runtime error", "invariant", "panicked")),
+                    f"{node} has crashed")
+            failed = kind is not None
+        finally:
+            self.close(failed)

@@ -1,0 +1,244 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Sessions on a cluster: relaying, consistency levels, and what survives a change of leader.
+
+    tests/cluster/routing_test.py PROGRAM [TEST...]"""
+
+import signal
+import subprocess
+import threading
+
+from nodes import CLIENT_PORT, EVENTUAL, Cluster, Failed, expect, wait_for, wire
+
+# No election but those that a test causes, however busy the machine is.
+STEADY = ("--cluster-election-timeout", "4s", "--cluster-timeout", "40s")
+WHERE = "SELECT role FROM dbaspot.nodes WHERE is_local"
+
+
+def same(got, wanted):
+    expect(got == wanted, f"got {got!r}, wanted {wanted!r}")
+
+
+def error(client, text):
+    return wire.error_of(client.run(text))
+
+
+def exchange(client, *messages):
+    client.send(*messages, wire.SYNC)
+    return client.until_ready()
+
+
+def call(client, statement, *values):
+    """The first value, or the SQLSTATE, of a prepared statement."""
+    answer = exchange(client, wire.bind(values, statement=statement), wire.execute())
+    return wire.error_of(answer) or next((m.columns()[0].decode() for m in answer if m.kind == "D"), None)
+
+
+def where_statements_run(follower, replica):
+    eventual = "SET LOCAL dbaspot.consistency = eventual"
+    for node, steps, role in (
+            (follower, [], "leader"),
+            (follower, ["SET dbaspot.consistency = eventual"], "follower"),
+            (follower, ["SET dbaspot.consistency = linearizable"], "leader"),
+            (follower, ["BEGIN", eventual], "follower"),
+            (follower, ["BEGIN", eventual, "COMMIT"], "leader"),
+            (follower, ["BEGIN", eventual, "TABLE t", "INSERT INTO t VALUES (0)"], "leader"),
+            (replica, [], "learner"),
+            (replica, ["SET dbaspot.consistency = linearizable"], "learner"),
+            (replica, ["BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SAVEPOINT s"], "learner"),
+            (replica, ["BEGIN ISOLATION LEVEL REPEATABLE READ"], "leader"),
+            (replica, ["BEGIN", "SELECT nextval('s')"], "leader"),
+            (replica, ["BEGIN", "SELECT FROM t FOR UPDATE"], "leader"),
+            (replica, ["SELECT pg_advisory_lock(1)"], "leader"),
+            (replica, ["CREATE TEMP TABLE own (a int)"], "leader")):
+        for texts in ([*steps, WHERE], ["; ".join([*steps, WHERE])]):
+            with node.connect() as client:
+                same((texts, [client.rows(text) for text in texts][-1][-1]), (texts, [role]))
+
+
+def reads_are_fresh(leader, follower, replica):
+    with leader.connect() as writer, replica.connect() as reader, \
+            follower.connect(options=EVENTUAL) as own:
+        for i in range(1, 60, 2):
+            writer.rows(f"INSERT INTO t VALUES ({i})")
+            same(reader.value("SELECT max(a) FROM t"), str(i))
+            own.rows(f"INSERT INTO t VALUES ({i + 1})")
+            same(own.value("SELECT max(a) FROM t"), str(i + 1))
+        writer.rows("CREATE ROLE low LOGIN")
+    same(replica.rows("SELECT current_user", user="low"), [["low"]])
+
+
+def ddl_does_not_disturb_replica_readers(leader, replica):
+    leader.rows("CREATE TABLE d (k int PRIMARY KEY); INSERT INTO d SELECT generate_series(1, 100)")
+    with replica.connect() as reader:
+        reader.rows("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1")
+        leader.rows("ALTER TABLE d ALTER k TYPE bigint; DROP TABLE d")
+        wait_for(lambda: replica.rows("SELECT to_regclass('d')") == [[None]], "the drop")
+        same(reader.value("SELECT sum(k) FROM d"), "5050")
+
+
+def privileges_follow_the_session(follower):
+    with follower.connect(options=EVENTUAL) as client:
+        client.rows("SET ROLE low")
+        for text in ("TABLE t", "DELETE FROM t", *(f"SELECT dbaspot_cluster_{name}(2)" for name in (
+                "drain", "resume", "remove", "transfer_leader"))):
+            same(error(client, text), "42501")
+    for kind in "oyxg":  # the nodes' own message types
+        with follower.connect(user="low") as client:
+            client.rows("BEGIN; SELECT 1")
+            client.send(wire.message(kind, b"\1"))
+            same(wire.error_of(client.until_closed()), "08P01")
+
+
+def protocol_is_relayed(leader, follower):
+    with follower.connect() as client:
+        same(wire.kinds(exchange(client, wire.parse("SELECT $1::int + 1", "next"))), "1Z")
+        client.send(*(wire.bind([b"%d" % i], statement="next") + wire.execute() + wire.SYNC for i in range(20)))
+        same([client.until_ready()[1].columns() for _ in range(20)], [[b"%d" % i] for i in range(1, 21)])
+        client.rows("CREATE TABLE c (a text)")
+        copy = wire.parse("COPY c FROM STDIN") + wire.bind() + wire.execute()
+        data = wire.message("d", b"x" * 99999 + b"\n") * 60 + wire.message("c")
+        client.send(copy, wire.SYNC)
+        client.until("G")
+        same(wire.kinds(exchange(client, data)), "CZ")
+        same(wire.kinds(exchange(client, copy, data)), "12GCZ")
+        same(len(client.rows("TABLE c")), 120)
+        exchange(client, wire.parse("SELECT * FROM c LIMIT 0", "shape"))
+        client.rows("ALTER TABLE c ADD b int; SET dbaspot.consistency = eventual")
+        same(call(client, "shape"), "0A000")
+        client.rows("RESET ALL")
+        client.send(wire.query("SELECT pg_sleep(600)"))
+        wait_for(lambda: leader.rows(
+            f"SELECT FROM pg_stat_activity WHERE pid = {client.pid} AND state = 'active'"), "the sleep")
+        wire.cancel(follower, client)
+        same(wire.error_of(client.until_ready()), "57014")
+        leader.rows(f"SELECT pg_terminate_backend({client.pid})")
+        same(wire.error_of(client.until_closed()), "57P01")
+
+
+def libpq_chooses_by_role(leader, follower):
+    for attribute, hosts, wanted in (("read-write", (follower, leader), leader),
+                                     ("primary", (follower, leader), leader),
+                                     ("standby", (leader, follower), follower)):
+        url = (f"postgresql://postgres@{','.join(f'{n.host}:{CLIENT_PORT}' for n in hosts)}"
+               f"/postgres?target_session_attrs={attribute}")
+        same(subprocess.check_output(["psql", "-X", url, "-c", r"\echo :HOST"], text=True).strip(), wanted.host)
+
+
+def every_node_serves(program):
+    with Cluster(program, flags=STEADY) as cluster:
+        leader, follower, _ = cluster.roles()
+        replica = cluster.add("--replica", "read-only")
+        follower.rows("CREATE TABLE t (a int); CREATE SEQUENCE s")
+        where_statements_run(follower, replica)
+        reads_are_fresh(leader, follower, replica)
+        ddl_does_not_disturb_replica_readers(leader, replica)
+        privileges_follow_the_session(follower)
+        protocol_is_relayed(leader, follower)
+        libpq_chooses_by_role(leader, follower)
+
+
+def open_sessions(node):
+    idle, block, bound = (node.connect() for _ in range(3))
+    idle.rows("SET app.tenant = 7; SET ROLE low; PREPARE q AS SELECT current_user")
+    block.rows("BEGIN; SET app.tenant = 8; INSERT INTO t VALUES (-1)")
+    for client in (idle, block):
+        exchange(client, wire.parse("SELECT coalesce(current_setting('app.tenant', true), '') || $1", "p"))
+    bound.rows("SELECT pg_advisory_lock_shared(1)")
+    return idle, block, bound
+
+
+def check_sessions(idle, block, bound):
+    same(wire.error_of(bound.until_closed()), "57P01")
+    same((call(idle, "p", b"!"), idle.value("EXECUTE q")), ("7!", "low"))
+    same(error(block, "COMMIT"), "40001")
+    same((call(block, "p", b"!"), block.value("SELECT count(*) FROM t WHERE a = -1")), ("!", "0"))
+
+
+def sessions_survive_leader_changes(program):
+    with Cluster(program, flags=STEADY) as cluster:
+        leader, second, third = cluster.roles()
+        leader.rows("CREATE TABLE t (a int); CREATE ROLE low; CREATE SEQUENCE s")
+        sessions = [open_sessions(node) for node in (leader, second, third)]
+        third.admin("transfer-leader", second.id())
+        for opened in sessions:
+            check_sessions(*opened)
+        sessions = [open_sessions(node) for node in (leader, third)]
+        third.rows("BEGIN; INSERT INTO t VALUES (5); PREPARE TRANSACTION 'x'")
+        taken = int(third.rows("SELECT nextval('s')")[0][0])
+        running = third.connect()
+        running.send(wire.query("SELECT pg_sleep(600)"))
+        wait_for(lambda: second.rows(f"SELECT FROM pg_stat_activity WHERE pid = {running.pid}"), "the sleep")
+        second.kill()
+        same(wire.error_of(running.until_ready()), "08007")
+        for opened in sessions:
+            check_sessions(*opened)
+        running.rows("INSERT INTO t VALUES (6)")
+        running.rows("COMMIT PREPARED 'x'")
+        same(running.value("SELECT sum(a) FROM t"), "11")
+        expect(int(running.value("SELECT nextval('s')")) > taken, "a sequence value was repeated")
+
+
+def planned_changes_fail_no_statement(program):
+    with Cluster(program, flags=STEADY) as cluster:
+        gateway = cluster.add("--replica", "read-only")
+        gateway.rows("CREATE TABLE t (a serial PRIMARY KEY)")
+        written, failures = [], []
+
+        def write(node, stop):
+            try:
+                with node.connect() as client:
+                    while not stop.wait(0.005):
+                        client.rows("BEGIN")
+                        written.append(client.value("INSERT INTO t DEFAULT VALUES RETURNING a"))
+                        client.rows("COMMIT")
+            except (Failed, OSError, EOFError) as failure:
+                failures.append((node, failure))
+
+        def transfer(_):
+            gateway.admin("transfer-leader")
+
+        def restart(node):
+            node.stop()
+            node.start().ready()
+
+        for change, through in ((transfer, cluster.nodes), (restart, [gateway] * 2)):
+            stop = threading.Event()
+            threads = [threading.Thread(target=write, args=(node, stop), daemon=True) for node in through]
+            for thread in threads:
+                thread.start()
+            for _ in range(3):
+                change(cluster.leader())
+                wait_for(lambda goal=len(written) + 20: failures or len(written) > goal, "writes")
+                cluster.settle(lag=50)
+            stop.set()
+            for thread in threads:
+                thread.join()
+        same(failures, [])
+        same(sorted(row[0] for row in gateway.rows("TABLE t")), sorted(written))
+
+
+def without_a_quorum(program):
+    with Cluster(program, flags=("--cluster-timeout", "3s")) as cluster:
+        leader, *followers = cluster.roles()
+        with leader.connect() as client:
+            client.rows("CREATE TABLE t AS SELECT 1 AS a")
+            client.rows("BEGIN; INSERT INTO t VALUES (2)")
+            for node in followers:
+                node.process.send_signal(signal.SIGSTOP)
+            outcome = error(client, "COMMIT")
+            expect(outcome in ("08007", "40001"), f"a commit without a quorum gave {outcome}")
+            same(error(client, "INSERT INTO t VALUES (4)"), "57P03")
+            same(error(client, "SET statement_timeout = 300; TABLE t"), "57014")
+            same(client.rows("SET dbaspot.consistency = eventual; TABLE t"), [["1"]])
+        same(leader.local("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t"), [["1"]])
+        wait_for(lambda: sum(row["live"] for row in leader.admin("status").values()) == 1, "gossip")
+        for node in followers:
+            node.process.send_signal(signal.SIGCONT)
+        cluster.settle()
+        same(leader.rows("SELECT count(*) FROM t WHERE a = 4"), [["0"]])
+
+
+if __name__ == "__main__":
+    wire.main([every_node_serves, sessions_survive_leader_changes, planned_changes_fail_no_statement,
+               without_a_quorum])
