@@ -82,6 +82,16 @@ const Role *catalog_role(const Catalog *catalog, Str name);
 void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *arg, const Object *),
                   void *arg);
 
+/* The column's own default, else its domain's; empty if there is neither. */
+static inline Str catalog_column_default(const Catalog *catalog, const Column *column)
+{
+    const Object *domain = column->default_sql.len == 0 && column->domain
+                               ? catalog_by_oid(catalog, column->domain)
+                               : NULL;
+
+    return domain ? ((const UserType *)domain)->default_sql : column->default_sql;
+}
+
 Oid catalog_new_oid(Catalog *catalog);
 /* For an enum; the next one is its array type's. */
 Oid catalog_new_type_oid(Catalog *catalog);

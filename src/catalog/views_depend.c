@@ -208,17 +208,56 @@ static bool write_sequence_depends(void *arg, const Object *object)
     return true;
 }
 
+/* A view, or a table that is a materialized view; else NULL. */
+static const View *definition_of(const Object *object)
+{
+    return object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
+}
+
+static Part part_of(const Object *object)
+{
+    if (object->kind == OBJECT_INDEX && ((const Index *)object)->primary)
+        return (Part){CLASS_CONSTRAINT, ((const Index *)object)->constraint_oid, 0};
+    return (Part){object->kind == OBJECT_TYPE     ? CLASS_TYPE
+                  : object->kind == OBJECT_SCHEMA ? CLASS_SCHEMA
+                                                  : CLASS_RELATION,
+                  object->oid, 0};
+}
+
+static bool write_type_depends(void *arg, const Object *object)
+{
+    RowWriter *w = ((ViewWalk *)arg)->writer;
+    const UserType *type = (const UserType *)object;
+    Oid base = type->base_domain ? type->base_domain : type->base.oid;
+    Str sql = type->default_sql;
+    Oid sequence;
+
+    write_depend(w, part_of(object), (Part){CLASS_SCHEMA, object->schema, 0}, "n");
+    if (type->base_domain || type_is_user(base))
+        write_depend(w, part_of(object), (Part){CLASS_TYPE, base, 0}, "n");
+    while (sql.len > 0 && (sequence = next_sequence(&sql)) != 0)
+        write_depend(w, part_of(object), (Part){CLASS_RELATION, sequence, 0}, "n");
+    return true;
+}
+
 static bool write_view_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    const View *view = (const View *)object;
+    const View *view = definition_of(object);
     Part rule = {CLASS_RULE, object->oid, 0};
 
-    write_in_schema(w, object);
+    if (view == NULL)
+        return true;
+    if (!view->materialized)
+        write_in_schema(w, object);
+    for (uint32_t i = 0; i < view->depends_count; i++) {
+        const Object *used = catalog_by_oid(((ViewWalk *)arg)->catalog, view->depends[i]);
+        if (used)
+            write_depend(w, rule, part_of(used), "n");
+    }
     write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
     for (uint32_t i = 0; i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
-        write_depend(w, rule, (Part){CLASS_RELATION, source->oid, 0}, "n");
         for (uint32_t k = 0; k < source->columns_count; k++) {
             if (source->column_used[k])
                 write_depend(
@@ -236,6 +275,8 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_table_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_SEQUENCE, write_sequence_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_view_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_view_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
 done:
     return st;
 }
@@ -244,6 +285,8 @@ static bool write_rule(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
 
+    if (definition_of(object) == NULL)
+        return true;
     writer_int(w, object->oid);
     writer_int(w, object->oid);
     writer_end(w);
@@ -252,7 +295,9 @@ static bool write_rule(void *arg, const Object *object)
 
 Status view_pg_rewrite(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    return walk(ctx, writer, catalog, OBJECT_VIEW, write_rule);
+    Status st = walk(ctx, writer, catalog, OBJECT_VIEW, write_rule);
+
+    return st == OK ? walk(ctx, writer, catalog, OBJECT_TABLE, write_rule) : st;
 }
 
 // --- pg_description -----------------------------------------------------------------------------

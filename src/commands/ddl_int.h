@@ -98,10 +98,8 @@ Str ddl_make_name(Ddl *d, NameParts parts);
 
 // --- expressions that are stored (stored_expr.c) ------------------------------------------------
 
-/* Calls visit for every node of an expression, parents first; `visit` may change the node. */
-void ddl_walk_ast(AstNode *node, void (*visit)(void *arg, AstNode *node), void *arg);
-/* The text to keep of a checked expression: sequences in it are known by oid from then on. */
-Status ddl_store_expr(Ddl *d, const AstNode *expr, Str *out);
+/* The resolved text of a checked expression; `table` and `target` as for sql_bind_expr. */
+Status ddl_store_expr(Ddl *d, const AstNode *expr, const Table *table, SqlType target, Str *out);
 /* DEFAULT: checked against the column's type. */
 Status ddl_store_default(Ddl *d, const Column *column, const AstNode *expr, Str *out);
 /* A CHECK over the table (its columns suffice). `columns` gets their positions, may be NULL. */
@@ -114,8 +112,6 @@ Status ddl_bind_stored(Ddl *d, const Table *table, Str sql, SqlType target, Expr
 void ddl_expr_columns(Ddl *d, Expr *expr, PositionList *out);
 /* The text with one column's name changed. */
 Status ddl_rename_in_expr(Ddl *d, Str sql, Str from, Str to, Str *out);
-/* Oids of the sequences in a stored default. */
-void ddl_expr_sequences(Scope *scope, Str sql, OidList *out);
 Str ddl_nextval_sql(Ddl *d, Oid sequence);
 /* The text as it is shown: sequences by name. */
 Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql);

@@ -4,8 +4,9 @@
 // columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
-#include "commands/table/foreign_key.h"
 #include "commands/acl/privilege.h"
+#include "commands/stored/stored.h"
+#include "commands/table/foreign_key.h"
 
 #define REPORTED_MAX 100
 
@@ -38,6 +39,8 @@ struct DropSet {
     ARRAY(DefaultItem) columns; /* of a type that goes: they go too */
     ARRAY(const UserType *) types;
     ARRAY(KeyItem) foreign_keys;
+    ARRAY(KeyItem) checks;       /* of tables and domains that stay */
+    ARRAY(StoredExprs) exprs;    /* of every object that has any */
     ARRAY(const Table *) tables; /* of the database */
     ARRAY(const View *) views;
     ARRAY(const Sequence *) sequences;
@@ -49,7 +52,10 @@ struct DropSet {
 static bool collect(void *arg, const Object *object)
 {
     DropSet *set = arg;
+    StoredExprs exprs = ddl_stored_exprs(set->d, set->d->scope, object);
 
+    if (exprs.count > 0)
+        array_push(set->d->scope, &set->exprs, exprs);
     if (object->kind == OBJECT_TABLE) {
         const Table *table = (const Table *)object;
         array_push(set->d->scope, &set->tables, table);
@@ -241,21 +247,7 @@ static Status add_table_parts(DropSet *set, const Table *table)
         if (set->sequences.data[i]->owned_by_table == table->object.oid)
             add_unasked(set, &set->sequences.data[i]->object);
     }
-    return add_views(set, &table->object);
-}
-
-static bool uses_sequence(DropSet *set, const Column *column, Oid sequence)
-{
-    OidList found = {0};
-
-    if (column->default_sql.len == 0)
-        return false;
-    ddl_expr_sequences(set->d->scope, column->default_sql, &found);
-    for (uint32_t i = 0; i < found.count; i++) {
-        if (found.data[i] == sequence)
-            return true;
-    }
-    return false;
+    return OK;
 }
 
 static Status add_default(DropSet *set, const Table *table, const Column *column, const char *on)
@@ -278,19 +270,55 @@ done:
     return st;
 }
 
-static Status add_sequence_users(DropSet *set, const Sequence *sequence)
+static Status add_check(DropSet *set, const Object *owner, const CheckConstraint *check,
+                        const char *on)
+{
+    Ddl *d = set->d;
+
+    report(set,
+           scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(check->name),
+                        ddl_describe(d, owner)),
+           on);
+    array_push(d->scope, &set->checks, (KeyItem){owner->oid, check->oid});
+    return set->cascade ? ddl_lock(d, owner->oid, TABLE_ACCESS_EXCLUSIVE) : OK;
+}
+
+static Status add_expr_owner(DropSet *set, const Object *owner, const StoredExpr *expr,
+                             const Object *used)
 {
     Status st = OK;
-    const char *on = ddl_describe(set->d, &sequence->object);
+    const char *on = ddl_describe(set->d, used);
+    Oid whole = owner->kind == OBJECT_INDEX ? ((const Index *)owner)->table : owner->oid;
 
-    for (uint32_t i = 0; i < set->tables.count; i++) {
-        const Table *table = set->tables.data[i];
-        for (uint32_t k = 0; k < table->columns_count; k++) {
-            if (uses_sequence(set, &table->columns[k], sequence->object.oid))
-                TRY(add_default(set, table, &table->columns[k], on));
+    if (contains(set, whole) || (expr->column && used->kind == OBJECT_TYPE &&
+                                 is_of_type(expr->column, (const UserType *)used)))
+        return OK;
+    if (expr->check)
+        return add_check(set, owner, expr->check, on);
+    if (expr->column && expr->column->generated == GENERATED_STORED)
+        return add_column_of_type(set, (const Table *)owner, expr->column, on);
+    if (expr->column)
+        return add_default(set, (const Table *)owner, expr->column, on);
+    if (set->cascade)
+        TRY(ddl_lock(set->d, whole, TABLE_ACCESS_EXCLUSIVE));
+    TRY(add_dependent(set, owner, on));
+done:
+    return st;
+}
+
+/* The views and stored expressions that name the object. */
+static Status add_users(DropSet *set, const Object *object)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < set->exprs.count; i++) {
+        const StoredExprs *list = &set->exprs.data[i];
+        for (uint32_t k = 0; k < list->count; k++) {
+            if (stored_refers_to(set->d->scope, *list->data[k].sql, object->oid))
+                TRY(add_expr_owner(set, list->copy, &list->data[k], object));
         }
     }
-    TRY(add_views(set, &sequence->object));
+    TRY(add_views(set, object));
 done:
     return st;
 }
@@ -403,8 +431,6 @@ static Status add_dependents(DropSet *set, const Object *object)
     switch (object->kind) {
     case OBJECT_SCHEMA: return add_schema_content(set, object);
     case OBJECT_TABLE: return add_table_parts(set, (const Table *)object);
-    case OBJECT_VIEW: return add_views(set, object);
-    case OBJECT_SEQUENCE: return add_sequence_users(set, (const Sequence *)object);
     case OBJECT_TYPE: return add_type_users(set, (const UserType *)object);
     default: return OK;
     }
@@ -442,7 +468,7 @@ static Status clear_default(Ddl *d, const DefaultItem *item)
     const Table *table = (const Table *)catalog_by_oid(d->catalog, item->table);
     TableDraft draft;
 
-    if (table == NULL)
+    if (table == NULL || ddl_column_by_id(table, item->column_id) == UINT32_MAX)
         return OK;
     ddl_draft_from(d, table, &draft);
     Column *column = &draft.columns.data[ddl_column_by_id(table, item->column_id)];
@@ -500,6 +526,7 @@ static void gather(DropSet *set)
 {
     catalog_pin(set->d->catalog, set->d->scope);
     catalog_each(set->d->catalog, OBJECT_TABLE, collect, set);
+    catalog_each(set->d->catalog, OBJECT_INDEX, collect, set);
     catalog_each(set->d->catalog, OBJECT_VIEW, collect, set);
     catalog_each(set->d->catalog, OBJECT_SEQUENCE, collect, set);
     catalog_each(set->d->catalog, OBJECT_TYPE, collect, set);
@@ -515,6 +542,7 @@ static Status drop_all(DropSet *set)
     for (uint32_t i = 0; i < set->items.count; i++) {
         TRY(check_owner(set, &set->items.data[i]));
         TRY(add_dependents(set, set->items.data[i].object));
+        TRY(add_users(set, set->items.data[i].object));
     }
     TRY(add_all_foreign_keys(set));
     if (set->reported && !set->cascade)
@@ -523,6 +551,8 @@ static Status drop_all(DropSet *set)
         ddl_notice(d, "00000", "drop cascades to %s", set->last);
     else if (set->reported > 1)
         ddl_notice(d, "00000", "drop cascades to %u other objects", set->reported);
+    for (uint32_t i = 0; i < set->checks.count; i++)
+        TRY(ddl_remove_check(d, set->checks.data[i].table, set->checks.data[i].key));
     for (uint32_t i = 0; i < set->columns.count; i++)
         TRY(drop_column(d, &set->columns.data[i]));
     for (uint32_t i = 0; i < set->foreign_keys.count; i++)
@@ -565,6 +595,7 @@ Status ddl_drop_index_users(Ddl *d, const Table *table, const Index *index, bool
     gather(set);
     TRY(add_foreign_keys(set, table, (KeyFilter){index->object.oid, UINT32_MAX},
                          ddl_describe(d, &index->object)));
+    TRY(add_views(set, &index->object));
     TRY(ddl_drop_run(set));
 done:
     return st;

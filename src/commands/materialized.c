@@ -53,6 +53,7 @@ static Status bind_definition(Ddl *d, const View *view, PlannedStatement *out)
     AstList statements;
 
     env->view = view;
+    env->stored = true;
     env->text = (Str){0};
     TRY(sql_parse(d->ctx, d->scope, view->query_sql, &statements));
     TRY(ddl_bind_query(d, ((const AstStatement *)statements.items[0])->body, out));

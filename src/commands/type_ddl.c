@@ -4,8 +4,9 @@
 // a number between those of its neighbours, so that one can be added anywhere without touching
 // rows. One thread.
 #include "commands/type_ddl.h"
-#include "commands/ddl_int.h"
 #include "commands/acl/privilege.h"
+#include "commands/ddl_int.h"
+#include "commands/stored/stored.h"
 
 /* Between labels that are made together. */
 #define LABEL_STEP (INT64_C(1) << 32)
@@ -184,6 +185,10 @@ Status ddl_alter_enum(Ddl *d, const AstAlterEnum *ast)
     UserType type;
 
     TRY(open_type(d, &ast->name, false, &type));
+    if (ast->from.ptr) {
+        catalog_pin(d->catalog, d->scope);
+        TRY(ddl_upgrade_enum_users(d, type.object.oid));
+    }
     st = ast->from.ptr ? rename_label(d, ast, &type) : add_label(d, ast, &type);
 done:
     return st;
@@ -192,10 +197,10 @@ done:
 // --- domains ------------------------------------------------------------------------------------
 
 /* A table of one column "value", for the binder to check a condition over. */
-static const Table *value_table(Ddl *d, const UserType *type)
+const Table *ddl_value_table(Scope *scope, const UserType *type)
 {
-    Table *table = scope_new(d->scope, Table);
-    Column *column = scope_new(d->scope, Column);
+    Table *table = scope_new(scope, Table);
+    Column *column = scope_new(scope, Column);
 
     *column = (Column){.name = STR("value"), .type = type->base};
     table->object.name = type->object.name;
@@ -228,7 +233,7 @@ static Status add_domain_check(Ddl *d, const AstConstraint *ast, UserType *type)
         if (!has_check(type, name))
             check.name = name;
     }
-    TRY(ddl_store_check(d, value_table(d, type), ast->expr, &check.expr_sql, NULL));
+    TRY(ddl_store_check(d, ddl_value_table(d->scope, type), ast->expr, &check.expr_sql, NULL));
     if (type->checks_count)
         memcpy(checks, type->checks, type->checks_count * sizeof *checks);
     checks[type->checks_count++] = check;

@@ -4,9 +4,9 @@
 // it meant and which columns it then had (ViewSource), so that renames, additions and another
 // search path change nothing. One thread.
 #include "base/map.h"
-#include "commands/materialized.h"
-#include "sql/deparse.h"
 #include "commands/acl/privilege.h"
+#include "commands/materialized.h"
+#include "commands/stored/stored.h"
 
 #define VIEWS_DEPTH_MAX 64
 
@@ -267,17 +267,6 @@ static Status bind_view(Ddl *d, const AstNode *query, SourceList *sources, Plann
     return st;
 }
 
-static Str query_text(Ddl *d, const AstNode *query)
-{
-    StrBuf buf;
-
-    strbuf_init(&buf);
-    sql_deparse_query(&buf, query);
-    Str text = str_copy(d->scope, strbuf_str(&buf));
-    strbuf_free(&buf);
-    return text;
-}
-
 static bool reads_temporary(Ddl *d, const SourceList *sources)
 {
     for (uint32_t i = 0; i < sources->depends.count; i++) {
@@ -325,12 +314,14 @@ Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "materialized views must not use temporary tables or views");
     mark_sources(d, query, &sources);
-    *out = (View){.query_sql = query_text(d, ast),
+    *out = (View){.query_sql = stored_text(d->scope, ast),
                   .materialized = true,
                   .depends = sources.depends.data,
                   .depends_count = sources.depends.count,
                   .sources = sources.sources.data,
                   .sources_count = sources.sources.count};
+    out->object.owner = d->bind->role;
+    TRY(ddl_resolve_view(d, d->bind, out));
 done:
     return st;
 }
@@ -356,7 +347,8 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     TRY(ddl_creation_schema(d, &ast->view->name, persistence, &schema));
     TRY(find_old(d, ast, schema, &old));
     mark_sources(d, &query, &sources);
-    View view = {.query_sql = query_text(d, ast->query), .check_option = (uint8_t)ast->check};
+    View view = {.query_sql = stored_text(d->scope, ast->query),
+                 .check_option = (uint8_t)ast->check};
     view.object = old ? old->object : ddl_new_object(d, OBJECT_VIEW, schema, ast->view->name.name);
     TRY(view_columns(d, ast, &query, &view));
     view.depends = sources.depends.data;
@@ -367,6 +359,7 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
         TRY(check_replacement(d, old, &view));
         TRY(check_recursion(d, &view, view.object.oid, 0));
     }
+    TRY(ddl_resolve_view(d, d->bind, &view));
     TRY(catalog_put(d->ctx, d->catalog, &view.object));
     TRY(check_updatable(d, ast));
 done:

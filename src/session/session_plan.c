@@ -117,6 +117,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .role = session->role,
         .search_path = session->search_path,
         .search_path_count = session->search_path_count,
+        .server_settings = session->node->settings,
         .io = &session->io,
         .session = &session->info,
         .params = params,

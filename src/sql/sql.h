@@ -35,6 +35,10 @@ typedef struct BindEnv {
        the views' affair): what CREATE VIEW keeps. May be NULL. */
     void (*named)(void *arg, const AstName *name, const Object *object);
     void *named_arg;
+    struct BindTrace *trace; /* NULL unless a definition is being resolved (stored/trace.h) */
+    bool stored;             /* the tree comes from the catalog */
+    const struct Settings
+        *server_settings; /* for literals that were stored unresolved; may be NULL */
 } BindEnv;
 
 /* SELECT, VALUES, INSERT, UPDATE, DELETE, and the queries inside EXPLAIN, COPY (…), CREATE TABLE

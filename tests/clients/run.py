@@ -31,6 +31,7 @@ CLIENTS = {
     "psycopg2": [PYTHON, os.path.join(HERE, "psycopg2_test.py")],
     "sqlalchemy": [PYTHON, os.path.join(HERE, "sqlalchemy_test.py")],
     "dump": [sys.executable, os.path.join(HERE, "dump_test.py")],
+    "view_dump": [sys.executable, os.path.join(HERE, "view_dump_test.py")],
     "psql": [sys.executable, os.path.join(HERE, "psql_test.py")],
     "node": ["node", os.path.join(HERE, "node", "pg_test.js")],
     "jdbc": ["java", "-XX:TieredStopAtLevel=1", "-cp", DRIVER, os.path.join(HERE, "jdbc", "JdbcTest.java")],

@@ -6,6 +6,7 @@
 #include "commands/introspect/describe.h"
 
 #include "commands/ddl_int.h"
+#include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/deparse.h"
 #include "sql/ident.h"
@@ -355,183 +356,19 @@ static Status describe_constraint(Describe *call)
 
 // --- views --------------------------------------------------------------------------------------
 
-static const ViewSource *find_source(const View *view, const AstName *name)
-{
-    for (uint32_t i = 0; i < view->sources_count; i++) {
-        const ViewSource *source = &view->sources[i];
-        if (str_equal(source->schema, name->schema) && str_equal(source->name, name->name))
-            return source;
-    }
-    return NULL;
-}
-
-typedef struct ViewText {
-    Describe *call;
-    const View *view;
-} ViewText;
-
-/* The columns' names now, as far as the view knows them; false if they are as they were. */
-static bool columns_renamed(const Catalog *catalog, const ViewSource *source)
-{
-    const Object *object = catalog_by_oid(catalog, source->oid);
-    const Column *columns = NULL;
-    uint32_t count = 0;
-
-    if (object && object->kind == OBJECT_TABLE) {
-        columns = ((const Table *)object)->columns;
-        count = ((const Table *)object)->columns_count;
-    } else if (object && object->kind == OBJECT_VIEW) {
-        columns = ((const View *)object)->columns;
-        count = ((const View *)object)->columns_count;
-    }
-    for (uint32_t i = 0, at = 0; i < count && at < source->columns_count; i++) {
-        while (at < source->columns_count && source->column_ids[at] != columns[i].id)
-            at++;
-        if (at < source->columns_count && !str_equal(source->column_names[at], columns[i].name))
-            return true;
-    }
-    return false;
-}
-
-/* Names that are still there, in the order of the columns. */
-static AstNames kept_names(Describe *call, const ViewSource *source)
-{
-    const Object *object = catalog_by_oid(call->catalog, source->oid);
-    AstNames names = {scope_new_array(call->scope, Str, source->columns_count + 1), 0};
-
-    for (uint32_t i = 0; i < source->columns_count; i++) {
-        if (object->kind != OBJECT_TABLE ||
-            ddl_column_by_id((const Table *)object, source->column_ids[i]) != UINT32_MAX)
-            names.items[names.count++] = source->column_names[i];
-    }
-    return names;
-}
-
-/* What a relation is called now; its old names become aliases. */
-static void update_table_ref(ViewText *text, AstTableRef *ref)
-{
-    Describe *call = text->call;
-    const ViewSource *source = find_source(text->view, &ref->name);
-    const Object *object = source ? catalog_by_oid(call->catalog, source->oid) : NULL;
-    AstAlias *alias = ref->alias;
-
-    if (object == NULL)
-        return;
-    bool renamed = !str_equal(object->name, ref->name.name);
-    bool columns = columns_renamed(call->catalog, source) && (!alias || !alias->columns.count);
-    if (alias == NULL && (renamed || columns)) {
-        alias = ast_new(call->scope, AST_ALIAS, AstAlias, -1);
-        alias->name = ref->name.name;
-    }
-    if (columns)
-        alias->columns = kept_names(call, source);
-    const Object *schema = catalog_by_oid(call->catalog, object->schema);
-    ref->name = (AstName){.name = object->name};
-    if (schema && !ddl_is_visible(call->env, object))
-        ref->name.schema = schema->name;
-    ref->alias = alias;
-}
-
-static void update_query(ViewText *text, AstNode *node);
-
-static void update_type(const ViewText *text, AstName *name)
-{
-    const ViewSource *source = find_source(text->view, name);
-    const Object *object = source ? catalog_by_oid(text->call->catalog, source->oid) : NULL;
-    const Object *schema = object ? catalog_by_oid(text->call->catalog, object->schema) : NULL;
-
-    if (schema == NULL || object->kind != OBJECT_TYPE)
-        return;
-    *name = (AstName){.name = object->name};
-    if (!ddl_is_visible(text->call->env, object))
-        name->schema = schema->name;
-}
-
-static void update_expr_node(void *arg, AstNode *node)
-{
-    if (node->kind == AST_CAST)
-        update_type(arg, &((AstCast *)node)->type->name);
-    if (node->kind == AST_SUBLINK)
-        update_query(arg, ((AstSublink *)node)->query);
-}
-
-static void update_exprs(ViewText *text, const AstList *list)
-{
-    for (uint32_t i = 0; i < list->count; i++) {
-        AstNode *node = list->items[i];
-        if (node && node->kind == AST_TARGET)
-            node = ((AstTarget *)node)->value;
-        if (node && node->kind == AST_VALUES_ROW)
-            update_exprs(text, &((AstValuesRow *)node)->values);
-        else
-            ddl_walk_ast(node, update_expr_node, text);
-    }
-}
-
-static void update_from(ViewText *text, AstNode *node)
-{
-    switch (node->kind) {
-    case AST_TABLE_REF: update_table_ref(text, (AstTableRef *)node); break;
-    case AST_SUBSELECT: update_query(text, ((AstSubselect *)node)->query); break;
-    case AST_JOIN: {
-        AstJoin *join = (AstJoin *)node;
-        update_from(text, join->left);
-        update_from(text, join->right);
-        ddl_walk_ast(join->on, update_expr_node, text);
-        break;
-    }
-    case AST_RANGE_FUNCTION: {
-        const AstList *functions = &((AstRangeFunction *)node)->functions;
-        for (uint32_t i = 0; i < functions->count; i++)
-            ddl_walk_ast(((AstRowsFromItem *)functions->items[i])->function, update_expr_node,
-                         text);
-        break;
-    }
-    default: break;
-    }
-}
-
-static void update_query(ViewText *text, AstNode *node)
-{
-    AstSelect *select = (AstSelect *)node;
-
-    if (node->kind != AST_SELECT)
-        return;
-    for (uint32_t i = 0; select->with && i < select->with->ctes.count; i++)
-        update_query(text, ((AstCte *)select->with->ctes.items[i])->query);
-    for (uint32_t i = 0; i < select->args.count; i++)
-        update_query(text, select->args.items[i]);
-    for (uint32_t i = 0; i < select->from.count; i++)
-        update_from(text, select->from.items[i]);
-    update_exprs(text, &select->targets);
-    update_exprs(text, &select->distinct_on);
-    update_exprs(text, &select->group);
-    update_exprs(text, &select->values);
-    update_exprs(text, &select->order);
-    ddl_walk_ast(select->where, update_expr_node, text);
-    ddl_walk_ast(select->having, update_expr_node, text);
-    ddl_walk_ast(select->limit, update_expr_node, text);
-    ddl_walk_ast(select->offset, update_expr_node, text);
-}
-
 static Status describe_view(Describe *call)
 {
     Status st = OK;
     const Object *object;
-    AstList statements;
+    Str query;
 
     TRY(find_named(call, 0, &object));
     if (object && object->kind == OBJECT_TABLE && ((const Table *)object)->definition)
         object = &((const Table *)object)->definition->object;
     if (object == NULL || object->kind != OBJECT_VIEW)
         return OK;
-    ViewText text = {call, (const View *)object};
-    TRY(sql_parse(call->ctx, call->scope, text.view->query_sql, &statements));
-    AstNode *query = ((const AstStatement *)statements.items[0])->body;
-    update_query(&text, query);
-    strbuf_append_char(&call->out, ' ');
-    sql_deparse_query(&call->out, query);
-    strbuf_append_char(&call->out, ';');
+    TRY(ddl_display_view(call->ctx, call->scope, call->env, (const View *)object, &query));
+    strbuf_printf(&call->out, " %.*s;", STR_ARGS(query));
     call->found = true;
 done:
     return st;

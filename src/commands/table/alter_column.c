@@ -75,7 +75,7 @@ static Str value_sql(Ddl *d, const Column *column)
 {
     if (column_is_identity(column))
         return ddl_nextval_sql(d, column->sequence);
-    return column->default_sql;
+    return catalog_column_default(d->catalog, column);
 }
 
 /* One value for all rows that are there, unless each needs its own. */

@@ -117,14 +117,15 @@ done:
     return st;
 }
 
-static Status check_default(Ddl *d, const Column *column)
+static Status check_default(Ddl *d, const Table *table, const Column *column)
 {
     Status st = OK;
     Expr *bound;
 
     if (column->default_sql.len == 0)
         return OK;
-    if (ddl_bind_stored(d, NULL, column->default_sql, column->type, &bound) == OK)
+    if (ddl_bind_stored(d, column->generated == GENERATED_STORED ? table : NULL,
+                        column->default_sql, column->type, &bound) == OK)
         return OK;
     error_clear(d->ctx);
     FAIL(d->ctx, E_DATATYPE_MISMATCH,
@@ -248,7 +249,7 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     column->type = type;
     column->domain = typed.domain;
     column->missing.type = type;
-    TRY(check_default(d, column));
+    TRY(check_default(d, from, column));
     alter_forget_statistics(d, &draft, column->id);
     if (command->expr == NULL && keeps_rows(old, type)) {
         TRY(alter_put(d, &draft, true));

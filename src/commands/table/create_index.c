@@ -77,7 +77,7 @@ static Status add_expression(Ddl *d, const Table *table, const AstIndexKey *key,
     TRY(sql_bind_expr(d->ctx, d->scope, d->bind, key->expr, table, sql_type(OID_INVALID), &bound));
     if (!expr_is_immutable(bound))
         TRY(mutable_error(d, "expression"));
-    TRY(ddl_store_expr(d, key->expr, &out->expr_sql));
+    TRY(ddl_store_expr(d, key->expr, table, sql_type(OID_INVALID), &out->expr_sql));
     out->column = UINT32_MAX;
     out->key.type = bound->type;
     *name_part = ddl_name_part(key->expr);
@@ -153,7 +153,7 @@ static Status add_predicate(Ddl *d, const Table *table, const AstNode *where, In
     TRY(sql_bind_expr(d->ctx, d->scope, d->bind, where, table, sql_type(OID_BOOL), &bound));
     if (!expr_is_immutable(bound))
         TRY(mutable_error(d, "predicate"));
-    TRY(ddl_store_expr(d, where, &spec->predicate_sql));
+    TRY(ddl_store_expr(d, where, table, sql_type(OID_BOOL), &spec->predicate_sql));
 done:
     return st;
 }

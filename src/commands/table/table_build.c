@@ -197,7 +197,6 @@ Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *seria
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
              STR_ARGS(ast->name), ddl_type_name(d, out->type));
     out->domain = domain ? domain->object.oid : 0;
-    out->default_sql = domain ? domain->default_sql : (Str){0};
     TRY(check_collation(d, ast));
 done:
     return st;
@@ -326,7 +325,7 @@ Status ddl_store_generated(Ddl *d, TableDraft *draft, uint32_t at, const AstCons
     }
     if (!expr_is_immutable(bound))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "generation expression is not immutable");
-    TRY(ddl_store_expr(d, ast->expr, &sql));
+    TRY(ddl_store_expr(d, ast->expr, table, table->columns[at].type, &sql));
     draft->columns.data[at].default_sql = sql;
     TRY(ddl_draft_seal(d, draft, false));
 done:

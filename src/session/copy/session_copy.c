@@ -146,16 +146,18 @@ static Status bind_default(Session *session, CopyIn *copy, uint32_t at)
 {
     Status st = OK;
     const Column *column = &copy->table->columns[at];
+    Str sql = catalog_column_default(session->catalog, column);
     AstNode *ast;
     BindEnv env;
 
-    if (column->default_sql.len == 0) {
+    if (sql.len == 0) {
         copy->defaults[at] = expr_null(copy->scope, column->type);
         return OK;
     }
     session_bind_env(session, &env, NULL, 0);
-    env.text = column->default_sql;
-    TRY(sql_parse_expr(&session->ctx, copy->scope, column->default_sql, &ast));
+    env.text = sql;
+    env.stored = true;
+    TRY(sql_parse_expr(&session->ctx, copy->scope, sql, &ast));
     TRY(sql_bind_expr(&session->ctx, copy->scope, &env, ast,
                       column->generated == GENERATED_STORED ? copy->table : NULL, column->type,
                       &copy->defaults[at]));

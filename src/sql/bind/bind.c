@@ -102,7 +102,9 @@ static Status bind_stored_query(Binder *b, const AstNode *query, BoundQuery *out
     ViewPlace place;
 
     bind_enter_view(b, b->env->view, &place);
+    b->stored_depth--; /* this is the tree that was given */
     Status st = bind_query(b, NULL, query, false, out);
+    b->stored_depth++;
     bind_leave_view(b, &place);
     return st;
 }
@@ -259,5 +261,6 @@ Status sql_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName *ty
     Binder b;
 
     binder_init(&b, ctx, scope, env);
+    b.view = env->view;
     return bind_type_domain(&b, type, out, domain);
 }

@@ -3,6 +3,7 @@
 // What GROUP BY and aggregates do to the expressions above them: a grouped expression becomes the
 // group's column, any other column of the query's own FROM is the error 42803, unless the primary
 // key of its table is grouped by: then it is one more (dependent) group column.
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
@@ -80,6 +81,7 @@ static bool may_stand(Binder *b, Grouping *grouping, ColumnId id)
     if (item == NULL || (grouping->sets.count && grouping->groups.count >= GROUPS_OF_SETS_MAX) ||
         !primary_key_grouped(grouping, item))
         return false;
+    bind_trace_primary_key(b, item->table);
     for (uint32_t i = 0; i < grouping->sets.count; i++)
         grouping->sets.data[i] |= 1ULL << grouping->groups.count;
     add_group(b, grouping, expr_copy(b->scope, item->columns[at].expr));

@@ -181,6 +181,7 @@ typedef struct Binder {
     bool in_with;      /* a common table expression is being bound */
     Cte *ctes_around;  /* what a data-modifying one may refer to */
     bool stored; /* the tree comes from the catalog: its locations mean nothing to the client */
+    uint32_t stored_depth; /* stored texts entered from the tree that was given */
     bool writes;
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;

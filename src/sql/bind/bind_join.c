@@ -3,6 +3,7 @@
 // JOIN in FROM: ON sees the join's two sides only; USING and NATURAL merge columns. The join has an
 // item of its own: unqualified names are looked up there, qualified ones still in its sides unless
 // the join has an alias.
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 
 typedef struct JoinSides {
@@ -135,6 +136,7 @@ static void natural_names(Binder *b, JoinSides *sides)
         if (item_has(sides->right, left->columns[i].name))
             sides->merged.items[sides->merged.count++] = left->columns[i].name;
     }
+    bind_trace_natural_join(b, sides->ast, sides->merged);
 }
 
 /* What the merged column is: either side, or for FULL JOIN the one that is there. */

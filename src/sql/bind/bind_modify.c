@@ -131,9 +131,11 @@ Status bind_stored_expr(Binder *b, Level *level, Clause clause, Str sql, Expr **
     AstNode *ast;
 
     b->stored = true;
+    b->stored_depth++;
     TRY(sql_parse_expr(b->ctx, b->scope, sql, &ast));
     TRY(bind_expr_in(b, level, clause, ast, out));
 done:
+    b->stored_depth--;
     b->stored = stored;
     return st;
 }
@@ -148,8 +150,9 @@ Status bind_default(Binder *b, const Column *column, Expr **out)
         *out = expr_null(b->scope, column->type);
         goto done;
     }
-    if (column->default_sql.len > 0) {
-        TRY(bind_stored_expr(b, &level, CLAUSE_DEFAULT, column->default_sql, out));
+    Str sql = catalog_column_default(b->env->catalog, column);
+    if (sql.len > 0) {
+        TRY(bind_stored_expr(b, &level, CLAUSE_DEFAULT, sql, out));
     } else if (column->generated != GENERATED_NONE && column->sequence != 0) {
         Datum sequence = {.type = sql_type(OID_REGCLASS), .int64 = column->sequence};
         Expr *arg = expr_const(b->scope, &sequence);

@@ -6,6 +6,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/parse/parse.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
@@ -200,7 +201,7 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
         error_hint(b->ctx, "Use the REFRESH MATERIALIZED VIEW command.");
         return st;
     }
-    return bind_apply_alias(b, item, ast->alias, ast->node.location);
+    return bind_apply_alias(b, item, bind_surviving_alias(b, ast, table), ast->node.location);
 }
 
 static Status bind_system_view(Binder *b, Level *level, const AstTableRef *ast,
@@ -297,6 +298,7 @@ void bind_enter_view(Binder *b, const View *view, ViewPlace *place)
     b->view = view;
     b->role = view->object.owner;
     b->views_depth++;
+    b->stored_depth++;
     env->search_path = path;
     env->search_path_count++;
 }
@@ -306,6 +308,7 @@ void bind_leave_view(Binder *b, const ViewPlace *place)
     b->env->search_path = place->path;
     b->env->search_path_count = place->path_count;
     b->views_depth--;
+    b->stored_depth--;
     b->view = place->view;
     b->role = place->role;
     b->stored = place->stored;

@@ -2,6 +2,7 @@
 //
 // Target lists: what stands behind SELECT and RETURNING, with * spelled out, and their projection.
 // Names are PostgreSQL's (ast_target_name). One thread.
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 
 static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
@@ -28,6 +29,7 @@ static Status star_of_all(Binder *b, Level *level, int32_t location, TargetList 
         push_item(b, level->items.data[i], location, out);
         any = true;
     }
+    bind_trace_star(b, level, NULL, location);
     if (!any)
         BIND_FAIL(b, location, E_SYNTAX, "SELECT * with no tables specified is not valid");
 done:
@@ -50,6 +52,7 @@ Status bind_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *o
     TRY(bind_find_item(b, level, schema, name, location, &item));
     if (item == NULL)
         TRY(bind_missing_item(b, level, name, location));
+    bind_trace_star(b, level, item, location);
     push_item(b, item, location, out);
 done:
     return st;

@@ -255,7 +255,7 @@ bool expr_is_volatile(const Expr *expr)
 
 /* Types whose text, or whose meaning as another type, depends on the session's settings or on the
    catalog: casts of them are STABLE in PostgreSQL. */
-static bool type_is_settings_bound(Oid oid)
+bool type_is_settings_bound(Oid oid)
 {
     const TypeInfo *info = type_info(oid);
 

@@ -137,6 +137,8 @@ bool expr_can_fail(const Expr *expr);
 /* The same value for the same row, whatever the settings: what indexes and generated columns hold.
  */
 bool expr_is_immutable(const Expr *expr);
+/* True if the text of its values depends on settings or on the catalog. */
+bool type_is_settings_bound(Oid oid);
 /* No columns, params, subqueries or non-immutable functions. */
 bool expr_is_constant(const Expr *expr);
 /* As PostgreSQL would print it, for EXPLAIN. Columns without their table's name. */

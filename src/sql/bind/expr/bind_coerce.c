@@ -2,6 +2,7 @@
 //
 // Coercions: literals of unknown type are read as the type wanted, parameters take it, everything
 // else gets a cast where there is one (PostgreSQL's parse_coerce.c).
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
 
 bool bind_can_coerce(Oid from, Oid to, CastContext context)
@@ -30,9 +31,7 @@ static Status read_literal(Binder *b, Expr *expr, SqlType target, CastContext co
     Datum value = datum_null(read);
 
     if (!expr->constant.is_null)
-        TRY(bind_at(b, expr->location,
-                    type_input(b->ctx, b->scope, read, strview_str(&expr->constant.string),
-                               b->env->io, &value)));
+        TRY(bind_at(b, expr->location, bind_read_literal(b, expr, read, &value)));
     *out = expr_const(b->scope, &value);
     (*out)->type = (*out)->constant.type = read;
     (*out)->location = expr->location;

@@ -3,7 +3,9 @@
 // Expressions: the dispatch over the tree's nodes, and the nodes that need a few lines only. Every
 // other file here binds one family of nodes and comes back through bind_expr for its operands. One
 // thread.
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/stored/stored.h"
 
 static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr **out)
 {
@@ -40,7 +42,9 @@ static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
     Expr *arg;
 
     TRY(bind_type_domain(b, ast->type, &target, &domain));
-    if (ast_is(ast->arg, AST_ARRAY))
+    if (stored_is_enum_literal(ast))
+        TRY(bind_enum_literal(b, ast, target, &arg));
+    else if (ast_is(ast->arg, AST_ARRAY))
         TRY(bind_array(b, level, (const AstArray *)ast->arg, target.oid, &arg));
     else
         TRY(bind_expr(b, level, ast->arg, &arg));

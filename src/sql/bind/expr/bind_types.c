@@ -3,6 +3,7 @@
 // Types as written, and the types that several expressions have in common (PostgreSQL 15, chapter
 // 10.5: UNION, CASE, ARRAY, GREATEST …).
 #include "sql/bind/expr/expr_int.h"
+#include "sql/stored/stored.h"
 
 #include <stdlib.h>
 
@@ -51,10 +52,7 @@ static const UserType *find_user_type(Binder *b, const AstName *name)
 {
     const Catalog *catalog = b->env->catalog;
     const ViewSource *source = bind_view_source(b, name);
-    bool numbered = name->schema.ptr == NULL && name->name.len > 1 && name->name.ptr[0] == '#';
-    Oid oid = source     ? source->oid
-              : numbered ? (Oid)strtoul(str_to_c(b->scope, name->name) + 1, NULL, 10)
-                         : OID_INVALID;
+    Oid oid = source ? source->oid : stored_type_oid(name);
     const Object *object = oid ? catalog_by_oid(catalog, oid) : NULL;
     const UserType *found = NULL;
 

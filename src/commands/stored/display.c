@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Prints stored expressions for pg_get_expr and its relatives: oids become today's names, and dates
+// and times follow the session's settings, as in PostgreSQL.
+#include "commands/stored/stored.h"
+
+#include "sql/ast_walk.h"
+#include "sql/parse/parse.h"
+
+typedef struct Display {
+    BindEnv env;
+    Scope *scope;
+    bool changed;
+} Display;
+
+AstName ddl_display_name(const BindEnv *env, const Object *object)
+{
+    const Object *schema = catalog_by_oid(env->catalog, object->schema);
+
+    return (AstName){.name = object->name,
+                     .schema = schema && !ddl_is_visible(env, object) ? schema->name : (Str){0}};
+}
+
+/* Only resolved literals change: those that print as they are stored. */
+static Status display_literal(Ctx *ctx, Display *display, const AstCast *cast)
+{
+    Status st = OK;
+    TypeIoContext io = stored_io(display->env.catalog);
+    Str *text = &((AstConst *)cast->arg)->text;
+    const UserType *domain;
+    SqlType type;
+    Datum value;
+    StrBuf buf;
+
+    strbuf_init(&buf);
+    TRY(sql_bind_type(ctx, display->scope, &display->env, cast->type, &type, &domain));
+    if (!stored_type_needs_resolving(type.oid) ||
+        (type_is_user(type.oid) && !stored_is_enum_literal(cast)))
+        goto done;
+    TRY(type_input(ctx, display->scope, sql_type(type.oid), *text, &io, &value));
+    type_output_datum(&buf, &value, &io);
+    if (!str_equal(*text, strbuf_str(&buf)))
+        goto done;
+    strbuf_clear(&buf);
+    type_output_datum(&buf, &value, display->env.io);
+    *text = str_copy(display->scope, strbuf_str(&buf));
+    display->changed = true;
+done:
+    strbuf_free(&buf);
+    return st;
+}
+
+static bool visit(void *arg, AstNode **node)
+{
+    Display *display = arg;
+    Ctx ctx;
+
+    if ((*node)->kind != AST_CAST)
+        return true;
+    AstCast *cast = (AstCast *)*node;
+    ctx_init(&ctx);
+    if (ast_is_string(cast->arg) && display_literal(&ctx, display, cast) != OK)
+        error_clear(&ctx);
+    ctx_free(&ctx);
+    Oid oid = stored_type_oid(&cast->type->name);
+    const Object *type = oid ? catalog_by_oid(display->env.catalog, oid) : NULL;
+    if (type)
+        cast->type->name = ddl_display_name(&display->env, type);
+    display->changed |= type != NULL;
+    return true;
+}
+
+void ddl_display_tree(const BindEnv *env, Scope *scope, AstNode **tree)
+{
+    ast_walk(tree, visit, &(Display){.env = *env, .scope = scope});
+}
+
+Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
+{
+    Display display = {.env = *env, .scope = scope};
+    AstNode *ast = NULL;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (sql.len > 0 && memmem(sql.ptr, sql.len, "::", 2) &&
+        sql_parse_expr(&ctx, scope, sql, &ast) == OK)
+        ast_walk(&ast, visit, &display);
+    ctx_free(&ctx);
+    return display.changed ? stored_text(scope, ast) : sql;
+}

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// pg_get_viewdef. A view's text keeps the names that relations and columns had when it was created.
+// Aliases map today's names to those, and hide columns added since whose names would capture a
+// reference, so that the printed query restores to the same view.
+#include "commands/stored/stored.h"
+
+#include "sql/ast_walk.h"
+#include "sql/deparse.h"
+
+typedef struct ViewDisplay {
+    const BindEnv *env;
+    Scope *scope;
+    const View *view;
+    StrList mentioned; /* column names in the query */
+    StrList ctes;      /* in scope at the node being visited */
+} ViewDisplay;
+
+static bool has_name(const Str *names, uint32_t count, Str name)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (str_equal(names[i], name))
+            return true;
+    }
+    return false;
+}
+
+static bool collect_mentioned(void *arg, AstNode **node)
+{
+    ViewDisplay *v = arg;
+    AstNames names = {0};
+
+    if ((*node)->kind == AST_JOIN)
+        names = ((AstJoin *)*node)->using_columns;
+    else if ((*node)->kind == AST_COLUMN_REF)
+        names = ((AstColumnRef *)*node)->path;
+    for (uint32_t i = 0; i < names.count; i++)
+        array_push(v->scope, &v->mentioned, names.items[i]);
+    return true;
+}
+
+static const ViewSource *find_source(const View *view, Str schema, Str name)
+{
+    for (uint32_t i = 0; i < view->sources_count; i++) {
+        if (str_equal(view->sources[i].schema, schema) && str_equal(view->sources[i].name, name))
+            return &view->sources[i];
+    }
+    return NULL;
+}
+
+static const Column *columns_of(const Object *object, uint32_t *count)
+{
+    if (object->kind == OBJECT_TABLE) {
+        *count = ((const Table *)object)->columns_count;
+        return ((const Table *)object)->columns;
+    }
+    *count = object->kind == OBJECT_VIEW ? ((const View *)object)->columns_count : 0;
+    return *count ? ((const View *)object)->columns : NULL;
+}
+
+/* What the query calls each of today's columns; empty if those are their own names. */
+static AstNames column_aliases(ViewDisplay *v, const ViewSource *source, const Object *object,
+                               AstNames written)
+{
+    uint32_t count, at = 0;
+    const Column *columns = columns_of(object, &count);
+    Str *names = scope_new_array(v->scope, Str, count + 1);
+    bool differs = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        Str own = columns[i].name;
+        while (at < source->columns_count && source->column_ids[at] != columns[i].id)
+            at++;
+        bool added = at == source->columns_count;
+        names[i] = added ? own : at < written.count ? written.items[at] : source->column_names[at];
+        for (uint32_t n = 1; added && (has_name(names, i, names[i]) ||
+                                       has_name(v->mentioned.data, v->mentioned.count, names[i]));
+             n++)
+            names[i] = str_from(
+                scope_printf(v->scope, "%.*s_%u", own.len < 50 ? (int)own.len : 0, own.ptr, n));
+        differs |= !str_equal(names[i], own);
+    }
+    return (AstNames){names, differs ? count : 0};
+}
+
+static void update_table_ref(ViewDisplay *v, AstTableRef *ref)
+{
+    const ViewSource *source = find_source(v->view, ref->name.schema, ref->name.name);
+    const Object *object = source ? catalog_by_oid(v->env->catalog, source->oid) : NULL;
+
+    if (object == NULL ||
+        (ref->name.schema.ptr == NULL && has_name(v->ctes.data, v->ctes.count, ref->name.name)))
+        return;
+    AstAlias *alias = ast_new(v->scope, AST_ALIAS, AstAlias, -1);
+    alias->name = ref->alias ? ref->alias->name : ref->name.name;
+    alias->columns =
+        column_aliases(v, source, object, ref->alias ? ref->alias->columns : (AstNames){0});
+    if (ref->alias || alias->columns.count > 0 || !str_equal(object->name, alias->name))
+        ref->alias = alias;
+    ref->name = ddl_display_name(v->env, object);
+    if (has_name(v->ctes.data, v->ctes.count, object->name))
+        ref->name.schema = catalog_by_oid(v->env->catalog, object->schema)->name;
+}
+
+/* schema.table.column loses its schema, which may have changed, unless two tables share the name.
+ */
+static void update_column_ref(const ViewDisplay *v, AstColumnRef *ref)
+{
+    uint32_t tables = 0;
+
+    if (ref->path.count < 3 || ref->star)
+        return;
+    Str *table = &ref->path.items[ref->path.count - 2];
+    for (uint32_t i = 0; i < v->view->sources_count; i++)
+        tables += str_equal(v->view->sources[i].name, *table);
+    if (tables == 1)
+        ref->path = (AstNames){table, 2};
+}
+
+static bool update_names(void *arg, AstNode **node)
+{
+    ViewDisplay *v = arg;
+    AstWith *with = (*node)->kind == AST_SELECT ? ((AstSelect *)*node)->with : NULL;
+    uint32_t outer = v->ctes.count;
+
+    if ((*node)->kind == AST_TABLE_REF)
+        update_table_ref(v, (AstTableRef *)*node);
+    else if ((*node)->kind == AST_COLUMN_REF)
+        update_column_ref(v, (AstColumnRef *)*node);
+    if (with == NULL)
+        return true;
+    for (uint32_t i = 0; with->recursive && i < with->ctes.count; i++)
+        array_push(v->scope, &v->ctes, ((AstCte *)with->ctes.items[i])->name);
+    for (uint32_t i = 0; i < with->ctes.count; i++) {
+        ast_walk(&with->ctes.items[i], update_names, v);
+        array_push(v->scope, &v->ctes, ((AstCte *)with->ctes.items[i])->name);
+    }
+    ((AstSelect *)*node)->with = NULL;
+    ast_walk(node, update_names, v);
+    ((AstSelect *)*node)->with = with;
+    v->ctes.count = outer;
+    return false;
+}
+
+static bool has_bare_name(const AstList *list, Str name)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        const AstNode *node = list->items[i];
+        node = node->kind == AST_SORT_KEY ? ((const AstSortKey *)node)->expr : node;
+        const AstNames *path =
+            ast_is(node, AST_COLUMN_REF) ? &((const AstColumnRef *)node)->path : NULL;
+        if (ast_is(node, AST_GROUPING_SET) ||
+            (path && path->count == 1 && str_equal(path->items[0], name)))
+            return true;
+    }
+    return false;
+}
+
+/* True if a clause may refer to an output column by this name. */
+static bool uses_output_name(const AstSelect *select, Str name)
+{
+    return has_bare_name(&select->order, name) || has_bare_name(&select->group, name) ||
+           has_bare_name(&select->distinct_on, name) ||
+           (select->args.count > 0 &&
+            uses_output_name((const AstSelect *)select->args.items[0], name));
+}
+
+/* Gives the query's columns the view's names; false if AS cannot do that. */
+static bool name_targets(Scope *scope, const AstSelect *query, const Column *columns,
+                         uint32_t count)
+{
+    const AstSelect *first = query;
+
+    while (first->args.count > 0)
+        first = (const AstSelect *)first->args.items[0];
+    for (uint32_t i = 0; i < count; i++) {
+        if (first->values.count > 0 &&
+            str_is(columns[i].name, scope_printf(scope, "column%u", i + 1)))
+            continue;
+        if (first->targets.count != count)
+            return false;
+        AstTarget *target = (AstTarget *)first->targets.items[i];
+        Str name = target->name.ptr ? target->name : ast_target_name(target);
+        if (str_equal(name, columns[i].name))
+            continue;
+        if (uses_output_name(query, name) || uses_output_name(query, columns[i].name))
+            return false;
+        target->name = columns[i].name;
+    }
+    return true;
+}
+
+/* SELECT * FROM (query) name(columns) */
+static Str wrapped(Scope *scope, Str query, Str name, const Column *columns, uint32_t count)
+{
+    StrBuf *buf = scope_new(scope, StrBuf);
+
+    strbuf_init_in(buf, scope);
+    strbuf_printf(buf, "SELECT * FROM (%.*s) ", STR_ARGS(query));
+    sql_quote_identifier(buf, name);
+    for (uint32_t i = 0; i < count; i++) {
+        strbuf_append_c(buf, i ? ", " : "(");
+        sql_quote_identifier(buf, columns[i].name);
+    }
+    strbuf_append_char(buf, ')');
+    return strbuf_str(buf);
+}
+
+Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out)
+{
+    Status st = OK;
+    ViewDisplay v = {.env = env, .scope = scope, .view = view};
+    BindEnv owner = *env;
+    Str sql = view->query_sql;
+    AstNode *query;
+    uint32_t count;
+
+    /* An earlier release may have stored it unresolved. */
+    owner.stored = true;
+    owner.role = view->object.owner;
+    if (stored_resolve_view(ctx, scope, &owner, view, &sql, &(StoredReferences){0}) != OK)
+        error_clear(ctx);
+    TRY(stored_parse_query(ctx, scope, sql, &query));
+    ast_walk(&query, collect_mentioned, &v);
+    ast_walk(&query, update_names, &v);
+    ddl_display_tree(env, scope, &query);
+    const Object *relation = catalog_by_oid(env->catalog, view->object.oid);
+    const Column *columns = columns_of(relation ? relation : &view->object, &count);
+    bool named =
+        !ast_is(query, AST_SELECT) || name_targets(scope, (const AstSelect *)query, columns, count);
+    *out = stored_text(scope, query);
+    if (!named)
+        *out = wrapped(scope, *out, view->object.name, columns, count);
+done:
+    return st;
+}

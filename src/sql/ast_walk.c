@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Walks syntax trees by a table of each node kind's children; see ast_walk.h. Recursion is bounded
+// by AST_DEPTH_MAX.
+#include "sql/ast_walk.h"
+
+#define CHILDREN_MAX 13
+
+typedef struct Child {
+    uint16_t offset; /* 0 ends the row */
+    bool is_list;
+} Child;
+
+#define CHILD(T, field)                                                                           \
+    {                                                                                             \
+        offsetof(T, field), __builtin_types_compatible_p(__typeof__(((T *)NULL)->field), AstList) \
+    }
+
+static const Child children[AST_KIND_COUNT][CHILDREN_MAX + 1] = {
+    [AST_INDIRECTION] = {CHILD(AstIndirection, arg), CHILD(AstIndirection, steps)},
+    [AST_SUBSCRIPT] = {CHILD(AstSubscript, lower), CHILD(AstSubscript, upper)},
+    [AST_FUNC_CALL] = {CHILD(AstFuncCall, args), CHILD(AstFuncCall, order),
+                       CHILD(AstFuncCall, filter), CHILD(AstFuncCall, over)},
+    [AST_NAMED_ARG] = {CHILD(AstNamedArg, arg)},
+    [AST_OP] = {CHILD(AstOp, left), CHILD(AstOp, right)},
+    [AST_OP_ANY] = {CHILD(AstOpAny, left), CHILD(AstOpAny, right)},
+    [AST_BOOL_EXPR] = {CHILD(AstBoolExpr, args)},
+    [AST_NULL_TEST] = {CHILD(AstNullTest, arg)},
+    [AST_BOOLEAN_TEST] = {CHILD(AstBooleanTest, arg)},
+    [AST_DISTINCT_FROM] = {CHILD(AstDistinctFrom, left), CHILD(AstDistinctFrom, right)},
+    [AST_BETWEEN] = {CHILD(AstBetween, arg), CHILD(AstBetween, low), CHILD(AstBetween, high)},
+    [AST_IN_LIST] = {CHILD(AstInList, arg), CHILD(AstInList, items)},
+    [AST_LIKE] = {CHILD(AstLike, arg), CHILD(AstLike, pattern), CHILD(AstLike, escape)},
+    [AST_CASE] = {CHILD(AstCase, arg), CHILD(AstCase, whens), CHILD(AstCase, otherwise)},
+    [AST_CASE_WHEN] = {CHILD(AstCaseWhen, condition), CHILD(AstCaseWhen, result)},
+    [AST_COALESCE] = {CHILD(AstCoalesce, args)},
+    [AST_NULLIF] = {CHILD(AstNullIf, left), CHILD(AstNullIf, right)},
+    [AST_MIN_MAX] = {CHILD(AstMinMax, args)},
+    [AST_CAST] = {CHILD(AstCast, arg), CHILD(AstCast, type)},
+    [AST_COLLATE] = {CHILD(AstCollate, arg)},
+    [AST_ROW] = {CHILD(AstRow, args)},
+    [AST_ARRAY] = {CHILD(AstArray, elements)},
+    [AST_SUBLINK] = {CHILD(AstSublink, test), CHILD(AstSublink, query)},
+    [AST_GROUPING] = {CHILD(AstGrouping, args)},
+    [AST_TARGET] = {CHILD(AstTarget, value)},
+    [AST_SORT_KEY] = {CHILD(AstSortKey, expr)},
+    [AST_GROUPING_SET] = {CHILD(AstGroupingSet, content)},
+    [AST_WINDOW_DEF] = {CHILD(AstWindowDef, partition), CHILD(AstWindowDef, order),
+                        CHILD(AstWindowDef, start_offset), CHILD(AstWindowDef, end_offset)},
+    [AST_SUBSELECT] = {CHILD(AstSubselect, query)},
+    [AST_RANGE_FUNCTION] = {CHILD(AstRangeFunction, functions)},
+    [AST_ROWS_FROM_ITEM] = {CHILD(AstRowsFromItem, function)},
+    [AST_TABLE_SAMPLE] = {CHILD(AstTableSample, relation), CHILD(AstTableSample, args),
+                          CHILD(AstTableSample, repeatable)},
+    [AST_JOIN] = {CHILD(AstJoin, left), CHILD(AstJoin, right), CHILD(AstJoin, on)},
+    [AST_WITH] = {CHILD(AstWith, ctes)},
+    [AST_CTE] = {CHILD(AstCte, query)},
+    [AST_VALUES_ROW] = {CHILD(AstValuesRow, values)},
+    [AST_SELECT] = {CHILD(AstSelect, with), CHILD(AstSelect, distinct_on),
+                    CHILD(AstSelect, targets), CHILD(AstSelect, from), CHILD(AstSelect, where),
+                    CHILD(AstSelect, group), CHILD(AstSelect, having), CHILD(AstSelect, windows),
+                    CHILD(AstSelect, values), CHILD(AstSelect, args), CHILD(AstSelect, order),
+                    CHILD(AstSelect, limit), CHILD(AstSelect, offset)},
+};
+
+void ast_walk(AstNode **node, AstVisitor visit, void *arg)
+{
+    if (*node == NULL || !visit(arg, node))
+        return;
+    for (const Child *child = children[(*node)->kind]; child->offset != 0; child++) {
+        void *field = (char *)*node + child->offset;
+        AstList list = child->is_list ? *(AstList *)field : (AstList){field, 1};
+        for (uint32_t i = 0; i < list.count; i++)
+            ast_walk(&list.items[i], visit, arg);
+    }
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Records the binder's decisions for stored definitions, and reads their literals; see
+// bind_stored.h. One thread.
+#include "sql/bind/bind_stored.h"
+
+#include "base/settings.h"
+#include "sql/stored/trace.h"
+#include "types/datetime.h"
+
+static BindTrace *trace_of(const Binder *b)
+{
+    return b->stored_depth == 0 ? b->env->trace : NULL;
+}
+
+/* Earlier releases stored date and time literals as written. They are read under the server's
+   settings, so that all sessions agree; words such as 'now' stay relative to the session. */
+static bool read_as_server(Binder *b, Str text, SqlType type, Datum *out)
+{
+    const Settings *settings = b->env->server_settings;
+    bool has_digit = false;
+
+    if (settings == NULL || !(b->stored_depth > 0 || b->env->stored) ||
+        !type_is_settings_bound(type.oid))
+        return false;
+    for (size_t i = 0; i < text.len; i++)
+        has_digit |= text.ptr[i] >= '0' && text.ptr[i] <= '9';
+    TypeIoContext io = *b->env->io;
+    io.zone = timezone_find(settings_string(settings, SETTING_TIMEZONE));
+    io.date_order = DATE_ORDER_MDY;
+    date_style_parse(settings_string(settings, SETTING_DATESTYLE), &io);
+    io.interval_style = (uint8_t)settings_int(settings, SETTING_INTERVALSTYLE);
+    if (has_digit && type_input(b->ctx, b->scope, type, text, &io, out) == OK)
+        return true;
+    error_clear(b->ctx);
+    return false;
+}
+
+Status bind_read_literal(Binder *b, const Expr *literal, SqlType type, Datum *out)
+{
+    Status st = OK;
+    Str text = strview_str(&literal->constant.string);
+    BindTrace *trace = trace_of(b);
+
+    if (!read_as_server(b, text, type, out))
+        TRY(type_input(b->ctx, b->scope, type, text, b->env->io, out));
+    /* Upgrading a stored text must not freeze its 'now'. */
+    if (trace == NULL || literal->location < 0 || (b->env->stored && !type_is_user(type.oid)))
+        goto done;
+    Datum *known = u64map_get(trace->literals, trace_key(literal->location));
+    if (known == NULL) {
+        known = scope_new(b->scope, Datum);
+        *known = *out;
+        u64map_put(trace->literals, trace_key(literal->location), known);
+    }
+    known->is_null |= known->type.oid != type.oid;
+done:
+    return st;
+}
+
+Status bind_enum_literal(Binder *b, const AstCast *cast, SqlType type, Expr **out)
+{
+    Status st = OK;
+    TypeIoContext io = stored_io(b->env->catalog);
+    Datum value;
+
+    TRY(type_input(b->ctx, b->scope, type, ((const AstConst *)cast->arg)->text, &io, &value));
+    *out = expr_const(b->scope, &value);
+done:
+    return st;
+}
+
+/* How many columns `table`.`name` can mean; without a table, the bare name. */
+static uint32_t count_matches(const Level *level, Str table, Str name)
+{
+    uint32_t count = 0, items = 0;
+
+    for (uint32_t i = 0; i < level->items.count; i++) {
+        const RangeItem *item = level->items.data[i];
+        bool visible =
+            table.ptr ? item->rel_visible && str_equal(item->name, table) : item->cols_visible;
+        items += visible && table.ptr;
+        for (uint32_t k = 0; visible && k < item->columns_count; k++)
+            count += str_equal(item->columns[k].name, name);
+    }
+    return MAX(count, items);
+}
+
+/* The named item that a column of an unnamed join comes from; absent for a merged column. */
+static Str origin_of(const Level *level, const RangeColumn *column)
+{
+    for (uint32_t i = 0; i < level->items.count; i++) {
+        const RangeItem *item = level->items.data[i];
+        for (uint32_t k = 0; item->rel_visible && k < item->columns_count; k++) {
+            if (str_equal(item->columns[k].name, column->name) &&
+                expr_equal(item->columns[k].expr, column->expr))
+                return item->name;
+        }
+    }
+    return (Str){0};
+}
+
+/* NULL if no name means just this column. */
+static AstNode *reference_to(Binder *b, const Level *level, const RangeItem *item,
+                             const RangeColumn *column)
+{
+    AstColumnRef *ref = ast_new(b->scope, AST_COLUMN_REF, AstColumnRef, -1);
+    Str *path = scope_new_array(b->scope, Str, 3);
+
+    path[0] = item->schema;
+    path[1] = item->rel_visible ? item->name : origin_of(level, column);
+    path[2] = column->name;
+    while (level->up && count_matches(level, path[1], path[2]) == 0)
+        level = level->up;
+    uint32_t length = path[1].ptr ? 2 : 1;
+    if (count_matches(level, path[1], path[2]) != 1) {
+        if (path[0].ptr == NULL)
+            return NULL;
+        length = 3;
+    }
+    ref->path = (AstNames){path + 3 - length, length};
+    return &ref->node;
+}
+
+void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32_t location)
+{
+    BindTrace *trace = trace_of(b);
+    ARRAY(AstNode *) columns = {0};
+
+    if (trace == NULL)
+        return;
+    for (uint32_t i = 0; i < (only ? 1 : level->items.count); i++) {
+        const RangeItem *item = only ? only : level->items.data[i];
+        for (uint32_t k = 0; (only || item->cols_visible) && k < item->columns_count; k++) {
+            AstNode *ref = reference_to(b, level, item, &item->columns[k]);
+            if (ref == NULL)
+                return;
+            array_push(b->scope, &columns, ref);
+        }
+    }
+    AstList *list = scope_new(b->scope, AstList);
+    *list = (AstList){columns.data, columns.count};
+    u64map_put(trace->stars, trace_key(location), list);
+}
+
+void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common)
+{
+    BindTrace *trace = trace_of(b);
+
+    if (trace == NULL)
+        return;
+    AstNames *names = scope_new(b->scope, AstNames);
+    *names = common;
+    u64map_put(trace->natural_joins, (uintptr_t)join, names);
+}
+
+void bind_trace_primary_key(Binder *b, const Table *table)
+{
+    BindTrace *trace = trace_of(b);
+
+    for (uint32_t i = 0; trace && i < table->indexes_count; i++) {
+        if (table->indexes[i]->primary)
+            stored_add_reference(b->scope, &trace->keys, table->indexes[i]->object.oid);
+    }
+}
+
+const AstAlias *bind_surviving_alias(Binder *b, const AstTableRef *ref, const Table *table)
+{
+    const ViewSource *source = bind_view_source(b, &ref->name);
+
+    if (source == NULL || ref->alias == NULL || ref->alias->columns.count == 0)
+        return ref->alias;
+    const AstNames *written = &ref->alias->columns;
+    AstAlias *alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+    AstNames *kept = &alias->columns;
+    alias->name = ref->alias->name;
+    kept->items = scope_new_array(b->scope, Str, written->count);
+    for (uint32_t i = 0; i < MIN(written->count, source->columns_count); i++) {
+        if (kept->count < table->columns_count &&
+            table->columns[kept->count].id == source->column_ids[i])
+            kept->items[kept->count++] = written->items[i];
+    }
+    return alias;
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The binder's side of stored definitions (sql/stored/stored.h): recording its decisions, and
+// reading stored literals. The trace functions do nothing unless a definition is being resolved.
+#ifndef DBASPOT_SQL_BIND_BIND_STORED_H
+#define DBASPOT_SQL_BIND_BIND_STORED_H
+
+#include "sql/bind/bind_int.h"
+
+/* The value of a quoted literal as a type. */
+Status bind_read_literal(Binder *b, const Expr *literal, SqlType type, Datum *out);
+/* REQUIRES: stored_is_enum_literal(cast). */
+Status bind_enum_literal(Binder *b, const AstCast *cast, SqlType type, Expr **out);
+
+/* `only`: the item of t.*, NULL for a bare star. */
+void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32_t location);
+void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common);
+void bind_trace_primary_key(Binder *b, const Table *table);
+
+/* The alias of a table in a view, without the names of columns that have been dropped since. */
+const AstAlias *bind_surviving_alias(Binder *b, const AstTableRef *ref, const Table *table);
+
+#endif

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The vocabulary of resolved text: numbered types, enum labels by oid, and the objects that a text
+// refers to. See stored.h.
+#include "sql/ast_walk.h"
+#include "sql/deparse.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
+#include "types/numeric.h"
+
+/* 0 unless the text is all digits. */
+static Oid parse_oid(Str text)
+{
+    uint64_t value = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] < '0' || text.ptr[i] > '9' || value > UINT32_MAX)
+            return 0;
+        value = value * 10 + (uint64_t)(text.ptr[i] - '0');
+    }
+    return value <= UINT32_MAX ? (Oid)value : 0;
+}
+
+static bool ends_with_equals(Str name)
+{
+    return name.ptr[name.len - 1] == '=';
+}
+
+Oid stored_type_oid(const AstName *name)
+{
+    if (name->schema.ptr || name->name.len < 2 || name->name.ptr[0] != '#')
+        return 0;
+    return parse_oid(
+        str_make(name->name.ptr + 1, name->name.len - 1 - ends_with_equals(name->name)));
+}
+
+bool stored_is_enum_literal(const AstCast *cast)
+{
+    return ast_is_string(cast->arg) && stored_type_oid(&cast->type->name) &&
+           ends_with_equals(cast->type->name.name);
+}
+
+bool stored_type_needs_resolving(Oid type)
+{
+    /* Roles can be dropped from any database, so a regrole stays a name. */
+    return type != OID_REGROLE && type != OID_RECORD && type_is_settings_bound(type);
+}
+
+static const UserType *find_enum(const Catalog *catalog, Oid oid)
+{
+    return type_is_user(oid) ? (const UserType *)catalog_by_oid(catalog, oid) : NULL;
+}
+
+static Status label_input(void *catalog, Ctx *ctx, Oid oid, Str text, int64_t *out)
+{
+    const UserType *type = find_enum(catalog, oid);
+    Oid label = parse_oid(text);
+
+    for (uint32_t i = 0; type && i < type->labels_count; i++) {
+        *out = type->labels[i].value;
+        if (type->labels[i].oid == label)
+            return OK;
+    }
+    return error_raise(ctx, E_INVALID_TEXT, "invalid internal value for enum: %u", label);
+}
+
+static bool label_output(void *catalog, Oid oid, int64_t value, StrBuf *out)
+{
+    const UserType *type = find_enum(catalog, oid);
+
+    for (uint32_t i = 0; type && i < type->labels_count; i++) {
+        if (type->labels[i].value == value) {
+            strbuf_printf(out, "%u", type->labels[i].oid);
+            return true;
+        }
+    }
+    return false;
+}
+
+TypeIoContext stored_io(const Catalog *catalog)
+{
+    return (TypeIoContext){
+        .reg_input = label_input, .reg_output = label_output, .reg_arg = (void *)catalog};
+}
+
+Status stored_parse_query(Ctx *ctx, Scope *scope, Str sql, AstNode **out)
+{
+    Status st = OK;
+    AstList statements;
+
+    *out = NULL;
+    TRY(sql_parse(ctx, scope, sql, &statements));
+    if (statements.count != 1)
+        FAIL(ctx, E_DATA_CORRUPTED, "a stored query holds %u statements", statements.count);
+    *out = ((AstStatement *)statements.items[0])->body;
+done:
+    return st;
+}
+
+Str stored_text(Scope *scope, const AstNode *node)
+{
+    StrBuf buf;
+
+    strbuf_init(&buf);
+    (ast_is(node, AST_SELECT) ? sql_deparse_query : sql_deparse_expr)(&buf, node);
+    Str text = str_copy(scope, strbuf_str(&buf));
+    strbuf_free(&buf);
+    return text;
+}
+
+static bool has_reference(const StoredReferences *list, Oid oid)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (list->data[i] == oid)
+            return true;
+    }
+    return false;
+}
+
+void stored_add_reference(Scope *scope, StoredReferences *list, Oid oid)
+{
+    if (oid != 0 && !has_reference(list, oid))
+        array_push(scope, list, oid);
+}
+
+typedef struct Search {
+    Scope *scope;
+    StoredReferences *found;
+} Search;
+
+static bool visit_reference(void *arg, AstNode **node)
+{
+    const Search *search = arg;
+
+    if ((*node)->kind != AST_CAST)
+        return true;
+    const AstCast *cast = (const AstCast *)*node;
+    Str type = cast->type->name.name;
+    Oid oid = stored_type_oid(&cast->type->name);
+    if (ast_is_string(cast->arg) &&
+        (str_is(type, "regclass") || str_is(type, "regtype") || str_is(type, "regnamespace")))
+        oid = parse_oid(((const AstConst *)cast->arg)->text);
+    stored_add_reference(search->scope, search->found, oid);
+    return true;
+}
+
+void stored_references(Scope *scope, Str sql, StoredReferences *out)
+{
+    AstNode *ast;
+    Ctx ctx;
+
+    if (sql.len == 0)
+        return;
+    /* In parentheses a query is an expression too. */
+    sql = str_from(scope_printf(scope, "(%.*s)", (int)sql.len, sql.ptr));
+    ctx_init(&ctx);
+    if (sql_parse_expr(&ctx, scope, sql, &ast) == OK)
+        ast_walk(&ast, visit_reference, &(Search){scope, out});
+    ctx_free(&ctx);
+}
+
+bool stored_refers_to(Scope *scope, Str sql, Oid oid)
+{
+    StoredReferences found = {0};
+    char digits[20];
+
+    if (sql.len > 0 && memmem(sql.ptr, sql.len, digits, int64_format(digits, oid)))
+        stored_references(scope, sql, &found);
+    return has_reference(&found, oid);
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Resolves definitions: binds a private copy of the tree with a BindTrace, then writes the binder's
+// decisions back into that copy. See stored.h.
+#include "sql/ast_walk.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/trace.h"
+
+typedef struct Resolver {
+    Ctx *ctx;
+    Scope *scope;
+    BindEnv env;
+    BindTrace trace;
+    Status status;
+} Resolver;
+
+static void resolver_init(Resolver *r, Ctx *ctx, Scope *scope, const BindEnv *env)
+{
+    *r = (Resolver){.ctx = ctx, .scope = scope, .env = *env};
+    r->trace = (BindTrace){.literals = u64map_new(scope),
+                           .stars = u64map_new(scope),
+                           .natural_joins = u64map_new(scope)};
+    r->env.trace = &r->trace;
+    r->env.text = (Str){0};
+    r->env.defines = true;
+    r->env.named = NULL;
+}
+
+static Oid element_or_self(Oid type)
+{
+    return type_info(type)->element ? type_info(type)->element : type;
+}
+
+/* Rewrites the text of a literal that needs it, and returns its type; else 0. */
+static Oid resolve_text(Resolver *r, AstNode *node)
+{
+    const Datum *value =
+        ast_is_string(node) ? u64map_get(r->trace.literals, trace_key(node->location)) : NULL;
+    TypeIoContext io = stored_io(r->env.catalog);
+    StrBuf text;
+
+    if (value == NULL || value->is_null || !stored_type_needs_resolving(value->type.oid))
+        return 0;
+    strbuf_init(&text);
+    type_output_datum(&text, value, &io);
+    ((AstConst *)node)->text = str_copy(r->scope, strbuf_str(&text));
+    strbuf_free(&text);
+    return value->type.oid;
+}
+
+static AstNode *typed_literal(Resolver *r, AstNode *literal, Oid type)
+{
+    AstCast *cast = ast_new(r->scope, AST_CAST, AstCast, -1);
+    Oid element = element_or_self(type);
+    const char *name = type_is_user(type) ? scope_printf(r->scope, "\"#%u=\"%s", element,
+                                                         element == type ? "" : "[]")
+                                          : type_format(r->scope, sql_type(type));
+
+    cast->arg = literal;
+    r->status = sql_parse_type(r->ctx, r->scope, str_from(name), &cast->type);
+    return &cast->node;
+}
+
+/* Returns whether the argument still has to be visited. */
+static bool resolve_cast(Resolver *r, AstNode **node)
+{
+    AstCast *cast = (AstCast *)*node;
+    const UserType *domain;
+    SqlType type;
+
+    if (stored_is_enum_literal(cast))
+        return false;
+    r->status = sql_bind_type(r->ctx, r->scope, &r->env, cast->type, &type, &domain);
+    if (r->status != OK)
+        return false;
+    if (domain || type_is_user(type.oid)) {
+        Oid oid = domain ? domain->object.oid : element_or_self(type.oid);
+        cast->type->name = (AstName){.name = str_from(scope_printf(r->scope, "#%u", oid))};
+        if (!domain && oid != type.oid && cast->type->bounds.count == 0) /* written as _name */
+            cast->type->bounds = ((AstCast *)typed_literal(r, NULL, type.oid))->type->bounds;
+    }
+    if (domain || !resolve_text(r, cast->arg))
+        return true;
+    if (type_is_user(type.oid))
+        *node = typed_literal(r, cast->arg, type.oid);
+    return false;
+}
+
+static const AstList *star_columns(Resolver *r, const AstNode *node)
+{
+    if (ast_is(node, AST_INDIRECTION)) /* (t).* */
+        node = ((const AstIndirection *)node)->arg;
+    return ast_is(node, AST_COLUMN_REF) ? u64map_get(r->trace.stars, trace_key(node->location))
+                                        : NULL;
+}
+
+/* The list holds targets or expressions. */
+static void expand_stars(Resolver *r, AstList *list)
+{
+    ARRAY(AstNode *) items = {0};
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        AstNode *item = list->items[i];
+        bool is_target = item->kind == AST_TARGET;
+        const AstList *columns = star_columns(r, is_target ? ((AstTarget *)item)->value : item);
+        if (columns == NULL)
+            array_push(r->scope, &items, item);
+        for (uint32_t k = 0; columns && k < columns->count; k++) {
+            AstTarget *target = ast_new(r->scope, AST_TARGET, AstTarget, -1);
+            target->value = columns->items[k];
+            array_push(r->scope, &items, is_target ? &target->node : target->value);
+        }
+    }
+    *list = (AstList){items.data, items.count};
+}
+
+static void resolve_join(Resolver *r, AstJoin *join)
+{
+    const AstNames *common = u64map_get(r->trace.natural_joins, (uintptr_t)join);
+
+    if (common == NULL)
+        return;
+    join->natural = false;
+    join->using_columns = *common;
+    if (common->count == 0) {
+        AstConst *always = ast_new(r->scope, AST_CONST, AstConst, -1);
+        always->kind = AST_CONST_BOOL;
+        always->boolean = true;
+        join->on = &always->node;
+    }
+}
+
+static bool visit(void *arg, AstNode **node);
+
+/* A cast can give a target its name, which must not change. */
+static void resolve_target(Resolver *r, AstTarget *target)
+{
+    Str name = ast_target_name(target);
+
+    ast_walk(&target->value, visit, r);
+    if (r->status == OK && target->name.ptr == NULL && !str_equal(name, ast_target_name(target)))
+        target->name = name.ptr ? name : STR("?column?");
+}
+
+static bool visit(void *arg, AstNode **node)
+{
+    Resolver *r = arg;
+    Oid type;
+
+    if (r->status != OK)
+        return false;
+    switch ((*node)->kind) {
+    case AST_CONST:
+        type = resolve_text(r, *node);
+        if (type)
+            *node = typed_literal(r, *node, type);
+        return false;
+    case AST_CAST: return resolve_cast(r, node);
+    case AST_TARGET: resolve_target(r, (AstTarget *)*node); return false;
+    case AST_SELECT: expand_stars(r, &((AstSelect *)*node)->targets); break;
+    case AST_ROW: expand_stars(r, &((AstRow *)*node)->args); break;
+    case AST_JOIN: resolve_join(r, (AstJoin *)*node); break;
+    default: break;
+    }
+    return true;
+}
+
+/* The table of an expression can be renamed. */
+static bool unqualify(void *arg UNUSED, AstNode **node)
+{
+    if ((*node)->kind != AST_COLUMN_REF)
+        return true;
+    AstNames *path = &((AstColumnRef *)*node)->path;
+    if (path->count > 1)
+        *path = (AstNames){&path->items[path->count - 1], 1};
+    return false;
+}
+
+Status stored_resolve_expr(Ctx *ctx, Scope *scope, const BindEnv *env, const Table *table,
+                           SqlType target, Str *sql)
+{
+    Status st = OK;
+    Resolver r;
+    AstNode *ast;
+    Expr *bound;
+
+    resolver_init(&r, ctx, scope, env);
+    TRY(sql_parse_expr(ctx, scope, *sql, &ast));
+    TRY(sql_bind_expr(ctx, scope, &r.env, ast, table, target, &bound));
+    ast_walk(&ast, visit, &r);
+    TRY(r.status);
+    ast_walk(&ast, unqualify, NULL);
+    *sql = stored_text(scope, ast);
+done:
+    return st;
+}
+
+Status stored_resolve_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out,
+                           StoredReferences *keys)
+{
+    Status st = OK;
+    Resolver r;
+    AstNode *ast;
+    PlannedStatement bound;
+
+    resolver_init(&r, ctx, scope, env);
+    r.env.view = view;
+    r.trace.keys = *keys;
+    TRY(stored_parse_query(ctx, scope, view->query_sql, &ast));
+    TRY(sql_bind(ctx, scope, &r.env, ast, &bound));
+    ast_walk(&ast, visit, &r);
+    TRY(r.status);
+    *out = stored_text(scope, ast);
+    *keys = r.trace.keys;
+done:
+    return st;
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The resolved form of the expressions and queries that the catalog stores (views, defaults,
+// checks, index expressions). It is SQL text whose meaning depends on no setting and on no name
+// that can change:
+//
+// Date and time literals are typed, in ISO format and UTC. reg* literals are oids. A user-defined
+// type is "#oid", and an enum literal is its label's oid, as in '16402'::"#1073758224=". Stars are
+// expanded and NATURAL joins are USING joins. Relation names in a view are fixed by its ViewSource
+// list.
+//
+// Resolving is idempotent, and text that was stored unresolved by an earlier release remains valid.
+// Any thread.
+#ifndef DBASPOT_SQL_STORED_STORED_H
+#define DBASPOT_SQL_STORED_STORED_H
+
+#include "sql/sql.h"
+
+typedef struct StoredReferences {
+    Oid *data;
+    uint32_t count, cap;
+} StoredReferences;
+
+/* The resolved text of an expression; `table` and `target` as for sql_bind_expr. */
+Status stored_resolve_expr(Ctx *ctx, Scope *scope, const BindEnv *env, const Table *table,
+                           SqlType target, Str *sql);
+/* The resolved text of a view's query. `keys` gains the primary keys that its GROUP BY relies on.
+ */
+Status stored_resolve_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out,
+                           StoredReferences *keys);
+
+/* Adds the types and relations that a stored expression or query names by oid, each once. */
+void stored_references(Scope *scope, Str sql, StoredReferences *out);
+void stored_add_reference(Scope *scope, StoredReferences *list, Oid oid);
+bool stored_refers_to(Scope *scope, Str sql, Oid oid);
+
+/* The oid in a type name "#oid" or "#oid=", else 0. */
+Oid stored_type_oid(const AstName *name);
+bool stored_is_enum_literal(const AstCast *cast);
+/* True for the types whose literals are resolved. */
+bool stored_type_needs_resolving(Oid type);
+/* Reads and prints resolved literals. */
+TypeIoContext stored_io(const Catalog *catalog);
+/* The query of a view, parsed into `scope`. */
+Status stored_parse_query(Ctx *ctx, Scope *scope, Str sql, AstNode **out);
+/* The text of an expression or a SELECT. */
+Str stored_text(Scope *scope, const AstNode *node);
+
+#endif
