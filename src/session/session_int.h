@@ -10,6 +10,7 @@
 #include "os/thread.h"
 #include "session/node_state.h"
 #include "session/result_store.h"
+#include "session/route/route_int.h"
 #include "session/session_handle.h"
 #include "session/session_locks.h"
 #include "session/session_role.h"
@@ -41,6 +42,7 @@ typedef struct Prepared {
     bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;
     uint64_t text_hash; /* of the statement, 0: not needed yet */
+    PreparedTwin twin;
 } Prepared;
 
 typedef struct Savepoint Savepoint;
@@ -189,7 +191,7 @@ struct Session {
     Mutex sequence_mutex; /* guards the two above: nextval may run on workers */
     DurableWaiter durable;
     bool leads_flushes;
-    _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed */
+    _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */
     _Atomic uint32_t durable_wakes; /* on their way: the session must not go before they are done */
     _Atomic bool cancel;
     _Atomic(CancelReason) cancel_reason;
@@ -201,6 +203,7 @@ struct Session {
     int64_t now_ns, now_us;          /* for the next statement; 0: ask the clocks. us: since 2000 */
     int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
     StrBuf slow_plan;
+    Routing routing;
 };
 
 /* Without a full barrier, which each statement would pay for several times. */
