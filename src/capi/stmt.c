@@ -427,7 +427,7 @@ const void *dbaspot_get_blob(const dbaspot_stmt *stmt, uint32_t column, size_t *
     const Vector *v = value_of(stmt, column);
 
     *length = 0;
-    if (v == NULL || v->phys != PHYS_STRING || type_info(v->type.oid)->category == 'A')
+    if (v == NULL || v->phys != PHYS_STRING || type_is_array(type_info(v->type.oid)))
         return NULL;
     const StrView *view = &vector_flat(v, StrView)[stmt->row];
     *length = view->len;

@@ -159,6 +159,17 @@ bool limit_is_zero(const Stage *next)
     return next && ((const LimitStage *)next)->limit == 0;
 }
 
+uint64_t limit_rows_wanted(const Stage *next)
+{
+    while (next && next->ops != &limit_ops)
+        next = next->next;
+    const LimitStage *self = (const LimitStage *)next;
+    if (self == NULL || self->limit < 0)
+        return UINT64_MAX;
+    uint64_t high = self->limit ? (uint64_t)self->offset + (uint64_t)self->limit : 0;
+    return high > self->seen ? high - self->seen : high > 0 && self->plan->limit.with_ties;
+}
+
 Status build_limit(Query *query, const Plan *plan, Stage *to)
 {
     LimitStage *self = scope_new(query->scope, LimitStage);

@@ -9,5 +9,8 @@
 
 /* True if there is a LIMIT 0 among the stages from `next` on: no row is wanted at all. */
 bool limit_is_zero(const Stage *next);
+/* How many more rows that LIMIT takes for certain; UINT64_MAX if there is none. REQUIRES: the query
+   has one worker. */
+uint64_t limit_rows_wanted(const Stage *next);
 
 #endif

@@ -3,18 +3,51 @@
 // The streaming operators that keep nothing from batch to batch: filter and project. Their stages
 // run in any worker.
 #include "exec/eval/eval.h"
+#include "exec/limit.h"
+#include "sql/plan/effects.h"
 
 typedef struct PlanStage {
     Stage stage;
     const Plan *plan;
+    bool paced; /* its effects must not run ahead of a LIMIT */
+    bool row_by_row;
 } PlanStage;
 
-static PlanStage *plan_stage_new(Query *query, const Plan *plan)
+static PlanStage *plan_stage_new(Query *query, const Plan *plan, const ExprList *exprs)
 {
     PlanStage *self = scope_new(query->scope, PlanStage);
 
     self->plan = plan;
+    for (uint32_t i = 0; query->below_limit && query->workers_max == 1 && i < exprs->count; i++)
+        self->paced |= expr_is_volatile(exprs->data[i]);
+    self->row_by_row = query->workers_max == 1 && exprs_share_sequence(exprs);
     return self;
+}
+
+typedef Status (*PushPart)(Worker *worker, Stage *stage, void *state, const Batch *in);
+
+/* Evaluates no more rows at once than are certain to be needed. */
+static Status push_in_parts(Worker *worker, Stage *stage, void *state, const Batch *in,
+                            PushPart push)
+{
+    Status st = OK;
+    const PlanStage *self = (const PlanStage *)stage;
+    Batch part;
+
+    if (LIKELY(!self->paced && !self->row_by_row))
+        return push(worker, stage, state, in);
+    for (uint32_t row = 0; row < in->rows_count; row += part.rows_count) {
+        uint64_t wanted = limit_rows_wanted(stage->next);
+        if (wanted == 0) {
+            atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
+            break;
+        }
+        batch_range(&part, worker->batch, in, row,
+                    self->row_by_row ? 1 : (uint32_t)MIN(wanted, in->rows_count - row));
+        TRY(push(worker, stage, state, &part));
+    }
+done:
+    return st;
 }
 
 // --- filter -------------------------------------------------------------------------------------
@@ -33,7 +66,7 @@ done:
     return st;
 }
 
-static Status filter_push(Worker *worker, Stage *stage, void *state, const Batch *in)
+static Status filter_part(Worker *worker, Stage *stage, void *state, const Batch *in)
 {
     Status st = OK;
     Batch out;
@@ -44,11 +77,16 @@ done:
     return st;
 }
 
+static Status filter_push(Worker *worker, Stage *stage, void *state, const Batch *in)
+{
+    return push_in_parts(worker, stage, state, in, filter_part);
+}
+
 static const StageOps filter_ops = {.name = "filter", .open = filter_open, .push = filter_push};
 
 Status build_filter(Query *query, const Plan *plan, Stage *to)
 {
-    PlanStage *self = plan_stage_new(query, plan);
+    PlanStage *self = plan_stage_new(query, plan, &plan->filter.conditions);
 
     if (plan->filter.conditions.count == 0)
         return build_plan(query, plan->children[0], to);
@@ -77,7 +115,7 @@ done:
     return st;
 }
 
-static Status project_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
+static Status project_part(Worker *worker, Stage *stage, void *arg, const Batch *in)
 {
     Status st = OK;
     const Plan *plan = ((PlanStage *)stage)->plan;
@@ -95,11 +133,16 @@ done:
     return st;
 }
 
+static Status project_push(Worker *worker, Stage *stage, void *state, const Batch *in)
+{
+    return push_in_parts(worker, stage, state, in, project_part);
+}
+
 static const StageOps project_ops = {.name = "project", .open = project_open, .push = project_push};
 
 Status build_project(Query *query, const Plan *plan, Stage *to)
 {
-    PlanStage *self = plan_stage_new(query, plan);
+    PlanStage *self = plan_stage_new(query, plan, &plan->project.exprs);
 
     return build_plan(query, plan->children[0],
                       stage_init(query, &self->stage, &project_ops, to, false));

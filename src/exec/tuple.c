@@ -338,7 +338,7 @@ static bool is_nested(SqlType type)
 {
     const TypeInfo *info = type_info(type.oid);
 
-    return type.oid == OID_JSONB || type.oid == OID_RECORD || info->category == 'A';
+    return type.oid == OID_JSONB || type.oid == OID_RECORD || type_is_array(info);
 }
 
 /* Types whose equal values may differ in bytes, and numerics of different scales. */

@@ -368,24 +368,32 @@ KERNEL_TRY_ROWS(func_trim_array, {
 
 /* --- parts: array[from:to], and SET array[n] = … --- */
 
-/* A range of the first dimension, all of the others. */
+/* A pair of bounds for each of the first dimensions; all of the others. */
 KERNEL_TRY_ROWS(func_array_slice, {
     ArrayView view;
     Builder builder = {.scope = call->scope};
+    int64_t first[ARRAY_DIMENSIONS_MAX];
+    int sliced = (int)(call->args_count - 1) / 2;
     view_argument(args, 0, i, &view);
-    int64_t length = view.dimensions ? view.lengths[0] : 0;
-    int64_t first = MAX((int64_t)KERNEL_ARG(int32_t, 1) - view.lower[0], 0);
-    int64_t end = MIN((int64_t)KERNEL_ARG(int32_t, 2) - view.lower[0] + 1, length);
-    int64_t width = length ? view.count / length : 0;
-    for (int64_t k = first * width; k < end * width; k++)
-        array_push(call->scope, &builder.elements, array_get(&view, (uint32_t)k));
-    if (first < end) {
-        builder.shape.dimensions = view.dimensions;
-        memcpy(builder.shape.lengths, view.lengths, sizeof view.lengths);
-        builder.shape.lengths[0] = (int32_t)(end - first);
-        for (int k = 0; k < view.dimensions; k++)
-            builder.shape.lower[k] = 1;
+    int64_t count = sliced <= view.dimensions;
+    for (int d = 0; d < view.dimensions; d++) {
+        int64_t from = d < sliced ? KERNEL_ARG(int32_t, 1 + 2 * d) : INT32_MIN;
+        int64_t to = d < sliced ? KERNEL_ARG(int32_t, 2 + 2 * d) : INT32_MAX;
+        int64_t end = MIN(to - view.lower[d] + 1, view.lengths[d]);
+        first[d] = MAX(from - view.lower[d], 0);
+        builder.shape.lengths[d] = (int32_t)MAX(end - first[d], 0);
+        builder.shape.lower[d] = 1;
+        count *= builder.shape.lengths[d];
     }
+    for (int64_t k = 0; k < count; k++) {
+        int64_t at = 0, stride = count;
+        for (int d = 0; d < view.dimensions; d++) {
+            stride /= builder.shape.lengths[d];
+            at = at * view.lengths[d] + first[d] + k / stride % builder.shape.lengths[d];
+        }
+        array_push(call->scope, &builder.elements, array_get(&view, (uint32_t)at));
+    }
+    builder.shape.dimensions = count ? view.dimensions : 0;
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
 })
 

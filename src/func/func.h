@@ -59,6 +59,8 @@ typedef struct FuncInfo {
     Volatility volatility;
     FuncGrowth growth;
     bool strict;
+    bool partial; /* raises errors for ordinary arguments: see expr_is_partial */
+    bool uses_sequence;
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     uint16_t cost;     /* relative to an integer comparison = 1 */
     const char
@@ -178,6 +180,7 @@ typedef struct AggInfo {
     /* Writes the result of states[0..count) to out (flat, room for count), sets validity. */
     Status (*finish)(AggCall *call, void *const *states, uint32_t count, Vector *out);
     AggStateKind state_kind;
+    bool zero_if_empty; /* else NULL */
     bool ordered;     /* the order of input matters (string_agg, array_agg): ORDER BY is honoured */
     bool ordered_set; /* called with WITHIN GROUP: what it is ordered by are the last arguments */
     const char *example; /* "select agg => text" */

@@ -52,7 +52,7 @@ static void append_record(StrBuf *buf, const TypeIoContext *io, Str bytes)
     for (uint32_t i = 0; record_next(&reader, &field); i++) {
         if (i)
             strbuf_append_char(buf, ',');
-        if (named) {
+        if (named && i < names.count) {
             Datum name = array_get(&names, i);
             json_append_string(buf, strview_str(&name.string));
         } else {
@@ -91,7 +91,7 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
         strbuf_append_c(buf, "null");
         return;
     }
-    if (info->category == 'A') {
+    if (type_is_array(info)) {
         append_array(buf, io, strview_str(&value->string));
         return;
     }
@@ -124,7 +124,7 @@ Status json_append_key(Ctx *ctx, StrBuf *buf, const TypeIoContext *io, const Dat
     StrBuf text;
 
     strbuf_init(&text);
-    if (info->category == 'A' || key->type.oid == OID_RECORD || key->type.oid == OID_JSON ||
+    if (type_is_array(info) || key->type.oid == OID_RECORD || key->type.oid == OID_JSON ||
         key->type.oid == OID_JSONB)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "key value must be scalar, not array, composite, or json");

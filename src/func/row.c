@@ -36,6 +36,26 @@ Status func_named_row(KERNEL_PARAMS)
     return make_rows(call, args, 1, rows, out);
 }
 
+/* The field at a position counted from 0. The third argument only gives the result its type. */
+KERNEL_TRY_ROWS(func_row_field, {
+    if (vector_is_null(args[0], i) || vector_is_null(args[1], i)) {
+        KERNEL_NULL(i);
+        continue;
+    }
+    RecordReader reader = record_read(KERNEL_STR(0));
+    Datum field;
+    bool found = record_next(&reader, &field);
+    for (int32_t k = 0; found && k != KERNEL_ARG(int32_t, 1); k++)
+        found = record_next(&reader, &field);
+    if (!found || field.type.oid != out->type.oid || type_phys(field.type) != out->phys)
+        FAIL(call->ctx, E_DATATYPE_MISMATCH, "row does not have the expected columns");
+    if (field.is_null)
+        KERNEL_NULL(i);
+    else
+        memcpy((char *)out->values + (size_t)i * phys_size[out->phys], field.bytes,
+               phys_size[out->phys]);
+})
+
 static bool is_null(const Vector *v, uint32_t row, bool negated)
 {
     if (vector_is_null(v, row))

@@ -2,8 +2,10 @@
 //
 // Cursors: DECLARE, FETCH, MOVE, CLOSE. A cursor is a portal whose query runs to its end when it is
 // declared; its rows are kept (in a temporary file, if they are many) and read from anywhere. So
-// each cursor can scroll, and none sees later changes, as in PostgreSQL. One thread at a time.
+// each cursor can scroll, and none sees later changes, as in PostgreSQL. Row locks and volatile
+// calls wait for FETCH (lazy_portal.h). One thread at a time.
 #include "session/session_cursor.h"
+#include "session/lazy_portal.h"
 #include "session/session_int.h"
 
 #include <stdio.h>
@@ -215,6 +217,8 @@ Status session_fetch(Session *session, Run *run)
     if (portal->cursor == NULL)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "FETCH from a portal that was not declared is not supported");
+    /* Where the fetch would end in an endless result tells how many rows it needs. */
+    TRY(lazy_portal_fill(session, run, portal, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end));
     Fetch fetch = plan_fetch(ast, result_store_rows(portal->rows), portal->row_at);
     TRY(check_scroll(session, portal, &fetch));
     if (!ast->move)

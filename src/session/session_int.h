@@ -69,6 +69,7 @@ typedef struct Portal {
     bool complete;   /* all rows are in the store */
     bool done;       /* run to its end */
     Cursor *cursor;  /* NULL: Bind's */
+    struct LazyPortal *lazy; /* adds rows as they are fetched; may be NULL */
 } Portal;
 
 typedef enum RunPhase {

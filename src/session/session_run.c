@@ -13,6 +13,7 @@
 #include "types/numeric.h"
 
 #include "base/memory.h"
+#include "session/lazy_portal.h"
 
 #include <stdio.h>
 
@@ -228,6 +229,7 @@ static Status send_kept(Session *session, Run *run, bool *suspended)
     RunSink sink = {session, run, run_plan(run)};
     uint64_t left = run->rows_max ? run->rows_max : UINT64_MAX;
 
+    TRY(lazy_portal_fill(session, run, portal, run->rows_max ? portal->row_at + left : left));
     while (left && portal->row_at < result_store_rows(portal->rows)) {
         Batch part;
         TRY(result_store_read(&session->ctx, run->scope, portal->rows, portal->row_at, &part));
@@ -342,10 +344,10 @@ static Status execute(Session *session, Run *run)
     } else if (portal && (run->rows_max || portal->rows)) {
         if (!portal->complete) {
             /* Anew: a run that was given up may have left rows. */
-            portal->rows = result_store_new(
-                portal->scope, storage_files(session->node->storage), session->node->temp_dir,
-                (size_t)settings_int(session->settings, SETTING_WORK_MEM));
-            TRY(execute_once(session, run));
+            portal->rows = session_result_store(session, portal->scope);
+            TRY(lazy_portal_open(session, run, portal));
+            if (portal->lazy == NULL)
+                TRY(execute_once(session, run));
             portal->complete = true;
         }
         if (run->declared) {

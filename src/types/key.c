@@ -164,7 +164,7 @@ static bool is_array(SqlType type)
     default: break;
     }
     const TypeInfo *info = type_info(type.oid);
-    return info && info->category == 'A';
+    return info && type_is_array(info);
 }
 
 static void append_array(StrBuf *out, Str bytes);

@@ -149,6 +149,11 @@ const TypeInfo *type_info(Oid oid);
 /* By typname or by an SQL spelling ("int4", "integer", "timestamp with time zone"); NULL if
  * unknown. */
 const TypeInfo *type_by_name(Str name);
+/* record[] is an array too, although its category is that of pseudo-types. */
+static inline bool type_is_array(const TypeInfo *info)
+{
+    return info->category == 'A' || info->element == OID_RECORD;
+}
 /* All rows, for pg_type. */
 const TypeInfo *type_rows(uint32_t *count);
 

@@ -221,10 +221,9 @@ static Status make_nested(Worker *worker, Eval *eval, uint32_t row, StrView *out
 
     for (uint32_t i = 0; i < eval->args_count; i++) {
         const Vector *v = eval->vectors[i];
-        if (vector_is_null(v, row))
-            FAIL(worker->ctx, E_NULL_VALUE_NOT_ALLOWED,
-                 "multidimensional arrays must have sub-arrays with matching dimensions");
-        array_view(strview_str(&vector_at(v, StrView, row)), &view);
+        view = (ArrayView){0}; /* NULL counts as empty */
+        if (!vector_is_null(v, row))
+            array_view(strview_str(&vector_at(v, StrView, row)), &view);
         if (i == 0) {
             shape.dimensions = view.dimensions ? view.dimensions + 1 : 0;
             if (shape.dimensions > ARRAY_DIMENSIONS_MAX)
@@ -292,15 +291,22 @@ static int64_t subscript_at(const Vector *v, uint32_t row)
 
 static bool subscript_get(const Eval *eval, uint32_t row, Datum *out)
 {
-    const Vector *array = eval->vectors[0], *index = eval->vectors[1];
+    const Vector *array = eval->vectors[0];
     ArrayView view;
+    int64_t at = 0;
 
-    if (vector_is_null(array, row) || vector_is_null(index, row))
+    if (vector_is_null(array, row))
         return false;
     array_view(strview_str(&vector_at(array, StrView, row)), &view);
-    int64_t at = subscript_at(index, row) - view.lower[0];
-    if (view.dimensions != 1 || at < 0 || at >= (int64_t)view.count)
+    if ((uint32_t)view.dimensions != eval->args_count - 1)
         return false;
+    for (int d = 0; d < view.dimensions; d++) {
+        const Vector *index = eval->vectors[d + 1];
+        int64_t place = vector_is_null(index, row) ? -1 : subscript_at(index, row) - view.lower[d];
+        if (place < 0 || place >= view.lengths[d])
+            return false;
+        at = at * view.lengths[d] + place;
+    }
     *out = array_get(&view, (uint32_t)at);
     return !out->is_null;
 }

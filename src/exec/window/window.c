@@ -3,6 +3,7 @@
 // Window functions: a sink that spreads rows over sorters by their partition, and a source whose
 // morsels are these parts. Parts that were spilled are read back some whole partitions at a time.
 #include "exec/window/window.h"
+#include "sql/plan/effects.h"
 #include "types/compare.h"
 
 #define ROWS_PER_PART 32768
@@ -429,7 +430,10 @@ static void init_items(Query *query, WindowStage *self)
         item->arg_types = scope_new_array(query->scope, SqlType, expr->args_count + 1);
         for (uint32_t k = 0; k < expr->args_count; k++) {
             item->arg_types[k] = expr->args[k]->type;
-            item->args[k] = operand_of(query, self, expr->args[k]);
+            Expr *arg = expr->args[k], *filter = item->agg ? expr->agg.filter : NULL;
+            if (filter && expr_can_fail(arg) && !expr_is_volatile(filter))
+                arg = expr_guarded(query->scope, filter, arg);
+            item->args[k] = operand_of(query, self, arg);
         }
         item->filtered = item->agg && expr->agg.filter;
         if (item->filtered)

@@ -56,6 +56,7 @@ typedef struct ColumnInfo {
     Oid table;    /* origin, 0 none */
     int16_t attnum;
     bool computed; /* an aggregate's or set-returning function's result: not subject to grouping */
+    const Expr *source; /* what computes it, for bind_row_shape; may be NULL */
 } ColumnInfo;
 
 typedef struct RangeColumn {
@@ -252,6 +253,9 @@ Status bind_missing_item(Binder *b, Level *level, Str name, int32_t location);
 Expr *bind_range_ref(Binder *b, const RangeColumn *column, int32_t location);
 /* An unqualified name among the level's own items only; NULL if there is none. */
 Status bind_find_column_here(Binder *b, Level *level, Str name, int32_t location, Expr **out);
+
+/* True if the expression uses the result of one of the level's set-returning calls. */
+bool bind_uses_set(const Level *level, Expr *expr);
 
 /* What the view under work says of a name in its text; NULL if it says nothing. */
 const ViewSource *bind_view_source(const Binder *b, const AstName *name);

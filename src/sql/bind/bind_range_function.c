@@ -4,6 +4,7 @@
 // side by side as a subselect. They may always look at the items before them (LATERAL need not be
 // written). One thread.
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 
 static Status check_supported(Binder *b, const AstRangeFunction *ast)
 {
@@ -223,6 +224,32 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
     return bind_subselect_item(b, level, item, out);
 }
 
+/* A function that returns rows of a table gives that table's columns. */
+static void expand_row(Binder *b, Level *level, const Expr *call, BoundQuery *query)
+{
+    const Expr *shape = call->type.oid == OID_RECORD ? bind_row_shape(b, call) : NULL;
+    TargetList fields = {0};
+
+    if (shape == NULL || shape->func.info->oid != NAMED_ROW_FUNC_OID)
+        return;
+    bind_column_info(b, query->columns[0].id)->source = shape;
+    for (uint32_t i = 0; i < query->columns_count; i++) {
+        const BoundColumn *column = &query->columns[i];
+        Expr *value = expr_column(b->scope, column->id, column->type, bind_c(b, column->name));
+        if (i == 0)
+            bind_row_fields(b, value, &fields);
+        else
+            array_push(b->scope, &fields, (Target){.expr = value, .name = column->name});
+    }
+    ColumnId *ids = scope_new_array(b->scope, ColumnId, fields.count + 1);
+    query->plan = bind_project(b, level, query->plan, &fields, ids);
+    query->columns = scope_new_array(b->scope, BoundColumn, fields.count + 1);
+    query->columns_count = fields.count;
+    for (uint32_t i = 0; i < fields.count; i++)
+        query->columns[i] = (BoundColumn){
+            .name = fields.data[i].name, .id = ids[i], .type = fields.data[i].expr->type};
+}
+
 Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
 {
     Status st = OK;
@@ -245,11 +272,13 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
             (BoundColumn){.name = STR("ordinality"), .type = sql_type(OID_INT8)};
     for (uint32_t i = 0; i < query.columns_count; i++)
         query.columns[i].id = bind_new_column(b, level);
+    query.plan = function_plan(b, call, &query, ast->ordinality);
+    expand_row(b, level, call, &query);
     RangeItem *item = bind_add_query_item(b, level, ast->alias ? ast->alias->name : name, &query);
     item->is_subquery = false;
     item->is_scalar = !single && call->func.info->columns == NULL;
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
-    *out = function_plan(b, call, &query, ast->ordinality);
+    *out = query.plan;
 done:
     return st;
 }

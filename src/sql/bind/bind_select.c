@@ -72,31 +72,6 @@ done:
     return st;
 }
 
-/* The child's columns and one for each set-returning call of the target list. */
-static Plan *project_sets(Binder *b, Level *level, Plan *child)
-{
-    uint32_t count = child->columns_count;
-    Plan *plan;
-
-    if (level->sets.count == 0)
-        return child;
-    plan = plan_new(b->scope, PLAN_PROJECT_SET, count + level->sets.count);
-    plan->children[0] = child;
-    for (uint32_t i = 0; i < count; i++) {
-        const PlanColumn *column = &child->columns[i];
-        Expr *expr = expr_column(b->scope, column->id, column->type, column->name);
-        plan->columns[i] = *column;
-        array_push(b->scope, &plan->project_set.exprs, expr);
-    }
-    for (uint32_t i = 0; i < level->sets.count; i++) {
-        const SetEntry *entry = &level->sets.data[i];
-        plan->columns[count + i] =
-            (PlanColumn){entry->id, entry->call->type, entry->call->func.info->name};
-        array_push(b->scope, &plan->project_set.exprs, entry->call);
-    }
-    return plan;
-}
-
 Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unknown,
                    BoundQuery *out)
 {
@@ -113,7 +88,6 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     TRY(bind_grouping_plan(b, &select.grouping, &plan));
     plan = bind_filter(b, plan, select.having);
     plan = bind_window_plan(b, level, plan);
-    plan = project_sets(b, level, plan);
     TRY(bind_tail_plan(b, level, &select.tail, plan, out));
 done:
     return st;

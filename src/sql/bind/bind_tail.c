@@ -133,6 +133,92 @@ static void describe(Binder *b, const Tail *tail, const ColumnId *ids, uint32_t 
     }
 }
 
+/* The child's columns and one for each set-returning call of the target list. */
+static Plan *project_sets(Binder *b, Level *level, Plan *child)
+{
+    uint32_t count = child->columns_count;
+    Plan *plan;
+
+    if (level->sets.count == 0)
+        return child;
+    plan = plan_new(b->scope, PLAN_PROJECT_SET, count + level->sets.count);
+    plan->children[0] = child;
+    for (uint32_t i = 0; i < count; i++) {
+        const PlanColumn *column = &child->columns[i];
+        Expr *expr = expr_column(b->scope, column->id, column->type, column->name);
+        plan->columns[i] = *column;
+        array_push(b->scope, &plan->project_set.exprs, expr);
+    }
+    for (uint32_t i = 0; i < level->sets.count; i++) {
+        const SetEntry *entry = &level->sets.data[i];
+        plan->columns[count + i] =
+            (PlanColumn){entry->id, entry->call->type, entry->call->func.info->name};
+        array_push(b->scope, &plan->project_set.exprs, entry->call);
+    }
+    return plan;
+}
+
+static bool is_sort_key(const Tail *tail, uint32_t target)
+{
+    bool found = false;
+
+    for (uint32_t i = 0; i < tail->order.count; i++)
+        found |= tail->order.data[i].target == target;
+    for (uint32_t i = 0; i < tail->distinct_on.count; i++)
+        found |= tail->distinct_on.data[i] == target;
+    return found;
+}
+
+/* As in PostgreSQL, volatile and set-returning targets that are no sort keys are computed after
+   ORDER BY and DISTINCT ON. False if there are none; *sets: all set-returning calls can wait. */
+static bool postpones_targets(const Level *level, const Tail *tail, bool *sets)
+{
+    bool any = false;
+
+    *sets = false;
+    if (tail->order.count == 0 || (tail->ast->distinct && tail->distinct_on.count == 0))
+        return false;
+    *sets = level->sets.count > 0;
+    for (uint32_t i = 0; i < tail->targets.count; i++) {
+        Expr *expr = tail->targets.data[i].expr;
+        if (is_sort_key(tail, i))
+            *sets = *sets && !bind_uses_set(level, expr);
+        else
+            any |= expr_is_volatile(expr);
+    }
+    return any || *sets;
+}
+
+/* The child's columns and the sort keys. `late` gets the targets, in terms of these. */
+static Plan *project_keys(Binder *b, Level *level, const Tail *tail, Plan *child, ColumnId *ids,
+                          TargetList *late)
+{
+    TargetList early = {0};
+    ColumnId *early_ids =
+        scope_new_array(b->scope, ColumnId, child->columns_count + tail->targets.count);
+
+    for (uint32_t i = 0; i < child->columns_count; i++) {
+        const PlanColumn *column = &child->columns[i];
+        Target kept = {.expr = expr_column(b->scope, column->id, column->type, column->name),
+                       .name = str_from(column->name)};
+        array_push(b->scope, &early, kept);
+    }
+    for (uint32_t i = 0; i < tail->targets.count; i++) {
+        if (is_sort_key(tail, i))
+            array_push(b->scope, &early, tail->targets.data[i]);
+    }
+    Plan *plan = bind_project(b, level, child, &early, early_ids);
+    for (uint32_t i = 0, at = child->columns_count; i < tail->targets.count; i++) {
+        Target target = tail->targets.data[i];
+        if (is_sort_key(tail, i)) {
+            ids[i] = early_ids[at++];
+            target.expr = column_of(b, tail, ids, i);
+        }
+        array_push(b->scope, late, target);
+    }
+    return plan;
+}
+
 Status bind_tail_plan(Binder *b, Level *level, Tail *tail, Plan *plan, BoundQuery *out)
 {
     ColumnId *ids = scope_new_array(b->scope, ColumnId, tail->targets.count + 1);
@@ -141,12 +227,21 @@ Status bind_tail_plan(Binder *b, Level *level, Tail *tail, Plan *plan, BoundQuer
 
     while (count < tail->targets.count && !tail->targets.data[count].junk)
         count++;
-    plan = bind_project(b, level, plan, &tail->targets, ids);
+    bool late_sets, postpones = postpones_targets(level, tail, &late_sets);
+    TargetList late = {0};
+    if (!late_sets)
+        plan = project_sets(b, level, plan);
+    plan = postpones ? project_keys(b, level, tail, plan, ids, &late)
+                     : bind_project(b, level, plan, &tail->targets, ids);
     if (tail->ast->distinct && !on)
         plan = add_distinct(b, tail, ids, plan);
     plan = add_sort(b, tail, ids, plan);
     if (on)
         plan = add_distinct(b, tail, ids, plan);
+    if (late_sets)
+        plan = project_sets(b, level, plan);
+    if (postpones)
+        plan = bind_project(b, level, plan, &late, ids);
     plan = bind_lock_plan(b, level, tail->ast, plan);
     plan = add_limit(b, tail, ids, plan);
     describe(b, tail, ids, count, out);

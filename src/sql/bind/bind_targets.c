@@ -4,6 +4,7 @@
 // Names are PostgreSQL's (ast_target_name). One thread.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 
 static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
 {
@@ -133,6 +134,7 @@ static ColumnId target_id(Binder *b, Level *level, const Plan *child, const Plan
         !has_id(project->columns, at, expr->column.id))
         return expr->column.id;
     ColumnId id = bind_new_column(b, level);
+    bind_column_info(b, id)->source = bind_row_shape(b, expr);
     if (column) {
         const ColumnInfo origin = *bind_column_info(b, expr->column.id);
         bind_column_info(b, id)->table = origin.table;

@@ -56,6 +56,7 @@ Status bind_cte_ref(Binder *b, Level *level, Cte *cte, const AstTableRef *ast, P
         ColumnId id = bind_new_column(b, level);
         bind_column_info(b, id)->table = origin.table;
         bind_column_info(b, id)->attnum = origin.attnum;
+        bind_column_info(b, id)->source = origin.source;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, cte->names[i])};
         item->columns[i].name = cte->names[i];
         item->columns[i].expr =

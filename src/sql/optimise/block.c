@@ -103,14 +103,15 @@ static void flatten(Block *b, Plan *plan, bool joined)
     bool inner = plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER;
 
     if (plan->kind == PLAN_FILTER) {
-        list_append(b->o->scope, &b->conditions, &plan->filter.conditions);
+        /* Inner conditions come first: they may guard outer ones. */
         flatten(b, plan->children[0], joined);
+        list_append(b->o->scope, &b->conditions, &plan->filter.conditions);
     } else if (plan->kind == PLAN_PROJECT && is_movable(&plan->project.exprs)) {
         flatten_project(b, plan, joined);
     } else if (inner && !plan->join.dependent) {
-        list_append(b->o->scope, &b->conditions, &plan->join.conditions);
         flatten_side(b, plan, plan->children[0]);
         flatten_side(b, plan, plan->children[1]);
+        list_append(b->o->scope, &b->conditions, &plan->join.conditions);
     } else if (plan->kind == PLAN_JOIN && !inner && plan->join.type != JOIN_FULL &&
                !plan->join.dependent) {
         flatten_operator(b, plan);
@@ -139,12 +140,13 @@ static void substitute_computed(Block *b)
         list_substitute(b->o, &b->rels[i].conds, map);
 }
 
-void block_flatten(Block *b, Plan *plan)
+void block_flatten(Block *b, Plan *plan, const ExprList *above)
 {
     uint32_t room = MIN(count_rels(plan) + 2, BLOCK_RELATIONS_MAX);
 
     b->rels = scope_new_array(b->o->scope, BlockRel, room);
     flatten(b, plan, false);
+    list_append(b->o->scope, &b->conditions, above);
     substitute_computed(b);
 }
 
@@ -191,13 +193,19 @@ static void make_inner(Block *b, uint32_t at)
     Plan *plan = rel->plan;
     uint32_t first = b->rels_count, computed = b->computed.count;
 
-    list_append(b->o->scope, &b->conditions, &rel->conds);
+    ExprList outer = {0};
+    /* An outer join's ON guards the WHERE clause; a semijoin's conditions are guarded by it. */
+    list_append(b->o->scope, &outer, rel->op == JOIN_LEFT ? &rel->conds : &b->conditions);
+    list_append(b->o->scope, &outer, rel->op == JOIN_LEFT ? &b->conditions : &rel->conds);
+    b->conditions = outer;
     *rel = (BlockRel){.plan = plan, .op = JOIN_INNER};
     rel->columns = idset_of_plan(b->o->scope, plan);
     if ((plan->kind != PLAN_FILTER && plan->kind != PLAN_JOIN && plan->kind != PLAN_PROJECT) ||
         !fits(b, plan))
         return;
+    b->conditions = (ExprList){0};
     flatten(b, plan, true);
+    list_append(b->o->scope, &b->conditions, &outer);
     RelMask added = mask_since(b, first);
     *rel = b->rels[--b->rels_count];
     RelMask last = rel_bit(b->rels_count);

@@ -93,7 +93,7 @@ typedef struct Block {
 } Block;
 
 /* Fills the block from the tree below `plan`. */
-void block_flatten(Block *b, Plan *plan);
+void block_flatten(Block *b, Plan *plan, const ExprList *above);
 /* Outer joins whose NULLs nobody lets pass become inner ones; semijoins with keys too. Those of
    which only rows without a match are wanted become anti joins. */
 void block_simplify(Block *b);

@@ -3,6 +3,7 @@
 // Physical choices that need no columns' places: how tables are read, LIMIT and ORDER BY as one
 // top-N sort or as a scan in order, aggregation methods.
 #include "sql/optimise/optimise_int.h"
+#include "sql/plan/effects.h"
 
 #define LIMIT_UNKNOWN 100.0 /* a parameter */
 
@@ -30,11 +31,35 @@ static void merge_limit(Plan **slot)
 
     if (limit->limit.with_ties || sort->kind != PLAN_SORT || sort->sort.limit || sort->sort.offset)
         return;
+    /* Rows that OFFSET skips are still computed. */
+    if (child != sort && limit->limit.offset && plan_is_volatile(child))
+        return;
     sort->sort.limit = limit->limit.limit;
     sort->sort.offset = limit->limit.offset;
     sort->rows_estimate = MIN(sort->rows_estimate, limit->rows_estimate);
     child->rows_estimate = MIN(child->rows_estimate, limit->rows_estimate);
     *slot = child;
+}
+
+/* A projection that can fail goes above the LIMIT, so that rows beyond it raise no error. */
+static void project_after_limit(Plan **slot)
+{
+    Plan *limit = *slot, *project = limit->children[0];
+    bool partial = false;
+
+    if (limit->kind != PLAN_LIMIT || limit->limit.with_ties || project->kind != PLAN_PROJECT ||
+        project->columns_count != limit->columns_count)
+        return;
+    for (uint32_t i = 0; i < project->columns_count; i++)
+        partial |= expr_is_partial(project->project.exprs.data[i]);
+    if (!partial || plan_is_volatile(project))
+        return;
+    limit->children[0] = project->children[0];
+    limit->columns = limit->children[0]->columns;
+    limit->columns_count = limit->children[0]->columns_count;
+    project->children[0] = limit;
+    project->rows_estimate = limit->rows_estimate;
+    *slot = project;
 }
 
 /* Whether a sort gets its order from a scan is asked before the scan is decided on. */
@@ -73,6 +98,7 @@ void physical_plan(Optimiser *o, Plan **slot)
         order_min_max(o, plan);
     if (plan->kind == PLAN_LIMIT)
         merge_limit(slot);
+    project_after_limit(slot);
     plan = *slot;
     for (int i = 0; i < 2; i++) {
         if (plan->children[i])

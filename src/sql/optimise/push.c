@@ -80,8 +80,7 @@ static Status push_block(Optimiser *o, Plan **slot, const ExprList *conditions)
     bool empty;
 
     b->o = o;
-    list_append(o->scope, &b->conditions, conditions);
-    block_flatten(b, plan);
+    block_flatten(b, plan, conditions);
     block_simplify(b);
     block_infer(b);
     block_reduce(b);
@@ -138,12 +137,13 @@ Status push_conditions(Optimiser *o, Plan **slot, const ExprList *conditions)
     bool joins = plan->kind == PLAN_JOIN && plan->join.type != JOIN_FULL && !plan->join.dependent;
     ExprList conds = {0};
 
+    if (is_plain_filter(plan))
+        list_append(o->scope, &conds, &plan->filter.conditions);
     if (!fold_conditions(o, conditions, &conds)) {
         *slot = plan_empty(o->scope, plan);
         return OK;
     }
     if (is_plain_filter(plan)) {
-        list_append(o->scope, &conds, &plan->filter.conditions);
         *slot = plan->children[0];
         return push_leaf(o, slot, &conds);
     }

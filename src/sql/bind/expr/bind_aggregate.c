@@ -340,6 +340,7 @@ static Expr *place(Binder *b, Level *level, Expr *agg)
         id = bind_new_column(b, level);
         bind_column_info(b, id)->computed = true;
         AggEntry entry = {.agg = agg, .id = id};
+        bind_column_info(b, entry.id)->source = entry.agg;
         array_push(b->scope, &level->aggs, entry);
     }
     return expr_column(b->scope, id, agg->type, agg_name(b, agg));
@@ -487,10 +488,17 @@ static bool find_set_column(void *arg, Expr *expr)
     return !search->found;
 }
 
+bool bind_uses_set(const Level *level, Expr *expr)
+{
+    SetSearch search = {.level = level};
+
+    expr_walk(expr, find_set_column, &search);
+    return search.found;
+}
+
 Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr **out)
 {
     Status st = OK;
-    SetSearch search = {.level = level};
 
     if (level->clause == CLAUSE_FROM_FUNCTION) {
         *out = call;
@@ -499,8 +507,7 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
     TRY(check_sets_allowed(b, level, location));
     if (call->func.info->columns)
         TRY(bind_unsupported(b, location, "functions returning several columns in SELECT are"));
-    expr_walk(call, find_set_column, &search);
-    if (search.found)
+    if (bind_uses_set(level, call))
         TRY(bind_unsupported(b, location, "nested set-returning functions are"));
     for (uint32_t i = 0; i < level->sets.count; i++) {
         const SetEntry *entry = &level->sets.data[i];
@@ -510,6 +517,7 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
         goto done;
     }
     SetEntry entry = {.call = call, .id = bind_new_column(b, level)};
+    bind_column_info(b, entry.id)->source = entry.call;
     bind_column_info(b, entry.id)->computed = true;
     array_push(b->scope, &level->sets, entry);
     *out = expr_column(b->scope, entry.id, call->type, call->func.info->name);

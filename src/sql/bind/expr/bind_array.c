@@ -3,6 +3,8 @@
 // ARRAY[…], whose elements meet in one type (or take that of the cast around it), and subscripts.
 // Numeric elements are plain: an array's element has no scale of its own in the type. One thread.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/row_shape.h"
+#include "types/array.h"
 
 /* What information_schema._pg_expandarray gives: the one value with fields. */
 #define OID_PLACE 9100
@@ -30,8 +32,10 @@ static Status element_type(Binder *b, Expr *expr, Oid target, Oid *out)
     *out = target ? type_info(target)->element : OID_INVALID;
     if (*out == OID_INVALID)
         TRY(bind_common_type(b, expr->args, expr->args_count, "ARRAY", out));
-    else if (type_info(expr->args[0]->type.oid)->element)
-        *out = target;
+    for (uint32_t i = 0; target && type_info(target)->element && i < expr->args_count; i++) {
+        if (type_is_array(type_info(expr->args[i]->type.oid)))
+            *out = target;
+    }
 done:
     return st;
 }
@@ -94,19 +98,24 @@ static Status bind_subscript(Binder *b, Level *level, const AstSubscript *step, 
     return bind_place(b, level, step->upper, out);
 }
 
-/* array[from:to]; a bound that is left out is the array's. */
-static Status bind_slice(Binder *b, Level *level, Expr *array, const AstSubscript *step, Expr **out)
+/* array[from:to]...; a bound that is left out is the array's, and [n] among slices is [1:n]. */
+static Status bind_slice(Binder *b, Level *level, Expr *array, const AstList *steps, Expr **out)
 {
     Status st = OK;
-    Datum least = {.type = sql_type(OID_INT4), .int32 = INT32_MIN};
-    Datum most = {.type = sql_type(OID_INT4), .int32 = INT32_MAX};
-    Expr *args[] = {array, expr_const(b->scope, &least), expr_const(b->scope, &most)};
+    Expr *args[1 + 2 * ARRAY_DIMENSIONS_MAX] = {array};
 
-    if (step->lower)
-        TRY(bind_place(b, level, step->lower, &args[1]));
-    if (step->upper)
-        TRY(bind_place(b, level, step->upper, &args[2]));
-    TRY(bind_call(b, STR("dbaspot_array_slice"), args, 3, step->node.location, out));
+    for (uint32_t i = 0; i < steps->count; i++) {
+        const AstSubscript *step = (const AstSubscript *)steps->items[i];
+        Expr **bounds = &args[1 + 2 * i];
+        bounds[0] = bind_int4(b, step->slice ? INT32_MIN : 1);
+        bounds[1] = bind_int4(b, INT32_MAX);
+        if (step->lower)
+            TRY(bind_place(b, level, step->lower, &bounds[0]));
+        if (step->upper)
+            TRY(bind_place(b, level, step->upper, &bounds[1]));
+    }
+    TRY(bind_call(b, STR("dbaspot_array_slice"), args, 1 + 2 * steps->count,
+                  steps->items[0]->location, out));
 done:
     return st;
 }
@@ -129,7 +138,7 @@ done:
     return st;
 }
 
-/* (t).a of a table in FROM is t.a; but for written rows no other value has fields. */
+/* (t).a of a table in FROM is t.a. */
 static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, const AstField *field,
                          Expr **out)
 {
@@ -153,6 +162,8 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
         return bind_call(b,
                          str_is(field->name, "x") ? STR("dbaspot_place_x") : STR("dbaspot_place_n"),
                          &arg, 1, ast->node.location, out);
+    if (arg->type.oid == OID_RECORD && !field->star)
+        return bind_named_field(b, arg, field->name, out);
     BIND_FAIL(b, bind_start(arg), E_WRONG_OBJECT_TYPE,
               "column notation .%.*s applied to type %s, which is not a composite type",
               STR_ARGS(field->name), bind_type_name(b, arg->type.oid));
@@ -160,7 +171,7 @@ done:
     return st;
 }
 
-/* doc['a'][0] is doc -> 'a' -> 0. */
+/* doc['a'][0] is doc #> '{a,0}': the value at hand decides whether a step is a key or an index. */
 static Status bind_json_steps(Binder *b, Level *level, const AstIndirection *ast, Expr *value,
                               Expr **out)
 {
@@ -173,13 +184,13 @@ static Status bind_json_steps(Binder *b, Level *level, const AstIndirection *ast
             BIND_FAIL(b, step->node.location, E_DATATYPE_MISMATCH,
                       "jsonb subscript does not support slices");
         TRY(bind_expr(b, level, step->upper, &place));
-        if (place->type.oid != OID_INT4 && place->type.oid != OID_UNKNOWN &&
+        if (!bind_can_coerce(place->type.oid, OID_INT4, CAST_IMPLICIT) &&
             !bind_can_coerce(place->type.oid, OID_TEXT, CAST_IMPLICIT))
             BIND_FAIL(b, bind_start(place), E_DATATYPE_MISMATCH,
                       "subscript type %s is not supported", bind_type_name(b, place->type.oid));
-        if (place->type.oid != OID_INT4)
-            TRY(bind_coerce(b, place, sql_type(OID_TEXT), CAST_IMPLICIT, place->location, &place));
-        TRY(bind_apply_op(b, STR("->"), value, place, step->node.location, &value));
+        Expr *args[] = {value, NULL};
+        TRY(bind_coerce(b, place, sql_type(OID_TEXT), CAST_EXPLICIT, place->location, &args[1]));
+        TRY(bind_call(b, STR("jsonb_extract_path"), args, 2, step->node.location, &value));
     }
     *out = value;
 done:
@@ -193,13 +204,17 @@ Status bind_indirection(Binder *b, Level *level, const AstIndirection *ast, Expr
     Expr *arg;
     uint32_t count = ast->steps.count;
 
+    /* a[1].x[2] is ((a[1]).x)[2]. */
+    for (uint32_t i = count - 1; i > 0; i--) {
+        if (!ast_is(ast->steps.items[i], AST_FIELD) && !ast_is(ast->steps.items[i - 1], AST_FIELD))
+            continue;
+        AstIndirection inner = {ast->node, ast->arg, {ast->steps.items, i}};
+        AstIndirection outer = {ast->node, &inner.node, {ast->steps.items + i, count - i}};
+        return bind_indirection(b, level, &outer, out);
+    }
     if (ast_is(ast->steps.items[0], AST_FIELD))
         return bind_field(b, level, ast, (const AstField *)ast->steps.items[0], out);
     TRY(bind_expr(b, level, ast->arg, &arg));
-    for (uint32_t i = 0; i < count; i++) {
-        if (!ast_is(ast->steps.items[i], AST_SUBSCRIPT))
-            TRY(bind_unsupported(b, ast->node.location, "fields of composite values are"));
-    }
     const TypeInfo *info = type_info(arg->type.oid);
     if (arg->type.oid == OID_NAME && count == 1) {
         Expr *letter[] = {arg, NULL};
@@ -212,10 +227,15 @@ Status bind_indirection(Binder *b, Level *level, const AstIndirection *ast, Expr
         BIND_FAIL(b, ast->node.location, E_DATATYPE_MISMATCH,
                   "cannot subscript type %s because it does not support subscripting",
                   bind_type_name(b, arg->type.oid));
-    if (count == 1 && ((const AstSubscript *)ast->steps.items[0])->slice)
-        return bind_slice(b, level, arg, (const AstSubscript *)ast->steps.items[0], out);
-    Expr *expr =
-        expr_new(b->scope, EXPR_SUBSCRIPT, (SqlType){info->element, arg->type.typmod}, count + 1);
+    if (count > ARRAY_DIMENSIONS_MAX)
+        FAIL(b->ctx, E_PROGRAM_LIMIT_EXCEEDED,
+             "number of array dimensions (%u) exceeds the maximum allowed (%d)", count,
+             ARRAY_DIMENSIONS_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        if (((const AstSubscript *)ast->steps.items[i])->slice)
+            return bind_slice(b, level, arg, &ast->steps, out);
+    }
+    Expr *expr = expr_new(b->scope, EXPR_SUBSCRIPT, array_element_type(arg->type), count + 1);
     expr->args[0] = arg;
     for (uint32_t i = 0; i < count; i++)
         TRY(bind_subscript(b, level, (const AstSubscript *)ast->steps.items[i],

@@ -4,12 +4,8 @@
 // (a, b) < (c, d) is a < c OR (a = c AND b < d), (a, b) = (c, d) is a = c AND b = d. Each column's
 // operator is found on its own. One thread.
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 #include "types/array.h"
-
-/* The function behind ROW(…); its row in func/row.def. */
-#define ROW_FUNC_OID       9007
-/* The same with the fields' names in front. */
-#define NAMED_ROW_FUNC_OID 9020
 
 static Expr *make_row(Binder *b, const TargetList *fields, int32_t location)
 {

@@ -165,6 +165,7 @@ static Expr *place(Binder *b, Level *level, Expr *call, uint32_t window)
         id = bind_new_column(b, level);
         bind_column_info(b, id)->computed = true;
         WindowEntry entry = {.call = call, .id = id, .window = window};
+        bind_column_info(b, entry.id)->source = entry.call;
         array_push(b->scope, &level->window_calls, entry);
     }
     Expr *column = expr_column(b->scope, id, call->type, bind_window_column_name(b, call));

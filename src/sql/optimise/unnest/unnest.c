@@ -237,8 +237,12 @@ Expr *unnest_scalar_value(Unnest *u, Expr *subquery, LiftMode mode)
     if (!is_correlated(u, subquery))
         return subquery;
     Expr *value = unnest_scalar_aggregate(u, subquery);
-    if (value || !free_plan(u, plan_copy(o, subquery->subquery.plan), &right, &conds))
-        return value ? value : subquery;
+    if (value)
+        return value;
+    right = plan_copy(o, subquery->subquery.plan);
+    value = guard_hoist_result(o, &right, id);
+    if (!free_plan(u, right, &right, &conds))
+        return subquery;
     IdSet own = idset_of_plan(o->scope, right);
     for (uint32_t i = 0; i < conds.count; i++) {
         Expr *inner, *outer;
@@ -248,10 +252,10 @@ Expr *unnest_scalar_value(Unnest *u, Expr *subquery, LiftMode mode)
     }
     bool unique = plan_is_unique(o, right, &matched);
     const PlanColumn *column = plan_column(right, id);
-    if (column == NULL || (mode.conditional && !unique))
+    if ((value == NULL && column == NULL) || (mode.conditional && !unique))
         return subquery;
     join_over(u, unique ? JOIN_LEFT : JOIN_SINGLE, right, &conds);
-    return plan_column_expr(o->scope, column);
+    return value ? value : plan_column_expr(o->scope, column);
 }
 
 // --- the tree ----------------------------------------------------------------------------------
@@ -353,6 +357,8 @@ static Status unnest_node(Optimiser *o, Plan **slot)
     Plan *plan = *slot;
     NestedVisit visit = {.o = o};
 
+    if (plan->kind == PLAN_FILTER)
+        guard_lateral(o, plan);
     for (int i = 0; i < 2; i++) {
         if (plan->children[i])
             TRY(unnest_node(o, &plan->children[i]));

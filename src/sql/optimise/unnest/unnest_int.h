@@ -17,6 +17,7 @@ typedef struct Unnest {
 typedef struct LiftMode {
     bool conditional;   /* evaluated for some rows only: must not fail for others */
     bool false_is_null; /* UNKNOWN means the same as false */
+    Expr *guard;        /* true for those rows */
 } LiftMode;
 
 /* The expression with its subqueries replaced by columns of joins, as far as can be. */
@@ -41,6 +42,15 @@ Plan *domain_join(Pull *p, Plan *child, Plan *aggregate);
 Expr *unnest_scalar_aggregate(Unnest *u, Expr *subquery);
 /* A LIMIT that takes away no row, or not the only one. */
 bool unnest_limit_is_idle(const Plan *limit);
+/* The mode of expr->args[at]; the arguments before it have been lifted. */
+LiftMode guard_argument(Optimiser *o, const Expr *expr, uint32_t at, LiftMode mode);
+/* Makes the subquery safe to evaluate for all rows at once; false if that cannot be done. */
+bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode);
+/* Takes a partial result expression out of a scalar subquery's plan, to be evaluated for matched
+   rows above the join. NULL if there is none. */
+Expr *guard_hoist_result(Optimiser *o, Plan **plan, ColumnId result);
+/* Moves a filter's conditions on the left side of a LATERAL join below that join. */
+void guard_lateral(Optimiser *o, Plan *filter);
 /* A dependent join, made independent if it can be. */
 void unnest_lateral(Optimiser *o, Plan **slot);
 

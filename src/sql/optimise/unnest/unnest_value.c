@@ -6,6 +6,7 @@
 // what the subquery computes of it is computed above the join, so that the "count bug" cannot
 // happen.
 #include "sql/optimise/unnest/unnest_int.h"
+#include "sql/plan/effects.h"
 
 bool unnest_limit_is_idle(const Plan *limit)
 {
@@ -55,7 +56,9 @@ static bool find_aggregate(Optimiser *o, Plan *plan, ScalarAggregate *s)
 static bool aggregate_is_free(Pull *p, const Plan *aggregate)
 {
     for (uint32_t i = 0; i < aggregate->aggregate.aggs.count; i++) {
-        if (expr_uses(p->o, aggregate->aggregate.aggs.data[i], &p->outer))
+        const Expr *agg = aggregate->aggregate.aggs.data[i];
+        /* A partial one must see only the groups that are asked for. */
+        if (expr_uses(p->o, agg, &p->outer) || expr_is_partial(agg))
             return false;
     }
     return pull_is_possible(p, aggregate->children[0], true);
@@ -69,7 +72,7 @@ static U64Map *empty_values(Optimiser *o, const Plan *aggregate)
 
     for (uint32_t i = 0; i < aggregate->aggregate.aggs.count; i++) {
         const PlanColumn *column = &aggregate->columns[groups + i];
-        if (strcmp(aggregate->aggregate.aggs.data[i]->agg.info->name, "count") != 0)
+        if (!aggregate->aggregate.aggs.data[i]->agg.info->zero_if_empty)
             continue;
         Expr *coalesce = expr_new(o->scope, EXPR_COALESCE, column->type, 2);
         Datum zero = {.type = column->type};
@@ -117,11 +120,7 @@ static Expr *value_if(Optimiser *o, const ExprList *having, Expr *value)
 {
     if (having->count == 0)
         return value;
-    Expr *expr = expr_new(o->scope, EXPR_CASE, value->type, 3);
-    expr->args[0] = expr_and(o->scope, having->data, having->count);
-    expr->args[1] = value;
-    expr->args[2] = expr_null(o->scope, value->type);
-    return expr;
+    return expr_guarded(o->scope, expr_and(o->scope, having->data, having->count), value);
 }
 
 Expr *unnest_scalar_aggregate(Unnest *u, Expr *subquery)
@@ -195,23 +194,6 @@ void unnest_lateral(Optimiser *o, Plan **slot)
 
 // --- inside expressions ------------------------------------------------------------------------
 
-static LiftMode mode_of_arg(const Expr *expr, uint32_t at, LiftMode mode)
-{
-    LiftMode inner = {.conditional = mode.conditional};
-
-    switch (expr->kind) {
-    case EXPR_AND:
-    case EXPR_OR:
-        inner.conditional |= at > 0;
-        inner.false_is_null = mode.false_is_null;
-        break;
-    case EXPR_CASE:
-    case EXPR_COALESCE: inner.conditional |= at > 0; break;
-    default: break;
-    }
-    return inner;
-}
-
 static Expr *lift_subquery(Unnest *u, Expr *expr, LiftMode mode)
 {
     switch (expr->subquery.kind) {
@@ -242,9 +224,16 @@ Expr *unnest_lift(Unnest *u, Expr *expr, LiftMode mode)
     Expr *copy = scope_new(u->o->scope, Expr);
     *copy = *expr;
     copy->args = scope_new_array(u->o->scope, Expr *, expr->args_count + 1);
-    for (uint32_t i = 0; i < expr->args_count; i++)
-        copy->args[i] = unnest_lift(u, expr->args[i], mode_of_arg(expr, i, mode));
     if (copy->kind == EXPR_AGG)
         lift_agg_parts(u, copy);
-    return copy->kind == EXPR_SUBQUERY ? lift_subquery(u, copy, mode) : copy;
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        Expr *arg = expr->args[i];
+        copy->args[i] =
+            expr_has_subquery(arg) ? unnest_lift(u, arg, guard_argument(u->o, copy, i, mode)) : arg;
+    }
+    if (copy->kind != EXPR_SUBQUERY)
+        return copy;
+    Expr *guarded = expr_copy(u->o->scope, copy);
+    Expr *lifted = guard_subquery(u, guarded, mode) ? lift_subquery(u, guarded, mode) : guarded;
+    return lifted == guarded ? copy : lifted;
 }

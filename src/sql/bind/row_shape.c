@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Traces record values to their constructors, through columns, subqueries, aggregates and array
+// functions, and selects their fields; see row_shape.h.
+#include "sql/bind/row_shape.h"
+
+#include "types/array.h"
+
+static bool is_call(const Expr *expr, Oid function)
+{
+    return expr->kind == EXPR_FUNC && expr->func.info->oid == function;
+}
+
+static uint32_t first_field(const Expr *shape)
+{
+    return is_call(shape, NAMED_ROW_FUNC_OID);
+}
+
+static const Expr *column_shape(Binder *b, ColumnId id)
+{
+    const Expr *source = bind_column_info(b, id)->source;
+
+    return source ? bind_row_shape(b, source) : NULL;
+}
+
+const Expr *bind_row_shape(Binder *b, const Expr *expr)
+{
+    const Expr *shape = NULL;
+
+    if (expr->type.oid != OID_RECORD && expr->type.oid != type_info(OID_RECORD)->array)
+        return NULL;
+    if (is_call(expr, ROW_FUNC_OID) || is_call(expr, NAMED_ROW_FUNC_OID))
+        return expr;
+    if (expr->kind == EXPR_COLUMN)
+        return column_shape(b, expr->column.id);
+    if (expr->kind == EXPR_SUBQUERY)
+        return column_shape(b, expr->subquery.outputs[0]);
+    for (uint32_t i = 0; shape == NULL && i < expr->args_count; i++)
+        shape = bind_row_shape(b, expr->args[i]);
+    if (shape == NULL || !is_call(expr, ROW_FIELD_FUNC_OID))
+        return shape;
+    if (expr->args[1]->kind != EXPR_CONST)
+        return NULL;
+    uint32_t at = (uint32_t)expr->args[1]->constant.int32 + first_field(shape);
+    return at < shape->args_count ? bind_row_shape(b, shape->args[at]) : NULL;
+}
+
+static Str field_name(Binder *b, const Expr *shape, uint32_t at)
+{
+    const Expr *names = shape->args[0];
+    ArrayView view = {0};
+
+    if (first_field(shape) && names->kind == EXPR_CONST && !names->constant.is_null)
+        array_view(strview_str(&names->constant.string), &view);
+    if (at >= view.count)
+        return str_from(scope_printf(b->scope, "f%u", at + 1));
+    Datum name = array_get(&view, at);
+    return str_copy(b->scope, strview_str(&name.string));
+}
+
+void bind_row_fields(Binder *b, Expr *row, TargetList *out)
+{
+    const Expr *shape = row->type.oid == OID_RECORD ? bind_row_shape(b, row) : NULL;
+
+    for (uint32_t i = 0; shape && i + first_field(shape) < shape->args_count; i++) {
+        SqlType type = shape->args[i + first_field(shape)]->type;
+        if (type.oid == OID_NUMERIC) /* in a record it carries its own scale */
+            type.typmod = -1;
+        Expr *field = expr_new(b->scope, EXPR_FUNC, type, 3);
+        field->func.info = func_by_oid(ROW_FIELD_FUNC_OID);
+        field->location = row->location;
+        field->args[0] = expr_copy(b->scope, row);
+        field->args[1] =
+            expr_const(b->scope, &(Datum){.type = sql_type(OID_INT4), .int32 = (int32_t)i});
+        field->args[2] = expr_null(b->scope, type);
+        array_push(b->scope, out, (Target){.expr = field, .name = field_name(b, shape, i)});
+    }
+}
+
+Status bind_named_field(Binder *b, Expr *row, Str name, Expr **out)
+{
+    TargetList fields = {0};
+
+    bind_row_fields(b, row, &fields);
+    for (uint32_t i = 0; i < fields.count; i++) {
+        *out = fields.data[i].expr;
+        if (str_equal(fields.data[i].name, name))
+            return OK;
+    }
+    return bind_at(b, row->location,
+                   error_raise(b->ctx, E_UNDEFINED_COLUMN,
+                               "could not identify column \"%.*s\" in record data type",
+                               STR_ARGS(name)));
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps unnesting from raising errors that the query as written does not. A join evaluates a
+// subquery for every outer row and over every inner row, also those that a CASE branch or the
+// correlation would have excluded. Expressions that can fail are therefore wrapped in CASE WHEN
+// guard THEN ... END, which still allows a hash join.
+#include "sql/optimise/unnest/unnest_int.h"
+#include "sql/plan/effects.h"
+
+/* Guards repeat the arguments before them; beyond this many the subquery stays nested. */
+#define GUARD_ARGS_MAX 256
+
+static Expr *test_of(Scope *scope, ExprKind kind, Expr *arg, BoolTest test, bool negated)
+{
+    Expr *expr = expr_new(scope, kind, sql_type(OID_BOOL), 1);
+
+    expr->args[0] = arg;
+    expr->test.test = test;
+    expr->test.negated = negated;
+    return expr;
+}
+
+/* What args[before] must have been for args[at] to be evaluated; NULL: anything. */
+static Expr *reaches(Scope *scope, const Expr *expr, uint32_t before, uint32_t at)
+{
+    Expr *arg = expr->args[before];
+
+    switch (expr->kind) {
+    case EXPR_AND: return test_of(scope, EXPR_IS_BOOL, arg, IS_FALSE, true);
+    case EXPR_OR: return test_of(scope, EXPR_IS_BOOL, arg, IS_TRUE, true);
+    case EXPR_COALESCE: return test_of(scope, EXPR_IS_NULL, arg, IS_TRUE, false);
+    case EXPR_CASE:
+        return before % 2 ? NULL : test_of(scope, EXPR_IS_BOOL, arg, IS_TRUE, before + 1 != at);
+    default: return NULL;
+    }
+}
+
+LiftMode guard_argument(Optimiser *o, const Expr *expr, uint32_t at, LiftMode mode)
+{
+    bool boolean = expr->kind == EXPR_AND || expr->kind == EXPR_OR;
+    bool unguardable = mode.conditional && mode.guard == NULL;
+    ExprList parts = {0};
+
+    if (mode.guard)
+        array_push(o->scope, &parts, mode.guard);
+    if (expr->kind == EXPR_AGG && expr->agg.filter)
+        array_push(o->scope, &parts, expr->agg.filter);
+    for (uint32_t i = 0; i < MIN(at, GUARD_ARGS_MAX); i++) {
+        Expr *part = reaches(o->scope, expr, i, at);
+        if (part)
+            array_push(o->scope, &parts, part);
+    }
+    Expr *guard = expr_and(o->scope, parts.data, parts.count);
+    unguardable |=
+        guard && (at > GUARD_ARGS_MAX || expr_is_volatile(guard) || expr_has_subquery(guard));
+    return (LiftMode){.conditional = mode.conditional || guard,
+                      .false_is_null = boolean && mode.false_is_null,
+                      .guard = unguardable ? NULL : guard};
+}
+
+typedef struct Guarding {
+    Optimiser *o;
+    IdSet outer;
+    LiftMode mode;
+    bool possible;
+    bool inner_partial; /* an expression visited so far is partial on inner rows */
+} Guarding;
+
+static bool node_can_fail(const Expr *expr)
+{
+    if (expr->kind == EXPR_FUNC)
+        return expr->func.info->set == NULL &&
+               (expr->func.op == NULL || expr->func.op->result != OID_BOOL);
+    return expr->kind == EXPR_CAST && expr->cast.explicit_cast;
+}
+
+static void guard_outer_values(void *arg, Expr **slot)
+{
+    Guarding *g = arg;
+    Scope *scope = g->o->scope;
+    Expr *expr = *slot;
+
+    if (!g->mode.conditional || !expr_can_fail(expr) || !expr_uses(g->o, expr, &g->outer))
+        return;
+    if (node_can_fail(expr)) {
+        if (g->mode.guard)
+            *slot = expr_guarded(scope, expr_copy(scope, g->mode.guard), expr);
+        else
+            g->possible &= !expr_is_partial(expr);
+        return;
+    }
+    Expr *copy = *slot = scope_new(scope, Expr);
+    *copy = *expr;
+    copy->args = scope_new_array(scope, Expr *, expr->args_count + 1);
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        copy->args[i] = expr->args[i];
+        guard_outer_values(g, &copy->args[i]);
+    }
+}
+
+static void note_inner_partial(void *arg, Expr **expr)
+{
+    Guarding *g = arg;
+
+    g->inner_partial |= expr_is_partial(*expr) && !expr_uses(g->o, *expr, &g->outer);
+}
+
+/* A partial condition behind a correlated one must see only the rows that match. */
+static void guard_by_correlation(Guarding *g, ExprList *conditions)
+{
+    Scope *scope = g->o->scope;
+    ExprList correlated = {0}, all = {0};
+
+    /* Outer rows that the guard excludes must match nothing. */
+    if (g->inner_partial && g->mode.guard && conditions->count > 0 &&
+        expr_uses(g->o, expr_and(scope, conditions->data, conditions->count), &g->outer))
+        array_push(scope, &all, expr_copy(scope, g->mode.guard));
+    list_append(scope, &all, conditions);
+    *conditions = all;
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        Expr *cond = conditions->data[i];
+        if (expr_is_volatile(cond) || expr_has_subquery(cond))
+            continue;
+        if (expr_uses(g->o, cond, &g->outer))
+            array_push(scope, &correlated, cond);
+        else if (correlated.count > 0 && expr_is_partial(cond))
+            conditions->data[i] = expr_guarded(
+                scope, expr_copy(scope, expr_and(scope, correlated.data, correlated.count)), cond);
+    }
+}
+
+static void guard_plan(Guarding *g, Plan *plan)
+{
+    if (plan == NULL)
+        return;
+    plan_each_expr(plan, note_inner_partial, g);
+    plan_each_expr(plan, guard_outer_values, g);
+    if (plan->kind == PLAN_FILTER)
+        guard_by_correlation(g, &plan->filter.conditions);
+    guard_plan(g, plan->children[0]);
+    guard_plan(g, plan->children[1]);
+}
+
+bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode)
+{
+    Guarding g = {u->o, idset_of_plan(u->o->scope, u->child), mode, true, false};
+
+    for (uint32_t i = 0; i < subquery->args_count; i++)
+        guard_outer_values(&g, &subquery->args[i]);
+    if (plan_uses(u->o, subquery->subquery.plan, &g.outer)) {
+        if (plan_is_volatile(subquery->subquery.plan))
+            return false; /* it runs once for each outer row */
+        subquery->subquery.plan = plan_copy(u->o, subquery->subquery.plan);
+        guard_plan(&g, subquery->subquery.plan);
+        subquery_renew_outer(u->o, subquery);
+    }
+    return g.possible;
+}
+
+Expr *guard_hoist_result(Optimiser *o, Plan **plan, ColumnId result)
+{
+    if ((*plan)->kind != PLAN_PROJECT || (*plan)->columns[0].id != result)
+        return NULL;
+    Expr *value = (*plan)->project.exprs.data[0];
+    Plan *child = (*plan)->children[0];
+    uint32_t count = child->columns_count;
+    if (!expr_is_partial(value))
+        return NULL;
+    Plan *marked = *plan = plan_new(o->scope, PLAN_PROJECT, count + 1);
+    marked->children[0] = child;
+    for (uint32_t i = 0; i < count; i++) {
+        marked->columns[i] = child->columns[i];
+        array_push(o->scope, &marked->project.exprs,
+                   plan_column_expr(o->scope, &child->columns[i]));
+    }
+    marked->columns[count] = (PlanColumn){column_new(o), sql_type(OID_BOOL), "matched"};
+    array_push(o->scope, &marked->project.exprs, expr_bool(o->scope, true));
+    return expr_guarded(o->scope, plan_column_expr(o->scope, &marked->columns[count]), value);
+}
+
+void guard_lateral(Optimiser *o, Plan *filter)
+{
+    Plan *join = filter->children[0];
+    ExprList below = {0}, above = {0};
+
+    if (join->kind != PLAN_JOIN || !join->join.dependent ||
+        (join->join.type != JOIN_INNER && join->join.type != JOIN_LEFT))
+        return;
+    IdSet right = idset_of_plan(o->scope, join->children[1]);
+    for (uint32_t i = 0; i < filter->filter.conditions.count; i++) {
+        Expr *cond = filter->filter.conditions.data[i];
+        bool stays =
+            expr_uses(o, cond, &right) || expr_is_volatile(cond) || expr_has_subquery(cond);
+        array_push(o->scope, stays ? &above : &below, cond);
+    }
+    join->children[0] = plan_filter(o->scope, join->children[0], &below);
+    filter->filter.conditions = above;
+}

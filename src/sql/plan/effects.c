@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Classifies expressions by their errors and side effects; see effects.h. Subqueries are not
+// entered: they are evaluated by plans of their own.
+#include "sql/plan/effects.h"
+
+static bool cast_is_partial(Oid from, Oid to)
+{
+    bool parsed = type_info(from)->category == 'S' || from == OID_JSON || from == OID_JSONB;
+
+    return parsed && type_info(to)->category != 'S';
+}
+
+static bool call_is_partial(const Expr *call)
+{
+    const OperatorInfo *op = call->func.op;
+
+    if (op && (strcmp(op->name, "/") == 0 || strcmp(op->name, "%") == 0))
+        return call->args[1]->kind != EXPR_CONST;
+    return call->func.info->partial;
+}
+
+static bool find_partial(void *arg, Expr *expr)
+{
+    bool *found = arg;
+
+    if (expr->kind == EXPR_CAST)
+        *found |= cast_is_partial(expr->args[0]->type.oid, expr->type.oid);
+    else if (expr->kind == EXPR_FUNC)
+        *found |= call_is_partial(expr);
+    return !*found;
+}
+
+bool expr_is_partial(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_partial, &found);
+    return found;
+}
+
+Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value)
+{
+    Expr *expr = expr_new(scope, EXPR_CASE, value->type, 3);
+
+    expr->args[0] = guard;
+    expr->args[1] = value;
+    expr->args[2] = expr_null(scope, value->type);
+    return expr;
+}
+
+typedef struct SequenceUse {
+    int64_t seen[8]; /* oids; 0: not known before execution */
+    uint32_t count;
+    bool shared;
+} SequenceUse;
+
+static bool note_sequence(void *arg, Expr *expr)
+{
+    SequenceUse *use = arg;
+
+    if (expr->kind != EXPR_FUNC || !expr->func.info->uses_sequence)
+        return true;
+    bool known = expr->args_count > 0 && expr->args[0]->kind == EXPR_CONST;
+    int64_t oid = known ? expr->args[0]->constant.int64 : 0;
+    for (uint32_t i = 0; i < use->count; i++)
+        use->shared |= oid == 0 || use->seen[i] == 0 || use->seen[i] == oid;
+    use->shared |= use->count == ARRAY_COUNT(use->seen);
+    if (!use->shared)
+        use->seen[use->count++] = oid;
+    return true;
+}
+
+bool exprs_share_sequence(const ExprList *exprs)
+{
+    SequenceUse use = {0};
+
+    for (uint32_t i = 0; i < exprs->count; i++)
+        expr_walk(exprs->data[i], note_sequence, &use);
+    return use.shared;
+}
