@@ -208,8 +208,8 @@ static bool write_sequence_depends(void *arg, const Object *object)
     return true;
 }
 
-/* A view, or a table that is a materialized view; else NULL. */
-static const View *definition_of(const Object *object)
+/* The query of a view or materialized view; NULL for a table. */
+static const View *query_of(const Object *object)
 {
     return object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
 }
@@ -224,38 +224,22 @@ static Part part_of(const Object *object)
                   object->oid, 0};
 }
 
-static bool write_type_depends(void *arg, const Object *object)
-{
-    RowWriter *w = ((ViewWalk *)arg)->writer;
-    const UserType *type = (const UserType *)object;
-    Oid base = type->base_domain ? type->base_domain : type->base.oid;
-    Str sql = type->default_sql;
-    Oid sequence;
-
-    write_depend(w, part_of(object), (Part){CLASS_SCHEMA, object->schema, 0}, "n");
-    if (type->base_domain || type_is_user(base))
-        write_depend(w, part_of(object), (Part){CLASS_TYPE, base, 0}, "n");
-    while (sql.len > 0 && (sequence = next_sequence(&sql)) != 0)
-        write_depend(w, part_of(object), (Part){CLASS_RELATION, sequence, 0}, "n");
-    return true;
-}
-
 static bool write_view_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    const View *view = definition_of(object);
+    const View *view = query_of(object);
     Part rule = {CLASS_RULE, object->oid, 0};
 
     if (view == NULL)
         return true;
-    if (!view->materialized)
+    if (object->kind == OBJECT_VIEW)
         write_in_schema(w, object);
+    write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
     for (uint32_t i = 0; i < view->depends_count; i++) {
         const Object *used = catalog_by_oid(((ViewWalk *)arg)->catalog, view->depends[i]);
         if (used)
             write_depend(w, rule, part_of(used), "n");
     }
-    write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
     for (uint32_t i = 0; i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
         for (uint32_t k = 0; k < source->columns_count; k++) {
@@ -268,6 +252,39 @@ static bool write_view_depends(void *arg, const Object *object)
     return true;
 }
 
+static bool write_column_type_depends(void *arg, const Object *object)
+{
+    const Table *table = (const Table *)object;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        Oid type = column->domain ? column->domain : column->type.oid;
+        if (type >= OID_USER_MIN)
+            write_depend(((ViewWalk *)arg)->writer,
+                         (Part){CLASS_RELATION, object->oid, view_attnum(column->id)},
+                         (Part){CLASS_TYPE, type, 0}, "n");
+    }
+    return true;
+}
+
+static bool write_type_depends(void *arg, const Object *object)
+{
+    RowWriter *w = ((ViewWalk *)arg)->writer;
+    const UserType *type = (const UserType *)object;
+    Part self = {CLASS_TYPE, object->oid, 0};
+    Oid base = type->base_domain ? type->base_domain : type->base.oid;
+
+    write_depend(w, self, (Part){CLASS_SCHEMA, object->schema, 0}, "n");
+    if (!type->is_domain)
+        write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
+    else if (base >= OID_USER_MIN)
+        write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
+    Str sql = type->default_sql;
+    for (Oid sequence; sql.len > 0 && (sequence = next_sequence(&sql)) != 0;)
+        write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
+    return true;
+}
+
 Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = OK;
@@ -276,6 +293,7 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_SEQUENCE, write_sequence_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_view_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_view_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
 done:
     return st;
@@ -285,7 +303,7 @@ static bool write_rule(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
 
-    if (definition_of(object) == NULL)
+    if (query_of(object) == NULL)
         return true;
     writer_int(w, object->oid);
     writer_int(w, object->oid);
@@ -343,6 +361,9 @@ static bool write_object_descriptions(void *arg, const Object *object)
     for (uint32_t i = 0; i < table->indexes_count; i++)
         write_description(w, (Part){CLASS_CONSTRAINT, table->indexes[i]->constraint_oid, 0},
                           table->indexes[i]->constraint_comment);
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++)
+        write_description(w, (Part){CLASS_CONSTRAINT, table->foreign_keys[i].oid, 0},
+                          table->foreign_keys[i].comment);
     return true;
 }
 

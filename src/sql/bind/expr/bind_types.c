@@ -69,6 +69,16 @@ static const UserType *find_user_type(Binder *b, const AstName *name)
     return found;
 }
 
+/* _name is the array type of the enum `name`. */
+static const TypeInfo *find_enum_array(Binder *b, AstName name)
+{
+    if (name.name.len < 2 || name.name.ptr[0] != '_')
+        return NULL;
+    name.name = str_make(name.name.ptr + 1, name.name.len - 1);
+    const UserType *element = find_user_type(b, &name);
+    return element && !element->is_domain ? type_info(type_info(element->object.oid)->array) : NULL;
+}
+
 static Status check_type_syntax(Binder *b, const AstTypeName *ast)
 {
     Status st = OK;
@@ -98,6 +108,8 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
         TRY(bind_check_schema(b, catalog_schema(b->env->catalog, ast->name.schema)));
     if (info == NULL)
         user = find_user_type(b, &ast->name);
+    if (info == NULL && user == NULL)
+        info = find_enum_array(b, ast->name);
     if (info == NULL && user == NULL)
         TRY(unknown_type(b, ast));
     if (user && user->is_domain) {
