@@ -168,6 +168,13 @@ if(TARGET dbaspot)
   set_tests_properties("sql/random" "sql/random/columns" PROPERTIES LABELS sql TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()
 
+# Every function, operator and cast of the catalog, compared with PostgreSQL.
+if(TARGET dbaspot)
+  add_test(NAME "sql/functions" COMMAND tests/functions/compare_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("sql/functions" PROPERTIES LABELS sql TIMEOUT 900)
+endif()
+
 # Drivers and tools that speak PostgreSQL, each with a server of its own.
 if(TARGET dbaspot)
   add_executable(libpq_test clients/libpq_test.c)
@@ -182,6 +189,14 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("clients/${client}" PROPERTIES LABELS client TIMEOUT 180)
   endforeach()
+endif()
+
+# Data directories and programs of earlier releases.
+if(TARGET dbaspot)
+  add_test(NAME "upgrade"
+    COMMAND tests/upgrade/upgrade_test.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("upgrade" PROPERTIES LABELS client TIMEOUT 300)
 endif()
 
 # The guides, typed line by line.

@@ -553,22 +553,42 @@ static ALWAYS_INLINE double float_at(const Vector *v, uint32_t at)
                                    : ((const double *)v->values)[at];
 }
 
-#define FLOAT_AGG(prefix)                                                             \
-    AGG_BYTES(prefix, FloatState)                                                     \
-    AGG_UPDATES(prefix, FloatState, , s->sum += float_at(v, at); s->count++)          \
-    Status agg_##prefix##_combine(UNUSED AggCall *call, void *into, const void *from) \
-    {                                                                                 \
-        ((FloatState *)into)->sum += ((const FloatState *)from)->sum;                 \
-        ((FloatState *)into)->count += ((const FloatState *)from)->count;             \
-        return OK;                                                                    \
+/* False if finite values add up to an infinity. */
+static ALWAYS_INLINE bool add_float(FloatState *s, double value, int64_t count)
+{
+    double before = s->sum;
+
+    s->sum += value;
+    s->count += count;
+    return LIKELY(!__builtin_isinf(s->sum)) || __builtin_isinf(before) || __builtin_isinf(value);
+}
+
+static Status float_overflow(Ctx *ctx)
+{
+    return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
+}
+
+#define FLOAT_AGG(prefix)                                                                \
+    AGG_BYTES(prefix, FloatState)                                                        \
+    AGG_UPDATES(prefix, FloatState, ,                                                    \
+                if (!add_float(s, float_at(v, at), 1)) return float_overflow(call->ctx)) \
+    Status agg_##prefix##_combine(AggCall *call, void *into, const void *from)           \
+    {                                                                                    \
+        const FloatState *f = from;                                                      \
+        return add_float(into, f->sum, f->count) ? OK : float_overflow(call->ctx);       \
     }
 
 FLOAT_AGG(sum_float)
 FLOAT_AGG(avg_float)
 
-AGG_FINISH(sum_float, FloatState, s->count == 0,
-           if (out->phys == PHYS_FLOAT32) vector_flat(out, float)[i] = (float)s->sum;
-           else vector_flat(out, double)[i] = s->sum)
+AGG_FINISH(sum_float, FloatState, s->count == 0, {
+    if (out->phys == PHYS_FLOAT64)
+        vector_flat(out, double)[i] = s->sum;
+    else if (__builtin_isinf((float)s->sum) && !__builtin_isinf(s->sum))
+        return float_overflow(call->ctx);
+    else
+        vector_flat(out, float)[i] = (float)s->sum;
+})
 AGG_FINISH(avg_float, FloatState, s->count == 0,
            vector_flat(out, double)[i] = s->sum / (double)s->count)
 

@@ -46,9 +46,11 @@ static Status add_pair(Ctx *ctx, PairState *s, double y, double x)
     s->xx += dx * dx * scale;
     s->yy += dy * dy * scale;
     s->xy += dx * dy * scale;
-    if (isinf(s->xx) || isinf(s->yy) || isinf(s->xy)) {
-        if (((isinf(s->xx) || isinf(s->xy)) && !isinf(old_x) && !isinf(x)) ||
-            ((isinf(s->yy) || isinf(s->xy)) && !isinf(old_y) && !isinf(y)))
+    if (isinf(s->sum_x) || isinf(s->sum_y) || isinf(s->xx) || isinf(s->yy) || isinf(s->xy)) {
+        bool finite_x = !isinf(old_x) && !isinf(x), finite_y = !isinf(old_y) && !isinf(y);
+        if (((isinf(s->sum_x) || isinf(s->xx)) && finite_x) ||
+            ((isinf(s->sum_y) || isinf(s->yy)) && finite_y) ||
+            (isinf(s->xy) && finite_x && finite_y))
             return overflow(ctx);
         s->xx = isinf(s->xx) ? NAN : s->xx;
         s->yy = isinf(s->yy) ? NAN : s->yy;

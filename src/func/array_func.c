@@ -361,6 +361,8 @@ KERNEL_TRY_ROWS(func_trim_array, {
     for (uint32_t k = 0; k < kept; k++)
         array_push(call->scope, &builder.elements, array_get(&view, k));
     builder.shape.lengths[0] = length - fewer;
+    for (int d = 0; d < view.dimensions; d++)
+        builder.shape.lower[d] = 1;
     if (kept == 0)
         builder.shape = (ArrayShape){0};
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));

@@ -72,6 +72,8 @@ KERNEL_TEXT_ROWS(func_bits_overlay, {
     int64_t count = call->args_count > 3 ? KERNEL_ARG(int32_t, 3) : (int64_t)placed.len;
     if (from <= 0)
         FAIL(call->ctx, E_SUBSTRING_ERROR, "negative substring length not allowed");
+    if (from + count > INT32_MAX)
+        FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "integer out of range");
     strbuf_append_str(&buf, cut(bits, 1, from - 1));
     strbuf_append_str(&buf, placed);
     strbuf_append_str(&buf, cut(bits, from + count, -1));

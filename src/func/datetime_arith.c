@@ -23,7 +23,7 @@ static Status add_days(FuncCall *call, const Vector *const *args, uint32_t rows,
             continue;
         int32_t days = KERNEL_ARG(int32_t, 1 - date_at);
         int64_t signed_days = (int64_t)days * sign;
-        if (signed_days > INT32_MAX)
+        if (signed_days > INT32_MAX && date_is_finite(KERNEL_ARG(int32_t, date_at)))
             FAIL(call->ctx, E_DATETIME_OVERFLOW, "date out of range");
         TRY(date_add_days(call->ctx, KERNEL_ARG(int32_t, date_at), (int32_t)signed_days, &r[i]));
     }

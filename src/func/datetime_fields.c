@@ -131,6 +131,11 @@ static Status extract_value(FuncCall *call, const FieldName *name, const Vector 
     *is_null = false;
     switch (call->func->args[1]) {
     case OID_DATE:
+        if (call->func->result == OID_FLOAT8) { /* date_part takes a date as its midnight */
+            int64_t midnight;
+            Status st = date_to_timestamp(call->ctx, vector_at(v, int32_t, row), &midnight);
+            return st == OK ? timestamp_extract(call->ctx, name, midnight, out, is_null) : st;
+        }
         return date_extract(call->ctx, name, ((const int32_t *)v->values)[at], out, is_null);
     case OID_TIME: return time_extract(call->ctx, name, ((const int64_t *)v->values)[at], out);
     case OID_TIMESTAMP:
@@ -223,7 +228,7 @@ Status func_date_trunc_timestamptz(KERNEL_PARAMS)
     for (uint32_t i = 0; i < rows; i++) {
         if (!kernel_row_valid(out, i))
             continue;
-        if (call->func->args_count > 2)
+        if (call->func->args_count > 2 && timestamp_is_finite(KERNEL_ARG(int64_t, 1)))
             TRY(func_find_zone(call->ctx, KERNEL_STR(2), &space, &zone));
         TRY(timestamptz_trunc(call->ctx, name_at(args[0], i, &name), KERNEL_ARG(int64_t, 1), zone,
                               &vector_flat(out, int64_t)[i]));

@@ -43,6 +43,7 @@ KERNEL_TRY_ROWS(func_make_timestamptz, {
     const TimeZone *zone = zone_of(call);
     int64_t local;
     TimeZone space;
+    TRY(make_local(call, args, i, &local));
     if (call->func->args_count > 6) {
         bool is_offset;
         int32_t offset_s;
@@ -52,7 +53,6 @@ KERNEL_TRY_ROWS(func_make_timestamptz, {
         else
             TRY(func_find_zone(call->ctx, KERNEL_STR(6), &space, &zone));
     }
-    TRY(make_local(call, args, i, &local));
     TRY(timestamp_to_timestamptz(call->ctx, local, zone, &KERNEL_RESULT(int64_t)));
 })
 
@@ -154,6 +154,9 @@ Status func_find_zone(Ctx *ctx, Str name, TimeZone *space, const TimeZone **out)
 static Status zone_argument(FuncCall *call, const Vector *const *args, uint32_t i, TimeZone *space,
                             const TimeZone **out)
 {
+    *out = NULL;
+    if (!timestamp_is_finite(KERNEL_ARG(int64_t, 1)))
+        return OK;
     if (args[0]->phys != PHYS_INTERVAL)
         return func_find_zone(call->ctx, KERNEL_STR(0), space, out);
     Interval offset = KERNEL_ARG(Interval, 0);

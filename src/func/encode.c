@@ -7,6 +7,7 @@
 #include "os/crypto.h"
 #include "os/random.h"
 #include "types/encoding.h"
+#include "types/unicode.h"
 
 static const char hex_digits[] = "0123456789abcdef";
 static const char base64_digits[] =
@@ -290,6 +291,8 @@ KERNEL_TEXT_ROWS(func_bytea_overlay, {
     int64_t length = call->args_count > 3 ? KERNEL_ARG(int32_t, 3) : (int64_t)by.len;
     if (start <= 0)
         FAIL(call->ctx, E_SUBSTRING_ERROR, "negative substring length not allowed");
+    if (start + length > INT32_MAX)
+        FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "integer out of range");
     size_t head = (size_t)MIN(start - 1, (int64_t)bytes.len);
     size_t tail = (size_t)MIN(MAX(start - 1 + length, 0), (int64_t)bytes.len);
     strbuf_append(&buf, bytes.ptr, head);
@@ -375,8 +378,14 @@ KERNEL_ROWS(func_pg_char_to_encoding, {
     KERNEL_RESULT(int32_t) = encoding ? encoding->number : -1;
 })
 
-KERNEL_TRY_ROWS(func_normalize,
-                FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "Unicode normalization is not supported");)
+KERNEL_TEXT_ROWS(func_normalize, {
+    TRY(unicode_normalize(call->ctx, call->scope, KERNEL_STR(0),
+                          call->args_count > 1 ? KERNEL_STR(1) : STR("NFC"), &buf));
+    if (out->phys == PHYS_BOOL) { /* is_normalized */
+        KERNEL_RESULT(uint8_t) = str_equal(KERNEL_STR(0), strbuf_str(&buf));
+        continue;
+    }
+})
 
 /* --- unistr --- */
 

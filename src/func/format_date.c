@@ -337,13 +337,13 @@ static void put_day(Writer *w)
     switch (w->node->keyword->id) {
     case KEY_DAY: put_name(w, format_days[weekday], 0, 9); break;
     case KEY_DY: put_name(w, format_days[weekday], 3, 3); break;
-    case KEY_DDD: put_number(w, s->day_of_year, 3); break;
-    case KEY_DD: put_number(w, s->at.day, 2); break;
+    case KEY_DDD: put_number(w, s->day_of_year, 3 - (s->day_of_year < 0)); break;
+    case KEY_DD: put_number(w, s->at.day, 2 - (s->at.day < 0)); break;
     case KEY_D: put_number(w, weekday + 1, 1); break;
     case KEY_ID: put_number(w, weekday == 0 ? 7 : weekday, 1); break;
     case KEY_IDDD: put_number(w, (week - 1) * 7 + (weekday == 0 ? 7 : weekday), 3); break;
     case KEY_IW: put_number(w, week, 2); break;
-    case KEY_WW: put_number(w, (s->day_of_year - 1) / 7 + 1, 2); break;
+    case KEY_WW: put_number(w, (s->day_of_year - 1) / 7 + 1, 2 - (s->day_of_year <= -13)); break;
     case KEY_W: put_number(w, (s->at.day - 1) / 7 + 1, 1); break;
     case KEY_J: put_number(w, s->is_interval ? s->date : (int64_t)s->date + EPOCH_JULIAN, 0); break;
     case KEY_IYYY: put_year(w, iso_year, 0); break;

@@ -531,6 +531,9 @@ static Status numeric_to_char(FuncCall *call, Numeric x, Str format, bool intege
     strbuf_init(&text);
     TRY(format_parse_number(call->ctx, call->scope, format, &w.p));
     if (w.p.roman) {
+        if (numeric_is_special(&x))
+            FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "cannot convert %s to integer",
+                 x.kind == NUMERIC_NAN ? "NaN" : "infinity");
         if (!numeric_to_int64(&x, &whole) || whole != (int32_t)whole)
             FAIL(call->ctx, E_NUMERIC_OUT_OF_RANGE, "integer out of range");
         TRY(write_roman_number(call->ctx, &w, whole, &text));
@@ -640,7 +643,8 @@ static Status float_to_char(FuncCall *call, double x, int digits_max, Str format
         w.p.pre += w.p.multiplier;
         if (isnan(x) || isinf(x)) {
             strbuf_append_c(&text, isnan(x) ? "NaN" : x < 0 ? "-Infinity" : "Infinity");
-            w.p.post = 0;
+            w.p.post =
+                MAX(MIN(w.p.post, digits_max - (int)strlen(isnan(x) ? "NaN" : "Infinity")), 0);
         } else {
             print_fixed(&text, x, &w.p.post, digits_max);
         }

@@ -73,12 +73,15 @@ static void append_moment(StrBuf *buf, const TypeIoContext *session, const Datum
 
     strbuf_append_char(buf, '"');
     type_output_datum(buf, value, &io);
+    bool bc = memcmp(buf->ptr + buf->len - 3, " BC", 3) == 0;
+    buf->len -= bc ? 3 : 0;
     char *blank = memchr(buf->ptr + start, ' ', buf->len - start);
     if (blank)
         *blank = 'T';
-    if (value->type.oid == OID_TIMESTAMPTZ && buf->len - start > 3 &&
-        strchr("+-", buf->ptr[buf->len - 3]))
+    if (value->type.oid == OID_TIMESTAMPTZ && strchr("+-", buf->ptr[buf->len - 3]))
         strbuf_append_c(buf, ":00");
+    if (bc)
+        strbuf_append_c(buf, " BC");
     strbuf_append_char(buf, '"');
 }
 
@@ -107,7 +110,8 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
     type_output_datum(&text, value, io);
     Str shown = strbuf_str(&text);
     bool number = info->category == 'N' && shown.len && !strchr("NI", shown.ptr[0]) &&
-                  !strchr("NI", shown.ptr[shown.len > 1]) && strncmp(info->name, "reg", 3) != 0;
+                  !strchr("NI", shown.ptr[shown.len > 1]) && strncmp(info->name, "reg", 3) != 0 &&
+                  info->oid != OID_OID;
     if (value->type.oid == OID_BOOL)
         strbuf_append_c(buf, value->boolean ? "true" : "false");
     else if (number || value->type.oid == OID_JSON || value->type.oid == OID_JSONB)
@@ -128,8 +132,11 @@ Status json_append_key(Ctx *ctx, StrBuf *buf, const TypeIoContext *io, const Dat
         key->type.oid == OID_JSONB)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "key value must be scalar, not array, composite, or json");
-    type_output_datum(&text, key, io);
-    json_append_string(buf, strbuf_str(&text));
+    json_append_datum(&text, io, key);
+    if (text.ptr[0] == '"')
+        strbuf_append_str(buf, strbuf_str(&text));
+    else
+        json_append_string(buf, strbuf_str(&text));
 done:
     strbuf_free(&text);
     return st;

@@ -101,6 +101,8 @@ KERNEL_BUILD_ROWS(func_jsonb_delete_keys, {
     Str value = KERNEL_STR(0);
     ArrayView names;
     array_view(KERNEL_STR(1), &names);
+    if (names.dimensions > 1)
+        FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "wrong number of array subscripts");
     TRY(check_container(call->ctx, value, "delete from"));
     jsonb_put_open(b, is_object(value));
     for (uint32_t k = 0; k < jsonb_count(value); k++) {
@@ -311,6 +313,11 @@ static Status strip_text(Ctx *ctx, StrBuf *out, JsonValue value, uint32_t depth)
     bool object = json_kind(value) == JSON_OBJECT;
 
     strbuf_init(&key);
+    if (json_kind(value) == JSON_STRING) {
+        TRY(json_print_plain(ctx, &key, value));
+        json_append_string(out, strbuf_str(&key));
+        goto done;
+    }
     if (json_kind(value) < JSON_ARRAY) {
         strbuf_append_str(out, value.bytes);
         goto done;

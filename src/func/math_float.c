@@ -31,14 +31,13 @@ KERNEL1(func_float8_rint, double, double, rint(x))
 KERNEL1(func_float8_trunc, double, double, trunc(x))
 KERNEL1(func_float8_ceil, double, double, ceil(x))
 KERNEL1(func_float8_floor, double, double, floor(x))
-KERNEL1(func_float8_sign, double, double, x > 0 ? 1.0 : x < 0 ? -1.0 : isnan(x) ? x : 0.0)
+KERNEL1(func_float8_sign, double, double, x > 0 ? 1.0 : x < 0 ? -1.0 : 0.0)
 KERNEL1(func_float8_cbrt, double, double, cbrt(x))
 KERNEL1(func_float8_atan, double, double, atan(x))
 KERNEL1(func_float8_sinh, double, double, sinh(x))
 KERNEL1(func_float8_cosh, double, double, cosh(x))
 KERNEL1(func_float8_tanh, double, double, tanh(x))
 KERNEL1(func_float8_asinh, double, double, asinh(x))
-KERNEL1(func_float8_radians, double, double, x *RADIANS_PER_DEGREE)
 KERNEL2(func_float8_atan2, double, double, double, atan2(x, y))
 
 /* A function of one argument: `domain` may FAIL, then x has a value. */
@@ -83,6 +82,7 @@ CHECKED1(func_float8_sqrt, TRY(not_negative(call->ctx, x)), sqrt(x), x == 0)
 CHECKED1(func_float8_exp, , exp(x), isinf(x))
 CHECKED1(func_float8_ln, TRY(positive(call->ctx, x)), log(x), true)
 CHECKED1(func_float8_log10, TRY(positive(call->ctx, x)), log10(x), true)
+CHECKED1(func_float8_radians, , (x * RADIANS_PER_DEGREE), x == 0)
 CHECKED1(func_float8_degrees, , x / RADIANS_PER_DEGREE, true)
 CHECKED1(func_float8_sin, TRY(finite_angle(call->ctx, x)), sin(x), true)
 CHECKED1(func_float8_cos, TRY(finite_angle(call->ctx, x)), cos(x), true)
@@ -227,7 +227,7 @@ KERNEL_TRY_ROWS(func_float8_power, {
     if (x == 0 && y < 0)
         FAIL(call->ctx, E_INVALID_ARGUMENT_FOR_POWER,
              "zero raised to a negative power is undefined");
-    if (x < 0 && !isinf(x) && !isinf(y) && floor(y) != y)
+    if (x < 0 && isfinite(y) && floor(y) != y)
         FAIL(call->ctx, E_INVALID_ARGUMENT_FOR_POWER,
              "a negative number raised to a non-integer power yields a complex result");
     double result = pow(x, y);

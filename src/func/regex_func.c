@@ -145,7 +145,11 @@ done:
 }
 
 KERNEL_TEXT_ROWS(func_similar_to_escape, {
-    Str escape = call->args_count > 1 ? KERNEL_STR(1) : STR("\\");
+    if (vector_is_null(args[0], i)) { /* similar_escape is not strict */
+KERNEL_NULL(i);
+continue;
+}
+Str escape = call->args_count > 1 && !vector_is_null(args[1], i) ? KERNEL_STR(1) : STR("\\");
     TRY(similar_translate(call->ctx, KERNEL_STR(0), escape, false, &buf));
 })
 

@@ -472,6 +472,8 @@ KERNEL_ROWS(func_overlay, {
     int64_t length = call->func->args_count > 3 ? KERNEL_ARG(int32_t, 3) : length_of(by);
     if (start <= 0)
         return error_raise(call->ctx, E_SUBSTRING_ERROR, "negative substring length not allowed");
+    if (start + length > INT32_MAX)
+        return error_raise(call->ctx, E_NUMERIC_OUT_OF_RANGE, "integer out of range");
     size_t head = char_offset(text, start - 1);
     size_t tail = MIN(char_offset(text, start - 1 + length), text.len);
     RESULT_BYTES(bytes, head + by.len + text.len - tail);

@@ -55,8 +55,7 @@ typedef struct Cursor {
     bool scroll;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
-    const Savepoint
-        *savepoint; /* the innermost one at DECLARE: a rollback to it closes the cursor */
+    const Savepoint *savepoint; /* innermost at DECLARE: a rollback to it closes the cursor */
 } Cursor;
 
 typedef struct Portal {

@@ -16,6 +16,8 @@ static const CastInfo infos[] = {
 #undef CAST_DEF
 };
 
+static Status through_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+
 static const CastKernel kernels[] = {
 #define CAST_DEF(from, to, context, method, kernel) kernel,
 #include "types/casts.def"

@@ -76,7 +76,6 @@ Status cast_numeric_numeric(const CastCall *call, const Vector *in, uint32_t row
 Status cast_bool_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_int4_char(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_char_int4(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
-Status cast_text_char(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_text_name(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_text_bpchar(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_text_reg(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);

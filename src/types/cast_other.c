@@ -77,7 +77,6 @@ static Str strip_blanks(Str text)
     return text;
 }
 
-CLIP(cast_text_char, str_make(text.ptr, MIN(text.len, 1)))
 CLIP(cast_text_name, io_clip_utf8(text, NAME_BYTES_MAX))
 CLIP(cast_text_bpchar, strip_blanks(text))
 

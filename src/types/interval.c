@@ -42,7 +42,7 @@ static double round_us(double seconds)
 
 static bool fits_int32(double x)
 {
-    return x >= (double)INT32_MIN && x <= (double)INT32_MAX;
+    return x >= (double)INT32_MIN && x < -(double)INT32_MIN;
 }
 
 /* The interval whose unrounded parts are given; fractions flow down. */

@@ -139,3 +139,49 @@ size_t unicode_to_case(char *out, Str text, UnicodeCase to)
     }
     return (size_t)length;
 }
+
+/* Normalized at once: bounds the buffers, and the quadratic reordering of combining marks. */
+#define SEGMENT_UNITS_MAX 1024
+/* The longest compatibility decomposition, of U+FDFA. */
+#define EXPANSION_MAX     18
+
+static const UNormalizer2 *find_normalizer(Str form, UErrorCode *error)
+{
+    return str_equal_nocase(form, STR("NFC"))    ? unorm2_getNFCInstance(error)
+           : str_equal_nocase(form, STR("NFD"))  ? unorm2_getNFDInstance(error)
+           : str_equal_nocase(form, STR("NFKC")) ? unorm2_getNFKCInstance(error)
+           : str_equal_nocase(form, STR("NFKD")) ? unorm2_getNFKDInstance(error)
+                                                 : NULL;
+}
+
+Status unicode_normalize(Ctx *ctx, Scope *scope, Str text, Str form, StrBuf *out)
+{
+    Status st = OK;
+    UErrorCode error = U_ZERO_ERROR;
+    const UNormalizer2 *normalizer = find_normalizer(form, &error);
+    UChar from[SEGMENT_UNITS_MAX], to[SEGMENT_UNITS_MAX * EXPANSION_MAX];
+
+    if (normalizer == NULL)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid normalization form: %.*s", (int)form.len,
+             form.ptr);
+    for (int32_t at = 0, end = (int32_t)text.len; at < end;) {
+        int32_t units = 0, bytes = 0;
+        for (int32_t next = at; at < end; at = next) {
+            UChar32 code;
+            U8_NEXT_OR_FFFD(text.ptr, next, end, code);
+            if (units >= SEGMENT_UNITS_MAX / 2 && unorm2_hasBoundaryBefore(normalizer, code))
+                break;
+            if (units + 2 > SEGMENT_UNITS_MAX)
+                FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "too many consecutive combining characters");
+            U16_APPEND_UNSAFE(from, units, code);
+        }
+        units = unorm2_normalize(normalizer, from, units, to, ARRAY_COUNT(to), &error);
+        u_strToUTF8(strbuf_reserve(out, (size_t)units * 3), units * 3, &bytes, to, units, &error);
+        out->len += (size_t)bytes;
+        if (U_FAILURE(error) || !scope_fits(scope, out->len))
+            FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
+        TRY(ctx_check_cancel(ctx));
+    }
+done:
+    return st;
+}

@@ -12,6 +12,9 @@
    stays as it is. */
 Str unicode_prepare_password(Scope *scope, Str text);
 
+/* Appends the text, valid UTF-8, in the normal form "NFC", "NFD", "NFKC" or "NFKD" (else 22023). */
+Status unicode_normalize(Ctx *ctx, Scope *scope, Str text, Str form, StrBuf *out);
+
 typedef enum UnicodeCase { UNICODE_LOWER, UNICODE_UPPER, UNICODE_INITCAP } UnicodeCase;
 
 /* Room for a text of so many bytes in another case: two bytes may become three. */

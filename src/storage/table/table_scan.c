@@ -433,6 +433,7 @@ static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vecto
     } else if (rows->file_rows && !any_new && chunk) {
         /* Nothing to weave in: texts keep their dictionary. */
         chunk_gather(chunk, rows->file_rows, rows->count, &column->buffer, out);
+out->type = column->type;
     } else if (!any_new || !chunk || chunk->form != CHUNK_CODES ||
                !weave_codes(column, rows, out, &gathered, shared, out)) {
         if (rows->file)

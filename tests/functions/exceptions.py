@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What compare_test.py leaves out, each with its reason."""
+
+import math
+import re
+
+# Patterns that match the start of "name(argument types)".
+NOT_COMPARED = {
+    "PostgreSQL does not have it": r"dbaspot_|row\(|row_is_",
+    "depends on the catalog, the session or the server (tests/sql/catalog)": (
+        r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"
+        r"session_user|getpgusername|version|inet_|txid_|set_config|format_type|lastval|"
+        r"::reg|.*[(,]_?(reg\w+|aclitem|pg_node_tree)[,)]"
+    ),
+    "VARIADIC in PostgreSQL; compared as the operator -": r"jsonb_delete\(jsonb,_text",
+    "differs from call to call": r"random|setseed|gen_random_uuid|now|timeofday|\w+_timestamp\(\)",
+    "type I/O, which SQL cannot call (src/types/io_test.c)": r".*[(,](cstring|internal)|\w+(out|send)\(",
+}
+
+# (reason, pattern in the statement, pattern of "our outcome, PostgreSQL's outcome")
+KNOWN_DIFFERENCES = [
+    ("PostgreSQL 15 subtracts infinity's internal value", r'"age".*infinity', "22008 value"),
+    ("PostgreSQL 15 lets the fields wrap around", r'"make_interval"', "22008 value"),
+    ("PostgreSQL 15 rounds into the next bucket", r'"width_bucket".*(e\d\d|\d{17})', "value .*"),
+    ("PostgreSQL also sums squares, which overflow", r'"avg".*e30', "value 22003"),
+    ("PostgreSQL scales within the integer type", r"\"to_char\".*int[48].*V", "value 22003"),
+    ("real is summed in double precision", r'"sum".*3\.4e38', "value 22003"),
+    ("char(n) is held without trailing blanks", r" '::\"\w+\"::\"bpchar\"", "value value"),
+    ("PostgreSQL 15 returns invalid UTF-8", r"351'::\"char\"::\"bpchar\"", "value value"),
+    ("PostgreSQL takes MSK as Europe/Moscow here", r'"date_trunc".*MSK', "value value"),
+    ("the date is not converted to a timestamp", r'"date_part".*5874897', "value 22008"),
+    ("a series is computed a batch ahead of LIMIT", r'"generate_series".*timestamp', "22008 value"),
+    ("ntile reads its argument once for each partition", r'"ntile".*\(0, NULL', "value .*"),
+    (
+        "invalid arguments are checked in another order",
+        r'"(array_fill|array_position)".*NULL::',
+        "(2202E|22004) .*",
+    ),
+]
+
+# Results that PostgreSQL rounds more often than we do, with their relative tolerance.
+APPROXIMATE = {r'"date_part"': 1e-15, r'"sum".*float4': 1e-4, r"\"sum\".*'-0'": 0}
+
+
+def is_not_compared(signature):
+    return any(re.match(pattern, signature) for pattern in NOT_COMPARED.values())
+
+
+def is_close(ours, theirs, tolerance):
+    if isinstance(ours, str) or isinstance(theirs, str) or ours[0] != theirs[0]:
+        return False
+    return all(
+        a == b or (a and b and math.isclose(float(a), float(b), rel_tol=tolerance))
+        for (a,), (b,) in zip(ours[1], theirs[1], strict=True)
+    )
+
+
+def is_known_difference(sql, ours, theirs):
+    if any(re.search(p, sql) and is_close(ours, theirs, limit) for p, limit in APPROXIMATE.items()):
+        return True
+    return any(
+        re.search(pattern, sql) and re.fullmatch(outcomes, f"{describe(ours)} {describe(theirs)}")
+        for _, pattern, outcomes in KNOWN_DIFFERENCES
+    )
+
+
+def describe(outcome):
+    return outcome if isinstance(outcome, str) else "value"

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Release promises: tests/upgrade/upgrade_test.py BUILD_DIR [--sanitize=LIST]
+
+The data directories of each release open whole and answer as PostgreSQL does after the same
+statements. Programs compiled against a release's headers run with today's shared library."""
+
+import argparse
+import difflib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import traceback
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+HERE = Path(__file__).resolve().parent
+sys.path[1:1] = [str(HERE.parent / name) for name in ("server", "tools", "embedded")]
+
+from check import promised, run  # noqa: E402
+from fixtures import VARIANTS, key_flags, psql  # noqa: E402
+from postgres import Postgres  # noqa: E402
+from wire import Failed, Server, expect  # noqa: E402
+
+SCRIPTS = ["read.sql", "change.sql", "read.sql"]
+
+
+def expect_same(found, wanted):
+    difference = difflib.unified_diff(wanted.splitlines(), found.splitlines(), n=0, lineterm="")
+    expect(found == wanted, "\n".join(list(difference)[:20]))
+
+
+def directory_opens(build, release, variant, answers, directory):
+    program, flags = str(build / "dbaspot"), key_flags(variant, directory)
+    steps = list(zip(SCRIPTS, answers, strict=True))
+    for part in (steps, steps[-1:]):
+        with Server(program, *flags, directory=directory) as server:
+            for script, wanted in part:
+                expect_same(psql(("127.0.0.1", server.port), release / script), wanted)
+    run([program, "check", *flags, f"{directory}/data"])
+
+
+def programs_run(build, sanitize, directory):
+    headers = "".join(path.read_text() for path in Path(directory, "include").iterdir())
+    declared = set(re.findall(r"\b(dbaspot_\w+)\(", headers))
+    exported = set(run(["nm", "-Dj", "--without-symbol-versions", build / "libdbaspot.so.0"]).split())
+    expect(declared and declared <= exported, f"no longer exported: {declared - exported}")
+    sources = sorted(Path(directory, "examples").iterdir())
+    expect(sources, "no examples")
+    for source in sources:
+        binary = source.with_suffix("")
+        flags = [f"-I{directory}/include", f"-Wl,-rpath,{build}", "-pthread"]
+        flags += [f"-fsanitize={sanitize}"] if sanitize else []
+        run([os.environ.get("CC", "cc"), source, build / "libdbaspot.so.0", "-o", binary, *flags])
+        expect_same(run([binary], cwd=directory), promised(source))
+
+
+def passes(archive, test, *arguments):
+    with tempfile.TemporaryDirectory() as directory:
+        try:
+            shutil.unpack_archive(archive, directory)
+            test(*arguments, directory)
+        except (Failed, subprocess.CalledProcessError) as error:
+            print(f"FAIL {archive}\n{traceback.format_exc()}{getattr(error, 'output', '')}")
+            return False
+    return True
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    parser.add_argument("--sanitize", default="")
+    options = parser.parse_args()
+    build, results = options.build.resolve(), []
+    for release in sorted(path.parent for path in HERE.glob("*/load.sql")):
+        with Postgres() as peer:
+            expect_same(psql(peer.where, release / "load.sql"), "")
+            answers = [psql(peer.where, release / script) for script in SCRIPTS]
+        expect("ERROR" not in answers[0] + answers[-1], "read.sql fails on PostgreSQL")
+        for variant in VARIANTS:
+            archive = release / f"{variant}.tar.xz"
+            results.append(passes(archive, directory_opens, build, release, variant, answers))
+        results.append(passes(release / "sdk.tar.xz", programs_run, build, options.sanitize))
+    print(f"{results.count(True)} passed, {results.count(False)} failed")
+    return 0 if results and all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
