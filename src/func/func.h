@@ -61,6 +61,7 @@ typedef struct FuncInfo {
     bool strict;
     bool partial; /* raises errors for ordinary arguments: see expr_is_partial */
     bool uses_sequence;
+    bool restricted;   /* only superusers may call it */
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     uint16_t cost;     /* relative to an integer comparison = 1 */
     const char
