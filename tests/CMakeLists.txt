@@ -44,10 +44,12 @@ endif()
 
 # Parquet files exchanged with pyarrow and DuckDB, which tools/setup puts into build/venv.
 if(TARGET dbaspot)
-  add_test(NAME "parquet/interop"
-    COMMAND tests/parquet/interop_test.py $<TARGET_FILE:dbaspot>
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("parquet/interop" PROPERTIES LABELS client TIMEOUT 300 SKIP_RETURN_CODE 77)
+  foreach(name interop datasets)
+    add_test(NAME "parquet/${name}"
+      COMMAND tests/parquet/${name}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("parquet/${name}" PROPERTIES LABELS client TIMEOUT 300 SKIP_RETURN_CODE 77)
+  endforeach()
 endif()
 
 # The wire suite again, under each of tests/configs.
@@ -181,6 +183,13 @@ if(TARGET dbaspot)
   set_tests_properties("sql/random" "sql/random/columns" PROPERTIES LABELS sql TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()
 
+# Every function, operator and cast of the catalog, compared with PostgreSQL.
+if(TARGET dbaspot)
+  add_test(NAME "sql/functions" COMMAND tests/functions/compare_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("sql/functions" PROPERTIES LABELS sql TIMEOUT 900)
+endif()
+
 # Drivers and tools that speak PostgreSQL, each with a server of its own.
 if(TARGET dbaspot)
   add_executable(libpq_test clients/libpq_test.c)
@@ -190,11 +199,19 @@ if(TARGET dbaspot)
   add_test(NAME "clients/libpq" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> $<TARGET_FILE:libpq_test>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("clients/libpq" PROPERTIES LABELS client TIMEOUT 120)
-  foreach(client psycopg psycopg2 sqlalchemy node jdbc pgx dump psql)
+  foreach(client psycopg psycopg2 sqlalchemy node jdbc pgx dump view_dump psql)
     add_test(NAME "clients/${client}" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> ${client}
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("clients/${client}" PROPERTIES LABELS client TIMEOUT 180)
   endforeach()
+endif()
+
+# Data directories and programs of earlier releases.
+if(TARGET dbaspot)
+  add_test(NAME "upgrade"
+    COMMAND tests/upgrade/upgrade_test.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("upgrade" PROPERTIES LABELS client TIMEOUT 300)
 endif()
 
 # The guides, typed line by line.

@@ -117,6 +117,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .role = session->role,
         .search_path = session->search_path,
         .search_path_count = session->search_path_count,
+        .server_settings = session->node->settings,
         .io = &session->io,
         .session = &session->info,
         .params = params,
@@ -182,6 +183,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .temp_dir = session->node->temp_dir,
         .temp_files = storage_files(session->node->storage),
         .outside = storage_outside_files(session->node->storage),
+        .usage = &session->usage.counters,
         .planner = session_planner(session),
         .deferred = session->deferred,
     };

@@ -192,6 +192,7 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
         if (session->routing.used_sequence && !has_written) /* its reservation must be durable */
             durable_ts = storage_installed_ts(session->node->storage);
         atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);
+        session_usage_end(&session->usage, st == OK);
         if (st == OK && has_written)
             concurrency_note_won(session);
     }
@@ -217,8 +218,10 @@ Status session_txn_commit(Session *session, bool *waits)
 
 void session_txn_abort(Session *session)
 {
-    if (session->txn)
+    if (session->txn) {
         txn_abort(session->txn);
+        session_usage_end(&session->usage, false);
+    }
     session->txn = NULL;
     session->waits_for_lock = false;
     keep_settings(session, session->settings_before, session->settings_after);

@@ -5,6 +5,7 @@
 // ALTER TABLE share these. One thread.
 #include "catalog/table_layout.h"
 #include "commands/ddl_int.h"
+#include "commands/options.h"
 #include "sql/ident.h"
 
 #define ROW_SCHEMAS_MAX 60000
@@ -197,7 +198,6 @@ Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *seria
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
              STR_ARGS(ast->name), ddl_type_name(d, out->type));
     out->domain = domain ? domain->object.oid : 0;
-    out->default_sql = domain ? domain->default_sql : (Str){0};
     TRY(check_collation(d, ast));
 done:
     return st;
@@ -326,7 +326,7 @@ Status ddl_store_generated(Ddl *d, TableDraft *draft, uint32_t at, const AstCons
     }
     if (!expr_is_immutable(bound))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "generation expression is not immutable");
-    TRY(ddl_store_expr(d, ast->expr, &sql));
+    TRY(ddl_store_expr(d, ast->expr, table, table->columns[at].type, &sql));
     draft->columns.data[at].default_sql = sql;
     TRY(ddl_draft_seal(d, draft, false));
 done:
@@ -474,6 +474,10 @@ Status ddl_key_spec(Ddl *d, TableDraft *draft, const AstConstraint *ast, Str col
     bool of_column = column.ptr != NULL && ast->columns.count == 0;
     uint32_t count = of_column ? 1 : ast->columns.count;
 
+    TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_INDEX));
+    if (ast->tablespace.ptr && !str_is(ast->tablespace, "pg_default"))
+        FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist",
+             STR_ARGS(ast->tablespace));
     *out = (IndexSpec){.name = ast->name,
                        .unique = true,
                        .primary = ast->kind == AST_CONSTR_PRIMARY_KEY,
@@ -617,14 +621,15 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
     Str value;
 
     strbuf_init(&buf);
+    TRY(options_check(d->ctx, d->scope, options, OPTION_TABLE));
     for (uint32_t i = 0; i < options->count; i++) {
         const AstOption *option = (const AstOption *)options->items[i];
         if (option->value)
             TRY(ast_option_string(d->ctx, d->scope, option, &value));
         else
             value = STR("true");
-        if (str_is(option->name, "oids"))
-            continue; /* WITH (oids = false): what old dumps say */
+        if (str_is(option->name, "oids") || option->space.len)
+            continue; /* WITH (oids = false): what old dumps say; there is no TOAST table */
         if (str_is(option->name, "bloom"))
             TRY(bloom_ids(d, draft, value, &value));
         TRY(table_layout_set(d->ctx, &layout, option->name, value));

@@ -3,6 +3,7 @@
 // Types as written, and the types that several expressions have in common (PostgreSQL 15, chapter
 // 10.5: UNION, CASE, ARRAY, GREATEST …).
 #include "sql/bind/expr/expr_int.h"
+#include "sql/stored/stored.h"
 
 #include <stdlib.h>
 
@@ -51,10 +52,7 @@ static const UserType *find_user_type(Binder *b, const AstName *name)
 {
     const Catalog *catalog = b->env->catalog;
     const ViewSource *source = bind_view_source(b, name);
-    bool numbered = name->schema.ptr == NULL && name->name.len > 1 && name->name.ptr[0] == '#';
-    Oid oid = source     ? source->oid
-              : numbered ? (Oid)strtoul(str_to_c(b->scope, name->name) + 1, NULL, 10)
-                         : OID_INVALID;
+    Oid oid = source ? source->oid : stored_type_oid(name);
     const Object *object = oid ? catalog_by_oid(catalog, oid) : NULL;
     const UserType *found = NULL;
 
@@ -69,6 +67,16 @@ static const UserType *find_user_type(Binder *b, const AstName *name)
     if (found && b->view == NULL && b->env->named)
         b->env->named(b->env->named_arg, name, &found->object);
     return found;
+}
+
+/* _name is the array type of the enum `name`. */
+static const TypeInfo *find_enum_array(Binder *b, AstName name)
+{
+    if (name.name.len < 2 || name.name.ptr[0] != '_')
+        return NULL;
+    name.name = str_make(name.name.ptr + 1, name.name.len - 1);
+    const UserType *element = find_user_type(b, &name);
+    return element && !element->is_domain ? type_info(type_info(element->object.oid)->array) : NULL;
 }
 
 static Status check_type_syntax(Binder *b, const AstTypeName *ast)
@@ -100,6 +108,8 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
         TRY(bind_check_schema(b, catalog_schema(b->env->catalog, ast->name.schema)));
     if (info == NULL)
         user = find_user_type(b, &ast->name);
+    if (info == NULL && user == NULL)
+        info = find_enum_array(b, ast->name);
     if (info == NULL && user == NULL)
         TRY(unknown_type(b, ast));
     if (user && user->is_domain) {
