@@ -106,6 +106,19 @@ if(TARGET dbaspot)
   set_tests_properties("history" PROPERTIES LABELS isolation TIMEOUT 300)
 endif()
 
+# Clusters of real processes: routing, administration, the SQL suite through a follower, and histories under faults.
+if(TARGET dbaspot)
+  add_library(clock_offset MODULE cluster/clock_offset.c)
+  target_compile_definitions(clock_offset PRIVATE _GNU_SOURCE)
+  target_compile_options(clock_offset PRIVATE -fno-sanitize=all)
+  target_link_options(clock_offset PRIVATE -fno-sanitize=all)
+  foreach(test faults membership routing suite)
+    add_test(NAME "cluster/${test}" COMMAND tests/cluster/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
+  endforeach()
+endif()
+
 # Everything at once, for a few seconds.
 if(TARGET dbaspot)
   add_test(NAME "chaos" COMMAND tests/chaos/chaos_test.py $<TARGET_FILE:dbaspot>
@@ -139,7 +152,7 @@ if(TARGET dbaspot)
   endforeach()
 
   # Bugs planted in a copy of the sources; without SOAK=1 only whether their places are there.
-  foreach(folder crash fuzz random)
+  foreach(folder cluster crash fuzz random)
     add_test(NAME "${folder}/planted" COMMAND tests/${folder}/planted_test.py --soak
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("${folder}/planted" PROPERTIES LABELS ${folder} TIMEOUT 3600)
@@ -170,6 +183,13 @@ if(TARGET dbaspot)
   set_tests_properties("sql/random" "sql/random/columns" PROPERTIES LABELS sql TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()
 
+# Every function, operator and cast of the catalog, compared with PostgreSQL.
+if(TARGET dbaspot)
+  add_test(NAME "sql/functions" COMMAND tests/functions/compare_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("sql/functions" PROPERTIES LABELS sql TIMEOUT 900)
+endif()
+
 # Drivers and tools that speak PostgreSQL, each with a server of its own.
 if(TARGET dbaspot)
   add_executable(libpq_test clients/libpq_test.c)
@@ -179,11 +199,19 @@ if(TARGET dbaspot)
   add_test(NAME "clients/libpq" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> $<TARGET_FILE:libpq_test>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("clients/libpq" PROPERTIES LABELS client TIMEOUT 120)
-  foreach(client psycopg psycopg2 sqlalchemy asyncpg node sequelize jdbc pgx dump psql)
+  foreach(client psycopg psycopg2 sqlalchemy asyncpg node sequelize jdbc pgx dump view_dump psql)
     add_test(NAME "clients/${client}" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> ${client}
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("clients/${client}" PROPERTIES LABELS client TIMEOUT 180)
   endforeach()
+endif()
+
+# Data directories and programs of earlier releases.
+if(TARGET dbaspot)
+  add_test(NAME "upgrade"
+    COMMAND tests/upgrade/upgrade_test.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("upgrade" PROPERTIES LABELS client TIMEOUT 300)
 endif()
 
 # The guides, typed line by line.

@@ -214,6 +214,16 @@ static const View *query_of(const Object *object)
     return object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
 }
 
+static Part part_of(const Object *object)
+{
+    if (object->kind == OBJECT_INDEX && ((const Index *)object)->primary)
+        return (Part){CLASS_CONSTRAINT, ((const Index *)object)->constraint_oid, 0};
+    return (Part){object->kind == OBJECT_TYPE     ? CLASS_TYPE
+                  : object->kind == OBJECT_SCHEMA ? CLASS_SCHEMA
+                                                  : CLASS_RELATION,
+                  object->oid, 0};
+}
+
 static bool write_view_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
@@ -225,9 +235,13 @@ static bool write_view_depends(void *arg, const Object *object)
     if (object->kind == OBJECT_VIEW)
         write_in_schema(w, object);
     write_depend(w, rule, (Part){CLASS_RELATION, object->oid, 0}, "i");
+    for (uint32_t i = 0; i < view->depends_count; i++) {
+        const Object *used = catalog_by_oid(((ViewWalk *)arg)->catalog, view->depends[i]);
+        if (used)
+            write_depend(w, rule, part_of(used), "n");
+    }
     for (uint32_t i = 0; i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
-        write_depend(w, rule, (Part){CLASS_RELATION, source->oid, 0}, "n");
         for (uint32_t k = 0; k < source->columns_count; k++) {
             if (source->column_used[k])
                 write_depend(
@@ -265,6 +279,9 @@ static bool write_type_depends(void *arg, const Object *object)
         write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
     else if (base >= OID_USER_MIN)
         write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
+    Str sql = type->default_sql;
+    for (Oid sequence; sql.len > 0 && (sequence = next_sequence(&sql)) != 0;)
+        write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
     return true;
 }
 

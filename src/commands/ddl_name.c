@@ -292,9 +292,9 @@ static Status temp_schema(Ddl *d, const AstName *name, AstPersistence persistenc
              "permission denied to create temporary tables in database \"%.*s\"",
              STR_ARGS(database->name));
     bool is_new = catalog_temp_schema(d->catalog) == 0;
-TRY(catalog_make_temp_schema(d->ctx, d->catalog, out));
-if (is_new)
-prepend_to_search_path(d, *out);
+    TRY(catalog_make_temp_schema(d->ctx, d->catalog, out));
+    if (is_new)
+        prepend_to_search_path(d, *out);
 done:
     return st;
 }

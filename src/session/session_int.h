@@ -56,8 +56,7 @@ typedef struct Cursor {
     bool scroll;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
-    const Savepoint
-        *savepoint; /* the innermost one at DECLARE: a rollback to it closes the cursor */
+    const Savepoint *savepoint; /* innermost at DECLARE: a rollback to it closes the cursor */
 } Cursor;
 
 typedef struct Portal {
@@ -71,6 +70,7 @@ typedef struct Portal {
     bool complete;   /* all rows are in the store */
     bool done;       /* run to its end */
     Cursor *cursor;  /* NULL: Bind's */
+    struct LazyPortal *lazy; /* adds rows as they are fetched; may be NULL */
 } Portal;
 
 typedef enum RunPhase {

@@ -13,6 +13,7 @@
 #include "types/numeric.h"
 
 #include "base/memory.h"
+#include "session/lazy_portal.h"
 
 #include <stdio.h>
 
@@ -42,6 +43,8 @@ static bool may_run_when_failed(const AstNode *ast)
 
 Status session_check_failed(Session *session, const AstNode *ast)
 {
+    if (UNLIKELY(session->routing.block_lost))
+        return route_check_lost(session, ast);
     if (session->block != BLOCK_FAILED || may_run_when_failed(ast))
         return OK;
     return error_raise(&session->ctx, E_IN_FAILED_TRANSACTION,
@@ -63,6 +66,13 @@ static bool same_columns(const PlannedStatement *a, const PlannedStatement *b)
     return true;
 }
 
+Status session_result_changed(Session *session)
+{
+    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED, "cached plan must not change result type");
+    session->ctx.error.routine = "RevalidateCachedQuery"; /* drivers prepare again on this */
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
 /* The parameters stay as they were: what is bound already has their types. */
 static Status plan_again(Session *session, Prepared *prepared)
 {
@@ -75,10 +85,7 @@ static Status plan_again(Session *session, Prepared *prepared)
                      &plan));
     if (prepared->plan.scope && !same_columns(&prepared->plan, &plan)) {
         session_plan_free(&plan);
-        st = error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                         "cached plan must not change result type");
-        session->ctx.error.routine = "RevalidateCachedQuery"; /* drivers prepare again on this */
-        goto done;
+        return session_result_changed(session);
     }
     session_plan_free(&prepared->plan);
     prepared->plan = plan;
@@ -240,6 +247,7 @@ static Status send_kept(Session *session, Run *run, bool *suspended)
     RunSink sink = {session, run, run_plan(run)};
     uint64_t left = run->rows_max ? run->rows_max : UINT64_MAX;
 
+    TRY(lazy_portal_fill(session, run, portal, run->rows_max ? portal->row_at + left : left));
     while (left && portal->row_at < result_store_rows(portal->rows)) {
         Batch part;
         TRY(result_store_read(&session->ctx, run->scope, portal->rows, portal->row_at, &part));
@@ -356,10 +364,10 @@ static Status execute(Session *session, Run *run)
     } else if (portal && (run->rows_max || portal->rows)) {
         if (!portal->complete) {
             /* Anew: a run that was given up may have left rows. */
-            portal->rows = result_store_new(
-                portal->scope, storage_files(session->node->storage), session->node->temp_dir,
-                (size_t)settings_int(session->settings, SETTING_WORK_MEM));
-            TRY(execute_once(session, run));
+            portal->rows = session_result_store(session, portal->scope);
+            TRY(lazy_portal_open(session, run, portal));
+            if (portal->lazy == NULL)
+                TRY(execute_once(session, run));
             portal->complete = true;
         }
         if (run->declared) {

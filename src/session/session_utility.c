@@ -415,7 +415,7 @@ static Status deallocate(Session *session, const AstDeallocate *ast)
         forget_prepared(session);
         return OK;
     }
-    if (session_prepared_find(session, ast->name) == NULL)
+    if (!strmap_get(session->prepared, ast->name) && !session_prepared_find(session, ast->name))
         return E_INVALID_STATEMENT_NAME;
     session_close_statement(session, ast->name);
     return OK;
@@ -443,9 +443,10 @@ static Status create_extension(Session *session, const AstCreateExtension *ast)
     Status st = OK;
 
     TRY(session_txn_ensure(session));
-if (txn_read_only(session->txn))
-FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute CREATE EXTENSION in a read-only transaction");
-if (!str_is(ast->name, "plpgsql"))
+    if (txn_read_only(session->txn))
+        FAIL(&session->ctx, E_READ_ONLY_TRANSACTION,
+             "cannot execute CREATE EXTENSION in a read-only transaction");
+    if (!str_is(ast->name, "plpgsql"))
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "extension \"%.*s\" is not available",
              (int)ast->name.len, ast->name.ptr);
     if (!ast->if_not_exists)

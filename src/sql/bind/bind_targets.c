@@ -2,7 +2,9 @@
 //
 // Target lists: what stands behind SELECT and RETURNING, with * spelled out, and their projection.
 // Names are PostgreSQL's (ast_target_name). One thread.
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 
 static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
 {
@@ -28,6 +30,7 @@ static Status star_of_all(Binder *b, Level *level, int32_t location, TargetList 
         push_item(b, level->items.data[i], location, out);
         any = true;
     }
+    bind_trace_star(b, level, NULL, location);
     if (!any)
         BIND_FAIL(b, location, E_SYNTAX, "SELECT * with no tables specified is not valid");
 done:
@@ -50,6 +53,7 @@ Status bind_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *o
     TRY(bind_find_item(b, level, schema, name, location, &item));
     if (item == NULL)
         TRY(bind_missing_item(b, level, name, location));
+    bind_trace_star(b, level, item, location);
     push_item(b, item, location, out);
 done:
     return st;
@@ -130,6 +134,7 @@ static ColumnId target_id(Binder *b, Level *level, const Plan *child, const Plan
         !has_id(project->columns, at, expr->column.id))
         return expr->column.id;
     ColumnId id = bind_new_column(b, level);
+    bind_column_info(b, id)->source = bind_row_shape(b, expr);
     if (column) {
         const ColumnInfo origin = *bind_column_info(b, expr->column.id);
         bind_column_info(b, id)->table = origin.table;
