@@ -41,6 +41,12 @@ check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev bu
 	@cmake --build --preset dev --target headers_alone
 	@tools/run_tests.py build/dev --label unit --label sql --label tidy
 
+.PHONY: integration
+integration: | build  ## tests against real services on loopback (SeaweedFS); needs micromamba
+	@tools/setup integration
+	@$(call build_preset,asan,--target dbaspot)
+	@tools/run_tests.py build/asan --label integration
+
 .PHONY: soak
 soak: | build  ## the long versions: ThreadSanitizer, clang beside gcc, long random tests
 	@tools/setup test

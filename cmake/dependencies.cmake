@@ -30,6 +30,7 @@ dbaspot_find(PCRE2 libpcre2-8)
 dbaspot_find(JEMALLOC jemalloc)
 dbaspot_find(LIBPQ libpq)
 dbaspot_find(LIBEDIT libedit)
+dbaspot_find(CURL libcurl>=7.88) # headers only: the library is loaded on first use
 dbaspot_find(CMOCKA cmocka)
 
 # libpg_query has no pkg-config file. The static library is linked and its symbols are hidden: they are PostgreSQL's own

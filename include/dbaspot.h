@@ -97,6 +97,13 @@ DBASPOT_API void dbaspot_on_progress(dbaspot_conn *conn, dbaspot_progress_fn pro
  * thread, also in a progress function. */
 DBASPOT_API double dbaspot_progress(const dbaspot_conn *conn);
 
+/* Backs up all committed data to a directory or s3://bucket/prefix, copying only what is not there
+ * yet. Needs REPLICATION. A rate of 0 is no limit. `progress` may be NULL; it runs on the library's
+ * threads, one call at a time, and cancels the backup by returning nonzero. */
+typedef int (*dbaspot_backup_fn)(void *arg, uint64_t done_bytes, uint64_t total_bytes);
+DBASPOT_API int dbaspot_backup(dbaspot_conn *conn, const char *destination,
+                               uint64_t bytes_per_second, dbaspot_backup_fn progress, void *arg);
+
 /* The last failure on a connection; strings live until its next call, absent parts are "". */
 DBASPOT_API const char *dbaspot_errmsg(const dbaspot_conn *conn);
 DBASPOT_API const char *dbaspot_sqlstate(const dbaspot_conn *conn); /* "23505"; "00000": none */

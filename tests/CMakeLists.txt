@@ -111,6 +111,18 @@ if(TARGET dbaspot)
   set_tests_properties("chaos" PROPERTIES LABELS isolation TIMEOUT 300)
 endif()
 
+# Backups, the log archive and standbys. The label integration runs only when it is asked for.
+if(TARGET dbaspot)
+  foreach(test backup archive standby suite)
+    add_test(NAME "backup/${test}" COMMAND tests/backup/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)
+  endforeach()
+  add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)
+endif()
+
 # The shell, beside psql, through pipes and at a terminal.
 if(TARGET dbaspot)
   foreach(test check history psql shell terminal)

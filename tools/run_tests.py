@@ -171,6 +171,8 @@ def select(tests, arguments):
     chosen = [t for t in tests if not t.disabled]
     if arguments.label:
         chosen = [t for t in chosen if set(t.labels) & set(arguments.label)]
+    else:
+        chosen = [t for t in chosen if "integration" not in t.labels]
     if arguments.name:
         pattern = re.compile(arguments.name)
         chosen = [t for t in chosen if pattern.search(t.name)]

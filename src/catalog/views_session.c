@@ -42,3 +42,18 @@ Status view_pg_stat_statements(Ctx *ctx, RowWriter *writer, const Catalog *catal
 {
     return ask(ctx, writer, catalog, "pg_stat_statements");
 }
+
+Status view_dbaspot_archive(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "archive");
+}
+
+Status view_dbaspot_standby(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "standby");
+}
+
+Status view_dbaspot_replication_slots(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "replication_slots");
+}

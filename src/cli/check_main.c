@@ -13,7 +13,8 @@ static void usage(FILE *out)
           "Reads all of a data directory that no server has open, and changes nothing: the "
           "checksums\n"
           "of the log and of every file, the order of keys, every row of every table, and whether\n"
-          "each index agrees with its table. Each problem is a line, with file and place.\n\n"
+          "each index agrees with its table. Each problem is a line, with file and place.\n"
+          "Copies with equal contents have the same logical checksum, however they are stored.\n\n"
           "Exit status: 0: all is well. 1: there are problems, or the check could not be done.\n"
           "2: wrong usage.\n",
           out);
@@ -38,6 +39,8 @@ static int check_dir(const char *dir, const Settings *settings)
 
     ctx_init(&ctx);
     if (node_check(&ctx, &options, &report, &counts) == OK) {
+        if (counts.problems == 0)
+            printf("logical checksum: %016llx\n", (unsigned long long)counts.checksum);
         printf("%llu tables with %llu rows, %llu indexes: %llu problems\n",
                (unsigned long long)counts.tables, (unsigned long long)counts.rows,
                (unsigned long long)counts.indexes, (unsigned long long)counts.problems);

@@ -17,6 +17,9 @@ int check_main(int argc, char **argv);
 int server_main(int argc, char **argv);
 int shell_main(int argc, char **argv);
 int user_main(int argc, char **argv);
+int backup_main(int argc, char **argv);
+int restore_main(int argc, char **argv);
+int promote_main(int argc, char **argv);
 
 /* Reads --name=value, --name value, --name (a switch), the environment (DBASPOT_NAME) and a config
    file (--config FILE: name = value lines) into the settings, in the order file, environment,

@@ -16,6 +16,9 @@ static const Subcommand subcommands[] = {
     {"server", server_main, "serve a data directory to PostgreSQL clients"},
     {"shell", shell_main, "run SQL on a data directory or a server"},
     {"check", check_main, "read all of a data directory and say what is wrong in it"},
+    {"backup", backup_main, "back up a running server; list, verify and prune backups"},
+    {"restore", restore_main, "restore a backup, to the last commit or to a point in time"},
+    {"promote", promote_main, "make a standby a primary"},
     {"user", user_main, "add, list and drop users of a data directory or a server"},
     {"workload", workload_main, "make the data of TPC-H, run the transactions of TPC-C"},
 };

@@ -7,6 +7,7 @@
 #include "node/check.h"
 
 #include "base/array.h"
+#include "node/checksum.h"
 #include "session/own_session.h"
 
 typedef struct Check {
@@ -16,6 +17,7 @@ typedef struct Check {
     CheckCounts *counts;
     Str user;       /* who may read everything */
     OwnSession own; /* in the database that is looked at */
+    Oid table;      /* whose rows are read */
 } Check;
 
 /* --- reports -------------------------------------------------------------------------------- */
@@ -30,12 +32,12 @@ static void count_problem(void *arg, const Error *error)
 
 /* --- statements ----------------------------------------------------------------------------- */
 
-static Status count_rows(void *arg, Ctx *ctx UNUSED, const Batch *batch,
-                         uint32_t columns_count UNUSED)
+static Status count_rows(void *arg, Ctx *ctx UNUSED, const Batch *batch, uint32_t columns_count)
 {
     Check *check = arg;
 
     check->counts->rows += batch->rows_count;
+    check->counts->checksum += checksum_rows(check->table, batch, columns_count);
     return OK;
 }
 
@@ -68,6 +70,7 @@ static void check_table(Check *check, const Catalog *catalog, const Table *table
     if (!schema)
         return; /* of a session that is gone */
     check->counts->tables++;
+    check->table = table->object.oid;
     run(check, "TABLE", schema, &table->object);
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (table->indexes[i]->relation_id == table->relation_id)
@@ -86,6 +89,7 @@ static Status check_database(Ctx *ctx, Check *check, const Object *database)
 
     TRY(own_session_open(ctx, check->node, check->user, database->name, STR("check"), &sink,
                          &check->own));
+    check->counts->checksum += checksum_objects(catalog, database->oid);
     catalog_each(catalog, OBJECT_TABLE, add_object, &tables);
     for (uint32_t i = 0; i < tables.objects.count; i++)
         check_table(check, catalog, (const Table *)tables.objects.data[i]);
@@ -105,6 +109,7 @@ static Status check_all(Ctx *ctx, Check *check)
 
     storage_check(check->node->storage, &counted);
     check->user = own_session_role(catalog);
+    check->counts->checksum += checksum_objects(catalog, 0);
     catalog_each(catalog, OBJECT_DATABASE, add_object, &databases);
     for (uint32_t i = 0; i < databases.objects.count; i++)
         TRY(check_database(ctx, check, databases.objects.data[i]));

@@ -11,6 +11,7 @@
 /* What was looked at. */
 typedef struct CheckCounts {
     uint64_t tables, rows, indexes, problems;
+    uint64_t checksum; /* see checksum.h; meaningful only without problems */
 } CheckCounts;
 
 /* Reports each thing that is wrong: a directory that cannot be opened at all is one of them. An

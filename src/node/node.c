@@ -11,8 +11,10 @@
 #include "node/auto_analyze.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
+#include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "sql/sql.h"
+#include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
 #include "txn/replica.h"
 
@@ -95,10 +97,13 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->activity = activity_list_new();
+    node->replication = replication_monitor_new(node->scope);
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     sql_set_evaluator(exec_evaluate);
     TRY(open_storage(ctx, node, options));
+    if (!options->replica)
+        TRY(timeline_claim(ctx, node->storage, true));
     TRY(txn_manager_open(ctx, node->storage, &txns));
     atomic_store(&node->txns, txns);
     TRY(catalog_manager_open(ctx, txns, node->storage, &catalogs));
@@ -128,6 +133,7 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     Status st = OK;
 
     TRY(storage_promote(ctx, node->storage, outbox));
+    TRY(timeline_claim(ctx, node->storage, outbox == NULL));
     TRY(catalog_manager_promote(ctx, node->catalogs));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
     TRY(auto_analyze_start(ctx, node, &node->statistics));

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/socket.h"
+#include "server/replication/sender.h"
 
 #include <stdio.h>
 
@@ -112,6 +113,7 @@ static void close_now(Conn *conn)
     if (conn->session) {
         log_end(conn);
         server_remove_cancellable(conn->loop->server, conn);
+        sender_close(conn);
         session_close(conn->session);
         conn->session = NULL;
         server_leave(conn->loop->server);

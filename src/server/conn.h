@@ -63,6 +63,7 @@ struct Conn {
     StrBuf startup;    /* the StartupMessage */
     int handles_count; /* not closed yet: the stream, the timer */
     bool is_pipe;
+    bool is_replication; /* it speaks replication/protocol.h, not SQL */
     bool is_closing;
     bool is_reading;
     bool at_eof;                /* the client sends no more; it may still read */
@@ -104,6 +105,8 @@ struct Conn {
     Conn *next_woken;
     bool is_answered; /* in the loop's list of that name */
     Conn *next_answered;
+
+    struct Sender *sender; /* of a replication connection, from its first command on */
 
     bool skip_to_sync; /* an error in the extended protocol */
     PortalFormats *formats;
@@ -166,6 +169,8 @@ void conn_process_auth(Conn *conn, char type, Str payload);
 
 /* conn_sink.c: the session's sink for a connection, and portals' result formats. */
 SessionSink conn_sink(Conn *conn);
+/* The thread that has it in CONN_POOL: sends `out`, and waits while too much is unsent. */
+Status conn_hand_over(Conn *conn, Ctx *ctx);
 PortalFormats *conn_formats_find(const Conn *conn, Str name);
 PortalFormats *conn_formats_add(Conn *conn, Str name, uint32_t count);
 void conn_formats_drop(Conn *conn, Str name);

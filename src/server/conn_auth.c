@@ -83,6 +83,7 @@ static HbaRule find_rule(Conn *conn, Str user, Str database)
         return rule_by_setting(conn, address);
     return hba_find(conn->config->hba, &(HbaClient){.address = address,
                                                     .encrypted = conn->tls != NULL,
+                                                    .replication = conn->is_replication,
                                                     .database = database,
                                                     .user = user,
                                                     .is_member = is_member,

@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "server/conn.h"
 #include "server/conn_encoding.h"
+#include "server/replication/sender.h"
 
 #include <stdio.h>
 
@@ -520,7 +521,10 @@ static bool process_one(Conn *conn)
     case CONN_IDLE:
         if (!next_message(conn, &type, &payload))
             return false;
-        handle_message(conn, type, &(WireReader){.rest = payload});
+        if (conn->is_replication)
+            sender_handle_message(conn, type, payload);
+        else
+            handle_message(conn, type, &(WireReader){.rest = payload});
         return true;
     case CONN_POOL:
     case CONN_WAIT: break;

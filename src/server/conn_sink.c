@@ -38,6 +38,11 @@ static Status hand_over(Conn *conn, Ctx *ctx)
     return gone ? error_raise(ctx, E_CONNECTION_FAILURE, "connection to client lost") : OK;
 }
 
+Status conn_hand_over(Conn *conn, Ctx *ctx)
+{
+    return hand_over(conn, ctx);
+}
+
 static Status maybe_hand_over(Conn *conn, Ctx *ctx)
 {
     if (conn->phase != CONN_POOL || conn->out.len < OUT_PIECE_BYTES)

@@ -5,6 +5,8 @@
 // chapter 55.2.1 and 55.2.7. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/replication/protocol.h"
+#include "session/monitor/replication.h"
 
 #include <stdio.h>
 
@@ -19,7 +21,8 @@ typedef struct Startup {
     Str database;
     Str options;
     bool replication;
-    int unknown_count; /* _pq_.… parameters: protocol options that we do not know */
+    bool own_replication; /* of the kind in replication/protocol.h */
+    int unknown_count;    /* _pq_.… parameters: protocol options that we do not know */
     WireReader params;
 } Startup;
 
@@ -46,6 +49,8 @@ static Status read_startup(Ctx *ctx, WireReader reader, Startup *out)
             out->database = value;
         else if (str_is(name, "options"))
             out->options = value;
+        else if (str_is(name, "replication") && str_is(value, REPLICATION_PROTOCOL))
+            out->own_replication = true;
         else if (str_is(name, "replication"))
             out->replication = !str_is(value, "false") && !str_is(value, "0") &&
                                !str_is(value, "off") && !str_is(value, "no");
@@ -59,7 +64,8 @@ static Status read_startup(Ctx *ctx, WireReader reader, Startup *out)
         return error_raise(ctx, E_INVALID_AUTHORIZATION,
                            "no PostgreSQL user name specified in startup packet");
     if (out->replication)
-        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "replication is not supported");
+        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                           "this replication protocol is not supported");
     if (out->database.len == 0)
         out->database = out->user;
     return OK;
@@ -171,6 +177,8 @@ static Status open_session(Ctx *ctx, Conn *conn, const Startup *startup)
         return error_raise(ctx, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
     TRY(session_open(ctx, server->node, &options, &conn->session));
     session_identity(conn->session, &conn->identity);
+    if (conn->is_replication)
+        TRY(session_check_replication(ctx, conn->session));
     TRY(server_enter(ctx, server, conn));
 done:
     if (st != OK && conn->session) {
@@ -228,6 +236,7 @@ static void handle_startup(Conn *conn, WireReader reader, int32_t version)
     TRY(read_startup(&ctx, reader, &startup));
     if (version > PROTOCOL_3_0 || startup.unknown_count)
         answer_version(conn, &startup);
+    conn->is_replication = startup.own_replication;
     TRY(conn_auth_begin(&ctx, conn, startup.user, startup.database, &authenticated));
     if (authenticated) {
         TRY(begin_session(&ctx, conn, &startup));

@@ -5,6 +5,7 @@
 // phase changes and looks again when it fires: a deadline may have moved. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/replication/protocol.h"
 
 static int64_t after_ms(int64_t since_ns, int64_t ms)
 {
@@ -26,6 +27,8 @@ static int64_t deadline(const Conn *conn)
             limit_ns = MIN(limit_ns, conn->probe_ns);
         return MIN(limit_ns, session_deadline_ns(conn->session));
     case CONN_IDLE:
+        if (conn->is_replication)
+            return MIN(limit_ns, after_ms(conn->idle_ns, REPLICATION_IDLE_MS));
         limit_ns = MIN(limit_ns, session_transaction_deadline_ns(conn->session));
         return MIN(limit_ns, after_ms(conn->idle_ns, session_idle_limit_ms(conn->session)));
     case CONN_COPY: break;

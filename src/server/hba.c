@@ -303,6 +303,8 @@ static bool matches_database(const WordList *words, const HbaClient *client)
         bool keyword = !word->quoted;
         if (keyword && str_is(word->text, "all"))
             return true;
+        if (keyword && client->replication && str_is(word->text, "replication"))
+            return true;
         if (keyword && str_is(word->text, "sameuser")) {
             if (str_equal(client->database, client->user))
                 return true;

@@ -24,6 +24,7 @@ typedef struct Hba Hba;
 typedef struct HbaClient {
     const struct sockaddr *address; /* NULL: a Unix socket */
     bool encrypted;
+    bool replication; /* the keyword of that name matches, besides the database */
     Str database;
     Str user;
     /* The user is a member of the role, directly or through others. */

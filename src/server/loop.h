@@ -69,6 +69,8 @@ struct Server {
     uint32_t next_loop;
     Listener tcp;
     Listener pipe;
+    struct Archiver *archiver; /* see replication/services.h */
+    struct Standby *standby;
     _Atomic uint32_t conns_count;   /* with a session */
     _Atomic uint32_t sockets_count; /* open, in whatever state */
     uint32_t sockets_max;

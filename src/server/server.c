@@ -11,6 +11,7 @@
 #include "os/random.h"
 #include "os/sysinfo.h"
 #include "server/conn.h"
+#include "server/replication/services.h"
 
 #include <stdio.h>
 
@@ -464,8 +465,10 @@ static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options
     TRY(log_configure(ctx, server->log, options->settings));
     TRY(config_load(ctx, options->settings, &server->config));
     TRY(random_entropy(ctx, server->mock_key, sizeof server->mock_key));
+    TRY(replication_prepare(ctx, server, &node));
     TRY(node_open(ctx, &node, &server->node));
     node_set_control(server->node, &control);
+    TRY(replication_start(ctx, server));
     set_limits(server);
     /* The less memory there is, the less of it may lie about: a millisecond a MiB. */
     mem_keep_freed_for(MIN((int64_t)(node_memory_limit(options->settings) >> 20), FREED_MS_MAX));
@@ -494,6 +497,7 @@ Status server_run(Ctx *ctx, const ServerOptions *options)
         loop_open(server, &server->loops[i]);
     st = serve(ctx, server);
 done:
+    replication_stop(server, true);
     node_close(server->node);
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_free(&server->loops[i]);

@@ -10,6 +10,7 @@
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "commands/introspect/describe.h"
+#include "session/monitor/replication.h"
 #include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
@@ -220,6 +221,8 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
 
     if (st == OK && !handled)
         st = session_cluster_function(session, ctx, what, args, out, &handled);
+    if (st == OK && !handled)
+        st = replication_function(session, ctx, what, args, out, &handled);
     if (st != OK || handled) {
         *is_null = false;
         return st;

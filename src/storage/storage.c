@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
+#include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
 #include "storage/table/table_int.h"
 
@@ -78,6 +79,19 @@ static Status lock_dir(Ctx *ctx, Storage *storage)
 done:
     mem_free(path);
     return st;
+}
+
+static Status check_complete(Ctx *ctx, const Storage *storage)
+{
+    char *path = mem_printf("%s/" CHECKPOINT_STAGING_NAME, storage->dir);
+    bool partial = false;
+
+    (void)files_os()->ops->exists(files_os(), path, &partial);
+    mem_free(path);
+    if (!partial)
+        return OK;
+    return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                       "data directory \"%s\" holds an unfinished restore", storage->dir);
 }
 
 static Status make_dirs(Ctx *ctx, Storage *storage)
@@ -294,6 +308,7 @@ Status storage_open_on(Ctx *ctx, const StorageOptions *options, Files *files, St
     Storage *storage = make(options, files);
 
     if (storage->dir) {
+        TRY(check_complete(ctx, storage));
         TRY(make_dirs(ctx, storage));
         TRY(open_wos(ctx, storage));
     }

@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "os/random.h"
 #include "os/sealed_files.h"
+#include "storage/storage_key.h"
 
 typedef struct KeyHeader {
     char magic[8];
@@ -48,14 +49,12 @@ done:
     return st;
 }
 
-static Status read_key(Ctx *ctx, Scope *scope, Storage *storage, const char *path)
+Status storage_unwrap_key(Ctx *ctx, const KeyProvider *keys, const char *path, Str bytes,
+                          uint8_t out[CIPHER_KEY_BYTES])
 {
     Status st = OK;
-    const KeyProvider *keys = &storage->options.keys;
     KeyHeader header;
-    Str bytes;
 
-    TRY(files_read_all(ctx, scope, storage->raw_files, path, &bytes));
     Str wrapped = {bytes.ptr + sizeof header, bytes.len - MIN(bytes.len, sizeof header)};
     if (wrapped.len)
         memcpy(&header, bytes.ptr, sizeof header);
@@ -65,9 +64,23 @@ static Status read_key(Ctx *ctx, Scope *scope, Storage *storage, const char *pat
     if (header.version != KEY_VERSION)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "the file \"%s\" has the unknown format %u", path,
              header.version);
-    TRY(keys->unwrap(ctx, keys->arg, wrapped, storage->key));
+    TRY(keys->unwrap(ctx, keys->arg, wrapped, out));
 done:
     return st;
+}
+
+static Status read_key(Ctx *ctx, Scope *scope, Storage *storage, const char *path)
+{
+    Str bytes;
+    Status st = files_read_all(ctx, scope, storage->raw_files, path, &bytes);
+
+    return st == OK ? storage_unwrap_key(ctx, &storage->options.keys, path, bytes, storage->key)
+                    : st;
+}
+
+const uint8_t *storage_data_key(const Storage *storage)
+{
+    return storage->files == storage->raw_files ? NULL : storage->key;
 }
 
 Status storage_open_key(Ctx *ctx, Storage *storage)

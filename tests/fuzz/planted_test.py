@@ -16,6 +16,9 @@ SECONDS = 120
 
 # fuzz target: what is broken, file, the piece of source, what is planted
 BUGS = {
+    "backup_manifest_fuzz": (
+        "a file may lie outside the data directory",
+        "src/backup/manifest.c", "!checkpoint_path_is_valid(path) || ", ""),
     "server_conn_fuzz": (
         "a message may be shorter than its own length field",
         "src/server/conn_protocol.c", "if (length < 4 || length > bytes_max) {",

@@ -83,7 +83,9 @@ static SltDatabase *database_create_extended(const char *target, unsigned ordina
 
 static bool database_drop(SltDatabase *database, char **error)
 {
-    bool good = run_command(database->admin, "DROP DATABASE", database->name, error);
+    // SLT_KEEP=1 leaves the databases, for tests that compare copies of the server afterwards.
+    bool good =
+        getenv("SLT_KEEP") || run_command(database->admin, "DROP DATABASE", database->name, error);
 
     PQfinish(database->admin);
     free(database->name);

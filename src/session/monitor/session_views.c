@@ -5,6 +5,7 @@
 #include "session/session_int.h"
 
 #include "catalog/system_views.h"
+#include "session/monitor/replication.h"
 
 /* --- pg_settings --- */
 
@@ -173,6 +174,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return session_write_nodes(arg, writer);
     if (strcmp(name, "running") == 0)
         return activity_write_running(arg, writer);
+    if (replication_write_view(arg, name, writer))
+        return OK;
     ASSERT(strcmp(name, "pg_cursors") == 0);
     return write_cursors(arg, writer);
 }

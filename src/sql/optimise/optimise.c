@@ -62,7 +62,8 @@ static bool is_short_plan(const Plan *plan);
 /* Sleeps, or waits for a lock in place. */
 static bool blocks(const Expr *expr)
 {
-    return expr->kind == EXPR_FUNC && (strncmp(expr->func.info->name, "pg_sleep", 8) == 0 ||
+    return expr->kind == EXPR_FUNC && (strcmp(expr->func.info->name, "pg_promote") == 0 ||
+                                       strncmp(expr->func.info->name, "pg_sleep", 8) == 0 ||
                                        strncmp(expr->func.info->name, "pg_advisory", 11) == 0);
 }
 

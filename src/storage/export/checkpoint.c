@@ -117,6 +117,16 @@ static Status capture(Ctx *ctx, OpenCheckpoint *open)
     return st;
 }
 
+Status checkpoint_sync_log(Ctx *ctx, Storage *storage)
+{
+    Timestamp ts = storage_installed_ts(storage);
+
+    /* What a cluster's leader has installed may never be confirmed. */
+    if (atomic_load(&storage->replication.outbox))
+        ts = storage_durable_ts(storage);
+    return wal_wait_durable(ctx, storage->wal, ts);
+}
+
 Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out)
 {
     Status st = OK;
@@ -126,7 +136,7 @@ Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out)
     open->scope = scope;
     open->storage = storage;
     TRY(retention_pin(ctx, scope, storage, &open->pin));
-    TRY(wal_wait_durable(ctx, storage->wal, storage_durable_ts(storage)));
+    TRY(checkpoint_sync_log(ctx, storage));
     TRY(capture(ctx, open));
     if (storage->files != storage->raw_files)
         TRY(add_file(ctx, open, "key", NULL));

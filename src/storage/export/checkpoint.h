@@ -9,6 +9,9 @@
 
 #include "storage/storage.h"
 
+/* A data directory with an entry of this name is still being restored, and does not open. */
+#define CHECKPOINT_STAGING_NAME "restore.partial"
+
 typedef struct CheckpointFile {
     const char *path; /* relative to the data directory */
     uint64_t bytes;   /* may be 0 */
@@ -23,6 +26,8 @@ typedef struct Checkpoint {
     uint64_t bytes; /* of all files */
 } Checkpoint;
 
+/* Waits until the local log has every commit that was acknowledged or applied. Any thread. */
+Status checkpoint_sync_log(Ctx *ctx, Storage *storage);
 /* Blocks for a few syncs. Close it before the storage. Any thread. */
 Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out);
 /* Exactly `bytes` of files[index]. REQUIRES: they are within its size. Thread-safe. */

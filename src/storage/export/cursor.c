@@ -7,6 +7,7 @@
 
 #include "storage/export/retention.h"
 #include "storage/storage_core.h"
+#include "storage/storage_key.h"
 #include "storage/wal/reader.h"
 
 struct LogCursor {
@@ -22,7 +23,7 @@ LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts)
 {
     Scope *scope = scope_open(NULL, "log cursor");
     LogCursor *cursor = scope_new(scope, LogCursor);
-    const uint8_t *key = storage->files == storage->raw_files ? NULL : storage->key;
+    const uint8_t *key = storage_data_key(storage);
 
     ASSERT(storage->dir != NULL);
     const char *dir = scope_printf(scope, "%s/log", storage->dir);

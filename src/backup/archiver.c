@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each round uploads the new commits as segments. A segment ends with the transaction that fills
+// its first frame, so its name is known by then and a transaction of any size can be streamed.
+// After an error the position is read from the archive again. See archiver.h.
+#include "backup/archiver.h"
+
+#include "backup/commit_time.h"
+#include "backup/repository.h"
+#include "os/clock.h"
+#include "session/monitor/replication.h"
+#include "storage/export/cursor.h"
+#include "storage/export/retention.h"
+#include "storage/replica/replica.h"
+#include "storage/storage_key.h"
+
+#define FRAME_BYTES ((size_t)4 << 20)
+#define DRAIN_NS    INT64_C(10000000000)
+
+struct Archiver {
+    Node *node;
+    Storage *storage;
+    ReplicationLink *link;
+    ArchiverWarn warn;
+    void *warn_arg;
+    int64_t interval_ns;
+    Thread thread;
+    Event stopping, stopped;
+    _Atomic bool canceled;
+
+    /* The thread's own. */
+    Scope *scope, *scratch;
+    Repository *repository;
+    uint64_t timeline;
+    LogCursor *cursor;      /* NULL: the position must be read from the archive */
+    ArchiveSegment segment; /* being written */
+    bool is_named;          /* its first frame is written */
+    StrBuf frame;
+};
+
+static void forget_position(Archiver *archiver)
+{
+    log_cursor_free(archiver->cursor);
+    archiver->cursor = NULL;
+    archiver->repository->store->ops->discard(archiver->repository->store);
+}
+
+/* 0: there is none, or it cannot be told. */
+static Timestamp commit_after(const Archiver *archiver, Timestamp ts)
+{
+    LogCursor *cursor = log_cursor_new(archiver->storage, ts);
+    Timestamp next_ts = 0;
+    Ctx ctx = {0};
+
+    if (log_cursor_peek(&ctx, cursor, &next_ts) != OK)
+        error_clear(&ctx);
+    log_cursor_free(cursor);
+    return next_ts;
+}
+
+/* BACKUP-3: a directory that was copied or rolled back by hand has the archive's timeline but not
+   its last commit, and must not continue it. */
+static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHistory *history,
+                            Timestamp end_ts)
+{
+    RetentionStatus retention;
+
+    if (end_ts <= timeline_current(history)->fork_ts ||
+        commit_after(archiver, end_ts - 1) == end_ts)
+        return OK;
+    retention_status(archiver->storage, &retention);
+    if (end_ts <= retention.floor_ts)
+        return OK;
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "the archive has commits up to %s that this server does not have",
+                commit_time_text(end_ts).text);
+    error_hint(ctx, "If the data directory is a file-level copy, archive it to a new location.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
+static void warn_of_start(const Archiver *archiver, Timestamp end_ts, Timestamp start_ts)
+{
+    Ctx ctx = {0};
+
+    if (end_ts)
+        error_raise(&ctx, E_SNAPSHOT_TOO_OLD, "the log archive has a gap from %s to %s",
+                    commit_time_text(end_ts).text, commit_time_text(start_ts).text);
+    else
+        error_raise(&ctx, E_NOT_IN_PREREQUISITE_STATE, "starting a new log archive");
+    error_hint(&ctx, "Take a backup now: later commits can be restored only on top of one.");
+    if (end_ts)
+        replication_link_fail(archiver->link, &ctx.error);
+    archiver->warn(archiver->warn_arg, &ctx.error);
+    ctx_free(&ctx);
+}
+
+/* Moves the slot to the archive's end; a primary also opens its cursor there. */
+static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
+{
+    Status st = OK;
+    TimelineHistory history;
+    Timestamp end_ts = 0, start_ts = 0;
+
+    TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
+    if (uploads)
+        TRY(repository_claim(ctx, archiver->repository, &history));
+    TRY(repository_archive_end(ctx, archiver->repository, &history, &end_ts));
+    if (uploads)
+        TRY(check_lineage(ctx, archiver, &history, end_ts));
+    Timestamp synced_ts = storage_synced_ts(archiver->storage);
+    TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, MIN(end_ts, synced_ts), &start_ts));
+    replication_link_advance(archiver->link, end_ts, 0);
+    if (!uploads)
+        goto done;
+    if (start_ts > end_ts || end_ts == 0)
+        warn_of_start(archiver, end_ts, start_ts);
+    archiver->timeline = timeline_current(&history)->id;
+    archiver->cursor = log_cursor_new(archiver->storage, start_ts);
+done:
+    return st;
+}
+
+/* The history is read after the segment's commits, so it includes them. */
+static Status name_segment(Ctx *ctx, Archiver *archiver)
+{
+    Status st = OK;
+    TimelineHistory history;
+    uint64_t database_id;
+
+    TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
+    /* A location that was unmounted or emptied must not silently get the rest of the log. */
+    TRY(repository_identify(ctx, archiver->repository, &database_id));
+    if (timeline_current(&history)->id != archiver->timeline ||
+        database_id != timeline_database_id(&history))
+        TRY(repository_claim(ctx, archiver->repository, &history));
+    archiver->segment.timeline = archiver->timeline = timeline_current(&history)->id;
+    frames_begin(archiver->repository->log, "%s", repository_segment_name(&archiver->segment).text);
+    archiver->is_named = true;
+done:
+    return st;
+}
+
+static Status write_frame(Ctx *ctx, Archiver *archiver, uint8_t flags)
+{
+    Status st = OK;
+
+    TRY(ctx_check_cancel(ctx));
+    if (!archiver->is_named)
+        TRY(name_segment(ctx, archiver));
+    TRY(frames_write(ctx, archiver->repository->log, strbuf_str(&archiver->frame),
+                     flags | FRAME_COMPRESSED));
+    strbuf_clear(&archiver->frame);
+done:
+    return st;
+}
+
+static Status add_record(Ctx *ctx, void *arg, const StreamRecord *record)
+{
+    Archiver *archiver = arg;
+    Status st = archiver->frame.len >= FRAME_BYTES ? write_frame(ctx, archiver, 0) : OK;
+
+    stream_record_encode(&archiver->frame, record);
+    return st;
+}
+
+static Status upload_segment(Ctx *ctx, Archiver *archiver, bool *caught_up)
+{
+    Status st = OK;
+    ArchiveSegment *segment = &archiver->segment;
+    Timestamp next_ts = 0;
+    bool found;
+
+    *segment = (ArchiveSegment){.after_ts = log_cursor_ts(archiver->cursor)};
+    archiver->is_named = false;
+    strbuf_clear(&archiver->frame);
+    scope_reset(archiver->scratch);
+    for (;;) {
+        TRY(log_cursor_peek(ctx, archiver->cursor, &next_ts));
+        if (!next_ts || archiver->is_named)
+            break;
+        segment->through_ts = next_ts;
+        TRY(log_cursor_next(ctx, archiver->cursor, add_record, archiver, &found));
+    }
+    *caught_up = next_ts == 0;
+    if (!segment->through_ts)
+        goto done;
+    TRY(write_frame(ctx, archiver, FRAME_LAST));
+    TRY(repository_put_head(ctx, archiver->repository, segment));
+    /* BACKUP-4 */
+    TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, segment->through_ts, &next_ts));
+    replication_link_advance(archiver->link, segment->through_ts, 1);
+done:
+    return st;
+}
+
+static Status run_round(Ctx *ctx, Archiver *archiver)
+{
+    Status st = OK;
+    bool uploads = !node_is_replica(archiver->node);
+
+    scope_reset(archiver->scratch);
+    if (!archiver->cursor)
+        TRY(find_position(ctx, archiver, uploads));
+    for (bool caught_up = !uploads; !caught_up;)
+        TRY(upload_segment(ctx, archiver, &caught_up));
+    replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
+done:
+    return st;
+}
+
+static void run(void *arg)
+{
+    Archiver *archiver = arg;
+    Ctx ctx = {.cancel = &archiver->canceled};
+    Timestamp held_ts;
+
+    for (bool last = false; !last && !archiver->canceled;) {
+        last = event_is_set(&archiver->stopping);
+        if (run_round(&ctx, archiver) != OK) {
+            forget_position(archiver);
+            if (!archiver->canceled && replication_link_fail(archiver->link, &ctx.error))
+                archiver->warn(archiver->warn_arg, &ctx.error);
+            error_clear(&ctx);
+            /* If the limit has dropped the slot, the log after the gap is still worth keeping. */
+            if (retention_hold(&ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts) != OK)
+                error_clear(&ctx);
+        }
+        event_wait_until(&archiver->stopping, clock_mono_ns() + archiver->interval_ns);
+    }
+    forget_position(archiver);
+    event_set(&archiver->stopped);
+}
+
+Status archiver_start(Ctx *ctx, Node *node, ArchiverWarn warn, void *arg, Archiver **out)
+{
+    Status st = OK;
+    Str location = settings_string(node_settings(node), SETTING_ARCHIVE);
+    Timestamp held_ts;
+
+    *out = NULL;
+    if (location.len == 0) {
+        retention_release(node_storage(node), ARCHIVE_SLOT);
+        return OK;
+    }
+    Scope *scope = scope_open(NULL, "archiver");
+    Archiver *archiver = scope_new(scope, Archiver);
+    archiver->node = node;
+    archiver->storage = node_storage(node);
+    archiver->link = &node_replication(node)->archive;
+    archiver->warn = warn;
+    archiver->warn_arg = arg;
+    archiver->interval_ns = settings_int(node_settings(node), SETTING_ARCHIVE_TIMEOUT) * 1000000;
+    archiver->scope = scope;
+    archiver->scratch = scope_open(scope, "round");
+    event_init(&archiver->stopping);
+    event_init(&archiver->stopped);
+    strbuf_init_in(&archiver->frame, scope);
+    TRY(repository_open(ctx, scope, location.ptr, &archiver->repository));
+    archiver->repository->log->key = storage_data_key(archiver->storage);
+    TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts));
+    replication_link_set_peer(archiver->link, location.ptr);
+    replication_link_set_state(archiver->link, "starting", false);
+    TRY(thread_start(ctx, &archiver->thread, "archiver", run, archiver));
+    *out = archiver;
+done:
+    if (st != OK)
+        scope_close(scope);
+    return st;
+}
+
+void archiver_stop(Archiver *archiver, bool drains)
+{
+    Ctx ctx = {0};
+
+    if (!archiver)
+        return;
+    if (drains && checkpoint_sync_log(&ctx, archiver->storage) != OK)
+        error_clear(&ctx);
+    archiver->canceled = !drains;
+    event_set(&archiver->stopping);
+    event_wait_until(&archiver->stopped, clock_mono_ns() + DRAIN_NS);
+    archiver->canceled = true;
+    thread_join(&archiver->thread);
+    scope_close(archiver->scope);
+}

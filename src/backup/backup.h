@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The operations on a repository: back up, restore, verify, prune. Each blocks its caller and can
+// be cancelled through the context. Strings in results live in the repository's scope.
+#ifndef DBASPOT_BACKUP_BACKUP_H
+#define DBASPOT_BACKUP_BACKUP_H
+
+#include "backup/source.h"
+#include "backup/transfer.h"
+#include "base/settings.h"
+
+/* Stores the chunks that the repository lacks, or with `full` all of them, then the manifest. */
+Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
+                     Meter *meter, const char **id);
+
+typedef struct RestoreOptions {
+    const char *dir;       /* missing or empty */
+    const char *backup_id; /* NULL: the newest that fits. Without at_ts, no log is applied to it */
+    Timestamp at_ts;       /* the last commit wanted; 0: all */
+    uint64_t timeline;     /* 0: the newest one that existed at at_ts */
+    const Settings *settings; /* of the node that applies the log; names the key file */
+} RestoreOptions;
+
+typedef struct RestoreResult {
+    const char *backup_id;
+    uint64_t timeline;
+    uint64_t commits_count; /* applied from the archive */
+    Timestamp end_ts;
+} RestoreResult;
+
+/* After an error the directory is as it was. */
+Status backup_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
+                      RestoreResult *out);
+
+typedef struct BackupCounts {
+    uint32_t backups, chunks, segments;
+} BackupCounts;
+
+/* Reads every object and reports each missing or damaged one, and each gap in the archive. Needs no
+   key. An error means that the verification itself could not be done. */
+Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *report, Meter *meter,
+                     BackupCounts *checked);
+/* Removes all but the newest `keep` backups, and the chunks and log that those do not need. */
+Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_run,
+                    BackupCounts *removed);
+
+#endif

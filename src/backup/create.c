@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes a backup. Chunks are fetched from the source one at a time and stored in parallel. An
+// interrupted backup leaves only chunks, which the next one reuses. See backup.h.
+#include "backup/backup.h"
+
+#include "base/map.h"
+
+/* Under a rate limit a chunk is fetched in pieces of about a tenth of a second. */
+#define PIECES_PER_SECOND 10
+
+typedef struct Creation {
+    Store *store; /* holds the lock */
+    BackupSource *source;
+    Meter *meter;
+    StrMap *stored; /* names of the chunks that need no upload */
+    _Atomic uint64_t written_bytes;
+} Creation;
+
+static Status fetch_chunk(Ctx *ctx, void *arg, TransferItem *item)
+{
+    Status st = OK;
+    Creation *creation = arg;
+    BackupChunk *chunk = item->chunk;
+    uint64_t rate = creation->meter->bytes_per_second;
+    uint64_t piece = rate ? rate / PIECES_PER_SECOND + 1 : BACKUP_CHUNK_BYTES;
+
+    TRY(creation->store->ops->lock(ctx, creation->store, false));
+    TRY(creation->source->hash(ctx, creation->source, chunk));
+    ObjectName name = repository_chunk_name(chunk);
+    if (strmap_get(creation->stored, str_from(name.text)))
+        return meter_advance(ctx, creation->meter, chunk->bytes, 0);
+    strbuf_clear(&item->buffer);
+    for (uint32_t offset = 0, bytes; offset < chunk->bytes; offset += bytes) {
+        bytes = (uint32_t)MIN(chunk->bytes - offset, piece);
+        TRY(creation->source->fetch(ctx, creation->source, chunk, offset, bytes, &item->buffer));
+        TRY(meter_advance(ctx, creation->meter, bytes, bytes));
+        TRY(creation->store->ops->lock(ctx, creation->store, false));
+    }
+    item->contents = chunk->bytes ? strbuf_str(&item->buffer) : STR("");
+done:
+    return st;
+}
+
+static Status store_chunk(Ctx *ctx, void *arg, TransferItem *item)
+{
+    Status st = OK;
+    Creation *creation = arg;
+    FrameStream *stream = item->repository->objects;
+    bool compressed = strstr(item->chunk->path, ".parquet") || strstr(item->chunk->path, ".sst");
+
+    if (!item->contents.ptr)
+        return OK;
+    TRY(backup_source_check(ctx, item->chunk, item->contents));
+    frames_begin(stream, CHUNKS_FOLDER "/%s", repository_chunk_name(item->chunk).text);
+    TRY(frames_write(ctx, stream, item->contents,
+                     FRAME_LAST | (compressed ? 0 : FRAME_COMPRESSED)));
+    creation->written_bytes += stream->offset;
+done:
+    return st;
+}
+
+Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
+                     Meter *meter, const char **id)
+{
+    Status st = OK;
+    Store *store = repository->store;
+    BackupManifest *manifest = &source->manifest;
+    Creation creation = {
+        .store = store, .source = source, .meter = meter, .stored = strmap_new(repository->scope)};
+    StoreNames names = {0};
+
+    TRY(store->ops->lock(ctx, store, false));
+    TRY(repository_claim(ctx, repository, &manifest->history));
+    if (!full)
+        TRY(store->ops->list(ctx, repository->scope, store, CHUNKS_FOLDER, &names));
+    for (uint32_t i = 0; i < names.count; i++)
+        strmap_put(creation.stored, str_from(names.data[i]), store);
+    meter->total_bytes = manifest->checkpoint.bytes;
+    TRY(transfer_run(ctx, &(Transfer){.location = store->location,
+                                      .chunks = manifest->chunks,
+                                      .chunks_count = manifest->chunks_count,
+                                      .before = fetch_chunk,
+                                      .parallel = store_chunk,
+                                      .arg = &creation}));
+    manifest->written_bytes = creation.written_bytes;
+    TRY(store->ops->lock(ctx, store, false));
+    TRY(repository_put_manifest(ctx, repository, manifest, id)); /* BACKUP-1 */
+done:
+    return st;
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A directory as an object store. An object is written under a random name, synced and renamed, so
+// concurrent writers of one name do not mix. Directories are created on demand. See store.h.
+#include "backup/store/store.h"
+
+#include "os/file.h"
+#include "os/random.h"
+
+typedef struct DirectoryStore {
+    Store store; /* first */
+    StrBuf path; /* scratch */
+    File *draft; /* the object being written */
+    uint64_t draft_bytes;
+    File *lock;
+} DirectoryStore;
+
+/* Valid until the next call. */
+static char *path_of(DirectoryStore *dir, const char *name)
+{
+    strbuf_clear(&dir->path);
+    strbuf_printf(&dir->path, "%s/%s", dir->store.location, name);
+    strbuf_c(&dir->path);
+    return dir->path.ptr;
+}
+
+static Status sync_parent(Ctx *ctx, char *path)
+{
+    char *slash = strrchr(path, '/');
+
+    if (!slash || slash == path)
+        return files_sync_dir(ctx, files_os(), slash ? "/" : ".");
+    *slash = '\0';
+    Status st = files_sync_dir(ctx, files_os(), path);
+    *slash = '/';
+    return st;
+}
+
+static Status make_parents(Ctx *ctx, char *path)
+{
+    Status st = OK;
+    bool exists = false;
+
+    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        TRY(files_exists(ctx, files_os(), path, &exists));
+        if (!exists) {
+            TRY(files_make_dir(ctx, files_os(), path));
+            TRY(sync_parent(ctx, path));
+        }
+        *slash = '/';
+    }
+done:
+    return st;
+}
+
+static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
+                  StrBuf *out)
+{
+    File *file = NULL;
+    uint64_t size = 0;
+    Status st =
+        file_open(ctx, files_os(), path_of((DirectoryStore *)store, name), FILE_READ, &file);
+
+    if (st == E_UNDEFINED_FILE) {
+        error_clear(ctx);
+        return store_fail_missing(ctx, store, name);
+    }
+    TRY(st);
+    TRY(file_size(ctx, file, &size));
+    bytes = MIN(bytes, size - MIN(size, offset));
+    TRY(file_read(ctx, file, strbuf_reserve(out, bytes + 1), bytes, offset));
+    out->len += bytes;
+done:
+    file_close(file);
+    return st;
+}
+
+static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last)
+{
+    Status st = OK;
+    DirectoryStore *dir = (DirectoryStore *)store;
+    unsigned long long unique = 0;
+
+    if (!dir->draft) {
+        TRY(random_entropy(ctx, &unique, sizeof unique));
+        TRY(make_parents(ctx, path_of(dir, name)));
+        strbuf_printf(&dir->path, ".%016llx" STORE_DRAFT_SUFFIX, unique);
+        TRY(file_open(ctx, files_os(), strbuf_c(&dir->path),
+                      FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &dir->draft));
+        dir->draft_bytes = 0;
+    }
+    TRY(file_write(ctx, dir->draft, bytes.ptr, bytes.len, dir->draft_bytes));
+    dir->draft_bytes += bytes.len;
+    if (!last)
+        goto done;
+    TRY(file_sync(ctx, dir->draft));
+    TRY(files_rename(ctx, files_os(), dir->draft->path, path_of(dir, name)));
+    file_close(dir->draft);
+    dir->draft = NULL;
+    TRY(sync_parent(ctx, dir->path.ptr));
+done:
+    return st;
+}
+
+static void discard(Store *store)
+{
+    DirectoryStore *dir = (DirectoryStore *)store;
+
+    if (dir->draft)
+        (void)files_os()->ops->unlink(files_os(), dir->draft->path);
+    file_close(dir->draft);
+    dir->draft = NULL;
+}
+
+static Status list(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreNames *out)
+{
+    Status st = OK;
+    const char *path = path_of((DirectoryStore *)store, folder);
+    char **names = NULL;
+    uint32_t count = 0;
+    bool exists = false;
+
+    TRY(files_exists(ctx, files_os(), path, &exists));
+    if (exists)
+        TRY(files_list(ctx, scope, files_os(), path, &names, &count));
+    for (uint32_t i = 0; i < count; i++)
+        array_push(scope, out, names[i]);
+done:
+    return st;
+}
+
+static Status erase(Ctx *ctx, Store *store, const char *name)
+{
+    char *path = path_of((DirectoryStore *)store, name);
+    Status st = files_unlink(ctx, files_os(), path);
+
+    if (st != E_UNDEFINED_FILE)
+        return st == OK ? sync_parent(ctx, path) : st;
+    error_clear(ctx);
+    return OK;
+}
+
+static Status lock(Ctx *ctx, Store *store, bool exclusive UNUSED)
+{
+    Status st = OK;
+    DirectoryStore *dir = (DirectoryStore *)store;
+    bool locked = false;
+
+    if (!dir->lock) {
+        TRY(make_parents(ctx, path_of(dir, "lock")));
+        TRY(file_open(ctx, files_os(), dir->path.ptr, FILE_WRITE | FILE_CREATE, &dir->lock));
+    }
+    TRY(file_lock(ctx, dir->lock, &locked));
+    if (!locked)
+        st = store_fail_locked(ctx, store);
+done:
+    return st;
+}
+
+static void release(void *arg)
+{
+    DirectoryStore *dir = arg;
+
+    discard(&dir->store);
+    file_close(dir->lock);
+    strbuf_free(&dir->path);
+}
+
+Store *directory_store_new(Scope *scope)
+{
+    static const StoreOps ops = {get, put, discard, list, erase, lock};
+    DirectoryStore *dir = scope_new(scope, DirectoryStore);
+
+    dir->store.ops = &ops;
+    scope_defer(scope, release, dir);
+    return &dir->store;
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An object store: a directory or an S3 prefix. Objects are named "name" or "folder/name"; each
+// appears whole or not at all, and is durable once its write has returned. One thread per Store.
+#ifndef DBASPOT_BACKUP_STORE_STORE_H
+#define DBASPOT_BACKUP_STORE_STORE_H
+
+#include "base/array.h"
+#include "base/str.h"
+
+/* Ends the name of a file that an interrupted write left in a directory. */
+#define STORE_DRAFT_SUFFIX ".tmp"
+
+typedef struct Store Store;
+typedef ARRAY(const char *) StoreNames;
+
+typedef struct StoreOps {
+    /* Appends up to `bytes` from `offset`; fewer at the object's end. E_UNDEFINED_FILE: none. */
+    Status (*get)(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
+                  StrBuf *out);
+    /* The next bytes of the one object being written; with `last` it replaces any of that name. */
+    Status (*put)(Ctx *ctx, Store *store, const char *name, Str bytes, bool last);
+    /* Discards the object being written, if any. Required after a failed put. */
+    void (*discard)(Store *store);
+    /* Appends the names in a folder, without the folder, in byte order. */
+    Status (*list)(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreNames *out);
+    /* A missing object is no error. */
+    Status (*erase)(Ctx *ctx, Store *store, const char *name);
+    /* Takes or renews the store's lock, held until its scope closes. Call it at least once a
+       minute. E_OBJECT_IN_USE: another process has it. A directory's lock is always exclusive. */
+    Status (*lock)(Ctx *ctx, Store *store, bool exclusive);
+} StoreOps;
+
+struct Store {
+    const StoreOps *ops;
+    const char *location;
+};
+
+/* Checks the location but does not touch it. The store lives as long as `scope`. */
+Status store_open(Ctx *ctx, Scope *scope, const char *location, Store **out);
+
+// --- for the implementations --------------------------------------------------------------------
+
+Store *directory_store_new(Scope *scope);
+/* `path` is "bucket" or "bucket/prefix". */
+Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out);
+Status store_fail_missing(Ctx *ctx, const Store *store, const char *name);
+Status store_fail_locked(Ctx *ctx, const Store *store);
+
+#endif

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `dbaspot backup` and its subcommands. Results go to standard output; progress and errors go to
+// standard error. One thread, apart from the workers of a transfer.
+#include "backup/commit_time.h"
+#include "cli/backup/command.h"
+#include "cli/cli.h"
+#include "server/replication/client.h"
+
+#include <stdio.h>
+
+static const char usage[] =
+    "Usage: dbaspot backup URL --to DEST [--full] [--max-rate RATE] [--progress | --quiet]\n"
+    "       dbaspot backup list DEST [--json]\n"
+    "       dbaspot backup log DEST [--encryption-key-file FILE]\n"
+    "       dbaspot backup verify DEST [--max-rate RATE] [--progress | --quiet]\n"
+    "       dbaspot backup prune DEST --keep N [--dry-run]\n\n"
+    "Takes a consistent backup of a running server, copying only what DEST lacks. The role in\n"
+    "URL needs REPLICATION. DEST is a directory or s3://bucket/prefix; S3 is configured by\n"
+    "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.\n\n"
+    "  list             Show the backups and the time ranges of the archived log.\n"
+    "  log              Show each archived commit, to choose one for restore --at.\n"
+    "  verify           Read everything, and name each missing or damaged piece.\n"
+    "  prune            Remove all but the newest N backups, and the log before them.\n"
+    "  --full           Copy everything again; this replaces damaged chunks.\n"
+    "  --max-rate RATE  Bytes per second, such as 20MB; a bare number is kB.\n"
+    "  --progress       Report progress even if standard error is not a terminal.\n\n"
+    "Exit status: 0 on success, 1 on failure or damage, 2 for wrong usage.\n";
+
+static Status create(Ctx *ctx, BackupCommand *command)
+{
+    Status st = OK;
+    Upstream *upstream;
+    BackupSource *source;
+    const char *id;
+
+    TRY(upstream_connect(ctx, command->scope, command->url, NULL, &upstream));
+    TRY(upstream_open_source(ctx, upstream, 0, &source));
+    TRY(backup_create(ctx, command->repository, source, command->full, &command->meter, &id));
+    backup_command_clear_bar(command);
+    const Checkpoint *checkpoint = &source->manifest.checkpoint;
+    if (!command->quiet)
+        printf("backup %s: last commit %s, size %s, written %s\n", id,
+               commit_time_text(checkpoint->end_ts).text, size_text(checkpoint->bytes).text,
+               size_text(source->manifest.written_bytes).text);
+done:
+    return st;
+}
+
+typedef struct Problems {
+    BackupCommand *command;
+    uint32_t count;
+} Problems;
+
+static void print_problem(void *arg, const Error *error)
+{
+    Problems *problems = arg;
+
+    problems->count++;
+    backup_command_clear_bar(problems->command);
+    printf("%s\n", error->message);
+    if (error->detail)
+        printf("  %s\n", error->detail);
+}
+
+static Status verify(Ctx *ctx, BackupCommand *command)
+{
+    Status st = OK;
+    Problems problems = {.command = command};
+    StorageReport report = {.problem = print_problem, .arg = &problems};
+    BackupCounts checked;
+
+    TRY(backup_verify(ctx, command->repository, &report, &command->meter, &checked));
+    backup_command_clear_bar(command);
+    if (!command->quiet)
+        printf("%u backups, %u chunks, %u log segments: %u problems\n", checked.backups,
+               checked.chunks, checked.segments, problems.count);
+    if (problems.count)
+        FAIL(ctx, E_DATA_CORRUPTED, "verification of \"%s\" failed", command->location);
+done:
+    return st;
+}
+
+static Status prune(Ctx *ctx, BackupCommand *command)
+{
+    BackupCounts removed;
+    Status st =
+        backup_prune(ctx, command->repository, (uint32_t)command->keep, command->dry_run, &removed);
+
+    if (st == OK)
+        printf("%s %u backups, %u chunks, %u log segments\n",
+               command->dry_run ? "would remove" : "removed", removed.backups, removed.chunks,
+               removed.segments);
+    return st;
+}
+
+int backup_main(int argc, char **argv)
+{
+    static const BackupCommandSpec taking = {usage, "URL --to ",
+                                             "--full --max-rate --progress --quiet ", create};
+    static const struct {
+        const char *name;
+        BackupCommandSpec spec;
+    } subcommands[] = {
+        {"list", {usage, "--from ", "--json ", backup_print_list}},
+        {"log", {usage, "--from ", "--encryption-key-file ", backup_print_log}},
+        {"verify", {usage, "--from ", "--max-rate --progress --quiet ", verify}},
+        {"prune", {usage, "--from --keep ", "--dry-run ", prune}},
+    };
+
+    for (size_t i = 0; argc > 1 && i < ARRAY_COUNT(subcommands); i++) {
+        if (strcmp(argv[1], subcommands[i].name) == 0)
+            return backup_command_main(&subcommands[i].spec, argv + 2);
+    }
+    return backup_command_main(&taking, argv + 1);
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The two ways back to a writable database: `dbaspot restore` from a repository, and
+// `dbaspot promote` for a standby. One thread, apart from the workers of a transfer.
+#include "backup/commit_time.h"
+#include "cli/backup/command.h"
+#include "cli/cli.h"
+#include "server/replication/client.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static const char restore_usage[] =
+    "Usage: dbaspot restore --from DEST --data DIR [--at TIMESTAMP] [OPTION ...]\n\n"
+    "Restores the newest backup in DEST and the archived log after it into DIR, which must be\n"
+    "missing or empty. After a failure DIR is as it was.\n\n"
+    "  --at TIMESTAMP              Stop at this time (UTC unless it names a zone), or at this\n"
+    "                              commit number from \"dbaspot backup log\"; inclusive.\n"
+    "  --backup ID                 Start from this backup; given alone, apply no log.\n"
+    "  --timeline ID               Follow this timeline instead of the newest.\n"
+    "  --encryption-key-file FILE  The key of an encrypted database.\n"
+    "  --memory-limit SIZE         Memory for applying the log.\n"
+    "  --max-rate RATE             Bytes per second, such as 20MB; a bare number is kB.\n"
+    "  --progress, --quiet         Always report progress; print only errors.\n";
+
+static const char promote_usage[] =
+    "Usage: dbaspot promote URL\n\n"
+    "Makes the standby at URL a primary, as SELECT pg_promote() does. Needs a superuser.\n"
+    "Stop the old primary first: nothing keeps it from accepting writes.\n";
+
+static Status restore(Ctx *ctx, BackupCommand *command)
+{
+    Status st = OK;
+    Settings *settings = settings_new();
+    RestoreOptions options = {
+        .dir = command->dir, .backup_id = command->backup_id, .settings = settings};
+    RestoreResult result;
+    char *end;
+
+    if (command->key_file)
+        TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY_FILE, str_from(command->key_file)));
+    if (command->memory_limit)
+        TRY(settings_set(ctx, settings, SETTING_MEMORY_LIMIT, str_from(command->memory_limit)));
+    if (command->at)
+        TRY(commit_time_parse(ctx, command->at, &options.at_ts));
+    if (command->timeline) {
+        options.timeline = strtoull(command->timeline, &end, 16);
+        if (*end || !options.timeline)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid timeline \"%s\"", command->timeline);
+    }
+    TRY(backup_restore(ctx, command->repository, &options, &command->meter, &result));
+    backup_command_clear_bar(command);
+    if (!command->quiet)
+        printf("restored backup %s and %" PRIu64 " commits of timeline %016" PRIx64
+               ": last commit %s\n",
+               result.backup_id, result.commits_count, result.timeline,
+               commit_time_text(result.end_ts).text);
+done:
+    settings_free(settings);
+    return st;
+}
+
+int restore_main(int argc UNUSED, char **argv)
+{
+    static const BackupCommandSpec spec = {restore_usage, "--from --data ",
+                                           "--at --backup --timeline --encryption-key-file "
+                                           "--memory-limit --max-rate --progress --quiet ",
+                                           restore};
+
+    return backup_command_main(&spec, argv + 1);
+}
+
+static Status promote(Ctx *ctx, BackupCommand *command)
+{
+    Status st = upstream_promote(ctx, command->url);
+
+    if (st == OK)
+        puts("promoted");
+    return st;
+}
+
+int promote_main(int argc UNUSED, char **argv)
+{
+    return backup_command_main(&(BackupCommandSpec){promote_usage, "URL ", "", promote}, argv + 1);
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Thin wrappers over getenv, dlopen and poll. A cancellable sleep wakes at short intervals, because
+// cancellation is a flag that nobody signals. See host.h.
+#include "os/host.h"
+
+#include "os/clock.h"
+#include "os/thread.h"
+
+#include <dlfcn.h>
+#include <poll.h>
+#include <stdlib.h>
+
+#define CANCEL_CHECK_NS INT64_C(50000000)
+
+const char *host_variable(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value && *value ? value : NULL;
+}
+
+bool host_load_function(const char *library, const char *name, void *out)
+{
+    void *handle = dlopen(library, RTLD_NOW | RTLD_LOCAL);
+    void *address = handle ? dlsym(handle, name) : NULL;
+
+    memcpy(out, &address, sizeof address);
+    return address != NULL;
+}
+
+bool host_wait_readable(int fd, int timeout_ms)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) > 0;
+}
+
+Status host_sleep_until(Ctx *ctx, int64_t deadline_ns)
+{
+    Event never;
+
+    event_init(&never);
+    for (;;) {
+        Status st = ctx_check_cancel(ctx);
+        int64_t now_ns = clock_mono_ns();
+
+        if (st != OK || now_ns >= deadline_ns)
+            return st;
+        event_wait_until(&never, MIN(deadline_ns, now_ns + CANCEL_CHECK_NS));
+    }
+}

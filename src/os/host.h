@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Services of the host system for optional features: environment variables, shared libraries that
+// are loaded on first use, and waits outside an event loop. Any thread.
+#ifndef DBASPOT_OS_HOST_H
+#define DBASPOT_OS_HOST_H
+
+#include "base/error.h"
+
+/* NULL if it is unset or empty. */
+const char *host_variable(const char *name);
+/* Stores the address of a function in *out, a function pointer. The library stays loaded. False:
+   the library or the symbol is missing. */
+bool host_load_function(const char *library, const char *name, void *out);
+/* Waits until the socket has input or has failed, or for `timeout_ms`. False: it has not. */
+bool host_wait_readable(int fd, int timeout_ms);
+/* Sleeps until a clock_mono_ns time; E_QUERY_CANCELED soon after the context is cancelled. */
+Status host_sleep_until(Ctx *ctx, int64_t deadline_ns);
+
+#endif

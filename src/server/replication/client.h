@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The client's side of the replication protocol, for standbys and `dbaspot backup`. No error
+// message repeats the URL, which may hold a password. One thread at a time.
+#ifndef DBASPOT_SERVER_REPLICATION_CLIENT_H
+#define DBASPOT_SERVER_REPLICATION_CLIENT_H
+
+#include "backup/source.h"
+#include "server/replication/protocol.h"
+
+typedef struct Upstream Upstream;
+typedef Status (*UpstreamReceive)(Ctx *ctx, void *arg, Str message);
+
+/* `url` is any libpq connection string. Connected until `scope` closes. While *hurry (may be NULL)
+   is set, a silent server is given up on within seconds. */
+Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const _Atomic bool *hurry,
+                        Upstream **out);
+/* "host:port" */
+const char *upstream_address(const Upstream *upstream);
+/* Sends a command and passes each message of the response to `receive`, which may be NULL. Errors
+   keep the server's SQLSTATE. After one, the connection is unusable. */
+Status upstream_request(Ctx *ctx, Upstream *upstream, UpstreamReceive receive, void *arg,
+                        const char *format, ...) PRINTF_LIKE(5, 6);
+/* Opens a checkpoint on the server; see COMMAND_CHECKPOINT. Once per connection. */
+Status upstream_open_source(Ctx *ctx, Upstream *upstream, uint64_t slot, BackupSource **out);
+/* Calls pg_promote() over an ordinary connection. */
+Status upstream_promote(Ctx *ctx, const char *url);
+
+#endif

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The replication protocol, inside PostgreSQL's. A client asks for it with the startup parameter
+// `replication`. A request is a Query message: a command and its decimal arguments. The response is
+// a COPY to the client, in the encodings of base/bytes.h.
+#ifndef DBASPOT_SERVER_REPLICATION_PROTOCOL_H
+#define DBASPOT_SERVER_REPLICATION_PROTOCOL_H
+
+/* The value of the startup parameter; it carries the version. */
+#define REPLICATION_PROTOCOL "dbaspot-1"
+/* A client that is silent for this long loses its connection, and with it its checkpoint. */
+#define REPLICATION_IDLE_MS  600000
+
+/* DATABASE TIMELINE TS. Fails unless that state is in the server's history. */
+#define COMMAND_VERIFY     "VERIFY"
+/* SLOT. Opens a checkpoint and answers with its manifest, without hashes. A SLOT other than 0
+   retains the log after it, until the connection ends or KEEP makes it permanent. */
+#define COMMAND_CHECKPOINT "CHECKPOINT"
+#define COMMAND_KEEP       "KEEP"
+/* CHUNK. Answers with its hash. */
+#define COMMAND_HASH       "HASH"
+/* CHUNK OFFSET BYTES. Answers with those bytes. */
+#define COMMAND_FETCH      "FETCH"
+/* DATABASE TIMELINE TS SLOT. As VERIFY; confirms that the client has TS on disk, and sends the
+   commits after it for a fraction of a second. Each message is a CRC-32C of the rest, a byte that
+   says whether the client is then up to date, and records of the commit stream. */
+#define COMMAND_STREAM     "STREAM"
+/* SLOT. Drops it. */
+#define COMMAND_RELEASE    "RELEASE"
+
+#endif

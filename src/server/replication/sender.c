@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each command runs on a thread of its own, not on the worker pool: a standby occupies one all the
+// time, and must not fall behind because queries fill the pool. The privilege is checked for every
+// command, so revoking it stops a running backup or standby. See sender.h and protocol.h.
+#include "server/replication/sender.h"
+
+#include "backup/commit_time.h"
+#include "backup/source.h"
+#include "base/crc32c.h"
+#include "os/clock.h"
+#include "os/host.h"
+#include "session/monitor/replication.h"
+#include "storage/export/cursor.h"
+#include "storage/export/retention.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define ARGUMENTS_MAX 4
+#define COMMAND_SIZE  128
+#define MESSAGE_BYTES ((size_t)256 << 10)
+#define STREAM_NS     INT64_C(250000000)
+/* Polling for commits keeps standbys off the commit path. The interval doubles while idle. */
+#define POLL_NS_MIN   INT64_C(1000000)
+#define POLL_NS_MAX   INT64_C(32000000)
+
+typedef struct Sender {
+    Conn *conn;
+    Storage *storage;
+    Scope *scope, *scratch, *checkpoint;
+    Thread thread;
+    char command[COMMAND_SIZE];
+    BackupSource *source;
+    uint64_t provisional_slot;
+    LogCursor *cursor;
+    StrBuf records;
+    int64_t poll_ns;
+} Sender;
+
+static const char *slot_name(const Sender *sender, uint64_t id)
+{
+    return scope_printf(sender->scratch, "standby_%016" PRIx64, id);
+}
+
+static Status fail_command(Ctx *ctx)
+{
+    return error_raise(ctx, E_PROTOCOL_VIOLATION, "invalid replication command");
+}
+
+/* --- checkpoints ---------------------------------------------------------------------------- */
+
+static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    StrBuf *out = &sender->conn->out;
+    Timestamp held_ts;
+
+    if (sender->checkpoint)
+        return fail_command(ctx);
+    sender->checkpoint = scope_open(sender->scope, "checkpoint");
+    sender->provisional_slot = args[0];
+    if (args[0])
+        TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[0]), 0, &held_ts));
+    TRY(backup_source_open(ctx, sender->checkpoint, sender->storage, &sender->source));
+    size_t start = wire_begin(out, 'd');
+    backup_manifest_encode(out, &sender->source->manifest);
+    wire_end(out, start);
+done:
+    return st;
+}
+
+static Status run_keep(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args UNUSED)
+{
+    sender->provisional_slot = 0;
+    return OK;
+}
+
+static BackupChunk *find_chunk(const Sender *sender, uint64_t index)
+{
+    if (!sender->source || index >= sender->source->manifest.chunks_count)
+        return NULL;
+    return &sender->source->manifest.chunks[index];
+}
+
+static Status run_hash(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    BackupChunk *chunk = find_chunk(sender, args[0]);
+    StrBuf *out = &sender->conn->out;
+
+    if (!chunk)
+        return fail_command(ctx);
+    Status st = sender->source->hash(ctx, sender->source, chunk);
+    size_t start = wire_begin(out, 'd');
+    strbuf_append(out, &chunk->hash, sizeof chunk->hash);
+    wire_end(out, start);
+    return st;
+}
+
+static Status run_fetch(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    const BackupChunk *chunk = find_chunk(sender, args[0]);
+    StrBuf *out = &sender->conn->out;
+
+    if (!chunk || args[1] > chunk->bytes || args[2] > chunk->bytes - args[1])
+        return fail_command(ctx);
+    strbuf_reserve(out, args[2] + MESSAGE_BYTES);
+    for (uint64_t sent = 0; sent < args[2] && st == OK; sent += MESSAGE_BYTES) {
+        size_t start = wire_begin(out, 'd');
+
+        st = sender->source->fetch(ctx, sender->source, chunk, (uint32_t)(args[1] + sent),
+                                   (uint32_t)MIN(args[2] - sent, MESSAGE_BYTES), out);
+        wire_end(out, start);
+    }
+    return st;
+}
+
+/* --- the commit stream ---------------------------------------------------------------------- */
+
+static Status run_verify(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    TimelineHistory history;
+
+    TRY(timeline_read(ctx, sender->scratch, sender->storage, &history));
+    if (args[0] != timeline_database_id(&history))
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "the standby's data directory belongs to another database than the primary's");
+    Timestamp limit = timeline_limit(&history, args[1]);
+    if (limit == 0)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "the standby has diverged: the primary never had its timeline %016" PRIx64, args[1]);
+    if (args[2] > limit)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "the standby has diverged: it has commits after %s, where the primary's history forks",
+             commit_time_text(limit).text);
+    if (args[2] > storage_durable_ts(sender->storage))
+        FAIL(ctx, E_CANNOT_CONNECT_NOW, "the standby is ahead of the server that it follows");
+done:
+    return st;
+}
+
+static Status send_records(Ctx *ctx, Sender *sender, bool is_current)
+{
+    StrBuf *out = &sender->conn->out;
+    uint8_t flag = is_current;
+    size_t start = wire_begin(out, 'd');
+    Str records = {strbuf_c(&sender->records), sender->records.len};
+
+    bytes_put_u32(out, crc32c(crc32c(0, &flag, sizeof flag), records.ptr, records.len));
+    bytes_put_u8(out, flag);
+    strbuf_append_str(out, records);
+    wire_end(out, start);
+    strbuf_clear(&sender->records);
+    Status st = conn_hand_over(sender->conn, ctx);
+    return st == OK ? ctx_check_cancel(ctx) : st;
+}
+
+static Status add_record(Ctx *ctx, void *arg, const StreamRecord *record)
+{
+    Sender *sender = arg;
+
+    stream_record_encode(&sender->records, record);
+    return sender->records.len >= MESSAGE_BYTES ? send_records(ctx, sender, false) : OK;
+}
+
+static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    int64_t deadline_ns = clock_mono_ns() + STREAM_NS;
+    Timestamp after_ts = args[2], ts;
+    bool found = false;
+
+    TRY(run_verify(ctx, sender, args));
+    if (!sender->cursor || log_cursor_ts(sender->cursor) != after_ts) {
+        log_cursor_free(sender->cursor);
+        sender->cursor = log_cursor_new(sender->storage, after_ts);
+    }
+    TRY(log_cursor_peek(ctx, sender->cursor, &ts)); /* no slot for a standby that is lost */
+    TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[3]), after_ts, &ts));
+    strbuf_clear(&sender->records);
+    for (;;) {
+        TRY(log_cursor_next(ctx, sender->cursor, add_record, sender, &found));
+        if (clock_mono_ns() >= deadline_ns)
+            break;
+        sender->poll_ns = found ? 0 : MIN(MAX(sender->poll_ns * 2, POLL_NS_MIN), POLL_NS_MAX);
+        if (!found && sender->records.len)
+            TRY(send_records(ctx, sender, true));
+        if (!found)
+            TRY(host_sleep_until(ctx, clock_mono_ns() + sender->poll_ns));
+    }
+    TRY(send_records(ctx, sender, !found));
+done:
+    return st;
+}
+
+static Status run_release(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args)
+{
+    retention_release(sender->storage, slot_name(sender, args[0]));
+    return OK;
+}
+
+/* --- commands ------------------------------------------------------------------------------- */
+
+static const struct {
+    const char *name;
+    uint32_t args_count;
+    Status (*run)(Ctx *ctx, Sender *sender, const uint64_t *args);
+} commands[] = {
+    {COMMAND_VERIFY, 3, run_verify},   {COMMAND_CHECKPOINT, 1, run_checkpoint},
+    {COMMAND_KEEP, 0, run_keep},       {COMMAND_HASH, 1, run_hash},
+    {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
+    {COMMAND_RELEASE, 1, run_release},
+};
+
+static Status dispatch(Ctx *ctx, Sender *sender)
+{
+    Str name = {sender->command, strcspn(sender->command, " ")};
+    char *rest = sender->command + name.len;
+    uint64_t args[ARGUMENTS_MAX] = {0};
+    uint32_t count = 0;
+
+    while (count < ARGUMENTS_MAX && rest[0] == ' ' && rest[1] >= '0' && rest[1] <= '9')
+        args[count++] = strtoull(rest, &rest, 10);
+    for (size_t i = 0; i < ARRAY_COUNT(commands) && !*rest; i++) {
+        if (str_is(name, commands[i].name) && count == commands[i].args_count) {
+            wire_copy(&sender->conn->out, 'H', 1, 0);
+            return commands[i].run(ctx, sender, args);
+        }
+    }
+    return fail_command(ctx);
+}
+
+static void run_command(void *arg)
+{
+    Status st = OK;
+    Sender *sender = arg;
+    Conn *conn = sender->conn;
+    Ctx *ctx = session_ctx(conn->session);
+
+    scope_reset(sender->scratch);
+    TRY(ctx_check_cancel(ctx));
+    TRY(session_check_replication(ctx, conn->session));
+    TRY(dispatch(ctx, sender));
+    wire_empty(&conn->out, 'c');
+    wire_complete(&conn->out, "COPY 0");
+done:
+    if (st == E_QUERY_CANCELED) {
+        error_clear(ctx);
+        error_raise(ctx, E_ADMIN_SHUTDOWN, "terminating replication connection");
+    }
+    conn->pool_step = STEP_DONE;
+    conn_give_back(conn);
+}
+
+static Sender *sender_new(Conn *conn)
+{
+    Scope *scope = scope_open(NULL, "replication");
+    Sender *sender = scope_new(scope, Sender);
+
+    sender->conn = conn;
+    sender->storage = node_storage(conn->loop->server->node);
+    sender->scope = scope;
+    sender->scratch = scope_open(scope, "command");
+    strbuf_init_in(&sender->records, scope);
+    return sender;
+}
+
+void sender_handle_message(Conn *conn, char type, Str payload)
+{
+    Ctx ctx = {0};
+
+    if (type == 'X') {
+        conn->wants_close = true;
+        return;
+    }
+    if (type != 'Q' || payload.len >= COMMAND_SIZE) {
+        conn_fatal(conn, E_PROTOCOL_VIOLATION, "invalid message on a replication connection");
+        return;
+    }
+    Sender *sender = conn->sender = conn->sender ? conn->sender : sender_new(conn);
+    thread_join(&sender->thread);
+    sender->thread = (Thread){0};
+    memcpy(sender->command, payload.ptr, payload.len);
+    sender->command[payload.len] = '\0';
+    conn->request = CONN_QUERY;
+    conn->phase = CONN_POOL;
+    atomic_store(&conn->pool_done, false);
+    conn_timer_set(conn);
+    if (thread_start(&ctx, &sender->thread, "sender", run_command, sender) != OK) {
+        conn->phase = CONN_IDLE;
+        conn_fatal_error(conn, &ctx);
+    }
+    ctx_free(&ctx);
+}
+
+void sender_close(Conn *conn)
+{
+    Sender *sender = conn->sender;
+
+    if (!sender)
+        return;
+    thread_join(&sender->thread);
+    if (sender->provisional_slot)
+        retention_release(sender->storage, slot_name(sender, sender->provisional_slot));
+    log_cursor_free(sender->cursor);
+    scope_close(sender->scope);
+    conn->sender = NULL;
+}

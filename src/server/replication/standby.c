@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The standby asks for the commits after the last one in its own log, over and over; each request
+// is also its acknowledgement. Before a promotion it fetches what the primary can still send.
+// See standby.h.
+#include "server/replication/standby.h"
+
+#include "backup/staging.h"
+#include "base/crc32c.h"
+#include "node/node.h"
+#include "os/clock.h"
+#include "os/host.h"
+#include "server/replication/client.h"
+#include "server/replication/services.h"
+#include "session/monitor/replication.h"
+
+#include <inttypes.h>
+
+#define RETRY_NS    INT64_C(500000000)
+/* How long a promotion goes on catching up with a primary that is still ahead. */
+#define CATCH_UP_NS INT64_C(30000000000)
+#define RESEED_HINT "To copy the primary again, start the standby on an empty data directory."
+
+struct Standby {
+    Scope *scope, *scratch;
+    Server *server;
+    Node *node;
+    ReplicationMonitor *monitor;
+    const char *url;
+    CopyMark mark;
+    Thread thread;
+    _Atomic bool stopping;
+    bool was_current; /* at some point of the last request */
+};
+
+/* --- seeding -------------------------------------------------------------------------------- */
+
+static Status copy_checkpoint(Ctx *ctx, BackupSource *source, const char *dir)
+{
+    Status st = OK;
+    CheckpointWriter *writer = NULL;
+    StrBuf contents = {0};
+
+    TRY(checkpoint_writer_open(ctx, dir, &writer));
+    for (uint32_t i = 0; i < source->manifest.chunks_count; i++) {
+        BackupChunk *chunk = &source->manifest.chunks[i];
+
+        strbuf_clear(&contents);
+        TRY(source->hash(ctx, source, chunk));
+        TRY(source->fetch(ctx, source, chunk, 0, chunk->bytes, &contents));
+        TRY(backup_source_check(ctx, chunk, strbuf_str(&contents)));
+        TRY(checkpoint_writer_put(ctx, writer, str_from(chunk->path), chunk->offset,
+                                  strbuf_str(&contents)));
+    }
+    TRY(checkpoint_writer_finish(ctx, writer));
+done:
+    checkpoint_writer_close(writer);
+    strbuf_free(&contents);
+    return st;
+}
+
+Status standby_seed(Ctx *ctx, Server *server)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "seeding");
+    const char *dir = settings_string(server->settings, SETTING_DATA_DIRECTORY).ptr;
+    const char *url = settings_string(server->settings, SETTING_STANDBY_OF).ptr;
+    BackupSource *source;
+    Upstream *upstream;
+    Staging *staging;
+    CopyMark mark;
+    bool seeded;
+
+    TRY(files_exists(ctx, files_os(), scope_printf(scope, "%s/wos", dir), &seeded));
+    if (seeded)
+        goto done;
+    TRY(staging_open(ctx, scope, dir, true, &staging));
+    TRY(copy_mark_new(ctx, &mark));
+    TRY(upstream_connect(ctx, scope, url, NULL, &upstream));
+    TRY(upstream_open_source(ctx, upstream, mark.id, &source));
+    server_say(server, LOG_LEVEL_LOG, "copying %" PRIu64 " bytes from the primary at %s",
+               source->manifest.checkpoint.bytes, upstream_address(upstream));
+    TRY(copy_checkpoint(ctx, source, staging->dir));
+    mark.base_ts = source->manifest.checkpoint.end_ts;
+    TRY(copy_mark_write(ctx, staging->dir, &mark));
+    TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP));
+    TRY(staging_commit(ctx, staging));
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* --- following ------------------------------------------------------------------------------ */
+
+/* Syncs the log; *out is then "DATABASE TIMELINE TS", until the next call. */
+static Status read_position(Ctx *ctx, Standby *standby, const char **out)
+{
+    Status st = OK;
+    Storage *storage = node_storage(standby->node);
+    TimelineHistory history;
+
+    scope_reset(standby->scratch);
+    TRY(checkpoint_sync_log(ctx, storage));
+    TRY(timeline_read(ctx, standby->scratch, storage, &history));
+    *out = scope_printf(standby->scratch, "%" PRIu64 " %" PRIu64 " %" PRIu64,
+                        timeline_database_id(&history), timeline_current(&history)->id,
+                        storage_installed_ts(storage));
+done:
+    return st;
+}
+
+static Status apply_message(Ctx *ctx, void *arg, Str message)
+{
+    Status st = OK;
+    Standby *standby = arg;
+    ReplicationLink *link = &standby->monitor->standby;
+    ByteReader reader = {.rest = message};
+    uint32_t checksum = bytes_take_u32(&reader), commits = 0;
+    StreamRecord record;
+
+    if (reader.bad || checksum != crc32c(0, reader.rest.ptr, reader.rest.len))
+        FAIL(ctx, E_DATA_CORRUPTED, "the commit stream was damaged in transit");
+    bool is_current = bytes_take_u8(&reader);
+    while (reader.rest.len) {
+        TRY(stream_record_decode(ctx, &reader.rest, &record));
+        TRY(node_apply(ctx, standby->node, &record));
+        commits += record.commit_ts != 0;
+    }
+    standby->was_current |= is_current;
+    replication_link_advance(link, storage_installed_ts(node_storage(standby->node)), commits);
+    replication_link_set_state(link, "streaming", is_current);
+done:
+    return st;
+}
+
+/* Follows on one connection. OK: a promotion is wanted, and the standby has caught up for it. */
+static Status follow(Ctx *ctx, Standby *standby)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "upstream");
+    const _Atomic bool *wants_promotion = &standby->monitor->wants_promotion;
+    const char *position = NULL;
+    int64_t deadline_ns = 0;
+    Upstream *upstream;
+
+    TRY(upstream_connect(ctx, scope, standby->url, wants_promotion, &upstream));
+    replication_link_set_peer(&standby->monitor->standby, upstream_address(upstream));
+    do {
+        if (*wants_promotion && !deadline_ns)
+            deadline_ns = clock_mono_ns() + CATCH_UP_NS;
+        standby->was_current = false;
+        TRY(read_position(ctx, standby, &position));
+        TRY(upstream_request(ctx, upstream, apply_message, standby, COMMAND_STREAM " %s %" PRIu64,
+                             position, standby->mark.id));
+    } while (!deadline_ns || (!standby->was_current && clock_mono_ns() < deadline_ns));
+    TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_RELEASE " %" PRIu64, standby->mark.id));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static void report(Standby *standby, Ctx *ctx)
+{
+    if (ctx->error.status == E_SNAPSHOT_TOO_OLD || ctx->error.status == E_NOT_IN_PREREQUISITE_STATE)
+        error_hint(ctx, RESEED_HINT);
+    if (!standby->stopping && replication_link_fail(&standby->monitor->standby, &ctx->error))
+        replication_warn(standby->server, "standby", &ctx->error);
+    error_clear(ctx);
+}
+
+static void promote(Standby *standby)
+{
+    Ctx ctx = {0};
+
+    if (node_promote(&ctx, standby->node) == OK) {
+        replication_link_set_state(&standby->monitor->standby, NULL, false);
+        server_say(standby->server, LOG_LEVEL_LOG, "promoted: this server now accepts writes");
+    } else {
+        error_hint(&ctx, "To complete the promotion, restart the server without --standby-of.");
+        report(standby, &ctx);
+    }
+}
+
+static void run(void *arg)
+{
+    Standby *standby = arg;
+    Ctx ctx = {.cancel = &standby->stopping};
+
+    while (!standby->stopping && follow(&ctx, standby) != OK) {
+        report(standby, &ctx);
+        if (standby->monitor->wants_promotion)
+            break;
+        if (host_sleep_until(&ctx, clock_mono_ns() + RETRY_NS) != OK)
+            error_clear(&ctx);
+    }
+    if (!standby->stopping)
+        promote(standby);
+    standby->monitor->is_standby = false;
+}
+
+/* A directory without the mark has been a primary. It becomes a standby only once its new primary
+   has confirmed that it has not diverged. */
+static Status admit(Ctx *ctx, Standby *standby)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "upstream");
+    const char *dir = settings_string(standby->server->settings, SETTING_DATA_DIRECTORY).ptr;
+    const char *position = NULL;
+    Upstream *upstream;
+
+    TRY(copy_mark_read(ctx, dir, &standby->mark));
+    TRY(read_position(ctx, standby, &position));
+    st = upstream_connect(ctx, scope, standby->url, NULL, &upstream);
+    if (st == OK)
+        st = upstream_request(ctx, upstream, NULL, NULL, COMMAND_VERIFY " %s", position);
+    if (st == OK && !standby->mark.id) {
+        TRY(copy_mark_new(ctx, &standby->mark));
+        TRY(copy_mark_write(ctx, dir, &standby->mark));
+    } else if (!standby->mark.id) {
+        error_hint(ctx, "This directory was last used as a primary; to keep it so, leave out "
+                        "--standby-of. " RESEED_HINT);
+    } else if (st == E_NOT_IN_PREREQUISITE_STATE) {
+        error_hint(ctx, RESEED_HINT);
+    } else if (st != E_INVALID_PARAMETER_VALUE) {
+        error_clear(ctx); /* the thread retries */
+        st = OK;
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status standby_start(Ctx *ctx, Server *server, Standby **out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "standby");
+    Standby *standby = scope_new(scope, Standby);
+    ReplicationMonitor *monitor = node_replication(server->node);
+
+    standby->scope = scope;
+    standby->scratch = scope_open(scope, "request");
+    standby->server = server;
+    standby->node = server->node;
+    standby->monitor = monitor;
+    standby->url = settings_string(server->settings, SETTING_STANDBY_OF).ptr;
+    TRY(admit(ctx, standby));
+    replication_link_advance(&monitor->standby, storage_installed_ts(node_storage(server->node)),
+                             0);
+    replication_link_set_state(&monitor->standby, "starting", false);
+    monitor->is_standby = true;
+    TRY(thread_start(ctx, &standby->thread, "standby", run, standby));
+    *out = standby;
+done:
+    if (st != OK)
+        scope_close(scope);
+    return st;
+}
+
+void standby_stop(Standby *standby)
+{
+    if (!standby)
+        return;
+    standby->stopping = true;
+    thread_join(&standby->thread);
+    scope_close(standby->scope);
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Archiving and standbys as SQL sees them: their threads report here, and the views
+// dbaspot.archive, dbaspot.standby and dbaspot.replication_slots read it. Any thread.
+#ifndef DBASPOT_SESSION_MONITOR_REPLICATION_H
+#define DBASPOT_SESSION_MONITOR_REPLICATION_H
+
+#include "os/thread.h"
+#include "session/session.h"
+
+#define ARCHIVE_SLOT "archive"
+
+/* The state of the flow of commits to the archive, or from a primary. Use the functions below. */
+typedef struct ReplicationLink {
+    Mutex mutex;
+    const char *state; /* NULL: not configured */
+    bool is_failing;
+    StrBuf peer, error;
+    Timestamp commit_ts; /* the last one transferred */
+    int64_t current_us;  /* when nothing was left to transfer */
+    int64_t error_us;
+    uint64_t transfers, failures;
+} ReplicationLink;
+
+typedef struct ReplicationMonitor {
+    ReplicationLink archive, standby;
+    _Atomic bool is_standby; /* a thread follows a primary, and heeds the next field */
+    _Atomic bool wants_promotion;
+} ReplicationMonitor;
+
+ReplicationMonitor *replication_monitor_new(Scope *scope);
+ReplicationMonitor *node_replication(Node *node);
+
+/* `peer` must hold no password. */
+void replication_link_set_peer(ReplicationLink *link, const char *peer);
+/* The link works. `state` is a literal; `is_current`: nothing is left to transfer. */
+void replication_link_set_state(ReplicationLink *link, const char *state, bool is_current);
+void replication_link_advance(ReplicationLink *link, Timestamp commit_ts, uint32_t transfers);
+/* True if the problem is new, and so worth logging. */
+bool replication_link_fail(ReplicationLink *link, const Error *error);
+
+/* 42501 unless the session's role is, as of now, a superuser or has REPLICATION. */
+Status session_check_replication(Ctx *ctx, const Session *session);
+/* Writes the view of that name; false: it is not one of these. */
+bool replication_write_view(const Session *session, const char *name, void *writer);
+/* pg_promote() and pg_drop_replication_slot(); *handled false: another function. */
+Status replication_function(Session *session, Ctx *ctx, const char *name, const Datum *args,
+                            int64_t *out, bool *handled);
+
+#endif

@@ -1,0 +1,123 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Standbys: seeding, following through crashes of either side, promotion and divergence.
+
+    tests/backup/standby_test.py DBASPOT [TEST...]
+"""
+
+from fixture import (
+    ROUNDS,
+    Client,
+    Workload,
+    archived,
+    case,
+    expect,
+    kill,
+    sql,
+    url,
+    value,
+    wait_for,
+    wire,
+)
+
+
+def caught_up(standby, work):
+    wait_for(lambda: sql(standby, work.QUERY) == work.expected(), "the standby")
+
+
+@case
+def test_follows_through_crashes(site):
+    site.encrypt()
+    primary = site.start("a")
+    work = Workload(primary)
+    work.load(primary)
+    standby = site.start("b", "--standby-of", url(primary))
+    for _ in range(3 * ROUNDS):
+        for _ in range(4):
+            work.step(primary)
+        kill(standby)
+        for _ in range(4):
+            work.step(primary)
+        kill(primary)
+        standby = site.start("b", "--standby-of", url(primary))
+        primary = site.start("a", "--listen", f"127.0.0.1:{primary.port}")
+        caught_up(standby, work)
+    work.load(primary)
+    caught_up(standby, work)
+    expect(value(standby, "select count(*) > 0 from dbaspot.files") == "t", "no columns")
+    with Client(standby) as client:
+        expect(wire.error_of(client.run("delete from t")) == "25006", "a standby wrote")
+    site.backup(standby)
+    site.restore("c")
+    primary.stop()
+    standby.stop()
+    expect(site.checksum("a") == site.checksum("b") == site.checksum("c"), "the contents differ")
+
+
+@case
+def test_failover_continues_the_archive(site):
+    primary = site.start("a", "--archive", site.dest, "--archive-timeout", "1h")
+    work = Workload(primary)
+    standby = site.start("b", "--standby-of", url(primary), "--archive", site.dest)
+    cascaded = site.start("c", "--standby-of", url(standby))
+    site.backup(primary)
+    work.load(primary)
+    caught_up(standby, work)
+    sql(standby, "checkpoint")
+    kill(primary)
+    expect(value(standby, "select pg_promote()") == "t", "not promoted")
+    expect(value(standby, "select pg_is_in_recovery()") == "f", "still in recovery")
+    work.load(standby)
+    caught_up(cascaded, work)
+    archived(standby)
+    expect(site.restored(work.QUERY) == work.expected(), "the archive lost commits")
+    caught_up(site.start("a", "--standby-of", url(standby)), work)
+
+
+@case
+def test_divergence_is_refused(site):
+    primary = site.start("a")
+    work = Workload(primary)
+    standby = site.start("b", "--standby-of", url(primary))
+    work.insert(primary, 5)
+    site.run("promote", url(primary), fails="not a standby")
+    site.run("promote", url(standby))
+    expect(sql(standby, work.QUERY) == work.expected(), "the promotion lost commits")
+    expect(sql(primary, "table dbaspot.replication_slots") == [], "the slot was kept")
+    work.insert(primary, 1)
+    standby.stop()
+    site.refuse_start("b", "--standby-of", url(primary), fails="diverged")
+    primary.stop()
+    site.refuse_start("a", "--standby-of", url(site.start("b")), fails="diverged")
+    site.refuse_start("a", "--standby-of", url(site.start("c")), fails="another database")
+
+
+@case
+def test_password_and_lost_slot(site):
+    primary = site.start("a")
+    work = Workload(primary)
+    sql(primary, "create role copier login replication password 'hunter2'", "create user plain")
+    primary.stop()
+    (site.data("a") / "pg_hba.conf").write_text(
+        "host replication copier 127.0.0.1/32 scram-sha-256\nhost all postgres 127.0.0.1/32 trust\n")
+    primary = site.start("a")
+    site.refuse_start("b", "--standby-of", url(primary, "copier:wrong"), fails="password")
+    flags = ("--standby-of", url(primary, "copier:hunter2"))
+    site.start("b", *flags).stop()
+    wait_for(lambda: not sql(primary, "select from pg_stat_activity where usename = 'copier'"),
+             "the connection to end")
+    sql(primary, "select pg_drop_replication_slot(slot_name) from dbaspot.replication_slots")
+    work.insert(primary, 1)
+    sql(primary, "checkpoint")
+    standby = site.start("b", *flags)
+    wait_for(lambda: "already been removed" in standby.text(), "the warning")
+    shown = [sql(standby, text) for text in ("show all", "table pg_settings", "table dbaspot.standby")]
+    expect("hunter2" not in standby.text() + str(shown), "the password is shown")
+    with Client(standby, user="plain") as client:
+        rows = client.rows("select state, upstream, last_error from dbaspot.standby")
+        expect(rows == [["failing", None, None]], rows)
+
+
+if __name__ == "__main__":
+    wire.main([test_follows_through_crashes, test_failover_continues_the_archive,
+               test_divergence_is_refused, test_password_and_lost_slot])
