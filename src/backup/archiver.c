@@ -231,10 +231,10 @@ static void run(void *arg)
     event_set(&archiver->stopped);
 }
 
-Status archiver_start(Ctx *ctx, Node *node, ArchiverWarn warn, void *arg, Archiver **out)
+Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWarn warn, void *arg, Archiver **out)
 {
     Status st = OK;
-    Str location = settings_string(node_settings(node), SETTING_ARCHIVE);
+    Str location = settings_string(settings, SETTING_ARCHIVE);
     Timestamp held_ts;
 
     *out = NULL;
@@ -249,7 +249,7 @@ Status archiver_start(Ctx *ctx, Node *node, ArchiverWarn warn, void *arg, Archiv
     archiver->link = &node_replication(node)->archive;
     archiver->warn = warn;
     archiver->warn_arg = arg;
-    archiver->interval_ns = settings_int(node_settings(node), SETTING_ARCHIVE_TIMEOUT) * 1000000;
+    archiver->interval_ns = settings_int(settings, SETTING_ARCHIVE_TIMEOUT) * 1000000;
     archiver->scope = scope;
     archiver->scratch = scope_open(scope, "round");
     event_init(&archiver->stopping);

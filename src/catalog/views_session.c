@@ -57,3 +57,8 @@ Status view_dbaspot_replication_slots(Ctx *ctx, RowWriter *writer, const Catalog
 {
     return ask(ctx, writer, catalog, "replication_slots");
 }
+
+Status view_dbaspot_usage(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "usage");
+}

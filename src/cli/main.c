@@ -15,6 +15,7 @@ const char *malloc_conf = "background_thread:true,dirty_decay_ms:2000,muzzy_deca
 static const Subcommand subcommands[] = {
     {"server", server_main, "serve a data directory to PostgreSQL clients"},
     {"shell", shell_main, "run SQL on a data directory or a server"},
+    {"cluster", cluster_main, "show and administer a replicated cluster"},
     {"check", check_main, "read all of a data directory and say what is wrong in it"},
     {"backup", backup_main, "back up a running server; list, verify and prune backups"},
     {"restore", restore_main, "restore a backup, to the last commit or to a point in time"},

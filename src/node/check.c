@@ -87,6 +87,8 @@ static Status check_database(Ctx *ctx, Check *check, const Object *database)
     SessionSink sink = {.arg = check, .batch = count_rows};
     Catalog *catalog = catalog_open(check->node->catalogs, check->scope, database->oid, NULL);
 
+    if (database->oid == OID_DATABASE_TEMPLATE0)
+        goto done; /* it accepts no sessions, and so has no tables */
     TRY(own_session_open(ctx, check->node, check->user, database->name, STR("check"), &sink,
                          &check->own));
     check->counts->checksum += checksum_objects(catalog, database->oid);

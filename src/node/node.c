@@ -9,6 +9,7 @@
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "node/auto_analyze.h"
+#include "os/clock.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
 #include "session/monitor/replication.h"
@@ -80,6 +81,30 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
     return storage_open(ctx, &storage, &node->storage);
 }
 
+Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out)
+{
+    char *path = mem_printf("%s/" NODE_RAFT_STATE, dir);
+    Status st = files_exists(ctx, files_os(), path, out);
+
+    mem_free(path);
+    return st;
+}
+
+/* A commit outside the Raft log would make this replica differ from the others. */
+static Status refuse_cluster_member(Ctx *ctx, const char *dir)
+{
+    bool is_member = false;
+
+    if (node_is_cluster_member(ctx, dir, &is_member) != OK)
+        error_clear(ctx); /* opening it reports what is wrong with the path */
+    if (!is_member)
+        return OK;
+    error_raise(ctx, E_CONFIG_FILE, "data directory \"%s\" belongs to a cluster node", dir);
+    error_hint(ctx, "Start the server with --cluster-listen, or take the directory out of its "
+                    "cluster with \"dbaspot cluster recover\".");
+    return E_CONFIG_FILE;
+}
+
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
 {
     Status st = OK;
@@ -98,12 +123,16 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
+    node->usage = usage_stats_new(node->scope);
+    node->configured_us = node->started_us = clock_wall_us() - EPOCH_2000_US;
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     sql_set_evaluator(exec_evaluate);
+    if (node->dir && !options->read_only && !options->clustered)
+        TRY(refuse_cluster_member(ctx, node->dir));
     TRY(open_storage(ctx, node, options));
     if (!options->replica)
-        TRY(timeline_claim(ctx, node->storage, true));
+        TRY(timeline_claim(ctx, node->storage));
     TRY(txn_manager_open(ctx, node->storage, &txns));
     atomic_store(&node->txns, txns);
     TRY(catalog_manager_open(ctx, txns, node->storage, &catalogs));
@@ -133,7 +162,8 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     Status st = OK;
 
     TRY(storage_promote(ctx, node->storage, outbox));
-    TRY(timeline_claim(ctx, node->storage, outbox == NULL));
+    if (!outbox)
+ TRY(timeline_claim(ctx, node->storage));
     TRY(catalog_manager_promote(ctx, node->catalogs));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
     TRY(auto_analyze_start(ctx, node, &node->statistics));

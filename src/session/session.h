@@ -94,6 +94,8 @@ typedef struct SessionOptions {
     Str client_address;
     uint16_t client_port;
     int32_t backend_pid;
+    const char *tls_version, *tls_cipher; /* static; NULL without TLS */
+    bool background;                      /* maintenance by the node itself */
     SessionSink sink;
     /* Called from any thread when a session that answered STEP_WAIT may be stepped again. */
     void (*wake)(void *arg);
@@ -182,6 +184,7 @@ typedef enum CancelReason {
     CANCEL_LOCK_TIMEOUT,        /* 55P03 */
     CANCEL_TRANSACTION_TIMEOUT, /* 25P04: the connection ends */
     CANCEL_SHUTDOWN,            /* 57P01: the server stops, or pg_terminate_backend() */
+    CANCEL_LEADER_CHANGE,       /* 40001 */
 } CancelReason;
 
 /* Any thread: the statement that runs or waits ends with an error. */

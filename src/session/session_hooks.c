@@ -74,6 +74,7 @@ static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     TRY(find_sequence(session, ctx, oid, &sequence));
     TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
+    atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
     TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
     remember_value(session, oid, *out);
 done:
@@ -119,6 +120,7 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
     TRY(check_sequence(session, ctx, sequence, ACL_UPDATE));
     if (session->read_only || (session->txn && txn_read_only(session->txn)))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute setval() in a read-only transaction");
+    atomic_store(&session->routing.used_sequence, true);
     TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));
     if (is_called)
         remember_value(session, oid, value);
@@ -187,12 +189,14 @@ static Status control_server(Session *session, Ctx *ctx, const char *what, const
     bool terminate = strcmp(what, "pg_terminate_backend") == 0;
     bool reset = strcmp(what, "pg_stat_statements_reset") == 0;
 
-    *handled = reload || rotate || terminate || reset || strcmp(what, "pg_cancel_backend") == 0;
+    bool reset_usage = strcmp(what, "pg_stat_reset") == 0;
+    *handled = reload || reset_usage || rotate || terminate || reset ||
+               strcmp(what, "pg_cancel_backend") == 0;
     if (!*handled)
         return OK;
     if (reset)
         return statement_stats_reset(ctx, session);
-    if (!reload && !rotate) {
+    if (!reload && !rotate && !reset_usage) {
         TRY(activity_may_stop(ctx, session, args[0].int32, terminate));
         *out = control->stop && control->stop(control->arg, args[0].int32, terminate);
         if (!*out)
@@ -203,6 +207,13 @@ static Status control_server(Session *session, Ctx *ctx, const char *what, const
     }
     if (!acl_is_superuser(session->catalog, session->role))
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", what);
+    if (reset_usage) {
+        usage_reset(session->node->usage, session->database);
+        usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
+                  (uint64_t)session->info.statement_start_us);
+        *out = 0;
+        return OK;
+    }
     if (reload)
         *out = control->reload && control->reload(control->arg);
     else
@@ -227,8 +238,13 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
         *is_null = false;
         return st;
     }
+    if (strcmp(what, "pg_postmaster_start_time") == 0 || strcmp(what, "pg_conf_load_time") == 0) {
+        *out = strcmp(what, "pg_conf_load_time") ? session->node->started_us
+                                                 : atomic_load(&session->node->configured_us);
+        return OK;
+    }
     if (strncmp(what, "txid_current", 12) == 0) {
-        *is_null = session->txn == NULL;
+        *is_null = session->txn == NULL || (what[12] && !txn_has_written(session->txn));
         *out = *is_null ? 0 : (int64_t)txn_id(session->txn);
         return OK;
     }

@@ -18,7 +18,7 @@ def recover_to_random_points(site):
     site.backup(server)
     points = []
     for step in range(24 * ROUNDS):
-        work.step(server)
+        (work.load if step == 19 else work.step)(server)
         points.append((value(server, NOW), work.expected()))
         if step % 6 == 5:  # every other life archives nothing, and leaves that to the next
             kill(server)

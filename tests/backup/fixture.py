@@ -155,7 +155,8 @@ class Workload:
                     f" g / 8.0 from generate_series({first}, {self.next_id - 1}) g {order}")
         self.rows.update(dict.fromkeys(range(first, self.next_id), 1))
 
-    def load(self, server, count=5000):
+    def load(self, server, count=36000):
+        """COPY writes Parquet files from its 32,768th row on."""
         keys = range(self.next_id, self.next_id + count)
         self.next_id += count
         data = "".join(f"{key}\t1\tsecret{key}\n" for key in keys).encode()
@@ -167,9 +168,9 @@ class Workload:
 
     def step(self, server):
         kind, rest = self.random.randrange(10), self.random.randrange(17)
-        if kind < 2:
+        if kind == 0:
             self.load(server)
-        elif kind == 2:
+        elif kind <= 2:
             self.insert(server, 300, "order by g desc", 200)
         elif kind == 3:
             sql(server, f"update t set n = n + 1 where id % 17 = {rest}")

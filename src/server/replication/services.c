@@ -36,8 +36,6 @@ Status replication_prepare(Ctx *ctx, Server *server, NodeOptions *options)
 {
     if (!is_standby(server))
         return OK;
-    if (settings_string(server->settings, SETTING_CLUSTER_LISTEN).len)
-        return error_raise(ctx, E_CONFIG_FILE, "a cluster node cannot also be a standby");
     options->replica = true;
     return standby_seed(ctx, server);
 }
@@ -47,7 +45,7 @@ Status replication_start(Ctx *ctx, Server *server)
     int64_t limit = settings_int(server->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE);
 
     retention_set_limit(node_storage(server->node), (uint64_t)limit);
-    Status st = archiver_start(ctx, server->node, warn_of_archive, server, &server->archiver);
+    Status st = archiver_start(ctx, server->node, server->settings, warn_of_archive, server, &server->archiver);
     return st == OK && is_standby(server) ? standby_start(ctx, server, &server->standby) : st;
 }
 

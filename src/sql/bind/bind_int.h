@@ -56,6 +56,7 @@ typedef struct ColumnInfo {
     Oid table;    /* origin, 0 none */
     int16_t attnum;
     bool computed; /* an aggregate's or set-returning function's result: not subject to grouping */
+    const Expr *source; /* what computes it, for bind_row_shape; may be NULL */
 } ColumnInfo;
 
 typedef struct RangeColumn {
@@ -181,6 +182,7 @@ typedef struct Binder {
     bool in_with;      /* a common table expression is being bound */
     Cte *ctes_around;  /* what a data-modifying one may refer to */
     bool stored; /* the tree comes from the catalog: its locations mean nothing to the client */
+    uint32_t stored_depth; /* stored texts entered from the tree that was given */
     bool writes;
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
@@ -251,6 +253,9 @@ Status bind_missing_item(Binder *b, Level *level, Str name, int32_t location);
 Expr *bind_range_ref(Binder *b, const RangeColumn *column, int32_t location);
 /* An unqualified name among the level's own items only; NULL if there is none. */
 Status bind_find_column_here(Binder *b, Level *level, Str name, int32_t location, Expr **out);
+
+/* True if the expression uses the result of one of the level's set-returning calls. */
+bool bind_uses_set(const Level *level, Expr *expr);
 
 /* What the view under work says of a name in its text; NULL if it says nothing. */
 const ViewSource *bind_view_source(const Binder *b, const AstName *name);

@@ -77,7 +77,7 @@ Status timeline_read(Ctx *ctx, Scope *scope, Storage *storage, TimelineHistory *
     return st;
 }
 
-Status timeline_claim(Ctx *ctx, Storage *storage, bool waits)
+Status timeline_claim(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
     Timestamp ts = storage_installed_ts(storage);
@@ -100,7 +100,6 @@ Status timeline_claim(Ctx *ctx, Storage *storage, bool waits)
     timeline_encode(&row, &history);
     TRY(writeset_put(ctx, set, RELATION_TIMELINE, HISTORY_KEY, strbuf_str(&row), 0));
     TRY(storage_commit(ctx, storage, set, 0, NULL, NULL, &ts));
-    if (waits)
         TRY(storage_wait_durable(ctx, storage, ts));
     if (mark.id) {
         TRY(files_unlink(ctx, files_os(), scope_printf(scope, MARK_PATH, storage->dir)));

@@ -41,8 +41,8 @@ TimelineHistory timeline_decode(Scope *scope, ByteReader *reader);
 /* As of the last commit in the local log. E_CANNOT_CONNECT_NOW if there is none yet. */
 Status timeline_read(Ctx *ctx, Scope *scope, Storage *storage, TimelineHistory *out);
 /* To be called before a storage's first own commit: gives a new database its identity, and a marked
-   copy its new timeline. `waits`: until that is durable. */
-Status timeline_claim(Ctx *ctx, Storage *storage, bool waits);
+   copy its new timeline, durably. */
+Status timeline_claim(Ctx *ctx, Storage *storage);
 
 /* Marks a data directory as a copy that has no commits of its own. */
 typedef struct CopyMark {
