@@ -231,7 +231,8 @@ static void run(void *arg)
     event_set(&archiver->stopped);
 }
 
-Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWarn warn, void *arg, Archiver **out)
+Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWarn warn, void *arg,
+                      Archiver **out)
 {
     Status st = OK;
     Str location = settings_string(settings, SETTING_ARCHIVE);

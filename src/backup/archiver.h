@@ -13,7 +13,8 @@ typedef struct Archiver Archiver;
 typedef void (*ArchiverWarn)(void *arg, const Error *error);
 
 /* *out is NULL if the setting is empty. An archive that is down is no error: it is retried. */
-Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWarn warn, void *arg, Archiver **out);
+Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWarn warn, void *arg,
+                      Archiver **out);
 /* With `drains` it first has a few seconds to upload what is left. NULL allowed. */
 void archiver_stop(Archiver *archiver, bool drains);
 

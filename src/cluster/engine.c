@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
+#include "storage/export/retention.h"
 #include "storage/replica/replica.h"
 
 /* A follower that nobody waits for applies in batches this far apart. */
@@ -173,6 +174,7 @@ static Status install_snapshot(Ctx *ctx, const char *dir)
     TRY(files_exists(ctx, files, from, &exists));
     if (!exists)
         goto done;
+    TRY(files_remove_tree(ctx, files, scope_printf(scope, RETENTION_DIR, dir)));
     TRY(files_list(ctx, scope, files, from, &names, &count));
     for (uint32_t i = 0; i < count; i++) {
         const char *source = scope_printf(scope, "%s/%s", from, names[i]);

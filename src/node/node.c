@@ -163,7 +163,7 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
 
     TRY(storage_promote(ctx, node->storage, outbox));
     if (!outbox)
- TRY(timeline_claim(ctx, node->storage));
+        TRY(timeline_claim(ctx, node->storage));
     TRY(catalog_manager_promote(ctx, node->catalogs));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
     TRY(auto_analyze_start(ctx, node, &node->statistics));

@@ -6,8 +6,8 @@
 #include "os/clock.h"
 #include "server/conn.h"
 #include "server/replication/protocol.h"
-#include "session/monitor/replication.h"
 #include "server/route/route.h"
+#include "session/monitor/replication.h"
 
 #include <stdio.h>
 

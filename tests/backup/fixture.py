@@ -13,12 +13,14 @@ import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "server"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
 
 import wire
+from nodes import Cluster
 from wire import Client, Server, expect, wait_for
 
-__all__ = ["Client", "Workload", "archived", "case", "expect", "kill", "sql", "url", "value",
-           "wait_for", "wire"]
+__all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url",
+           "value", "wait_for", "wire"]
 
 SEED = int(os.environ.get("DBASPOT_SEED", "1"))
 ROUNDS = 10 if os.environ.get("SOAK") else 1
@@ -26,7 +28,8 @@ SMALL = ("--row-group-rows", "1000", "--log-segment-size", "1MB", "--archive-tim
 
 
 def url(server, user="postgres"):
-    return f"postgresql://{user}@127.0.0.1:{server.port}/postgres"
+    host, port = getattr(server, "address", None) or ("127.0.0.1", server.port)
+    return f"postgresql://{user}@{host}:{port}/postgres"
 
 
 def sql(server, *statements):

@@ -64,14 +64,18 @@ def test_failover_continues_the_archive(site):
     work.load(primary)
     caught_up(standby, work)
     sql(standby, "checkpoint")
+    caught_up(cascaded, work)
+    cascaded.stop()  # its slot keeps the log from the fork on
     kill(primary)
     expect(value(standby, "select pg_promote()") == "t", "not promoted")
     expect(value(standby, "select pg_is_in_recovery()") == "f", "still in recovery")
+    rejoined = site.start("a", "--standby-of", url(standby))
+    wait_for(lambda: value(rejoined, "select state from dbaspot.standby") == "streaming", "a slot")
     work.load(standby)
-    caught_up(cascaded, work)
+    caught_up(site.start("c", "--standby-of", url(standby)), work)
     archived(standby)
     expect(site.restored(work.QUERY) == work.expected(), "the archive lost commits")
-    caught_up(site.start("a", "--standby-of", url(standby)), work)
+    caught_up(rejoined, work)
 
 
 @case

@@ -300,7 +300,7 @@ Status retention_open(Ctx *ctx, Storage *storage, LogPosition *keep_from)
     Retention *retention = storage->retention = scope_new(scope, Retention);
     retention->storage = storage;
     retention->scope = scope;
-    retention->dir = scope_printf(scope, "%s/export", storage->dir);
+    retention->dir = scope_printf(scope, RETENTION_DIR, storage->dir);
     retention->state_path = scope_printf(scope, "%s/slots", retention->dir);
     retention->draft_path = scope_printf(scope, "%s.new", retention->state_path);
     mutex_init(&retention->mutex);

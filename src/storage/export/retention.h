@@ -11,6 +11,8 @@
 
 #define RETENTION_SLOTS_MAX 64u
 #define RETENTION_NAME_SIZE 64u
+/* Below the data directory. It describes the log, so remove it when the log is replaced. */
+#define RETENTION_DIR       "%s/export"
 
 typedef struct RetentionSlot {
     char name[RETENTION_NAME_SIZE];

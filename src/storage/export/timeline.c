@@ -100,7 +100,7 @@ Status timeline_claim(Ctx *ctx, Storage *storage)
     timeline_encode(&row, &history);
     TRY(writeset_put(ctx, set, RELATION_TIMELINE, HISTORY_KEY, strbuf_str(&row), 0));
     TRY(storage_commit(ctx, storage, set, 0, NULL, NULL, &ts));
-        TRY(storage_wait_durable(ctx, storage, ts));
+    TRY(storage_wait_durable(ctx, storage, ts));
     if (mark.id) {
         TRY(files_unlink(ctx, files_os(), scope_printf(scope, MARK_PATH, storage->dir)));
         TRY(files_sync_dir(ctx, files_os(), storage->dir));
