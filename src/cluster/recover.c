@@ -4,6 +4,7 @@
 // committed and acknowledged, so all of it is applied. Removing the state file is the last step;
 // until then the command can be repeated. One thread.
 #include "cluster/cluster_int.h"
+#include "storage/export/timeline.h"
 
 static Status apply_log(Ctx *ctx, Node *node, RaftLog *log)
 {
@@ -52,6 +53,9 @@ Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoin
     state.members.cluster_id++;
     TRY(raftlog_set_members(ctx, log, 0, &state.members));
     TRY(apply_log(ctx, node, log));
+    CopyMark mark; /* commits may have been lost: backups need a new timeline */
+    TRY(copy_mark_new(ctx, &mark));
+    TRY(copy_mark_write(ctx, disk.dir, &mark));
     raftlog_close(log);
     log = NULL;
     TRY(files_unlink(ctx, disk.files, scope_printf(scope, "%s/" NODE_RAFT_STATE, disk.dir)));

@@ -12,8 +12,10 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
+#include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "sql/sql.h"
+#include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
 #include "txn/replica.h"
 
@@ -120,6 +122,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->activity = activity_list_new();
+    node->replication = replication_monitor_new(node->scope);
     node->usage = usage_stats_new(node->scope);
     node->configured_us = node->started_us = clock_wall_us() - EPOCH_2000_US;
     node->statements =
@@ -128,6 +131,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     if (node->dir && !options->read_only && !options->clustered)
         TRY(refuse_cluster_member(ctx, node->dir));
     TRY(open_storage(ctx, node, options));
+    if (!options->replica)
+        TRY(timeline_claim(ctx, node->storage));
     TRY(txn_manager_open(ctx, node->storage, &txns));
     atomic_store(&node->txns, txns);
     TRY(catalog_manager_open(ctx, txns, node->storage, &catalogs));
@@ -157,6 +162,8 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     Status st = OK;
 
     TRY(storage_promote(ctx, node->storage, outbox));
+    if (!outbox)
+        TRY(timeline_claim(ctx, node->storage));
     TRY(catalog_manager_promote(ctx, node->catalogs));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
     TRY(auto_analyze_start(ctx, node, &node->statistics));

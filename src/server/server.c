@@ -11,6 +11,7 @@
 #include "os/random.h"
 #include "os/sysinfo.h"
 #include "server/conn.h"
+#include "server/replication/services.h"
 #include "server/route/route.h"
 
 #include <stdio.h>
@@ -472,7 +473,7 @@ static void set_limits(Server *server)
                    server->sockets_max, (unsigned long long)files);
 }
 
-Status server_attach_node(Ctx *ctx UNUSED, Server *server, Node *node, ClusterControl cluster)
+Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl cluster)
 {
     NodeControl control = {
         .arg = server,
@@ -488,11 +489,12 @@ Status server_attach_node(Ctx *ctx UNUSED, Server *server, Node *node, ClusterCo
     if (cluster.arg) /* they may have been reloaded */
         node_set_settings(node, server->config->settings);
     mutex_unlock(&server->config_mutex);
-    return OK;
+    return replication_start(ctx, server);
 }
 
 void server_detach_node(Server *server)
 {
+    replication_stop(server, atomic_load(&server->stopping));
     mutex_lock(&server->config_mutex);
     server->node = NULL;
     mutex_unlock(&server->config_mutex);
@@ -508,6 +510,7 @@ static Status open_lone_node(Ctx *ctx, Server *server)
     if (settings_string(server->settings, SETTING_JOIN).len ||
         settings_int(server->settings, SETTING_REPLICA))
         FAIL(ctx, E_CONFIG_FILE, "--join and --replica need --cluster-listen");
+    TRY(replication_prepare(ctx, server, &options));
     TRY(node_open(ctx, &options, &node));
     TRY(server_attach_node(ctx, server, node, (ClusterControl){0}));
 done:
@@ -533,6 +536,8 @@ static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options
     TRY(random_entropy(ctx, server->mock_key, sizeof server->mock_key));
     if (!is_clustered(server))
         TRY(open_lone_node(ctx, server));
+    else if (settings_string(server->settings, SETTING_STANDBY_OF).len)
+        FAIL(ctx, E_CONFIG_FILE, "a cluster node cannot also be a standby");
     set_limits(server);
     /* The less memory there is, the less of it may lie about: a millisecond a MiB. */
     mem_keep_freed_for(MIN((int64_t)(node_memory_limit(options->settings) >> 20), FREED_MS_MAX));
