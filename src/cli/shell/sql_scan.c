@@ -55,6 +55,14 @@ char sql_scan_mark(const SqlScan *scan)
     return scan->parens ? '(' : '-';
 }
 
+/* A carriage return ends the comment too, as in the server's lexer. */
+static size_t line_comment_length(Str text)
+{
+    const char *end = memchr(text.ptr, '\r', text.len);
+
+    return end ? (size_t)(end - text.ptr) : text.len;
+}
+
 static void append_doubled(StrBuf *out, Str text, char quote)
 {
     strbuf_append_char(out, quote);
@@ -255,7 +263,7 @@ static size_t take_plain(SqlScan *scan, Str text)
     case '"': scan->state = SCAN_IDENTIFIER; return 1;
     case '(': scan->parens++; return 1;
     case ')': scan->parens -= scan->parens > 0; return 1;
-    case '-': return next == '-' ? text.len : 1;
+    case '-': return next == '-' ? line_comment_length(text) : 1;
     case ':':
         if (next == ':') /* a cast is no variable */
             return 2;
