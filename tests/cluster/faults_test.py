@@ -73,6 +73,12 @@ class Nemesis:
     def partition(self, node):
         return self.dropping(self.outgoing(node) + self.incoming(node))
 
+    def isolated_pause(self, node):
+        """A leader wakes up with no way to learn that it has been replaced."""
+        for _ in self.partition(node):
+            yield from self.pause(node)
+            time.sleep(0.3)
+
     def one_way(self, node):
         return self.dropping(self.random.choice((self.outgoing, self.incoming))(node))
 
@@ -126,7 +132,7 @@ class Nemesis:
 
 
 FAULTS = ("partition", "pause", "kill", "clock_jump", "one_way", "packet_loss", "full_disk", "wiped_disk",
-          "one_link", "transfer", "restart", "kill_all")
+          "isolated_pause", "one_link", "transfer", "restart", "kill_all")
 
 
 def start_nodes(cluster):

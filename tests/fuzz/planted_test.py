@@ -20,6 +20,9 @@ BUGS = {
         "a message may be shorter than its own length field",
         "src/server/conn_protocol.c", "if (length < 4 || length > bytes_max) {",
         "if (length > bytes_max) {"),
+    "cluster_net_frame_fuzz": (
+        "a frame is checked before all of it has arrived",
+        "src/cluster/net/frame.c", "    if (reader.bad)\n        return OK;\n    if (checksum", "    if (checksum"),
     "capi_query_fuzz": (
         "a remainder by zero is taken",
         "src/types/numeric.c",
@@ -40,7 +43,7 @@ BUGS = {
         "if (count && max == UINT32_MAX)"),
     "storage_wal_recover_fuzz": (
         "a record may end beyond its segment",
-        "src/storage/wal/record.c", "|| header->length > size - offset ||", "||"),
+        "src/storage/wal/record.c", "|| header->length > size ||", "||"),
     "storage_write_writeset_fuzz": (
         "a row may end beyond its record",
         "src/storage/write/writeset_code.c", "if (rest.len < whole)", "if (rest.len + 1 < whole)"),

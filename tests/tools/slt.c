@@ -26,6 +26,7 @@ typedef struct Options {
     const char *target;
     const char *between; // runs after each record, in a session of its own; NULL: nothing
     bool restart;        // the database closes and opens again after each record, where it may
+    bool keep;           // databases are not dropped
     bool verbose;
     bool complete;
     bool stats;
@@ -499,7 +500,9 @@ static void run_file(const Options *options, const char *path, unsigned ordinal,
         }
         if (run.between)
             options->driver->session_close(run.between);
-        if (!options->driver->database_drop(run.database, &error))
+        if (options->keep)
+            options->driver->database_leave(run.database);
+        else if (!options->driver->database_drop(run.database, &error))
             run.totals.failed++;
     } else {
         run.totals.failed++;
@@ -521,7 +524,7 @@ static void run_file(const Options *options, const char *path, unsigned ordinal,
 
 static int print_usage(void)
 {
-    fputs("usage: slt (--url URL [--extended] | --embedded DIR) [--verbose] [--complete]\n"
+    fputs("usage: slt (--url URL [--extended] [--keep] | --embedded DIR) [--verbose] [--complete]\n"
           "           [--between SQL] [--restart] FILE...\n"
           "       slt --stats FILE...\n",
           stderr);
@@ -545,6 +548,8 @@ static int parse_options(int argc, char **argv, Options *options)
 #endif
         } else if (strcmp(argv[i], "--extended") == 0) {
             extended = true;
+        } else if (strcmp(argv[i], "--keep") == 0) {
+            options->keep = true;
         } else if (strcmp(argv[i], "--verbose") == 0) {
             options->verbose = true;
         } else if (strcmp(argv[i], "--complete") == 0) {
@@ -561,6 +566,8 @@ static int parse_options(int argc, char **argv, Options *options)
     }
     if (extended && options->driver == &slt_driver_wire)
         options->driver = &slt_driver_wire_extended;
+    if (options->keep && !(options->driver && options->driver->database_leave))
+        return 0;
     if (options->restart && !(options->driver && options->driver->database_reopen))
         return 0;
     return options->driver || options->stats ? i : 0;

@@ -135,6 +135,8 @@ typedef struct SltDriver {
     SltDatabase *(*database_create)(const char *target, unsigned ordinal, char **error);
     // Removes it, sessions closed before. False with the reason in *error.
     bool (*database_drop)(SltDatabase *database, char **error);
+    // Instead of database_drop: the database stays. NULL for a driver that cannot.
+    void (*database_leave)(SltDatabase *database);
     // Closes it, all sessions closed before, and opens it again. False with the reason in *error,
     // and then only database_drop may follow. NULL for a driver that cannot.
     bool (*database_reopen)(SltDatabase *database, char **error);

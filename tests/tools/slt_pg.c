@@ -81,13 +81,18 @@ static SltDatabase *database_create_extended(const char *target, unsigned ordina
     return create(target, ordinal, true, error);
 }
 
+static void database_leave(SltDatabase *database)
+{
+    PQfinish(database->admin);
+    free(database->name);
+    free(database);
+}
+
 static bool database_drop(SltDatabase *database, char **error)
 {
     bool good = run_command(database->admin, "DROP DATABASE", database->name, error);
 
-    PQfinish(database->admin);
-    free(database->name);
-    free(database);
+    database_leave(database);
     return good;
 }
 
@@ -207,6 +212,7 @@ const SltDriver slt_driver_wire = {
     .protocol = "simple",
     .database_create = database_create,
     .database_drop = database_drop,
+    .database_leave = database_leave,
     .session_open = session_open,
     .session_close = session_close,
     .session_run = session_run,
@@ -217,6 +223,7 @@ const SltDriver slt_driver_wire_extended = {
     .protocol = "extended",
     .database_create = database_create_extended,
     .database_drop = database_drop,
+    .database_leave = database_leave,
     .session_open = session_open,
     .session_close = session_close,
     .session_run = session_run,

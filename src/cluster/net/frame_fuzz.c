@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+//
+// The frame decoder and the payload decoders on arbitrary bytes. The input is read as a stream of
+// frames, and as the payload of a valid frame, because a mutation rarely keeps a checksum.
+#include "cluster/net/message.h"
+#include "storage/replica/stream.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
+
+static void decode_message(Ctx *ctx, Scope *scope, ByteReader reader)
+{
+    size_t bytes = reader.rest.len;
+    StrBuf again = {0};
+    RaftMessage message;
+    StreamRecord record;
+
+    message_decode(scope, &reader, &message);
+    if (reader.bad)
+        return;
+    message_encode(&again, &message);
+    ASSERT(again.len == bytes - reader.rest.len);
+    for (size_t i = 0; i < message.entries_count; i++) {
+        Str rest = message.entries[i].data;
+
+        while (stream_record_decode(ctx, &rest, &record) == OK)
+            stream_record_encode(&again, &record);
+        error_clear(ctx);
+    }
+    strbuf_free(&again);
+}
+
+static void decode_members(ByteReader reader)
+{
+    RaftSeat seats[MEMBERS_MAX];
+    StrBuf again = {0};
+    MemberTable table;
+
+    members_decode(&reader, &table);
+    if (reader.bad)
+        return;
+    members_seats(&table, seats);
+    members_encode(&again, &table);
+    reader = (ByteReader){.rest = strbuf_str(&again)};
+    members_decode(&reader, &table);
+    ASSERT(!reader.bad && reader.rest.len == 0);
+    strbuf_free(&again);
+}
+
+static void decode_small_payloads(ByteReader reader)
+{
+    PeerStatus status;
+    LogPoint point;
+    Member member;
+    Hello hello;
+
+    hello_decode(&reader, &hello);
+    ASSERT(reader.bad || strlen(hello.address) < sizeof hello.address);
+    member_decode(&reader, &member);
+    peer_status_decode(&reader, &status);
+    log_point_decode(&reader, &point);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
+{
+    Str input = str_make((const char *)bytes, MIN(count, FRAME_PAYLOAD_MAX)), rest = input;
+    Scope *scope = scope_open(NULL, "fuzz");
+    StrBuf framed = {0};
+    Frame frame;
+    bool found;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    while (frame_take(&ctx, &rest, &frame, &found) == OK && found)
+        decode_message(&ctx, scope, frame.payload);
+    error_clear(&ctx);
+
+    frame_put(&framed, FRAME_RAFT, input);
+    rest = str_make(framed.ptr, framed.len - 1);
+    Status st = frame_take(&ctx, &rest, &frame, &found);
+    ASSERT(st == OK && !found);
+    rest = strbuf_str(&framed);
+    st = frame_take(&ctx, &rest, &frame, &found);
+    ASSERT(st == OK && found && str_equal(frame.payload.rest, input));
+
+    decode_message(&ctx, scope, (ByteReader){.rest = input});
+    decode_members((ByteReader){.rest = input});
+    decode_small_payloads((ByteReader){.rest = input});
+    strbuf_free(&framed);
+    scope_close(scope);
+    ctx_free(&ctx);
+    return 0;
+}
