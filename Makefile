@@ -18,9 +18,14 @@ help:  ## this list
 run:  ## build, start a server with a TPC-H database in it, show some queries (SCALE=0.1)
 	@tools/run
 
+.PHONY: cluster
+cluster:  ## start three nodes with a TPC-H database, and kill the leader under writes
+	@tools/run-cluster
+
 .PHONY: stop
-stop:  ## stop the server that make run started
+stop:  ## stop the servers that make run and make cluster started
 	@tools/run --stop
+	@tools/run-cluster --stop
 
 .PHONY: release
 release: | build  ## build/release/dbaspot, with everything it needs installed
