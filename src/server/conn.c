@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/socket.h"
+#include "server/replication/sender.h"
 #include "server/route/route.h"
 
 #include <stdio.h>
@@ -111,6 +112,7 @@ void conn_close_session(Conn *conn)
     if (conn->session == NULL)
         return;
     server_remove_cancellable(conn->loop->server, conn);
+    sender_close(conn);
     session_close(conn->session);
     conn->session = NULL;
     conn->loop->sessions_count--;

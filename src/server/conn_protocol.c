@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "server/conn.h"
 #include "server/conn_encoding.h"
+#include "server/replication/sender.h"
 #include "server/route/route.h"
 
 #include <stdio.h>
@@ -543,7 +544,10 @@ static bool process_one(Conn *conn)
     case CONN_IDLE:
         if (!conn_next_message(conn, &type, &payload))
             return false;
-        handle_message(conn, type, &(WireReader){.rest = payload});
+        if (conn->is_replication)
+            sender_handle_message(conn, type, payload);
+        else
+            handle_message(conn, type, &(WireReader){.rest = payload});
         return true;
     case CONN_HELD:
     case CONN_RELAYED:
