@@ -80,9 +80,19 @@ class Dbaspot(RaftCluster):
         if not secret.exists():
             secret.touch(0o600)
             secret.write_text(os.urandom(32).hex())
-        return [self.program, "server", "--data", f"{self.directory}/{node}", "--listen", self.clients[node],
-                "--cluster-listen", self.members[node], "--cluster-secret-file", str(secret),
-                *(["--join", self.members[0]] if node else [])]
+        return [
+            self.program,
+            "server",
+            "--data",
+            f"{self.directory}/{node}",
+            "--listen",
+            self.clients[node],
+            "--cluster-listen",
+            self.members[node],
+            "--cluster-secret-file",
+            str(secret),
+            *(["--join", self.members[0]] if node else []),
+        ]
 
     def node_url(self, node: int) -> str:
         return f"postgresql://postgres@{self.clients[node]}/postgres"
@@ -93,11 +103,15 @@ class Dbaspot(RaftCluster):
             return cursor.fetchall()[0][0] if cursor.description else None
 
     def is_settled(self) -> bool:
-        query = "SELECT count(*) = 3 FROM dbaspot.nodes WHERE live AND role <> 'learner' AND lag = 0"
+        query = (
+            "SELECT count(*) = 3 FROM dbaspot.nodes WHERE live AND role <> 'learner' AND lag = 0"
+        )
         return all(self.value(node, query) for node in NODES)
 
     def leader(self) -> int:
-        return self.clients.index(self.value(0, "SELECT address FROM dbaspot.nodes WHERE role = 'leader'"))
+        return self.clients.index(
+            self.value(0, "SELECT address FROM dbaspot.nodes WHERE role = 'leader'")
+        )
 
     def term(self) -> int:
         return int(self.value(0, "SELECT max(term) FROM dbaspot.nodes"))
@@ -112,13 +126,21 @@ class Etcd(RaftCluster):
 
     def command(self, node: int) -> list[str]:
         client, member = f"http://{self.clients[node]}", f"http://{self.members[node]}"
-        return [self.program, f"--name=n{node}", f"--data-dir={self.directory}/{node}",
-                f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
-                f"--listen-peer-urls={member}", f"--initial-advertise-peer-urls={member}",
-                "--initial-cluster=" + ",".join(f"n{n}=http://{self.members[n]}" for n in NODES)]
+        return [
+            self.program,
+            f"--name=n{node}",
+            f"--data-dir={self.directory}/{node}",
+            f"--listen-client-urls={client}",
+            f"--advertise-client-urls={client}",
+            f"--listen-peer-urls={member}",
+            f"--initial-advertise-peer-urls={member}",
+            "--initial-cluster=" + ",".join(f"n{n}=http://{self.members[n]}" for n in NODES),
+        ]
 
     def post(self, node: int, path: str, body: dict[str, str], seconds: float = 5) -> Any:
-        with contextlib.closing(http.client.HTTPConnection(self.clients[node], timeout=seconds)) as connection:
+        with contextlib.closing(
+            http.client.HTTPConnection(self.clients[node], timeout=seconds)
+        ) as connection:
             connection.request("POST", f"/v3/{path}", json.dumps(body))
             return json.load(connection.getresponse())
 
@@ -144,16 +166,41 @@ class Postgres(peers.Postgres):
     def start(self) -> None:
         for node in NODES[1:]:
             data = f"{self.data}{node}"
-            self._run("pg_basebackup", "-d", self.url, "-D", data, "--checkpoint=fast", "-R", "-C", "-S", f"s{node}")
-            self._run("pg_ctl", "-D", data, "-w", "-o", f"-p {peers.free_port()}", "-l", f"{data}.log", "start")
+            self._run(
+                "pg_basebackup",
+                "-d",
+                self.url,
+                "-D",
+                data,
+                "--checkpoint=fast",
+                "-R",
+                "-C",
+                "-S",
+                f"s{node}",
+            )
+            self._run(
+                "pg_ctl",
+                "-D",
+                data,
+                "-w",
+                "-o",
+                f"-p {peers.free_port()}",
+                "-l",
+                f"{data}.log",
+                "start",
+            )
             self.standbys.append(data)
         self.execute("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'")
         self.execute("SELECT pg_reload_conf()")
         wait_for(self.is_settled)
 
     def is_settled(self) -> bool:
-        return bool(self.query("SELECT count(*) = 2 FROM pg_stat_replication "
-                               "WHERE sync_state = 'quorum' AND replay_lsn = sent_lsn")[0][0])
+        return bool(
+            self.query(
+                "SELECT count(*) = 2 FROM pg_stat_replication "
+                "WHERE sync_state = 'quorum' AND replay_lsn = sent_lsn"
+            )[0][0]
+        )
 
     def stop(self) -> None:
         super().stop()

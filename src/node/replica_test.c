@@ -4,13 +4,13 @@
 // A leader and a replica in one process: a thread carries the commit stream from one to the other
 // and stands in for the quorum.
 #include "node/node.h"
+#include "os/clock.h"
 #include "session/own_session.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -30,6 +30,14 @@ typedef struct Pair {
     Thread carrier;
     _Atomic bool has_quorum, stopping;
 } Pair;
+
+static void pause_ms(int64_t ms)
+{
+    Event never;
+
+    event_init(&never);
+    event_wait_until(&never, clock_mono_ns() + ms * 1000000);
+}
 
 static Status try_sql(Side *side, const char *sql)
 {
@@ -81,7 +89,7 @@ static void carry(void *arg)
     ctx_init(&ctx);
     while (!pair->stopping) {
         if (!outbox_take(pair->outbox, false, &chunk)) {
-            usleep(1000);
+            pause_ms(1);
             continue;
         }
         if (!pair->has_quorum)
@@ -187,7 +195,7 @@ static void recovery_completes_a_drop(void **state)
     open_side(&pair->replica, false);
     for (int tries = 0; stats.files_count > 0; tries++) {
         assert_in_range(tries, 0, 3000);
-        usleep(10000);
+        pause_ms(10);
         run(&pair->replica, "CHECKPOINT");
         storage_stats(node_storage(pair->replica.node), &stats);
     }
