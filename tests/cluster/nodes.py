@@ -179,6 +179,7 @@ class Cluster:
                "checksum" in results[0].stdout, f"the replicas differ: {reports}")
 
     def __enter__(self):
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that no node outlives the test
         try:
             for _ in range(self.size):
                 self.new().start()
