@@ -66,7 +66,7 @@ static const TimeZone *intern(Str name)
     const TimeZone *zone = timezone_lookup(name, &space);
     char upper[NAME_BYTES_MAX + 1] = {0};
 
-    if (zone == NULL || zone->name)
+    if (zone != &space)
         return zone;
     for (size_t i = 0; i < name.len; i++)
         upper[i] = name.ptr[i] >= 'a' && name.ptr[i] <= 'z' ? (char)(name.ptr[i] - 'a' + 'A')
