@@ -42,7 +42,7 @@ Anything else.
 CLEAN = {
     "README.md": "# dbaspot\n",
     "include/dbaspot.h": HEAD,
-    "src/LAYERS": "base  bottom\nos  system\napi  top\n",
+    "src/LAYERS": "base  bottom\nos  system\ncapi  top\n",
     "src/base/README.md": README,
     "src/base/x.h": HEAD + "int x_get(int a);\n",
     "src/base/x.c": HEAD

@@ -266,14 +266,21 @@ def types_are_looked_up():
 
 
 def every_system_relation_can_be_read():
-    """Also with all of its columns in binary."""
+    """Except those that would misreport if they were empty, which are refused."""
+    refused = {"pg_statistic", "pg_backend_memory_contexts", "pg_config", "pg_file_settings",
+               "pg_hba_file_rules", "pg_stat_progress_analyze", "pg_stat_progress_basebackup",
+               "pg_stat_progress_copy", "pg_stat_progress_create_index", "pg_stat_progress_vacuum",
+               "sql_features", "sql_implementation_info", "sql_parts", "sql_sizing", "column_column_usage"}
     with connect() as conn:
         names = conn.execute("SELECT c.oid::regclass::text FROM pg_class c WHERE relkind IN ('r', 'v') "
                              "AND relnamespace IN ('pg_catalog'::regnamespace, "
                              "'information_schema'::regnamespace)").fetchall()
         expect(len(names), 208)
         for (name,) in names:
-            conn.execute(f"SELECT * FROM {name}").fetchall()
+            if name.rpartition(".")[2] in refused:
+                raises(psycopg.errors.FeatureNotSupported, conn.execute, f"SELECT * FROM {name}")
+            else:
+                conn.execute(f"SELECT * FROM {name}").fetchall()
 
 
 main([types_come_in_text_and_binary, types_go_in_text_and_binary, arrays_are_parameters,

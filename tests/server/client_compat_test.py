@@ -80,6 +80,8 @@ def copy_reads_every_line_end(server):
         same((error["M"], error["W"]), ('missing data for column "city"', 'COPY t, line 3: "2"'))
     script = b"CREATE TABLE t (a int);\r\nCOPY t FROM stdin;\r\n7\r\n\\.\r\nTABLE t;\r\n"
     same(subprocess.check_output([server.program, "shell", "-XqAt"], input=script), b"7\n")
+    script = b"-- comment\rSELECT 8;\r"
+    same(subprocess.check_output([server.program, "shell", "-XqAt"], input=script), b"8\n")
 
 
 def copy_uses_pipes_and_devices(server):
