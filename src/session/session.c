@@ -651,6 +651,8 @@ static SessionStep step_parse(Session *session, bool on_pool)
         return fail(session);
     Status st = session_prepare_text(session, request->name, request->text, request->types,
                                      request->types_count);
+    if (st == STATUS_TO_POOL)
+        return STEP_POOL;
     return st == OK ? STEP_DONE : fail(session);
 }
 
@@ -750,6 +752,7 @@ SessionStep session_step(Session *session, bool on_pool)
         if (replay_run(session) != OK)
             session->request.kind = REQUEST_LOST;
     }
+    session->request.on_loop = !on_pool;
     switch (session->request.kind) {
     case REQUEST_LOST: step = fail(session); break;
     case REQUEST_QUERY: step = step_query(session, on_pool); break;
@@ -759,6 +762,7 @@ SessionStep session_step(Session *session, bool on_pool)
     case REQUEST_PREPARED: step = step_prepared(session, on_pool); break;
     default: /* Bind has done its work already */ step = STEP_DONE; break;
     }
+    session->request.on_loop = false;
     if (step == STEP_DONE)
         end_request(session);
     if (step == STEP_DONE && !part) {

@@ -120,7 +120,7 @@ typedef enum RequestKind {
 typedef struct Request {
     RequestKind kind;
     Scope *scope;
-    bool parsed, running;
+    bool parsed, running, on_loop;
     Str text;
     AstList statements;
     uint32_t at;

@@ -137,12 +137,15 @@ Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **pa
     catalog_pin(session->catalog, out->scope);
     session_bind_env(session, &env, *params, *params_count);
     env.text = text;
+    env.on_loop = session->request.on_loop;
     TRY(sql_bind(&session->ctx, out->scope, &env, ast, out));
     TRY(sql_optimise(&session->ctx, out->scope, &env, session->node->storage, out));
     out->catalog_version = catalog_version(session->catalog);
     *params = out->params;
     *params_count = out->params_count;
 done:
+    if (st == STATUS_TO_POOL)
+        error_clear(&session->ctx);
     if (st != OK) {
         session_plan_free(out);
     }

@@ -445,8 +445,9 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
             return RUN_FAILED;
     }
     if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_DECLARE_CURSOR)) {
-        if (session_declare_cursor(session, run) != OK)
-            return RUN_FAILED;
+        answer = session_answer(session, session_declare_cursor(session, run));
+        if (answer != RUN_OK)
+            return answer;
     }
     if (run->phase == RUN_COPY)
         answer = on_pool ? session_copy_continue(session, run) : RUN_POOL;

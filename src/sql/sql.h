@@ -29,6 +29,7 @@ typedef struct BindEnv {
     uint32_t params_cap;
     PlannerSettings planner;
     const View *view;  /* whose stored query is bound: names mean what they meant then */
+    bool on_loop;      /* binding that would read files raises STATUS_TO_POOL instead */
     bool params_fixed; /* a $n beyond params_count is 42P02: a simple query has none */
     bool defines;      /* a definition is bound, without privilege checks: the plan cannot be run */
     /* Hears of each table, view or sequence that the statement itself names (those inside views are

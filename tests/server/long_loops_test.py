@@ -5,12 +5,13 @@
     tests/server/long_loops_test.py DBASPOT [TEST...]
 """
 
+import os
 import sys
 import time
 
 sys.dont_write_bytecode = True
 
-from wire import Client, Server, error_of, expect, main  # noqa: E402
+from wire import SYNC, Client, Server, bind, error_of, execute, expect, main, parse  # noqa: E402
 
 PATIENCE_SECONDS = 10
 # Each takes minutes if it is not interrupted.
@@ -41,4 +42,25 @@ def statement_timeout_interrupts_expressions(server):
             expect(time.monotonic() - started < PATIENCE_SECONDS, expression)
 
 
-main([limit_ends_a_set_returning_function, statement_timeout_interrupts_expressions], Server)
+def parquet_footers_are_read_off_the_event_loop(server):
+    path = f"{server.directory}/one.parquet"
+    with Client(server) as c:
+        c.rows(f"COPY (SELECT 7 AS a) TO '{path}' (FORMAT parquet)")
+        c.rows(f"CREATE TEMP VIEW one AS SELECT * FROM read_parquet('{path}')")
+        for sql in ["TABLE one", "PREPARE p AS TABLE one; EXECUTE p",
+                    "CREATE TEMP TABLE forces_replanning ()", "EXECUTE p",
+                    "BEGIN; DECLARE c CURSOR FOR TABLE one; FETCH c; COMMIT"]:
+            expect(c.rows(sql) == ([] if "CREATE" in sql else [["7"]]), sql)
+        c.send(parse("TABLE one"), bind(), execute(), SYNC)
+        expect([m.columns() for m in c.until_ready() if m.kind == "D"] == [[b"7"]], "Parse")
+        for number in range(2000):
+            os.link(path, f"{server.directory}/copy{number}")
+        paths = ", ".join([f"'{server.directory}/copy*'"] * 50)
+        # If the loop could not deliver the timeout, planning would reach the missing file.
+        c.rows("SET statement_timeout = 20")
+        answer = c.run(f"SELECT * FROM read_parquet({paths}, '{path}.missing')")
+        expect(error_of(answer) == "57014", str(answer))
+
+
+main([parquet_footers_are_read_off_the_event_loop,
+      limit_ends_a_set_returning_function, statement_timeout_interrupts_expressions], Server)

@@ -122,6 +122,8 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
 
     if (!acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES))
         FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function " FUNCTION_NAME);
+    if (b->env->on_loop)
+        FAIL(b->ctx, STATUS_TO_POOL, "files are not read on the event loop");
     if (ast->ordinality)
         return bind_unsupported(b, ast->node.location, "WITH ORDINALITY of " FUNCTION_NAME " is");
     for (uint32_t i = 0; i < args->count; i++) {
