@@ -237,7 +237,8 @@ static void end_lead(Wal *wal, bool led_for_itself)
         wal->flushing = false;
         bool rest = atomic_load(&wal->head) != atomic_load(&wal->flushed_sequence);
         wal->flush_asked = wal->waiters != NULL || (wal->flush_asked && rest);
-        if (wal->flush_asked)
+        /* While it is armed, commits do not signal the flusher. */
+        if (wal->flush_asked || (wal->is_parked && atomic_load(&wal->armed)))
             condition_signal(&wal->work);
     }
     mutex_unlock(&wal->wait_mutex);
@@ -407,7 +408,9 @@ static bool await_work_locked(Wal *wal)
             }
             wal->flush_asked = true;
         } else {
+            wal->is_parked = true;
             condition_wait(&wal->work, &wal->wait_mutex);
+            wal->is_parked = false;
         }
     }
     return !wal->stopping;

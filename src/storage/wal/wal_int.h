@@ -108,7 +108,8 @@ struct Wal {
     uint32_t gather_skips;     /* leaders that shall not gather, as it was in vain before */
     uint32_t gather_skips_max; /* after the next vain one; doubles */
     bool flush_asked;
-    WalPace pace; /* who is about to come */
+    bool is_parked; /* the flusher waits without a deadline */
+    WalPace pace;   /* who is about to come */
     bool stopping;
     bool abandoned;
     _Atomic uint64_t arrivals; /* wishes to hear of durability, so far */

@@ -472,6 +472,27 @@ static void what_nobody_waits_for_is_written_soon(void **state)
     sim_disk_free(disk);
 }
 
+/* The flusher was asked and armed while another thread flushed, and that flush served the request.
+ */
+static void lazy_flushes_resume_after_a_served_request(void **state)
+{
+    SimDisk *disk = new_disk(6);
+    Wal *wal = open_log(disk, 0);
+
+    (void)state;
+    for (bool parked = false; !parked; thread_yield()) {
+        mutex_lock(&wal->wait_mutex);
+        wal->armed = wal->flush_asked = parked = wal->is_parked;
+        mutex_unlock(&wal->wait_mutex);
+    }
+    commit_durably(wal, 1, 10);
+    assert_int_equal(commit(wal, 2, 10), OK);
+    while (wal_durable_ts(wal) < 2)
+        thread_yield();
+    wal_close(wal);
+    sim_disk_free(disk);
+}
+
 /* --- failures ------------------------------------------------------------------------------ */
 
 static void a_failed_sync_ends_the_log(void **state)
@@ -631,6 +652,7 @@ int main(void)
         cmocka_unit_test(many_threads_commit_in_groups),
         cmocka_unit_test(callbacks_are_called_once_when_durable),
         cmocka_unit_test(what_nobody_waits_for_is_written_soon),
+        cmocka_unit_test(lazy_flushes_resume_after_a_served_request),
         cmocka_unit_test(a_failed_sync_ends_the_log),
         cmocka_unit_test(a_full_disk_refuses_commits_until_there_is_room),
         cmocka_unit_test(acknowledged_commits_survive_random_crashes),
