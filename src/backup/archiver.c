@@ -100,7 +100,10 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     Status st = OK;
     TimelineHistory history;
     Timestamp end_ts = 0, start_ts = 0;
+    uint64_t database_id;
 
+    if (archiver->timeline) /* a repository that has vanished is down, not new */
+        TRY(repository_identify(ctx, archiver->repository, &database_id));
     TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
     if (uploads)
         TRY(repository_claim(ctx, archiver->repository, &history));

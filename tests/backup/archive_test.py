@@ -7,7 +7,18 @@
 
 import shutil
 
-from fixture import ROUNDS, Workload, archived, case, expect, kill, sql, value, wait_for, wire
+from fixture import (
+    ROUNDS,
+    Workload,
+    archived,
+    case,
+    expect,
+    kill,
+    sql,
+    value,
+    wait_for,
+    wire,
+)
 
 NOW = "select clock_timestamp()"
 
@@ -66,7 +77,7 @@ def test_encrypted(site):
 def test_outage_and_its_bound(site):
     store = site.root / "store"
     store.mkdir()
-    (site.root / "file").touch()
+    (site.root / "unmounted").mkdir()
 
     def point_at(target):
         (site.root / "link").symlink_to(target)
@@ -74,7 +85,7 @@ def test_outage_and_its_bound(site):
 
     def outage(transactions):
         archived(server)
-        point_at(site.root / "file")
+        point_at(site.root / "unmounted")
         for _ in range(transactions):
             work.insert(server, 300, "order by g desc", 300)
             expect(sql(server, "checkpoint", "select retained_bytes <= 4 << 20 and lag_seconds > 0"

@@ -24,7 +24,8 @@ __all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill"
 
 SEED = int(os.environ.get("DBASPOT_SEED", "1"))
 ROUNDS = 10 if os.environ.get("SOAK") else 1
-SMALL = ("--row-group-rows", "1000", "--log-segment-size", "1MB", "--archive-timeout", "20ms")
+SMALL = ("--row-group-rows", "1000", "--log-segment-size", "1MB", "--archive-timeout", "20ms",
+         "--autovacuum=off")
 
 
 def url(server, user="postgres"):

@@ -62,10 +62,9 @@ def seaweedfs(root):
             wait_for(is_up, "SeaweedFS", 120)
             yield ports
         finally:
-            process.terminate()
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(30)
             process.kill()
+            for name, port in ports.items():  # no flag moves these sockets
+                Path(f"/tmp/seaweedfs-{name.split('.')[0]}-grpc-{port}.sock").unlink(missing_ok=True)
 
 
 class FlakyProxy(http.server.BaseHTTPRequestHandler):

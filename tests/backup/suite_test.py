@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """After the SQL suite, the primary, a standby and a restored backup have equal contents.
+The whole suite takes minutes, so without SOAK=1 only the areas that change the most state run.
 
     tests/backup/suite_test.py DBASPOT
 """
@@ -12,6 +13,8 @@ from pathlib import Path
 from fixture import case, expect, url, wire
 
 SUITE = Path(__file__).resolve().parent.parent / "sql"
+AREAS = ["*"] if os.environ.get("SOAK") else ["ddl", "txn"]
+FILES = sorted(path for area in AREAS for path in SUITE.glob(f"{area}/*.slt"))
 
 
 @case
@@ -21,7 +24,7 @@ def test_copies_are_equal(site):
     site.backup(primary)
     standby = site.start("b", "--standby-of", url(primary))
     result = subprocess.run([Path(site.program).parent / "tests" / "slt", "--url", url(primary),
-                             *sorted(SUITE.rglob("*.slt"))], env={**os.environ, "SLT_KEEP": "1"},
+                             *FILES], env={**os.environ, "SLT_KEEP": "1"},
                             capture_output=True, text=True, check=False)
     expect(result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:])
     site.run("promote", url(standby))

@@ -20,14 +20,14 @@
 #define BEST_EFFORT_SECONDS 3L
 #define RESPONSE_BYTES_MAX  ((size_t)64 << 20)
 
-#define CURL_FUNCTIONS(X)                                                           \
-    X(global_init)                                                                  \
-    X(easy_init)                                                                    \
-    X(easy_cleanup)                                                                 \
-    X(easy_reset)                                                                   \
-    X(easy_setopt)                                                                  \
-    X(easy_perform) X(easy_getinfo) X(easy_header) X(easy_strerror) X(slist_append) \
-        X(slist_free_all)
+#define CURL_FUNCTIONS(X) \
+    X(global_init)        \
+    X(easy_init)          \
+    X(easy_cleanup)       \
+    X(easy_reset)         \
+    X(easy_setopt)        \
+    X(easy_perform)       \
+    X(easy_getinfo) X(easy_header) X(easy_strerror) X(slist_append) X(slist_free_all)
 
 static struct {
 #define DECLARE(name) __typeof__(curl_##name) *(name);
