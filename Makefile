@@ -68,10 +68,10 @@ fuzz: | build  ## each libFuzzer target for FUZZ_SECONDS (60), from the corpora 
 	@tools/fuzz build/fuzz
 
 .PHONY: lint
-lint: | build  ## clang-tidy over the sources: an hour; LINT=src/os for a folder, or a file
+lint: | build  ## the linters of make test, and clang's static analyzer; LINT=src/cluster for a folder or a file
 	@tools/setup test
 	@cmake --preset clang -Wno-dev >build/clang.configure.log 2>&1 || { cat build/clang.configure.log; exit 1; }
-	@run-clang-tidy-14 -quiet -p build/clang '/$(or $(LINT),src)\b.*\.c$$'
+	@tools/lint build/clang $(LINT) --analyze
 
 .PHONY: bench
 bench: release  ## the benchmarks beside PostgreSQL, SQLite and DuckDB, minutes each (BENCH=tpch for one)

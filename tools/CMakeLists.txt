@@ -7,3 +7,6 @@ add_test(NAME tools/tidy_test COMMAND tools/tidy_test.py)
 add_test(NAME tools/run_tests_test COMMAND tools/run_tests_test.py)
 set_tests_properties(tools/tidy tools/tidy_test tools/run_tests_test PROPERTIES
   LABELS tidy TIMEOUT 120 WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+
+add_test(NAME tools/lint COMMAND tools/lint "${CMAKE_BINARY_DIR}" WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+set_tests_properties(tools/lint PROPERTIES LABELS tidy TIMEOUT 900 RUN_SERIAL ON)

@@ -7,6 +7,7 @@
 Each test is a process with a time limit; when it runs over, it and its children are killed. Cases
 are counted from its output: cmocka's summary, or lines `N passed, N failed`; a test that prints
 neither counts as one case. A test that exits with its SKIP_RETURN_CODE is skipped, and said to be.
+With CI set, such a test fails, as does one that prints `skipped: REASON` for a part of itself.
 Output is shown for tests that fail. The last line printed is `N passed, N failed` over all cases,
 and the exit status is 1 when anything failed or nothing ran.
 """
@@ -29,6 +30,7 @@ SHOWN_BYTES_MAX = 60_000
 CMOCKA_PASSED = re.compile(r"^\[  PASSED  \] (\d+) test\(s\)", re.M)
 CMOCKA_FAILED = re.compile(r"^\[  FAILED  \] (?:\w+: )?(\d+) test\(s\)", re.M)
 PLAIN = re.compile(r"^(\d+) passed, (\d+) failed$", re.M)
+SKIPPED_PART = re.compile(r"^ *skipped: ", re.M)
 
 SANITIZER_OPTIONS = {
     "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1",
@@ -75,7 +77,7 @@ def count_cases(output, status):
     for good, bad in PLAIN.findall(output):
         passed += int(good)
         failed += int(bad)
-    if passed + failed == 0:
+    if passed + failed == 0 and not PLAIN.search(output):
         return (1, 0) if status == 0 else (0, 1)
     if status != 0 and failed == 0:
         failed = 1
@@ -117,7 +119,10 @@ def run_test(test):
         log.seek(0)
         output = log.read().decode("utf-8", "replace")
     seconds = time.monotonic() - started
-    if test.skip_code is not None and status == int(test.skip_code):
+    skipped = test.skip_code is not None and status == int(test.skip_code)
+    if environment.get("CI") and (skipped or SKIPPED_PART.search(output)):
+        return Result(0, 1, seconds, "skipped, which CI does not allow", output)
+    if skipped:
         return Result(0, 0, seconds, "skipped", output)
     passed, failed = count_cases(output, status)
     if failed and not note:

@@ -25,7 +25,10 @@ CASES = {
     "a crash after good cases": ("echo 5 passed, 0 failed; kill -SEGV $$", "", "5 passed, 1 failed", 1),
     "a hang": ("sleep 60", "TIMEOUT 1", "0 passed, 1 failed", 1),
     "a hang of a child": ("sleep 60 & exit 0", "", "1 passed, 0 failed", 0),
-    "a skip": ("echo no device; exit 77", "SKIP_RETURN_CODE 77", "0 passed, 0 failed", 0),
+    "a skip": ("echo no device; exit 77", "SKIP_RETURN_CODE 77 ENVIRONMENT CI=", "0 passed, 0 failed", 0),
+    "a skip in CI": ("exit 77", "SKIP_RETURN_CODE 77 ENVIRONMENT CI=true", "0 passed, 1 failed", 1),
+    "a skipped part in CI": ("echo skipped: no peer", "ENVIRONMENT CI=true", "0 passed, 1 failed", 1),
+    "no cases": ("echo 0 passed, 0 failed", "", "0 passed, 0 failed", 0),
     "a word in a line": ("echo said 5 passed, 2 failed", "", "1 passed, 0 failed", 0),
     "no program": (None, "", "0 passed, 1 failed", 1),
 }

@@ -152,7 +152,7 @@ class Etcd(RaftCluster):
         return [state["header"]["member_id"] for state in states].index(states[0]["leader"])
 
     def write(self, node: int) -> bool:
-        # A proposal forwarded to a dead leader is dropped silently, so a long timeout would be unfair.
+        # A proposal forwarded to a dead leader is dropped, so a long timeout would be unfair.
         return "header" in self.post(node, "kv/put", {"key": "aw==", "value": "dg=="}, 0.05)
 
 

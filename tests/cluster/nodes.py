@@ -16,8 +16,8 @@ TESTS = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "server"), str(TESTS / "history")]
 sys.dont_write_bytecode = True
 
-import wire  # noqa: E402
-from wire import Client, Failed, expect, wait_for  # noqa: E402
+import wire
+from wire import Client, Failed, expect, wait_for
 
 __all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
 

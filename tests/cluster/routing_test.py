@@ -209,7 +209,8 @@ def planned_changes_fail_no_statement(program):
                 thread.start()
             for _ in range(3):
                 change(cluster.leader())
-                wait_for(lambda goal=len(written) + 20: failures or len(written) > goal, "writes")
+                goal = len(written) + 20
+                wait_for(lambda goal=goal: failures or len(written) > goal, "writes")
                 cluster.settle(lag=50)
             stop.set()
             for thread in threads:

@@ -107,7 +107,7 @@ class Checker:
     def check_python(self):
         if subprocess.run([PYTHON, "-c", "import adbc_driver_manager, pyarrow"], check=False,
                           stderr=subprocess.DEVNULL).returncode:
-            print("frame.py: skipped, build/venv lacks its packages (tools/setup test)")
+            print("skipped: frame.py, since build/venv lacks its packages (tools/setup test)")
             return
         environment = dict(self.environment)
         if self.sanitize: # its library comes first, and Python itself leaks

@@ -56,7 +56,7 @@ def check_places(bugs):
     lost = [name for name, (_, path, piece, _) in bugs.items() if times_there(path, piece) != 1]
     for name in lost:
         print(f"FAIL {name}: its piece of source is not there, or more than once")
-    print(f"{len(bugs) - len(lost)} passed, {len(lost)} failed")
+    print(f"0 passed, {len(lost)} failed")  # finding a string tests no behaviour
     return 1 if lost else 0
 
 
