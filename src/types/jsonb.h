@@ -7,7 +7,7 @@
 //           width of the numbers that follow
 //   null, true, false   nothing more
 //   string  its text
-//   number  the scale in 1 byte, the coefficient in as few bytes as hold it
+//   number  the scale in 1 byte, the coefficient in as few bytes as hold it; a long one: its text
 //   array   depth (2 bytes), count (w), the end of each element (w), the elements
 //   object  depth (2 bytes), count (w), the end of each key, then of each value (w), the keys,
 //           the values
@@ -27,6 +27,7 @@
 JsonKind jsonb_kind(Str value);
 bool jsonb_bool(Str value);
 Str jsonb_string(Str value);
+/* A long number shares the value's bytes. */
 Numeric jsonb_number(Str value);
 /* Elements of an array, pairs of an object, 0 of others. */
 uint32_t jsonb_count(Str value);

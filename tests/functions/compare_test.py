@@ -152,6 +152,12 @@ def main():
         for sql in SETUP:
             ours.rows(sql)
             theirs.rows(sql)
+        # An index over a function that wrongly claims to be immutable can become corrupt.
+        mutable = theirs.rows("SELECT oid, proname FROM pg_proc WHERE provolatile <> 'i'")
+        for row in ours.rows("SELECT oid, proname FROM pg_proc WHERE provolatile = 'i' AND prokind = 'f'"):
+            if row in mutable:
+                print(f"FAIL {row[1]}: not immutable in PostgreSQL")
+                failed += 1
         for routine in routines(ours):
             if is_not_compared(str(routine)) or not re.match(options.only, str(routine)):
                 continue

@@ -312,6 +312,17 @@ def test_other_types(shell):
     expect("1970-01-01 00:00:00.000001" in shell.run(f"SELECT at FROM {source};"), "INT96")
 
 
+def test_long_decimals(shell):
+    """decimal256 is read exactly, and numerics beyond 38 digits survive our own files."""
+    path, again = shell.path("long.parquet"), shell.path("long-again.parquet")
+    texts = ["-" + "9" * 46 + "." + "1" * 30, "0." + "0" * 29 + "1", "1" + "0" * 40 + "." + "5" * 30]
+    pq.write_table(pa.table({"n": pa.array([D(t) for t in texts] + [None], pa.decimal256(76, 30))}), path)
+    shell.run(f"COPY (SELECT n FROM read_parquet('{path}')) TO '{again}' (FORMAT parquet);")
+    for file in (path, again):
+        text = shell.run(f"SELECT string_agg((n + 0)::text, ';' ORDER BY n) FROM read_parquet('{file}') WHERE n <> 0;")
+        expect(";".join(texts) in text, text)
+
+
 def test_bad_files(shell):
     """Texts that are none, files that are none, and a file that ends too early."""
     path = shell.path("bad.parquet")

@@ -3,6 +3,7 @@
 // ALTER COLUMN … TYPE: where stored rows already are values of the new type only the catalog
 // changes; else the table is copied through the USING expression, or the assignment cast. Defaults
 // follow, CHECKs are looked at again. One thread.
+#include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "sql/parse/parse.h"
 #include "types/cast.h"
@@ -201,6 +202,52 @@ done:
     return st;
 }
 
+/* Binds an index expression that reads the column again; `type`, if given, becomes its type. */
+static Status rebind(Ddl *d, const Table *table, uint32_t column_id, Str sql, SqlType *type,
+                     bool *stale)
+{
+    Status st = OK;
+    SqlType target = sql_type(type ? OID_INVALID : OID_BOOL);
+    bool reads;
+    Expr *bound;
+
+    TRY(alter_expr_reads(d, table, sql, target, column_id, &reads));
+    if (!reads)
+        goto done;
+    TRY(ddl_bind_stored(d, table, sql, target, &bound));
+    if (!expr_is_immutable(bound))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "functions in index %s must be marked IMMUTABLE",
+             type ? "expression" : "predicate");
+    if (type && !type_equal(*type, bound->type)) {
+        *type = bound->type;
+        *stale = true;
+    }
+done:
+    return st;
+}
+
+/* Expression keys take the types that follow from the column's new one; *stale if any changes. */
+static Status retype_index_exprs(Ddl *d, TableDraft *draft, uint32_t column_id, bool *stale)
+{
+    Status st = OK;
+    Table table = draft->table;
+    const Index **indexes = scope_new_array(d->scope, const Index *, table.indexes_count + 1);
+
+    *stale = false;
+    table.columns = draft->columns.data;
+    for (uint32_t i = 0; i < table.indexes_count; i++) {
+        Index *index = (Index *)ddl_stored_exprs(d, d->scope, &table.indexes[i]->object).copy;
+        IndexColumn *keys = (IndexColumn *)index->columns;
+        for (uint32_t k = 0; k < index->columns_count; k++)
+            TRY(rebind(d, &table, column_id, keys[k].expr_sql, &keys[k].key.type, stale));
+        TRY(rebind(d, &table, column_id, index->predicate_sql, NULL, stale));
+        indexes[i] = index;
+    }
+    draft->table.indexes = indexes;
+done:
+    return st;
+}
+
 static Status rewrite(Ddl *d, const Table *from, TableDraft *draft, uint32_t at, AstNode *using)
 {
     AstNode **values = ddl_same_values(d, from, draft);
@@ -251,7 +298,9 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     column->missing.type = type;
     TRY(check_default(d, from, column));
     alter_forget_statistics(d, &draft, column->id);
-    if (command->expr == NULL && keeps_rows(old, type)) {
+    bool stale;
+    TRY(retype_index_exprs(d, &draft, column->id, &stale));
+    if (command->expr == NULL && !stale && keeps_rows(old, type)) {
         TRY(alter_put(d, &draft, true));
         TRY(retype_indexes(d, table, column));
     } else {

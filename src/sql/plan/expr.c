@@ -301,6 +301,8 @@ static bool find_variable(void *arg, Expr *expr)
     case EXPR_SUBQUERY:
     case EXPR_AGG:
     case EXPR_WINDOW: *found = true; break;
+    case EXPR_ANY:
+    case EXPR_NULLIF:
     case EXPR_FUNC:
         if (expr->func.info->volatility != IMMUTABLE || expr->func.info->set)
             *found = true;
@@ -338,7 +340,9 @@ static bool find_mutable(void *arg, Expr *expr)
 {
     bool *found = arg;
 
-    if (expr->kind == EXPR_FUNC && !func_is_immutable(expr))
+    bool calls = expr->kind == EXPR_FUNC || expr->kind == EXPR_ANY || expr->kind == EXPR_NULLIF;
+
+    if (calls && !func_is_immutable(expr))
         *found = true;
     else if (expr->kind == EXPR_CAST && !cast_is_immutable(expr->args[0]->type.oid, expr->type.oid))
         *found = true;

@@ -17,7 +17,7 @@ typedef struct BindTrace {
 
 static inline uint64_t trace_key(int32_t location)
 {
-    return (uint64_t)(location + 2);
+    return (uint64_t)location + 2;
 }
 
 #endif

@@ -80,6 +80,8 @@ static Status align_in(Binder *b, Expr *in)
         common = common.oid ? numeric_common_exact(common, arg->type) : arg->type;
     }
     for (uint32_t i = 0; i < in->args_count; i++) {
+        if (common.typmod < 0 && !type_is_scaled(in->args[i]->type))
+            continue; /* see bind_align_numeric */
         if (common.oid == OID_INVALID || common.typmod < 0)
             TRY(bind_plain_numeric(b, &in->args[i]));
         else

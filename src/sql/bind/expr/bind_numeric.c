@@ -82,8 +82,11 @@ Status bind_align_numeric(Binder *b, Expr **left, Expr **right)
     if ((*left)->type.oid != OID_NUMERIC || (*right)->type.oid != OID_NUMERIC)
         goto done;
     SqlType common = numeric_common_exact((*left)->type, (*right)->type);
-    TRY(convert(b, left, common));
-    TRY(convert(b, right, common));
+    /* A column that carries its own scale needs no cast, which would hide it from its indexes. */
+    if (type_is_scaled(common) || type_is_scaled((*left)->type))
+        TRY(convert(b, left, common));
+    if (type_is_scaled(common) || type_is_scaled((*right)->type))
+        TRY(convert(b, right, common));
 done:
     return st;
 }
