@@ -18,9 +18,14 @@ help:  ## this list
 run:  ## build, start a server with a TPC-H database in it, show some queries (SCALE=0.1)
 	@tools/run
 
+.PHONY: cluster
+cluster:  ## start three nodes with a TPC-H database, and kill the leader under writes
+	@tools/run-cluster
+
 .PHONY: stop
-stop:  ## stop the server that make run started
+stop:  ## stop the servers that make run and make cluster started
 	@tools/run --stop
+	@tools/run-cluster --stop
 
 .PHONY: release
 release: | build  ## build/release/dbaspot, with everything it needs installed
@@ -40,6 +45,12 @@ check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev bu
 	@$(call build_preset,dev)
 	@cmake --build --preset dev --target headers_alone
 	@tools/run_tests.py build/dev --label unit --label sql --label tidy
+
+.PHONY: integration
+integration: | build  ## tests against real services on loopback (SeaweedFS); needs micromamba
+	@tools/setup integration
+	@$(call build_preset,asan,--target dbaspot)
+	@tools/run_tests.py build/asan --label integration
 
 .PHONY: soak
 soak: | build  ## the long versions: ThreadSanitizer, clang beside gcc, long random tests
