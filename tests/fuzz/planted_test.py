@@ -29,7 +29,7 @@ BUGS = {
     "capi_query_fuzz": (
         "a remainder by zero is taken",
         "src/types/numeric.c",
-        "        return OK;\n    }\n    if (b->coefficient == 0)\n"
+        "        return OK;\n    }\n    if (numeric_signum(b) == 0)\n"
         "        return error_raise(ctx, E_DIVISION_BY_ZERO, \"division by zero\");\n",
         "        return OK;\n    }\n"),
     "node_copy_fuzz": (

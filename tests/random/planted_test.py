@@ -43,7 +43,7 @@ BUGS = {
         "bool certain = sides_not_null(u, subquery) || true;\n    JoinType type"),
     "count-of-nothing": (
         "a count of no rows is NULL",
-        OPTIMISE + "unnest/unnest_value.c", "agg.info->name, \"count\") != 0)", "agg.info->name, \"\") != 0)"),
+        OPTIMISE + "unnest/unnest_value.c", "agg.info->zero_if_empty)", "agg.info->zero_if_empty || true)"),
     "filter-before-window": (
         "a window does not see the rows that a condition above it drops",
         OPTIMISE + "push_leaf.c", "case PLAN_WINDOW: push_through_window(p, conds); break;",
