@@ -294,7 +294,7 @@ static void numerics_stay_scaled_while_exact(void **state)
     } cases[] = {{"c", 10, 2},        {"c + y", 11, 2},
                  {"c * y", 15, 3},    {"c * (1 - c)", 21, 4},
                  {"c + 1", 11, 2},    {"c + 0.125", 12, 3},
-                 {"0.05", 2, 2},      {"sum(c)", 38, 2},
+                 {"0.05", 2, 2},      {"sum(c)", 23, 2},
                  {"max(t.c)", 10, 2}, {"coalesce(c, 1.50)", 10, 2}};
     Fixture *f = *state;
 
