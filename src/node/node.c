@@ -176,6 +176,15 @@ Status node_promote(Ctx *ctx, Node *node)
     return node_lead(ctx, node, NULL);
 }
 
+Status node_quiesce(Ctx *ctx, Node *node)
+{
+    auto_analyze_stop(node->statistics);
+    node->statistics = NULL;
+    Status st = sequences_release(ctx, node->catalogs);
+    return st == OK ? storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage))
+                    : st;
+}
+
 /* While the catalog can still tell what tables look like: what is new goes where it belongs. */
 static void flush(Node *node)
 {

@@ -22,6 +22,9 @@ typedef struct NodeOptions {
 
 Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out);
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);
+/* Makes the last commits before node_close, so that standbys can still get them. May be repeated.
+   REQUIRES: no session runs statements any more. */
+Status node_quiesce(Ctx *ctx, Node *node);
 /* Every session must be closed. */
 void node_close(Node *node);
 /* The same without flushing: the next start replays the log. */

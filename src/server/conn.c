@@ -557,7 +557,7 @@ void conn_woken(Conn *conn)
 
 void conn_shutdown(Conn *conn)
 {
-    if (conn->is_closing || (conn->route && route_shutdown(conn)))
+    if (conn->is_closing || (conn->route ? route_shutdown(conn) : sender_shutdown(conn)))
         return;
     conn->shutdown_ns = clock_mono_ns() + SHUTDOWN_NS;
     if (is_busy(conn))

@@ -169,7 +169,7 @@ static void end_request(Conn *conn)
     bool rewinds = conn->route && conn->request == CONN_QUERY && route_rewind_query(conn);
     if ((conn->request == CONN_QUERY && !rewinds) || conn->request == CONN_SYNC)
         send_ready(conn);
-    if (conn->shutdown_ns && !conn->wants_close)
+    if (conn->shutdown_ns && !conn->wants_close && !sender_is_draining(conn))
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
 

@@ -80,10 +80,12 @@ struct Server {
     struct Archiver *archiver; /* see replication/services.h */
     struct Standby *standby;
     _Atomic uint32_t conns_count;   /* with a session */
+    _Atomic uint32_t streams_count; /* those of them that a standby follows */
     _Atomic uint32_t sockets_count; /* open, in whatever state */
     uint32_t sockets_max;
     _Atomic bool reload_wanted;
     _Atomic int32_t next_pid;
+    Mutex quiesce_mutex;
     Mutex cancel_mutex;
     Conn *cancellable; /* linked by next_cancellable */
     _Atomic bool stopping;

@@ -508,8 +508,10 @@ static Status open_lone_node(Ctx *ctx, Server *server)
     Node *node;
 
     if (settings_string(server->settings, SETTING_JOIN).len ||
+        settings_string(server->settings, SETTING_CLUSTER_SECRET_FILE).len ||
+        settings_string(server->settings, SETTING_CLUSTER_CERT_FILE).len ||
         settings_int(server->settings, SETTING_REPLICA))
-        FAIL(ctx, E_CONFIG_FILE, "--join and --replica need --cluster-listen");
+        FAIL(ctx, E_CONFIG_FILE, "--join, --replica and cluster credentials need --cluster-listen");
     TRY(replication_prepare(ctx, server, &options));
     TRY(node_open(ctx, &options, &node));
     TRY(server_attach_node(ctx, server, node, (ClusterControl){0}));
@@ -557,6 +559,7 @@ Status server_run(Ctx *ctx, const ServerOptions *options)
     server->settings = options->settings;
     server->log = log_new(options->log, options->arg);
     atomic_store(&server->next_pid, 1000);
+    mutex_init(&server->quiesce_mutex);
     mutex_init(&server->cancel_mutex);
     mutex_init(&server->config_mutex);
     TRY(open_server(ctx, server, options));
@@ -574,6 +577,7 @@ done:
     log_free(server->log);
     mutex_free(&server->config_mutex);
     mutex_free(&server->cancel_mutex);
+    mutex_free(&server->quiesce_mutex);
     mem_free(server);
     scope_close(scope);
     return st;

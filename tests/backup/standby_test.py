@@ -97,6 +97,20 @@ def test_divergence_is_refused(site):
 
 
 @case
+def test_switchover_and_back(site):
+    primary = site.start("a")
+    sql(primary, "create table t (k serial)")
+    for turn, name in enumerate("bab", 1):
+        standby = site.start(name, "--standby-of", url(primary))
+        wait_for(lambda s=standby: sql(s, "select from dbaspot.standby where state = 'streaming'"), "streaming")
+        sql(primary, "set synchronous_commit = off", "insert into t default values")
+        primary.stop()
+        site.run("promote", url(standby))
+        primary = standby
+        expect(sql(primary, "select count(*), max(k) from t") == [[str(turn)] * 2], "a commit was lost")
+
+
+@case
 def test_password_and_lost_slot(site):
     primary = site.start("a")
     work = Workload(primary)
@@ -124,4 +138,4 @@ def test_password_and_lost_slot(site):
 
 if __name__ == "__main__":
     wire.main([test_follows_through_crashes, test_failover_continues_the_archive,
-               test_divergence_is_refused, test_password_and_lost_slot])
+               test_divergence_is_refused, test_switchover_and_back, test_password_and_lost_slot])

@@ -8,6 +8,7 @@
 #include "backup/commit_time.h"
 #include "backup/source.h"
 #include "base/crc32c.h"
+#include "node/node.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/monitor/replication.h"
@@ -21,6 +22,7 @@
 #define COMMAND_SIZE  128
 #define MESSAGE_BYTES ((size_t)256 << 10)
 #define STREAM_NS     INT64_C(250000000)
+#define DRAIN_NS      INT64_C(10000000000)
 /* Polling for commits keeps standbys off the commit path. The interval doubles while idle. */
 #define POLL_NS_MIN   INT64_C(1000000)
 #define POLL_NS_MAX   INT64_C(32000000)
@@ -36,6 +38,7 @@ typedef struct Sender {
     LogCursor *cursor;
     StrBuf records;
     int64_t poll_ns;
+    _Atomic bool is_streaming, is_draining;
 } Sender;
 
 static const char *slot_name(const Sender *sender, uint64_t id)
@@ -165,6 +168,23 @@ static Status add_record(Ctx *ctx, void *arg, const StreamRecord *record)
     return sender->records.len >= MESSAGE_BYTES ? send_records(ctx, sender, false) : OK;
 }
 
+/* Fails, which ends the connection, when the standby has all that this server will ever commit. */
+static Status end_if_drained(Ctx *ctx, Sender *sender, Timestamp standby_ts)
+{
+    Server *server = sender->conn->loop->server;
+    uint32_t conns_count = atomic_load(&server->conns_count);
+
+    if (conns_count > atomic_load(&server->streams_count))
+        return OK;
+    mutex_lock(&server->quiesce_mutex);
+    Status st = node_quiesce(ctx, server->node);
+    mutex_unlock(&server->quiesce_mutex);
+    if (st != OK || standby_ts < storage_installed_ts(sender->storage))
+        return st;
+    return error_raise(ctx, E_ADMIN_SHUTDOWN,
+                       "the primary is stopping, and the standby has all its commits");
+}
+
 static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
 {
     Status st = OK;
@@ -179,6 +199,10 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
     }
     TRY(log_cursor_peek(ctx, sender->cursor, &ts)); /* no slot for a standby that is lost */
     TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[3]), after_ts, &ts));
+    if (!atomic_exchange(&sender->is_streaming, true))
+        atomic_fetch_add(&sender->conn->loop->server->streams_count, 1);
+    if (sender->is_draining)
+        TRY(end_if_drained(ctx, sender, after_ts));
     strbuf_clear(&sender->records);
     for (;;) {
         TRY(log_cursor_next(ctx, sender->cursor, add_record, sender, &found));
@@ -295,6 +319,21 @@ void sender_handle_message(Conn *conn, char type, Str payload)
     ctx_free(&ctx);
 }
 
+bool sender_shutdown(Conn *conn)
+{
+    if (!conn->sender || !conn->sender->is_streaming || node_is_replica(conn->loop->server->node))
+        return false;
+    conn->sender->is_draining = true;
+    conn->shutdown_ns = clock_mono_ns() + DRAIN_NS;
+    conn_timer_set(conn);
+    return true;
+}
+
+bool sender_is_draining(const Conn *conn)
+{
+    return conn->sender && conn->sender->is_draining;
+}
+
 void sender_close(Conn *conn)
 {
     Sender *sender = conn->sender;
@@ -302,6 +341,8 @@ void sender_close(Conn *conn)
     if (!sender)
         return;
     thread_join(&sender->thread);
+    if (sender->is_streaming)
+        atomic_fetch_sub(&conn->loop->server->streams_count, 1);
     if (sender->provisional_slot)
         retention_release(sender->storage, slot_name(sender, sender->provisional_slot));
     log_cursor_free(sender->cursor);
