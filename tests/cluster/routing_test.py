@@ -116,6 +116,22 @@ def protocol_is_relayed(leader, follower):
         same(wire.error_of(client.until_closed()), "57P01")
 
 
+def state_moves_along(leader, follower, replica):
+    begin = "BEGIN ISOLATION LEVEL REPEATABLE READ"
+    for node in (follower, replica):
+        for mode in ("READ ONLY", "READ WRITE"):
+            with node.connect() as exporter:
+                name = exporter.value(f"{begin} {mode}; SELECT pg_export_snapshot()")
+                leader.rows("INSERT INTO t VALUES (0)")
+                same(node.rows(f"{begin} {mode}; SET TRANSACTION SNAPSHOT '{name}'; SELECT count(*) FROM t"),
+                     exporter.rows("SELECT count(*) FROM t"))
+    with replica.connect() as client:
+        client.rows("SELECT setseed(0.5)")
+        same(client.value("SELECT random()"), leader.rows("SELECT setseed(0.5); SELECT random()")[-1][0])
+        client.rows("SET transaction_timeout = 600")
+        same(error(client, "BEGIN; SELECT pg_sleep(0.4); SELECT nextval('s'), pg_sleep(0.4); COMMIT"), "25P04")
+
+
 def libpq_chooses_by_role(leader, follower):
     for attribute, hosts, wanted in (("read-write", (follower, leader), leader),
                                      ("primary", (follower, leader), leader),
@@ -135,6 +151,7 @@ def every_node_serves(program):
         ddl_does_not_disturb_replica_readers(leader, replica)
         privileges_follow_the_session(follower)
         protocol_is_relayed(leader, follower)
+        state_moves_along(leader, follower, replica)
         libpq_chooses_by_role(leader, follower)
 
 
@@ -146,6 +163,31 @@ def open_sessions(node):
         exchange(client, wire.parse("SELECT coalesce(current_setting('app.tenant', true), '') || $1", "p"))
     bound.rows("SELECT pg_advisory_lock_shared(1)")
     return idle, block, bound
+
+
+def extended(*texts):
+    return b"".join(wire.parse(text) + wire.bind() + wire.execute() for text in texts) + wire.SYNC
+
+
+SLEEP = "SELECT pg_sleep(600)"
+# What ran before; the request during which the leader is killed; its error, and the transaction status after it.
+IN_FLIGHT = (
+    ("BEGIN", wire.query(f"INSERT INTO t SELECT -1 FROM ({SLEEP}) s"), ("40001", b"E")),
+    ("BEGIN; INSERT INTO t VALUES (-1)", extended(SLEEP), ("40001", b"E")),
+    ("BEGIN", wire.query(f"{SLEEP}; COMMIT"), ("08007", None)),
+    ("BEGIN", extended(SLEEP, "END"), ("08007", None)),
+    ("", wire.query(f"WITH w AS (INSERT INTO t VALUES (-1)) {SLEEP}"), ("08007", b"I")),
+    ("", extended(SLEEP, "INSERT INTO t VALUES (-1)"), ("08007", b"I")),
+    ("", wire.query(SLEEP), ("40001", b"I")),
+)
+
+
+def start_request(follower, leader, before, request):
+    client = follower.connect()
+    client.run(before)
+    client.send(request)
+    wait_for(lambda: leader.rows(f"SELECT FROM pg_stat_activity WHERE pid = {client.pid} AND query ~ 'sleep'"), "the sleep")
+    return client
 
 
 def check_sessions(idle, block, bound):
@@ -166,11 +208,11 @@ def sessions_survive_leader_changes(program):
         sessions = [open_sessions(node) for node in (leader, third)]
         third.rows("BEGIN; INSERT INTO t VALUES (5); PREPARE TRANSACTION 'x'")
         taken = int(third.rows("SELECT nextval('s')")[0][0])
-        running = third.connect()
-        running.send(wire.query("SELECT pg_sleep(600)"))
-        wait_for(lambda: second.rows(f"SELECT FROM pg_stat_activity WHERE pid = {running.pid}"), "the sleep")
+        lost = [(start_request(third, second, *request), outcome) for *request, outcome in IN_FLIGHT]
         second.kill()
-        same(wire.error_of(running.until_ready()), "08007")
+        for running, (code, status) in lost:
+            answer = running.until_ready()
+            same((wire.error_of(answer), answer[-1].body if answer[-1].kind == "Z" else None), (code, status))
         for opened in sessions:
             check_sessions(*opened)
         running.rows("INSERT INTO t VALUES (6)")

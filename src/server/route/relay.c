@@ -65,7 +65,13 @@ void relay_lose(Conn *conn, bool is_clean)
     if (conn->wants_close)
         return;
     ctx_init(&ctx);
-    if (relay->in_flight && !is_clean) {
+    if (relay->in_flight && !is_clean && !relay->is_bound && !relay_may_have_committed(conn)) {
+        /* Not sent again: if it crashed the leader, it would crash the next one. */
+        if (relay->status != 'I')
+            session_lose_block(conn->session, true);
+        if (storage_leader_changed(&ctx) != OK)
+            conn_fail_request(conn, &ctx, relay->awaited != 0);
+    } else if (relay->in_flight && !is_clean) {
         /* Inside a block, nobody knows whether the request ended it. */
         if (outbox_outcome_unknown(&ctx) != OK && relay->status == 'I' && relay->awaited &&
             !relay->is_bound)

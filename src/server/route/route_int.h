@@ -125,6 +125,9 @@ void relay_close(Conn *conn);
 void relay_note_view(Conn *conn, const ClusterView *view);
 void relay_settle(Conn *conn);
 
+/* outcome.c: of the messages in flight. */
+bool relay_may_have_committed(Conn *conn);
+
 /* twin.c: sessions that are opened from another's state. */
 void twin_put_client(Conn *conn, StrBuf *out);
 /* Handles a RelayMessage; false: it is a client's message. */

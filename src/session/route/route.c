@@ -9,7 +9,9 @@
 #include "txn/replica.h"
 
 /* No statement that a follower would keep is longer; saves parsing twice. */
-#define LOCAL_TEXT_BYTES_MAX 1024u
+#define LOCAL_TEXT_BYTES_MAX    1024u
+/* Of a lost request, which is parsed on an event loop. */
+#define EXAMINED_TEXT_BYTES_MAX 65536u
 
 /* The choices of dbaspot.consistency. */
 typedef enum Consistency { EVENTUAL, READ_COMMITTED, LINEARIZABLE } Consistency;
@@ -50,6 +52,8 @@ static Need need_of_transaction(const AstTransaction *statement)
 
 static Need need_of_set(const AstSet *set)
 {
+    if (set->kind == AST_SET_SNAPSHOT)
+        return NEED_STAY;
     switch (set->name.ptr ? setting_find(set->name) : SETTINGS_COUNT) {
     case SETTING_CONSISTENCY: return NEED_NOTHING;
     case SETTING_ROLE:
@@ -134,10 +138,10 @@ static bool plan_needs_leader(const PlannedStatement *plan)
 }
 
 /* A query that does not bind here may name something newer than this replica. */
-static bool query_needs_leader(Session *session, const Routed *routed)
+static bool query_needs_leader(Session *session, const Routed *routed, bool if_unbound)
 {
     const Prepared *prepared = routed->prepared;
-    bool needs = session->routing.context.has_leader;
+    bool needs = if_unbound;
     BindEnv env;
 
     if (session->txn)
@@ -223,7 +227,8 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
     if (!node->confirmed && (is_behind || !is_eventual) &&
         !(session->txn && txn_has_read_snapshot(session->txn)))
         return ROUTE_CONFIRM;
-    return can_move && routed->ast->kind == AST_SELECT && query_needs_leader(session, routed)
+    return can_move && routed->ast->kind == AST_SELECT &&
+                   query_needs_leader(session, routed, node->has_leader)
                ? ROUTE_LEADER
                : ROUTE_HERE;
 }
@@ -308,6 +313,47 @@ void session_abandon_query(Session *session)
 }
 
 // --- losses -------------------------------------------------------------------------------------
+
+static bool may_commit(Session *session, Routed routed, bool in_block)
+{
+    if (ast_is(routed.ast, AST_TRANSACTION)) {
+        AstTransactionKind kind = ((const AstTransaction *)routed.ast)->kind;
+
+        return !in_block ||
+               (kind != AST_TX_BEGIN && kind != AST_TX_SAVEPOINT && kind != AST_TX_RELEASE);
+    }
+    return !in_block &&
+           (!ast_is(routed.ast, AST_SELECT) || query_needs_leader(session, &routed, true));
+}
+
+bool session_text_may_commit(Session *session, Str text, bool in_block)
+{
+    Scope *scope = scope_open(session->scope, "routing");
+    AstList statements;
+    bool may = text.len > EXAMINED_TEXT_BYTES_MAX || type_check_utf8(&session->ctx, text) != OK ||
+               sql_parse_lazily(&session->ctx, scope, text, &statements) != OK;
+
+    for (uint32_t i = 0; !may && i < statements.count; i++) {
+        const AstNode *ast = ((AstStatement *)statements.items[i])->body;
+
+        may = !ast || may_commit(session, (Routed){.ast = ast, .text = text}, in_block);
+    }
+    error_clear(&session->ctx);
+    scope_close(scope);
+    return may;
+}
+
+bool session_statement_may_commit(Session *session, Str statement, bool in_block)
+{
+    const Prepared *prepared = route_find_prepared(session, statement);
+
+    return !prepared || !prepared->statement ||
+           may_commit(session,
+                      (Routed){.ast = prepared->statement->body,
+                               .text = prepared->text,
+                               .prepared = prepared},
+                      in_block);
+}
 
 void session_lose_block(Session *session, bool has_failed)
 {

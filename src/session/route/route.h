@@ -42,6 +42,9 @@ bool session_can_move(const Session *session);
  * the client knows that the block has failed. */
 void session_lose_block(Session *session, bool has_failed);
 bool session_has_lost_block(const Session *session);
+/* False only if running the text, or the prepared statement, commits nothing and ends no block. */
+bool session_text_may_commit(Session *session, Str text, bool in_block);
+bool session_statement_may_commit(Session *session, Str statement, bool in_block);
 /* True once after session_cancel, for a request that is not being stepped here. */
 bool session_take_cancel(Session *session);
 /* Its statement_timeout; 0: none. */

@@ -5,6 +5,7 @@
 // session's initial ones, and prepared statements only when they change. See route.h.
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "os/clock.h"
 #include "session/session_int.h"
 
 #define STATE_FORMAT 1u
@@ -240,6 +241,7 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     put_statements(out, session, complete);
     bytes_put_str(out, strbuf_str(&session->reports.sent));
     bytes_put_u64(out, MAX(routing->seen_ts, storage_durable_ts(session->node->storage)));
+    bytes_put_u64(out, atomic_load(&session->random_state));
     bytes_put_u32(out, routing->resume_at);
     bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
     bytes_put_u8(out, moves);
@@ -251,6 +253,8 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     bytes_put_u8(out, session->read_only);
     bytes_put_u8(out, session->deferrable);
     bytes_put_u64(out, session->txn ? (uint64_t)session->info.transaction_start_us : 0);
+    int64_t deadline_ns = session_transaction_deadline_ns(session);
+    bytes_put_u64(out, deadline_ns == INT64_MAX ? 0 : MAX(deadline_ns - clock_mono_ns(), 1));
     routing->resume_at = 0;
     session_txn_abort(session);
 }
@@ -274,6 +278,7 @@ static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
     session->read_only = bytes_take_u8(reader);
     session->deferrable = bytes_take_u8(reader);
     int64_t start_us = (int64_t)bytes_take_u64(reader);
+    int64_t left_ns = (int64_t)bytes_take_u64(reader); /* of transaction_timeout; 0: no limit */
     if (session->isolation > ISOLATION_SERIALIZABLE || session->block > BLOCK_EXPLICIT)
         return malformed(ctx);
     if (start_us == 0)
@@ -282,7 +287,8 @@ static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
     error_adopt(ctx, &session->ctx);
     session->info.transaction_start_us = session->io.now_us = start_us;
     session_set_deadline(&session->transaction_deadline_ns,
-                         session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
+                         left_ns ? clock_mono_ns() + left_ns
+                                 : session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
 done:
     return st;
 }
@@ -309,6 +315,7 @@ Status session_import(Ctx *ctx, Session *session, Str state)
     strbuf_clear(&session->reports.sent);
     strbuf_append_str(&session->reports.sent, bytes_take_str(&reader));
     session->routing.seen_ts = bytes_take_u64(&reader);
+    atomic_store(&session->random_state, bytes_take_u64(&reader));
     session->routing.resume_at = bytes_take_u32(&reader);
     session->block = (Block)bytes_take_u8(&reader);
     if (bytes_take_u8(&reader))
