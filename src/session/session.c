@@ -160,6 +160,8 @@ void session_close(Session *session)
         txn_abort(session->reader);
     session->txn = NULL;
     session_close_portals(session, true);
+    for (; session->savepoints; session->savepoints = session->savepoints->outer)
+        session_settings_release(session, session->savepoints);
     session_temp_close(session);
     advisory_free(session->advisory);
     session_forget_internal_plans(session);
