@@ -31,7 +31,7 @@ static inline void *array_grow(Scope *scope, void *data, uint32_t count, uint32_
 #define array_push(scope, array, ...)                                                     \
     do {                                                                                  \
         (array)->data = array_grow((scope), (array)->data, (array)->count, &(array)->cap, \
-                                   sizeof *(array)->data);                                \
+                                   sizeof(__typeof__(*(array)->data)));                   \
         (array)->data[(array)->count++] = (__VA_ARGS__);                                  \
     } while (0)
 

@@ -38,7 +38,7 @@ static const IoCase own_cases[] = {
      "ERROR 0A000 NaN in a numeric type with a precision is not supported"},
     {OID_NUMERIC, -1, "1e131072", "ERROR 22003 value overflows numeric format"},
     {OID_NUMERIC, -1, "1.000000000000000000000000000000000000000000000",
-     "1.0000000000000000000000000000000000000"},
+     "1.000000000000000000000000000000000000000000000"},
     {OID_VARCHAR, 7, "abcd", "ERROR 22001 value too long for type character varying(3)"},
     {OID_VARCHAR, 7, "abc  ", "abc"},
     {OID_VARCHAR, 7, "ab    ", "ab "},
