@@ -97,6 +97,21 @@ def test_divergence_is_refused(site):
 
 
 @case
+def test_postgresql_views_show_standbys(site):
+    primary = site.start("a")
+    standby = site.start("b", "--standby-of", url(primary))
+    senders = "select usename, state, sync_state from pg_stat_replication"
+    slots = "select slot_type, active from pg_replication_slots"
+    receiver = "select status, sender_host from pg_stat_wal_receiver where sender_port > 0"
+    wait_for(lambda: sql(primary, senders) == [["postgres", "streaming", "async"]], "a sender")
+    wait_for(lambda: sql(standby, receiver) == [["streaming", "127.0.0.1"]], "a receiver")
+    expect(sql(primary, slots) == [["physical", "t"]], "no active slot")
+    standby.stop()
+    wait_for(lambda: not sql(primary, senders), "the sender to end")
+    expect(sql(primary, slots) == [["physical", "f"]], "no inactive slot")
+
+
+@case
 def test_switchover_and_back(site):
     primary = site.start("a")
     sql(primary, "create table t (k serial)")

@@ -38,6 +38,7 @@ typedef struct Sender {
     LogCursor *cursor;
     StrBuf records;
     int64_t poll_ns;
+    ReplicationStream stream; /* listed while is_streaming */
     _Atomic bool is_streaming, is_draining;
 } Sender;
 
@@ -199,13 +200,20 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
     }
     TRY(log_cursor_peek(ctx, sender->cursor, &ts)); /* no slot for a standby that is lost */
     TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[3]), after_ts, &ts));
-    if (!atomic_exchange(&sender->is_streaming, true))
-        atomic_fetch_add(&sender->conn->loop->server->streams_count, 1);
+    if (!atomic_exchange(&sender->is_streaming, true)) {
+        Server *server = sender->conn->loop->server;
+        atomic_fetch_add(&server->streams_count, 1);
+        sender->stream.slot = scope_strdup(sender->scope, slot_name(sender, args[3]));
+        sender->stream.pid = sender->conn->pid;
+        replication_stream_add(node_replication(server->node), &sender->stream);
+    }
     if (sender->is_draining)
         TRY(end_if_drained(ctx, sender, after_ts));
     strbuf_clear(&sender->records);
     for (;;) {
         TRY(log_cursor_next(ctx, sender->cursor, add_record, sender, &found));
+        if (!found)
+            sender->stream.has_caught_up = true;
         if (clock_mono_ns() >= deadline_ns)
             break;
         sender->poll_ns = found ? 0 : MIN(MAX(sender->poll_ns * 2, POLL_NS_MIN), POLL_NS_MAX);
@@ -341,8 +349,10 @@ void sender_close(Conn *conn)
     if (!sender)
         return;
     thread_join(&sender->thread);
-    if (sender->is_streaming)
+    if (sender->is_streaming) {
         atomic_fetch_sub(&conn->loop->server->streams_count, 1);
+        replication_stream_remove(node_replication(conn->loop->server->node), &sender->stream);
+    }
     if (sender->provisional_slot)
         retention_release(sender->storage, slot_name(sender, sender->provisional_slot));
     log_cursor_free(sender->cursor);

@@ -23,6 +23,11 @@ static void link_free(void *arg)
     mutex_free(&link->mutex);
 }
 
+static void free_mutex(void *mutex)
+{
+    mutex_free(mutex);
+}
+
 ReplicationMonitor *replication_monitor_new(Scope *scope)
 {
     ReplicationMonitor *monitor = scope_new(scope, ReplicationMonitor);
@@ -31,12 +36,33 @@ ReplicationMonitor *replication_monitor_new(Scope *scope)
     mutex_init(&monitor->standby.mutex);
     scope_defer(scope, link_free, &monitor->archive);
     scope_defer(scope, link_free, &monitor->standby);
+    mutex_init(&monitor->streams_mutex);
+    scope_defer(scope, free_mutex, &monitor->streams_mutex);
     return monitor;
 }
 
 ReplicationMonitor *node_replication(Node *node)
 {
     return node->replication;
+}
+
+void replication_stream_add(ReplicationMonitor *monitor, ReplicationStream *stream)
+{
+    mutex_lock(&monitor->streams_mutex);
+    stream->next = monitor->streams;
+    monitor->streams = stream;
+    mutex_unlock(&monitor->streams_mutex);
+}
+
+void replication_stream_remove(ReplicationMonitor *monitor, const ReplicationStream *stream)
+{
+    ReplicationStream **link = &monitor->streams;
+
+    mutex_lock(&monitor->streams_mutex);
+    while (*link != stream)
+        link = &(*link)->next;
+    *link = stream->next;
+    mutex_unlock(&monitor->streams_mutex);
 }
 
 void replication_link_set_peer(ReplicationLink *link, const char *peer)
@@ -142,6 +168,23 @@ static bool write_link(const Session *session, RowWriter *writer, ReplicationLin
     return configured;
 }
 
+/* The columns active_pid and state of a slot. */
+static void write_stream(RowWriter *writer, ReplicationMonitor *monitor, const char *slot)
+{
+    mutex_lock(&monitor->streams_mutex);
+    const ReplicationStream *stream = monitor->streams;
+    while (stream && strcmp(stream->slot, slot) != 0)
+        stream = stream->next;
+    if (stream) {
+        writer_int(writer, stream->pid);
+        writer_c(writer, stream->has_caught_up ? "streaming" : "catchup");
+    } else {
+        writer_null(writer);
+        writer_null(writer);
+    }
+    mutex_unlock(&monitor->streams_mutex);
+}
+
 bool replication_write_view(const Session *session, const char *name, void *writer)
 {
     Node *node = session->node;
@@ -164,6 +207,7 @@ bool replication_write_view(const Session *session, const char *name, void *writ
             writer_c(writer, scope_strdup(writer_scope(writer), retention.slots[i].name));
             write_time(writer, (int64_t)(retention.slots[i].ts >> TIMESTAMP_COUNTER_BITS));
             writer_bool(writer, retention.slots[i].ts >= durable_ts);
+            write_stream(writer, node->replication, retention.slots[i].name);
             writer_end(writer);
         }
     } else {

@@ -22,7 +22,17 @@ typedef struct ReplicationLink {
     uint64_t transfers, failures;
 } ReplicationLink;
 
+/* A connected standby. Its sender owns it. */
+typedef struct ReplicationStream {
+    struct ReplicationStream *next;
+    const char *slot;
+    int32_t pid;
+    _Atomic bool has_caught_up; /* it has reached the end of the log at least once */
+} ReplicationStream;
+
 typedef struct ReplicationMonitor {
+    Mutex streams_mutex;
+    ReplicationStream *streams; /* newest first */
     ReplicationLink archive, standby;
     _Atomic bool is_standby; /* a thread follows a primary, and heeds the next field */
     _Atomic bool wants_promotion;
@@ -30,6 +40,10 @@ typedef struct ReplicationMonitor {
 
 ReplicationMonitor *replication_monitor_new(Scope *scope);
 ReplicationMonitor *node_replication(Node *node);
+
+void replication_stream_add(ReplicationMonitor *monitor, ReplicationStream *stream);
+/* REQUIRES: it was added. */
+void replication_stream_remove(ReplicationMonitor *monitor, const ReplicationStream *stream);
 
 /* `peer` must hold no password. */
 void replication_link_set_peer(ReplicationLink *link, const char *peer);
