@@ -124,3 +124,43 @@ Status options_check(Ctx *ctx, Scope *scope, const AstList *options, OptionUse u
 done:
     return st;
 }
+
+Status options_check_collation(Ctx *ctx, Str name, Oid type)
+{
+    static const char *const known[] = {"C", "POSIX", "default", "ucs_basic", "C.UTF-8", "C.utf8"};
+    const TypeInfo *info = type_info(type);
+    bool found = false;
+
+    if (name.ptr == NULL)
+        return OK;
+    for (size_t i = 0; i < ARRAY_COUNT(known); i++)
+        found |= str_is(name, known[i]);
+    if (!found)
+        return error_raise(ctx, E_UNDEFINED_OBJECT,
+                           "collation \"%.*s\" for encoding \"UTF8\" does not exist", (int)name.len,
+                           name.ptr);
+    if (info->category == 'S' || (info->element && type_info(info->element)->category == 'S'))
+        return OK;
+    return error_raise(ctx, E_DATATYPE_MISMATCH, "collations are supported only by string types");
+}
+
+Status options_check_compression(Ctx *ctx, Str name)
+{
+    if (name.ptr == NULL || str_is(name, "default") || str_is(name, "pglz") || str_is(name, "lz4"))
+        return OK;
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "invalid compression method \"%.*s\"",
+                       (int)name.len, name.ptr);
+}
+
+Status options_check_storage(Ctx *ctx, Str name)
+{
+    static const char *const known[] = {"plain", "external", "extended", "main"};
+    bool found = name.ptr == NULL;
+
+    for (size_t i = 0; i < ARRAY_COUNT(known) && !found; i++)
+        found = str_equal_nocase(name, str_from(known[i]));
+    if (found)
+        return OK;
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "invalid storage type \"%.*s\"",
+                       (int)name.len, name.ptr);
+}

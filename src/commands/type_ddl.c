@@ -6,6 +6,7 @@
 #include "commands/type_ddl.h"
 #include "commands/acl/privilege.h"
 #include "commands/ddl_int.h"
+#include "commands/options.h"
 #include "commands/stored/stored.h"
 
 /* Between labels that are made together. */
@@ -279,6 +280,7 @@ Status ddl_create_domain(Ddl *d, const AstCreateDomain *ast)
     if (type_info(type.base.oid)->category == 'P')
         FAIL(d->ctx, E_DATATYPE_MISMATCH, "\"%s\" is not a valid base type for a domain",
              ddl_type_name(d, type.base));
+    TRY(options_check_collation(d->ctx, ast->collation.name, type.base.oid));
     if (below) {
         type.base_domain = below->object.oid;
         type.default_sql = below->default_sql;

@@ -166,6 +166,10 @@ static Status run_setting(Ddl *d, Oid oid, const AstAlterCommand *command)
         TRY(ddl_table_column(d, alter_table_now(d, oid), command->name, &at));
         if (command->kind == AST_ALTER_SET_COLUMN_OPTIONS)
             TRY(options_check(d->ctx, d->scope, &command->options, OPTION_COLUMN));
+        if (command->kind == AST_ALTER_SET_STORAGE)
+            TRY(options_check_storage(d->ctx, command->value));
+        if (command->kind == AST_ALTER_SET_COMPRESSION)
+            TRY(options_check_compression(d->ctx, command->value));
         break;
     case AST_ALTER_SET_TABLESPACE:
     case AST_ALTER_SET_ACCESS_METHOD:

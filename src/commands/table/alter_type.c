@@ -270,6 +270,9 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     char serial;
 
     TRY(ddl_table_column(d, from, command->name, &at));
+    if (command->expr && from->columns[at].generated == GENERATED_STORED)
+        FAIL(d->ctx, E_INVALID_COLUMN_DEFINITION,
+             "cannot specify USING when altering type of generated column");
     TRY(ddl_column_type(d, command->column, &typed, &serial));
     type = typed.type;
     if (serial)

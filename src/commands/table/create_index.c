@@ -39,38 +39,38 @@ done:
     return st;
 }
 
-/* PostgreSQL's B-tree classes are named TYPE_ops. */
-static bool is_operator_class(Str name)
+/* PostgreSQL's B-tree classes are named TYPE_ops. The type's category; 0: no such class. */
+static char operator_class_category(Str name)
 {
-    static const char *const others[] = {"text_pattern", "varchar_pattern", "bpchar_pattern",
-                                         "array", "enum"};
-
     if (name.len < 5 || !str_is((Str){name.ptr + name.len - 4, 4}, "_ops"))
-        return false;
+        return 0;
     name.len -= 4;
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
-        if (str_is(name, others[i]))
-            return true;
-    }
-    return type_by_name(name) != NULL;
+    if (str_is(name, "text_pattern") || str_is(name, "varchar_pattern") ||
+        str_is(name, "bpchar_pattern"))
+        return 'S';
+    if (str_is(name, "array"))
+        return 'A';
+    if (str_is(name, "enum"))
+        return 'E';
+    const TypeInfo *type = type_by_name(name);
+    return type ? type->category : 0;
 }
 
 /* Operator classes change nothing where every text is in C order. */
-static Status check_key_options(Ddl *d, const AstIndexKey *key)
+static Status check_key_options(Ddl *d, const AstIndexKey *key, SqlType type)
 {
     Str opclass = key->opclass.name;
-    Str collation = key->collation.name;
+    char category = operator_class_category(opclass);
 
-    if (opclass.ptr != NULL && !is_operator_class(opclass))
+    if (opclass.ptr != NULL && category == 0)
         return error_raise(d->ctx, E_UNDEFINED_OBJECT,
                            "operator class \"%.*s\" does not exist for access method \"btree\"",
                            STR_ARGS(opclass));
-    if (collation.ptr != NULL && !str_is(collation, "C") && !str_is(collation, "POSIX") &&
-        !str_is(collation, "default"))
-        return error_raise(d->ctx, E_UNDEFINED_OBJECT,
-                           "collation \"%.*s\" for encoding \"UTF8\" does not exist",
-                           STR_ARGS(collation));
-    return OK;
+    if (category && category != type_info(type.oid)->category)
+        return error_raise(d->ctx, E_DATATYPE_MISMATCH,
+                           "operator class \"%.*s\" does not accept data type %s",
+                           STR_ARGS(opclass), ddl_type_name(d, type));
+    return options_check_collation(d->ctx, key->collation.name, type.oid);
 }
 
 static Status mutable_error(Ddl *d, const char *what)
@@ -118,7 +118,6 @@ static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexS
     IndexColumn *column = &spec->columns[spec->columns_count];
     Str part;
 
-    TRY(check_key_options(d, key));
     if (key->column.ptr != NULL) {
         uint32_t at = ddl_column_at(table->columns, table->columns_count, key->column);
         if (at == UINT32_MAX)
@@ -131,6 +130,7 @@ static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexS
         TRY(add_expression(d, table, key, column, &part));
     }
     TRY(ddl_check_key_type(d, column->key.type));
+    TRY(check_key_options(d, key, column->key.type));
     column->key.descending = key->order == AST_SORT_DESC;
     column->key.nulls_first =
         key->nulls == AST_NULLS_DEFAULT ? column->key.descending : key->nulls == AST_NULLS_FIRST;

@@ -165,16 +165,6 @@ static char serial_kind(const AstTypeName *type)
     return 0;
 }
 
-static Status check_collation(Ddl *d, const AstColumnDef *ast)
-{
-    Str name = ast->collation.name;
-
-    if (name.ptr == NULL || str_is(name, "C") || str_is(name, "POSIX") || str_is(name, "default"))
-        return OK;
-    return error_raise(d->ctx, E_UNDEFINED_OBJECT,
-                       "collation \"%.*s\" for encoding \"UTF8\" does not exist", STR_ARGS(name));
-}
-
 Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *serial)
 {
     Status st = OK;
@@ -198,7 +188,8 @@ Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *seria
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
              STR_ARGS(ast->name), ddl_type_name(d, out->type));
     out->domain = domain ? domain->object.oid : 0;
-    TRY(check_collation(d, ast));
+    TRY(options_check_collation(d->ctx, ast->collation.name, out->type.oid));
+    TRY(options_check_compression(d->ctx, ast->compression));
 done:
     return st;
 }
