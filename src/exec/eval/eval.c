@@ -5,6 +5,7 @@
 // enclosing query is a constant: nested plans are compiled anew for each outer row.
 #include "exec/eval/eval.h"
 
+#include "sql/plan/effects.h"
 #include "types/cast.h"
 
 /* So many rows a buffer is made for that must hold `rows`. */
@@ -305,10 +306,39 @@ void eval_may_narrow(Eval *eval)
     eval->call.may_narrow = eval->fn == run_func && eval->expr->type.oid == OID_NUMERIC;
 }
 
+/* The operand travels as the batch's last column, so that branches slice it with the others. */
+static Status run_with_operand(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = OK;
+    Batch wider = {in->rows_count, in->columns_count + 1,
+                   scope_new_array(worker->batch, Vector, in->columns_count + 1)};
+    const Vector *operand;
+
+    TRY(eval_run(worker, eval->args[0], in, &operand));
+    for (uint32_t i = 0; i < in->columns_count; i++)
+        wider.columns[i] = in->columns[i];
+    wider.columns[in->columns_count] = *operand;
+    TRY(eval_run(worker, eval->args[1], &wider, out));
+done:
+    return st;
+}
+
+static Status run_operand(Worker *worker UNUSED, Eval *eval UNUSED, const Batch *in,
+                          const Vector **out)
+{
+    ASSERT(in->columns_count > 0);
+    *out = &in->columns[in->columns_count - 1];
+    return OK;
+}
+
 Status eval_init_func(Worker *worker, Eval *eval)
 {
     const FuncInfo *info = eval->expr->func.info;
 
+    if (expr_is_with_operand(eval->expr) || expr_is_operand(eval->expr)) {
+        eval->fn = eval->args_count ? run_with_operand : run_operand;
+        return OK;
+    }
     if (info->kernel == NULL)
         return error_raise(worker->ctx, E_FEATURE_NOT_SUPPORTED,
                            "set-valued function called in context that cannot accept a set");

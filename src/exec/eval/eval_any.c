@@ -8,6 +8,9 @@
 
 #include "types/array.h"
 
+/* Memory for longer arrays is released after each row, not with the batch. */
+#define SHORT_ARRAY_MAX 256
+
 typedef struct AnyState {
     ValueSet *set; /* = ANY(constant), <> ALL(constant) */
     bool array_is_null;
@@ -84,6 +87,7 @@ static Status run_any_constant(Worker *worker, Eval *eval, const Batch *in, cons
     } else {
         memset(any->answers, any->array_is_null ? 2 : all, rows);
         for (uint32_t i = 0; i < any->count; i++) {
+            TRY(ctx_check_cancel(worker->ctx));
             args[1] = &any->elements[i];
             TRY(any_call(worker, eval, args, rows, &answer));
             for (uint32_t row = 0; row < rows; row++)
@@ -119,8 +123,11 @@ static Status any_one_row(Worker *worker, Eval *eval, const Vector *x, const Vec
     bool all = eval->expr->func.all;
     ArrayView view;
     Vector elements, left, answer;
+    Scope *batch_scope = worker->batch;
 
     array_view(strview_str(&vector_at(array, StrView, row)), &view);
+    if (view.count > SHORT_ARRAY_MAX)
+        worker->batch = scope_open(batch_scope, "array elements");
     Datum datum = datum_from_vector(x, row);
     datum_to_vector(&datum, worker->batch, &left);
     unpack(worker->batch, view.element, &view, &elements);
@@ -128,6 +135,7 @@ static Status any_one_row(Worker *worker, Eval *eval, const Vector *x, const Vec
     for (uint32_t first = 0; first < view.count; first += BATCH_ROWS_MAX) {
         uint32_t rows = MIN(view.count - first, BATCH_ROWS_MAX);
         Batch range, part = {.rows_count = view.count, .columns_count = 1, .columns = &elements};
+        TRY(ctx_check_cancel(worker->ctx));
         batch_range(&range, worker->batch, &part, first, rows);
         const Vector *args[2] = {&left, &range.columns[0]};
         TRY(any_call(worker, eval, args, rows, &answer));
@@ -135,6 +143,9 @@ static Status any_one_row(Worker *worker, Eval *eval, const Vector *x, const Vec
             any->answers[row] = any_take(all, any->answers[row], eval_bool_at(&answer, i));
     }
 done:
+    if (worker->batch != batch_scope)
+        scope_close(worker->batch);
+    worker->batch = batch_scope;
     return st;
 }
 

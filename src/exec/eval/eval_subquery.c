@@ -5,9 +5,15 @@
 // the row being the innermost frame of outer columns: slow, and only for what could not be
 // unnested.
 #include "exec/eval/eval.h"
+#include "exec/eval/value_set.h"
 #include "exec/row_store.h"
 
+#include "sql/plan/effects.h"
 #include "types/array.h"
+#include "types/cast.h"
+
+/* Memory for one value of a hashed IN: its copy, its hash and its slots. */
+#define SET_ENTRY_BYTES (2 * sizeof(Datum) + 24)
 
 struct SharedSubquery {
     SharedSubquery *next;
@@ -26,6 +32,7 @@ typedef struct SubqueryState {
     const SqlType *types;
     uint32_t *slots; /* of the outputs in the plan's columns */
     FuncCall *calls; /* ANY, ALL: one operator a column */
+    ValueSet *set;   /* of a shared IN; NULL: not hashed */
 } SubqueryState;
 
 /* --- the shared ones ---------------------------------------------------------------------------
@@ -41,6 +48,7 @@ static SharedSubquery *shared_get(Query *query, const Expr *expr)
     if (found == NULL) {
         Scope *scope = scope_open(NULL, "subquery");
         found = scope_new(scope, SharedSubquery);
+        scope_set_pool(scope, query->env->memory);
         found->scope = scope;
         found->expr = expr;
         mutex_init(&found->lock);
@@ -179,11 +187,15 @@ static Status any_result(Worker *worker, Eval *eval, const RowStore *rows, uint3
     bool all = eval->expr->subquery.kind == SUBQUERY_ALL;
     uint8_t answers[BATCH_ROWS_MAX];
     bool unknown = false;
+    Scope *batch_scope = worker->batch;
     Vector left;
 
+    if (rows->batches.count > 1) /* or every row of the batch would keep its comparisons */
+        worker->batch = scope_open(batch_scope, "comparisons");
     *out = (Datum){.type = sql_type(OID_BOOL), .boolean = all};
     for (uint32_t i = 0; i < rows->batches.count; i++) {
         const Batch *batch = &rows->batches.data[i];
+        TRY(ctx_check_cancel(worker->ctx));
         memset(answers, 1, batch->rows_count);
         for (uint32_t k = 0; k < eval->args_count; k++) {
             Datum datum = datum_from_vector(eval->vectors[k], at);
@@ -201,6 +213,9 @@ static Status any_result(Worker *worker, Eval *eval, const RowStore *rows, uint3
     }
     out->is_null = unknown;
 done:
+    if (worker->batch != batch_scope)
+        scope_close(worker->batch);
+    worker->batch = batch_scope;
     return st;
 }
 
@@ -231,9 +246,49 @@ static void set_row(Worker *worker, Eval *eval, uint32_t row, const Datum *datum
     bitmap_clear(eval->validity, row);
 }
 
+/* Integers of different widths are hashed as bigint. */
+static Status hash_key(Worker *worker, const Eval *eval, const Vector *v, uint32_t rows,
+                       Vector *out)
+{
+    const OperatorInfo *op = eval->expr->subquery.compare[0];
+
+    *out = *v;
+    if (op->left == op->right || v->type.oid == OID_INT8)
+        return OK;
+    return cast_vector(worker->ctx, worker->batch, v, v->form == VECTOR_CONST ? 1 : rows,
+                       sql_type(OID_INT8), false, worker->query->env->io, out);
+}
+
+/* Hashes the rows of an IN subquery, if there are any and they fit the budget. */
+static Status build_set(Worker *worker, Eval *eval, const RowStore *rows)
+{
+    Status st = OK;
+    SubqueryState *state = eval->special;
+    size_t bytes = rows->rows_count * SET_ENTRY_BYTES;
+    uint32_t count = 0;
+    Vector keys = {0};
+
+    if (bytes == 0 || bytes > INT32_MAX || !subquery_is_hashable(eval->expr) ||
+        !scope_fits(worker->scope, bytes * worker->query->workers_max))
+        return OK;
+    TRY(scope_charge(worker->ctx, worker->scope, bytes));
+    Datum *values = scope_new_array(worker->batch, Datum, rows->rows_count);
+    for (uint32_t i = 0; i < rows->batches.count; i++) {
+        const Batch *batch = &rows->batches.data[i];
+        TRY(ctx_check_cancel(worker->ctx));
+        TRY(hash_key(worker, eval, &batch->columns[state->slots[0]], batch->rows_count, &keys));
+        for (uint32_t row = 0; row < batch->rows_count; row++)
+            values[count++] = datum_from_vector(&keys, row);
+    }
+    state->set = value_set_new(worker->scope, keys.type, values, count);
+done:
+    return st;
+}
+
 static Status run_shared(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
+    const SubqueryState *state = eval->special;
     const RowStore *rows;
     bool constant;
     Datum datum;
@@ -248,6 +303,15 @@ static Status run_shared(Worker *worker, Eval *eval, const Batch *in, const Vect
         goto done;
     }
     eval_result_flat(worker, eval, in->rows_count);
+    if (state->set == NULL)
+        TRY(build_set(worker, eval, rows));
+    if (state->set) {
+        Vector keys;
+        TRY(hash_key(worker, eval, eval->vectors[0], in->rows_count, &keys));
+        value_set_probe(state->set, &keys, in->rows_count, eval->values,
+                        eval_result_validity(worker, eval, in->rows_count));
+        goto done;
+    }
     for (uint32_t row = 0; row < in->rows_count; row++) {
         TRY(one_result(worker, eval, rows, row, &datum));
         set_row(worker, eval, row, &datum);

@@ -40,8 +40,12 @@ ValueSet *value_set_new(Scope *scope, SqlType type, const Datum *values, uint32_
     vector_hash(&set->values, set->count, set->hashes, false);
     for (uint32_t i = 0; i < set->count; i++) {
         uint32_t at = (uint32_t)set->hashes[i] & set->mask;
-        while (set->slots[at])
-            at = (at + 1) & set->mask;
+        for (; set->slots[at]; at = (at + 1) & set->mask) {
+            uint32_t other = set->slots[at] - 1; /* duplicates share a slot */
+            if (set->hashes[other] == set->hashes[i] &&
+                vector_equal(&set->values, other, &set->values, i))
+                break;
+        }
         set->slots[at] = i + 1;
     }
     return set;

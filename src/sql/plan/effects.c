@@ -79,3 +79,51 @@ bool exprs_share_sequence(const ExprList *exprs)
         expr_walk(exprs->data[i], note_sequence, &use);
     return use.shared;
 }
+
+static bool is_integer(Oid oid)
+{
+    return oid == OID_INT2 || oid == OID_INT4 || oid == OID_INT8;
+}
+
+bool subquery_is_hashable(const Expr *subquery)
+{
+    if (subquery->subquery.kind != SUBQUERY_ANY || subquery->args_count != 1)
+        return false;
+    const OperatorInfo *op = subquery->subquery.compare[0];
+    if (strcmp(op->name, "=") != 0 || type_info(op->left)->category == 'P')
+        return false;
+    return op->left == op->right || (is_integer(op->left) && is_integer(op->right));
+}
+
+static const FuncInfo with_operand_func = {.name = "with_operand", .volatility = VOLATILE};
+static const FuncInfo operand_func = {.name = "operand", .volatility = VOLATILE};
+
+Expr *expr_with_operand(Scope *scope, Expr *operand, Expr *body)
+{
+    Expr *expr = expr_new(scope, EXPR_FUNC, body->type, 2);
+
+    expr->func.info = &with_operand_func;
+    expr->location = body->location;
+    expr->args[0] = operand;
+    expr->args[1] = body;
+    return expr;
+}
+
+Expr *expr_operand(Scope *scope, const Expr *operand)
+{
+    Expr *expr = expr_new(scope, EXPR_FUNC, operand->type, 0);
+
+    expr->func.info = &operand_func;
+    expr->location = operand->location;
+    return expr;
+}
+
+bool expr_is_with_operand(const Expr *expr)
+{
+    return expr->kind == EXPR_FUNC && expr->func.info == &with_operand_func;
+}
+
+bool expr_is_operand(const Expr *expr)
+{
+    return expr->kind == EXPR_FUNC && expr->func.info == &operand_func;
+}

@@ -14,5 +14,14 @@ bool expr_is_partial(const Expr *expr);
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value);
 /* True if calls in the list may use one sequence, so that it must be evaluated row by row. */
 bool exprs_share_sequence(const ExprList *exprs);
+/* True for an IN subquery whose rows the executor can hash on first use, without a join. */
+bool subquery_is_hashable(const Expr *subquery);
+
+/* Evaluates `operand` once per row, then `body`, in which expr_operand stands for that value (the
+   innermost, if they nest). Both count as volatile calls, so no rewrite separates them. */
+Expr *expr_with_operand(Scope *scope, Expr *operand, Expr *body);
+Expr *expr_operand(Scope *scope, const Expr *operand);
+bool expr_is_with_operand(const Expr *expr);
+bool expr_is_operand(const Expr *expr);
 
 #endif

@@ -4,6 +4,7 @@
 // (bind_types.c). CASE x WHEN v becomes CASE WHEN x = v. Set-returning functions may not stand in
 // what is evaluated only sometimes. One thread.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/plan/effects.h"
 
 /* Set-returning functions may not stand in conditional parts; restores by leave_conditional. */
 static bool enter_conditional(Level *level, const char *words)
@@ -21,18 +22,22 @@ static void leave_conditional(Level *level, bool before)
     level->no_sets = before;
 }
 
-/* Each WHEN has the argument anew, which must then be the same each time. */
-static Status bind_case_arg(Binder *b, Level *level, const AstNode *arg, Expr **out)
+/* Each WHEN has the argument anew. A volatile one is bound once, as *shared, and referred to. */
+static Status bind_case_arg(Binder *b, Level *level, const AstNode *arg, Expr **shared, Expr **out)
 {
     Status st = OK;
 
     *out = NULL;
     if (arg == NULL)
         goto done;
-    TRY(bind_again(b, level, arg, out));
-    TRY(bind_resolve_unknown(b, out));
-    if (expr_is_volatile(*out))
-        TRY(bind_unsupported(b, arg->location, "CASE over a volatile expression is"));
+    if (*shared == NULL) {
+        TRY(bind_again(b, level, arg, out));
+        TRY(bind_resolve_unknown(b, out));
+        if (!expr_is_volatile(*out))
+            goto done;
+        *shared = *out;
+    }
+    *out = expr_operand(b->scope, *shared);
 done:
     return st;
 }
@@ -74,11 +79,12 @@ static Status bind_case_parts(Binder *b, Level *level, const AstCase *ast, Expr 
     Status st = OK;
     uint32_t whens = ast->whens.count;
     Expr *expr = expr_new(b->scope, EXPR_CASE, sql_type(OID_INVALID), 2 * whens + 1);
+    Expr *shared = NULL;
 
     for (uint32_t i = 0; i < whens; i++) {
         const AstCaseWhen *when = (const AstCaseWhen *)ast->whens.items[i];
         Expr *arg;
-        TRY(bind_case_arg(b, level, ast->arg, &arg));
+        TRY(bind_case_arg(b, level, ast->arg, &shared, &arg));
         TRY(bind_when(b, level, arg, when, &expr->args[2 * i]));
         TRY(bind_expr(b, level, when->result, &expr->args[2 * i + 1]));
     }
@@ -88,7 +94,7 @@ static Status bind_case_parts(Binder *b, Level *level, const AstCase *ast, Expr 
         expr->args[2 * whens] = expr_null(b->scope, sql_type(OID_UNKNOWN));
     TRY(unify_results(b, expr, whens));
     expr->location = ast->node.location;
-    *out = expr;
+    *out = shared ? expr_with_operand(b->scope, shared, expr) : expr;
 done:
     return st;
 }

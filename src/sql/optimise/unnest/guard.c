@@ -9,6 +9,8 @@
 
 /* Guards repeat the arguments before them; beyond this many the subquery stays nested. */
 #define GUARD_ARGS_MAX 256
+/* An IN subquery over more rows becomes a join even if it can fail: only joins spill to disk. */
+#define LAZY_ROWS_MAX  100000
 
 static Expr *test_of(Scope *scope, ExprKind kind, Expr *arg, BoolTest test, bool negated)
 {
@@ -141,6 +143,19 @@ static void guard_plan(Guarding *g, Plan *plan)
     guard_plan(g, plan->children[1]);
 }
 
+/* Notes partial expressions; returns the rows of the tables that the plan reads. */
+static double survey_plan(Guarding *g, Plan *plan)
+{
+    if (plan == NULL)
+        return 0;
+    plan_each_expr(plan, note_inner_partial, g);
+    if (plan->kind == PLAN_SCAN)
+        return table_size(g->o, plan->scan.table)->rows;
+    if (plan->kind == PLAN_VIRTUAL || plan->kind == PLAN_CTE_REF)
+        return LAZY_ROWS_MAX + 1; /* not known yet */
+    return survey_plan(g, plan->children[0]) + survey_plan(g, plan->children[1]);
+}
+
 bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode)
 {
     Guarding g = {u->o, idset_of_plan(u->o->scope, u->child), mode, true, false};
@@ -153,6 +168,9 @@ bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode)
         subquery->subquery.plan = plan_copy(u->o, subquery->subquery.plan);
         guard_plan(&g, subquery->subquery.plan);
         subquery_renew_outer(u->o, subquery);
+    } else if (mode.conditional && subquery_is_hashable(subquery) &&
+               survey_plan(&g, subquery->subquery.plan) <= LAZY_ROWS_MAX && g.inner_partial) {
+        return false; /* it runs when the first row needs it */
     }
     return g.possible;
 }
