@@ -49,6 +49,30 @@ static uint32_t slot_of(const Plan *plan, ColumnId id)
     return at;
 }
 
+/* Whether the node is a LIMIT that may as well come before the projection below it. */
+static bool is_movable_limit(const Plan *plan)
+{
+    return plan->kind == PLAN_LIMIT && !plan->limit.offset && !plan->limit.with_ties &&
+           plan->children[0]->kind == PLAN_PROJECT;
+}
+
+/* Moves LIMIT below the select list, where it bounds the base. */
+static void lower_limits(Plan **slot)
+{
+    for (;; slot = &(*slot)->children[0]) {
+        if (is_movable_limit(*slot)) {
+            Plan *limit = *slot, *project = limit->children[0], *input = project->children[0];
+            limit->children[0] = input;
+            limit->columns = input->columns;
+            limit->columns_count = input->columns_count;
+            project->children[0] = limit;
+            *slot = project;
+        }
+        if ((*slot)->kind != PLAN_PROJECT)
+            return;
+    }
+}
+
 /* The lowest node of the tail; NULL if there is no tail. */
 static Plan *find_tail(Plan *plan, const Plan **lock)
 {
@@ -75,6 +99,21 @@ static Plan *find_tail(Plan *plan, const Plan **lock)
             return NULL; /* changed rows could not be read again */
     }
     return lowest;
+}
+
+/* Whether there may be a tail after lower_limits. Leaves the plan as it is. */
+static bool may_have_tail(Plan *plan)
+{
+    const Plan *lock;
+
+    while (find_tail(plan, &lock) == NULL) {
+        while (plan->kind == PLAN_PROJECT)
+            plan = plan->children[0];
+        if (!is_movable_limit(plan))
+            return false;
+        plan = plan->children[0];
+    }
+    return true;
 }
 
 static Str key_at(const LazyPortal *lazy, const Batch *batch, uint32_t row, uint32_t table)
@@ -269,20 +308,21 @@ Status lazy_portal_open(Session *session, Run *run, Portal *portal)
     const Prepared *prepared = portal->prepared;
     SqlType *params = prepared->params;
     uint32_t params_count = prepared->params_count;
-    const Plan *lock;
 
     portal->lazy = NULL;
     /* A held cursor runs to its end at commit anyway; drivers limit the rows of point queries. */
     if (run->ast->kind != AST_SELECT ||
         (portal->cursor ? portal->cursor->hold : prepared->plan.is_short) ||
-        find_tail(prepared->plan.plan, &lock) == NULL)
+        !may_have_tail(prepared->plan.plan))
         return OK;
     LazyPortal *lazy = scope_new(portal->scope, LazyPortal);
     TRY(session_plan(session, run->ast, run->text, &params, &params_count, &lazy->tail));
     scope_defer(portal->scope, free_plan, &lazy->tail);
+    lower_limits(&lazy->tail.plan);
     Plan *lowest = find_tail(lazy->tail.plan, &lazy->lock);
     if (lowest == NULL)
         goto done;
+    TRY(session_check_writes(session, &lazy->tail, run->ast));
     TRY(session_past_check(session, &lazy->tail));
     lazy->base = lazy->tail;
     lazy->base.plan = lowest->children[0];

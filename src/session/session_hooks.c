@@ -14,6 +14,7 @@
 #include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
+#include "txn/read_only.h"
 
 static Status find_sequence(Session *session, Ctx *ctx, Oid oid, const Sequence **out)
 {
@@ -64,15 +65,23 @@ static void remember_value(Session *session, Oid oid, int64_t value)
     mutex_unlock(&session->sequence_mutex);
 }
 
+static bool may_advance(const Session *session, const Sequence *sequence)
+{
+    if (!session->read_only && !(session->txn && txn_read_only(session->txn)))
+        return true;
+    return session->txn && txn_can_write_temporary(session->txn) &&
+           catalog_is_temp(session->catalog, &sequence->object);
+}
+
 static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
 {
     Status st = OK;
     Session *session = arg;
     const Sequence *sequence = NULL;
 
-    if (session->read_only || (session->txn && txn_read_only(session->txn)))
-        FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     TRY(find_sequence(session, ctx, oid, &sequence));
+    if (!may_advance(session, sequence))
+        FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
     atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
     TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
@@ -118,7 +127,7 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
 
     TRY(find_sequence(session, ctx, oid, &sequence));
     TRY(check_sequence(session, ctx, sequence, ACL_UPDATE));
-    if (session->read_only || (session->txn && txn_read_only(session->txn)))
+    if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute setval() in a read-only transaction");
     atomic_store(&session->routing.used_sequence, true);
     TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));

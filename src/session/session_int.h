@@ -16,6 +16,7 @@
 #include "session/session_locks.h"
 #include "session/session_report.h"
 #include "session/session_role.h"
+#include "session/session_txn.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
 
@@ -46,8 +47,6 @@ typedef struct Prepared {
     uint64_t text_hash; /* of the statement, 0: not needed yet */
     PreparedTwin twin;
 } Prepared;
-
-typedef struct Savepoint Savepoint;
 
 /* What DECLARE makes of a portal. */
 typedef struct Cursor {
@@ -135,15 +134,6 @@ typedef struct Request {
     Run run; /* the last member: all zero unless `running`, so that it is cleared once only */
 } Request;
 
-struct Savepoint {
-    Savepoint *outer;
-    Str name;
-    TxnSavepoint mark;
-    /* As they were when it was made; NULL: not changed since, or an inner one has them. */
-    Settings *settings;
-    Settings *settings_after;
-};
-
 struct Session {
     Node *node;
     Scope *scope;
@@ -184,6 +174,7 @@ struct Session {
     struct DeferredKeys *deferred; /* of the transaction */
     struct InternalPlans *internal_plans;
     Isolation isolation;
+    bool read_uncommitted; /* READ COMMITTED was requested under that name */
     bool read_only, deferrable;
 
     StrMap *prepared, *portals;

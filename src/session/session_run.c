@@ -14,6 +14,7 @@
 
 #include "base/memory.h"
 #include "session/lazy_portal.h"
+#include "txn/read_only.h"
 
 #include <stdio.h>
 
@@ -153,6 +154,28 @@ static bool locks_rows(const PlannedStatement *plan)
             return true;
     }
     return false;
+}
+
+Status session_check_writes(Session *session, const PlannedStatement *plan, const AstNode *ast)
+{
+    bool writes = false;
+
+    if (plan->reads_only || !txn_read_only(session->txn))
+        return OK;
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        if (plan->table_modes[i] < TABLE_ROW_SHARE)
+            continue;
+        const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
+        if (!table || !catalog_is_temp(session->catalog, table) ||
+            !txn_can_write_temporary(session->txn))
+            return error_raise(&session->ctx, E_READ_ONLY_TRANSACTION,
+                               "cannot execute %s in a read-only transaction",
+                               ast->kind == AST_SELECT && locks_rows(plan) ? "SELECT with row locks"
+                                                                           : ast_command_tag(ast));
+        writes = true;
+    }
+    txn_allow_temporary_writes(session->txn, writes);
+    return OK;
 }
 
 Status session_lock_tables(Session *session, const PlannedStatement *plan)
@@ -324,10 +347,7 @@ static Status execute_once(Session *session, Run *run)
         plan->reads_only && session->block != BLOCK_EXPLICIT && !txn_has_written(session->txn);
     PointQuery *point;
 
-    if (!plan->reads_only && txn_read_only(session->txn) &&
-        (run->ast->kind != AST_SELECT || locks_rows(plan)))
-        FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
-             run->ast->kind == AST_SELECT ? "SELECT with row locks" : ast_command_tag(run->ast));
+    TRY(session_check_writes(session, plan, run->ast));
     TRY(session_past_check(session, plan));
     concurrency_choose(session);
     TRY(txn_statement_begin(&session->ctx, session->txn, durable_read, &snapshot));

@@ -7,6 +7,7 @@
 #include "session/session_past.h"
 
 #include "catalog/acl.h"
+#include "txn/read_only.h"
 #include "types/datetime.h"
 
 static const char *const style_names[] = {"ISO", "SQL", "Postgres", "German"};
@@ -211,21 +212,35 @@ static Status set_transaction_setting(Session *session, SettingId id)
 {
     static const Isolation by_choice[] = {ISOLATION_SERIALIZABLE, ISOLATION_REPEATABLE_READ,
                                           ISOLATION_READ_COMMITTED, ISOLATION_READ_COMMITTED};
+    Status st = OK;
+    Isolation isolation = session->isolation;
+    bool uncommitted = session->read_uncommitted;
+    bool read_only = session->read_only, deferrable = session->deferrable;
+    bool idle = session->txn == NULL;
 
-    if (id == SETTING_DEFAULT_TRANSACTION_ISOLATION && session->txn == NULL)
-        session->isolation = by_choice[settings_int(session->settings, id)];
-    if (id == SETTING_DEFAULT_TRANSACTION_READ_ONLY && session->txn == NULL)
-        session->read_only = settings_bool(session->settings, id);
-    if (id == SETTING_TRANSACTION_ISOLATION)
-        session->isolation = by_choice[settings_int(session->settings, id)];
-    else if (id == SETTING_TRANSACTION_READ_ONLY)
-        session->read_only = settings_bool(session->settings, id);
-    else
+    if (id == SETTING_TRANSACTION_ISOLATION ||
+        (idle && id == SETTING_DEFAULT_TRANSACTION_ISOLATION)) {
+        isolation = by_choice[settings_int(session->settings, id)];
+        uncommitted = settings_int(session->settings, id) == CHOICE_READ_UNCOMMITTED;
+    } else if (id == SETTING_TRANSACTION_READ_ONLY ||
+               (idle && id == SETTING_DEFAULT_TRANSACTION_READ_ONLY)) {
+        read_only = settings_bool(session->settings, id);
+    } else if (id == SETTING_TRANSACTION_DEFERRABLE ||
+               (idle && id == SETTING_DEFAULT_TRANSACTION_DEFERRABLE)) {
+        deferrable = settings_bool(session->settings, id);
+    } else {
         return OK;
-    if (session->txn == NULL)
-        return OK;
-    return txn_set(&session->ctx, session->txn, session->isolation, session->read_only,
-                   session->deferrable);
+    }
+    if (!idle && session->savepoints && read_only && !session->read_only)
+        txn_suspend_writes(session->txn, true);
+    else if (!idle)
+        TRY(txn_set(&session->ctx, session->txn, isolation, read_only, deferrable));
+    session->isolation = isolation;
+    session->read_uncommitted = uncommitted;
+    session->read_only = read_only;
+    session->deferrable = deferrable;
+done:
+    return st;
 }
 
 Status session_set(Session *session, Str name, Str value, bool local)
@@ -313,7 +328,10 @@ const char *session_setting(Session *session, Scope *scope, Str name)
 const char *session_setting_value(Session *session, Scope *scope, SettingId id)
 {
     switch (id) {
-    case SETTING_TRANSACTION_ISOLATION: return isolation_name(session->isolation);
+    case SETTING_TRANSACTION_ISOLATION:
+        return session->isolation == ISOLATION_READ_COMMITTED && session->read_uncommitted
+                   ? "read uncommitted"
+                   : isolation_name(session->isolation);
     case SETTING_TRANSACTION_READ_ONLY: /* a cluster node forwards writes; a standby cannot */
         return session->read_only ||
                        (node_is_replica(session->node) && !session->node->control.cluster.arg)

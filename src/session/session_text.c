@@ -291,6 +291,7 @@ static Status run_counted(Session *session, Run *run, const Run *what, const Pla
     ExecEnv env;
     TxnVerdict verdict = TXN_GRANTED;
 
+    TRY(session_check_writes(session, plan, what->ast));
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
                            false, &verdict));

@@ -16,6 +16,7 @@
 #include "os/clock.h"
 #include "storage/replica/replica.h"
 #include "txn/prepared.h"
+#include "txn/read_only.h"
 
 /* A session's own thread waits for no slower disk. */
 #define LEAD_NS_MAX 1000000
@@ -37,6 +38,7 @@ Status session_txn_ensure(Session *session)
     Status st = OK;
 
     if (session->txn) {
+        txn_allow_temporary_writes(session->txn, false);
         catalog_begin_statement(session->catalog);
         return OK;
     }
@@ -123,6 +125,8 @@ static void back_to_defaults(Session *session)
     drop_savepoints(session);
     session->isolation =
         isolation_from(settings_int(settings, SETTING_DEFAULT_TRANSACTION_ISOLATION));
+    session->read_uncommitted =
+        settings_int(settings, SETTING_DEFAULT_TRANSACTION_ISOLATION) == CHOICE_READ_UNCOMMITTED;
     session->read_only = settings_bool(settings, SETTING_DEFAULT_TRANSACTION_READ_ONLY);
     session->deferrable = settings_bool(settings, SETTING_DEFAULT_TRANSACTION_DEFERRABLE);
     open_plain_catalog(session);
@@ -253,8 +257,10 @@ static void set_modes(Session *session, const AstTransactionModes *modes)
                                          ISOLATION_READ_COMMITTED, ISOLATION_REPEATABLE_READ,
                                          ISOLATION_SERIALIZABLE};
 
-    if (modes->isolation != AST_ISOLATION_NONE)
+    if (modes->isolation != AST_ISOLATION_NONE) {
         session->isolation = by_level[modes->isolation];
+        session->read_uncommitted = modes->isolation == AST_ISOLATION_READ_UNCOMMITTED;
+    }
     if (modes->read_only != AST_UNSAID)
         session->read_only = modes->read_only == AST_ON;
     if (modes->deferrable != AST_UNSAID)
@@ -302,6 +308,8 @@ static RunAnswer end_block(Session *session, bool commit, bool chain)
                                               commit ? "COMMIT" : "ROLLBACK"));
         session_notice(session, NOTICE_WARNING, "25P01", "there is no transaction in progress");
     }
+    if (session->isolation == ISOLATION_READ_COMMITTED && session->read_uncommitted)
+        again.modes.isolation = AST_ISOLATION_READ_UNCOMMITTED;
     if (commit && session->block != BLOCK_FAILED)
         answer = session_answer(session, session_txn_commit(session, &waits));
     else
@@ -343,6 +351,7 @@ static RunAnswer savepoint_statement(Session *session, const AstTransaction *sta
         savepoint = scope_new(session->txn_scope, Savepoint);
         savepoint->name = str_copy(session->txn_scope, statement->savepoint);
         savepoint->mark = txn_savepoint(session->txn);
+        savepoint->read_only = session->read_only;
         savepoint->outer = session->savepoints;
         session->savepoints = savepoint;
         return RUN_OK;
@@ -350,6 +359,10 @@ static RunAnswer savepoint_statement(Session *session, const AstTransaction *sta
     savepoint = find_savepoint(session, statement->savepoint);
     if (savepoint == NULL)
         return RUN_FAILED;
+    if (session->read_only != savepoint->read_only && !txn_past(session->txn)) {
+        session->read_only = savepoint->read_only;
+        txn_suspend_writes(session->txn, session->read_only);
+    }
     if (statement->kind == AST_TX_RELEASE) {
         session_settings_release(session, savepoint);
         session->savepoints = savepoint->outer;

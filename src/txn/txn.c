@@ -118,7 +118,7 @@ Isolation txn_isolation(const Txn *txn)
 
 bool txn_read_only(const Txn *txn)
 {
-    return txn->options.read_only || txn->is_pinned;
+    return txn->options.read_only || txn->writes_suspended || txn->is_pinned;
 }
 
 bool txn_has_written(const Txn *txn)
@@ -136,14 +136,15 @@ Status txn_set(Ctx *ctx, Txn *txn, Isolation isolation, bool read_only, bool def
     if (isolation != txn->options.isolation && txn->has_read)
         return error_raise(ctx, E_ACTIVE_SQL_TRANSACTION,
                            "SET TRANSACTION ISOLATION LEVEL must be called before any query");
-    if (txn->options.read_only && !read_only && txn->has_read)
+    if ((txn->options.read_only || txn->writes_suspended) && !read_only && txn->has_read)
         return error_raise(ctx, E_ACTIVE_SQL_TRANSACTION,
                            "transaction read-write mode must be set before any query");
     txn->options.deferrable = deferrable;
     if (txn->past_ts)
         return OK; /* one snapshot, and read only, whatever is said */
     txn->options.isolation = isolation;
-    txn->options.read_only = read_only;
+    txn->writes_suspended &= read_only;
+    txn->options.read_only = read_only && (txn->options.read_only || !txn->writes_suspended);
     return OK;
 }
 
@@ -590,7 +591,7 @@ done:
 
 static Status check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
-    if (txn_read_only(txn))
+    if (txn_read_only(txn) && !txn->writes_temporary)
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
                            "cannot execute this statement in a read-only transaction");
     if (txn->writes == NULL) {

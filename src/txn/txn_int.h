@@ -68,6 +68,8 @@ struct Txn {
     SnapshotSlot *slot;
     Snapshot snapshot;
     bool has_snapshot;      /* slot published, view pinned */
+    bool writes_suspended;  /* see txn_suspend_writes */
+    bool writes_temporary;  /* see txn_allow_temporary_writes */
     bool is_pinned;         /* see txn_pin_snapshot */
     Status doom;            /* see txn_doom */
     bool is_stale;          /* a row was newer than the snapshot of a SERIALIZABLE transaction */

@@ -10,6 +10,7 @@
 #include "session/copy/copy_parquet.h"
 #include "session/session_int.h"
 #include "sql/ident.h"
+#include "txn/read_only.h"
 
 #include <stdio.h>
 
@@ -679,9 +680,15 @@ static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
     CopyOptions options;
 
     TRY(session_txn_ensure(session));
-    if (txn_read_only(session->txn))
-        FAIL(&session->ctx, E_READ_ONLY_TRANSACTION,
-             "cannot execute COPY FROM in a read-only transaction");
+    if (txn_read_only(session->txn)) {
+        const Table *table;
+        TRY(find_table(session, ast, &table));
+        if (!catalog_is_temp(session->catalog, &table->object) ||
+            !txn_can_write_temporary(session->txn))
+            FAIL(&session->ctx, E_READ_ONLY_TRANSACTION,
+                 "cannot execute COPY FROM in a read-only transaction");
+        txn_allow_temporary_writes(session->txn, true);
+    }
     TRY(copy_options(&session->ctx, session->request.scope, &ast->options, true, &options));
     if (options.format == COPY_PARQUET)
         return session_answer(session, copy_from_parquet(session, run, ast));
