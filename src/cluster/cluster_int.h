@@ -179,6 +179,8 @@ void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer);
 
 /* join.c */
 void join_tick(Cluster *cluster);
+/* Whether the node that sent the proof can open a snapshot of this one. */
+bool join_shares_key(const Cluster *cluster, Str proof);
 
 /* peers.c: outgoing links. */
 Peer *peers_find(Cluster *cluster, NodeId id);

@@ -72,12 +72,18 @@ static void greet(Inbound *inbound, ByteReader *payload)
     Hello hello;
 
     hello_decode(payload, &hello);
-    if (hello.purpose == LINK_JOIN)
+    Str key_proof = {0};
+    if (hello.purpose == LINK_JOIN) {
         member_decode(payload, &joiner);
+        key_proof = bytes_take_str(payload);
+    }
     if (payload->bad)
         return;
     if (hello.purpose != LINK_JOIN)
         is_welcome = answer_hello(cluster, &hello, &link->output);
+    else if (cluster->consensus && !join_shares_key(cluster, key_proof))
+        frame_put(&link->output, FRAME_REFUSE,
+                  STR("all nodes need the same encryption key, or none"));
     else if (cluster->consensus)
         membership_admit(cluster, &joiner, &link->output);
     else

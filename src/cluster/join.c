@@ -4,6 +4,7 @@
 // table has it. It keeps trying while they are down, and gives up when it is refused. The Raft
 // thread.
 #include "cluster/cluster_int.h"
+#include "os/random.h"
 
 #include <stdio.h>
 
@@ -70,10 +71,42 @@ static void on_failed(Link *link, const Error *error)
     cluster_fail(cluster, &ctx);
 }
 
+/* A throwaway key, wrapped by this node's key provider; empty without one. */
+static Status put_key_proof(Ctx *ctx, const KeyProvider *keys, StrBuf *out)
+{
+    Status st = OK;
+    uint8_t key[CIPHER_KEY_BYTES];
+    StrBuf wrapped = {0};
+
+    if (keys->wrap) {
+        TRY(cipher_begin(ctx));
+        TRY(random_entropy(ctx, key, sizeof key));
+        TRY(keys->wrap(ctx, keys->arg, key, &wrapped));
+    }
+    bytes_put_str(out, strbuf_str(&wrapped));
+done:
+    strbuf_free(&wrapped);
+    return st;
+}
+
+bool join_shares_key(const Cluster *cluster, Str proof)
+{
+    const KeyProvider *keys = &cluster->disk.keys;
+    uint8_t key[CIPHER_KEY_BYTES];
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    bool shares =
+        keys->unwrap ? proof.len && keys->unwrap(&ctx, keys->arg, proof, key) == OK : !proof.len;
+    ctx_free(&ctx);
+    return shares;
+}
+
 void join_tick(Cluster *cluster)
 {
     static const LinkEvents events = {.received = on_received, .failed = on_failed};
     Joiner *joiner = &cluster->joiner;
+    Ctx ctx;
 
     if (joiner->link)
         return;
@@ -86,5 +119,8 @@ void join_tick(Cluster *cluster)
     size_t start = frame_open(out, FRAME_HELLO);
     hello_encode(out, &(Hello){.purpose = LINK_JOIN});
     member_encode(out, &cluster->self);
+    ctx_init(&ctx);
+    if (put_key_proof(&ctx, &cluster->disk.keys, out) != OK)
+        cluster_fail(cluster, &ctx);
     frame_close(out, start);
 }

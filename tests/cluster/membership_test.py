@@ -29,6 +29,8 @@ def an_encrypted_database_becomes_a_cluster(program):
         first.rows("CREATE TABLE t (k int PRIMARY KEY, v text);" + load(1, 5000))
         first.kill()
         first.start().ready()
+        for other in ("", cluster.secret("other key")):
+            expect_refusal(cluster.new(f"--encryption-key-file={other}", member=False).start(), "same encryption key")
         second, third = cluster.add(), cluster.add()
         cluster.settle()
         third.kill()

@@ -13,7 +13,7 @@
 
 /* A receiver ignores kinds that it does not know. */
 typedef enum FrameKind {
-    FRAME_HELLO = 1,          /* Hello, for LINK_JOIN also Member; always the first */
+    FRAME_HELLO = 1,          /* always the first: Hello; to join, Member and key proof */
     FRAME_WELCOME = 2,        /* no payload */
     FRAME_REFUSE = 3,         /* the reason, as text */
     FRAME_REMOVED = 4,        /* no payload: the caller is no longer a member */
