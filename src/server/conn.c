@@ -18,7 +18,6 @@
 #define INPUT_BYTES_MAX   ((size_t)1 << 20)
 /* Buffers above this size are given back when they are empty. */
 #define BUFFER_BYTES_KEPT ((size_t)32 << 10)
-#define SHUTDOWN_NS       INT64_C(3000000000)
 #define PROBE_NS          INT64_C(1000000000)
 
 static void after_close(uv_handle_t *handle)

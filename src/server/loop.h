@@ -18,6 +18,8 @@
 typedef struct Auth Auth;
 typedef struct Conn Conn;
 typedef struct Loop Loop;
+#define SHUTDOWN_NS INT64_C(3000000000)
+
 typedef struct Server Server;
 typedef struct BindParams BindParams;
 typedef struct ConnRoute ConnRoute;
@@ -46,7 +48,8 @@ struct Loop {
     BindParams *bind_params; /* of the Bind message at hand */
     char *received;          /* what TLS will decrypt, READ_BYTES_MAX */
     bool stopping;
-    bool has_node; /* it may use server->node, which a cluster replaces at times */
+    int64_t refusing_until_ns; /* later connections to a stopping loop get no answer */
+    bool has_node;             /* it may use server->node, which a cluster replaces at times */
     uint32_t sessions_count;
     LoopCluster *cluster; /* NULL: a lone server */
 };

@@ -251,6 +251,10 @@ static void take_socket(Loop *loop, int fd)
     random_seed_entropy(&random);
     conn->pid = atomic_fetch_add(&loop->server->next_pid, 1);
     conn->secret = (int32_t)random_u64(&random);
+    if (loop->stopping) { /* clients that keep reconnecting must not keep the loop alive */
+        conn->shutdown_ns = loop->refusing_until_ns;
+        conn_timer_set(conn);
+    }
 }
 
 void loop_stop_if_empty(Loop *loop)
@@ -262,6 +266,7 @@ void loop_stop_if_empty(Loop *loop)
 static void begin_stopping(Loop *loop)
 {
     loop->stopping = true;
+    loop->refusing_until_ns = clock_mono_ns() + SHUTDOWN_NS;
     for (Conn *conn = loop->conns, *next; conn; conn = next) {
         next = conn->next;
         conn_shutdown(conn);

@@ -4,9 +4,11 @@
 
     tests/cluster/routing_test.py PROGRAM [TEST...]"""
 
+import contextlib
 import signal
 import subprocess
 import threading
+import time
 
 from nodes import CLIENT_PORT, EVENTUAL, Cluster, Failed, expect, wait_for, wire
 
@@ -282,6 +284,26 @@ def without_a_quorum(program):
         same(leader.rows("SELECT count(*) FROM t WHERE a = 4"), [["0"]])
 
 
+def reconnecting_clients_do_not_delay_a_stop(program):
+    with Cluster(program, size=1, flags=STEADY) as cluster:
+        node = cluster.leader()
+        clients = [node.connect() for _ in range(2)]
+        for client in clients:  # they do not read, so the stop takes a while
+            client.send(wire.query("SELECT repeat('x', 20000000)"))
+            client.receive()
+        node.process.terminate()
+
+        def has_stopped():
+            with contextlib.suppress(OSError):
+                clients.append(node.connect(start=False))
+                clients[-1].send(wire.Client.startup(user="postgres")[:len(clients) % 3 * 100])
+            time.sleep(0.2)
+            return not node.is_running()
+
+        wait_for(has_stopped, "the stop")
+        same(node.exit_code(), 0)
+
+
 if __name__ == "__main__":
     wire.main([every_node_serves, sessions_survive_leader_changes, planned_changes_fail_no_statement,
-               without_a_quorum])
+               without_a_quorum, reconnecting_clients_do_not_delay_a_stop])

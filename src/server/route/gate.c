@@ -229,6 +229,10 @@ bool route_admit_login(Conn *conn)
     ClusterView view = look(conn);
     int64_t waited_ns = conn->opened_ns + MIN(LOGIN_WAIT_NS, route_host(conn)->timeout_ns / 2);
 
+    if (conn->loop->stopping) {
+        conn_fatal(conn, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
+        return false;
+    }
     if (view.role == CLUSTER_CHANGING || !((view.has_lease && view.role != CLUSTER_FOLLOWING) ||
                                            is_confirmed(conn, 1) || clock_mono_ns() >= waited_ns)) {
         if (hold_for_barrier(conn, 1) == GATE_STOP && view.role != CLUSTER_CHANGING)
