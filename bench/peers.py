@@ -8,7 +8,7 @@ imported when they are needed: the benchmarks see to it that they are there.
 """
 
 import contextlib
-import csv
+import decimal
 import getpass
 import json
 import os
@@ -349,12 +349,12 @@ class Duckdb:
 
 
 class Clickhouse:
-    """ClickHouse in this process, on a directory. It takes 0.05 for a float, so a few of its
-    answers are not those of the others."""
+    """ClickHouse in this process, on a directory, with MergeTree tables sorted by primary key."""
 
     name = "clickhouse"
 
     def __init__(self, directory, threads, program):
+        os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
         import chdb.session
 
         del program
@@ -362,6 +362,7 @@ class Clickhouse:
         self._session = chdb.session.Session(self.path)
         # As the standard has it: what an outer join does not find is NULL.
         self.execute(f"SET max_threads = {threads}, join_use_nulls = 1")
+        self.execute("SET input_format_csv_trim_whitespaces = 0")
 
     def version(self):
         return "ClickHouse " + self.query("SELECT version()")[0][0]
@@ -374,14 +375,22 @@ class Clickhouse:
         self.execute(f"INSERT INTO {table} SELECT * FROM file('{path}', CSVWithNames)")
 
     def settle(self):
-        """It has statistics of its own accord, and merges when it likes to."""
+        """Merges each table into one part and builds its column statistics."""
+        for (table,) in self.query("SHOW TABLES"):
+            self.execute(f"ALTER TABLE {table}"
+                         " MODIFY SETTING auto_statistics_types = 'basic, uniq'")
+            self.execute(f"OPTIMIZE TABLE {table} FINAL")
 
     def query(self, text):
+        # ClickHouse reads 0.06 - 0.01 as floats, which would select other rows than decimals do.
+        text = re.sub(r"\b(\d+\.\d+) ([-+]) (\d+\.\d+)\b",
+                      lambda m: str(decimal.Decimal(m[1]) + decimal.Decimal(m[2] + m[3])), text)
         rows = self._session.query(text, "JSONCompactEachRow")
         return [json.loads(line) for line in str(rows).splitlines()]
 
     def data_bytes(self):
-        return tree_bytes(self.path)
+        """Excludes the parts that a merge has replaced, which are deleted minutes later."""
+        return int(self.query("SELECT sum(bytes_on_disk) FROM system.parts WHERE active")[0][0])
 
     def stop(self):
         self._session.close()
@@ -392,6 +401,8 @@ class Sqlite:
 
     name = "sqlite"
     placeholder = "?"
+    PRAGMAS = ("PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL",
+               "PRAGMA cache_size = -262144")
 
     def __init__(self, directory, threads, program):
         del threads, program
@@ -403,21 +414,18 @@ class Sqlite:
 
     def connect(self):
         conn = sqlite3.connect(self.path, timeout=60, isolation_level=None, check_same_thread=False)
-        conn.execute("PRAGMA journal_mode = WAL")
-        conn.execute("PRAGMA synchronous = FULL")
+        for pragma in self.PRAGMAS:
+            conn.execute(pragma)
         return conn
 
     def execute(self, text):
         return self._conn.execute(text)
 
     def copy(self, table, path):
-        """It has no COPY in its library: rows are read here and inserted in one transaction."""
-        with open(path, encoding="utf-8", newline="") as file:
-            rows = csv.reader(file)
-            marks = ", ".join("?" * len(next(rows)))
-            self.execute("BEGIN")
-            self._conn.executemany(f"INSERT INTO {table} VALUES ({marks})", rows)
-            self.execute("COMMIT")
+        """Loads a CSV file with SQLite's own importer, in one durable transaction."""
+        subprocess.run(["sqlite3", "-bail", "-init", os.devnull, self.path, *self.PRAGMAS,
+                        f".import --csv --skip 1 '{path}' {table}"],
+                       stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True)
 
     def query(self, text):
         return self.execute(text).fetchall()

@@ -17,10 +17,12 @@ static void *open_db(const char *path, int durable)
 {
     sqlite3 *db;
 
-    if (sqlite3_open(path, &db))
+    if (sqlite3_open(durable ? path : ":memory:", &db))
         bench_fail("sqlite", sqlite3_errmsg(db));
+    /* Like the other peers, lock the file once instead of for every transaction. */
+    run(db, "PRAGMA locking_mode=EXCLUSIVE");
     run(db, "PRAGMA journal_mode=WAL");
-    run(db, durable ? "PRAGMA synchronous=FULL" : "PRAGMA synchronous=OFF");
+    run(db, "PRAGMA synchronous=FULL");
     run(db, "PRAGMA cache_size=-262144"); /* 256 MiB: the table fits */
     return db;
 }
