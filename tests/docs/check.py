@@ -11,8 +11,8 @@ In a guide's blocks of kind `console`
     anything else      must come out; `...` stands for any text, on a line of its own for any lines
 
 After `console figures` numbers may differ, and the widths that follow from them. A block such as
-`c hello.c` is saved under that name. Ports 5430 to 5439 are exchanged for free ones; README.md finds
-its TPC-H database on 5433, in a small size. --write puts what came out in place of what differs.
+`c hello.c` is saved under that name. Ports 5430 to 5439 are exchanged for free ones; TPCH_GUIDES find
+their TPC-H database on 5433, in a small size. --write puts what came out in place of what differs.
 
 What a new feature may overtake is checked with SOAK=1 only: the text between the comments
 `$ COMMAND` and `end`, which is the command's output, and that the statements of a block `sql refused`
@@ -39,7 +39,9 @@ sys.dont_write_bytecode = True
 
 from wire import Client, Server, wait_for  # noqa: E402
 
-GUIDES = ("README.md", "docs/shell.md", "docs/server.md", "docs/settings.md", "docs/sql.md")
+TPCH_GUIDES = ("README.md", "docs/tutorial.md")
+GUIDES = (*TPCH_GUIDES, "docs/shell.md", "docs/server.md", "docs/settings.md", "docs/sql.md",
+          "docs/storage.md")
 FENCE = re.compile(r"^```(\w+)([^\n]*)\n(.*?)^```$", re.M | re.S)
 MADE = re.compile(r"^<!-- (\$ [^\n]*) -->\n(.*?)^<!-- end -->$", re.M | re.S)
 PROMPT = re.compile(r"^\w*([-=('\"*])[*!]?[#>] ?")
@@ -274,10 +276,10 @@ def main():
     program = os.path.abspath(args.program)
     passed = failed = 0
     with Server(program) as server:
-        if "README.md" in args.guides:
+        if set(TPCH_GUIDES) & set(args.guides):
             load_tpch(program, server, "0.1" if args.write else "0.01")
         for name in args.guides:
-            ports = {"5433": str(server.port)} if name == "README.md" else {}
+            ports = {"5433": str(server.port)} if name in TPCH_GUIDES else {}
             guide = Guide(name, program, ports)
             try:
                 guide.run(args.write)
