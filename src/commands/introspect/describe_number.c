@@ -324,12 +324,11 @@ static bool accepts_change(Measure *m, const Object *view, const Column *column)
     BindEnv env = *m->env;
     PlannedStatement plan;
     AstList parsed;
-    StrBuf text;
+    StrBuf text = {0};
     Ctx ctx;
 
     env.defines = true;
     env.role = OID_ROLE_POSTGRES;
-    strbuf_init_in(&text, m->scope);
     strbuf_append_c(&text, column ? "UPDATE " : "DELETE FROM ");
     ddl_append_name(&text, &env, view);
     if (column) {
@@ -341,6 +340,7 @@ static bool accepts_change(Measure *m, const Object *view, const Column *column)
     bool accepted = sql_parse(&ctx, m->scope, strbuf_str(&text), &parsed) == OK &&
                     sql_bind(&ctx, m->scope, &env, parsed.items[0], &plan) == OK;
     ctx_free(&ctx);
+    strbuf_free(&text);
     return accepted;
 }
 
