@@ -117,6 +117,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  set_tests_properties(cluster/faults PROPERTIES RUN_SERIAL ON) # it keeps two cores busy
 endif()
 
 # Everything at once, for a few seconds.

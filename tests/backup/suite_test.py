@@ -24,7 +24,7 @@ def test_copies_are_equal(site):
     site.backup(primary)
     standby = site.start("b", "--standby-of", url(primary))
     result = subprocess.run([Path(site.program).parent / "tests" / "slt", "--url", url(primary),
-                             *FILES], env={**os.environ, "SLT_KEEP": "1"},
+                             "--keep", *FILES],
                             capture_output=True, text=True, check=False)
     expect(result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:])
     site.run("promote", url(standby))

@@ -90,9 +90,7 @@ static void database_leave(SltDatabase *database)
 
 static bool database_drop(SltDatabase *database, char **error)
 {
-    // SLT_KEEP=1 leaves the databases, for tests that compare copies of the server afterwards.
-    bool good =
-        getenv("SLT_KEEP") || run_command(database->admin, "DROP DATABASE", database->name, error);
+    bool good = run_command(database->admin, "DROP DATABASE", database->name, error);
 
     database_leave(database);
     return good;
