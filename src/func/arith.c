@@ -120,7 +120,7 @@ INT_ABS(func_int2abs, int16_t, "smallint")
 KERNEL2(func_int2and, int16_t, int16_t, int16_t, (int16_t)(x &y))
 KERNEL2(func_int2or, int16_t, int16_t, int16_t, (int16_t)(x | y))
 KERNEL2(func_int2xor, int16_t, int16_t, int16_t, (int16_t)(x ^ y))
-KERNEL2(func_int2shl, int16_t, int32_t, int16_t, (int16_t)((uint16_t)x << (y & 31)))
+KERNEL2(func_int2shl, int16_t, int32_t, int16_t, (int16_t)((uint32_t)x << (y & 31)))
 KERNEL2(func_int2shr, int16_t, int32_t, int16_t, (int16_t)(x >> (y & 31)))
 KERNEL1(func_int2not, int16_t, int16_t, (int16_t)~x)
 KERNEL2_CHECKED(func_int42pl, int32_t, int16_t, int32_t, __builtin_add_overflow(x, y, &r[i]),

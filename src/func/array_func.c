@@ -19,20 +19,20 @@ static void view_argument(const Vector *const *args, uint32_t at, uint32_t i, Ar
     array_view(KERNEL_STR(at), out);
 }
 
-#define DIMENSION_KERNEL(name, expr)                       \
-    KERNEL_ROWS(name, {                                    \
-        ArrayView view;                                    \
-        int32_t dimension = KERNEL_ARG(int32_t, 1) - 1;    \
-        view_argument(args, 0, i, &view);                  \
-        if (dimension < 0 || dimension >= view.dimensions) \
-            KERNEL_NULL(i);                                \
-        else                                               \
-            KERNEL_RESULT(int32_t) = (expr);               \
+#define DIMENSION_KERNEL(name, expr)                             \
+    KERNEL_ROWS(name, {                                          \
+        ArrayView view;                                          \
+        int64_t dimension = (int64_t)KERNEL_ARG(int32_t, 1) - 1; \
+        view_argument(args, 0, i, &view);                        \
+        if (dimension < 0 || dimension >= view.dimensions)       \
+            KERNEL_NULL(i);                                      \
+        else                                                     \
+            KERNEL_RESULT(int32_t) = (expr);                     \
     })
 
 DIMENSION_KERNEL(func_array_length, view.lengths[dimension])
 DIMENSION_KERNEL(func_array_lower, view.lower[dimension])
-DIMENSION_KERNEL(func_array_upper, view.lower[dimension] + view.lengths[dimension] - 1)
+DIMENSION_KERNEL(func_array_upper, view.lower[dimension] + (view.lengths[dimension] - 1))
 
 KERNEL_ROWS(func_array_ndims, {
     ArrayView view;

@@ -242,7 +242,9 @@ Status timestamp_subtract(Ctx *ctx, int64_t a, int64_t b, Interval *out)
 {
     if (!timestamp_is_finite(a) || !timestamp_is_finite(b))
         return error_raise(ctx, E_DATETIME_OVERFLOW, "cannot subtract infinite timestamps");
-    Interval difference = {.us = a - b};
+    Interval difference = {0};
+    if (__builtin_sub_overflow(a, b, &difference.us))
+        return error_raise(ctx, E_DATETIME_OVERFLOW, "interval out of range");
     return interval_justify_hours(ctx, difference, out);
 }
 

@@ -21,6 +21,11 @@ NOT_COMPARED = {
 KNOWN_DIFFERENCES = [
     ("PostgreSQL 15 subtracts infinity's internal value", r'"age".*infinity', "22008 value"),
     ("PostgreSQL 15 lets the fields wrap around", r'"make_interval"', "22008 value"),
+    (
+        "PostgreSQL 15 lets the difference of two timestamps wrap around",
+        r"""^(?=.*294276).*("timestamp(tz)?_mi"|"timestamp(tz)?" - '[^']*'::"timestamp)""",
+        "22008 value",
+    ),
     ("PostgreSQL 15 rounds into the next bucket", r'"width_bucket".*(e\d\d|\d{17})', "value .*"),
     ("PostgreSQL also sums squares, which overflow", r'"avg".*e30', "value 22003"),
     ("PostgreSQL scales within the integer type", r"\"to_char\".*int[48].*V", "value 22003"),
