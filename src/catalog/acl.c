@@ -3,6 +3,7 @@
 // Lists of privileges and the graph of memberships; see acl.h. Both are short: they are searched in
 // order, a membership to a bounded depth.
 #include "catalog/acl.h"
+#include "catalog/class/class.h"
 
 /* Roles in roles; GRANT refuses circles, so this is never met. */
 #define DEPTH_MAX 64
@@ -22,7 +23,7 @@ uint32_t acl_all(ObjectKind kind)
     case OBJECT_SEQUENCE: return ACL_SELECT | ACL_UPDATE | ACL_USAGE;
     case OBJECT_SCHEMA: return ACL_USAGE | ACL_CREATE;
     case OBJECT_DATABASE: return ACL_CREATE | ACL_TEMPORARY | ACL_CONNECT;
-    default: return 0;
+    default: return object_class(kind) ? object_class(kind)->privileges : 0;
     }
 }
 
@@ -50,6 +51,10 @@ const AclItem *acl_items(const Object *object, AclItem defaults[ACL_DEFAULTS_MAX
         return object->acl;
     }
     *count = 0;
+    const ObjectClass *class = object_class(object->kind);
+    if (class && class->public_privileges)
+        defaults[(*count)++] =
+            (AclItem){.grantor = object->owner, .privileges = class->public_privileges};
     if (object->kind == OBJECT_DATABASE)
         defaults[(*count)++] =
             (AclItem){.grantor = object->owner, .privileges = ACL_TEMPORARY | ACL_CONNECT};

@@ -388,6 +388,60 @@ static int by_oid(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+static int by_name_and_oid(const void *a, const void *b)
+{
+    int order = str_compare((*(const Object *const *)a)->name, (*(const Object *const *)b)->name);
+
+    return order ? order : by_oid(a, b);
+}
+
+static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent,
+                               Str name)
+{
+    const CatalogVersion *versions[] = {catalog->base, catalog->local};
+    ClassObjects found = {0};
+    uint32_t kept = 0;
+
+    for (size_t i = 0; i < ARRAY_COUNT(versions) && versions[i]; i++) {
+        const GroupMember *member = u64map_get(versions[i]->groups, group_key(kind, parent, name));
+        for (; member; member = member->next) {
+            const Object *object = catalog_by_oid(catalog, member->oid);
+            if (object)
+                array_push(scope, &found, (const ClassObject *)object);
+        }
+    }
+    for (uint32_t i = 0; i < catalog->changes.count; i++) {
+        const Entry *entry = catalog->changes.data[i].entry;
+        if (entry && entry->object->kind == kind && visible(catalog, entry->object))
+            array_push(scope, &found, (const ClassObject *)entry->object);
+    }
+    if (found.count > 1)
+        qsort(found.data, found.count, sizeof *found.data, by_name_and_oid);
+    for (uint32_t i = 0; i < found.count; i++) {
+        const ClassObject *object = found.data[i];
+        if (object->parent == parent && (parent || str_equal(object->object.name, name)) &&
+            (kept == 0 || found.data[kept - 1] != object))
+            found.data[kept++] = object;
+    }
+    found.count = kept;
+    return found;
+}
+
+ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name)
+{
+    return find_group(catalog, scope, kind, 0, name);
+}
+
+ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent)
+{
+    return find_group(catalog, scope, kind, parent, STR(""));
+}
+
+static bool is_kind(const Object *object, ObjectKind kind)
+{
+    return kind == OBJECT_ANY_CLASS ? object->kind > kind : object->kind == kind;
+}
+
 typedef ARRAY(const Object *) ObjectList;
 
 static void collect(const Catalog *catalog, const CatalogVersion *version, ObjectKind kind,
@@ -399,7 +453,7 @@ static void collect(const Catalog *catalog, const CatalogVersion *version, Objec
 
     while (u64map_next(version->by_oid, &at, &oid, &value)) {
         const Object *object = ((const Entry *)value)->object;
-        if (object->kind == kind && visible(catalog, object) && !find_change(catalog, (Oid)oid))
+        if (is_kind(object, kind) && visible(catalog, object) && !find_change(catalog, (Oid)oid))
             array_push(scope, out, object);
     }
 }
@@ -415,7 +469,7 @@ void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *a
         collect(catalog, catalog->local, kind, scope, &found);
     for (uint32_t i = 0; i < catalog->changes.count; i++) {
         const Entry *entry = catalog->changes.data[i].entry;
-        if (entry && entry->object->kind == kind && visible(catalog, entry->object))
+        if (entry && is_kind(entry->object, kind) && visible(catalog, entry->object))
             array_push(scope, &found, entry->object);
     }
     for (uint32_t i = 0; kind == OBJECT_ROLE && predefined_role_at(i); i++)
@@ -642,6 +696,9 @@ static Status duplicate_name(Ctx *ctx, const Object *object)
     int length = (int)object->name.len;
     const char *name = object->name.ptr;
 
+    if (object_class(object->kind))
+        return error_raise(ctx, E_DUPLICATE_OBJECT, "%s \"%.*s\" already exists",
+                           object_class(object->kind)->noun, length, name);
     switch (object->kind) {
     case OBJECT_DATABASE:
         return error_raise(ctx, E_DUPLICATE_DATABASE, "database \"%.*s\" already exists", length,
@@ -697,6 +754,9 @@ static Status claim_local(Ctx *ctx, Catalog *catalog, const Object *object)
         find_named(catalog, object->kind == OBJECT_TYPE ? OBJECT_TYPE : OBJECT_TABLE,
                    object->database, object->schema, object->name);
 
+    if (object_class(object->kind))
+        other = (const Object *)catalog_same_identity(catalog, catalog->scope,
+                                                      (const ClassObject *)object);
     if (other && other->oid != object->oid)
         return duplicate_name(ctx, object);
     return temp_note_relations(ctx, catalog->txn, catalog_by_oid(catalog, object->oid), object);

@@ -5,6 +5,7 @@
 #include "catalog/codec.h"
 
 #include "catalog/acl.h"
+#include "catalog/class/class.h"
 #include "catalog/statistics.h"
 #include "types/numeric.h"
 
@@ -47,6 +48,7 @@ static void code_bool(Coder *c, void *value, size_t count)
     c->failed = c->failed || byte > 1;
     *(bool *)value = byte == 1;
 }
+
 static_assert(sizeof(bool) == 1, "a bool is one byte in a row");
 
 #define code(c, field) \
@@ -582,6 +584,31 @@ static void code_type(Coder *c, UserType *type)
     code_checks(c, &type->checks_count, &type->checks);
 }
 
+static void code_fields(Coder *c, const ClassField *fields, char *base)
+{
+    uint8_t known = 0;
+
+    while (fields[known].bytes)
+        known++;
+    uint8_t stored = known;
+    code(c, &stored);
+    c->failed |= stored > known;
+    for (const ClassField *field = fields; !c->failed && field < fields + stored; field++) {
+        void *member = base + field->offset;
+        uint32_t *count = (uint32_t *)(base + field->count_offset);
+        switch (field->kind) {
+        case FIELD_PLAIN: code_bytes(c, member, field->bytes); break;
+        case FIELD_BOOL: code_bool(c, member, 1); break;
+        case FIELD_STR: code_str(c, member); break;
+        case FIELD_ARRAY:
+            code_array(c, count, member, field->bytes);
+            for (uint32_t i = 0; i < *count; i++)
+                code_fields(c, field->element, *(char **)member + i * field->bytes);
+            break;
+        }
+    }
+}
+
 static size_t object_bytes(ObjectKind kind)
 {
     switch (kind) {
@@ -593,14 +620,17 @@ static size_t object_bytes(ObjectKind kind)
     case OBJECT_VIEW: return sizeof(View);
     case OBJECT_ROLE: return sizeof(Role);
     case OBJECT_TYPE: return sizeof(UserType);
-    case OBJECT_CONSTRAINT: break;
+    default: return object_class(kind) ? object_class(kind)->bytes : 0;
     }
-    return 0;
 }
 
 /* What follows the common part. */
 static void code_rest(Coder *c, Object *object)
 {
+    if (object_class(object->kind)) {
+        code_fields(c, class_common_fields, (char *)object);
+        code_fields(c, object_class(object->kind)->fields, (char *)object);
+    }
     switch (object->kind) {
     case OBJECT_TABLE: code_table(c, (Table *)object); break;
     case OBJECT_INDEX: code_index(c, (Index *)object); break;

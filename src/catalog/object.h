@@ -21,8 +21,12 @@ typedef enum ObjectKind {
     OBJECT_SEQUENCE,
     OBJECT_VIEW,
     OBJECT_ROLE,
-    OBJECT_CONSTRAINT, /* only inside tables: named for errors and pg_constraint */
-    OBJECT_TYPE,       /* enums and domains */
+    OBJECT_CONSTRAINT,     /* only inside tables: named for errors and pg_constraint */
+    OBJECT_TYPE,           /* enums and domains */
+    OBJECT_ANY_CLASS = 31, /* for catalog_each: all of the following */
+#define OBJECT_CLASS(kind, number, descriptor, commands) kind = (number),
+#include "catalog/class/classes.def"
+#undef OBJECT_CLASS
 } ObjectKind;
 
 /* What a role was given on an object: bits of catalog/acl.h. */

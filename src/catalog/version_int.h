@@ -5,8 +5,10 @@
 #ifndef DBASPOT_CATALOG_VERSION_INT_H
 #define DBASPOT_CATALOG_VERSION_INT_H
 
+#include "base/hash.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "catalog/class/class.h"
 #include "catalog/codec.h"
 #include "catalog/manager_int.h"
 
@@ -17,6 +19,17 @@ typedef struct Entry {
     const Object *object;
 } Entry;
 
+/* Class objects that share a name or a parent. A member may be stale: readers check by_oid. */
+typedef struct GroupMember {
+    Oid oid;
+    struct GroupMember *next;
+} GroupMember;
+
+static inline uint64_t group_key(ObjectKind kind, Oid parent, Str name)
+{
+    return (parent ? parent : hash_xxh64(name.ptr, name.len)) << 8 | kind;
+}
+
 struct CatalogVersion {
     _Atomic uint32_t refs;
     uint64_t id;
@@ -24,6 +37,7 @@ struct CatalogVersion {
     Scope *scope;
     U64Map *by_oid;  /* Entry */
     StrMap *by_name; /* Entry; keys lie in the entries' scopes (name_key) */
+    U64Map *groups;  /* group_key -> GroupMember */
 };
 
 static inline Entry *entry_ref(Entry *entry)
@@ -48,7 +62,7 @@ static inline char name_space(ObjectKind kind)
     case OBJECT_ROLE: return 'U';
     case OBJECT_SCHEMA: return 'S';
     case OBJECT_TYPE: return 'T';
-    default: return 'R';
+    default: return kind > OBJECT_ANY_CLASS ? (char)(0x80 | kind) : 'R';
     }
 }
 
@@ -68,7 +82,19 @@ static inline Str name_key(Scope *scope, ObjectKind kind, Oid database, Oid sche
 static inline Str object_key(Scope *scope, const Object *object)
 {
     Oid schema = object->kind == OBJECT_SCHEMA ? 0 : object->schema;
-    return name_key(scope, object->kind, object->database, schema, object->name);
+    Str name = object->name;
+
+    if (object->kind > OBJECT_ANY_CLASS) {
+        const ClassObject *member = (const ClassObject *)object;
+        char *bytes = scope_alloc(scope, name.len + 1 + member->signature.len);
+        if (name.len)
+            memcpy(bytes, name.ptr, name.len);
+        if (member->signature.len)
+            memcpy(bytes + name.len + 1, member->signature.ptr, member->signature.len);
+        name = (Str){bytes, name.len + 1 + member->signature.len};
+        schema = member->parent ? member->parent : schema;
+    }
+    return name_key(scope, object->kind, object->database, schema, name);
 }
 
 /* Decodes into a fresh entry with one reference. CAT-2: nobody changes it after it is published. */
@@ -100,6 +126,7 @@ static inline CatalogVersion *version_new(uint64_t id)
     version->scope = scope_open(NULL, "catalog version");
     version->by_oid = u64map_new(version->scope);
     version->by_name = strmap_new(version->scope);
+    version->groups = u64map_new(version->scope);
     return version;
 }
 
@@ -108,6 +135,13 @@ static inline void version_add(CatalogVersion *version, Entry *entry)
 {
     u64map_put(version->by_oid, entry->object->oid, entry);
     strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
+    if (entry->object->kind > OBJECT_ANY_CLASS) {
+        const ClassObject *object = (const ClassObject *)entry->object;
+        uint64_t key = group_key(object->object.kind, object->parent, object->object.name);
+        GroupMember *member = scope_new(version->scope, GroupMember);
+        *member = (GroupMember){object->object.oid, u64map_get(version->groups, key)};
+        u64map_put(version->groups, key, member);
+    }
 }
 
 static inline void version_remove(CatalogVersion *version, Oid oid)

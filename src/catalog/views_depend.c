@@ -3,6 +3,7 @@
 // What hangs on what, and what is said of it: pg_depend, pg_rewrite, pg_description. A view's query
 // is its rule "_RETURN", which has the view's oid. Stored expressions are read as text: they are
 // printed by the deparser, so names stand as they are, or in double quotes.
+#include "catalog/class/class.h"
 #include "catalog/view_int.h"
 
 #include <stdlib.h>
@@ -216,6 +217,8 @@ static const View *query_of(const Object *object)
 
 static Part part_of(const Object *object)
 {
+    if (object_class(object->kind))
+        return (Part){object_class(object->kind)->catalog, object->oid, 0};
     if (object->kind == OBJECT_INDEX && ((const Index *)object)->primary)
         return (Part){CLASS_CONSTRAINT, ((const Index *)object)->constraint_oid, 0};
     return (Part){object->kind == OBJECT_TYPE     ? CLASS_TYPE
@@ -285,6 +288,28 @@ static bool write_type_depends(void *arg, const Object *object)
     return true;
 }
 
+static void write_edge(const ViewWalk *walk, Part self, Dependency edge)
+{
+    const Object *used = catalog_by_oid(walk->catalog, edge.oid);
+
+    if (used == NULL || self.class == 0)
+        return;
+    Part on = part_of(used);
+    on.column = (int)edge.attnum;
+    write_depend(walk->writer, self, on, edge.automatic ? "a" : "n");
+}
+
+static bool write_class_depends(void *arg, const Object *object)
+{
+    const ClassObject *member = (const ClassObject *)object;
+
+    write_edge(arg, part_of(object), (Dependency){.oid = object->schema});
+    write_edge(arg, part_of(object), (Dependency){.oid = member->parent, .automatic = true});
+    for (uint32_t i = 0; i < member->depends_count; i++)
+        write_edge(arg, part_of(object), member->depends[i]);
+    return true;
+}
+
 Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = OK;
@@ -295,6 +320,7 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_view_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_ANY_CLASS, write_class_depends));
 done:
     return st;
 }
@@ -345,9 +371,7 @@ static bool write_object_descriptions(void *arg, const Object *object)
     const Table *table = (const Table *)object;
     const View *view = (const View *)object;
 
-    Oid class = object->kind == OBJECT_SCHEMA ? CLASS_SCHEMA
-                : object->kind == OBJECT_TYPE ? CLASS_TYPE
-                                              : CLASS_RELATION;
+    Oid class = object->kind == OBJECT_INDEX ? CLASS_RELATION : part_of(object).class;
 
     write_description(w, (Part){class, object->oid, 0}, object->comment);
     if (object->kind == OBJECT_VIEW)
@@ -370,7 +394,8 @@ static bool write_object_descriptions(void *arg, const Object *object)
 Status view_pg_description(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     static const ObjectKind kinds[] = {OBJECT_SCHEMA,   OBJECT_TABLE, OBJECT_INDEX,
-                                       OBJECT_SEQUENCE, OBJECT_VIEW,  OBJECT_TYPE};
+                                       OBJECT_SEQUENCE, OBJECT_VIEW,  OBJECT_TYPE,
+                                       OBJECT_ANY_CLASS};
     Status st = OK;
 
     for (uint32_t i = 0; i < ARRAY_COUNT(kinds); i++)

@@ -179,8 +179,8 @@ static bool collect(void *arg, const Object *object)
 
 static Status remove_content(Ddl *d, Oid database)
 {
-    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_TYPE,
-                                       OBJECT_SCHEMA};
+    static const ObjectKind kinds[] = {OBJECT_ANY_CLASS, OBJECT_VIEW, OBJECT_TABLE,
+                                       OBJECT_SEQUENCE,  OBJECT_TYPE, OBJECT_SCHEMA};
     Status st = OK;
     ObjectList list = {.d = d, .database = database};
 

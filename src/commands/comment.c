@@ -2,6 +2,7 @@
 //
 // COMMENT ON: the text stands in the object; a column's and a constraint's in its table. An empty
 // text or NULL takes it away. One thread.
+#include "commands/class/class_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
@@ -141,6 +142,11 @@ done:
 
 Status ddl_comment(Ddl *d, const AstComment *ast)
 {
+    if (ddl_class_kind(ast->type)) {
+        const Object *object;
+        Status st = ddl_class_open(d, ast->type, ast->object, &object);
+        return st == OK ? put_comment(d, object, ast) : st;
+    }
     switch (ast->type) {
     case AST_OBJ_MATVIEW:
     case AST_OBJ_TABLE: return comment_relation(d, ast, OBJECT_TABLE);

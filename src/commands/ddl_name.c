@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "catalog/system_views.h"
 #include "commands/acl/privilege.h"
+#include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -59,8 +60,8 @@ const char *ddl_kind_words(ObjectKind kind)
     case OBJECT_ROLE: return "role";
     case OBJECT_CONSTRAINT: return "constraint";
     case OBJECT_TYPE: return "type";
+    default: return object_class(kind) ? object_class(kind)->noun : "object";
     }
-    return "object";
 }
 
 const char *ddl_object_words(const Object *object)
@@ -73,12 +74,31 @@ const char *ddl_object_words(const Object *object)
 
 static bool in_schema(const Object *object)
 {
+    if (object_class(object->kind))
+        return object_class(object->kind)->in_schema;
     return object->kind == OBJECT_TABLE || object->kind == OBJECT_INDEX ||
            object->kind == OBJECT_SEQUENCE || object->kind == OBJECT_VIEW;
 }
 
+static bool is_class_object_visible(const BindEnv *env, const Object *object)
+{
+    ClassObject like = *(const ClassObject *)object;
+    const ClassObject *found = NULL;
+    Scope *scope = scope_open(NULL, "visibility");
+
+    for (uint32_t i = 0; !found && i < env->search_path_count; i++) {
+        like.object.schema = env->search_path[i];
+        if (!catalog_is_temp(env->catalog, &like.object))
+            found = catalog_same_identity(env->catalog, scope, &like);
+    }
+    scope_close(scope);
+    return found && found->object.oid == object->oid;
+}
+
 bool ddl_is_visible(const BindEnv *env, const Object *object)
 {
+    if (object_class(object->kind))
+        return !object_class(object->kind)->in_schema || is_class_object_visible(env, object);
     for (uint32_t i = 0; i < env->search_path_count; i++) {
         Oid schema = env->search_path[i];
         const Object *found = object->kind == OBJECT_TYPE
@@ -115,6 +135,10 @@ const char *ddl_visible_name(Ddl *d, const Object *object)
 
 const char *ddl_describe(Ddl *d, const Object *object)
 {
+    const ClassCommands *commands = ddl_class_commands(object->kind);
+
+    if (commands && commands->describe)
+        return commands->describe(d, object);
     return scope_printf(d->scope, "%s %s", ddl_object_words(object), ddl_visible_name(d, object));
 }
 

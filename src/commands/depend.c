@@ -5,6 +5,7 @@
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/class/class_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 
@@ -44,6 +45,7 @@ struct DropSet {
     ARRAY(const Table *) tables; /* of the database */
     ARRAY(const View *) views;
     ARRAY(const Sequence *) sequences;
+    ClassObjects class_objects;
     StrBuf report; /* "view v depends on table t", a line each */
     uint32_t reported;
     const char *last; /* the last thing that CASCADE took along */
@@ -68,6 +70,8 @@ static bool collect(void *arg, const Object *object)
         array_push(set->d->scope, &set->types, (const UserType *)object);
     else if (object->kind == OBJECT_SEQUENCE)
         array_push(set->d->scope, &set->sequences, (const Sequence *)object);
+    else if (object_class(object->kind))
+        array_push(set->d->scope, &set->class_objects, (const ClassObject *)object);
     return true;
 }
 
@@ -126,6 +130,33 @@ static void add_unasked(DropSet *set, const Object *object)
 {
     if (!contains(set, object->oid))
         array_push(set->d->scope, &set->items, (DropItem){.object = object, .unasked = true});
+}
+
+/* Class objects that are parts of `oid`, lie in it or depend on it; with `attnum`, on that column.
+ */
+static Status add_class_objects(DropSet *set, Oid oid, uint32_t attnum, const char *on)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < set->class_objects.count; i++) {
+        const ClassObject *object = set->class_objects.data[i];
+        bool automatic = contains(set, object->parent), depends = object->object.schema == oid;
+        for (uint32_t k = 0; k < object->depends_count; k++) {
+            const Dependency *edge = &object->depends[k];
+            if (edge->oid == oid && (attnum == 0 || edge->attnum == attnum)) {
+                depends = true;
+                automatic |= edge->automatic;
+            }
+        }
+        if (depends && object->parent && (automatic || set->cascade))
+            TRY(ddl_lock(set->d, object->parent, TABLE_ACCESS_EXCLUSIVE));
+        if (automatic)
+            add_unasked(set, &object->object);
+        else if (depends)
+            TRY(add_dependent(set, &object->object, on));
+    }
+done:
+    return st;
 }
 
 static const ViewSource *find_source(const View *view, Oid oid)
@@ -319,6 +350,7 @@ static Status add_users(DropSet *set, const Object *object)
         }
     }
     TRY(add_views(set, object));
+    TRY(add_class_objects(set, object->oid, 0, ddl_describe(set->d, object)));
 done:
     return st;
 }
@@ -509,6 +541,11 @@ Status ddl_remove(Ddl *d, const Object *object)
 
     if (object->kind == OBJECT_TABLE)
         TRY(ddl_forget_references(d, (const Table *)object));
+    const ClassCommands *commands = ddl_class_commands(object->kind);
+    if (commands && commands->on_drop)
+        TRY(commands->on_drop(d, object));
+    if (commands)
+        TRY(ddl_class_touch_parent(d, (const ClassObject *)object));
     TRY(catalog_remove(d->ctx, d->catalog, object->oid));
     if (object->kind == OBJECT_TABLE) {
         const Table *table = (const Table *)object;
@@ -530,6 +567,7 @@ static void gather(DropSet *set)
     catalog_each(set->d->catalog, OBJECT_VIEW, collect, set);
     catalog_each(set->d->catalog, OBJECT_SEQUENCE, collect, set);
     catalog_each(set->d->catalog, OBJECT_TYPE, collect, set);
+    catalog_each(set->d->catalog, OBJECT_ANY_CLASS, collect, set);
 }
 
 static Status drop_all(DropSet *set)
@@ -625,6 +663,7 @@ Status ddl_drop_column_users(Ddl *d, const Table *table, uint32_t column_id, boo
         }
     }
     TRY(add_foreign_keys(set, table, (KeyFilter){0, column_id}, set->subject));
+    TRY(add_class_objects(set, table->object.oid, column_id + 1, set->subject));
     TRY(ddl_drop_run(set));
 done:
     return st;

@@ -3,6 +3,7 @@
 // DROP of relations and schemas, with PostgreSQL's words for what is missing or of another kind,
 // and TRUNCATE. Dependencies are depend.c's. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
 #include "commands/type_ddl.h"
 
@@ -180,16 +181,33 @@ static Status drop_other(Ddl *d, const AstDrop *ast)
     return OK;
 }
 
+static Status add_class_object(Ddl *d, const AstDrop *ast, const AstObject *name, DropSet *set)
+{
+    Status st = OK;
+    const Object *object;
+
+    TRY(ddl_class_find(d, ast->type, name, ast->if_exists, &object));
+    if (object == NULL)
+        return OK;
+    TRY(check_may_drop(d, object));
+    TRY(ddl_class_lock(d, &object));
+    ddl_drop_add(set, object);
+done:
+    return st;
+}
+
 Status ddl_drop(Ddl *d, const AstDrop *ast)
 {
     Status st = OK;
     DropSet *set = ddl_drop_new(d, ast->cascade);
 
-    if (kind_of(ast->type) == 0)
+    if (kind_of(ast->type) == 0 && !ddl_class_kind(ast->type))
         return drop_other(d, ast);
     for (uint32_t i = 0; i < ast->objects.count; i++) {
         const AstName *name = &((const AstObject *)ast->objects.items[i])->name;
-        if (ast->type == AST_OBJ_SCHEMA)
+        if (ddl_class_kind(ast->type))
+            TRY(add_class_object(d, ast, (const AstObject *)ast->objects.items[i], set));
+        else if (ast->type == AST_OBJ_SCHEMA)
             TRY(add_schema(d, ast, name, set));
         else if (kind_of(ast->type) == OBJECT_TYPE)
             TRY(add_type(d, ast, name, set));

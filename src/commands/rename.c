@@ -3,6 +3,7 @@
 // RENAME of everything, SET SCHEMA, OWNER TO of what is no relation. Texts in the catalog follow a
 // column's new name; views do not care (ViewSource). One thread.
 #include "commands/acl/privilege.h"
+#include "commands/class/class_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
@@ -125,6 +126,11 @@ Status ddl_put_head(Ddl *d, const Object *object, const Object *head)
         UserType type;
     } copy;
 
+    if (object_class(object->kind)) {
+        ClassObject *changed = class_copy(d->scope, object);
+        changed->object = *head;
+        return ddl_class_put(d, changed);
+    }
     switch (object->kind) {
     case OBJECT_TABLE: copy.table = *(const Table *)object; break;
     case OBJECT_VIEW: copy.view = *(const View *)object; break;
@@ -311,8 +317,23 @@ done:
     return st;
 }
 
+static Status rename_class_object(Ddl *d, const AstRename *ast)
+{
+    Status st = OK;
+    const Object *object;
+
+    TRY(ddl_class_open(d, ast->type, ast->object, &object));
+    if (object_class(object->kind)->in_schema)
+        TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, object->schema), ACL_CREATE));
+    TRY(put_name(d, object, ast->new_name));
+done:
+    return st;
+}
+
 Status ddl_rename(Ddl *d, const AstRename *ast)
 {
+    if (ddl_class_kind(ast->type))
+        return rename_class_object(d, ast);
     switch (ast->type) {
     case AST_OBJ_TYPE:
     case AST_OBJ_DOMAIN: return rename_type(d, ast);
@@ -343,7 +364,8 @@ static Status move(Ddl *d, const Object *object, const Schema *schema)
     if (object->kind == OBJECT_TYPE && catalog_type(d->catalog, schema->object.oid, object->name))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "type \"%.*s\" already exists in schema \"%.*s\"",
              STR_ARGS(object->name), STR_ARGS(schema->object.name));
-    if (catalog_relation(d->catalog, schema->object.oid, object->name))
+    if (!object_class(object->kind) &&
+        catalog_relation(d->catalog, schema->object.oid, object->name))
         FAIL(d->ctx, E_DUPLICATE_TABLE, "relation \"%.*s\" already exists in schema \"%.*s\"",
              STR_ARGS(object->name), STR_ARGS(schema->object.name));
     head.schema = schema->object.oid;
@@ -377,6 +399,8 @@ static Status open_movable(Ddl *d, const AstSetSchema *ast, const Object **out)
 
     if (ast->type == AST_OBJ_TABLE || ast->type == AST_OBJ_MATVIEW || spec.kind)
         return ddl_open(d, &ast->object->name, spec, out);
+    if (ddl_class_kind(ast->type) && object_class(ddl_class_kind(ast->type))->in_schema)
+        return ddl_class_open(d, ast->type, ast->object, out);
     if (ast->type != AST_OBJ_TYPE && ast->type != AST_OBJ_DOMAIN)
         return ddl_unsupported(
             d, -1,
@@ -433,7 +457,9 @@ Status ddl_set_owner(Ddl *d, const AstSetOwner *ast)
     const Role *role;
 
     TRY(ddl_find_role(d, ast->owner, &role));
-    if (ast->type == AST_OBJ_SCHEMA) {
+    if (ddl_class_kind(ast->type)) {
+        TRY(ddl_class_open(d, ast->type, ast->object, &object));
+    } else if (ast->type == AST_OBJ_SCHEMA) {
         const Schema *schema;
         TRY(ddl_find_schema(d, name, &schema));
         object = &schema->object;

@@ -91,7 +91,7 @@ uint64_t checksum_objects(const Catalog *catalog, Oid database)
 {
     static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_ROLE,  OBJECT_SCHEMA,
                                        OBJECT_TABLE,    OBJECT_INDEX, OBJECT_SEQUENCE,
-                                       OBJECT_VIEW,     OBJECT_TYPE};
+                                       OBJECT_VIEW,     OBJECT_TYPE,  OBJECT_ANY_CLASS};
     ObjectSum objects = {.catalog = catalog, .database = database};
 
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)

@@ -5,6 +5,7 @@
 // is revoked from those he gave it to, with CASCADE, or refused. One thread.
 #include "catalog/system_views.h"
 #include "commands/acl/privilege.h"
+#include "commands/class/class_ddl.h"
 
 typedef ARRAY(AclItem) AclList;
 
@@ -109,12 +110,14 @@ static const char *kind_name(AstObjectType type)
     case AST_OBJ_SEQUENCE: return "sequence";
     case AST_OBJ_SCHEMA: return "schema";
     case AST_OBJ_DATABASE: return "database";
-    default: return "relation";
+    default: return ddl_class_kind(type) ? ddl_kind_words(ddl_class_kind(type)) : "relation";
     }
 }
 
 static ObjectKind statement_kind(AstObjectType type)
 {
+    if (ddl_class_kind(type))
+        return ddl_class_kind(type);
     return type == AST_OBJ_SEQUENCE   ? OBJECT_SEQUENCE
            : type == AST_OBJ_SCHEMA   ? OBJECT_SCHEMA
            : type == AST_OBJ_DATABASE ? OBJECT_DATABASE
@@ -273,7 +276,8 @@ static Status edit_all_in_schema(Ddl *d, const AstGrant *ast, Str name, uint32_t
     for (uint32_t i = 0; i < walk.oids.count; i++) {
         TRY(ddl_lock(d, walk.oids.data[i], TABLE_SHARE_UPDATE_EXCLUSIVE));
         const Object *object = catalog_by_oid(d->catalog, walk.oids.data[i]);
-        if (object)
+        const ClassCommands *commands = ddl_class_commands(statement_kind(ast->type));
+        if (object && (!commands || !commands->is_type || commands->is_type(object, ast->type)))
             TRY(edit_object(d, ast, object, privileges));
     }
 done:
@@ -311,7 +315,8 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
     uint32_t privileges;
 
     if (ast->type != AST_OBJ_TABLE && ast->type != AST_OBJ_SEQUENCE &&
-        ast->type != AST_OBJ_SCHEMA && ast->type != AST_OBJ_DATABASE)
+        ast->type != AST_OBJ_SCHEMA && ast->type != AST_OBJ_DATABASE &&
+        !acl_all(ddl_class_kind(ast->type)))
         return ddl_unsupported(d, -1,
                                scope_printf(d->scope, "%s ON %s is",
                                             ast->grant ? "GRANT" : "REVOKE",
@@ -323,8 +328,16 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
     if (grantor && grantor->object.oid != d->bind->role)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "grantor must be current user");
     TRY(read_privileges(d, ast, &privileges));
-    for (uint32_t i = 0; i < ast->objects.count; i++)
-        TRY(edit_named(d, ast, &((const AstObject *)ast->objects.items[i])->name, privileges));
+    for (uint32_t i = 0; i < ast->objects.count; i++) {
+        const AstObject *name = (const AstObject *)ast->objects.items[i];
+        const Object *object;
+        if (ddl_class_kind(ast->type) && !ast->all_in_schema) {
+            TRY(ddl_class_find(d, ast->type, name, false, &object));
+            TRY(edit_object(d, ast, object, privileges));
+        } else {
+            TRY(edit_named(d, ast, &name->name, privileges));
+        }
+    }
 done:
     return st;
 }

@@ -3,9 +3,16 @@
 // What a role must be or have for data definition, with PostgreSQL's errors. Superusers may do
 // everything. One thread.
 #include "commands/acl/privilege.h"
+#include "catalog/class/class.h"
 
 Status ddl_check_owner(Ddl *d, const Object *object)
 {
+    const Object *parent = object_class(object->kind)
+                               ? catalog_by_oid(d->catalog, ((const ClassObject *)object)->parent)
+                               : NULL;
+
+    if (parent)
+        return ddl_check_owner(d, parent);
     if (acl_has_role(d->catalog, d->bind->role, object->owner))
         return OK;
     return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of %s %.*s",

@@ -362,8 +362,8 @@ static bool note_use(void *arg, const Object *object)
 /* 2BP01 if anything in any database is the role's. */
 static Status check_unused(Ddl *d, const Role *role)
 {
-    static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_SCHEMA,   OBJECT_TABLE,
-                                       OBJECT_VIEW,     OBJECT_SEQUENCE, OBJECT_TYPE};
+    static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_SCHEMA, OBJECT_TABLE,    OBJECT_VIEW,
+                                       OBJECT_SEQUENCE, OBJECT_TYPE,   OBJECT_ANY_CLASS};
     Status st = OK;
     Uses uses = {.d = d, .role = role->object.oid};
 

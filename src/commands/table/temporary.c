@@ -81,7 +81,8 @@ static bool add_temporary(void *arg, const Object *object)
 
 Status ddl_drop_temporary(Ctx *ctx, Scope *scope, DdlEnv *env)
 {
-    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_TYPE};
+    static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_TYPE,
+                                       OBJECT_ANY_CLASS};
     Ddl d;
     TempWalk walk = {.d = &d};
 
