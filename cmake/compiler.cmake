@@ -57,6 +57,8 @@ endif()
 if(DBASPOT_SANITIZE)
   add_compile_options(-fsanitize=${DBASPOT_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${DBASPOT_SANITIZE})
+  # Reports need only line tables; tracking variables through instrumented code slows compiling and linking.
+  add_compile_options(-g1)
   if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
     # Instrumentation confuses gcc's flow analysis; the other presets keep these warnings.
     add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-tsan)

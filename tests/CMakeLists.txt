@@ -40,6 +40,8 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("sql/wire/${protocol}" PROPERTIES LABELS sql TIMEOUT 300)
   endforeach()
+  # sql/config/* send the other three quarters in this protocol.
+  set_tests_properties("sql/wire/simple" PROPERTIES ENVIRONMENT QUARTER=1)
 endif()
 
 # Parquet files exchanged with pyarrow and DuckDB, which tools/setup puts into build/venv.
@@ -52,7 +54,11 @@ if(TARGET dbaspot)
   endforeach()
 endif()
 
-# The wire suite again, under each of tests/configs.
+# The wire suite again, under each of tests/configs. These and sql/restart take a quarter of the files each
+# (tools/slt-files), and the files that were written for them.
+set(share_flush "QUARTER=0;ALSO=^storage/")
+set(share_memory "QUARTER=2;ALSO=^(join/large|select/order_limit)")
+set(share_columns "QUARTER=3;ALSO=^storage/")
 if(TARGET dbaspot)
   file(GLOB configs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}/configs" configs/*)
   foreach(config ${configs})
@@ -60,7 +66,7 @@ if(TARGET dbaspot)
       COMMAND tests/tools/slt-wire $<TARGET_FILE:slt> $<TARGET_FILE:dbaspot> simple tests/sql
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("sql/config/${config}" PROPERTIES LABELS sql TIMEOUT 600
-      ENVIRONMENT "CONFIG=tests/configs/${config}")
+      ENVIRONMENT "CONFIG=tests/configs/${config};${share_${config}}")
   endforeach()
 endif()
 
@@ -69,7 +75,7 @@ if(TARGET dbaspot)
   add_test(NAME "sql/restart"
     COMMAND tests/tools/slt-embedded $<TARGET_FILE:slt> --restart tests/sql
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("sql/restart" PROPERTIES LABELS sql TIMEOUT 600)
+  set_tests_properties("sql/restart" PROPERTIES LABELS sql TIMEOUT 600 ENVIRONMENT QUARTER=1)
 endif()
 
 # Clients that speak the protocol byte by byte, each test with a server of its own.

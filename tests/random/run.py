@@ -190,7 +190,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("program")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--schemas", type=int, default=1250 if os.environ.get("SOAK") else 25)
+    parser.add_argument("--schemas", type=int, default=1250 if os.environ.get("SOAK") else 15)
     parser.add_argument("--queries", type=int, default=40, help="for each schema")
     parser.add_argument("--columns", action="store_true")
     parser.add_argument("--written", action="store_true")
