@@ -385,6 +385,8 @@ class Clickhouse:
         # ClickHouse reads 0.06 - 0.01 as floats, which would select other rows than decimals do.
         text = re.sub(r"\b(\d+\.\d+) ([-+]) (\d+\.\d+)\b",
                       lambda m: str(decimal.Decimal(m[1]) + decimal.Decimal(m[2] + m[3])), text)
+        # It also truncates a decimal quotient to the dividend's scale: four digits of Q8's share.
+        text = re.sub(r"/ (sum\(\w+\))", r"/ toFloat64(\1)", text)
         rows = self._session.query(text, "JSONCompactEachRow")
         return [json.loads(line) for line in str(rows).splitlines()]
 

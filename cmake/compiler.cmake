@@ -49,6 +49,9 @@ function(dbaspot_compile target)
     # Fused multiply-add would make floating-point results differ from those on x86-64.
     target_compile_options(${target} PRIVATE -ffp-contract=off)
   endif()
+  if(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
+    target_compile_options(${target} PRIVATE -march=armv8-a+crc)
+  endif()
 endfunction()
 
 if(DBASPOT_FUZZ)

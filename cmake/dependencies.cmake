@@ -70,6 +70,13 @@ if(DBASPOT_MISSING)
   message(FATAL_ERROR "Not found: ${missing}.\nRun tools/setup, which installs what the build needs.")
 endif()
 
+# Later versions of RocksDB drop an argument of rocksdb_slicetransform_create.
+find_file(ROCKSDB_C_HEADER rocksdb/c.h HINTS ${ROCKSDB_INCLUDE_DIRS} REQUIRED)
+file(STRINGS "${ROCKSDB_C_HEADER}" in_range REGEX "[(][*]in_range[)]")
+if(NOT in_range)
+  set_property(SOURCE src/storage/wos/rocks_open.c APPEND PROPERTY COMPILE_DEFINITIONS ROCKSDB_WITHOUT_IN_RANGE)
+endif()
+
 # What the engine needs of the system; a program that links it statically must name them, too.
 set(DBASPOT_ENGINE_LIBRARIES ROCKSDB LIBUV OPENSSL ZSTD LZ4 SNAPPY ZLIB ICU PCRE2)
 add_library(dbaspot_engine_deps INTERFACE)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CRC-32C by the SSE 4.2 instruction (the build's baseline on x86-64), eight bytes at a time, or
+// CRC-32C by the SSE 4.2 or ARMv8 instruction (the build's baselines), eight bytes at a time, or
 // by a table of 256 entries that the first caller fills. Both give what RFC 3720 says. Called by
 // whatever stores bytes. Any thread.
 #include "base/crc32c.h"
@@ -22,6 +22,24 @@ uint32_t crc32c(uint32_t crc, const void *bytes, size_t count)
     for (; count > 0; count--, at++)
         state = _mm_crc32_u8((uint32_t)state, *at);
     return ~(uint32_t)state;
+}
+
+#elif defined(__ARM_FEATURE_CRC32)
+#include <arm_acle.h>
+
+uint32_t crc32c(uint32_t crc, const void *bytes, size_t count)
+{
+    const unsigned char *at = bytes;
+    uint32_t state = ~crc;
+    uint64_t word;
+
+    for (; count >= sizeof word; count -= sizeof word, at += sizeof word) {
+        memcpy(&word, at, sizeof word);
+        state = __crc32cd(state, word);
+    }
+    while (count--)
+        state = __crc32cb(state, *at++);
+    return ~state;
 }
 
 #else

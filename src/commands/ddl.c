@@ -7,6 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
+#include "commands/stored/stored.h"
 #include "commands/type_ddl.h"
 
 bool ddl_handles(AstKind kind)
@@ -115,6 +116,14 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
     const Schema *schema;
 
     TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_REINDEX));
+    const AstOption *option = ast_option_find(&ast->options, "upgrade");
+    bool upgrade = false;
+    if (option)
+        TRY(ast_option_bool(d->ctx, option, &upgrade));
+    if (upgrade)
+        return ast->kind == AST_REINDEX_INDEX
+                   ? ddl_upgrade_index(d, &ast->relation->name)
+                   : ddl_unsupported(d, -1, "UPGRADE of anything but an index is", NULL);
     switch (ast->kind) {
     case AST_REINDEX_TABLE:
         spec.kind = OBJECT_TABLE;

@@ -64,6 +64,8 @@ typedef struct ExecEnv {
     struct ExecCounters *counters; /* EXPLAIN ANALYZE; NULL: not counted */
     ExecProgress *progress;        /* NULL: nobody asks */
     const UsageHandle *usage;      /* NULL: not counted */
+    /* Set on an event loop: until it is true, a large argument raises STATUS_TO_POOL. */
+    const bool *rows_sent;
     const StatementPlanner *planner;
     struct DeferredKeys *deferred;        /* the transaction's; NULL: nothing is deferred */
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */

@@ -17,6 +17,8 @@ typedef struct LimitStage {
     Eval **keys;   /* WITH TIES */
     Datum *last;   /* of the last row within the limit */
     Scope *last_scope;
+    Step *prepare;
+    Step **behind_input; /* the link that follows the steps of the input */
 } LimitStage;
 
 Status eval_count(Query *query, const Expr *expr, bool is_offset, int64_t *out)
@@ -56,6 +58,8 @@ static Status limit_prepare(Query *query, void *arg)
     TRY(eval_count(query, plan->limit.limit, false, &self->limit));
     TRY(eval_count(query, plan->limit.offset, true, &self->offset));
     self->offset = MAX(self->offset, 0);
+    if (self->limit == 0) /* the input is not evaluated at all */
+        self->prepare->next = *self->behind_input;
     if (!plan->limit.with_ties)
         goto done;
     self->keys = scope_new_array(query->scope, Eval *, plan->limit.keys_count + 1);
@@ -176,10 +180,13 @@ Status build_limit(Query *query, const Plan *plan, Stage *to)
     bool outer = query->below_limit;
 
     self->plan = plan;
+    Step **link = query->steps_end;
     query_add_step(query, limit_prepare, self);
+    self->prepare = *link;
     query->below_limit = true;
     Status st =
         build_plan(query, plan->children[0], stage_init(query, &self->stage, &limit_ops, to, true));
     query->below_limit = outer;
+    self->behind_input = query->steps_end;
     return st;
 }

@@ -9,6 +9,7 @@
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "node/auto_analyze.h"
+#include "node/upgrade.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
@@ -140,6 +141,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->catalogs = catalogs;
     rwlock_unlock(&node->catalogs_lock);
     TRY(exec_pool_open(ctx, node->threads, &node->pool));
+    if (!options->read_only && !options->replica && !options->clustered)
+        node_upgrade_indexes(node);
     if (!options->read_only && !options->replica)
         TRY(auto_analyze_start(ctx, node, &node->statistics));
     *out = node;

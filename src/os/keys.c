@@ -7,6 +7,9 @@
 #include "os/file.h"
 #include "os/random.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 typedef struct Wrapped {
     uint8_t salt[CIPHER_SALT_BYTES];
     uint8_t key[CIPHER_KEY_BYTES];
@@ -105,4 +108,14 @@ done:
 KeyProvider keys_in_file(const char *path)
 {
     return (KeyProvider){wrap, unwrap, path};
+}
+
+bool key_file_is_exposed(const char *path)
+{
+    struct stat status;
+
+    if (stat(path, &status) != 0)
+        return false;
+    mode_t allowed = status.st_uid == 0 && geteuid() != 0 ? S_IRGRP : 0;
+    return (status.st_mode & (S_IRWXG | S_IRWXO) & ~allowed) != 0;
 }

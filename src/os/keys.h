@@ -18,5 +18,7 @@ typedef struct KeyProvider {
 
 /* The provider's key is a file with 64 hexadecimal digits. `path` must live as long. */
 KeyProvider keys_in_file(const char *path);
+/* True if other users have access, by the rule for TLS keys: root's file may be group-readable. */
+bool key_file_is_exposed(const char *path);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "os/crypto.h"
+#include "os/keys.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -56,9 +57,7 @@ static Status check_key_file(Ctx *ctx, const char *path)
     if (!S_ISREG(status.st_mode))
         return error_raise(ctx, E_CONFIG_FILE, "private key file \"%s\" is not a regular file",
                            path);
-    mode_t others =
-        status.st_uid == 0 && geteuid() != 0 ? S_IWGRP | S_IXGRP | S_IRWXO : S_IRWXG | S_IRWXO;
-    if ((status.st_mode & others) == 0)
+    if (!key_file_is_exposed(path))
         return OK;
     error_raise(ctx, E_CONFIG_FILE, "private key file \"%s\" has group or world access", path);
     error_detail(ctx, "File must have permissions u=rw (0600) or less if owned by the database "

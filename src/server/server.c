@@ -539,6 +539,11 @@ static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options
     Status st = OK;
 
     TRY(log_configure(ctx, server->log, options->settings));
+    Str key_file = settings_string(options->settings, SETTING_ENCRYPTION_KEY_FILE);
+    if (key_file.len && key_file_is_exposed(key_file.ptr))
+        server_say(server, LOG_LEVEL_WARNING,
+                   "key file \"%s\" has group or world access; its mode should be 0600",
+                   key_file.ptr);
     TRY(config_load(ctx, options->settings, &server->config));
     TRY(random_entropy(ctx, server->mock_key, sizeof server->mock_key));
     if (!is_clustered(server))

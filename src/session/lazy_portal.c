@@ -7,6 +7,7 @@
 // locked row is always the newest version and still meets the query's conditions.
 #include "session/lazy_portal.h"
 
+#include "session/portal_limit.h"
 #include "session/session_concurrency.h"
 #include "session/session_past.h"
 #include "sql/plan/effects.h"
@@ -24,6 +25,11 @@ typedef struct LazyPortal {
     ResultStore *rows; /* of the base */
     uint64_t rows_used;
     Timestamp read_ts;
+    PortalLimit limit;
+    bool has_subquery; /* in the tail; it reads the database as of the next three fields */
+    Timestamp opened_ts;
+    WriteMark opened_mark;
+    bool had_loads;
     bool failed;
 } LazyPortal;
 
@@ -49,71 +55,55 @@ static uint32_t slot_of(const Plan *plan, ColumnId id)
     return at;
 }
 
-/* Whether the node is a LIMIT that may as well come before the projection below it. */
-static bool is_movable_limit(const Plan *plan)
+/* The lowest node of the tail; NULL if there is no tail. Sets `lock`, `limit` and `has_subquery`.
+ */
+static Plan *find_tail(Plan *plan, LazyPortal *lazy)
 {
-    return plan->kind == PLAN_LIMIT && !plan->limit.offset && !plan->limit.with_ties &&
-           plan->children[0]->kind == PLAN_PROJECT;
-}
+    Plan *lowest = NULL, *limit = portal_limit_find(plan);
+    bool has_subquery = false;
 
-/* Moves LIMIT below the select list, where it bounds the base. */
-static void lower_limits(Plan **slot)
-{
-    for (;; slot = &(*slot)->children[0]) {
-        if (is_movable_limit(*slot)) {
-            Plan *limit = *slot, *project = limit->children[0], *input = project->children[0];
-            limit->children[0] = input;
-            limit->columns = input->columns;
-            limit->columns_count = input->columns_count;
-            project->children[0] = limit;
-            *slot = project;
-        }
-        if ((*slot)->kind != PLAN_PROJECT)
-            return;
-    }
-}
-
-/* The lowest node of the tail; NULL if there is no tail. */
-static Plan *find_tail(Plan *plan, const Plan **lock)
-{
-    Plan *lowest = NULL;
-
-    *lock = NULL;
-    for (;; plan = plan->children[0]) {
+    lazy->limit = (PortalLimit){.top = plan, .limit = limit};
+    for (plan = limit ? limit->children[0] : plan;; plan = plan->children[0]) {
         Effects effects = {0};
-        bool locks = plan->kind == PLAN_LOCK_ROWS && *lock == NULL;
-        if (!locks && plan->kind != PLAN_PROJECT && plan->kind != PLAN_FILTER)
+        bool locks = plan->kind == PLAN_LOCK_ROWS && lazy->lock == NULL;
+        /* A filter below a LIMIT stays in the base, which would otherwise be unbounded. */
+        if (!locks && plan->kind != PLAN_PROJECT && (plan->kind != PLAN_FILTER || limit))
             break;
         plan_each_expr(plan, note_effects, &effects);
-        if (effects.has_subquery) /* it needs the snapshot */
-            break;
+        has_subquery |= effects.has_subquery;
         if (locks)
-            *lock = plan;
-        if (locks || effects.is_volatile || (effects.is_partial && plan->kind == PLAN_PROJECT))
+            lazy->lock = plan;
+        if (locks || effects.is_volatile || (effects.is_partial && plan->kind == PLAN_PROJECT)) {
             lowest = plan;
+            lazy->has_subquery = has_subquery;
+        }
     }
-    for (uint32_t i = 0; *lock && i < (*lock)->lock_rows.count; i++) {
+    for (uint32_t i = 0; lowest && lazy->lock && i < lazy->lock->lock_rows.count; i++) {
         const Plan *base = lowest->children[0];
-        if (slot_of(base, (*lock)->lock_rows.keys[i]) == base->columns_count ||
+        if (slot_of(base, lazy->lock->lock_rows.keys[i]) == base->columns_count ||
             plan_is_volatile(base))
             return NULL; /* changed rows could not be read again */
     }
     return lowest;
 }
 
-/* Whether there may be a tail after lower_limits. Leaves the plan as it is. */
-static bool may_have_tail(Plan *plan)
+/* A held cursor runs to its end at commit anyway. Drivers set a row limit on all their queries. */
+static bool should_split(const Run *run, const Portal *portal)
 {
-    const Plan *lock;
+    const PlannedStatement *plan = &portal->prepared->plan;
+    LazyPortal trial = {0};
 
-    while (find_tail(plan, &lock) == NULL) {
-        while (plan->kind == PLAN_PROJECT)
-            plan = plan->children[0];
-        if (!is_movable_limit(plan))
-            return false;
-        plan = plan->children[0];
-    }
-    return true;
+    if (run->ast->kind != AST_SELECT || (portal->cursor ? portal->cursor->hold : plan->is_short) ||
+        find_tail(plan->plan, &trial) == NULL)
+        return false;
+    const Plan *limit = trial.limit.limit;
+    const Expr *count = limit && !limit->limit.with_ties ? limit->limit.limit : NULL;
+    if (portal->cursor || count == NULL)
+        return true;
+    /* A job queue's LIMIT n FOR UPDATE must not read the whole table to fill the base. */
+    if (count->kind != EXPR_CONST)
+        return trial.lock == NULL;
+    return count->constant.is_null || (uint64_t)count->constant.int64 > run->rows_max;
 }
 
 static Str key_at(const LazyPortal *lazy, const Batch *batch, uint32_t row, uint32_t table)
@@ -130,6 +120,8 @@ typedef struct Keeper {
     Scope *scope;
     StrMap *pending; /* row keys -> how many such rows to keep; NULL: all rows */
     StrBuf key;
+    PortalLimit *limit; /* applied to the rows; may be NULL */
+    uint64_t rows_max;  /* no more are needed; 0: all */
 } Keeper;
 
 static Str row_identity(Keeper *keeper, const Batch *batch, uint32_t row)
@@ -146,8 +138,16 @@ static Status keep_rows(void *arg, Ctx *ctx, const Batch *batch)
     uint32_t rows[BATCH_ROWS_MAX], count = 0;
     Batch kept;
 
-    if (keeper->pending == NULL)
-        return result_store_add(ctx, keeper->into, batch, keeper->columns_count);
+    if (keeper->limit) {
+        portal_limit_apply(keeper->limit, keeper->scope, batch, &kept);
+        return kept.rows_count ? result_store_add(ctx, keeper->into, &kept, keeper->columns_count)
+                               : OK;
+    }
+    if (keeper->pending == NULL) {
+        Status st = result_store_add(ctx, keeper->into, batch, keeper->columns_count);
+        bool enough = keeper->rows_max && result_store_rows(keeper->into) >= keeper->rows_max;
+        return st == OK && enough ? STATUS_ENOUGH : st;
+    }
     for (uint32_t row = 0; row < batch->rows_count; row++) {
         uint64_t *left = strmap_get(keeper->pending, row_identity(keeper, batch, row));
         if (left && *left > 0) {
@@ -208,6 +208,8 @@ static Status read_base(Session *session, Scope *scope, Portal *portal, const Sn
     Keeper keeper = {.lazy = lazy, .columns_count = lazy->input->columns_count, .scope = scope};
 
     keeper.into = session_result_store(session, fresh);
+    if (lazy->limit.limit && !lazy->limit.limit->limit.with_ties && lazy->lock == NULL)
+        keeper.rows_max = MAX(portal_limit_input(&lazy->limit, UINT64_MAX), 1);
     if (lazy->rows)
         TRY(note_pending(&session->ctx, &keeper));
     TRY(run_part(session, portal, snapshot, &lazy->base, &keeper));
@@ -270,8 +272,45 @@ static Status run_tail(Session *session, Scope *scope, Portal *portal, const Sna
         TRY(read_base(session, scope, portal, snapshot));
         return run_tail(session, scope, portal, snapshot, count);
     }
-    TRY(run_part(session, portal, snapshot, &lazy->tail, &keeper));
+    Snapshot opened = *snapshot;
+    if (lazy->has_subquery) {
+        opened.read_ts = lazy->opened_ts;
+        opened.own_mark = lazy->opened_mark;
+        opened.manifest = lazy->had_loads ? opened.manifest : NULL;
+    }
+    keeper.limit = lazy->limit.limit ? &lazy->limit : NULL;
+    TRY(run_part(session, portal, &opened, &lazy->tail, &keeper));
     lazy->rows_used += input->rows_count;
+done:
+    return st;
+}
+
+static void end_reader(void *txn)
+{
+    txn_abort(txn);
+}
+
+static Status start(Session *session, Scope *scope, Portal *portal, const Snapshot *snapshot)
+{
+    Status st = OK;
+    LazyPortal *lazy = portal->lazy;
+    ExecEnv env;
+    Txn *reader;
+
+    if (lazy->has_subquery) { /* an idle reader keeps the snapshot's row versions */
+        TRY(txn_begin(&session->ctx, session->node->txns, &(TxnOptions){.read_only = true},
+                      &reader));
+        scope_defer(portal->scope, end_reader, reader);
+        TRY(txn_read_past(&session->ctx, reader, snapshot->read_ts));
+        lazy->opened_ts = snapshot->read_ts;
+        lazy->opened_mark = txn_savepoint(session->txn).writes;
+        lazy->had_loads = snapshot->manifest != NULL;
+    }
+    session_exec_env(session, snapshot, portal->params, portal->params_count, &env);
+    lazy->limit.scope = portal->scope;
+    if (lazy->limit.limit)
+        TRY(portal_limit_start(&session->ctx, &lazy->limit, &env));
+    TRY(read_base(session, scope, portal, snapshot));
 done:
     return st;
 }
@@ -288,7 +327,7 @@ static Status step(Session *session, Run *run, Portal *portal, uint64_t count)
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     advisory_mark(session->advisory);
     st = portal->lazy->rows ? run_tail(session, scope, portal, snapshot, count)
-                            : read_base(session, scope, portal, snapshot);
+                            : start(session, scope, portal, snapshot);
     (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
     if (st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL)
         advisory_undo(session->advisory);
@@ -310,16 +349,12 @@ Status lazy_portal_open(Session *session, Run *run, Portal *portal)
     uint32_t params_count = prepared->params_count;
 
     portal->lazy = NULL;
-    /* A held cursor runs to its end at commit anyway; drivers limit the rows of point queries. */
-    if (run->ast->kind != AST_SELECT ||
-        (portal->cursor ? portal->cursor->hold : prepared->plan.is_short) ||
-        !may_have_tail(prepared->plan.plan))
+    if (!should_split(run, portal))
         return OK;
     LazyPortal *lazy = scope_new(portal->scope, LazyPortal);
     TRY(session_plan(session, run->ast, run->text, &params, &params_count, &lazy->tail));
     scope_defer(portal->scope, free_plan, &lazy->tail);
-    lower_limits(&lazy->tail.plan);
-    Plan *lowest = find_tail(lazy->tail.plan, &lazy->lock);
+    Plan *lowest = find_tail(lazy->tail.plan, lazy);
     if (lowest == NULL)
         goto done;
     TRY(session_check_writes(session, &lazy->tail, run->ast));
@@ -329,6 +364,8 @@ Status lazy_portal_open(Session *session, Run *run, Portal *portal)
     lazy->input = lowest->children[0] =
         plan_new(lazy->tail.scope, PLAN_ROWS, lazy->base.plan->columns_count);
     lazy->input->columns = lazy->base.plan->columns;
+    if (lazy->limit.limit)
+        lazy->tail.plan = lazy->limit.limit->children[0];
     lazy->tail.is_short = true;
     portal->lazy = lazy;
     concurrency_choose(session);
@@ -347,7 +384,10 @@ Status lazy_portal_fill(Session *session, Run *run, Portal *portal, uint64_t wan
              (int)portal->name.len, portal->name.ptr);
     while (lazy && result_store_rows(portal->rows) < wanted &&
            lazy->rows_used < result_store_rows(lazy->rows)) {
-        st = step(session, run, portal, wanted - result_store_rows(portal->rows));
+        uint64_t count = portal_limit_input(&lazy->limit, wanted - result_store_rows(portal->rows));
+        if (count == 0)
+            break;
+        st = step(session, run, portal, count);
         if (st == STATUS_RETRY) {
             error_clear(&session->ctx);
             st = OK;

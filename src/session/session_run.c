@@ -14,6 +14,7 @@
 
 #include "base/memory.h"
 #include "session/lazy_portal.h"
+#include "sql/plan/effects.h"
 #include "txn/read_only.h"
 
 #include <stdio.h>
@@ -327,6 +328,7 @@ static Status run_pipelines(Session *session, Run *run, const Snapshot *snapshot
     session_exec_env(session, snapshot, run->params, run->params_count, &env);
     env.counters = session_count_plan(session, plan);
     env.progress = &session->progress;
+    env.rows_sent = session->request.on_loop ? &run->rows_sent : NULL;
     atomic_store_explicit(&session->progress.done, 0, memory_order_relaxed);
     atomic_store_explicit(&session->progress.whole, 0, memory_order_relaxed);
     Status st = exec_run(&session->ctx, run->scope, plan, &env, sink, &run->rows);
@@ -441,6 +443,10 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
     }
     if (!on_pool && !run_plan(run)->is_short)
         return RUN_POOL;
+    for (uint32_t i = 0; !on_pool && i < run->params_count; i++) {
+        if (datum_stalls_loop(&run->params[i]))
+            return RUN_POOL;
+    }
     do {
         error_clear(&session->ctx);
         TRY(plan_and_lock(session, run));

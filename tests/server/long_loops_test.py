@@ -65,5 +65,19 @@ def parquet_footers_are_read_off_the_event_loop(server):
         expect(error_of(answer) == "57014", str(answer))
 
 
-main([parquet_footers_are_read_off_the_event_loop,
+def functions_on_large_stored_values_leave_the_event_loop(server):
+    with Client(server) as c:
+        c.rows("CREATE TEMP TABLE big (id int PRIMARY KEY, n int, v text)")
+        c.rows("INSERT INTO big VALUES (1, 0, repeat('a', 2000000))")
+        expect(c.rows("UPDATE big SET n = n + length(v) WHERE id = 1 RETURNING n") == [["2000000"]],
+               "the restarted statement applies once")
+        # Only the loop can deliver the timeout.
+        c.rows("SET statement_timeout = 5")
+        digests = " || ".join(f"md5(v || '{i}')" for i in range(40))
+        answer = c.run(f"SELECT n FROM big WHERE id = 1 AND {digests} <> ''")
+        expect(error_of(answer) == "57014", str(answer))
+
+
+main([functions_on_large_stored_values_leave_the_event_loop,
+      parquet_footers_are_read_off_the_event_loop,
       limit_ends_a_set_returning_function, statement_timeout_interrupts_expressions], Server)

@@ -40,7 +40,8 @@ def directory_opens(build, release, variant, answers, directory):
         with Server(program, *flags, directory=directory) as server:
             for script, wanted in part:
                 expect_same(psql(("127.0.0.1", server.port), release / script), wanted)
-    run([program, "check", *flags, f"{directory}/data"])
+    # The first start has fixed the literals of indexes, so another default zone finds them intact.
+    run([program, "check", *flags, "--timezone=Pacific/Honolulu", f"{directory}/data"])
 
 
 def programs_run(build, sanitize, directory):

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the stored expressions of catalog objects, and upgrades those that an earlier release
-// stored unresolved. An upgrade is part of the transaction that needs it; nothing is written when a
-// database opens.
+// stored unresolved. An upgrade is part of the transaction that needs it.
 #include "commands/stored/stored.h"
 
 #include "commands/acl/privilege.h"

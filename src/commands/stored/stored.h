@@ -31,6 +31,9 @@ Status ddl_remove_check(Ddl *d, Oid owner, Oid check);
 Status ddl_resolve_view(Ddl *d, const BindEnv *env, View *view);
 /* Resolves the definitions of earlier releases that name labels of this enum. */
 Status ddl_upgrade_enum_users(Ddl *d, Oid type);
+/* REINDEX (UPGRADE): resolves an index of an earlier release under the session's settings, and
+   rebuilds it. Does nothing for a resolved one. */
+Status ddl_upgrade_index(Ddl *d, const AstName *name);
 
 /* Rewrites resolved literals and types as the session would write them. */
 void ddl_display_tree(const BindEnv *env, Scope *scope, AstNode **tree);

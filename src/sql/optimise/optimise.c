@@ -3,6 +3,7 @@
 // The optimiser's door: the order of the passes, and what a finished statement tells besides its
 // plan.
 #include "sql/optimise/cte_filter.h"
+#include "sql/plan/effects.h"
 
 #include <math.h>
 
@@ -92,6 +93,7 @@ static bool is_superlinear(const Expr *expr)
 static bool note_long(void *arg, Expr *expr)
 {
     if (blocks(expr) || is_superlinear(expr) ||
+        (expr->kind == EXPR_CONST && datum_stalls_loop(&expr->constant)) ||
         (expr->kind == EXPR_SUBQUERY && !is_short_plan(expr->subquery.plan)))
         *(bool *)arg = true;
     return true;

@@ -96,7 +96,8 @@ void physical_plan(Optimiser *o, Plan **slot)
         try_order(o, slot, 0);
     else if (plan->kind == PLAN_AGGREGATE)
         order_min_max(o, plan);
-    if (plan->kind == PLAN_LIMIT)
+    /* A gate (unnest/guard.c) must remain a LIMIT node, which can skip its input. */
+    if (plan->kind == PLAN_LIMIT && !(plan->limit.limit && expr_has_subquery(plan->limit.limit)))
         merge_limit(slot);
     project_after_limit(slot);
     plan = *slot;

@@ -7,6 +7,16 @@
 
 #include "sql/plan/plan.h"
 
+/* Even linear work on more bytes than this would stall an event loop. */
+#define LOOP_VALUE_BYTES_MAX ((size_t)256 << 10)
+
+static inline bool datum_stalls_loop(const Datum *value)
+{
+    const StrView *payload = datum_payload(value);
+
+    return payload && payload->len > LOOP_VALUE_BYTES_MAX;
+}
+
 /* True if it is undefined for ordinary values, as a cast from text or a division is. Queries guard
    these with conditions; expr_can_fail also counts overflows and every function call. */
 bool expr_is_partial(const Expr *expr);

@@ -60,7 +60,13 @@ static unsigned char prefix_in_domain(void *state, const char *key, size_t len)
     return len >= VERSION_RELATION_BYTES + VERSION_SUFFIX_BYTES;
 }
 
-static unsigned char prefix_in_range(void *state, const char *key, size_t len)
+#ifdef ROCKSDB_WITHOUT_IN_RANGE
+#define PREFIX_TESTS prefix_in_domain
+#else
+#define PREFIX_TESTS prefix_in_domain, prefix_in_range
+#endif
+
+UNUSED static unsigned char prefix_in_range(void *state, const char *key, size_t len)
 {
     (void)state;
     (void)key;
@@ -189,8 +195,8 @@ static rocksdb_options_t *rows_options(Wos *wos, bool writer)
 
     rocksdb_options_set_comparator(options, wos->comparator);
     rocksdb_options_set_prefix_extractor(
-        options, rocksdb_slicetransform_create(NULL, nothing, prefix_of, prefix_in_domain,
-                                               prefix_in_range, prefix_name));
+        options,
+        rocksdb_slicetransform_create(NULL, nothing, prefix_of, PREFIX_TESTS, prefix_name));
     rocksdb_options_set_block_based_table_factory(options, table);
     rocksdb_block_based_options_destroy(table);
     rocksdb_options_set_compression(options, rocksdb_lz4_compression);

@@ -8,9 +8,11 @@
 #include "sql/plan/effects.h"
 
 /* Guards repeat the arguments before them; beyond this many the subquery stays nested. */
-#define GUARD_ARGS_MAX 256
-/* An IN subquery over more rows becomes a join even if it can fail: only joins spill to disk. */
-#define LAZY_ROWS_MAX  100000
+#define GUARD_ARGS_MAX   256
+/* An IN subquery over more rows becomes a gated join: only joins spill to disk. */
+#define LAZY_ROWS_MAX    100000
+/* Each gate copies the plan so far, earlier gates included; this bounds the growth. */
+#define GATE_COLUMNS_MAX 20000
 
 static Expr *test_of(Scope *scope, ExprKind kind, Expr *arg, BoolTest test, bool negated)
 {
@@ -156,6 +158,27 @@ static double survey_plan(Guarding *g, Plan *plan)
     return survey_plan(g, plan->children[0]) + survey_plan(g, plan->children[1]);
 }
 
+/* Adds LIMIT CASE WHEN NOT EXISTS (an outer row that passes the guard) THEN 0 END to the subquery.
+   False if the outer rows cannot be read twice. */
+static bool add_gate(Unnest *u, Expr *subquery, Expr *guard)
+{
+    Scope *scope = u->o->scope;
+
+    if (guard == NULL || u->o->column_next > GATE_COLUMNS_MAX || plan_is_volatile(u->child))
+        return false;
+    ExprList conditions = {0};
+    expr_conjuncts(scope, guard, &conditions);
+    Expr *needed = expr_new(scope, EXPR_SUBQUERY, sql_type(OID_BOOL), 0);
+    needed->subquery.kind = SUBQUERY_EXISTS;
+    needed->subquery.plan = plan_clone(u->o, plan_filter(scope, u->child, &conditions), NULL);
+    subquery_renew_outer(u->o, needed);
+    Plan *gate = plan_over(scope, PLAN_LIMIT, subquery->subquery.plan);
+    gate->limit.limit = expr_guarded(scope, test_of(scope, EXPR_IS_BOOL, needed, IS_FALSE, false),
+                                     expr_const(scope, &(Datum){.type = sql_type(OID_INT8)}));
+    subquery->subquery.plan = gate;
+    return true;
+}
+
 bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode)
 {
     Guarding g = {u->o, idset_of_plan(u->o->scope, u->child), mode, true, false};
@@ -168,9 +191,11 @@ bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode)
         subquery->subquery.plan = plan_copy(u->o, subquery->subquery.plan);
         guard_plan(&g, subquery->subquery.plan);
         subquery_renew_outer(u->o, subquery);
-    } else if (mode.conditional && subquery_is_hashable(subquery) &&
-               survey_plan(&g, subquery->subquery.plan) <= LAZY_ROWS_MAX && g.inner_partial) {
-        return false; /* it runs when the first row needs it */
+    } else if (mode.conditional && subquery->subquery.kind == SUBQUERY_ANY) {
+        bool is_small = survey_plan(&g, subquery->subquery.plan) <= LAZY_ROWS_MAX;
+        if (g.inner_partial &&
+            ((is_small && subquery_is_hashable(subquery)) || !add_gate(u, subquery, mode.guard)))
+            return false; /* it runs when the first row needs it */
     }
     return g.possible;
 }

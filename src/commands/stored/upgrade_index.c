@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Release 0.1.0 read an index's literals under each writer's TimeZone and DateStyle, so its entries
+// may follow different readings. The index is rebuilt under one.
+#include "commands/stored/stored.h"
+
+/* *out is NULL if the definition is resolved already. */
+static Status resolve(Ddl *d, const Object *index, Index **out)
+{
+    Status st = OK;
+    StoredExprs exprs = ddl_stored_exprs(d, d->scope, index);
+
+    *out = NULL;
+    for (uint32_t i = 0; i < exprs.count; i++) {
+        const StoredExpr *expr = &exprs.data[i];
+        Str before = *expr->sql;
+        TRY(stored_resolve_expr(d->ctx, d->scope, d->bind, expr->table, expr->target, expr->sql));
+        if (!str_equal(before, *expr->sql))
+            *out = (Index *)exprs.copy;
+    }
+done:
+    return st;
+}
+
+Status ddl_upgrade_index(Ddl *d, const AstName *name)
+{
+    Status st = OK;
+    OpenSpec spec = {.kind = OBJECT_INDEX, .lock = TABLE_ACCESS_SHARE};
+    const Object *object;
+    Index *index;
+
+    TRY(ddl_open(d, name, spec, &object));
+    TRY(resolve(d, object, &index));
+    if (index == NULL)
+        return OK;
+    TRY(ddl_lock(d, index->table, TABLE_ACCESS_EXCLUSIVE));
+    TRY(ddl_open(d, name, spec, &object));
+    TRY(resolve(d, object, &index));
+    if (index == NULL)
+        return OK;
+    TRY(txn_drop_relation(d->ctx, d->txn, index->relation_id));
+    index->relation_id = ddl_new_relation(d);
+    TRY(catalog_put(d->ctx, d->catalog, &index->object));
+    TRY(ddl_build_index(d, (const Table *)catalog_by_oid(d->catalog, index->table), index));
+done:
+    return st;
+}
