@@ -11,6 +11,7 @@
 typedef struct OrderedState {
     AggValues values;
     double fraction;
+    Str fractions; /* an array instead, which gives an array of results */
     bool has_fraction;
     bool fraction_is_null;
 } OrderedState;
@@ -27,7 +28,9 @@ static Status add_row(AggCall *call, OrderedState *s, const Vector *const *in, u
     if (!s->has_fraction && call->agg->args_count > 1) {
         s->has_fraction = true;
         s->fraction_is_null = vector_is_null(in[0], row);
-        if (!s->fraction_is_null)
+        if (!s->fraction_is_null && in[0]->phys == PHYS_STRING)
+            s->fractions = str_copy(call->scope, strview_str(&vector_at(in[0], StrView, row)));
+        else if (!s->fraction_is_null)
             s->fraction = vector_at(in[0], double, row);
     }
     if (vector_is_null(values, row))
@@ -56,6 +59,8 @@ static Status combine(AggCall *call, void *into, const void *from)
         s->has_fraction = f->has_fraction;
         s->fraction_is_null = f->fraction_is_null;
         s->fraction = f->fraction;
+        if (f->fractions.len)
+            s->fractions = str_copy(call->scope, f->fractions);
     }
     for (uint32_t i = 0; i < f->values.count; i++)
         TRY(agg_values_push(call, &s->values, f->values.elements[i]));
@@ -137,6 +142,34 @@ static Status most_frequent(UNUSED Ctx *ctx, const OrderedState *s, Datum *out)
     return OK;
 }
 
+static Status finish_array(AggCall *call, OrderedState s, Finish one, Datum *out)
+{
+    Status st = OK;
+    SqlType element = array_element_type(call->result_type);
+    ArrayView fractions;
+    Datum *results;
+
+    array_view(s.fractions, &fractions);
+    ArrayShape shape = {.dimensions = fractions.dimensions};
+    memcpy(shape.lengths, fractions.lengths, sizeof shape.lengths);
+    memcpy(shape.lower, fractions.lower, sizeof shape.lower);
+    TRY(scope_alloc_data(call->ctx, call->scope, sizeof(Datum) * (fractions.count + 1),
+                         (void **)&results));
+    for (uint32_t i = 0; i < fractions.count; i++) {
+        Datum fraction = array_get(&fractions, i);
+        results[i] = (Datum){.type = element, .is_null = fraction.is_null};
+        if (fraction.is_null)
+            continue;
+        s.fraction = fraction.float64;
+        TRY(check_fraction(call->ctx, &s));
+        TRY(one(call->ctx, &s, &results[i]));
+        results[i] = element_from_datum(results[i]);
+    }
+    TRY(array_make(call->ctx, call->scope, element, &shape, results, &out->string));
+done:
+    return st;
+}
+
 static Status finish(AggCall *call, void *const *states, uint32_t count, Vector *out, Finish one)
 {
     Status st = OK;
@@ -148,7 +181,7 @@ static Status finish(AggCall *call, void *const *states, uint32_t count, Vector 
             TRY(check_fraction(call->ctx, s));
         value.is_null = s->values.count == 0 || s->fraction_is_null;
         if (!value.is_null)
-            TRY(one(call->ctx, s, &value));
+            TRY(s->fractions.len ? finish_array(call, *s, one, &value) : one(call->ctx, s, &value));
         vector_put_datum(out, call->scope, i, count, &value);
     }
 done:

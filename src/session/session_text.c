@@ -182,10 +182,8 @@ typedef struct ExplainFormat {
 } ExplainFormat;
 
 static const ExplainFormat explain_formats[] = {
-    {"text", NULL},
-    {"json", explain_json},
-    {"dot", explain_dot},
-    {"html", explain_html},
+    {"text", NULL},       {"json", explain_json}, {"yaml", explain_yaml},
+    {"xml", explain_xml}, {"dot", explain_dot},   {"html", explain_html},
 };
 
 typedef struct ExplainOptions {
@@ -209,7 +207,7 @@ static Status read_format(Session *session, const AstOption *option, const Expla
     }
     st = error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
                      "EXPLAIN format \"%.*s\" is not supported", (int)name.len, name.ptr);
-    error_hint(&session->ctx, "The formats are text, json, dot and html.");
+    error_hint(&session->ctx, "The formats are text, json, yaml, xml, dot and html.");
     return st;
 }
 

@@ -178,6 +178,16 @@ typedef struct AstCte {
     AstNames columns;
     AstMaterialize materialize;
     AstNode *query; /* AstSelect, AstInsert, AstUpdate, AstDelete */
+    struct {
+        AstNames columns; /* empty: no SEARCH clause */
+        bool breadth_first;
+        Str order;
+    } search;
+    struct {
+        AstNames columns; /* empty: no CYCLE clause */
+        Str mark, path;
+        AstNode *value, *otherwise;
+    } cycle;
 } AstCte;
 
 typedef struct AstValuesRow {

@@ -277,6 +277,18 @@ static void deparse_values_row(StrBuf *buf, const AstNode *node)
     strbuf_append_char(buf, ')');
 }
 
+/* The grammar wants a constant here: type 'text', not a cast. */
+static void deparse_cycle_mark(StrBuf *buf, const char *before, const AstNode *value)
+{
+    strbuf_append_c(buf, before);
+    if (ast_is(value, AST_CAST)) {
+        sql_deparse_type(buf, ((const AstCast *)value)->type);
+        strbuf_append_char(buf, ' ');
+        value = ((const AstCast *)value)->arg;
+    }
+    sql_deparse_expr(buf, value);
+}
+
 static void deparse_cte(StrBuf *buf, const AstNode *node)
 {
     static const char *const words[] = {
@@ -294,6 +306,22 @@ static void deparse_cte(StrBuf *buf, const AstNode *node)
     }
     strbuf_append_c(buf, words[cte->materialize]);
     deparse_parenthesised(buf, cte->query);
+    if (cte->search.columns.count > 0) {
+        strbuf_printf(buf, " SEARCH %s FIRST BY ", cte->search.breadth_first ? "BREADTH" : "DEPTH");
+        sql_deparse_names(buf, &cte->search.columns);
+        strbuf_append_c(buf, " SET ");
+        sql_quote_identifier(buf, cte->search.order);
+    }
+    if (cte->cycle.columns.count > 0) {
+        strbuf_append_c(buf, " CYCLE ");
+        sql_deparse_names(buf, &cte->cycle.columns);
+        strbuf_append_c(buf, " SET ");
+        sql_quote_identifier(buf, cte->cycle.mark);
+        deparse_cycle_mark(buf, " TO ", cte->cycle.value);
+        deparse_cycle_mark(buf, " DEFAULT ", cte->cycle.otherwise);
+        strbuf_append_c(buf, " USING ");
+        sql_quote_identifier(buf, cte->cycle.path);
+    }
 }
 
 static void deparse_with(StrBuf *buf, const AstWith *with)

@@ -38,6 +38,8 @@ double explain_own_ms(const ExplainNode *node);
 
 /* The formats. */
 void explain_json(StrBuf *out, const ExplainTree *tree);
+void explain_yaml(StrBuf *out, const ExplainTree *tree);
+void explain_xml(StrBuf *out, const ExplainTree *tree);
 void explain_dot(StrBuf *out, const ExplainTree *tree);
 void explain_html(StrBuf *out, const ExplainTree *tree);
 

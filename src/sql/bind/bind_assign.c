@@ -35,8 +35,6 @@ static Status join_source(Binder *b, SetList *set, const AstMultiAssign *ast)
 
     if (set->source == ast->source)
         goto done;
-    if (set->from == NULL)
-        TRY(bind_unsupported(b, ast->node.location, "SET (…) = (SELECT …) in ON CONFLICT is"));
     TRY(bind_query(b, set->level, sublink->query, false, &set->source_query));
     if (set->source_query.columns_count != ast->columns)
         TRY(wrong_count(b, ast->source->location));
@@ -66,6 +64,14 @@ static Status bind_multi(Binder *b, SetList *set, const AstMultiAssign *ast, con
         BIND_FAIL(b, ast->node.location, E_FEATURE_NOT_SUPPORTED,
                   "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() "
                   "expression");
+    if (set->from == NULL) { /* ON CONFLICT has no input to join: one subquery for each column */
+        TRY(bind_sublink_column(b, set->level, (const AstSublink *)ast->source, ast->column - 1,
+                                ast->columns, out));
+        if (ast->columns > 1 && plan_is_volatile((*out)->subquery.plan))
+            TRY(bind_unsupported(b, ast->node.location,
+                                 "a volatile subquery for several columns is"));
+        goto done;
+    }
     TRY(join_source(b, set, ast));
     const BoundColumn *column = &set->source_query.columns[ast->column - 1];
     *out = expr_column(b->scope, column->id, column->type,

@@ -61,6 +61,7 @@ Status bind_subselect_item(Binder *b, Level *level, const AstSubselect *ast, Pla
 
     level->lateral = ast->lateral;
     level->clause = CLAUSE_FROM_SUBSELECT;
+    InheritedLock *lock = bind_offer_lock(b, level, ast->alias ? ast->alias->name : (Str){0});
     st = bind_query(b, level, ast->query, false, &query);
     level->lateral = lateral;
     level->clause = clause;
@@ -68,6 +69,7 @@ Status bind_subselect_item(Binder *b, Level *level, const AstSubselect *ast, Pla
     adopt_columns(b, level, &query);
     RangeItem *item =
         bind_add_query_item(b, level, ast->alias ? ast->alias->name : (Str){0}, &query);
+    item->lock = lock;
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
     *out = query.plan;
 done:

@@ -63,6 +63,7 @@ typedef struct RangeColumn {
     Str name;
     Expr *expr; /* what a reference gives (copied): a column, or a FULL JOIN's merged COALESCE */
     Oid view;   /* through which a table is changed: privileges on it count, not on the table */
+    bool skips_star; /* it can only be named */
 } RangeColumn;
 
 /* One name in FROM. A join has its own, with the columns that are seen without a table's name. */
@@ -81,6 +82,7 @@ typedef struct RangeItem {
     Plan *scan;         /* its scan */
     Expr *tableoid;     /* of a system view, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
+    struct InheritedLock *lock; /* of a subquery or view under a locking clause */
     bool is_join;
     bool is_subquery;
     bool working;     /* a recursion's own rows */
@@ -131,6 +133,8 @@ struct Level {
     bool no_sets;          /* inside CASE, COALESCE …: no set-returning function */
     const char *no_sets_words;
     bool want_keys; /* scans give their rows' keys too: rows will be locked */
+    AstList locking;
+    struct InheritedLock *inherited; /* an enclosing query locks this one's rows */
     ARRAY(AggEntry) aggs;
     ARRAY(SetEntry) sets;
     ARRAY(GroupingEntry) groupings;
@@ -149,6 +153,7 @@ struct Cte {
     PlanColumn *columns; /* of the common plan; names after the column list */
     Str *names;
     bool *declared;
+    uint32_t added_count; /* last columns of a working table that SEARCH and CYCLE add */
     Plan *plan;
     ARRAY(Plan *) refs;
     bool working; /* the working table of a recursion */
@@ -182,7 +187,8 @@ typedef struct Binder {
     bool in_with;      /* a common table expression is being bound */
     Cte *ctes_around;  /* what a data-modifying one may refer to */
     bool stored; /* the tree comes from the catalog: its locations mean nothing to the client */
-    uint32_t stored_depth; /* stored texts entered from the tree that was given */
+    uint32_t stored_depth;           /* stored texts entered from the tree that was given */
+    struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;

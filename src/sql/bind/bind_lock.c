@@ -31,6 +31,8 @@ static const char *obstacle(const Level *level, const AstSelect *ast)
         return "HAVING clause";
     if (level->aggs.count > 0)
         return "aggregate functions";
+    if (level->window_calls.count > 0 && level->inherited)
+        return "window functions";
     if (level->sets.count > 0)
         return "set-returning functions in the target list";
     return NULL;
@@ -65,15 +67,73 @@ static Status check_names(Binder *b, const Level *level, const AstLocking *locki
     return OK;
 }
 
+InheritedLock *bind_offer_lock(Binder *b, const Level *level, Str name)
+{
+    const AstLocking *clause = level->inherited ? &level->inherited->clause : NULL;
+    RangeItem item = {.name = name, .rel_visible = true};
+
+    for (uint32_t i = 0; i < level->locking.count; i++) {
+        const AstLocking *own = (const AstLocking *)level->locking.items[i];
+        if (is_named(own, &item) && (clause == NULL || own->strength > clause->strength))
+            clause = own;
+    }
+    if (clause == NULL)
+        return NULL;
+    b->next_lock = scope_new(b->scope, InheritedLock);
+    b->next_lock->clause = *clause;
+    b->next_lock->clause.tables.count = 0;
+    return b->next_lock;
+}
+
+const AstSelect *bind_inherit_lock(Binder *b, Level *level, const AstSelect *ast)
+{
+    InheritedLock *lock = b->next_lock;
+
+    b->next_lock = NULL;
+    if (lock == NULL || ast->values.count > 0)
+        return ast;
+    if (ast->limit == NULL && ast->offset == NULL) {
+        level->inherited = lock;
+        return ast;
+    }
+    /* Rows are locked below a LIMIT, so that SKIP LOCKED can fill it. */
+    AstSelect *copy = scope_new(b->scope, AstSelect);
+    *copy = *ast;
+    copy->locking.items = scope_new_array(b->scope, AstNode *, ++copy->locking.count);
+    for (uint32_t i = 0; i < copy->locking.count; i++)
+        copy->locking.items[i] =
+            i < ast->locking.count ? ast->locking.items[i] : &lock->clause.node;
+    return copy;
+}
+
+static void list_tables(Binder *b, const Level *level, const AstLocking *locking,
+                        InheritedLock *out)
+{
+    for (uint32_t i = 0; i < level->items.count; i++) {
+        const RangeItem *item = level->items.data[i];
+        if (!is_named(locking, item))
+            continue;
+        if (item->table)
+            array_push(b->scope, &out->tables, (LockedTable){item->table, item->key});
+        for (uint32_t k = 0; item->lock && k < item->lock->tables.count; k++)
+            array_push(b->scope, &out->tables, item->lock->tables.data[k]);
+    }
+}
+
+static void keep_key(Binder *b, ColumnId key, TargetList *targets)
+{
+    Expr *expr = expr_column(b->scope, key, sql_type(OID_BYTEA), "ctid");
+
+    array_push(b->scope, targets, (Target){.expr = expr, .name = STR("ctid"), .junk = true});
+}
+
 static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *item,
                         TargetList *targets)
 {
     Status st = OK;
     const char *words = strengths[locking->strength].words;
 
-    if (item->is_subquery)
-        TRY(bind_unsupported(b, locking->node.location, "row locks on a subquery in FROM are"));
-    if (item->table == NULL) {
+    if (item->table == NULL && item->lock == NULL) {
         if (locking->tables.count > 0 && item->is_join)
             BIND_FAIL(b, locking->node.location, E_FEATURE_NOT_SUPPORTED,
                       "%s cannot be applied to a join", words);
@@ -85,10 +145,11 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
     if (item->nullable)
         BIND_FAIL(b, locking->node.location, E_FEATURE_NOT_SUPPORTED,
                   "%s cannot be applied to the nullable side of an outer join", words);
-    Target junk = {.expr = expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"),
-                   .name = STR("ctid"),
-                   .junk = true};
-    array_push(b->scope, targets, junk);
+    for (uint32_t i = 0; item->lock && i < item->lock->tables.count; i++)
+        keep_key(b, item->lock->tables.data[i].key, targets);
+    if (item->table == NULL)
+        goto done;
+    keep_key(b, item->key, targets);
     bind_use_table(b, item->table->object.oid, TABLE_ROW_SHARE);
     bind_need(b, item->table->object.oid, ACL_UPDATE);
     b->writes = true;
@@ -100,8 +161,10 @@ Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *t
 {
     Status st = OK;
 
-    for (uint32_t i = 0; i < ast->locking.count; i++) {
-        const AstLocking *locking = (const AstLocking *)ast->locking.items[i];
+    for (uint32_t i = 0; i < ast->locking.count + (level->inherited != NULL); i++) {
+        const AstLocking *locking = i < ast->locking.count
+                                        ? (const AstLocking *)ast->locking.items[i]
+                                        : &level->inherited->clause;
         const char *because = obstacle(level, ast);
         if (because)
             BIND_FAIL(b, locking->node.location, E_FEATURE_NOT_SUPPORTED,
@@ -112,6 +175,8 @@ Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *t
                 TRY(lock_item(b, locking, level->items.data[j], targets));
         }
     }
+    if (level->inherited)
+        list_tables(b, level, &level->inherited->clause, level->inherited);
 done:
     return st;
 }
@@ -121,17 +186,17 @@ Plan *bind_lock_plan(Binder *b, Level *level, const AstSelect *ast, Plan *child)
     for (uint32_t i = 0; i < ast->locking.count; i++) {
         const AstLocking *locking = (const AstLocking *)ast->locking.items[i];
         Plan *plan = bind_over(b, PLAN_LOCK_ROWS, child);
-        plan->lock_rows.tables = scope_new_array(b->scope, const Table *, level->items.count + 1);
-        plan->lock_rows.keys = scope_new_array(b->scope, ColumnId, level->items.count + 1);
+        InheritedLock all = {0};
+        list_tables(b, level, locking, &all);
+        plan->lock_rows.tables = scope_new_array(b->scope, const Table *, all.tables.count + 1);
+        plan->lock_rows.keys = scope_new_array(b->scope, ColumnId, all.tables.count + 1);
         plan->lock_rows.mode = strengths[locking->strength].mode;
         plan->lock_rows.nowait = locking->wait == AST_LOCK_NOWAIT;
         plan->lock_rows.skip_locked = locking->wait == AST_LOCK_SKIP_LOCKED;
-        for (uint32_t j = 0; j < level->items.count; j++) {
-            const RangeItem *item = level->items.data[j];
-            if (item->table == NULL || !is_named(locking, item))
-                continue;
-            plan->lock_rows.tables[plan->lock_rows.count] = item->table;
-            plan->lock_rows.keys[plan->lock_rows.count++] = item->key;
+        plan->lock_rows.count = all.tables.count;
+        for (uint32_t j = 0; j < all.tables.count; j++) {
+            plan->lock_rows.tables[j] = all.tables.data[j].table;
+            plan->lock_rows.keys[j] = all.tables.data[j].key;
         }
         if (plan->lock_rows.count > 0)
             child = plan;

@@ -172,7 +172,7 @@ done:
 
 typedef struct ComputedSearch {
     const Level *level;
-    bool agg, set;
+    bool agg;
     int32_t location; /* of the aggregate */
 } ComputedSearch;
 
@@ -188,22 +188,20 @@ static bool find_computed(void *arg, Expr *expr)
         search->agg = true;
         search->location = expr->location;
     }
-    for (uint32_t i = 0; i < search->level->sets.count; i++)
-        search->set |= search->level->sets.data[i].id == expr->column.id;
     return true;
 }
 
-static Status check_group(Binder *b, Level *level, Expr *expr, int32_t location)
+static Status check_group(Binder *b, Level *level, Expr *expr)
 {
     Status st = OK;
     ComputedSearch search = {.level = level};
 
     expr_walk(expr, find_computed, &search);
+    for (uint32_t i = 0; i < level->sets.count && bind_uses_set(level, expr); i++)
+        expr_walk(level->sets.data[i].call, find_computed, &search);
     if (search.agg)
         BIND_FAIL(b, search.location, E_GROUPING,
                   "aggregate functions are not allowed in GROUP BY");
-    if (search.set)
-        TRY(bind_unsupported(b, location, "set-returning functions in GROUP BY are"));
 done:
     return st;
 }
@@ -217,7 +215,7 @@ Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList 
     TRY(find_target(b, &(Lookup){level, CLAUSE_GROUP, false, targets}, node, &at));
     *out = targets->data[at].expr;
     targets->count = before;
-    TRY(check_group(b, level, *out, node->location));
+    TRY(check_group(b, level, *out));
 done:
     return st;
 }

@@ -31,7 +31,8 @@ static Status bind_clauses(Binder *b, Select *select)
     Level *level = select->level;
 
     TRY(bind_window_clause(b, level, &ast->windows));
-    level->want_keys = ast->locking.count > 0;
+    level->want_keys = ast->locking.count > 0 || level->inherited;
+    level->locking = ast->locking;
     TRY(bind_from_list(b, level, &ast->from, &select->from));
     TRY(bind_targets(b, level, &ast->targets, CLAUSE_TARGETS, &select->tail.targets));
     if (ast->where)
@@ -48,6 +49,28 @@ static Status bind_clauses(Binder *b, Select *select)
         select->grouping.set_column = bind_new_column(b, level);
 done:
     return st;
+}
+
+/* Moves the set-returning calls that GROUP BY uses to `early`: they run before the aggregate. A
+   call is listed after those in its arguments. */
+static void take_grouped_sets(Binder *b, Select *select, Level *early)
+{
+    Level *level = select->level;
+
+    for (uint32_t i = level->sets.count; i-- > 0;) {
+        SetEntry *entry = &level->sets.data[i];
+        Level one = {.sets = {entry, 1, 1}};
+        bool used = false;
+        for (uint32_t k = 0; k < select->grouping.groups.count; k++)
+            used |= bind_uses_set(&one, select->grouping.groups.data[k]);
+        for (uint32_t k = 0; k < early->sets.count; k++)
+            used |= bind_uses_set(&one, early->sets.data[k].call);
+        if (!used)
+            continue;
+        bind_column_info(b, entry->id)->computed = false;
+        array_push(b->scope, &early->sets, *entry);
+        memmove(entry, entry + 1, (--level->sets.count - i) * sizeof *entry);
+    }
 }
 
 /* BIND-3: everything above the aggregate speaks of its outputs. */
@@ -78,11 +101,13 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     Status st = OK;
     Select select = {
         .ast = ast, .level = level, .tail = {.ast = ast, .keep_unknown = keep_unknown}};
+    Level early = {0};
 
     TRY(bind_clauses(b, &select));
+    take_grouped_sets(b, &select, &early);
     TRY(regroup_all(b, &select));
     Plan *plan = select.from ? select.from : one_row(b);
-    plan = bind_filter(b, plan, select.where);
+    plan = bind_sets_plan(b, &early, bind_filter(b, plan, select.where));
     if (select.aggregated)
         plan = bind_aggregate_plan(b, &select.grouping, plan);
     TRY(bind_grouping_plan(b, &select.grouping, &plan));
@@ -103,6 +128,8 @@ Status bind_query(Binder *b, Level *up, const AstNode *query, bool keep_unknown,
     level_init(level, up);
     if (!ast_is(query, AST_SELECT))
         st = bind_unsupported(b, query->location, "data-modifying statements here are");
+    if (st == OK)
+        ast = bind_inherit_lock(b, level, ast);
     if (st == OK && ast->with)
         st = bind_with(b, level, ast->with);
     if (st == OK && ast->setop != AST_SETOP_NONE)

@@ -132,6 +132,8 @@ void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32
     for (uint32_t i = 0; i < (only ? 1 : level->items.count); i++) {
         const RangeItem *item = only ? only : level->items.data[i];
         for (uint32_t k = 0; (only || item->cols_visible) && k < item->columns_count; k++) {
+            if (item->columns[k].skips_star)
+                continue;
             AstNode *ref = reference_to(b, level, item, &item->columns[k]);
             if (ref == NULL)
                 return;

@@ -341,6 +341,8 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
     bool system = view->object.oid < OID_USER_MIN; /* its last column is tableoid */
     BoundQuery query;
 
+    InheritedLock *lock =
+        system ? NULL : bind_offer_lock(b, level, ast->alias ? ast->alias->name : ast->name.name);
     TRY(bind_view_query(b, view, &query));
     if (query.columns_count != view->columns_count + system)
         FAIL(b->ctx, E_DATA_CORRUPTED, "view \"%.*s\" has %u columns, its query %u",
@@ -355,6 +357,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
     Str name = ast->alias ? ast->alias->name : ast->name.name;
     RangeItem *item = bind_add_query_item(b, level, name, &query);
     item->table_name = view->object.name;
+    item->lock = lock;
     if (ast->alias == NULL) {
         const Object *schema = catalog_by_oid(b->env->catalog, view->object.schema);
         item->schema = system && ast->name.schema.ptr ? ast->name.schema
@@ -366,7 +369,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         item->tableoid = item->columns[--item->columns_count].expr;
     } else {
         bind_use_table(b, view->object.oid, TABLE_ACCESS_SHARE);
-        bind_need(b, view->object.oid, ACL_SELECT);
+        bind_need(b, view->object.oid, ACL_SELECT | (lock ? ACL_UPDATE : 0));
     }
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
     *out = query.plan;

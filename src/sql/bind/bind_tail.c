@@ -134,7 +134,7 @@ static void describe(Binder *b, const Tail *tail, const ColumnId *ids, uint32_t 
 }
 
 /* The child's columns and one for each set-returning call of the target list. */
-static Plan *project_sets(Binder *b, Level *level, Plan *child)
+static Plan *project_sets(Binder *b, const Level *level, Plan *child)
 {
     uint32_t count = child->columns_count;
     Plan *plan;
@@ -156,6 +156,23 @@ static Plan *project_sets(Binder *b, Level *level, Plan *child)
         array_push(b->scope, &plan->project_set.exprs, entry->call);
     }
     return plan;
+}
+
+Plan *bind_sets_plan(Binder *b, const Level *level, Plan *child)
+{
+    Level pending = {.sets = level->sets};
+
+    while (pending.sets.count > 0) {
+        Level ready = {0}, nested = {0};
+        for (uint32_t i = 0; i < pending.sets.count; i++) {
+            SetEntry entry = pending.sets.data[i];
+            Level *to = bind_uses_set(&pending, entry.call) ? &nested : &ready;
+            array_push(b->scope, &to->sets, entry);
+        }
+        child = project_sets(b, &ready, child);
+        pending = nested;
+    }
+    return child;
 }
 
 static bool is_sort_key(const Tail *tail, uint32_t target)
@@ -230,7 +247,7 @@ Status bind_tail_plan(Binder *b, Level *level, Tail *tail, Plan *plan, BoundQuer
     bool late_sets, postpones = postpones_targets(level, tail, &late_sets);
     TargetList late = {0};
     if (!late_sets)
-        plan = project_sets(b, level, plan);
+        plan = bind_sets_plan(b, level, plan);
     plan = postpones ? project_keys(b, level, tail, plan, ids, &late)
                      : bind_project(b, level, plan, &tail->targets, ids);
     if (tail->ast->distinct && !on)
@@ -239,12 +256,12 @@ Status bind_tail_plan(Binder *b, Level *level, Tail *tail, Plan *plan, BoundQuer
     if (on)
         plan = add_distinct(b, tail, ids, plan);
     if (late_sets)
-        plan = project_sets(b, level, plan);
+        plan = bind_sets_plan(b, level, plan);
     if (postpones)
         plan = bind_project(b, level, plan, &late, ids);
     plan = bind_lock_plan(b, level, tail->ast, plan);
     plan = add_limit(b, tail, ids, plan);
     describe(b, tail, ids, count, out);
-    out->plan = drop_junk(b, tail, ids, count, plan);
+    out->plan = level->inherited ? plan : drop_junk(b, tail, ids, count, plan);
     return OK;
 }

@@ -15,8 +15,11 @@ static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
 
 static void push_item(Binder *b, const RangeItem *item, int32_t location, TargetList *out)
 {
-    for (uint32_t i = 0; i < item->columns_count; i++)
-        push_target(b, out, bind_range_ref(b, &item->columns[i], location), item->columns[i].name);
+    for (uint32_t i = 0; i < item->columns_count; i++) {
+        if (!item->columns[i].skips_star)
+            push_target(b, out, bind_range_ref(b, &item->columns[i], location),
+                        item->columns[i].name);
+    }
 }
 
 static Status star_of_all(Binder *b, Level *level, int32_t location, TargetList *out)

@@ -3,6 +3,7 @@
 // WITH: common table expressions. Each is bound once; a reference is a PLAN_CTE_REF. When the query
 // is bound and one was referenced once only, its plan moves to the place of the reference; else
 // PLAN_CTE keeps its rows for all of them. WITH RECURSIVE makes a PLAN_RECURSIVE of it.
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
 
 Cte *bind_find_cte(Level *level, Str name)
@@ -59,6 +60,7 @@ Status bind_cte_ref(Binder *b, Level *level, Cte *cte, const AstTableRef *ast, P
         bind_column_info(b, id)->source = origin.source;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, cte->names[i])};
         item->columns[i].name = cte->names[i];
+        item->columns[i].skips_star = i >= cte->columns_count - cte->added_count;
         item->columns[i].expr =
             expr_column(b->scope, id, column->type, bind_qualified_name(b, name, cte->names[i]));
         item->columns[i].expr->column.declared = cte->declared[i];
@@ -122,6 +124,7 @@ typedef struct Recursion {
     Level *level;           /* around both terms */
     Cte *self;              /* what the name means inside */
     BoundQuery base, step;
+    Traversal traversal;
 } Recursion;
 
 /* All terms but the last, which alone may refer to the whole. */
@@ -219,6 +222,10 @@ static Status recursive_plan(Binder *b, Recursion *r, BoundQuery *out)
     for (uint32_t i = 0; i < count; i++)
         types[i] = r->base.columns[i].type;
     TRY(bind_retype_query(b, r->level, &r->step, types, CAST_IMPLICIT));
+    if (cte_has_traversal(r->ast)) {
+        TRY(bind_traversal_step(b, &r->traversal, &r->step));
+        TRY(bind_retype_query(b, r->level, &r->step, types, CAST_IMPLICIT));
+    }
     Plan *plan = plan_new(b->scope, PLAN_RECURSIVE, count);
     plan->children[0] = r->base.plan;
     plan->children[1] = r->step.plan;
@@ -234,6 +241,8 @@ static Status recursive_plan(Binder *b, Recursion *r, BoundQuery *out)
             (PlanColumn){out->columns[i].id, types[i], bind_c(b, out->columns[i].name)};
     }
     out->plan = plan;
+    if (cte_has_traversal(r->ast))
+        bind_traversal_finish(b, &r->traversal, out);
 done:
     return st;
 }
@@ -251,10 +260,17 @@ static Status bind_terms(Binder *b, Recursion *r)
     TRY(bind_query(b, r->level, base_query(b, query), false, &r->base));
     TRY(check_column_list(b, r->ast, &r->base));
     TRY(settle_base(b, r));
+    const AstNode *term = query->args.items[query->args.count - 1];
+    if (cte_has_traversal(r->ast)) {
+        r->traversal = (Traversal){.ast = r->ast, .level = r->level};
+        TRY(bind_traversal_base(b, &r->traversal, &r->base));
+        TRY(bind_traversal_term(b, &r->traversal, &r->base, &term));
+        r->self->added_count = r->base.columns_count - r->traversal.written_count;
+    }
     set_columns(b, r->self, &r->base);
     r->self->forbidden = NULL;
     r->self->working = true;
-    TRY(bind_query(b, r->level, query->args.items[query->args.count - 1], true, &r->step));
+    TRY(bind_query(b, r->level, term, true, &r->step));
 done:
     return st;
 }
@@ -302,6 +318,9 @@ static Status check_ctes(Binder *b, const Level *level, const AstWith *with)
                 BIND_FAIL(b, ast->node.location, E_DUPLICATE_ALIAS,
                           "WITH query name \"%.*s\" specified more than once", STR_ARGS(ast->name));
         }
+        if (cte_has_traversal(ast) && (!with->recursive || !ast_is(ast->query, AST_SELECT) ||
+                                       ((const AstSelect *)ast->query)->setop == AST_SETOP_NONE))
+            BIND_FAIL(b, ast->node.location, E_SYNTAX, "WITH query is not recursive");
         bool nested = level->up || b->in_with || b->sublinks > 0 || b->views_depth > 0;
         if (nested && !ast_is(ast->query, AST_SELECT))
             BIND_FAIL(b, ast->node.location, E_FEATURE_NOT_SUPPORTED,

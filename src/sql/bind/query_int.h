@@ -142,6 +142,20 @@ Status bind_regroup_windows(Binder *b, Grouping *grouping);
 /* One node for all windows that one order serves. */
 Plan *bind_window_plan(Binder *b, const Level *level, Plan *child);
 
+/* A locking clause that covers a subquery in FROM. The subquery outputs its tables' keys, so that
+   rows are locked only after the enclosing query's conditions. */
+typedef struct LockedTable {
+    const Table *table;
+    ColumnId key;
+} LockedTable;
+typedef struct InheritedLock {
+    AstLocking clause;
+    ARRAY(LockedTable) tables;
+} InheritedLock;
+/* Before the FROM item `name` is bound: sets and returns b->next_lock, NULL if it is not locked. */
+InheritedLock *bind_offer_lock(Binder *b, const Level *level, Str name);
+/* Takes b->next_lock; returns the query to bind. */
+const AstSelect *bind_inherit_lock(Binder *b, Level *level, const AstSelect *ast);
 /* bind_lock.c: checks FOR UPDATE and its like, and adds the rows' keys as junk targets. */
 Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *targets);
 Plan *bind_lock_plan(Binder *b, Level *level, const AstSelect *ast, Plan *child);
@@ -156,6 +170,8 @@ typedef struct Tail {
     IndexList distinct_on;
     Expr *limit, *offset;
 } Tail;
+/* The level's set-returning calls over the child, one node for each depth of nesting. */
+Plan *bind_sets_plan(Binder *b, const Level *level, Plan *child);
 Status bind_tail_clauses(Binder *b, Level *level, Tail *tail);
 Status bind_tail_plan(Binder *b, Level *level, Tail *tail, Plan *plan, BoundQuery *out);
 

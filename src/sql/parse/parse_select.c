@@ -121,10 +121,18 @@ static AstNode *convert_cte(Parse *p, const Node *node)
     const CommonTableExpr *cte = castNode(CommonTableExpr, node);
     AstCte *out = PARSE_NEW(p, AST_CTE, AstCte, cte->location);
 
-    if (cte->search_clause != NULL)
-        parse_unsupported(p, cte->search_clause->location, "SEARCH");
-    if (cte->cycle_clause != NULL)
-        parse_unsupported(p, cte->cycle_clause->location, "CYCLE");
+    if (cte->search_clause != NULL) {
+        out->search.columns = parse_names(p, cte->search_clause->search_col_list);
+        out->search.breadth_first = cte->search_clause->search_breadth_first;
+        out->search.order = parse_str(p, cte->search_clause->search_seq_column);
+    }
+    if (cte->cycle_clause != NULL) {
+        out->cycle.columns = parse_names(p, cte->cycle_clause->cycle_col_list);
+        out->cycle.mark = parse_str(p, cte->cycle_clause->cycle_mark_column);
+        out->cycle.path = parse_str(p, cte->cycle_clause->cycle_path_column);
+        out->cycle.value = parse_expr(p, cte->cycle_clause->cycle_mark_value);
+        out->cycle.otherwise = parse_expr(p, cte->cycle_clause->cycle_mark_default);
+    }
     out->name = parse_str(p, cte->ctename);
     out->columns = parse_names(p, cte->aliascolnames);
     out->materialize = materialize[cte->ctematerialized];

@@ -312,8 +312,6 @@ static void clauses_without_a_node_are_refused(void **state)
     check_error(*state, "select xmlelement(name a)", "0A000", "XML is not supported", 8);
     check_error(*state, "select * from xmltable('x' passing y columns a int)", "0A000",
                 "XMLTABLE is not supported", 15);
-    check_error(*state, "with recursive r as (select 1) search depth first by a set b select 1",
-                "0A000", "SEARCH is not supported", 32);
     check_error(*state, "create table x (exclude using gist (a with =))", "0A000",
                 "an exclusion constraint is not supported", 17);
     check_error(*state, "alter table t alter column 1 set statistics 3", "0A000",

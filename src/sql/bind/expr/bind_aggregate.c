@@ -464,6 +464,8 @@ static Status check_sets_allowed(Binder *b, const Level *level, int32_t location
     }
     switch (level->clause) {
     case CLAUSE_TARGETS:
+    case CLAUSE_GROUP:
+    case CLAUSE_DISTINCT_ON:
     case CLAUSE_ORDER: break;
     default:
         BIND_FAIL(b, location, E_FEATURE_NOT_SUPPORTED,
@@ -507,8 +509,6 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
     TRY(check_sets_allowed(b, level, location));
     if (call->func.info->columns)
         TRY(bind_unsupported(b, location, "functions returning several columns in SELECT are"));
-    if (bind_uses_set(level, call))
-        TRY(bind_unsupported(b, location, "nested set-returning functions are"));
     for (uint32_t i = 0; i < level->sets.count; i++) {
         const SetEntry *entry = &level->sets.data[i];
         if (!expr_equal(entry->call, call))

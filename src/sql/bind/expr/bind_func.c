@@ -3,6 +3,7 @@
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
 #include "catalog/acl.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 
 #define CALL_ARGS_MAX 100
@@ -344,8 +345,6 @@ static Status check_window(Binder *b, const AstFuncCall *ast)
     Status st = OK;
     uint32_t windows;
 
-    if (ast->within_group)
-        TRY(bind_unsupported(b, ast->node.location, "ordered-set aggregates are"));
     window_overloads(ast->name.name, &windows);
     if (windows > 0)
         BIND_FAIL(b, ast->node.location, E_WRONG_OBJECT_TYPE,
@@ -451,6 +450,8 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
         return bind_window_call(b, level, ast, out);
     if (aggs_count > 0 && built_in)
         return bind_aggregate(b, level, ast, out);
+    if (ast->within_group)
+        return bind_hypothetical(b, level, ast, out);
     TRY(check_window(b, ast));
     TRY(bind_args(b, level, ast, &call));
     TRY(check_schema(b, &call));

@@ -2,6 +2,7 @@
 //
 // Subqueries in expressions: scalar, EXISTS, IN/ANY/ALL, ARRAY. The query is bound one level down;
 // what it takes from outside is noted for the optimiser, which unnests it.
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
 
 static Status check_subquery_clause(Binder *b, const Level *level, int32_t location)
@@ -133,8 +134,10 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     if (left.count != query->columns_count)
         BIND_FAIL(b, location, E_SYNTAX, "subquery has too %s columns",
                   left.count < query->columns_count ? "many" : "few");
-    if (left.count > 1 && !str_is(op, "="))
-        TRY(bind_unsupported(b, location, "comparisons of rows with a subquery's but = are"));
+    if (left.count > 1 && !str_is(op, "=")) {
+        TRY(bind_fold_row_test(b, level, op, &left, query));
+        op = STR("=");
+    }
     SqlType *types = scope_new_array(b->scope, SqlType, left.count);
     const OperatorInfo **compare = scope_new_array(b->scope, const OperatorInfo *, left.count);
     for (uint32_t i = 0; i < left.count; i++) {
