@@ -5,8 +5,8 @@
 #ifndef DBASPOT_BACKUP_REPOSITORY_H
 #define DBASPOT_BACKUP_REPOSITORY_H
 
+#include "backup/frame.h"
 #include "backup/manifest.h"
-#include "backup/store/frame.h"
 
 #define BACKUPS_FOLDER  "backups"
 #define CHUNKS_FOLDER   "data"

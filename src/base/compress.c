@@ -189,3 +189,42 @@ Status decompress_block(Ctx *ctx, Compression kind, Str in, char *out, size_t ou
     return error_raise(ctx, E_DATA_CORRUPTED, "%zu bytes are no %s block of %zu bytes", in.len,
                        names[kind], out_bytes);
 }
+
+struct GzipStream {
+    z_stream stream;
+    int result;
+};
+
+static void end_gzip(void *stream)
+{
+    inflateEnd(stream);
+}
+
+GzipStream *gzip_stream_new(Scope *scope)
+{
+    GzipStream *self = scope_new(scope, GzipStream);
+
+    self->result = inflateInit2(&self->stream, MAX_WBITS + 32);
+    scope_defer(scope, end_gzip, &self->stream);
+    return self;
+}
+
+Status gzip_stream_read(Ctx *ctx, GzipStream *self, Str *in, uint32_t bytes, StrBuf *out)
+{
+    z_stream *stream = &self->stream;
+
+    if (self->result == Z_STREAM_END && in->len == 0)
+        return OK;
+    if (self->result == Z_STREAM_END)
+        inflateReset(stream);
+    stream->next_in = (Bytef *)(uintptr_t)in->ptr;
+    stream->avail_in = (uInt)in->len;
+    stream->next_out = (Bytef *)strbuf_reserve(out, bytes);
+    stream->avail_out = bytes;
+    self->result = inflate(stream, Z_NO_FLUSH);
+    *in = str_make((const char *)stream->next_in, stream->avail_in);
+    out->len += bytes - stream->avail_out;
+    if (self->result == Z_OK || self->result == Z_STREAM_END)
+        return OK;
+    return error_raise(ctx, E_DATA_CORRUPTED, "the gzip data is damaged or truncated");
+}

@@ -28,4 +28,10 @@ Status compress_block(Ctx *ctx, Compression kind, int level, Str in, char *out, 
 /* Exactly `out_bytes` come out, or E_DATA_CORRUPTED. */
 Status decompress_block(Ctx *ctx, Compression kind, Str in, char *out, size_t out_bytes);
 
+/* Decompresses a gzip file in pieces. It lives as long as `scope`. */
+typedef struct GzipStream GzipStream;
+GzipStream *gzip_stream_new(Scope *scope);
+/* Consumes from *in and appends at most `bytes`. Empty input means the end of the file. */
+Status gzip_stream_read(Ctx *ctx, GzipStream *self, Str *in, uint32_t bytes, StrBuf *out);
+
 #endif

@@ -4,6 +4,7 @@
 // order in which they must run. Here is the dispatch; each operator builds itself in its own file.
 #include "exec/exec_int.h"
 
+#include "exec/file_scan.h"
 #include "exec/node_time.h"
 
 #define COST_MAX 1e12 /* beyond it estimates are wild, and progress has no use for them */
@@ -45,6 +46,8 @@ static Status build_node(Query *query, const Plan *plan, Stage *to)
     switch (plan->kind) {
     case PLAN_SCAN: return build_scan(query, plan, to);
     case PLAN_VIRTUAL:
+        if (plan->virtual_table.foreign)
+            return build_foreign(query, plan, to);
         return plan->virtual_table.files ? build_files(query, plan, to)
                                          : build_virtual(query, plan, to);
     case PLAN_FUNCTION: return build_function(query, plan, to);

@@ -13,13 +13,14 @@
 #include "base/array.h"
 #include "exec/eval/eval.h"
 #include "exec/join/join_filter.h"
+#include "os/store/external.h"
 #include "storage/outside.h"
 #include "types/cast.h"
 
 #include <math.h>
 
 typedef struct KnownFile {
-    const char *path;
+    GlobMatch match;
     ParquetFile *file;      /* its File is closed */
     ParquetSource *sources; /* by column of the plan */
     OutsideFile *kept;      /* NULL: its columns are not */
@@ -84,8 +85,8 @@ static Status look_into(Query *query, FilesSource *self, GlobMatch match, const 
     File *from = NULL;
     bool admitted;
 
-    known->path = match.path;
-    TRY(file_open(query->ctx, files_os(), match.path, FILE_READ, &from));
+    known->match = match;
+    TRY(external_open(query->ctx, &match, &from));
     TRY(parquet_open(query->ctx, query->scope, from, 0, &known->file));
     if (query->env->outside)
         known->kept = outside_files_get(query->env->outside, from, parquet_info(known->file));
@@ -247,7 +248,7 @@ static Status open_columns(Worker *worker, FilesState *state, const Plan *plan, 
     const ParquetFile *file;
     File *from;
 
-    TRY(file_open(ctx, files_os(), ref->from->path, FILE_READ, &from));
+    TRY(external_open(ctx, &ref->from->match, &from));
     scope_defer(state->scope, close_file, from);
     TRY(parquet_reopen(ctx, state->scope, ref->from->file, from, &file));
     for (uint32_t i = 0; i < plan->columns_count; i++) {

@@ -6,20 +6,10 @@
 #define DBASPOT_EXEC_FILE_SCAN_H
 
 #include "exec/exec_int.h"
+#include "foreign/foreign.h"
 #include "storage/parquet/set.h"
 
-/* A column of the set compared with one of several values (an IN list). */
-typedef struct FileBound {
-    uint32_t column; /* of the plan */
-    const char *op;  /* = < <= > >= */
-    uint32_t values_count;
-    Datum *values; /* of the column's type */
-} FileBound;
-
-typedef struct FileBounds {
-    uint32_t count;
-    FileBound *data;
-} FileBounds;
+Status build_foreign(Query *query, const Plan *plan, Stage *to);
 
 /* What the plan's filters say; those that say nothing here are left out. */
 Status file_bounds_new(Query *query, const Plan *plan, FileBounds *out);

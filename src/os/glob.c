@@ -41,7 +41,7 @@ static bool is_hidden(const char *name)
 
 static void add(Glob *glob, const char *path)
 {
-    GlobMatch match = {path, glob->literal_bytes};
+    GlobMatch match = {path, glob->literal_bytes, 0};
 
     array_push(glob->scope, glob->out, match);
 }
@@ -120,4 +120,29 @@ Status glob_expand(Ctx *ctx, Scope *scope, const char *pattern, GlobMatches *out
     if (*base && !is_directory(base, true))
         return OK;
     return expand(&glob, base, pattern + glob.literal_bytes);
+}
+
+bool glob_matches(Scope *scope, const char *pattern, const char *path)
+{
+    const char *after_any = NULL, *retry = NULL; /* where the last ** may take one more name */
+
+    while (*path) {
+        size_t wanted = strcspn(pattern, "/"), length = strcspn(path, "/");
+        const char *next = pattern + wanted + (pattern[wanted] != 0);
+        if (wanted == 2 && strncmp(pattern, "**", 2) == 0) {
+            pattern = after_any = next;
+            retry = path;
+        } else if (wanted && fnmatch(scope_strndup(scope, pattern, wanted),
+                                     scope_strndup(scope, path, length), FNM_PERIOD) == 0) {
+            pattern = next;
+            path += length + (path[length] != 0);
+        } else if (retry && *retry != '.' && *retry != '_') {
+            retry += strcspn(retry, "/");
+            path = retry += *retry != 0;
+            pattern = after_any;
+        } else {
+            return false;
+        }
+    }
+    return *pattern == 0;
 }

@@ -11,6 +11,7 @@
 typedef struct GlobMatch {
     const char *path;
     size_t literal_bytes; /* length of the leading components that the pattern spelled out */
+    uint64_t bytes;       /* of an S3 object */
 } GlobMatch;
 
 typedef ARRAY(GlobMatch) GlobMatches;
@@ -23,5 +24,7 @@ typedef ARRAY(GlobMatch) GlobMatches;
 
    Any other path without wildcards is appended even if it does not exist. */
 Status glob_expand(Ctx *ctx, Scope *scope, const char *pattern, GlobMatches *out);
+/* Whether the pattern matches a relative path, by the same rules and without any file system. */
+bool glob_matches(Scope *scope, const char *pattern, const char *path);
 
 #endif

@@ -34,6 +34,11 @@ bool host_wait_readable(int fd, int timeout_ms)
     return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) > 0;
 }
 
+bool host_wait_writable(int fd, int timeout_ms)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, timeout_ms) > 0;
+}
+
 Status host_sleep_until(Ctx *ctx, int64_t deadline_ns)
 {
     Event never;

@@ -14,6 +14,7 @@ const char *host_variable(const char *name);
 bool host_load_function(const char *library, const char *name, void *out);
 /* Waits until the socket has input or has failed, or for `timeout_ms`. False: it has not. */
 bool host_wait_readable(int fd, int timeout_ms);
+bool host_wait_writable(int fd, int timeout_ms);
 /* Sleeps until a clock_mono_ns time; E_QUERY_CANCELED soon after the context is cancelled. */
 Status host_sleep_until(Ctx *ctx, int64_t deadline_ns);
 

@@ -97,6 +97,20 @@ class FlakyProxy(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def query_objects(site, filer_port):
+    server = site.start("reader")
+    for form in ("parquet", "csv"):
+        path = Path(f"{site.data('reader')}.{form}")
+        sql(server, f"copy (select i, md5(i::text) from generate_series(1, 50000) i) to '{path}' (format {form})")
+        for key in ("y=1/a%26b", "y=2/c%20d", "_temporary/e"):
+            request(filer_port, "PUT", f"/buckets/backups/{form}/{key}.{form}", path.read_bytes())
+        for pattern, files in [("", 2), (f"/**/c*.{form}", 1), (f"/y=1/a&b.{form}", 1)]:
+            rows = sql(server, f"select sum(i) from read_{form}('s3://backups/{form}{pattern}') t(i)")
+            expect(rows == [[str(files * sum(range(50001)))]], (form, pattern, rows))
+    expect(sql(server, "select max(y) from read_parquet('s3://backups/parquet')") == [["2"]], "partition keys")
+    server.stop()
+
+
 def exercise(site, filer_port, paths):
     site.dest = "s3://backups/shop one/a+b"
     folder = "/buckets/backups/shop%20one/a%2Bb"
@@ -146,6 +160,7 @@ def test_s3(site):
                           AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET,
                           no_proxy="127.0.0.1")
         try:
+            query_objects(site, ports["filer.port"])
             exercise(site, ports["filer.port"], proxy.paths)
         finally:
             proxy.shutdown()

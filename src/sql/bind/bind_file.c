@@ -1,113 +1,150 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// read_parquet(path, …) in FROM: files as a table. The paths and patterns are constants, because
-// the files' schemas determine the columns. One thread.
+// Table functions over outside data: read_parquet, read_csv, read_json and read_postgres. Their
+// arguments are constants, because the data determines the columns. One thread.
 #include "catalog/acl.h"
-#include "sql/bind/expr/expr_int.h"
-#include "sql/bind/query_int.h"
+#include "foreign/foreign.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/ident.h"
-#include "storage/parquet/set.h"
 #include "types/array.h"
 
-#define FUNCTION_NAME "read_parquet"
+static const ForeignReader *find_reader(const AstNode *node)
+{
+    static const ForeignReader *const readers[] = {&parquet_reader, &csv_reader, &json_reader,
+                                                   &postgres_reader};
+    const AstFuncCall *call = (const AstFuncCall *)node;
 
-typedef ARRAY(Str) Patterns;
+    for (size_t i = 0; node->kind == AST_FUNC_CALL && i < ARRAY_COUNT(readers); i++) {
+        if (call->name.schema.ptr == NULL && str_is(call->name.name, readers[i]->name))
+            return readers[i];
+    }
+    return NULL;
+}
 
 bool bind_is_file_function(const AstNode *node)
 {
-    const AstFuncCall *call = (const AstFuncCall *)node;
+    return find_reader(node) != NULL;
+}
 
-    return node->kind == AST_FUNC_CALL && call->name.schema.ptr == NULL &&
-           str_is(call->name.name, FUNCTION_NAME);
+static Status bind_argument(Binder *b, Level *level, const AstNode *arg, Expr **out)
+{
+    Status st = OK;
+
+    TRY(bind_expr_in(b, level, CLAUSE_FROM_FUNCTION, arg, out));
+    TRY(bind_resolve_unknown(b, out));
+    *out = sql_fold(b->scope, b->env, *out);
+done:
+    return st;
 }
 
 /* A text, or an array of texts. */
-static Status add_patterns(Binder *b, Level *level, const AstNode *arg, Patterns *out)
+static Status add_locations(Binder *b, Level *level, const AstNode *arg, ForeignSource *source)
 {
     Status st = OK;
+    const char *function = source->reader->name;
+    ArrayView array = {.count = 1};
     Expr *expr;
-    ArrayView array;
 
-    TRY(bind_expr_in(b, level, CLAUSE_FROM_FUNCTION, arg, &expr));
-    TRY(bind_resolve_unknown(b, &expr));
-    expr = sql_fold(b->scope, b->env, expr);
+    TRY(bind_argument(b, level, arg, &expr));
     if (expr->type.oid != OID_TEXT && expr->type.oid != OID_VARCHAR &&
         expr->type.oid != OID_TEXT_ARRAY)
-        return bind_at(b, expr->location,
-                       error_raise(b->ctx, E_DATATYPE_MISMATCH,
-                                   "argument of " FUNCTION_NAME " must be type text or text[]"));
+        BIND_FAIL(b, expr->location, E_DATATYPE_MISMATCH,
+                  "argument of %s must be type text or text[]", function);
     if (expr->kind != EXPR_CONST)
-        return bind_at(b, expr->location,
-                       error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED,
-                                   "file names of " FUNCTION_NAME " must be constants"));
-    if (expr->constant.is_null)
-        FAIL(b->ctx, E_NULL_VALUE_NOT_ALLOWED, "file names of " FUNCTION_NAME " must not be null");
-    Str text = strview_str(&expr->constant.string);
-    if (expr->type.oid != OID_TEXT_ARRAY) {
-        array_push(b->scope, out, text);
-        goto done;
-    }
-    array_view(text, &array);
+        BIND_FAIL(b, expr->location, E_FEATURE_NOT_SUPPORTED, "file names of %s must be constants",
+                  function);
+    bool is_array = expr->type.oid == OID_TEXT_ARRAY && !expr->constant.is_null;
+    if (is_array)
+        array_view(strview_str(&expr->constant.string), &array);
     for (uint32_t i = 0; i < array.count; i++) {
-        Datum *element = scope_new(b->scope, Datum);
-        *element = array_get(&array, i);
-        if (element->is_null)
-            FAIL(b->ctx, E_NULL_VALUE_NOT_ALLOWED,
-                 "file names of " FUNCTION_NAME " must not be null");
-        array_push(b->scope, out, strview_str(&element->string));
+        Datum name = is_array ? array_get(&array, i) : expr->constant;
+        if (name.is_null)
+            FAIL(b->ctx, E_NULL_VALUE_NOT_ALLOWED, "file names of %s must not be null", function);
+        array_push(b->scope, &source->locations, str_copy(b->scope, strview_str(&name.string)));
     }
 done:
     return st;
 }
 
-static Status set_option(Binder *b, Level *level, const AstNamedArg *arg,
-                         ParquetSetOptions *options)
+static Status add_option(Binder *b, Level *level, const AstNamedArg *arg, ForeignSource *source)
 {
     Status st = OK;
-    bool *option;
+    StrBuf text = {0};
     Expr *value;
 
-    if (str_is(arg->name, "union_by_name"))
-        option = &options->union_by_name;
-    else if (str_is(arg->name, "hive_partitioning"))
-        option = &options->hive_partitioning;
-    else
-        FAIL(b->ctx, E_UNDEFINED_FUNCTION, FUNCTION_NAME " has no parameter \"%s\"",
-             bind_c(b, arg->name));
-    TRY(bind_expr_in(b, level, CLAUSE_FROM_FUNCTION, arg->arg, &value));
-    TRY(bind_coerce_bool(b, value, bind_c(b, arg->name), &value));
-    value = sql_fold(b->scope, b->env, value);
+    TRY(bind_argument(b, level, arg->arg, &value));
     if (value->kind != EXPR_CONST || value->constant.is_null)
-        FAIL(b->ctx, E_INVALID_PARAMETER_VALUE, "%s must be the constant true or false",
+        FAIL(b->ctx, E_INVALID_PARAMETER_VALUE, "%s must be a constant that is not null",
              bind_c(b, arg->name));
-    *option = value->constant.boolean;
+    type_output_datum(&text, &value->constant, b->env->io);
+    array_push(b->scope, &source->options,
+               (ForeignOption){bind_c(b, arg->name), scope_strdup(b->scope, strbuf_c(&text))});
+done:
+    strbuf_free(&text);
+    return st;
+}
+
+/* Declared columns take the Parquet columns of the same names, converted. */
+static Status select_declared(Binder *b, Level *level, const ForeignSource *declared,
+                              BoundQuery *query)
+{
+    Status st = OK;
+    TargetList stored = {0}, wanted = {0};
+
+    bind_query_values(b, query, &stored);
+    for (uint32_t i = 0; i < declared->columns.count; i++) {
+        const ForeignColumn *column = &declared->columns.data[i];
+        Target target = {.name = column->name};
+        for (uint32_t k = 0; k < stored.count; k++) {
+            if ((target.expr ? str_equal : str_equal_nocase)(stored.data[k].name, column->name))
+                target.expr = stored.data[k].expr;
+        }
+        if (target.expr == NULL)
+            FAIL(b->ctx, E_UNDEFINED_COLUMN, "the files have no column \"%.*s\"",
+                 STR_ARGS(column->name));
+        bool assigns = bind_can_coerce(target.expr->type.oid, column->type.oid, CAST_ASSIGNMENT);
+        TRY(bind_coerce(b, target.expr, column->type, assigns ? CAST_ASSIGNMENT : CAST_EXPLICIT, -1,
+                        &target.expr));
+        array_push(b->scope, &wanted, target);
+    }
+    bind_reproject(b, level, &wanted, query);
 done:
     return st;
 }
 
-static Plan *plan_files(Binder *b, Level *level, const ParquetSet *files, RangeItem *item, Str name)
+Status bind_foreign_source(Binder *b, Level *level, ForeignSource *source, BoundQuery *out)
 {
-    uint32_t count = files->columns_count;
-    Plan *plan = plan_new(b->scope, PLAN_VIRTUAL, count);
-    uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
+    Status st = OK;
+    const ForeignSource declared = *source;
+    bool is_parquet = source->reader == &parquet_reader;
 
+    if (b->env->on_loop)
+        FAIL(b->ctx, STATUS_TO_POOL, "files are not read on the event loop");
+    source->session = b->env->session;
+    TRY(foreign_describe(b->ctx, b->scope, source));
+    uint32_t count = source->columns.count;
+    uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
+    *out = (BoundQuery){.plan = plan_new(b->scope, PLAN_VIRTUAL, count),
+                        .columns_count = count,
+                        .columns = scope_new_array(b->scope, BoundColumn, count + 1)};
     for (uint32_t i = 0; i < count; i++) {
-        const ParquetColumn *column = &files->columns[i];
-        /* What we have no type for may be named, and fails when it is read. */
-        SqlType type = column->type.oid ? column->type : sql_type(OID_TEXT);
-        ColumnId id = bind_new_column(b, level);
-        Str label = ident_truncate(column->name);
+        BoundColumn column = {.name = ident_truncate(source->columns.data[i].name),
+                              .id = bind_new_column(b, level),
+                              .type = source->columns.data[i].type,
+                              .declared = true,
+                              .location = -1};
         column_at[i] = i;
-        plan->columns[i] = (PlanColumn){id, type, bind_c(b, label)};
-        item->columns[i].name = label;
-        item->columns[i].expr =
-            expr_column(b->scope, id, type, bind_qualified_name(b, name, label));
-        item->columns[i].expr->column.declared = true;
+        out->columns[i] = column;
+        out->plan->columns[i] = (PlanColumn){column.id, column.type, bind_c(b, column.name)};
     }
-    plan->virtual_table.files = files;
-    plan->virtual_table.name = FUNCTION_NAME;
-    plan->virtual_table.column_at = column_at;
-    return plan;
+    out->plan->virtual_table = (VirtualPlan){.files = is_parquet ? source->format : NULL,
+                                             .foreign = is_parquet ? NULL : source,
+                                             .name = source->reader->name,
+                                             .column_at = column_at};
+    if (is_parquet && source->is_declared)
+        TRY(select_declared(b, level, &declared, out));
+done:
+    return st;
 }
 
 Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, const AstNode *call,
@@ -115,31 +152,42 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
 {
     Status st = OK;
     const AstList *args = &((const AstFuncCall *)call)->args;
-    Str name = ast->alias ? ast->alias->name : STR(FUNCTION_NAME);
-    Patterns patterns = {0};
-    ParquetSetOptions options = {.hive_partitioning = true};
-    ParquetSet *files;
+    ForeignSource *source = scope_new(b->scope, ForeignSource);
+    const ForeignReader *reader = source->reader = find_reader(call);
+    BoundQuery query;
 
-    if (!acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES))
-        FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function " FUNCTION_NAME);
-    if (b->env->on_loop)
-        FAIL(b->ctx, STATUS_TO_POOL, "files are not read on the event loop");
+    if (reader->reads_files ? !acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES)
+                            : !acl_is_superuser(b->env->catalog, b->role))
+        FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", reader->name);
     if (ast->ordinality)
-        return bind_unsupported(b, ast->node.location, "WITH ORDINALITY of " FUNCTION_NAME " is");
+        return bind_unsupported(b, ast->node.location,
+                                scope_printf(b->scope, "WITH ORDINALITY of %s is", reader->name));
     for (uint32_t i = 0; i < args->count; i++) {
         if (args->items[i]->kind == AST_NAMED_ARG)
-            TRY(set_option(b, level, (const AstNamedArg *)args->items[i], &options));
+            TRY(add_option(b, level, (const AstNamedArg *)args->items[i], source));
         else
-            TRY(add_patterns(b, level, args->items[i], &patterns));
+            TRY(add_locations(b, level, args->items[i], source));
     }
-    if (patterns.count == 0)
-        FAIL(b->ctx, E_UNDEFINED_FUNCTION, FUNCTION_NAME " needs the name of a file");
-    options.patterns = patterns.data;
-    options.patterns_count = patterns.count;
-    TRY(parquet_set_describe(b->ctx, b->scope, &options, &files));
-    RangeItem *item = bind_add_item(b, level, name, files->columns_count);
-    item->table_name = STR(FUNCTION_NAME);
-    *out = plan_files(b, level, files, item, name);
+    if (source->locations.count == 0 && reader->reads_files)
+        FAIL(b->ctx, E_UNDEFINED_FUNCTION, "%s needs the name of a file", reader->name);
+    if (ast->column_defs.count > FOREIGN_COLUMNS_MAX)
+        FAIL(b->ctx, E_TOO_MANY_COLUMNS, "column definition lists can have at most %d entries",
+             FOREIGN_COLUMNS_MAX);
+    for (uint32_t i = 0; i < ast->column_defs.count; i++) {
+        const AstColumnDef *def = (const AstColumnDef *)ast->column_defs.items[i];
+        ForeignColumn column = {.name = str_copy(b->scope, def->name)};
+        TRY(bind_type(b, def->type, &column.type));
+        if (type_info(column.type.oid)->category == 'P')
+            FAIL(b->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has a pseudo-type",
+                 STR_ARGS(def->name));
+        array_push(b->scope, &source->columns, column);
+    }
+    TRY(bind_foreign_source(b, level, source, &query));
+    RangeItem *item = bind_add_query_item(
+        b, level, ast->alias ? ast->alias->name : str_from(reader->name), &query);
+    item->is_subquery = false;
+    item->table_name = str_from(reader->name);
+    *out = query.plan;
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
 done:
     return st;

@@ -46,6 +46,8 @@ Status bind_join(Binder *b, Level *level, const AstJoin *ast, Plan **out);
 /* bind_range_function.c */
 Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out);
 /* bind_file.c: files as tables. */
+struct ForeignSource;
+Status bind_foreign_source(Binder *b, Level *level, struct ForeignSource *source, BoundQuery *out);
 bool bind_is_file_function(const AstNode *node);
 Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, const AstNode *call,
                           Plan **out);

@@ -18,7 +18,6 @@ typedef struct PlanColumn {
 } PlanColumn;
 
 struct ExecCounters;
-
 typedef enum PlanKind {
     PLAN_SCAN,     /* a table */
     PLAN_VIRTUAL,  /* a system view (rows made by catalog code), or files */
@@ -183,10 +182,11 @@ typedef struct WindowPlan {
 } WindowPlan;
 
 typedef struct VirtualPlan {
-    const struct SystemView *view;  /* catalog/system_views.h */
-    const struct ParquetSet *files; /* storage/parquet/set.h; one of the two is there */
-    const char *name;               /* for EXPLAIN */
-    const uint32_t *column_at;      /* positions in the view's columns of the output columns */
+    const struct SystemView *view;       /* catalog/system_views.h */
+    const struct ParquetSet *files;      /* storage/parquet/set.h */
+    const struct ForeignSource *foreign; /* foreign/foreign.h; one of the three is there */
+    const char *name;                    /* for EXPLAIN */
+    const uint32_t *column_at;           /* positions in the view's columns of the output columns */
     ExprList filters; /* comparisons that may serve to make fewer rows; also applied above */
 } VirtualPlan;
 

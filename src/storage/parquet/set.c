@@ -2,6 +2,7 @@
 //
 // Merges the schemas of a set's files when a query is planned, and maps its columns to each file
 // when the query runs. The files may have changed in between.
+#include "os/store/external.h"
 #include "storage/parquet/partition.h"
 #include "types/cast.h"
 
@@ -10,13 +11,8 @@ Status parquet_set_files(Ctx *ctx, Scope *scope, const ParquetSet *set, GlobMatc
     Status st = OK;
 
     *out = (GlobMatches){0};
-    for (uint32_t i = 0; i < set->options.patterns_count; i++) {
-        const char *pattern = str_to_c(scope, set->options.patterns[i]);
-        uint32_t before = out->count;
-        TRY(glob_expand(ctx, scope, pattern, out));
-        if (out->count == before)
-            FAIL(ctx, E_UNDEFINED_FILE, "no files match \"%s\"", pattern);
-    }
+    for (uint32_t i = 0; i < set->options.patterns_count; i++)
+        TRY(external_expand(ctx, scope, str_to_c(scope, set->options.patterns[i]), out));
 done:
     return st;
 }
@@ -117,7 +113,7 @@ static Status merge_file(Ctx *ctx, Merge *merge, uint32_t number)
     ParquetFile *file;
 
     TRY(ctx_check_cancel(ctx));
-    TRY(file_open(ctx, files_os(), merge->files.data[number].path, FILE_READ, &from));
+    TRY(external_open(ctx, &merge->files.data[number], &from));
     TRY(parquet_open(ctx, scratch, from, 0, &file));
     const ParquetInfo *info = parquet_info(file);
     merge->set->rows_estimate += (double)info->rows_count;

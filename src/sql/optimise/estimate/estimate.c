@@ -2,6 +2,7 @@
 //
 // Rows and costs of plan nodes, from those of their children. Costs are rough microseconds of one
 // core; only their order matters.
+#include "foreign/foreign.h"
 #include "sql/optimise/optimise_int.h"
 #include "storage/parquet/set.h"
 
@@ -156,6 +157,8 @@ static void estimate_source(Optimiser *o, Plan *plan)
     switch (plan->kind) {
     case PLAN_VIRTUAL:
         plan->rows_estimate = ROWS_OF_VIEW;
+        if (plan->virtual_table.foreign)
+            plan->rows_estimate = MAX(plan->virtual_table.foreign->rows_estimate, 1);
         if (plan->virtual_table.files)
             plan->rows_estimate = MAX(plan->virtual_table.files->rows_estimate, 1);
         break;

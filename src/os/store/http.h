@@ -2,8 +2,8 @@
 //
 // HTTP requests signed for S3 (Signature Version 4), with retries, on one persistent connection.
 // Credentials come from the AWS_* environment variables and nowhere else. One thread per client.
-#ifndef DBASPOT_BACKUP_STORE_HTTP_H
-#define DBASPOT_BACKUP_STORE_HTTP_H
+#ifndef DBASPOT_OS_STORE_HTTP_H
+#define DBASPOT_OS_STORE_HTTP_H
 
 #include "base/str.h"
 

@@ -3,7 +3,7 @@
 // A frame is a header and its stored bytes: the contents, compressed with zstd, then encrypted with
 // AES-256-GCM. Each frame derives its own key from a random salt, so the nonce is constant.
 // See frame.h.
-#include "backup/store/frame.h"
+#include "backup/frame.h"
 
 #include "base/compress.h"
 #include "base/crc32c.h"

@@ -2,7 +2,7 @@
 //
 // The adapter to libcurl. The library is loaded when the first S3 location is opened, so programs
 // that use none neither link it nor pay for its dependencies at start-up. See http.h.
-#include "backup/store/http.h"
+#include "os/store/http.h"
 
 #include "os/clock.h"
 #include "os/crypto.h"

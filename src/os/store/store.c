@@ -2,7 +2,7 @@
 //
 // Chooses the implementation for a location, and words the errors that both of them raise.
 // See store.h.
-#include "backup/store/store.h"
+#include "os/store/store.h"
 
 Status store_open(Ctx *ctx, Scope *scope, const char *location, Store **out)
 {

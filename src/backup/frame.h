@@ -3,10 +3,10 @@
 // The format of every stored object: a sequence of frames, each checksummed, optionally compressed
 // and optionally encrypted. A frame is bound to its object's name and its offset, and the last one
 // is marked, so renamed, reordered and truncated objects are detected. One thread per stream.
-#ifndef DBASPOT_BACKUP_STORE_FRAME_H
-#define DBASPOT_BACKUP_STORE_FRAME_H
+#ifndef DBASPOT_BACKUP_FRAME_H
+#define DBASPOT_BACKUP_FRAME_H
 
-#include "backup/store/store.h"
+#include "os/store/store.h"
 
 /* Of a frame's contents. */
 #define FRAME_BYTES_MAX ((size_t)256 << 20)

@@ -3,11 +3,11 @@
 // An S3 prefix as an object store: ranged reads, multipart uploads, paged listings. S3 has no
 // locks, so a lock is a lease object with an expiry time: a process writes its own, then looks for
 // conflicting ones. See store.h.
-#include "backup/store/http.h"
-#include "backup/store/store.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/random.h"
+#include "os/store/http.h"
+#include "os/store/store.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -227,11 +227,31 @@ static Status erase(Ctx *ctx, Store *store, const char *name)
 
 /* --- listing and locking -------------------------------------------------------------------- */
 
-static Status list(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreNames *out)
+/* Replaces the XML entities that S3 writes in keys. */
+static char *unescape_key(Scope *scope, Str text)
+{
+    static const char *const entities[] = {"&&amp;",  "<&lt;",   ">&gt;", "\"&quot;",
+                                           "'&apos;", "\"&#34;", "'&#39;"};
+    char *key = str_to_c(scope, text);
+
+    for (char *at = key; (at = strchr(at, '&')); at++) {
+        for (size_t i = 0; i < ARRAY_COUNT(entities); i++) {
+            size_t length = strlen(entities[i] + 1);
+            if (strncmp(at, entities[i] + 1, length) != 0)
+                continue;
+            *at = entities[i][0];
+            memmove(at + 1, at + length, strlen(at + length) + 1);
+            break;
+        }
+    }
+    return key;
+}
+
+Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recursive,
+                     StoreObjects *out)
 {
     Status st = OK;
     S3Store *s3 = (S3Store *)store;
-    Str prefix = str_from(scope_printf(scope, "%s%s/", s3->prefix, folder));
     Str token = {0};
     HttpResponse response;
 
@@ -243,22 +263,37 @@ static Status list(Ctx *ctx, Scope *scope, Store *store, const char *folder, Sto
             append_encoded(&s3->url, token, false);
             strbuf_append_char(&s3->url, '&');
         }
-        strbuf_append_c(&s3->url, "delimiter=%2F&list-type=2&prefix=");
+        strbuf_printf(&s3->url, "%slist-type=2&prefix=", recursive ? "" : "delimiter=%2F&");
         append_encoded(&s3->url, prefix, false);
         TRY(perform(ctx, s3, (HttpRequest){.method = "GET"}, "IsTruncated", &response));
         for (Str rest = response.body, key; (key = next_element(&rest, "Key")).ptr;) {
-            if (key.len > prefix.len)
-                array_push(scope, out,
-                           scope_strndup(scope, key.ptr + prefix.len, key.len - prefix.len));
+            TRY(scope_charge(ctx, scope, key.len + 2 * sizeof(StoreObject)));
+            StoreObject object = {unescape_key(scope, key),
+                                  strtoull(element(rest, "Size").ptr, NULL, 10)};
+            if (strncmp(object.key, prefix.ptr, prefix.len) == 0)
+                array_push(scope, out, object);
         }
         if (!str_is(element(response.body, "IsTruncated"), "true"))
             break;
         Str next = element(response.body, "NextContinuationToken");
         if (next.len == 0 || str_equal(next, token))
-            FAIL(ctx, E_IO, "the listing of \"%s/%s\" is incomplete", store->location, folder);
+            FAIL(ctx, E_IO, "the listing of \"%s\" is incomplete", store->location);
         token = str_copy(scope, next);
     }
 done:
+    return st;
+}
+
+static Status list(Ctx *ctx, Scope *scope, Store *store, const char *folder, StoreNames *out)
+{
+    Str prefix = str_from(scope_printf(scope, "%s%s/", ((S3Store *)store)->prefix, folder));
+    StoreObjects objects = {0};
+    Status st = s3_store_list(ctx, scope, store, prefix, false, &objects);
+
+    for (uint32_t i = 0; i < objects.count; i++) {
+        if (objects.data[i].key[prefix.len])
+            array_push(scope, out, objects.data[i].key + prefix.len);
+    }
     return st;
 }
 

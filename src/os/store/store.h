@@ -2,8 +2,8 @@
 //
 // An object store: a directory or an S3 prefix. Objects are named "name" or "folder/name"; each
 // appears whole or not at all, and is durable once its write has returned. One thread per Store.
-#ifndef DBASPOT_BACKUP_STORE_STORE_H
-#define DBASPOT_BACKUP_STORE_STORE_H
+#ifndef DBASPOT_OS_STORE_STORE_H
+#define DBASPOT_OS_STORE_STORE_H
 
 #include "base/array.h"
 #include "base/str.h"
@@ -44,6 +44,14 @@ Status store_open(Ctx *ctx, Scope *scope, const char *location, Store **out);
 Store *directory_store_new(Scope *scope);
 /* `path` is "bucket" or "bucket/prefix". */
 Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out);
+typedef struct StoreObject {
+    const char *key;
+    uint64_t bytes;
+} StoreObject;
+typedef ARRAY(StoreObject) StoreObjects;
+/* Appends the bucket's objects whose keys start with `prefix`. */
+Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recursive,
+                     StoreObjects *out);
 Status store_fail_missing(Ctx *ctx, const Store *store, const char *name);
 Status store_fail_locked(Ctx *ctx, const Store *store);
 

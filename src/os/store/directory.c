@@ -2,7 +2,7 @@
 //
 // A directory as an object store. An object is written under a random name, synced and renamed, so
 // concurrent writers of one name do not mix. Directories are created on demand. See store.h.
-#include "backup/store/store.h"
+#include "os/store/store.h"
 
 #include "os/file.h"
 #include "os/random.h"

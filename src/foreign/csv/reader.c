@@ -1,0 +1,378 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// read_csv. Each file's layout is detected when it is opened. Column names come from the first
+// file, and types from a sample. A scan checks every value against the detected reading, so a value
+// outside the sample is never read differently without an error.
+#include "base/map.h"
+#include "foreign/csv/csv.h"
+#include "foreign/text_input.h"
+
+#define STR_ARGS(text) (int)(text).len, (text).ptr
+#define DECIMALS       (READS_POINT | READS_COMMA)
+#define ORDERS         (READS_DMY | READS_MDY)
+
+typedef struct CsvFormat {
+    CsvLayout layout; /* as the options give it */
+    int64_t skip, sample_size, all_text, detect;
+    Str null;
+    uint32_t decimal, order;                /* one of DECIMALS and of ORDERS; 0: not known */
+    uint32_t readings[FOREIGN_COLUMNS_MAX]; /* those of the sample, then those that are required */
+} CsvFormat;
+
+typedef struct CsvFile {
+    const CsvFormat *format;
+    TextInput *input;
+    CsvLayout layout;
+    uint64_t line, lines_read;
+    bool has_record; /* `record` is the first data row, and has not been returned */
+    uint32_t width;  /* 0: the file is empty */
+    Str *names;
+    uint32_t *field_at; /* by column of the source */
+    CsvRecord record;
+} CsvFile;
+
+static Status next_record(Ctx *ctx, CsvFile *f, bool *found)
+{
+    Status st = OK;
+
+    for (*found = f->has_record, f->has_record = false; !*found;) {
+        f->line = f->lines_read + 1;
+        switch (csv_split(f->layout.dialect, &f->input->rest, f->input->at_end, &f->record)) {
+        case CSV_END: return OK;
+        case CSV_MALFORMED: FAIL(ctx, E_BAD_COPY_FORMAT, "%s", f->record.problem);
+        case CSV_INCOMPLETE: TRY(text_input_more(ctx, f->input)); break;
+        case CSV_RECORD:
+            f->lines_read += f->record.lines;
+            *found = !f->format->detect || str_trim(f->record.fields[0].text).len ||
+                     csv_filled(&f->record);
+        }
+    }
+    if (f->width && f->record.count != f->width)
+        FAIL(ctx, E_BAD_COPY_FORMAT,
+             "the row has %u fields separated by \"%c\", but the table has %u", f->record.count,
+             f->layout.dialect.delimiter, f->width);
+done:
+    return st;
+}
+
+static void name_fields(Scope *scope, CsvFile *f)
+{
+    StrMap *taken = strmap_new(scope);
+
+    f->names = scope_new_array(scope, Str, f->width + 1);
+    for (uint32_t i = 0; i < f->width; i++) {
+        Str name = str_trim(csv_field_text(scope, f->layout.dialect, &f->record.fields[i]));
+        if (!f->layout.header || name.len == 0)
+            name = str_from(scope_printf(scope, "column%u", i + 1));
+        while (strmap_get(taken, name))
+            name = str_from(scope_printf(scope, "%.*s_%u", STR_ARGS(name), i + 1));
+        strmap_put(taken, f->names[i] = name, f);
+    }
+}
+
+/* Reads up to the first data row. */
+static Status open_file(Ctx *ctx, Scope *scope, const ForeignSource *source, const GlobMatch *match,
+                        CsvFile *f)
+{
+    Status st = OK;
+    bool found = true;
+
+    f->format = source->format;
+    f->layout = f->format->layout;
+    TRY(text_input_open(ctx, scope, source, match, &f->input));
+    TextInput *in = f->input;
+    bool has_hint = f->format->detect && in->rest.len > 5 && memcmp(in->rest.ptr, "sep=", 4) == 0 &&
+                    strchr("\r\n", in->rest.ptr[5]) && !strchr("\r\n\"", in->rest.ptr[4]);
+    if (has_hint && f->layout.dialect.delimiter == 0) /* Excel's first line */
+        f->layout.dialect.delimiter = in->rest.ptr[4];
+    while ((int64_t)f->lines_read < MAX(f->format->skip, has_hint) &&
+           (in->rest.len || !in->at_end)) {
+        if (csv_split((CsvDialect){0}, &in->rest, in->at_end, &f->record) == CSV_RECORD)
+            f->lines_read++;
+        else
+            TRY(text_input_more(ctx, in));
+    }
+    if (f->lines_read && !in->at_end)
+        TRY(text_input_more(ctx, in));
+    TRY(csv_detect(ctx, scope, in->rest, in->at_end, &f->layout));
+    for (int64_t i = 0; i <= f->layout.titles && found; i++)
+        TRY(next_record(ctx, f, &found));
+    f->width = found ? f->record.count : 0;
+    f->has_record = found && !f->layout.header;
+    name_fields(scope, f);
+done:
+    return st;
+}
+
+/* Declared columns are matched by position, detected ones by name. */
+static Status match_fields(Ctx *ctx, Scope *scope, const ForeignSource *source, CsvFile *f)
+{
+    Status st = OK;
+
+    if (f->width && f->width != source->columns.count)
+        FAIL(ctx, E_BAD_COPY_FORMAT, "the file has %u columns, but the table has %u", f->width,
+             source->columns.count);
+    f->field_at = scope_new_array(scope, uint32_t, f->width + 1);
+    for (uint32_t i = 0; i < f->width; i++) {
+        Str name = source->columns.data[i].name;
+        uint32_t at = source->is_declared ? i : 0;
+        while (!source->is_declared && at < f->width && !str_equal(f->names[at], name))
+            at++;
+        if (at == f->width)
+            FAIL(ctx, E_UNDEFINED_COLUMN, "the file has no column \"%.*s\", as the first file has",
+                 STR_ARGS(name));
+        f->field_at[i] = at;
+    }
+done:
+    return st;
+}
+
+static bool is_null(const CsvFormat *format, const CsvField *field)
+{
+    return !field->quoted && str_equal(field->text, format->null);
+}
+
+static Status located(Ctx *ctx, Status st, const GlobMatch *match, const CsvFile *f)
+{
+    if (st != OK)
+        error_where(ctx, "file \"%s\", line %llu", match->path,
+                    (unsigned long long)MAX(f->line, 1));
+    return st;
+}
+
+// --- describing ---------------------------------------------------------------------------------
+
+static Status character_option(Ctx *ctx, const ForeignSource *source, const char *name, char *out)
+{
+    const char *value = foreign_option(source, name);
+
+    if (value == NULL)
+        return OK;
+    value = strcmp(value, "\\t") == 0 ? "\t" : value;
+    *out = *value;
+    if (strlen(value) <= 1 && *value != '\r' && *value != '\n')
+        return OK;
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "%s must be a single one-byte character",
+                       name);
+}
+
+/* Sets *out to `first_bit` for the first word, or to the next bit for the second. */
+static Status choice_option(Ctx *ctx, const ForeignSource *source, const char *name,
+                            const char *const words[2], uint32_t first_bit, uint32_t *out)
+{
+    const char *value = foreign_option(source, name);
+
+    for (int i = 0; value && i < 2; i++)
+        *out |= str_equal_nocase(str_from(value), str_from(words[i])) ? first_bit << i : 0;
+    if (value == NULL || *out)
+        return OK;
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "%s must be '%s' or '%s'", name, words[0],
+                       words[1]);
+}
+
+static Status read_options(Ctx *ctx, Scope *scope, const ForeignSource *source, CsvFormat *format)
+{
+    Status st = OK;
+    CsvDialect *dialect = &format->layout.dialect;
+
+    *format = (CsvFormat){.skip = -1,
+                          .sample_size = SAMPLE_ROWS,
+                          .detect = true,
+                          .null = str_from(foreign_option(source, "null"))};
+    TRY(foreign_option_number(ctx, scope, source, "auto_detect", OID_BOOL, &format->detect));
+    TRY(foreign_option_number(ctx, scope, source, "all_varchar", OID_BOOL, &format->all_text));
+    TRY(foreign_option_number(ctx, scope, source, "sample_size", OID_INT8, &format->sample_size));
+    TRY(foreign_option_number(ctx, scope, source, "skip", OID_INT8, &format->skip));
+    format->layout = (CsvLayout){.dialect = {.delimiter = format->detect ? 0 : ',', .quote = '"'},
+                                 .header = -format->detect,
+                                 .titles = format->detect && format->skip < 0 ? -1 : 0};
+    TRY(foreign_option_number(ctx, scope, source, "header", OID_BOOL, &format->layout.header));
+    TRY(character_option(ctx, source, "delimiter", &dialect->delimiter));
+    TRY(character_option(ctx, source, "quote", &dialect->quote));
+    dialect->escape = dialect->quote;
+    TRY(character_option(ctx, source, "escape", &dialect->escape));
+    if (dialect->quote && dialect->delimiter == dialect->quote)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "delimiter and quote must be different");
+    TRY(choice_option(ctx, source, "decimal_separator", (const char *[]){".", ","}, READS_POINT,
+                      &format->decimal));
+    TRY(choice_option(ctx, source, "date_order", (const char *[]){"DMY", "MDY"}, READS_DMY,
+                      &format->order));
+done:
+    return st;
+}
+
+typedef struct Sample {
+    ForeignSource *source;
+    uint64_t rows;
+    bool has_semicolons;
+    Str examples[FOREIGN_COLUMNS_MAX]; /* the value that last narrowed a column's readings */
+} Sample;
+
+static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatch *match)
+{
+    Status st = OK;
+    ForeignSource *source = sample->source;
+    CsvFormat *format = source->format;
+    Scope *scratch = scope_open(scope, "CSV sample");
+    CsvFile *f = scope_new(scratch, CsvFile);
+    uint64_t before = sample->rows;
+    bool found, is_first = source->columns.count == 0;
+
+    TRY(open_file(ctx, scratch, source, match, f));
+    for (uint32_t i = 0; is_first && i < f->width; i++)
+        array_push(scope, &source->columns, (ForeignColumn){.name = str_copy(scope, f->names[i])});
+    TRY(match_fields(ctx, scratch, source, f));
+    sample->has_semicolons |= f->layout.dialect.delimiter == ';';
+    for (; sample->rows < (uint64_t)format->sample_size; sample->rows++) {
+        TRY(next_record(ctx, f, &found));
+        if (!found)
+            break;
+        for (uint32_t i = 0; i < f->width; i++) {
+            const CsvField *field = &f->record.fields[f->field_at[i]];
+            uint32_t had = format->readings[i];
+            if (had && !is_null(format, field))
+                format->readings[i] &= csv_readings(field->text);
+            if (format->readings[i] && format->readings[i] != had)
+                sample->examples[i] = str_copy(scope, field->text);
+        }
+    }
+    source->rows_estimate += text_input_extrapolate(f->input, sample->rows - before);
+done:
+    st = located(ctx, st, match, f);
+    scope_close(scratch);
+    return st;
+}
+
+/* The one of two conventions that the columns which admit only one agree on; else 0. */
+static uint32_t convention(const ForeignSource *source, uint32_t pair)
+{
+    const CsvFormat *format = source->format;
+    uint32_t used = 0;
+
+    for (uint32_t i = 0; i < source->columns.count; i++)
+        used |= (format->readings[i] & pair) == pair ? 0 : format->readings[i] & pair;
+    return used == pair ? 0 : used;
+}
+
+static Status ambiguous(Ctx *ctx, const Sample *sample, uint32_t at, const char *what,
+                        const char *fix)
+{
+    error_raise(ctx, E_BAD_COPY_FORMAT, "the %s of \"%.*s\" in column \"%.*s\" is ambiguous", what,
+                STR_ARGS(sample->examples[at]), STR_ARGS(sample->source->columns.data[at].name));
+    error_hint(ctx, "Use %s.", fix);
+    return E_BAD_COPY_FORMAT;
+}
+
+static Status settle_column(Ctx *ctx, const Sample *sample, uint32_t at)
+{
+    ForeignSource *source = sample->source;
+    CsvFormat *format = source->format;
+    SqlType *type = &source->columns.data[at].type;
+    uint32_t seen = format->readings[at], *needed = &format->readings[at];
+    Oid detected = csv_type(seen, needed);
+
+    if (!source->is_declared)
+        *type = sql_type(detected);
+    char category = type_info(type->oid)->category;
+    if (category != type_info(detected)->category) {
+        *needed = category == 'N' ? format->decimal : 0;
+    } else if (detected == OID_NUMERIC && (seen & DECIMALS) == DECIMALS) {
+        /* Semicolons separate fields where the comma is the decimal separator. */
+        bool is_usual = seen & (sample->has_semicolons ? READS_WITHOUT_POINT : READS_WITHOUT_COMMA);
+        if (format->decimal == 0 && !is_usual)
+            return ambiguous(ctx, sample, at, "decimal separator",
+                             "decimal_separator => '.' or ','");
+        *needed = format->decimal          ? format->decimal
+                  : sample->has_semicolons ? READS_COMMA
+                                           : READS_POINT;
+    } else if (*needed && (seen & ORDERS)) {
+        if (format->order == 0 && !(seen & READS_YEAR_FIRST))
+            return ambiguous(ctx, sample, at, "order of day and month",
+                             "date_order => 'DMY' or 'MDY'");
+        *needed |= format->order ? format->order : READS_YEAR_FIRST;
+    }
+    return OK;
+}
+
+static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
+{
+    Status st = OK;
+    CsvFormat *format = source->format = scope_new(scope, CsvFormat);
+    Sample *sample = scope_new(scope, Sample);
+    GlobMatches files;
+    uint32_t sampled = 0;
+
+    sample->source = source;
+    TRY(read_options(ctx, scope, source, format));
+    for (uint32_t i = 0; format->detect && !format->all_text && i < FOREIGN_COLUMNS_MAX; i++)
+        format->readings[i] = READS_ANYHOW;
+    TRY(foreign_files(ctx, scope, source, &files));
+    do
+        TRY(sample_file(ctx, scope, sample, &files.data[sampled++]));
+    while (sampled < files.count && sample->rows < (uint64_t)format->sample_size);
+    if (source->columns.count == 0)
+        FAIL(ctx, E_BAD_COPY_FORMAT, "file \"%s\" is empty", files.data[0].path);
+    source->rows_estimate *= (double)files.count / sampled;
+    format->decimal = format->decimal ? format->decimal : convention(source, DECIMALS);
+    format->order = format->order ? format->order : convention(source, ORDERS);
+    for (uint32_t i = 0; i < source->columns.count; i++)
+        TRY(settle_column(ctx, sample, i));
+done:
+    return st;
+}
+
+// --- scanning -----------------------------------------------------------------------------------
+
+static Status start(Ctx *ctx, Scope *scope, ForeignScan *scan)
+{
+    Status st = OK;
+    CsvFile *f = scan->state = scope_new(scope, CsvFile);
+
+    TRY(open_file(ctx, scope, scan->source, scan->file, f));
+    TRY(match_fields(ctx, scope, scan->source, f));
+    if (f->format->order)
+        scan->io.date_order = f->format->order == READS_DMY ? DATE_ORDER_DMY : DATE_ORDER_MDY;
+done:
+    return located(ctx, st, scan->file, f);
+}
+
+static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
+{
+    CsvFile *f = scan->state;
+    Status st = next_record(ctx, f, found);
+
+    scan->line = f->line;
+    for (uint32_t i = 0; st == OK && *found && i < scan->columns_count; i++) {
+        uint32_t at = scan->column_at[i], needed = f->format->readings[at];
+        const CsvField *field = &f->record.fields[f->field_at[at]];
+        uint32_t readings = is_null(f->format, field) ? READS_ANYHOW
+                            : needed                  ? csv_readings(field->text)
+                                                      : 0;
+        values[i] = (Str){0};
+        if (readings == READS_ANYHOW)
+            continue;
+        values[i] = csv_field_text(scope, f->layout.dialect, field);
+        if (needed & readings & DECIMALS)
+            values[i] = csv_plain_number(values[i], needed == READS_COMMA);
+        else if (needed)
+            values[i] = str_trim(values[i]);
+        if ((readings & needed) == needed || scan->source->is_declared)
+            continue;
+        const ForeignColumn *column = &scan->source->columns.data[at];
+        st = error_raise(
+            ctx, E_INVALID_TEXT, "value \"%.*s\" does not fit the %s format of column \"%.*s\"",
+            STR_ARGS(values[i]), type_format(scope, column->type), STR_ARGS(column->name));
+        error_hint(ctx, SAMPLE_HINT);
+    }
+    return st;
+}
+
+const ForeignReader csv_reader = {
+    .name = "read_csv",
+    .options = "delimiter, quote, escape, header, skip, null, encoding, decimal_separator, "
+               "date_order, all_varchar, sample_size, auto_detect",
+    .reads_files = true,
+    .describe = describe,
+    .start = start,
+    .next = next,
+};

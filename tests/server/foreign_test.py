@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""CSV files, JSON files and remote tables in queries.
+
+    tests/server/foreign_test.py DBASPOT [TEST...]
+"""
+
+import gzip
+import sys
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tools"))
+
+from postgres import Postgres  # noqa: E402
+from wire import Client, Server, expect, main  # noqa: E402
+
+PLAIN = 'id,city,price,day\n1,Köln,1234.50,2024-02-01\n2,"a ""b"", c",,2024-02-13\n'
+GERMAN = 'id;city;price;day\r\n1;Köln;1.234,50;01.02.2024\r\n2;"a ""b"", c";;13.02.2024\r\n'
+SPELLINGS = [
+    PLAIN, PLAIN.rstrip(), PLAIN.replace("\n", "\r"), PLAIN.replace("\n", "\n\n"), "\ufeff" + PLAIN,
+    "Prices\nas of, today\n\n" + PLAIN, "Prices;;;\r\n;;;\r\n" + GERMAN + ";;;\r\n", "sep=;\n" + GERMAN,
+    GERMAN.encode("cp1252"), GERMAN.replace(";", "\t").encode("utf-16"), gzip.compress(PLAIN.encode()),
+    'id|city|price|day\n 1|Köln|1,234.50|2/1/2024\n 2|a "b", c|N/A|2/13/2024\n',
+]
+# The file, words of the error, the option that resolves it, and then the first row.
+AMBIGUOUS = [
+    ("d\n01/02/2024\n", "order of day and month", "date_order => 'DMY'", ["2024-02-01"]),
+    ("a;b\nx;1.234\n", "decimal separator", "decimal_separator => ','", ["x", "1234"]),
+    ("a,b;c\nd,e;f\n", "delimiter is ambiguous", "delimiter => ';'", ["d,e", "f"]),
+    ("price\n1,5\n2,5\n", "fewer fields", "delimiter => ';'", ["1.5"]),
+    ("a\nМосква\n".encode("cp1251"), "neither UTF-8", "encoding => 'WIN1251'", ["Москва"]),
+    ("a\n" + "1\n" * 20000 + "007\n", "line 20002", "sample_size => -1", ["1"]),
+    ('a\n"x\n', "unterminated", "quote => ''", ['"x']),
+]
+
+
+def write(server, content, name="file"):
+    path = Path(server.directory, name)
+    path.write_bytes(content if isinstance(content, bytes) else content.encode())
+    return f"'{path}'"
+
+
+def gives(client, sql, *rows):
+    found = client.rows(sql)
+    expect(found == list(rows), f"{sql}: {found}")
+
+
+def fails(client, sql, words):
+    errors = [" ".join(m.fields().values()) for m in client.run(sql) if m.kind == "E"]
+    expect(errors and words in errors[0], f"{sql}: {errors}")
+
+
+def spellings_of_one_table_read_alike(server):
+    with Client(server) as c:
+        for number, content in enumerate(SPELLINGS):
+            gives(c, f"SELECT id + 0, city, price * 2, day + 1 FROM read_csv({write(server, content, f's{number}')})",
+                  ["1", "Köln", "2469.00", "2024-02-02"], ["2", 'a "b", c', None, "2024-02-14"])
+
+
+def ambiguous_and_damaged_files_name_the_cause(server):
+    with Client(server) as c:
+        for content, words, option, row in AMBIGUOUS:
+            fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
+            gives(c, f"SELECT * FROM read_csv({write(server, content)}, {option}) LIMIT 1", row)
+        for content, words in [("", "is empty"), ("a,b\n1,2\n3\n4,5\n", "line 3"), (b"a\0b", "22021"),
+                               (gzip.compress(PLAIN.encode())[:-9], "truncated")]:
+            fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
+        fails(c, f"SELECT * FROM read_csv({write(server, PLAIN)}, nonsense => 1)", "42883")
+
+
+def columns_are_detected_or_declared(server):
+    with Client(server) as c:
+        path = write(server, "true,01234,2024-01-01T10:00:00+02:00,9:30,1e-3\n")
+        gives(c, f"SELECT *, pg_typeof(column2) FROM read_csv({path})",
+              ["t", "01234", "2024-01-01 08:00:00+00", "09:30:00", "0.001", "text"])
+        gives(c, f"SELECT a, c FROM read_csv({write(server, GERMAN)}) t(a text, b text, c real, d date) LIMIT 1",
+              ["1", "1234.5"])
+        write(server, "a,b\n1,x\n", "part1")
+        write(server, "b;a\ny;2.5\n", "part2")
+        gives(c, f"SELECT * FROM read_csv('{server.directory}/part*')", ["1", "x"], ["2.5", "y"])
+
+
+def records_and_characters_span_blocks(server):
+    text = "n,s\r\n" + "".join(f'{i},"{"€😀" * 50}\r\n"""\r\n' for i in range(7000))
+    with Client(server) as c:
+        for content in [text, text.encode("utf-16"), gzip.compress(text.encode())]:
+            gives(c, f"SELECT sum(n), length(s) FROM read_csv({write(server, content)}) GROUP BY s",
+                  [str(sum(range(7000))), "103"])
+
+
+def json_objects_are_rows(server):
+    rows = ['{"a": 1, "s": "}\\"\\u00e9"}', '{"o": {"k": [1]},\n "a": 2.5, "s": null}']
+    with Client(server) as c:
+        for content in ["\r\n\n".join(rows), f"[{','.join(rows)}]"]:
+            path = write(server, content)
+            gives(c, f"SELECT a * 2, s, o -> 'k' FROM read_json({path})", ["2", '}"é', None], ["5.0", None, "[1]"])
+        gives(c, f"SELECT * FROM read_json({path}) t(z int, a real)", [None, "1"], [None, "2.5"])
+        fails(c, f"SELECT s FROM read_json({path}, sample_size => 1)", "not in the sample")
+        for content in ['{"a": 1}\n{"a" 2}', '{"a": 1}\n{"a"', '{"a": 1}\n7']:
+            fails(c, f"SELECT * FROM read_json({write(server, content)})", "line 2")
+
+
+def check_remote(local, remote, address):
+    remote.rows("CREATE TABLE far AS SELECT i, nullif(repeat(E'\\\\''\"\\n', i % 3), '') AS s, ARRAY[i] AS a"
+                " FROM generate_series(0, 2999) i;"
+                "CREATE VIEW risky AS SELECT i, 6 / i AS q FROM far; CREATE VIEW slow AS SELECT pg_sleep(1)::text")
+
+    def table(name):
+        return f"read_postgres('{address} user=postgres', table_name => '{name}')"
+
+    for query in ["SELECT * FROM {} ORDER BY i", "SELECT count(*) FROM {} WHERE s = E'\\\\''\"\\n'"]:
+        gives(local, query.format(table("far")), *remote.rows(query.format("far")))
+    # Row 0 fails unless the condition, or the choice of columns, reaches the remote server.
+    fails(local, f"SELECT q FROM {table('risky')}", "22012")
+    gives(local, f"SELECT sum(q) FROM {table('risky')} WHERE i IN (2, 3)", ["5"])
+    gives(local, f"SELECT count(i) FROM {table('risky')}", ["3000"])
+    fails(local, f"SELECT * FROM {table('absent')}", "42P01")
+    fails(local, f"SET LOCAL statement_timeout = 100; SELECT * FROM {table('slow')}", "57014")
+
+
+def remote_tables_get_conditions_and_columns(server):
+    with Client(server) as c, Postgres() as postgres, Client(postgres) as remote:
+        check_remote(c, remote, f"host={postgres.directory} port=5432")
+        check_remote(c, c, f"host=127.0.0.1 port={server.port}")
+        fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "08006")
+
+
+def outside_data_needs_a_privilege(server):
+    with Client(server) as c:
+        c.rows("CREATE ROLE plain; SET ROLE plain")
+        for function in ["read_csv", "read_json"]:
+            fails(c, f"SELECT * FROM {function}({write(server, PLAIN)})", "42501")
+        c.rows("RESET ROLE; GRANT pg_read_server_files TO plain; SET ROLE plain")
+        gives(c, f"SELECT count(*) FROM read_csv({write(server, PLAIN)})", ["2"])
+        fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "42501")
+
+
+main([spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
+      columns_are_detected_or_declared, records_and_characters_span_blocks, json_objects_are_rows,
+      remote_tables_get_conditions_and_columns, outside_data_needs_a_privilege], Server)
