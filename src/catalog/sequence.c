@@ -258,7 +258,7 @@ int64_t counter_next(CatalogManager *manager, Txn *txn, Counter counter)
                          .first = start,
                          .increment = 1,
                          .min = start,
-                         .max = UINT32_MAX};
+                         .max = counter == COUNTER_OID ? UINT32_MAX : RELATION_SHARDED_BIT - 1};
 
     ctx_init(&ctx);
     Status st = next_value(&ctx, manager, &sequence, counter, &value);

@@ -13,6 +13,8 @@
 /* A task that waits longer than this gets a thread of its own, if there are not too many. */
 #define PATIENCE_NS    10000000
 #define LONG_TASKS_MAX 64
+/* A surplus thread is kept so long for the next wait. */
+#define PARKED_NS      1000000000
 /* Short statements are expected for so long after one has run. */
 #define SHORT_NS       20000000
 /* A thread that gave way for a time then keeps its core for this part of it, at least. */
@@ -53,6 +55,8 @@ struct WorkerPool {
     uint32_t long_count;
     uint32_t away_count; /* that wait, or are at a long task */
     PoolThread *threads;
+    Condition recall;
+    uint32_t parked_count, recalled_count;
     Thread watch;
     bool watches; /* it waits for the patience to end, not for work */
 };
@@ -80,7 +84,25 @@ static void set_state_locked(PoolThread *thread, bool waits, bool is_long)
     pool->long_count += is_long;
 }
 
-/* NULL: the thread ends. */
+/* A surplus thread leaves the pool for a while; true: it is needed again. */
+static bool park_locked(WorkerPool *pool)
+{
+    int64_t deadline_ns = clock_mono_ns() + PARKED_NS;
+
+    pool->threads_count--;
+    pool->parked_count++;
+    while (!pool->recalled_count && !pool->closing &&
+           condition_wait_until(&pool->recall, &pool->lock, deadline_ns))
+        ;
+    if (pool->recalled_count == 0) {
+        pool->parked_count--;
+        return false;
+    }
+    pool->recalled_count--;
+    return true;
+}
+
+/* NULL: the thread was parked, and may have ended. */
 static PoolTask *take_task(PoolThread *self)
 {
     WorkerPool *pool = self->pool;
@@ -108,10 +130,8 @@ static PoolTask *take_task(PoolThread *self)
         self->since_ns = clock_mono_ns();
         atomic_fetch_add_explicit(&pool->busy_count, 1, memory_order_relaxed);
     }
-    if (task == NULL) {
-        pool->threads_count--;
-        self->ended = true;
-    }
+    if (task == NULL)
+        self->ended = !park_locked(pool);
     mutex_unlock(&pool->lock);
     return task;
 }
@@ -122,7 +142,10 @@ static void pool_thread(void *arg)
 
     pool_self = arg;
     thread_lower_priority();
-    while ((task = take_task(arg)) != NULL) {
+    while (!pool_self->ended) {
+        task = take_task(arg);
+        if (task == NULL)
+            continue;
         bool detached = task->detached;
         task->fn(task->arg);
         if (!detached)
@@ -152,6 +175,12 @@ static void fill_locked(WorkerPool *pool)
     Ctx ctx;
 
     ctx_init(&ctx);
+    for (; present_locked(pool) < pool->threads_wanted && pool->parked_count;
+         pool->parked_count--) {
+        pool->threads_count++;
+        pool->recalled_count++;
+        condition_signal(&pool->recall);
+    }
     while (present_locked(pool) < pool->threads_wanted && start_thread_locked(&ctx, pool) == OK)
         ;
     ctx_free(&ctx);
@@ -230,6 +259,7 @@ Status exec_pool_open(Ctx *ctx, uint32_t threads, WorkerPool **out)
     pool->threads_wanted = MAX(threads, 1);
     mutex_init(&pool->lock);
     condition_init(&pool->work);
+    condition_init(&pool->recall);
     condition_init(&pool->late);
     TRY(thread_start(ctx, &pool->watch, "dbaspot-watch", watch, pool));
     mutex_lock(&pool->lock);
@@ -251,12 +281,14 @@ void exec_pool_close(WorkerPool *pool)
     mutex_lock(&pool->lock);
     pool->closing = true;
     condition_broadcast(&pool->work);
+    condition_broadcast(&pool->recall);
     condition_signal(&pool->late);
     mutex_unlock(&pool->lock);
     thread_join(&pool->watch);
     join_threads(pool, true);
     ASSERT(pool->first == NULL && pool->threads_count == 0 && pool->away_count == 0);
     condition_free(&pool->work);
+    condition_free(&pool->recall);
     condition_free(&pool->late);
     mutex_free(&pool->lock);
     mem_free(pool);
@@ -269,7 +301,8 @@ void exec_pool_wait_begin(WorkerPool *pool)
     join_threads(pool, false);
     mutex_lock(&pool->lock);
     set_state_locked(pool_self, true, pool_self->is_long);
-    fill_locked(pool);
+    if (pool->queued_count > pool->idle_count)
+        fill_locked(pool);
     mutex_unlock(&pool->lock);
 }
 
@@ -325,6 +358,8 @@ static void enqueue(WorkerPool *pool, PoolTask *task)
     pool->end = &task->next;
     pool->queued_count++;
     condition_signal(&pool->work);
+    if (pool->queued_count > pool->idle_count && !pool->closing)
+        fill_locked(pool);
     if (pool->queued_count > pool->idle_count && !pool->watches)
         condition_signal(&pool->late);
     mutex_unlock(&pool->lock);

@@ -4,8 +4,10 @@
 // The contract, and which thread may call, stands in the header.
 #include "os/socket.h"
 
+#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <pwd.h>
 #include <sys/socket.h>
 #include <sys/types.h>
@@ -43,4 +45,25 @@ Str socket_peer_user(int fd, Scope *scope)
         getpwuid_r(peer.user, &entry, buffer, sizeof buffer, &found) != 0 || found == NULL)
         return (Str){0};
     return str_copy(scope, str_from(found->pw_name));
+}
+
+static int64_t bytes_moved(ssize_t result)
+{
+    return result > 0 ? result : result < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : -1;
+}
+
+int64_t socket_send(int fd, Str bytes, int timeout_ms)
+{
+    int64_t sent = bytes_moved(send(fd, bytes.ptr, bytes.len, MSG_NOSIGNAL));
+
+    if (sent != 0 || poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, timeout_ms) <= 0)
+        return sent;
+    return bytes_moved(send(fd, bytes.ptr, bytes.len, MSG_NOSIGNAL));
+}
+
+int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms)
+{
+    if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) <= 0)
+        return 0;
+    return bytes_moved(recv(fd, buffer, size, 0));
 }

@@ -19,4 +19,9 @@ void socket_keep_alive(int fd, const KeepAlive *options);
 /* The name of the system's user whose process is connected; empty if unknown. */
 Str socket_peer_user(int fd, Scope *scope);
 
+/* For threads that block on one non-blocking socket. Each waits up to the timeout and returns the
+   bytes moved: 0 if the time passed, -1 if the connection has ended. */
+int64_t socket_send(int fd, Str bytes, int timeout_ms);
+int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms);
+
 #endif

@@ -22,7 +22,8 @@ Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *ou
 
     if (read_ts == 0)
         FAIL(ctx, E_NO_ACTIVE_TRANSACTION, "there is no snapshot to export");
-    TRY(storage_wait_durable(ctx, session->node->storage, read_ts));
+    TRY(storage_wait_durable(ctx, session->node->storage,
+                             storage_installed_ts(session->node->storage)));
     TRY(txn_begin(ctx, atomic_load(&session->node->txns), &(TxnOptions){.read_only = true}, &pin));
     scope_defer(session->txn_scope, release_pin, pin);
     TRY(txn_read_past(ctx, pin, read_ts));

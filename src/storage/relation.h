@@ -18,15 +18,27 @@ typedef uint64_t Timestamp;
 /* Names a set of keys on this node; never used again after a drop. 0 is invalid. Ids below
    RELATION_ID_USER_MIN are the system's (see below). */
 typedef uint32_t RelationId;
-#define RELATION_CATALOG       1u
-#define RELATION_SEQUENCES     2u
-#define RELATION_CATALOG_NAMES 3u
-#define RELATION_TEMPORARY     4u
-#define RELATION_PREPARED      5u
-#define RELATION_LOADS         6u /* storage's notes in the log */
-#define RELATION_DROPS         7u /* likewise; a key is the RelationId that the commit drops */
-#define RELATION_TIMELINE      8u
-#define RELATION_ID_USER_MIN   1000u
+#define RELATION_CATALOG        1u
+#define RELATION_SEQUENCES      2u
+#define RELATION_CATALOG_NAMES  3u
+#define RELATION_TEMPORARY      4u
+#define RELATION_PREPARED       5u
+#define RELATION_LOADS          6u /* storage's notes in the log */
+#define RELATION_DROPS          7u /* likewise; a key is the RelationId that the commit drops */
+#define RELATION_TIMELINE       8u
+#define RELATION_SHARD_MAP      20u /* these five are described in shard/README.md */
+#define RELATION_SHARD_STATE    21u
+#define RELATION_SHARD_OUTCOMES 22u
+#define RELATION_SHARD_PIECES   23u
+#define RELATION_SHARD_PREPARES 24u
+#define RELATION_ID_USER_MIN    1000u
+/* Set in the id of a relation whose rows are in shards, not in this storage. */
+#define RELATION_SHARDED_BIT    0x80000000u
+
+static inline bool relation_is_sharded(RelationId relation)
+{
+    return UNLIKELY(relation & RELATION_SHARDED_BIT);
+}
 
 /* Keys in [low, high): an empty low is the start; has_high false = to the end. */
 typedef struct KeyRange {

@@ -492,6 +492,10 @@ bool storage_relation_moving(const Storage *storage, RelationId relation, uint64
 
 void storage_relation_tiers(Storage *storage, RelationId relation, StorageTiers *out)
 {
+    if (relation_is_sharded(relation) && storage->sharded_size) {
+        storage->sharded_size(storage->sharded_size_arg, relation, out);
+        return;
+    }
     StorageView *view = storage_view_pin(storage);
     const RosTable *table = manifest_table(view->manifest, relation);
 
@@ -527,10 +531,21 @@ void storage_relation_size(Storage *storage, RelationId relation, uint64_t *rows
 
 uint64_t storage_relation_columnar_rows(Storage *storage, RelationId relation)
 {
+    if (relation_is_sharded(relation)) {
+        StorageTiers tiers;
+        storage_relation_tiers(storage, relation, &tiers);
+        return tiers.files.rows;
+    }
     StorageView *view = storage_view_pin(storage);
     const RosTable *table = manifest_table(view->manifest, relation);
     uint64_t rows = table ? table->rows_count : 0;
 
     storage_view_unpin(view);
     return rows;
+}
+
+void storage_set_sharded_size(Storage *storage, ShardedSize size, void *arg)
+{
+    storage->sharded_size = size;
+    storage->sharded_size_arg = arg;
 }

@@ -17,6 +17,7 @@
 #include "storage/compaction/storage_files.h"
 #include "storage/outside.h"
 #include "storage/replica/replica_int.h"
+#include "storage/sharded/shard_storage.h"
 #include "storage/wal/wal.h"
 
 #define LAYERS_MAX               128u
@@ -129,8 +130,11 @@ struct Storage {
     int32_t kept_blocks;    /* of memory_keep_blocks */
     size_t store_bytes_max; /* of tier 3's block cache */
     size_t unflushed_bytes_max;
+    ShardedSize sharded_size;
+    void *sharded_size_arg;
 
     Mutex commit_mutex;
+    Timestamp clock_ts; /* commits are above it */
     Timestamp last_ts;
     DeltaGeneration *active; /* that of layers[0] */
     bool active_used;        /* a commit was given to it */

@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "storage/write/load.h"
+#include "txn/branch.h"
 #include "txn/txn_int.h"
 
 #define FORMAT               2u
@@ -150,7 +151,8 @@ static Status take_writes(Ctx *ctx, Txn *txn, Str row)
     decoder = writeset_decoder_new(scope, txn->writes);
     TRY(writeset_decode(ctx, decoder, row.ptr, row.len));
     TRY(writeset_decode_end(ctx, decoder));
-    TRY(keep_row_ids(ctx, scope, txn));
+    if (!txn->manager->remote.horizon) /* the row ids of shards come from the coordinator */
+        TRY(keep_row_ids(ctx, scope, txn));
 done:
     scope_close(scope);
     return st;
@@ -237,6 +239,10 @@ static Status check_kept(Ctx *ctx, const Txn *txn)
 {
     Status st = OK;
 
+    if (txn->remote.mark)
+        return error_raise(
+            ctx, E_FEATURE_NOT_SUPPORTED,
+            "cannot PREPARE a transaction that has changed or locked rows of a sharded table");
     if (txn->hooks_count)
         st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                          "cannot PREPARE a transaction that has changed the schema");
@@ -265,6 +271,7 @@ done:
 /* From now on it belongs to no session, and reads nothing. */
 static void leave_session(Txn *txn)
 {
+    txn_end_remote(txn);
     txn_drop_view(txn);
     snapshot_withdraw(txn->slot);
     txn->has_snapshot = false;
@@ -381,4 +388,32 @@ void prepared_forget(TxnManager *manager)
         txn_abort(prepared->txn);
         mem_free(prepared);
     }
+}
+
+/* --- branches of distributed transactions ---------------------------------------------------- */
+
+void txn_branch_encode(StrBuf *out, const Txn *txn)
+{
+    make_row(out, txn, &(PreparedInfo){0});
+}
+
+Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out)
+{
+    Status st = OK;
+    Str name = STR("of a shard");
+    RowHeader header;
+    uint8_t is_serial;
+
+    if (!take(&image, &header, sizeof header) || header.format != FORMAT)
+        return malformed(ctx, name);
+    *out = NULL;
+    TRY(txn_begin(ctx, manager, &(TxnOptions){0}, out));
+    TRY(take_locks(ctx, *out, name, header.locks_count, &image));
+    if (!take(&image, &is_serial, sizeof is_serial) || is_serial)
+        TRY(malformed(ctx, name));
+    TRY(take_writes(ctx, *out, image));
+done:
+    if (st != OK && *out)
+        txn_abort(*out);
+    return st;
 }

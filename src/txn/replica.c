@@ -49,10 +49,12 @@ bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
     }
     *read_ts = snapshot_publish(manager->snapshots, txn->slot, manager->storage, true);
     txn->snapshot.read_ts = *read_ts;
+    txn_stamp_snapshot(txn, &txn->snapshot, 0);
     return true;
 }
 
 bool txn_commit_blocks(const Txn *txn)
 {
-    return txn->writes && storage_commit_blocks(txn->manager->storage, txn->writes);
+    return txn_is_distributed(txn) ||
+           (txn->writes && storage_commit_blocks(txn->manager->storage, txn->writes));
 }

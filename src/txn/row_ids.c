@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/memory.h"
 #include "os/thread.h"
+#include "storage/sharded/shard_key.h"
 #include "types/key.h"
 
 struct RowIds {
@@ -37,12 +38,11 @@ void row_ids_free(RowIds *ids)
 }
 
 /* One more than the greatest id that any committed row has. */
-static Status recover_next(Ctx *ctx, Scope *scope, const RowIds *ids, RelationId relation,
-                           uint64_t *next)
+static Status recover_next(Ctx *ctx, Scope *scope, const RowIds *ids, Snapshot snapshot,
+                           RelationId relation, uint64_t *next)
 {
     Status st = OK;
     static const KeyColumn column = {.type = {OID_INT8, -1}};
-    Snapshot snapshot = {.read_ts = storage_installed_ts(ids->storage)};
     RawScan *scan;
     Str key, value;
     uint32_t count;
@@ -73,7 +73,8 @@ static Status counter_locked(Ctx *ctx, RowIds *ids, RelationId relation, uint64_
     if (*out)
         return OK;
     scope = scope_open(NULL, "row id");
-    TRY(recover_next(ctx, scope, ids, relation, &next));
+    TRY(recover_next(ctx, scope, ids, (Snapshot){.read_ts = storage_installed_ts(ids->storage)},
+                     relation, &next));
     *out = scope_new(ids->scope, uint64_t);
     **out = next;
     u64map_put(ids->counters, relation, *out);
@@ -114,6 +115,31 @@ Status row_ids_take(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t count, 
     *first = *counter;
     *counter += count;
 done:
+    mutex_unlock(&ids->lock);
+    return st;
+}
+
+bool row_ids_knows(RowIds *ids, RelationId relation)
+{
+    mutex_lock(&ids->lock);
+    bool knows = u64map_get(ids->counters, relation) != NULL;
+    mutex_unlock(&ids->lock);
+    return knows;
+}
+
+Status row_ids_recover_sharded(Ctx *ctx, RowIds *ids, Snapshot snapshot, RelationId relation)
+{
+    Scope *scope = scope_open(NULL, "row id");
+    uint64_t next;
+    Status st = recover_next(ctx, scope, ids, snapshot, relation, &next);
+
+    scope_close(scope);
+    mutex_lock(&ids->lock);
+    if (st == OK && !u64map_get(ids->counters, relation)) {
+        uint64_t *counter = scope_new(ids->scope, uint64_t);
+        *counter = (next >> SHARD_SLOT_BITS) + 1;
+        u64map_put(ids->counters, relation, counter);
+    }
     mutex_unlock(&ids->lock);
     return st;
 }

@@ -17,4 +17,9 @@ Status row_ids_take(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t count, 
 /* This row's id, and those below it, will not be given; a key of another form says nothing. */
 Status row_ids_keep(Ctx *ctx, RowIds *ids, RelationId relation, Str key);
 
+/* The counter of a sharded relation is recovered beforehand, since that waits for the network. Its
+   keys are the ids shifted left by SHARD_SLOT_BITS. `snapshot` is the newest, without a view. */
+bool row_ids_knows(RowIds *ids, RelationId relation);
+Status row_ids_recover_sharded(Ctx *ctx, RowIds *ids, Snapshot snapshot, RelationId relation);
+
 #endif

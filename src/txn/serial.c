@@ -43,9 +43,10 @@ struct SerialReads {
     Timestamp read_ts;
     Mutex mutex; /* of `reads`: parallel workers */
     KeyRanges *reads;
-    RecentCommit *own;    /* after serial_prepare; NULL again when it is in the list */
-    Timestamp checked_ts; /* commits up to here do not matter */
-    bool is_promised;     /* guarded by the ring's mutex */
+    KeyRanges *remote_writes; /* to sharded relations; may be NULL */
+    RecentCommit *own;        /* after serial_prepare; NULL again when it is in the list */
+    Timestamp checked_ts;     /* commits up to here do not matter */
+    bool is_promised;         /* guarded by the ring's mutex */
 };
 
 SerialRing *serial_ring_new(Storage *storage)
@@ -172,6 +173,8 @@ void serial_end(SerialReads *reads)
         prune_locked(ring);
     mutex_unlock(&ring->mutex);
     free_commit(reads->own);
+    if (reads->remote_writes)
+        key_ranges_free(reads->remote_writes);
     key_ranges_free(reads->reads);
     mutex_free(&reads->mutex);
     mem_free(reads);
@@ -254,17 +257,25 @@ bool serial_refresh(SerialReads *reads, SnapshotSlot *slot, Timestamp *read_ts)
     return fresh;
 }
 
+void serial_note_remote_write(SerialReads *reads, RelationId relation, Str key)
+{
+    if (!reads->remote_writes)
+        reads->remote_writes = key_ranges_new();
+    key_ranges_add_key(reads->remote_writes, relation, key);
+}
+
 static void take_writes(SerialReads *reads, const WriteSet *writes)
 {
     Scope *scope = scope_open(NULL, "serializable writes");
     WriteIter *iter = writeset_iter_new(scope, writes);
-    KeyRanges *keys = key_ranges_new();
+    KeyRanges *keys = reads->remote_writes ? reads->remote_writes : key_ranges_new();
     WriteItem item;
 
     while (writeset_iter_next(iter, &item)) {
         if (item.relation >= RELATION_ID_USER_MIN)
             key_ranges_add_key(keys, item.relation, item.key);
     }
+    reads->remote_writes = NULL;
     key_ranges_settle(keys);
     reads->own = mem_alloc_zero(sizeof *reads->own);
     reads->own->writes = key_ranges_pack(keys);

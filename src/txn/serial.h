@@ -50,4 +50,7 @@ SerialReads *serial_restore(SerialRing *ring, Str *from);
 /* Inside it: checks what came since; after OK the writes are known to all others. */
 Status serial_commit(Ctx *ctx, SerialReads *reads, Timestamp commit_ts);
 
+/* A write to a sharded relation, which the write set lacks. It counts even if it is undone. */
+void serial_note_remote_write(SerialReads *reads, RelationId relation, Str key);
+
 #endif

@@ -35,53 +35,6 @@ static void wake_owner(void *arg)
         wake(wake_arg);
 }
 
-Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
-{
-    Status st = OK;
-    TxnManager *manager = mem_alloc_zero(sizeof *manager);
-
-    manager->storage = storage;
-    manager->locks = lock_table_new();
-    manager->snapshots = snapshot_registry_new();
-    manager->row_ids = row_ids_new(storage);
-    manager->serial = serial_ring_new(storage);
-    atomic_store(&manager->next_id, storage_installed_ts(storage) + 1);
-    mutex_init(&manager->prepared_mutex);
-    manager->is_replica = storage_is_replica(storage);
-    if (!manager->is_replica)
-        TRY(prepared_restore(ctx, manager));
-    *out = manager;
-done:
-    if (st != OK)
-        txn_manager_close(manager);
-    return st;
-}
-
-void txn_manager_close(TxnManager *manager)
-{
-    if (manager == NULL)
-        return;
-    prepared_forget(manager);
-    ASSERT(atomic_load(&manager->open_count) == 0);
-    mutex_free(&manager->prepared_mutex);
-    lock_table_free(manager->locks);
-    snapshot_registry_free(manager->snapshots);
-    row_ids_free(manager->row_ids);
-    serial_ring_free(manager->serial);
-    mem_free(manager);
-}
-
-LockTable *txn_manager_locks(TxnManager *manager)
-{
-    return manager->locks;
-}
-
-Timestamp txn_manager_horizon(void *arg)
-{
-    TxnManager *manager = arg;
-    return manager ? snapshot_horizon(manager->snapshots, storage_durable_ts(manager->storage)) : 0;
-}
-
 Status txn_begin(Ctx *ctx, TxnManager *manager, const TxnOptions *options, Txn **out)
 {
     Txn *txn = mem_alloc_zero(sizeof *txn);
@@ -103,6 +56,8 @@ Status txn_begin(Ctx *ctx, TxnManager *manager, const TxnOptions *options, Txn *
 
 Status txn_take_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count, uint64_t *first)
 {
+    if (relation_is_sharded(relation))
+        return txn_take_sharded_row_ids(ctx, txn, relation, count, first);
     return row_ids_take(ctx, txn->manager->row_ids, relation, count, first);
 }
 
@@ -123,7 +78,7 @@ bool txn_read_only(const Txn *txn)
 
 bool txn_has_written(const Txn *txn)
 {
-    return txn->writes && !writeset_is_empty(txn->writes);
+    return txn_has_local_writes(txn) || txn->remote.first_write;
 }
 
 static bool one_snapshot(const Txn *txn)
@@ -157,7 +112,13 @@ Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts)
                            "the time that a transaction reads at must be set before any query");
     txn->options.isolation = ISOLATION_REPEATABLE_READ;
     txn->options.read_only = true;
-    txn->snapshot.read_ts = MIN(ts, storage_durable_ts(storage));
+    Timestamp published_ts = atomic_load(&txn->manager->remote.published_ts);
+    Timestamp durable_ts = storage_durable_ts(storage);
+    txn->snapshot.read_ts = MIN(ts, durable_ts);
+    txn_stamp_snapshot(txn, &txn->snapshot,
+                       ts <= published_ts                                  ? ts
+                       : atomic_load(&txn->manager->told_ts) <= durable_ts ? published_ts
+                                                                           : 0);
     if (!snapshot_publish_past(txn->slot, storage, txn->snapshot.read_ts)) {
         error_raise(ctx, E_SNAPSHOT_TOO_OLD, "the database as it was then is no longer kept");
         error_hint(ctx, "The setting \"version_retention\" says how long it is.");
@@ -170,7 +131,7 @@ Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts)
 
 Timestamp txn_snapshot_ts(const Txn *txn)
 {
-    return txn->has_snapshot ? txn->snapshot.read_ts : 0;
+    return txn->has_snapshot ? txn->snapshot.cluster_ts : 0;
 }
 
 Timestamp txn_past(const Txn *txn)
@@ -191,6 +152,7 @@ static void take_snapshot(Txn *txn, bool durable)
 {
     TxnManager *manager = txn->manager;
 
+    Timestamp published_ts = atomic_load(&manager->remote.published_ts);
     durable = durable && atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
     if (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn->options.read_only)
         txn->serial = serial_begin(manager->serial, manager->snapshots, txn->slot, durable,
@@ -198,6 +160,7 @@ static void take_snapshot(Txn *txn, bool durable)
     else
         txn->snapshot.read_ts =
             snapshot_publish(manager->snapshots, txn->slot, manager->storage, durable);
+    txn_stamp_snapshot(txn, &txn->snapshot, published_ts);
     txn->snapshot.observer = serial_observer(txn->serial);
     txn->has_snapshot = true;
     if (!durable)
@@ -222,10 +185,14 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     txn->is_stale = txn->runs_again = false;
     if (runs_again && txn->serial)
         serial_forget(txn->serial);
-    if (was_stale && !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts))
+    Timestamp published_ts = atomic_load(&manager->remote.published_ts);
+    if (was_stale &&
+        (txn->remote.txn || !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts)))
         return newer_row(ctx, true);
-    if (was_stale)
+    if (was_stale) {
         txn->read_from_ts = txn->snapshot.read_ts;
+        txn_stamp_snapshot(txn, &txn->snapshot, published_ts);
+    }
     if (!txn->has_snapshot || !(one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
     txn->snapshot.view = storage_view_pin(manager->storage);
@@ -257,7 +224,7 @@ const Snapshot *txn_consequence_begin(Txn *txn, bool newest, Snapshot *outer)
 {
     *outer = txn->snapshot;
     if (newest || !one_snapshot(txn)) {
-        txn->snapshot.read_ts = storage_installed_ts(txn->manager->storage);
+        txn_advance_snapshot(txn, &txn->snapshot);
         txn->read_from_ts = txn->snapshot.read_ts;
     }
     /* The newest state is read under locks that keep it as it is. */
@@ -295,6 +262,7 @@ static void undo_hooks(Txn *txn, uint32_t keep)
 
 void txn_statement_abort(Txn *txn)
 {
+    txn_undo_remote(txn, txn->statement_mark, false);
     if (txn->writes)
         writeset_rollback(txn->writes, txn->statement_mark);
     undo_hooks(txn, txn->statement_hooks);
@@ -430,7 +398,7 @@ Status txn_load(Ctx *ctx, Txn *txn, const StorageTable *table, bool keyed, Table
 
     *out = NULL;
     /* A SERIALIZABLE transaction tells the others each key that it writes. */
-    if (txn->serial || !txn->writes)
+    if (txn->serial || !txn->writes || relation_is_sharded(relation))
         return OK;
     if (keyed && state && !state->escalated)
         state->escalated = lock_acquire(txn->manager->locks, &txn->owner, &tag, BULK_ESCALATED,
@@ -589,17 +557,22 @@ done:
     return st;
 }
 
-static Status check_writable(Ctx *ctx, Txn *txn, RelationId relation)
+void txn_open_writes(Txn *txn)
+{
+    if (txn->writes)
+        return;
+    txn->writes = writeset_new();
+    writeset_use_pool(txn->writes, storage_pool(txn->manager->storage));
+    txn->snapshot.own = txn->writes;
+    txn->statement_mark = writeset_mark(txn->writes);
+}
+
+Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
     if (txn_read_only(txn) && !txn->writes_temporary)
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
                            "cannot execute this statement in a read-only transaction");
-    if (txn->writes == NULL) {
-        txn->writes = writeset_new();
-        writeset_use_pool(txn->writes, storage_pool(txn->manager->storage));
-        txn->snapshot.own = txn->writes;
-        txn->statement_mark = writeset_mark(txn->writes);
-    }
+    txn_open_writes(txn);
     txn->writes_rows |= relation >= RELATION_ID_USER_MIN;
     return OK;
 }
@@ -607,6 +580,9 @@ static Status check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 Status txn_insert(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, bool *exists,
                   TxnVerdict *verdict)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_INSERT, 0, relation, key, row}, exists,
+                              verdict);
     Status st = OK;
     Timestamp newest = 0;
     bool live = false;
@@ -616,7 +592,7 @@ Status txn_insert(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, boo
 
     *exists = false;
     *verdict = TXN_GRANTED;
-    TRY(check_writable(ctx, txn, relation));
+    TRY(txn_check_writable(ctx, txn, relation));
     written = writeset_get(txn->writes, relation, key, &own);
     if (written == WRITE_ROW) {
         *exists = true;
@@ -665,7 +641,7 @@ static Status own_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, RowLock 
     Str own;
 
     *verdict = TXN_GRANTED;
-    TRY(check_writable(ctx, txn, relation));
+    TRY(txn_check_writable(ctx, txn, relation));
     if (!late || !can_wait(txn, relation))
         TRY(lock_key(ctx, txn, relation, key, mode, verdict));
     if (*verdict != TXN_GRANTED || writeset_get(txn->writes, relation, key, &own) != WRITE_ABSENT)
@@ -678,6 +654,9 @@ done:
 Status txn_update(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, RowLock mode,
                   TxnVerdict *verdict)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_UPDATE, mode, relation, key, row}, NULL,
+                              verdict);
     Status st = OK;
 
     /* Late locks let those pass who only want the key to stay. */
@@ -690,6 +669,9 @@ done:
 
 Status txn_delete(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *verdict)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_DELETE, 0, relation, key, {0}}, NULL,
+                              verdict);
     Status st = OK;
 
     TRY(own_row(ctx, txn, relation, key, ROW_UPDATE, true, verdict));
@@ -701,14 +683,19 @@ done:
 
 Status txn_claim_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *verdict)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_CLAIM, 0, relation, key, {0}}, NULL,
+                              verdict);
     return own_row(ctx, txn, relation, key, ROW_UPDATE, true, verdict);
 }
 
 Status txn_put_unlocked(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_PUT, 0, relation, key, row}, NULL, NULL);
     Status st = OK;
 
-    TRY(check_writable(ctx, txn, relation));
+    TRY(txn_check_writable(ctx, txn, relation));
     TRY(writeset_put(ctx, txn->writes, relation, key, row, TIMESTAMP_MAX));
 done:
     return st;
@@ -716,9 +703,11 @@ done:
 
 Status txn_delete_unlocked(Ctx *ctx, Txn *txn, RelationId relation, Str key)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_ERASE, 0, relation, key, {0}}, NULL, NULL);
     Status st = OK;
 
-    TRY(check_writable(ctx, txn, relation));
+    TRY(txn_check_writable(ctx, txn, relation));
     TRY(writeset_delete(ctx, txn->writes, relation, key, TIMESTAMP_MAX));
 done:
     return st;
@@ -727,6 +716,9 @@ done:
 Status txn_reference(Ctx *ctx, Txn *txn, RelationId relation, Str key, bool *exists,
                      TxnVerdict *verdict)
 {
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){ROW_OP_REFERENCE, 0, relation, key, {0}}, exists,
+                              verdict);
     Status st = OK;
     WriteFound written = WRITE_ABSENT;
     Timestamp newest;
@@ -748,6 +740,9 @@ done:
 Status txn_lock_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, RowLock mode, bool nowait,
                     bool skip, bool *skipped, TxnVerdict *verdict)
 {
+    RowOpKind kind = skip ? ROW_OP_LOCK_SKIP : nowait ? ROW_OP_LOCK_NOWAIT : ROW_OP_LOCK;
+    if (relation_is_sharded(relation))
+        return txn_remote_row(ctx, txn, &(RowOp){kind, mode, relation, key, {0}}, skipped, verdict);
     Status st = OK;
     BulkState *state;
     LockTag tag = {.kind = LOCK_ROW, .object = relation, .key = key};
@@ -836,6 +831,7 @@ static void trim_bulk(Txn *txn, uint32_t keep)
 
 void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
 {
+    txn_undo_remote(txn, savepoint.writes, true);
     if (txn->writes)
         writeset_rollback(txn->writes, savepoint.writes);
     undo_hooks(txn, (uint32_t)savepoint.hooks);
@@ -847,6 +843,7 @@ void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
 
 void txn_undo_writes(Txn *txn, TxnSavepoint savepoint)
 {
+    txn_undo_remote(txn, savepoint.writes, false);
     if (txn->writes)
         writeset_rollback(txn->writes, savepoint.writes);
 }
@@ -881,6 +878,7 @@ static void finish(Txn *txn)
 {
     TxnManager *manager = txn->manager;
 
+    txn_end_remote(txn);
     undo_hooks(txn, 0);
     txn_drop_view(txn);
     serial_end(txn->serial); /* before its locks go: who waited for one must not meet its promise */
@@ -909,26 +907,22 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
     if (txn->doom != OK)
         FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
              error_condition(txn->doom));
-    if (txn_has_written(txn)) {
+    if (txn->remote.txn)
+        TRY(txn->manager->remote.ops->prepare(ctx, txn->remote.txn));
+    if (txn_has_local_writes(txn)) {
         TRY(txn_lock_writes(ctx, txn));
         if (txn->serial)
             TRY(serial_prepare(ctx, txn->serial, txn->writes));
         TRY(storage_commit(ctx, txn->manager->storage, txn->writes, txn->id, run_commit_hooks, txn,
                            &commit_ts));
         *durable_ts = commit_ts;
+        if (txn->remote.txn)
+            TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
     }
 done:
     if (st != E_SERIALIZATION_FAILURE)
         finish(txn); /* TXN-3: after the commit is installed */
     return st;
-}
-
-void txn_acknowledge_early(TxnManager *manager, Timestamp commit_ts)
-{
-    Timestamp told = atomic_load(&manager->told_ts);
-
-    while (told < commit_ts && !atomic_compare_exchange_weak(&manager->told_ts, &told, commit_ts)) {
-    }
 }
 
 Status txn_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
@@ -942,6 +936,7 @@ Status txn_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
 
 void txn_restart(Txn *txn)
 {
+    txn_end_remote(txn);
     undo_hooks(txn, 0);
     txn_drop_view(txn);
     serial_end(txn->serial);
@@ -966,6 +961,9 @@ void txn_forget_relation(Txn *txn, RelationId relation)
 
 Status txn_drop_relation(Ctx *ctx, Txn *txn, RelationId relation)
 {
+    if (relation_is_sharded(relation))
+        return txn_shard_command(ctx, txn,
+                                 &(ShardCommand){.kind = SHARD_DROP, .relation = relation});
     return txn_put_unlocked(ctx, txn, RELATION_DROPS, (Str){(char *)&relation, sizeof relation},
                             STR(""));
 }

@@ -9,6 +9,7 @@
 #include "storage/replica/replica.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
+#include "txn/remote.h"
 #include "txn/replica.h"
 #include "txn/row_ids.h"
 #include "txn/serial.h"
@@ -29,12 +30,29 @@ typedef struct BulkState {
 
 #define CONTENDED_SLOTS 256u
 
+typedef struct RemoteManager {
+    const RemoteOps *ops; /* NULL outside a cluster */
+    void *arg;
+    _Atomic Timestamp published_ts;
+    const _Atomic Timestamp *_Atomic horizon; /* of a set that stores shards */
+} RemoteManager;
+
+typedef struct RemoteState {
+    RemoteReader reader;
+    _Atomic(RemoteTxn *) txn;
+    WriteMark mark, first_write;
+    Timestamp met_ts;
+    int64_t lock_timeout_ms;
+    enum { BATCH_NONE, BATCH_QUEUES, BATCH_REPEATS } batch;
+} RemoteState;
+
 struct TxnManager {
     Storage *storage;
     LockTable *locks;
     SnapshotRegistry *snapshots;
     RowIds *row_ids;
     SerialRing *serial;
+    RemoteManager remote;
     Mutex prepared_mutex;
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
@@ -95,10 +113,27 @@ struct Txn {
     uint32_t hooks_cap;
     WriteMark statement_mark;
     uint32_t statement_hooks;
+    RemoteState remote;
     BlockingWait blocking;
     bool blocks; /* no wake function was given: lock calls block */
 };
 
+static inline bool txn_has_local_writes(const Txn *txn)
+{
+    return txn->writes && !writeset_is_empty(txn->writes);
+}
+
+/* remote.c. Read published_ts before the snapshot's read_ts is chosen. */
+void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts);
+/* `flag` and `verdict` may be NULL. */
+Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict);
+Status txn_take_sharded_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count,
+                                uint64_t *first);
+void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks);
+void txn_end_remote(Txn *txn);
+
+void txn_open_writes(Txn *txn);
+Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation);
 void txn_drop_view(Txn *txn);
 /* Locks what was written without, unless somebody else was there first: E_SERIALIZATION_FAILURE. */
 Status txn_lock_writes(Ctx *ctx, Txn *txn);

@@ -13,6 +13,7 @@
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 #include "storage/write/load.h"
+#include "txn/remote.h"
 #include "types/cast.h"
 
 /* Query results estimated at no more rows are kept before they are inserted. */
@@ -40,7 +41,7 @@ const Snapshot *ddl_fresh_snapshot(Ddl *d)
     Snapshot *snapshot = scope_new(d->scope, Snapshot);
 
     *snapshot = *d->env->exec.snapshot;
-    snapshot->read_ts = storage_installed_ts(d->env->storage);
+    txn_advance_snapshot(d->txn, snapshot);
     snapshot->view = storage_view_pin(d->env->storage);
     snapshot->own_mark = 0;
     snapshot_add_loads(snapshot);

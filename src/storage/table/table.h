@@ -40,6 +40,9 @@ typedef struct Snapshot {
     TierCounts *counts;     /* the same */
     /* What tier 5 is with the transaction's own loads (load.h); NULL: what the view has. */
     struct Manifest *manifest;
+    /* Sharded relations are read through `remote` (NULL outside a cluster), at cluster_ts. */
+    struct RemoteReader *remote;
+    Timestamp cluster_ts;
 } Snapshot;
 
 typedef struct TableScan TableScan;

@@ -3,6 +3,7 @@
 // Rows by key: own writes, then the generations from the newest to the oldest, then tier 3, then
 // tier 5. The first that has a version at or below read_ts has the newest one (TABLE-1), so the
 // search ends there, also at a tombstone. Any thread.
+#include "storage/sharded/remote_table.h"
 #include "storage/table/table_int.h"
 
 /* What the delta store says of a key. */
@@ -108,6 +109,14 @@ done:
 Status table_get(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation, Str key,
                  Str *row, bool *found)
 {
+    if (relation_is_sharded(relation))
+        return remote_table_get(ctx,
+                                &(RemoteRead){.scope = scope,
+                                              .snapshot = snapshot,
+                                              .relation = relation,
+                                              .keys = &key,
+                                              .keys_count = 1},
+                                row, found);
     Status st = OK;
     KeyPlace at = {relation, key};
     RosFile *file;

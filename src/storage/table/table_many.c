@@ -4,6 +4,7 @@
 // as rows and decoded; the others are brought into the order of the row groups they belong to, so
 // that each group's chunks are pinned once, looked into, and their values put where they belong.
 // Any thread.
+#include "storage/sharded/remote_table.h"
 #include "storage/table/table_int.h"
 
 #include <stdlib.h>
@@ -300,6 +301,14 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
                       const RowCodec *codec, const Str *keys, uint32_t count, bool *found,
                       Batch *out)
 {
+    if (relation_is_sharded(relation->id))
+        return remote_table_get_many(ctx,
+                                     &(RemoteRead){.scope = scope,
+                                                   .snapshot = snapshot,
+                                                   .relation = relation->id,
+                                                   .keys = keys,
+                                                   .keys_count = count},
+                                     codec, found, out);
     Status st = OK;
     Str *rows = scope_new_array(scope, Str, count + 1);
     uint32_t rows_count = 0;

@@ -2,6 +2,7 @@
 //
 // Rows as bytes: raw scans, and rows of tier 5 put together again as the rows they were, for those
 // who ask by key. One thread a scan.
+#include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
 /* --- rows of a file ------------------------------------------------------------------------- */
@@ -43,6 +44,7 @@ done:
 /* --- raw scans ------------------------------------------------------------------------------ */
 
 struct RawScan {
+    RemoteScan *remote;
     TableWalk *walk;
     Scope *copies; /* rows of tier 5 that the last call gave */
 };
@@ -54,6 +56,14 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
     WalkSpec spec = {.range = range, .descending = descending};
 
     *out = scan;
+    if (relation_is_sharded(relation))
+        return remote_table_raw_scan(ctx,
+                                     &(RemoteRead){.scope = scope,
+                                                   .snapshot = snapshot,
+                                                   .relation = relation,
+                                                   .range = range,
+                                                   .descending = descending},
+                                     &scan->remote);
     if (snapshot_table(snapshot, relation))
         scan->copies = scope_open(scope, "raw scan");
     return table_walk_open(ctx, scope, snapshot, relation, &spec, &scan->walk);
@@ -75,6 +85,8 @@ Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint
     Status st = OK;
     WalkRows step;
 
+    if (scan->remote)
+        return scan->remote->next(ctx, scan->remote, keys, values, max, count);
     if (scan->copies)
         scope_reset(scan->copies);
     TRY(table_walk_next(ctx, scan->walk, MIN(max, (uint32_t)BATCH_ROWS_MAX), &step));

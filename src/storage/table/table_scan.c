@@ -4,6 +4,7 @@
 // pinned while their row group is being read; rows of the tiers above are decoded, or were once for
 // all scans (table_gather.c), and take their places among them. The first batches are small and
 // grow, so that a scan of a few rows does not pay for room for thousands. One thread a scan.
+#include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
 #define FIRST_ROWS      64
@@ -41,6 +42,7 @@ typedef struct ColumnSet {
 } ColumnSet;
 
 struct TableScan {
+    RemoteTableScan *remote;
     Scope *scope;
     TableWalk *walk;
     ColumnSet sets[2]; /* of table_scan_next and table_scan_rest */
@@ -93,6 +95,10 @@ Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const S
                        TableScan **out)
 {
     TableScan *scan = scope_new(scope, TableScan);
+    if (relation_is_sharded(spec->relation->id)) {
+        *out = scan;
+        return remote_table_scan_open(ctx, scope, snapshot, spec, &scan->remote);
+    }
     uint32_t early = spec->early_count ? spec->early_count : spec->columns_count;
     WantedColumns *wanted = scope_new(scope, WantedColumns);
     WalkSpec walk = {.range = spec->range,
@@ -477,6 +483,8 @@ Status table_scan_next(Ctx *ctx, TableScan *scan, Batch *out)
     if (scan->rows_max < BATCH_ROWS_MAX)
         scan->rows_max =
             scan->rows_max ? MIN(scan->rows_max * ROWS_GROW, (uint32_t)BATCH_ROWS_MAX) : FIRST_ROWS;
+    if (scan->remote)
+        return remote_table_scan_next(ctx, scan->remote, scan->rows_max, out);
     TRY(table_walk_next(ctx, scan->walk, scan->rows_max, &scan->rows));
     TRY(read_set(ctx, scan, &scan->sets[0], &scan->rows, out));
 done:
@@ -542,6 +550,8 @@ Status table_scan_rest(Ctx *ctx, TableScan *scan, const uint32_t *rows, uint32_t
 {
     WalkRows picked;
 
+    if (scan->remote)
+        return remote_table_scan_rest(ctx, scan->remote, rows, count, out);
     ASSERT(count <= scan->rows.count);
     if (count == scan->rows.count)
         return read_set(ctx, scan, &scan->sets[1], &scan->rows, out);

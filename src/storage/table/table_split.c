@@ -3,6 +3,7 @@
 // Parts of a range for parallel scans: the bounds come from whatever holds most of the relation:
 // the files of tier 5, a tree in memory (a generation's, or the transaction's own writes), or tier
 // 3 when most of it must lie there. Any thread.
+#include "storage/sharded/remote_table.h"
 #include "storage/table/table_int.h"
 
 /* Fewer keys than this in the largest tree say little about what tier 3 holds. */
@@ -96,6 +97,12 @@ static uint32_t split_delta(const Snapshot *snapshot, RelationId relation, KeyRa
 Status table_split(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Relation *relation,
                    KeyRange range, uint32_t parts_max, KeyRange **out, uint32_t *out_count)
 {
+    if (relation_is_sharded(relation->id))
+        return remote_table_split(
+            ctx,
+            &(RemoteRead){
+                .scope = scope, .snapshot = snapshot, .relation = relation->id, .range = range},
+            parts_max, out, out_count);
     Status st = OK;
     const StorageView *view = snapshot->view;
     uint32_t cuts_max = MAX(parts_max, 1u) - 1;

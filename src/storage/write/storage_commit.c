@@ -252,7 +252,9 @@ static Timestamp next_ts_locked(const Storage *storage)
 {
     Timestamp now = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
 
-    return MAX(now, storage->last_ts + 1);
+    Timestamp floor_ts = MAX(storage->last_ts, storage->clock_ts);
+
+    return MAX(now, floor_ts + 1);
 }
 
 /* It looks now and then at what is being written, but not while nothing is. */
@@ -410,4 +412,22 @@ Status storage_apply(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp commit
     Status st = run_commit(ctx, storage, set, &(CommitHook){hook, hook_arg}, &commit);
     ASSERT(!commit.skipped);
     return st;
+}
+
+Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts)
+{
+    Commit commit = {.ts = ts, .shipment.outbox = atomic_load(&storage->replication.outbox)};
+
+    ASSERT(!storage_is_replica(storage) && ts > storage_installed_ts(storage));
+    return run_commit(ctx, storage, set, &(CommitHook){0}, &commit);
+}
+
+Timestamp storage_raise_clock(Storage *storage, Timestamp ts)
+{
+    mutex_lock(&storage->commit_mutex);
+    Timestamp last_ts = storage->last_ts;
+    storage->clock_ts = MAX(storage->clock_ts, ts);
+    mutex_unlock(&storage->commit_mutex);
+    wal_await_installed(storage->wal, last_ts);
+    return last_ts;
 }

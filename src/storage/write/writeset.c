@@ -244,6 +244,11 @@ WriteMark writeset_mark(const WriteSet *set)
     return set->next_number;
 }
 
+void writeset_skip_to(WriteSet *set, WriteMark mark)
+{
+    set->next_number = MAX(set->next_number, mark);
+}
+
 /* Gives the key of an undone version back what it was before the mark. */
 static void undo_version(WriteSet *set, DeltaRelation *relation, const DeltaVersion *version,
                          WriteMark mark)

@@ -46,6 +46,8 @@ uint64_t writeset_rows(const WriteSet *set);
 
 /* Never 0. Writes after it have numbers at or above it. */
 WriteMark writeset_mark(const WriteSet *set);
+/* Leaves out the numbers below `mark`, which another write set has used. */
+void writeset_skip_to(WriteSet *set, WriteMark mark);
 /* Undoes what came after the mark. */
 void writeset_rollback(WriteSet *set, WriteMark mark);
 

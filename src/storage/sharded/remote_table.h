@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads of sharded relations. table.h passes them on to the snapshot's RemoteReader, which the
+// shard layer implements, and decodes the rows that come back. Any thread.
+#ifndef DBASPOT_STORAGE_SHARDED_REMOTE_TABLE_H
+#define DBASPOT_STORAGE_SHARDED_REMOTE_TABLE_H
+
+#include "storage/table/table.h"
+
+typedef struct RemoteRead {
+    Scope *scope; /* of the results */
+    const Snapshot *snapshot;
+    RelationId relation;
+    KeyRange range; /* of scans and splits */
+    bool descending;
+    const Str *keys; /* of look-ups */
+    uint32_t keys_count;
+} RemoteRead;
+
+typedef struct RemoteScan RemoteScan;
+struct RemoteScan {
+    /* As table_raw_scan_next. */
+    Status (*next)(Ctx *ctx, RemoteScan *scan, Str *keys, Str *values, uint32_t max,
+                   uint32_t *count);
+};
+
+typedef struct RemoteReadOps {
+    /* With `rows` NULL, found[i] is table_is_rewritten of the key. */
+    Status (*get)(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
+    Status (*scan)(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
+    Status (*split)(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
+                    uint32_t *count);
+    const struct FragmentOps *fragments; /* for the executor */
+} RemoteReadOps;
+
+typedef struct RemoteReader {
+    const RemoteReadOps *ops;
+} RemoteReader;
+
+/* Raises the error for a server that has a sharded table's definition but no cluster. */
+Status remote_table_unreachable(Ctx *ctx);
+
+Status remote_table_get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
+Status remote_table_get_many(Ctx *ctx, const RemoteRead *request, const RowCodec *codec,
+                             bool *found, Batch *out);
+Status remote_table_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
+                          uint32_t *count);
+Status remote_table_raw_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
+
+typedef struct RemoteTableScan RemoteTableScan;
+Status remote_table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
+                              const ScanSpec *spec, RemoteTableScan **out);
+Status remote_table_scan_next(Ctx *ctx, RemoteTableScan *scan, uint32_t rows_max, Batch *out);
+Status remote_table_scan_rest(Ctx *ctx, RemoteTableScan *scan, const uint32_t *rows, uint32_t count,
+                              Batch *out);
+
+/* True if `writes`, the transaction's, has a version of the key that the snapshot does not see. */
+bool table_is_rewritten(const Snapshot *snapshot, const WriteSet *writes, RelationId relation,
+                        Str key);
+
+#endif

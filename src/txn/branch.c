@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Snapshots and row operations of branches.
+// The contract is in branch.h.
+#include "txn/branch.h"
+
+#include "txn/txn_int.h"
+
+void txn_manager_follow_horizon(TxnManager *manager, const _Atomic Timestamp *horizon)
+{
+    atomic_store(&manager->remote.horizon, horizon);
+}
+
+/* read_ts stays at or below installed_ts: a prepared transaction may still be installed at or below
+ * `ts`, and an insert that is locked late must notice it. */
+const Snapshot *txn_branch_pin(Txn *txn, Timestamp ts, WriteMark own_mark)
+{
+    Storage *storage = txn->manager->storage;
+    Timestamp read_ts = 0;
+
+    txn_drop_view(txn);
+    do {
+        if (read_ts == ts)
+            return NULL;
+        read_ts = storage_installed_ts(storage);
+        read_ts = MIN(read_ts, ts);
+    } while (!snapshot_publish_past(txn->slot, storage, read_ts));
+    txn->snapshot = (Snapshot){.view = storage_view_pin(storage),
+                               .read_ts = read_ts,
+                               .own = txn->writes,
+                               .own_mark = own_mark};
+    return &txn->snapshot;
+}
+
+void txn_branch_unpin(Txn *txn)
+{
+    txn_drop_view(txn);
+    if (txn->late_count == 0) /* validation needs the tombstones since then */
+        snapshot_withdraw(txn->slot);
+}
+
+void txn_branch_skip_to(Txn *txn, WriteMark mark)
+{
+    txn_open_writes(txn);
+    writeset_skip_to(txn->writes, mark);
+}
+
+Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict)
+{
+    *flag = false;
+    *verdict = TXN_GRANTED;
+    switch (op->kind) {
+    case ROW_OP_PUT: return txn_put_unlocked(ctx, txn, op->relation, op->key, op->row);
+    case ROW_OP_ERASE: return txn_delete_unlocked(ctx, txn, op->relation, op->key);
+    case ROW_OP_INSERT: return txn_insert(ctx, txn, op->relation, op->key, op->row, flag, verdict);
+    case ROW_OP_UPDATE:
+        return txn_update(ctx, txn, op->relation, op->key, op->row, op->mode, verdict);
+    case ROW_OP_DELETE: return txn_delete(ctx, txn, op->relation, op->key, verdict);
+    case ROW_OP_CLAIM: return txn_claim_row(ctx, txn, op->relation, op->key, verdict);
+    case ROW_OP_REFERENCE: return txn_reference(ctx, txn, op->relation, op->key, flag, verdict);
+    case ROW_OP_LOCK:
+    case ROW_OP_LOCK_NOWAIT:
+    case ROW_OP_LOCK_SKIP:
+        return txn_lock_row(ctx, txn, op->relation, op->key, op->mode,
+                            op->kind == ROW_OP_LOCK_NOWAIT, op->kind == ROW_OP_LOCK_SKIP, flag,
+                            verdict);
+    }
+    return error_raise(ctx, E_PROTOCOL_VIOLATION, "unknown row operation %d", (int)op->kind);
+}
+
+WriteSet *txn_branch_writes(Txn *txn)
+{
+    return txn->writes;
+}
+
+Status txn_branch_validate(Ctx *ctx, Txn *txn)
+{
+    txn_cancel_wait(txn);
+    txn_open_writes(txn);
+    Status st = txn_lock_writes(ctx, txn);
+    txn_branch_unpin(txn);
+    return st;
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The transaction manager: the state that all transactions of one storage share.
+// Thread-safe once it is open.
+#include "base/memory.h"
+#include "txn/txn_int.h"
+
+Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
+{
+    Status st = OK;
+    TxnManager *manager = mem_alloc_zero(sizeof *manager);
+
+    manager->storage = storage;
+    manager->locks = lock_table_new();
+    manager->snapshots = snapshot_registry_new();
+    manager->row_ids = row_ids_new(storage);
+    manager->serial = serial_ring_new(storage);
+    atomic_store(&manager->next_id, storage_installed_ts(storage) + 1);
+    mutex_init(&manager->prepared_mutex);
+    manager->is_replica = storage_is_replica(storage);
+    if (!manager->is_replica)
+        TRY(prepared_restore(ctx, manager));
+    *out = manager;
+done:
+    if (st != OK)
+        txn_manager_close(manager);
+    return st;
+}
+
+void txn_manager_close(TxnManager *manager)
+{
+    if (manager == NULL)
+        return;
+    prepared_forget(manager);
+    ASSERT(atomic_load(&manager->open_count) == 0);
+    mutex_free(&manager->prepared_mutex);
+    lock_table_free(manager->locks);
+    snapshot_registry_free(manager->snapshots);
+    row_ids_free(manager->row_ids);
+    serial_ring_free(manager->serial);
+    mem_free(manager);
+}
+
+LockTable *txn_manager_locks(TxnManager *manager)
+{
+    return manager->locks;
+}
+
+Timestamp txn_manager_horizon(void *arg)
+{
+    TxnManager *manager = arg;
+    if (!manager)
+        return 0;
+    const _Atomic Timestamp *followed = atomic_load(&manager->remote.horizon);
+    Timestamp limit = followed ? atomic_load(followed) : TIMESTAMP_MAX;
+    Timestamp own = snapshot_horizon(manager->snapshots, storage_durable_ts(manager->storage));
+    return MIN(own, limit);
+}
+
+void txn_acknowledge_early(TxnManager *manager, Timestamp commit_ts)
+{
+    Timestamp told = atomic_load(&manager->told_ts);
+
+    while (told < commit_ts && !atomic_compare_exchange_weak(&manager->told_ts, &told, commit_ts)) {
+    }
+}

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Dispatch to the RemoteTxn, and cluster-wide snapshots. A snapshot's cluster_ts is the greater of
+// its local read_ts and the published timestamp; no local commit lies between the two (TXN-8).
+// See remote.h.
+#include "storage/sharded/shard_storage.h"
+#include "txn/txn_int.h"
+
+void txn_manager_set_remote(TxnManager *manager, const RemoteOps *ops, void *arg)
+{
+    manager->remote.ops = ops;
+    manager->remote.arg = arg;
+}
+
+void txn_manager_publish(TxnManager *manager, Timestamp ts)
+{
+    Timestamp known = atomic_load(&manager->remote.published_ts);
+
+    if (ts <= known)
+        return;
+    Timestamp last_ts = storage_raise_clock(manager->storage, ts);
+    txn_acknowledge_early(manager, MIN(last_ts, ts)); /* TXN-8, for durable snapshots */
+    while (known < ts && !atomic_compare_exchange_weak(&manager->remote.published_ts, &known, ts)) {
+    }
+}
+
+Timestamp txn_manager_cluster_ts(TxnManager *manager)
+{
+    Timestamp published_ts = atomic_load(&manager->remote.published_ts);
+    Timestamp installed_ts = storage_installed_ts(manager->storage);
+
+    return MAX(published_ts, installed_ts);
+}
+
+uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, uint32_t max)
+{
+    uint32_t count = lock_blockers(manager->locks, pid, out, max);
+
+    if (count || !manager->remote.ops)
+        return count;
+    return manager->remote.ops->blockers(manager->remote.arg, pid, out, max);
+}
+
+void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts)
+{
+    const RemoteOps *ops = txn->manager->remote.ops;
+
+    snapshot->cluster_ts = MAX(snapshot->read_ts, published_ts);
+    if (ops) {
+        txn->remote.reader.ops = &ops->reads;
+        snapshot->remote = &txn->remote.reader;
+    }
+}
+
+void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
+{
+    txn_catch_up(txn);
+    Timestamp published_ts = atomic_load(&txn->manager->remote.published_ts);
+    snapshot->read_ts = storage_installed_ts(txn->manager->storage);
+    txn_stamp_snapshot(txn, snapshot, published_ts);
+}
+
+void txn_note_remote_commit(Txn *txn, Timestamp ts)
+{
+    txn->remote.met_ts = MAX(txn->remote.met_ts, ts);
+}
+
+void txn_catch_up(Txn *txn)
+{
+    txn_manager_publish(txn->manager, txn->remote.met_ts);
+}
+
+// --- the RemoteTxn ------------------------------------------------------------------------------
+
+bool txn_can_shard(const Txn *txn)
+{
+    return txn->manager->remote.ops != NULL;
+}
+
+bool txn_is_distributed(const Txn *txn)
+{
+    return txn->remote.txn != NULL;
+}
+
+void txn_limit_remote_waits(Txn *txn, int64_t timeout_ms)
+{
+    txn->remote.lock_timeout_ms = timeout_ms;
+}
+
+RemoteTxn *txn_remote(Txn *txn)
+{
+    const RemoteManager *manager = &txn->manager->remote;
+    RemoteTxn *none = NULL;
+
+    if (!txn->remote.txn) {
+        RemoteTxn *started = manager->ops->start(manager->arg, txn);
+        if (!atomic_compare_exchange_strong(&txn->remote.txn, &none, started))
+            manager->ops->end(started);
+    }
+    return txn->remote.txn;
+}
+
+RemoteTxn *snapshot_remote(const Snapshot *snapshot)
+{
+    return txn_remote((Txn *)((char *)snapshot->remote - offsetof(Txn, remote.reader)));
+}
+
+void txn_end_remote(Txn *txn)
+{
+    if (LIKELY(!txn->remote.txn))
+        return;
+    txn->manager->remote.ops->end(txn->remote.txn);
+    txn->remote.txn = NULL;
+    txn->remote.first_write = 0;
+}
+
+void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks)
+{
+    if (LIKELY(!txn->remote.txn) || !txn->writes)
+        return;
+    txn->manager->remote.ops->undo(txn->remote.txn, mark, releases_locks);
+    if (txn->remote.first_write >= mark)
+        txn->remote.first_write = 0;
+}
+
+TxnProfile txn_profile(const Txn *txn)
+{
+    return (TxnProfile){
+        .pid = txn->options.pid,
+        .late_max = txn->late_max,
+        .lock_timeout_ms = txn->remote.lock_timeout_ms,
+        .snapshot = &txn->snapshot,
+        .writes = txn->writes,
+        .mark = txn->remote.mark,
+        .is_batching = txn->remote.batch == BATCH_QUEUES,
+        .commits_locally = txn_has_local_writes(txn) ||
+                           (txn->remote.first_write && (txn->serial || txn->hooks_count)),
+    };
+}
+
+WriteMark txn_take_mark(Txn *txn)
+{
+    txn_open_writes(txn);
+    WriteMark mark = writeset_mark(txn->writes);
+    writeset_skip_to(txn->writes, mark + 1);
+    return mark;
+}
+
+Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict)
+{
+    Status st = OK;
+    bool writes = op->kind <= ROW_OP_DELETE, is_flagged = false;
+    ReadObserver *observer = txn->snapshot.observer;
+    TxnVerdict answer = TXN_GRANTED;
+
+    if (!txn_can_shard(txn))
+        return remote_table_unreachable(ctx);
+    if (writes)
+        TRY(txn_check_writable(ctx, txn, op->relation));
+    WriteMark mark = txn_take_mark(txn);
+    if (txn->remote.batch != BATCH_QUEUES)
+        txn->remote.mark = mark;
+    txn->is_optimist |= writes && txn->late_max;
+    TRY(txn->manager->remote.ops->row(ctx, txn_remote(txn), op, &is_flagged, &answer));
+    if (writes && !txn->remote.first_write)
+        txn->remote.first_write = txn->remote.mark;
+    if (writes && is_flagged && observer)
+        observer->note(observer, op->relation, NULL, &op->key);
+    else if (writes && txn->serial)
+        serial_note_remote_write(txn->serial, op->relation, op->key);
+    if (flag)
+        *flag = is_flagged;
+    if (verdict)
+        *verdict = answer;
+done:
+    return st;
+}
+
+Status txn_shard_command(Ctx *ctx, Txn *txn, const ShardCommand *command)
+{
+    if (!txn_can_shard(txn)) /* a table that has lost its cluster can still be dropped */
+        return command->kind == SHARD_PLACE ? remote_table_unreachable(ctx) : OK;
+    return txn->manager->remote.ops->command(ctx, txn_remote(txn), command);
+}
+
+Status txn_take_sharded_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count,
+                                uint64_t *first)
+{
+    Status st = OK;
+    RowIds *ids = txn->manager->row_ids;
+    Snapshot newest = {0};
+
+    if (!row_ids_knows(ids, relation)) {
+        txn_advance_snapshot(txn, &newest);
+        st = row_ids_recover_sharded(ctx, ids, newest, relation);
+    }
+    return st == OK ? row_ids_take(ctx, ids, relation, count, first) : st;
+}
+
+// --- batches ------------------------------------------------------------------------------------
+
+bool txn_wants_batch(const Txn *txn, RelationId relation)
+{
+    return relation_is_sharded(relation) && txn->remote.batch == BATCH_NONE && txn_can_shard(txn);
+}
+
+Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg)
+{
+    TxnSavepoint start = txn_savepoint(txn);
+    bool is_clean = true;
+
+    txn->remote.batch = BATCH_QUEUES;
+    txn->remote.mark = start.writes;
+    Status st = work(arg);
+    Status flushed = txn->manager->remote.ops->flush(ctx, txn_remote(txn), st != OK, &is_clean);
+    if (flushed != OK) {
+        st = flushed;
+    } else if (!is_clean) {
+        error_clear(ctx);
+        txn->remote.batch = BATCH_REPEATS;
+        txn_undo_writes(txn, start);
+        st = work(arg);
+    }
+    txn->remote.batch = BATCH_NONE;
+    return st;
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The coordinator's side of a distributed transaction. A Txn passes its work on sharded relations
+// to a RemoteTxn, which the shard layer implements. Such calls wait in place, for locks too, and
+// return STATUS_TO_POOL on an event loop.
+//
+// Each remote operation uses up a number of the local write set, so that one WriteMark is valid in
+// all branches.
+#ifndef DBASPOT_TXN_REMOTE_H
+#define DBASPOT_TXN_REMOTE_H
+
+#include "storage/sharded/remote_table.h"
+#include "storage/sharded/shard_key.h"
+#include "txn/txn.h"
+
+typedef struct RemoteTxn RemoteTxn;
+
+/* The functions of txn.h that take a key. The numbers are part of the peer protocol. */
+typedef enum RowOpKind {
+    ROW_OP_PUT = 1,
+    ROW_OP_ERASE = 2,
+    ROW_OP_INSERT = 3,
+    ROW_OP_UPDATE = 4,
+    ROW_OP_DELETE = 5,
+    ROW_OP_CLAIM = 6,
+    ROW_OP_REFERENCE = 7,
+    ROW_OP_LOCK = 8,
+    ROW_OP_LOCK_NOWAIT = 9,
+    ROW_OP_LOCK_SKIP = 10,
+} RowOpKind;
+
+typedef struct RowOp {
+    RowOpKind kind;
+    RowLock mode;
+    RelationId relation;
+    Str key, row;
+} RowOp;
+
+typedef enum ShardCommandKind {
+    SHARD_PLACE, /* creates the relation's shards, or updates `spec` and `table` */
+    SHARD_DROP,
+    SHARD_SETTLE,  /* storage_settle in each shard */
+    SHARD_MEASURE, /* refreshes what storage_relation_size reports */
+} ShardCommandKind;
+
+typedef struct ShardCommand {
+    ShardCommandKind kind;
+    RelationId relation;
+    const ShardSpec *spec;
+    Str table; /* its encoded definition; empty for an index */
+} ShardCommand;
+
+typedef struct RemoteOps {
+    RemoteReadOps reads;
+    RemoteTxn *(*start)(void *arg, Txn *txn);
+    /* Aborts what is not committed. */
+    void (*end)(RemoteTxn *remote);
+    /* *flag is the `exists` or `skipped` of txn.h. The verdict is never TXN_WAIT. */
+    Status (*row)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, bool *flag, TxnVerdict *verdict);
+    /* Sends the batch, or with `discards` forgets it. *is_clean false: an assumption was wrong. */
+    Status (*flush)(Ctx *ctx, RemoteTxn *remote, bool discards, bool *is_clean);
+    Status (*command)(Ctx *ctx, RemoteTxn *remote, const ShardCommand *command);
+    void (*undo)(RemoteTxn *remote, WriteMark mark, bool releases_locks);
+    /* Before the local commit: commits the only participant, or prepares all of them and adds the
+       commit record to the local write set. */
+    Status (*prepare)(Ctx *ctx, RemoteTxn *remote);
+    /* After the local commit. */
+    Status (*complete)(Ctx *ctx, RemoteTxn *remote, Timestamp commit_ts);
+    /* As lock_blockers, for a session that waits in a shard. */
+    uint32_t (*blockers)(void *arg, int32_t pid, int32_t *out, uint32_t max);
+} RemoteOps;
+
+/* Before the first session. */
+void txn_manager_set_remote(TxnManager *manager, const RemoteOps *ops, void *arg);
+/* Snapshots from now on are at or above `ts`, a commit timestamp of any set. */
+void txn_manager_publish(TxnManager *manager, Timestamp ts);
+/* The cluster_ts of a snapshot taken now. */
+Timestamp txn_manager_cluster_ts(TxnManager *manager);
+/* The sessions that block this one, here or in a shard. */
+uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, uint32_t max);
+
+// --- for the layers above -----------------------------------------------------------------------
+
+/* False on a single server, which keeps all rows itself. */
+bool txn_can_shard(const Txn *txn);
+/* It has used a sharded relation, so ending it or rolling back waits for the network. */
+bool txn_is_distributed(const Txn *txn);
+Status txn_shard_command(Ctx *ctx, Txn *txn, const ShardCommand *command);
+/* Moves a copy of the statement's snapshot to the newest commit; pin its view afterwards. */
+void txn_advance_snapshot(Txn *txn, Snapshot *snapshot);
+/* Limits each lock wait in a shard; 0: no limit. */
+void txn_limit_remote_waits(Txn *txn, int64_t timeout_ms);
+
+/* Whether txn_run_batched would save round trips. */
+bool txn_wants_batch(const Txn *txn, RelationId relation);
+/* Runs `work` with its inserts, updates and deletes queued, each assumed to succeed. If one does
+   not, its writes are undone and it runs again, row by row. */
+Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg);
+
+// --- for the shard layer ------------------------------------------------------------------------
+
+/* What the branches need to know of their transaction. */
+typedef struct TxnProfile {
+    int32_t pid;
+    uint64_t late_max;
+    int64_t lock_timeout_ms;
+    const Snapshot *snapshot;
+    const WriteSet *writes;
+    WriteMark mark; /* of the operation at hand */
+    bool is_batching;
+    bool commits_locally; /* it cannot commit in one shard alone */
+} TxnProfile;
+TxnProfile txn_profile(const Txn *txn);
+
+/* Started on first use; any thread. */
+RemoteTxn *txn_remote(Txn *txn);
+RemoteTxn *snapshot_remote(const Snapshot *snapshot);
+/* A lock that it was granted may have been released by a commit as late as this. */
+void txn_note_remote_commit(Txn *txn, Timestamp ts);
+/* Publishes those commits. */
+void txn_catch_up(Txn *txn);
+/* Uses up a write number and returns it. */
+WriteMark txn_take_mark(Txn *txn);
+
+#endif
