@@ -10,8 +10,9 @@
 #include "types/numeric.h"
 
 /* Format 1 had no privileges, limits, foreign keys and types, format 2 no check options and INCLUDE
-   columns, format 3 no sampled rows, format 4 no `since`; they are read, not written. */
-#define FORMAT     5
+   columns, format 3 no sampled rows, format 4 no `since`, format 5 no composite types, collations
+   and index methods; they are read, not written. */
+#define FORMAT     6
 #define FORMAT_MIN 1
 
 typedef struct Coder {
@@ -196,6 +197,8 @@ static void code_column(Coder *c, Column *column)
     code_datum(c, &column->missing);
     if (c->format >= 2)
         code(c, &column->domain);
+    if (c->format >= 6)
+        code(c, &column->collation);
 }
 
 static void code_columns(Coder *c, uint32_t *count, const Column **columns)
@@ -242,6 +245,18 @@ static void code_index(Coder *c, Index *index)
     code_str(c, &index->constraint_comment);
     if (c->format >= 3)
         code_ids(c, &index->included_count, &index->included);
+    if (c->format < 6)
+        return;
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        code(c, &columns[i].opclass);
+        code(c, &columns[i].collation);
+        code_str(c, &columns[i].excludes);
+    }
+    code(c, &index->method);
+    code(c, &index->exclusion);
+    code(c, &index->deferrable);
+    code(c, &index->initially_deferred);
+    code_str(c, &index->options);
 }
 
 static void code_schema_version(Coder *c, RowSchema *schema)
@@ -582,6 +597,8 @@ static void code_type(Coder *c, UserType *type)
     code(c, &type->not_null);
     code_str(c, &type->default_sql);
     code_checks(c, &type->checks_count, &type->checks);
+    if (c->format >= 6)
+        code_columns(c, &type->columns_count, &type->columns);
 }
 
 static void code_fields(Coder *c, const ClassField *fields, char *base)

@@ -96,6 +96,7 @@ typedef struct Column {
     Str comment;
     Datum missing; /* for rows older than the column */
     Oid domain;    /* its type as declared, where that is a domain; `type` is what it rests on */
+    Oid collation; /* 0: the type's default */
 } Column;
 
 static inline bool column_is_identity(const Column *column)
@@ -119,7 +120,8 @@ typedef struct EnumLabel {
     Str name;
 } EnumLabel;
 
-/* CREATE TYPE … AS ENUM, with labels in their order; or CREATE DOMAIN, whose checks say VALUE. */
+/* CREATE TYPE … AS ENUM, with labels in their order; or CREATE DOMAIN, whose checks say VALUE; or,
+ * if type_is_composite(object.oid), CREATE TYPE … AS (…) with its columns. */
 typedef struct UserType {
     Object object;
     bool is_domain;
@@ -131,12 +133,17 @@ typedef struct UserType {
     Str default_sql;
     uint32_t checks_count;
     const CheckConstraint *checks;
+    uint32_t columns_count;
+    const Column *columns;
 } UserType;
 
 typedef struct IndexColumn {
     uint32_t column; /* column id; UINT32_MAX: an expression */
     Str expr_sql;
     KeyColumn key;
+    Oid opclass;   /* as declared; 0: the default */
+    Oid collation; /* as declared; 0: the column's */
+    Str excludes;  /* the operator of an exclusion constraint */
 } IndexColumn;
 
 typedef struct Index {
@@ -153,6 +160,11 @@ typedef struct Index {
     Str constraint_comment;  /* the index's own is object.comment */
     uint32_t included_count;
     const uint32_t *included; /* INCLUDE: column ids; rows are read from their table anyway */
+    uint8_t method;           /* IndexMethod; 0: btree */
+    bool exclusion;           /* enforces an exclusion constraint */
+    /* A deferrable key may hold duplicates until it is checked, so `unique` is false. */
+    bool deferrable, initially_deferred;
+    Str options; /* reloptions text */
 } Index;
 
 /* What happens to referencing rows when the row that they reference goes or changes its key:

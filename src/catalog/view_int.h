@@ -40,12 +40,13 @@ bool view_type_by_value(const TypeInfo *type);
 const char *view_type_alignment(const TypeInfo *type);
 const char *view_type_storage(const TypeInfo *type);
 Oid view_type_collation(const TypeInfo *type);
-/* A row of pg_type; `user`: the enum or domain, of which it may be the array type. */
+/* A row of pg_type; `user`: the object that defines a user's type, of which it may be the array
+ * type. */
 typedef struct TypeRow {
     Oid oid;
     Str name;
     const TypeInfo *info; /* of a domain: what it rests on */
-    const UserType *user;
+    const Object *user;
 } TypeRow;
 
 void view_write_type(RowWriter *w, const TypeRow *row);

@@ -4,6 +4,7 @@
 // is its rule "_RETURN", which has the view's oid. Stored expressions are read as text: they are
 // printed by the deparser, so names stand as they are, or in double quotes.
 #include "catalog/class/class.h"
+#include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
 
 #include <stdlib.h>
@@ -255,17 +256,27 @@ static bool write_view_depends(void *arg, const Object *object)
     return true;
 }
 
+/* Of a table, a view or a composite type. */
 static bool write_column_type_depends(void *arg, const Object *object)
 {
-    const Table *table = (const Table *)object;
+    RowWriter *w = ((ViewWalk *)arg)->writer;
+    Part self = {CLASS_TYPE, catalog_object_type(object), 0};
+    Oid oid = catalog_object_type(object), relation = type_relation(oid);
+    RowType row = catalog_row_type(((ViewWalk *)arg)->catalog, oid);
 
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        const Column *column = &table->columns[i];
+    if (object->kind != OBJECT_TYPE) {
+        write_depend(w, self, (Part){CLASS_RELATION, relation, 0}, "i");
+        write_depend(w, (Part){CLASS_TYPE, type_info(oid)->array, 0}, self, "i");
+    } else if (type_is_composite(oid)) {
+        write_depend(w, (Part){CLASS_RELATION, relation, 0}, self, "i");
+    }
+    for (uint32_t i = 0; i < row.count; i++) {
+        const Column *column = &row.columns[i];
         Oid type = column->domain ? column->domain : column->type.oid;
+        Part part = {CLASS_RELATION, relation,
+                     view_attnum(object->kind == OBJECT_TABLE ? column->id : i)};
         if (type >= OID_USER_MIN)
-            write_depend(((ViewWalk *)arg)->writer,
-                         (Part){CLASS_RELATION, object->oid, view_attnum(column->id)},
-                         (Part){CLASS_TYPE, type, 0}, "n");
+            write_depend(w, part, (Part){CLASS_TYPE, type, 0}, "n");
     }
     return true;
 }
@@ -320,6 +331,8 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_view_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_column_type_depends));
+    TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_ANY_CLASS, write_class_depends));
 done:
     return st;

@@ -139,9 +139,12 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_int(w, row->object->oid);
     writer_text(w, row->object->name);
     writer_int(w, row->object->schema);
+    writer_int(w, row->object->oid >= OID_USER_MIN && !strchr("iS", row->kind)
+                      ? type_of_relation(row->object->oid)
+                      : 0);
     writer_int(w, row->object->owner);
     writer_int(w, row->am);
-    writer_int(w, row->kind == 'v' ? 0 : row->object->oid);
+    writer_int(w, row->kind == 'v' || row->kind == 'c' ? 0 : row->object->oid);
     writer_real(w, row->tuples);
     writer_bool(w, row->has_index);
     writer_bool(w, row->shared);
@@ -205,6 +208,19 @@ static bool write_view_class(void *arg, const Object *object)
     return true;
 }
 
+static bool write_composite_class(void *arg, const Object *object)
+{
+    Object relation = *object;
+
+    relation.oid = type_relation(object->oid);
+    if (type_is_composite(object->oid))
+        write_class_row(arg, &(ClassRow){.object = &relation,
+                                         .tuples = -1,
+                                         .kind = 'c',
+                                         .columns = ((const UserType *)object)->columns_count});
+    return true;
+}
+
 bool view_is_table(const SystemView *view)
 {
     return view->oid < 12000 || strncmp(view->name, "sql_", 4) == 0; /* sql_features … */
@@ -246,6 +262,7 @@ Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_INDEX, write_index_class));
     TRY(walk(ctx, writer, catalog, OBJECT_SEQUENCE, write_sequence_class));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_view_class));
+    TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_composite_class));
 done:
     return st;
 }
@@ -354,6 +371,21 @@ static bool write_view_attributes(void *arg, const Object *object)
     return true;
 }
 
+static bool write_composite_attributes(void *arg, const Object *object)
+{
+    const UserType *type = (const UserType *)object;
+    Column *columns =
+        scope_new_array(writer_scope(((ViewWalk *)arg)->writer), Column, type->columns_count + 1);
+
+    for (uint32_t i = 0; i < type->columns_count; i++) {
+        columns[i] = type->columns[i];
+        columns[i].id = i;
+    }
+    write_columns(((ViewWalk *)arg)->writer, type_relation(object->oid), columns,
+                  type->columns_count);
+    return true;
+}
+
 /* What PostgreSQL calls a column that is an expression: its function, else expr, expr1 … */
 static Str expression_name(RowWriter *w, const Index *index, uint32_t at)
 {
@@ -404,6 +436,7 @@ Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_table_attributes));
     TRY(walk(ctx, writer, catalog, OBJECT_INDEX, write_index_attributes));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_view_attributes));
+    TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_composite_attributes));
 done:
     return st;
 }

@@ -35,7 +35,8 @@ static void write_bound(RowWriter *w, const Table *table, Str key)
     ctx_init(&ctx);
     strbuf_init(&text);
     for (uint32_t i = 0; i < table->key_columns_count && is_whole; i++) {
-        is_whole = key_decode(&ctx, scope, &table->key_columns[i], &key, &value) == OK;
+        is_whole =
+            key_decode(&ctx, scope, &table->key_columns[i], &key, &value) == OK && !value.is_null;
         strbuf_append_char(&text, i ? ',' : '(');
         if (is_whole)
             type_output_datum(&text, &value, &io);

@@ -30,7 +30,7 @@ const char *view_type_alignment(const TypeInfo *type)
         return "c";
     if (type->oid == OID_TID || type->length == 2)
         return "s";
-    return type->length >= 8 || type->oid == OID_ANYARRAY || type->oid == OID_RECORD ? "d" : "i";
+    return type->length >= 8 || type->oid == OID_ANYARRAY || type_is_row(type->oid) ? "d" : "i";
 }
 
 const char *view_type_storage(const TypeInfo *type)
@@ -71,7 +71,7 @@ Oid view_type_operator_class(const TypeInfo *type)
 /* The function that reads or writes the type: its name ends in `what`, maybe with an underscore. */
 static Oid io_function(const TypeInfo *type, const char *what)
 {
-    const char *name = type_is_user(type->oid) && !type->element ? "enum"
+    const char *name = type->subtype ? (type_info(type->subtype)->subtype ? "multirange" : "range")
                        : type->category == 'A' && type->length == -1 &&
                                type->oid != OID_INT2VECTOR && type->oid != OID_OIDVECTOR
                            ? "array"
@@ -100,20 +100,25 @@ static void write_domain_part(RowWriter *w, const UserType *domain)
 void view_write_type(RowWriter *w, const TypeRow *row)
 {
     const TypeInfo *t = row->info;
-    char kind = row->user && row->user->is_domain     ? 'd'
-                : type_is_user(t->oid) && !t->element ? 'e'
-                : t->category == 'P'                  ? 'p'
-                                                      : 'b';
+    const UserType *domain =
+        row->user && !type_is_user(row->oid) ? (const UserType *)row->user : NULL;
+    char kind = domain               ? 'd'
+                : t->category == 'E' ? 'e'
+                : t->category == 'C' ? 'c'
+                : t->subtype         ? (type_info(t->subtype)->subtype ? 'm' : 'r')
+                : t->category == 'P' ? 'p'
+                                     : 'b';
 
     writer_int(w, row->oid);
     writer_text(w, row->name);
-    writer_int(w, row->user ? row->user->object.schema : OID_SCHEMA_PG_CATALOG);
-    writer_int(w, row->user ? row->user->object.owner : OID_ROLE_POSTGRES);
+    writer_int(w, row->user ? row->user->schema : OID_SCHEMA_PG_CATALOG);
+    writer_int(w, row->user ? row->user->owner : OID_ROLE_POSTGRES);
     writer_int(w, t->length);
     writer_bool(w, view_type_by_value(t));
     writer_text(w, (Str){&kind, 1});
     writer_text(w, (Str){&t->category, 1});
     writer_bool(w, t->preferred && kind != 'd');
+    writer_int(w, kind == 'c' ? type_relation(t->oid) : 0);
     writer_int(w, t->element && kind != 'd' ? ARRAY_SUBSCRIPT_HANDLER : 0);
     writer_int(w, kind == 'd' ? 0 : t->element);
     writer_int(w, kind == 'd' ? 0 : t->array);
@@ -123,11 +128,11 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_int(w, io_function(t, "send"));
     writer_c(w, view_type_alignment(t));
     writer_c(w, view_type_storage(t));
-    write_domain_part(w, kind == 'd' ? row->user : NULL);
+    write_domain_part(w, domain);
     writer_int(w, view_type_collation(t));
     for (int i = 0; i < 2; i++) {
-        if (kind == 'd' && row->user->default_sql.len)
-            writer_text(w, row->user->default_sql);
+        if (domain && domain->default_sql.len)
+            writer_text(w, domain->default_sql);
         else
             writer_null(w);
     }

@@ -3,19 +3,21 @@
 // What users' types add to the system views: enums and domains are rows of pg_type, their labels
 // are pg_enum, their conditions are in pg_constraint. The rows of built-in types are
 // views_types.c's.
+#include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
 
 static bool write_user_type(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    const UserType *type = (const UserType *)object;
-    const TypeInfo *info = type_info(type->is_domain ? type->base.oid : object->oid);
+    Oid oid = catalog_object_type(object);
+    const TypeInfo *info =
+        type_info(type_is_user(oid) ? oid : ((const UserType *)object)->base.oid);
 
-    view_write_type(w, &(TypeRow){object->oid, object->name, info, type});
-    if (!type->is_domain) {
+    view_write_type(w, &(TypeRow){oid, object->name, info, object});
+    if (type_is_user(oid)) {
         Str name = str_from(
             scope_printf(writer_scope(w), "_%.*s", (int)object->name.len, object->name.ptr));
-        view_write_type(w, &(TypeRow){info->array, name, type_info(info->array), type});
+        view_write_type(w, &(TypeRow){info->array, name, type_info(info->array), object});
     }
     return true;
 }
@@ -25,6 +27,8 @@ Status view_user_types(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     ViewWalk walk = {ctx, writer, catalog};
 
     catalog_each(catalog, OBJECT_TYPE, write_user_type, &walk);
+    catalog_each(catalog, OBJECT_TABLE, write_user_type, &walk);
+    catalog_each(catalog, OBJECT_VIEW, write_user_type, &walk);
     return ctx->error.status;
 }
 

@@ -9,6 +9,7 @@
 #include "commands/options.h"
 #include "commands/stored/stored.h"
 #include "commands/type_ddl.h"
+#include "commands/types/composite.h"
 
 bool ddl_handles(AstKind kind)
 {
@@ -20,6 +21,7 @@ bool ddl_handles(AstKind kind)
     case AST_REFRESH:
     case AST_CREATE_SEQUENCE:
     case AST_ALTER_SEQUENCE:
+    case AST_CREATE_COMPOSITE:
     case AST_CREATE_ENUM:
     case AST_ALTER_ENUM:
     case AST_CREATE_DOMAIN:
@@ -160,6 +162,7 @@ done:
 static Status execute_shared(Ddl *d, const AstNode *ast)
 {
     switch (ast->kind) {
+    case AST_CREATE_COMPOSITE: return ddl_create_composite(d, (const AstCreateComposite *)ast);
     case AST_CREATE_ENUM: return ddl_create_enum(d, (const AstCreateEnum *)ast);
     case AST_ALTER_ENUM: return ddl_alter_enum(d, (const AstAlterEnum *)ast);
     case AST_CREATE_DOMAIN: return ddl_create_domain(d, (const AstCreateDomain *)ast);

@@ -8,6 +8,7 @@
 #include "commands/class/class_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
+#include "commands/types/composite.h"
 
 #define REPORTED_MAX 100
 
@@ -216,44 +217,44 @@ done:
 }
 
 /* Values of the type, or arrays of them. */
-static bool is_of_type(const Column *column, const UserType *type)
+static bool is_of_type(const Column *column, const Object *type)
 {
-    const TypeInfo *info = type_info(column->type.oid);
+    Oid oid = catalog_object_type(type);
 
-    return type->is_domain ? column->domain == type->object.oid
-                           : column->type.oid == type->object.oid ||
-                                 (info && info->element == type->object.oid);
+    return oid && (column->domain == oid || column->type.oid == oid ||
+                   type_info(column->type.oid)->element == oid);
 }
 
-static Status add_column_of_type(DropSet *set, const Table *table, const Column *column,
+/* `owner` is a table or a composite type. */
+static Status add_column_of_type(DropSet *set, const Object *owner, const Column *column,
                                  const char *on)
 {
     Status st = OK;
     Ddl *d = set->d;
 
-    if (contains(set, table->object.oid))
+    if (contains(set, owner->oid))
         return OK;
     if (set->cascade)
-        TRY(ddl_lock(d, table->object.oid, TABLE_ACCESS_EXCLUSIVE));
-    report(set,
-           scope_printf(d->scope, "column %.*s of %s", STR_ARGS(column->name),
-                        ddl_describe(d, &table->object)),
-           on);
-    array_push(d->scope, &set->columns, (DefaultItem){table->object.oid, column->id});
+        TRY(ddl_lock(d, owner->oid, TABLE_ACCESS_EXCLUSIVE));
+    report(
+        set,
+        scope_printf(d->scope, "column %.*s of %s", STR_ARGS(column->name), ddl_describe(d, owner)),
+        on);
+    array_push(d->scope, &set->columns, (DefaultItem){owner->oid, column->id});
 done:
     return st;
 }
 
-static Status add_type_users(DropSet *set, const UserType *type)
+static Status add_type_users(DropSet *set, const Object *type)
 {
     Status st = OK;
-    const char *on = ddl_describe(set->d, &type->object);
+    const char *on = ddl_describe(set->d, type);
 
     for (uint32_t i = 0; i < set->tables.count; i++) {
         const Table *table = set->tables.data[i];
         for (uint32_t k = 0; k < table->columns_count; k++) {
             if (is_of_type(&table->columns[k], type))
-                TRY(add_column_of_type(set, table, &table->columns[k], on));
+                TRY(add_column_of_type(set, &table->object, &table->columns[k], on));
         }
     }
     for (uint32_t i = 0; i < set->views.count; i++) {
@@ -264,9 +265,14 @@ static Status add_type_users(DropSet *set, const UserType *type)
         }
     }
     for (uint32_t i = 0; i < set->types.count; i++) {
-        if (set->types.data[i]->base_domain == type->object.oid ||
-            (set->types.data[i]->is_domain && set->types.data[i]->base.oid == type->object.oid))
-            TRY(add_dependent(set, &set->types.data[i]->object, on));
+        const UserType *other = set->types.data[i];
+        if (other->is_domain &&
+            is_of_type(&(Column){.type = other->base, .domain = other->base_domain}, type))
+            TRY(add_dependent(set, &other->object, on));
+        for (uint32_t k = 0; k < other->columns_count; k++) {
+            if (is_of_type(&other->columns[k], type))
+                TRY(add_column_of_type(set, &other->object, &other->columns[k], on));
+        }
     }
 done:
     return st;
@@ -321,13 +327,12 @@ static Status add_expr_owner(DropSet *set, const Object *owner, const StoredExpr
     const char *on = ddl_describe(set->d, used);
     Oid whole = owner->kind == OBJECT_INDEX ? ((const Index *)owner)->table : owner->oid;
 
-    if (contains(set, whole) || (expr->column && used->kind == OBJECT_TYPE &&
-                                 is_of_type(expr->column, (const UserType *)used)))
+    if (contains(set, whole) || (expr->column && is_of_type(expr->column, used)))
         return OK;
     if (expr->check)
         return add_check(set, owner, expr->check, on);
     if (expr->column && expr->column->generated == GENERATED_STORED)
-        return add_column_of_type(set, (const Table *)owner, expr->column, on);
+        return add_column_of_type(set, owner, expr->column, on);
     if (expr->column)
         return add_default(set, (const Table *)owner, expr->column, on);
     if (set->cascade)
@@ -460,10 +465,13 @@ static Status check_owner(DropSet *set, const DropItem *item)
 
 static Status add_dependents(DropSet *set, const Object *object)
 {
+    Status st = catalog_object_type(object) ? add_type_users(set, object) : OK;
+
+    if (st != OK)
+        return st;
     switch (object->kind) {
     case OBJECT_SCHEMA: return add_schema_content(set, object);
     case OBJECT_TABLE: return add_table_parts(set, (const Table *)object);
-    case OBJECT_TYPE: return add_type_users(set, (const UserType *)object);
     default: return OK;
     }
 }
@@ -591,8 +599,13 @@ static Status drop_all(DropSet *set)
         ddl_notice(d, "00000", "drop cascades to %u other objects", set->reported);
     for (uint32_t i = 0; i < set->checks.count; i++)
         TRY(ddl_remove_check(d, set->checks.data[i].table, set->checks.data[i].key));
-    for (uint32_t i = 0; i < set->columns.count; i++)
-        TRY(drop_column(d, &set->columns.data[i]));
+    for (uint32_t i = 0; i < set->columns.count; i++) {
+        const DefaultItem *item = &set->columns.data[i];
+        RowChange change = ddl_row_change_begin(d, item->table);
+        TRY(type_is_composite(item->table) ? ddl_drop_attribute(d, item->table, item->column_id)
+                                           : drop_column(d, item));
+        TRY(ddl_row_change_end(d, &change));
+    }
     for (uint32_t i = 0; i < set->foreign_keys.count; i++)
         TRY(ddl_drop_foreign_key(d, set->foreign_keys.data[i].table,
                                  set->foreign_keys.data[i].key));

@@ -7,6 +7,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
+#include "commands/types/composite.h"
 
 // --- columns ------------------------------------------------------------------------------------
 
@@ -96,6 +97,8 @@ static Status rename_column(Ddl *d, const AstRename *ast)
     OpenSpec spec = {.lock = TABLE_ACCESS_EXCLUSIVE, .missing_ok = ast->if_exists};
     const Object *object;
 
+    if (ast->relation_type == AST_OBJ_TYPE)
+        return ddl_rename_attribute(d, ast);
     if (ast->relation_type == AST_OBJ_VIEW)
         spec.kind = OBJECT_VIEW;
     TRY(ddl_open(d, &ast->object->name, spec, &object));

@@ -41,7 +41,7 @@ static Status open_type(Ddl *d, const AstName *name, bool domain, UserType *out)
     TRY(ddl_check_owner(d, &type->object));
     TRY(ddl_lock(d, type->object.oid, TABLE_ACCESS_EXCLUSIVE));
     TRY(ddl_find_type(d, name, false, &type));
-    if (type->is_domain != domain)
+    if (type->is_domain != domain || type_is_composite(type->object.oid))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, domain ? "%s is not a domain" : "%s is not an enum",
              ddl_written_name(d, name));
     *out = *type;

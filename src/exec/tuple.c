@@ -333,14 +333,6 @@ void tuple_gather(const TupleLayout *layout, uint32_t at, Tuple const *tuples, u
         }                                                                                         \
     } while (0)
 
-/* Arrays, rows and jsonb hold numbers of different scales. */
-static bool is_nested(SqlType type)
-{
-    const TypeInfo *info = type_info(type.oid);
-
-    return type.oid == OID_JSONB || type.oid == OID_RECORD || type_is_array(info);
-}
-
 /* Types whose equal values may differ in bytes, and numerics of different scales. */
 static uint32_t match_general(TupleMatch *match, const TupleField *field, uint32_t *rows,
                               uint32_t count)
@@ -374,7 +366,7 @@ uint32_t tuple_match(TupleMatch *match, uint32_t *rows, uint32_t count)
     uint32_t kept = 0, lost = 0;
 
     if ((field.type.oid == OID_NUMERIC && v->type.typmod != field.type.typmod) ||
-        (field.phys == PHYS_STRING && is_nested(field.type)))
+        (field.phys == PHYS_STRING && !type_orders_bytes(field.type.oid)))
         return match_general(match, &field, rows, count);
     switch (field.phys) {
     case PHYS_BOOL: MATCH(uint8_t, EQUAL_PLAIN); break;

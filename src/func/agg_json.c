@@ -13,7 +13,7 @@ static Status add_value(AggCall *call, AggText *s, const Vector *const *in, uint
 {
     Status st = OK;
     Datum value = element_from_vector(in[0], row);
-    bool structured = value.type.oid == OID_RECORD || type_is_array(type_info(value.type.oid));
+    bool structured = type_is_row(value.type.oid) || type_is_array(type_info(value.type.oid));
     StrBuf text;
 
     strbuf_init(&text);

@@ -368,7 +368,7 @@ KERNEL_TRY_ROWS(func_trim_array, {
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
 })
 
-/* --- parts: array[from:to], and SET array[n] = … --- */
+/* --- parts: array[from:to] --- */
 
 /* A pair of bounds for each of the first dimensions; all of the others. */
 KERNEL_TRY_ROWS(func_array_slice, {
@@ -396,36 +396,6 @@ KERNEL_TRY_ROWS(func_array_slice, {
         array_push(call->scope, &builder.elements, array_get(&view, (uint32_t)at));
     }
     builder.shape.dimensions = count ? view.dimensions : 0;
-    TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
-})
-
-/* Where the array has no such place, it grows; places between are NULL. */
-KERNEL_TRY_ROWS(func_array_set, {
-    ArrayView view = {0};
-    Builder builder = {.scope = call->scope};
-    if (vector_is_null(args[1], i))
-        FAIL(call->ctx, E_NULL_VALUE_NOT_ALLOWED, "array subscript in assignment must not be null");
-    if (!vector_is_null(args[0], i))
-        view_argument(args, 0, i, &view);
-    if (view.dimensions > 1)
-        FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "wrong number of array subscripts");
-    int64_t at = KERNEL_ARG(int32_t, 1);
-    int64_t lower = view.dimensions ? MIN(view.lower[0], at) : at;
-    int64_t end = view.dimensions ? MAX((int64_t)view.lower[0] + view.lengths[0], at + 1) : at + 1;
-    if (end - lower > ARRAY_ELEMENTS_MAX)
-        FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED, "array size exceeds the maximum allowed (%d)",
-             ARRAY_ELEMENTS_MAX);
-    for (int64_t k = lower; k < end; k++) {
-        int64_t old = k - view.lower[0];
-        Datum element = {.type = array_element_type(call->result_type), .is_null = true};
-        if (k == at)
-            element = element_from_vector(args[2], i);
-        else if (view.dimensions && old >= 0 && old < view.lengths[0])
-            element = array_get(&view, (uint32_t)old);
-        array_push(call->scope, &builder.elements, element);
-    }
-    builder.shape = (ArrayShape){
-        .dimensions = 1, .lengths = {(int32_t)(end - lower)}, .lower = {(int32_t)lower}};
     TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
 })
 

@@ -58,9 +58,11 @@ typedef struct FuncInfo {
     FuncDeriveNamed derive_named;
     Volatility volatility;
     FuncGrowth growth;
+    int variant; /* tells apart the rows that share a kernel */
     bool strict;
     bool partial; /* raises errors for ordinary arguments: see expr_is_partial */
     bool uses_sequence;
+    bool template_arg; /* takes its column definition list as a last argument: a record of NULLs */
     bool restricted;   /* only superusers may call it */
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     uint16_t cost;     /* relative to an integer comparison = 1 */

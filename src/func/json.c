@@ -40,21 +40,19 @@ static void append_array(StrBuf *buf, const TypeIoContext *io, Str bytes)
 }
 
 /* Fields without names are f1, f2 … */
-static void append_record(StrBuf *buf, const TypeIoContext *io, Str bytes)
+static void append_record(StrBuf *buf, const TypeIoContext *io, Oid type, Str bytes)
 {
     RecordReader reader = record_read(bytes);
-    ArrayView names;
-    bool named = record_names(bytes, &names);
-    Datum field;
+    Datum field, room;
     char plain[16];
 
     strbuf_append_char(buf, '{');
     for (uint32_t i = 0; record_next(&reader, &field); i++) {
         if (i)
             strbuf_append_char(buf, ',');
-        if (named && i < names.count) {
-            Datum name = array_get(&names, i);
-            json_append_string(buf, strview_str(&name.string));
+        Str name = record_field_name(io, type, bytes, i, &room);
+        if (name.len) {
+            json_append_string(buf, name);
         } else {
             snprintf(plain, sizeof plain, "f%u", i + 1);
             json_append_string(buf, str_from(plain));
@@ -98,8 +96,8 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
         append_array(buf, io, strview_str(&value->string));
         return;
     }
-    if (value->type.oid == OID_RECORD) {
-        append_record(buf, io, strview_str(&value->string));
+    if (type_is_row(value->type.oid)) {
+        append_record(buf, io, value->type.oid, strview_str(&value->string));
         return;
     }
     if (info->category == 'D' && value->type.oid != OID_TIME) {
@@ -128,7 +126,7 @@ Status json_append_key(Ctx *ctx, StrBuf *buf, const TypeIoContext *io, const Dat
     StrBuf text;
 
     strbuf_init(&text);
-    if (type_is_array(info) || key->type.oid == OID_RECORD || key->type.oid == OID_JSON ||
+    if (type_is_array(info) || type_is_row(key->type.oid) || key->type.oid == OID_JSON ||
         key->type.oid == OID_JSONB)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "key value must be scalar, not array, composite, or json");

@@ -114,6 +114,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
     replay_begin(session);
     session->io.reg_input = session_reg_input;
+    session->io.row_field = session_row_field;
     session->io.reg_output = session_reg_output;
     session->io.reg_arg = session;
     TRY(settings_set(ctx, session->settings, SETTING_APPLICATION_NAME, options->application_name));

@@ -3,6 +3,7 @@
 // Labels and names of users' types, asked by the forms of values: a value of an enum is a number,
 // its label is the catalog's. Called as session_hooks.c is.
 #include "session/session_types.h"
+#include "catalog/types/row_type.h"
 #include "session/session_int.h"
 
 static const UserType *find_enum(Session *session, Oid type)
@@ -36,6 +37,11 @@ bool session_enum_output(Session *session, Oid type, int64_t value, StrBuf *out)
         }
     }
     return false;
+}
+
+bool session_row_field(void *session, Oid type, uint32_t at, RowField *out)
+{
+    return catalog_row_field(((Session *)session)->catalog, type, at, out);
 }
 
 /* pg_type names the array type of an enum by prefixing an underscore. */

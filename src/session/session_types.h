@@ -20,4 +20,7 @@ bool session_function_output(Oid type, Oid oid, StrBuf *out);
 /* 'numeric(3)[]'::regtype; 42704. */
 Status session_type_input(Session *session, Ctx *ctx, Str text, int64_t *out);
 
+/* TypeIoContext.row_field */
+bool session_row_field(void *session, Oid type, uint32_t at, RowField *out);
+
 #endif

@@ -12,6 +12,7 @@
 #include "sql/ast_merge.h"
 #include "sql/ast_node.h"
 #include "sql/ast_query.h"
+#include "sql/ast_types.h"
 #include "sql/ast_utility.h"
 
 /* One statement of a text. start and length are bytes, without surrounding blanks, comments before

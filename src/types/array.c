@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "types/compare.h"
+#include "types/ops.h"
 
 #define HEADER_BYTES 12
 #define FLAG_NULLS   1
@@ -70,6 +71,15 @@ void array_view(Str bytes, ArrayView *out)
     out->values = at;
 }
 
+ArrayShape array_shape(const ArrayView *array)
+{
+    ArrayShape shape = {.dimensions = array->dimensions};
+
+    memcpy(shape.lengths, array->lengths, sizeof shape.lengths);
+    memcpy(shape.lower, array->lower, sizeof shape.lower);
+    return shape;
+}
+
 static Status corrupt(Ctx *ctx)
 {
     return error_raise(ctx, E_DATA_CORRUPTED, "stored array is malformed");
@@ -96,6 +106,11 @@ static Status check_numerics(Ctx *ctx, Str bytes)
     ArrayView view;
 
     array_view(bytes, &view);
+    for (uint32_t i = 0; type_is_composite(view.element.oid) && i < view.count; i++) {
+        Status st = element_is_null(&view, i) ? OK : record_ops.check(ctx, element_bytes(&view, i));
+        if (st != OK)
+            return st;
+    }
     for (uint32_t i = 0; view.element.oid == OID_NUMERIC && i < view.count; i++) {
         Datum datum = {.type = view.element};
         if (!element_is_null(&view, i) && !datum_from_flat_bytes(element_bytes(&view, i), &datum))
@@ -308,3 +323,8 @@ uint64_t array_hash(Str bytes)
     }
     return hash;
 }
+
+const TypeOps array_ops = {.io = {array_input, array_output, array_receive, array_send},
+                           .compare = array_compare,
+                           .hash = array_hash,
+                           .check = array_check};

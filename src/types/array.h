@@ -43,6 +43,7 @@ typedef struct ArrayShape {
     int32_t lengths[ARRAY_DIMENSIONS_MAX];
     int32_t lower[ARRAY_DIMENSIONS_MAX];
 } ArrayShape;
+ArrayShape array_shape(const ArrayView *array);
 Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *shape,
                   const Datum *elements, StrView *out);
 /* One dimension, lower bound 1 (0 elements: the empty array). */

@@ -9,6 +9,7 @@
 #include "types/cast_int.h"
 #include "types/datetime.h"
 #include "types/io_int.h"
+#include "types/row/composite.h"
 
 static const CastInfo infos[] = {
 #define CAST_DEF(from, to, context, method, kernel) {from, to, context, method},
@@ -54,7 +55,7 @@ static Oid element_of(Oid oid)
 {
     const TypeInfo *info = type_info(oid);
 
-    return info && info->category == 'A' ? info->element : OID_INVALID;
+    return info && type_is_array(info) ? info->element : OID_INVALID;
 }
 
 static bool is_string(Oid oid)
@@ -64,8 +65,16 @@ static bool is_string(Oid oid)
     return info && info->category == 'S';
 }
 
+static bool is_row_cast(Oid from, Oid to)
+{
+    return (from == OID_RECORD && type_is_composite(to)) ||
+           (to == OID_RECORD && type_is_composite(from));
+}
+
 CastMethod cast_find(Oid from, Oid to, CastContext context)
 {
+    if (is_row_cast(from, to))
+        return CAST_FUNCTION;
     if (from == to)
         return CAST_BINARY;
     if (from == OID_UNKNOWN)
@@ -78,7 +87,9 @@ CastMethod cast_find(Oid from, Oid to, CastContext context)
     }
     if (to != OID_INT2VECTOR && to != OID_OIDVECTOR && element_of(from) && element_of(to)) {
         CastMethod method = cast_find(element_of(from), element_of(to), context);
-        return method == CAST_NONE || method == CAST_BINARY ? method : CAST_ARRAY;
+        /* An array names its element type, whose operations then apply. */
+        bool same = method == CAST_BINARY && type_ops(element_of(from)) == type_ops(element_of(to));
+        return method == CAST_NONE || same ? method : CAST_ARRAY;
     }
     if (context >= CAST_ASSIGNMENT && is_string(to))
         return CAST_IO;
@@ -250,6 +261,8 @@ static CastKernel find_kernel(const Vector *in, SqlType target)
 
     if (from == OID_NUMERIC && target.oid == OID_NUMERIC)
         return cast_numeric_numeric;
+    if (is_row_cast(from, target.oid))
+        return cast_row;
     int row = from == target.oid ? -1 : find_row(from, target.oid);
     if (row >= 0)
         return kernels[row];

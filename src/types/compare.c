@@ -6,11 +6,9 @@
 #include "types/compare.h"
 
 #include "base/hash.h"
-#include "types/array.h"
 #include "types/datetime.h"
-#include "types/jsonb.h"
 #include "types/numeric.h"
-#include "types/record.h"
+#include "types/ops.h"
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
@@ -51,10 +49,9 @@ static inline bool equal_16(const void *a, const void *b)
 /* Arrays, rows and jsonb: strings whose bytes are not their order. */
 static bool is_nested(Oid oid)
 {
-    const TypeInfo *info = type_info(oid);
+    const TypeOps *ops = type_ops(oid);
 
-    return info &&
-           (info->element != 0 || oid == OID_ANYARRAY || oid == OID_RECORD || oid == OID_JSONB);
+    return ops && ops->compare;
 }
 
 bool type_orders_bytes(Oid type)
@@ -136,9 +133,7 @@ static int compare_strings(const Vector *a, uint32_t i, const Vector *b, uint32_
     const StrView *y = &((const StrView *)b->values)[j];
 
     if (UNLIKELY(is_nested(a->type.oid)))
-        return a->type.oid == OID_RECORD  ? record_compare(strview_str(x), strview_str(y))
-               : a->type.oid == OID_JSONB ? jsonb_compare(strview_str(x), strview_str(y))
-                                          : array_compare(strview_str(x), strview_str(y));
+        return type_ops(a->type.oid)->compare(strview_str(x), strview_str(y));
     return strview_compare(x, y);
 }
 
@@ -223,9 +218,7 @@ bool vector_equal(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_r
 #define HASH_FLOAT(x)   hash_double((double)(x))
 #define HASH_STRING(x)  hash_string(&(x))
 #define HASH_BYTES16(x) hash_16(&(x))
-#define HASH_ARRAY(x)   array_hash(strview_str(&(x)))
-#define HASH_JSONB(x)   jsonb_hash(strview_str(&(x)))
-#define HASH_RECORD(x)  record_hash(strview_str(&(x)))
+#define HASH_NESTED(x)  type_ops(v->type.oid)->hash(strview_str(&(x)))
 #define HASH_NUMERIC(x) numeric_hash(&(x))
 #define HASH_SCALED(x)  scaled_hash((x), scale)
 
@@ -277,12 +270,8 @@ static void hash_rows(const Vector *from, uint32_t rows, uint64_t *out)
     case PHYS_INT128:
     case PHYS_UUID: HASH_LOOP(Uuid, HASH_BYTES16); break;
     default:
-        if (v->type.oid == OID_RECORD)
-            HASH_LOOP(StrView, HASH_RECORD);
-        else if (v->type.oid == OID_JSONB)
-            HASH_LOOP(StrView, HASH_JSONB);
-        else if (is_nested(v->type.oid))
-            HASH_LOOP(StrView, HASH_ARRAY);
+        if (is_nested(v->type.oid))
+            HASH_LOOP(StrView, HASH_NESTED);
         else
             HASH_LOOP(StrView, HASH_STRING);
     }

@@ -31,6 +31,18 @@ static inline Datum datum_null(SqlType type)
     return (Datum){.type = type, .is_null = true};
 }
 
+/* A value of a PHYS_STRING type that shares the bytes. */
+static inline Datum datum_string(Oid type, Str bytes)
+{
+    return (Datum){.type = sql_type(type), .string = strview_make(bytes.ptr, bytes.len)};
+}
+
+/* The bytes of such a value; short ones lie in the datum itself. */
+static inline Str datum_str(const Datum *datum)
+{
+    return strview_str(&datum->string);
+}
+
 /* See value_payload; NULL for SQL NULL. */
 static inline StrView *datum_payload(const Datum *datum)
 {

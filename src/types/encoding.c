@@ -212,15 +212,15 @@ static Status convert_value(const Transcoder *t, Oid type, Str value, uint32_t d
     if (info && (info->category == 'S' || info->category == 'E' || type == OID_JSON ||
                  type == OID_JSONB || type == OID_UNKNOWN))
         return encoding_convert(t->ctx, t->how, value, t->out);
-    if (info == NULL || (info->element == OID_INVALID && type != OID_RECORD)) {
+    if (info == NULL || (info->element == OID_INVALID && !type_is_row(type))) {
         strbuf_append_str(t->out, value);
         return OK;
     }
     size_t count = copy_word(&value, t->out); /* of dimensions, or of fields */
-    if (type != OID_RECORD)                   /* flags, element type, and each dimension's bounds */
+    if (!type_is_row(type))                   /* flags, element type, and each dimension's bounds */
         strbuf_append_str(t->out, take(&value, (count + 1) * 2 * WORD_BYTES));
     while (value.len)
-        TRY(convert_field(t, type == OID_RECORD ? copy_word(&value, t->out) : info->element, &value,
+        TRY(convert_field(t, type_is_row(type) ? copy_word(&value, t->out) : info->element, &value,
                           depth + 1));
 done:
     return st;

@@ -40,12 +40,11 @@ static const TypeIo *find(Oid oid)
     if (found == NULL)
         found = io_array_find(oid);
     if (found == NULL)
-        found = io_record_find(oid);
-    if (found == NULL)
         found = io_bits_find(oid);
-    if (found == NULL)
-        found = io_jsonb_find(oid);
-    return found ? found : &pseudo_io;
+    if (found)
+        return found;
+    const TypeInfo *info = type_info(oid);
+    return info && info->ops ? &info->ops->io : &pseudo_io;
 }
 
 Status io_bad_syntax(Ctx *ctx, const char *name, Str text)

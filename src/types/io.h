@@ -26,6 +26,12 @@ typedef enum IntervalStyle {
     INTERVAL_STYLE_ISO_8601
 } IntervalStyle;
 
+/* An attribute of a composite type. */
+typedef struct RowField {
+    Str name;
+    SqlType type;
+} RowField;
+
 /* What the forms of values depend on: the session's settings. All zero is a good default: ISO, MDY,
    UTC, shortest floats, bytea in hex, reg* in numbers; a NULL context means the same. */
 typedef struct TypeIoContext {
@@ -40,6 +46,8 @@ typedef struct TypeIoContext {
        refused. Output appends the name, false if there is none (then the number is printed). */
     Status (*reg_input)(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out);
     bool (*reg_output)(void *arg, Oid type, int64_t value, StrBuf *out);
+    /* Attribute `at` of a composite type, from 0; false past the last one. */
+    bool (*row_field)(void *arg, Oid type, uint32_t at, RowField *out);
     void *reg_arg;
 } TypeIoContext;
 

@@ -5,27 +5,14 @@
 #ifndef DBASPOT_TYPES_IO_INT_H
 #define DBASPOT_TYPES_IO_INT_H
 
-#include "types/io.h"
-
-typedef Status (*TypeInput)(Ctx *ctx, Scope *scope, SqlType type, Str text, const TypeIoContext *io,
-                            Datum *out);
-
-/* All six-parameter functions have the contracts of io.h; *out comes with type and not NULL. */
-typedef struct TypeIo {
-    TypeInput input;
-    TypeOutput output;
-    TypeInput receive;
-    TypeOutput send;
-} TypeIo;
+#include "types/ops.h"
 
 /* The family's row for a type, NULL if it is not one of the family's. */
 const TypeIo *io_number_find(Oid oid);
 const TypeIo *io_string_find(Oid oid);
 const TypeIo *io_datetime_find(Oid oid);
 const TypeIo *io_array_find(Oid oid);
-const TypeIo *io_record_find(Oid oid);
 const TypeIo *io_bits_find(Oid oid);
-const TypeIo *io_jsonb_find(Oid oid);
 
 /* Integers of 2 (int16), 4 and 8 bytes as PostgreSQL's input reads them. `name` is the type's SQL
    name for the error. */

@@ -5,6 +5,7 @@
 #include "types/cast_int.h"
 #include "types/io_int.h"
 #include "types/jsonb.h"
+#include "types/key.h"
 
 #define WIRE_VERSION 1
 
@@ -50,12 +51,10 @@ static void jsonb_send(StrBuf *out, SqlType type, const Vector *v, uint32_t row,
     jsonb_output(out, type, v, row, io);
 }
 
-const TypeIo *io_jsonb_find(Oid oid)
-{
-    static const TypeIo jsonb_io = {jsonb_input, jsonb_output, jsonb_receive, jsonb_send};
-
-    return oid == OID_JSONB ? &jsonb_io : NULL;
-}
+const TypeOps jsonb_ops = {.io = {jsonb_input, jsonb_output, jsonb_receive, jsonb_send},
+                           .compare = jsonb_compare,
+                           .hash = jsonb_hash,
+                           .sort_key = key_append_jsonb};
 
 /* --- casts --- */
 

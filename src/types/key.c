@@ -15,12 +15,14 @@
 //   dimensions,
 //              lengths and lower bounds
 //   rows       each field as an array's element, then 00
+//   others     the type's sort_key (rows too), as bytes
 #include "types/key.h"
 
 #include "base/array.h"
 #include "types/array.h"
 #include "types/decimal/digits.h"
 #include "types/jsonb.h"
+#include "types/ops.h"
 #include "types/record.h"
 
 #define DAY_US     INT64_C(86400000000)
@@ -168,17 +170,30 @@ static bool is_array(SqlType type)
 }
 
 static void append_array(StrBuf *out, Str bytes);
-static void append_record(StrBuf *out, Str bytes);
-static void append_jsonb(StrBuf *out, Str value);
+
+static bool has_sort_key(Oid type)
+{
+    const TypeOps *ops = type == OID_TEXT || type == OID_VARCHAR ? NULL : type_ops(type);
+
+    return ops && ops->sort_key;
+}
+
+static void append_sort_key(StrBuf *out, Oid type, Str value)
+{
+    StrBuf key;
+
+    strbuf_init(&key);
+    type_ops(type)->sort_key(&key, value);
+    append_bytes(out, strbuf_str(&key));
+    strbuf_free(&key);
+}
 
 static void append_not_null(StrBuf *out, SqlType type, PhysType phys, const void *value)
 {
     if (phys == PHYS_STRING) {
         Str bytes = strview_str(value);
-        if (type.oid == OID_RECORD)
-            append_record(out, bytes);
-        else if (type.oid == OID_JSONB)
-            append_jsonb(out, bytes);
+        if (UNLIKELY(has_sort_key(type.oid)))
+            append_sort_key(out, type.oid, bytes);
         else if (UNLIKELY(is_array(type)))
             append_array(out, bytes);
         else
@@ -214,8 +229,12 @@ static void append_array(StrBuf *out, Str bytes)
     out->len += 2 + 8 * (size_t)array.dimensions;
 }
 
-/* Rows are sorted by, never stored in keys: this form is not read back. */
-static void append_record(StrBuf *out, Str bytes)
+void key_append_part(StrBuf *out, const Datum *datum)
+{
+    append_not_null(out, datum->type, type_phys(datum->type), datum->bytes);
+}
+
+void key_append_record(StrBuf *out, Str bytes)
 {
     RecordReader reader = record_read(bytes);
     Datum field;
@@ -266,8 +285,7 @@ static void append_json_value(StrBuf *out, Str value, bool element)
     }
 }
 
-/* As append_record, not read back: jsonb is no key of a table. */
-static void append_jsonb(StrBuf *out, Str value)
+void key_append_jsonb(StrBuf *out, Str value)
 {
     append_json_value(out, value, false);
 }
@@ -533,6 +551,7 @@ static size_t get_value(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key
     PhysType phys = type_phys(column->type);
     uint8_t invert = column->descending ? 0xff : 0;
 
+    out->is_null = has_sort_key(column->type.oid);
     if (phys == PHYS_STRING && is_array(column->type))
         return get_array(ctx, scope, column, key, &out->string);
     if (phys == PHYS_STRING)
@@ -564,7 +583,6 @@ Status key_decode(Ctx *ctx, Scope *scope, const KeyColumn *column, Str *key, Dat
     if (bytes == 0)
         FAIL(ctx, E_DATA_CORRUPTED, "malformed key column of type %s",
              type_format(scope, column->type));
-    out->is_null = false;
     *key = (Str){key->ptr + 1 + bytes, key->len - 1 - bytes};
 done:
     return st;

@@ -21,6 +21,12 @@ void key_append(StrBuf *out, const KeyColumn *column, const Vector *v, uint32_t 
 void key_append_datum(StrBuf *out, const KeyColumn *column, const Datum *datum);
 /* The smallest key that is greater than every key with this prefix; false if there is none. */
 bool key_successor(StrBuf *key);
+/* The sort_key operations (types/ops.h) of rows and jsonb, and a part of one: a value that is not
+ * NULL, self-delimiting. */
+void key_append_record(StrBuf *out, Str bytes);
+void key_append_jsonb(StrBuf *out, Str value);
+void key_append_part(StrBuf *out, const Datum *datum);
+/* A value with a sort_key operation cannot be read back: it is skipped, and given as NULL. */
 /* Reads one column back, advancing *key; E_DATA_CORRUPTED if malformed. String bytes in `scope`. */
 Status key_decode(Ctx *ctx, Scope *scope, const KeyColumn *column, Str *key, Datum *out);
 

@@ -7,6 +7,8 @@
 #include "base/hash.h"
 #include "types/compare.h"
 #include "types/io_int.h"
+#include "types/key.h"
+#include "types/row/composite.h"
 
 #define FIELD_HEADER_BYTES 12
 #define BYTES_MAX          ((size_t)1 << 30)
@@ -110,6 +112,61 @@ done:
     return st;
 }
 
+/* Composite types nest only as deeply as DDL declares them; a damaged file could go further. */
+#define NESTING_MAX 200
+
+static Status malformed(Ctx *ctx)
+{
+    return error_raise(ctx, E_DATA_CORRUPTED, "stored row value is malformed");
+}
+
+static Status check_field(Ctx *ctx, const FieldHeader *header, Str value)
+{
+    static _Thread_local uint32_t depth;
+    Datum field = {.type = {header->type, header->typmod}};
+    const TypeOps *ops = type_ops(header->type);
+
+    if (depth == NESTING_MAX || !datum_from_flat_bytes(value, &field))
+        return malformed(ctx);
+    depth++;
+    Status st = ops && ops->check ? ops->check(ctx, value) : OK;
+    depth--;
+    return st;
+}
+
+static Status check_record(Ctx *ctx, Str bytes)
+{
+    Status st = OK;
+    uint32_t head[2] = {0};
+    size_t at = sizeof head[0];
+    FieldHeader header;
+
+    if (bytes.len < at)
+        return malformed(ctx);
+    memcpy(head, bytes.ptr, MIN(bytes.len, sizeof head));
+    if (head[0] & HAS_NAMES) {
+        at = sizeof head + head[1];
+        if (at > bytes.len)
+            return malformed(ctx);
+    }
+    for (uint32_t left = head[0] & ~HAS_NAMES; left > 0; left--) {
+        if (bytes.len - at < sizeof header)
+            return malformed(ctx);
+        memcpy(&header, bytes.ptr + at, sizeof header);
+        at += sizeof header;
+        size_t length = (size_t)MAX(header.length, 0);
+        if (type_info(header.type) == NULL || length > bytes.len - at ||
+            (header.type == OID_NUMERIC && header.typmod >= 0))
+            return malformed(ctx);
+        if (header.length >= 0)
+            TRY(check_field(ctx, &header, str_make(bytes.ptr + at, length)));
+        at += length;
+    }
+    st = at == bytes.len ? OK : malformed(ctx);
+done:
+    return st;
+}
+
 /* --- order and hashes --- */
 
 int record_compare(Str a, Str b)
@@ -182,13 +239,6 @@ bool record_is_null(Str bytes, bool negated)
 
 /* --- text and binary forms --- */
 
-static Status input_record(Ctx *ctx, Scope *scope UNUSED, SqlType type UNUSED, Str text UNUSED,
-                           const TypeIoContext *io UNUSED, Datum *out UNUSED)
-{
-    return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                       "input of anonymous composite types is not implemented");
-}
-
 /* In quotes if it would not be read back as it is. */
 static void append_field(StrBuf *out, Str text)
 {
@@ -244,9 +294,8 @@ static void send_record(StrBuf *out, SqlType type UNUSED, const Vector *v, uint3
     }
 }
 
-const TypeIo *io_record_find(Oid oid)
-{
-    static const TypeIo record_io = {input_record, output_record, input_record, send_record};
-
-    return oid == OID_RECORD ? &record_io : NULL;
-}
+const TypeOps record_ops = {.io = {composite_input, output_record, composite_receive, send_record},
+                            .compare = record_compare,
+                            .hash = record_hash,
+                            .sort_key = key_append_record,
+                            .check = check_record};

@@ -3,7 +3,9 @@
 // Row values: ROW(…) and whole rows of tables. A record lies in one string: the number of fields,
 // then for each its type, its typmod, its length (-1: NULL) and its bytes as they lie in a vector.
 // Rows of tables also have their fields' names, for JSON: the number's upper bit says so, and
-// behind it lie the length of a text array and the array. Any thread.
+// behind it lie the length of a text array and the array. Values of a composite type have no
+// names, which the catalog knows, and are stored in this form: bits 16 to 30 of the number are its
+// version, 0. Any thread.
 #ifndef DBASPOT_TYPES_RECORD_H
 #define DBASPOT_TYPES_RECORD_H
 
@@ -27,6 +29,18 @@ Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, 
                    StrView *out);
 /* False: the fields have no names. */
 bool record_names(Str bytes, ArrayView *out);
+
+/* The name of field `at` of a value of any row type; empty if it has none. Points into the catalog,
+ * the bytes or *room. */
+Str record_field_name(const TypeIoContext *io, Oid type, Str bytes, uint32_t at, Datum *room);
+/* All fields, in `scope`, with room for one more. */
+Datum *record_fields(Scope *scope, Str bytes, uint32_t *count);
+/* The attributes of a composite type, in `scope`; 0A000 for `record`. */
+Status record_describe(Ctx *ctx, Scope *scope, const TypeIoContext *io, Oid type, RowField **out,
+                       uint32_t *count);
+/* Packs the fields under the names of `attributes`. */
+Status record_make_named(Ctx *ctx, Scope *scope, const Datum *fields, const RowField *attributes,
+                         uint32_t count, StrView *out);
 
 /* Field by field, NULLs last and equal to each other; rows of other types have some fixed order. */
 int record_compare(Str a, Str b);

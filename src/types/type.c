@@ -4,6 +4,8 @@
 // typmods from SQL's modifiers. Lookups are switches over constants, so they need no start-up.
 #include "types/type.h"
 
+#include "types/ops.h"
+
 const uint8_t phys_size[PHYS_COUNT] = {
     [PHYS_BOOL] = 1,    [PHYS_INT16] = 2,    [PHYS_INT32] = 4,   [PHYS_INT64] = 8,
     [PHYS_INT128] = 16, [PHYS_FLOAT32] = 4,  [PHYS_FLOAT64] = 8, [PHYS_INTERVAL] = 16,
@@ -11,8 +13,7 @@ const uint8_t phys_size[PHYS_COUNT] = {
 };
 
 static const TypeInfo rows[] = {
-#define TYPE_DEF(oid, name, sql_name, category, preferred, length, phys, element, array) \
-    {oid, name, sql_name, category, preferred, length, phys, element, array},
+#define TYPE_DEF(number, ...) {.oid = (number), __VA_ARGS__},
 #include "types/types.def"
 #undef TYPE_DEF
 };

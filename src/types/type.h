@@ -116,6 +116,22 @@ typedef enum TypeOid {
     OID_UUID_ARRAY = 2951,
     OID_JSONB = 3802,
     OID_ANYENUM = 3500,
+    OID_POINT = 600,
+    OID_CIDR = 650,
+    OID_MACADDR8 = 774,
+    OID_MONEY = 790,
+    OID_MACADDR = 829,
+    OID_TIMETZ = 1266,
+    OID_TSVECTOR = 3614,
+    OID_TSQUERY = 3615,
+    OID_REGCONFIG = 3734,
+    OID_REGDICTIONARY = 3769,
+    OID_ANYRANGE = 3831,
+    OID_JSONPATH = 4072,
+    OID_ANYMULTIRANGE = 4537,
+    /* Types of extensions have no fixed oid in PostgreSQL. */
+    OID_CITEXT = 9200,
+    OID_HSTORE = 9202,
 } TypeOid;
 
 /* Digits of a scaled integer, and of a Numeric's coefficient. */
@@ -123,25 +139,52 @@ typedef enum TypeOid {
 
 typedef struct TypeInfo {
     Oid oid;
-    const char *name;     /* typname in pg_type: "int4" */
-    const char *sql_name; /* as format_type prints it: "integer" */
-    char category;        /* typcategory: 'N', 'S', 'B', 'D', 'T', 'A', 'U', 'P', 'X' ... */
-    bool preferred;       /* typispreferred */
-    int16_t length;       /* typlen: bytes, -1 varlena, -2 cstring */
-    PhysType phys;        /* without typmod; numeric: PHYS_NUMERIC, see type_phys */
-    Oid element;          /* of an array (or vector) type, else 0 */
-    Oid array;            /* the array type of this one, else 0 */
+    const char *name;          /* typname in pg_type: "int4" */
+    const char *sql_name;      /* as format_type prints it: "integer" */
+    char category;             /* typcategory: 'N', 'S', 'B', 'D', 'T', 'A', 'U', 'P', 'X' ... */
+    bool preferred;            /* typispreferred */
+    int16_t length;            /* typlen: bytes, -1 varlena, -2 cstring */
+    PhysType phys;             /* without typmod; numeric: PHYS_NUMERIC, see type_phys */
+    Oid element;               /* of an array (or vector) type, else 0 */
+    Oid array;                 /* the array type of this one, else 0 */
+    const struct TypeOps *ops; /* types/ops.h; NULL: a basic type, or an array */
+    Oid subtype;           /* of a range: the type of its bounds; of a multirange: its range type */
+    const char *extension; /* the extension that provides it, NULL for a core type */
 } TypeInfo;
 
-/* Types that users make (enums) have even oids from here on, each array type the odd one behind its
-   element's: what a type is follows from its number alone. Names and labels are the catalog's; a
-   value is a number in the order of the labels. */
+/* The oid of a user-defined type encodes its class, so that storage can handle values without the
+   catalog: enums start here and row types at OID_ROW_TYPE_MIN. The oid is even, and the next one is
+   the array type's. Names, labels and attributes are the catalog's. */
 #define OID_USER_TYPE_MIN 0x40000000u
+#define OID_ROW_TYPE_MIN  0x60000000u
 /* REQUIRES: oid >= OID_USER_TYPE_MIN. */
 const TypeInfo *user_type_info(Oid oid);
 static inline bool type_is_user(Oid oid)
 {
     return oid >= OID_USER_TYPE_MIN;
+}
+
+/* A composite type, or the row type of a table or view. */
+static inline bool type_is_composite(Oid oid)
+{
+    return oid >= OID_ROW_TYPE_MIN && !(oid & 1);
+}
+
+/* Values have the form of types/record.h. */
+static inline bool type_is_row(Oid oid)
+{
+    return oid == OID_RECORD || type_is_composite(oid);
+}
+
+/* pg_class.reltype and pg_type.typrelid. */
+static inline Oid type_of_relation(Oid relation)
+{
+    return OID_ROW_TYPE_MIN + 2 * relation;
+}
+
+static inline Oid type_relation(Oid type)
+{
+    return (type - OID_ROW_TYPE_MIN) / 2;
 }
 
 /* NULL if there is no such type. */

@@ -4,7 +4,7 @@
 // same for every database of the process; rows are made when first asked for, and kept. Any thread.
 #include "base/hash.h"
 #include "base/memory.h"
-#include "types/type.h"
+#include "types/ops.h"
 
 #include <stdatomic.h>
 
@@ -19,10 +19,21 @@ static _Atomic(UserRow *) buckets[BUCKETS_COUNT];
 
 static TypeInfo describe(Oid oid)
 {
+    bool is_row = oid >= OID_ROW_TYPE_MIN;
+
+    if (type_is_composite(oid))
+        return (TypeInfo){.oid = oid,
+                          .name = "record",
+                          .sql_name = "record",
+                          .category = 'C',
+                          .length = -1,
+                          .phys = PHYS_STRING,
+                          .array = oid + 1,
+                          .ops = &record_ops};
     if (oid & 1)
         return (TypeInfo){.oid = oid,
-                          .name = "_enum",
-                          .sql_name = "enum[]",
+                          .name = is_row ? "_record" : "_enum",
+                          .sql_name = is_row ? "record[]" : "enum[]",
                           .category = 'A',
                           .length = -1,
                           .phys = PHYS_STRING,

@@ -23,6 +23,7 @@ SETUP = [
     CREATE TABLE s.serial (id serial); CREATE TABLE s.identity (id int GENERATED ALWAYS AS IDENTITY);
     CREATE VIEW s.v AS SELECT id, n FROM s.t; CREATE MATERIALIZED VIEW s.m AS SELECT id FROM s.t;
     CREATE VIEW s.vm AS TABLE s.m; CREATE SEQUENCE s.q;
+    CREATE TYPE s.pair AS (a int, b int);
     CREATE TYPE s.e AS ENUM ('a'); CREATE DOMAIN s.d AS int CONSTRAINT c CHECK (VALUE > 0);
     GRANT ALL ON SCHEMA s TO grantee, team; GRANT USAGE ON SCHEMA s TO reader, stranger;
     GRANT ALL ON ALL TABLES IN SCHEMA s TO grantee, outsider; GRANT ALL ON s.q TO grantee, outsider;
@@ -92,6 +93,7 @@ STATEMENTS = {
     "CREATE_SEQUENCE": each("CREATE SEQUENCE s.new {}", "", "OWNED BY s.t.n"),
     "ALTER_SEQUENCE": each("ALTER SEQUENCE s.q {}", "RESTART", "OWNED BY s.t.n"),
     "CREATE_ENUM": ["CREATE TYPE s.new AS ENUM ()"],
+    "CREATE_COMPOSITE": ["CREATE TYPE s.new AS (a int)"],
     "ALTER_ENUM": each("ALTER TYPE s.e {}", "ADD VALUE 'b'", "RENAME VALUE 'a' TO 'b'"),
     "CREATE_DOMAIN": ["CREATE DOMAIN s.new AS int", "CREATE DOMAIN open.new AS s.d"],
     "ALTER_DOMAIN": each("ALTER DOMAIN s.d {}", "SET DEFAULT 1", "SET NOT NULL", "DROP CONSTRAINT c",
@@ -109,6 +111,7 @@ STATEMENTS = {
     "DROP_ROLE": each("DROP ROLE {}", "spare", "boss", "typist", "reader", "pg_monitor"),
     "DROP": each("DROP {} CASCADE", *OBJECTS),
     "ALTER_TABLE": [
+        *each("ALTER TYPE s.pair {}", "ADD ATTRIBUTE c int", "DROP ATTRIBUTE b", "RENAME ATTRIBUTE a TO z"),
         *each("ALTER TABLE s.t {}", "ADD y int", "DROP x", "ALTER x TYPE bigint", "DROP CONSTRAINT c",
               "ALTER x SET DEFAULT 1", "ALTER x SET STATISTICS 5", "SET (fillfactor = 50)",
               "ADD UNIQUE (x)", "VALIDATE CONSTRAINT c"),

@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
+#include "catalog/types/row_type.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
 #include "sql/ident.h"
@@ -69,6 +70,8 @@ static Status table_is_visible(Measure *m)
     const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
     const SystemView *view = object ? NULL : system_view_by_oid(arg_oid(m, 0));
 
+    if (object == NULL) /* a composite type's row of pg_class */
+        object = catalog_by_oid(m->catalog, type_of_relation(arg_oid(m, 0)));
     if (object)
         give(m, ddl_is_visible(m->env, object));
     else if (view)
@@ -79,10 +82,9 @@ static Status table_is_visible(Measure *m)
 static Status type_is_visible(Measure *m)
 {
     const TypeInfo *info = type_info(arg_oid(m, 0));
-    const Object *type =
-        catalog_by_oid(m->catalog, info && info->element ? info->element : arg_oid(m, 0));
+    const Object *type = catalog_type_object(m->catalog, arg_oid(m, 0));
 
-    if (type && type->kind == OBJECT_TYPE)
+    if (type)
         give(m, ddl_is_visible(m->env, type));
     else if (info && !type_is_user(info->oid))
         give(m, 1);

@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/options.h"
 #include "commands/table/alter_int.h"
+#include "commands/types/composite.h"
 
 const Table *alter_table_now(const Ddl *d, Oid table)
 {
@@ -249,6 +250,8 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
     OpenSpec spec = {.lock = TABLE_ACCESS_EXCLUSIVE, .missing_ok = ast->if_exists};
     const Object *object;
 
+    if (ast->type == AST_OBJ_TYPE)
+        return ddl_alter_composite(d, ast);
     spec.kind = ast->type == AST_OBJ_VIEW       ? OBJECT_VIEW
                 : ast->type == AST_OBJ_INDEX    ? OBJECT_INDEX
                 : ast->type == AST_OBJ_SEQUENCE ? OBJECT_SEQUENCE
@@ -264,8 +267,11 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
     for (int pass = 0; pass < PASS_COUNT; pass++) {
         for (uint32_t i = 0; i < ast->commands.count; i++) {
             const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[i];
-            if ((int)pass_of(command->kind) == pass)
-                TRY(run_action(d, object->oid, command));
+            if ((int)pass_of(command->kind) != pass)
+                continue;
+            RowChange change = ddl_row_change_begin(d, object->oid);
+            TRY(run_action(d, object->oid, command));
+            TRY(ddl_row_change_end(d, &change));
         }
     }
 done:

@@ -306,7 +306,9 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     TRY(check_supported(d, ast));
     TRY(ddl_creation_schema(d, &ast->table->name, ast->persistence, &schema));
     TRY(ddl_check_on_commit(d, schema, ast->on_commit));
-    if (catalog_relation(d->catalog, schema, name)) {
+    const UserType *type = catalog_type(d->catalog, schema, name);
+    if (catalog_relation(d->catalog, schema, name) ||
+        (type && type_is_composite(type->object.oid))) {
         if (!ast->if_not_exists)
             FAIL(d->ctx, E_DUPLICATE_TABLE, "relation \"%.*s\" already exists", STR_ARGS(name));
         ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(name));

@@ -7,6 +7,7 @@
 #include "commands/ddl_int.h"
 #include "commands/options.h"
 #include "sql/ident.h"
+#include "types/ops.h"
 
 #define ROW_SCHEMAS_MAX 60000
 
@@ -401,13 +402,8 @@ Status ddl_check_key_type(Ddl *d, SqlType type)
 {
     const TypeInfo *info = type_info(type.oid);
 
-    if (info->category == 'A')
-        return ddl_unsupported(d, -1, "indexes on arrays are", NULL);
-    if (type.oid == OID_JSONB)
-        return ddl_unsupported(d, -1, "indexes on jsonb are",
-                               "Make an index on what is looked for, as in ((doc ->> 'name')).");
-    if (type.oid == OID_XID || type.oid == OID_CID || type.oid == OID_ACLITEM ||
-        type.oid == OID_PG_NODE_TREE) {
+    if ((info->ops && info->ops->unordered) || type.oid == OID_XID || type.oid == OID_CID ||
+        type.oid == OID_ACLITEM || type.oid == OID_PG_NODE_TREE) {
         Status st = error_raise(d->ctx, E_UNDEFINED_OBJECT,
                                 "data type %s has no default operator class for access method "
                                 "\"btree\"",

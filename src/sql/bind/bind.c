@@ -2,6 +2,7 @@
 //
 // The binder's doors: statements and stored expressions. It makes the Binder, hands over to the
 // statement's file, and fills in what a finished statement tells besides its plan.
+#include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -48,9 +49,9 @@ Status bind_unsupported(Binder *b, int32_t location, const char *feature)
 static bool type_is_visible(const BindEnv *env, const Object *type)
 {
     for (uint32_t i = 0; i < env->search_path_count; i++) {
-        const UserType *found = catalog_type(env->catalog, env->search_path[i], type->name);
+        const Object *found = catalog_find_type(env->catalog, env->search_path[i], type->name);
         if (found)
-            return &found->object == type;
+            return found == type;
     }
     return false;
 }
@@ -59,10 +60,11 @@ char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
 {
     const TypeInfo *info = type_info(type.oid);
     Oid oid = info && info->element ? info->element : type.oid;
-    const Object *object = info && !type_is_user(oid) ? NULL : catalog_by_oid(env->catalog, oid);
+    const Object *object =
+        info && !type_is_user(oid) ? NULL : catalog_type_object(env->catalog, oid);
     StrBuf name;
 
-    if (object == NULL || object->kind != OBJECT_TYPE)
+    if (object == NULL)
         return type_format(scope, type);
     strbuf_init(&name);
     if (!type_is_visible(env, object)) {

@@ -2,9 +2,8 @@
 //
 // SET lists of UPDATE and ON CONFLICT DO UPDATE: single columns, and rows (a, b) = (1, 2) or
 // (a, b) = (SELECT …); such a query is joined to the rows that are updated.
+#include "sql/bind/row_shape.h"
 #include "sql/bind/view_target.h"
-
-#define PART_SET "dbaspot_array_set"
 
 static Status updated_to_default_only(Binder *b, const Column *column)
 {
@@ -90,34 +89,14 @@ done:
     return st;
 }
 
-static bool is_part_set(const Expr *expr)
+static Status assign_part(Binder *b, SetList *set, const AstTarget *target, uint32_t at,
+                          Expr *value)
 {
-    return expr->kind == EXPR_FUNC && strcmp(expr->func.info->name, PART_SET) == 0;
-}
+    Clause before = set->level->clause;
 
-/* SET array[n] = value: a new array, made of the column's as it is so far. */
-static Status assign_element(Binder *b, SetList *set, const AstTarget *target, uint32_t at,
-                             Expr *value)
-{
-    Status st = OK;
-    const AstSubscript *step = (const AstSubscript *)target->indirection.items[0];
-    Column element = set->table->columns[at];
-    const TypeInfo *info = type_info(element.type.oid);
-    Expr *args[] = {set->new_row[at], NULL, value};
-
-    if (ast_is(&step->node, AST_SUBSCRIPT) && info->element == OID_INVALID)
-        BIND_FAIL(b, target->node.location, E_DATATYPE_MISMATCH,
-                  "cannot subscript type %s because it does not support subscripting",
-                  bind_type_name(b, element.type.oid));
-    if (target->indirection.count > 1 || !ast_is(&step->node, AST_SUBSCRIPT) || step->slice ||
-        value == NULL)
-        TRY(bind_unsupported(b, target->node.location, "such an assignment to a part is"));
-    TRY(bind_expr_in(b, set->level, CLAUSE_UPDATE, step->upper, &args[1]));
-    TRY(bind_coerce(b, args[1], sql_type(OID_INT4), CAST_ASSIGNMENT, args[1]->location, &args[1]));
-    element.type = (SqlType){info->element, element.type.typmod};
-    TRY(bind_assign(b, &element, value, &args[2]));
-    TRY(bind_call(b, STR(PART_SET), args, 3, target->node.location, &set->new_row[at]));
-done:
+    set->level->clause = CLAUSE_UPDATE;
+    Status st = bind_assign_part(b, set->level, target, set->new_row[at], value, &set->new_row[at]);
+    set->level->clause = before;
     return st;
 }
 
@@ -132,12 +111,12 @@ static Status assign(Binder *b, SetList *set, const AstTarget *target, Expr *val
     else
         TRY(bind_table_column(b, set->table, target->name, target->node.location, &at));
     const Column *column = &set->table->columns[at];
-    if (set->updated[at] && !(part && is_part_set(set->new_row[at])))
+    if (set->updated[at] && !(part && bind_is_part_assignment(set->new_row[at])))
         BIND_FAIL(b, -1, E_SYNTAX, "multiple assignments to same column \"%.*s\"",
                   STR_ARGS(target->name));
     set->updated[at] = true;
-    if (part)
-        return assign_element(b, set, target, at, value);
+    if (part && column->generated != GENERATED_STORED)
+        return assign_part(b, set, target, at, value);
     if (value == NULL) {
         TRY(bind_default(b, column, &set->new_row[at]));
         goto done;

@@ -2,6 +2,7 @@
 //
 // INSERT: each row is made whole (values cast to their columns, defaults for the others) and given
 // to PLAN_MODIFY. VALUES lists become PLAN_VALUES at once, a query is projected.
+#include "sql/bind/row_shape.h"
 #include "sql/bind/view_target.h"
 #include "sql/parse/parse.h"
 
@@ -23,6 +24,15 @@ static Status find_column(Binder *b, const Insert *insert, const AstTarget *targ
     return bind_table_column(b, insert->table, target->name, target->node.location, out);
 }
 
+/* The target of value `i` if that is only a part of a column, else NULL. */
+static const AstTarget *part_target(const Insert *insert, uint32_t i)
+{
+    const AstList *columns = &insert->ast->columns;
+    const AstTarget *target = i < columns->count ? (const AstTarget *)columns->items[i] : NULL;
+
+    return target && target->indirection.count > 0 ? target : NULL;
+}
+
 static Status bind_columns(Binder *b, Insert *insert)
 {
     Status st = OK;
@@ -40,11 +50,10 @@ static Status bind_columns(Binder *b, Insert *insert)
         if (columns->count == 0)
             continue;
         const AstTarget *target = (const AstTarget *)columns->items[i];
-        if (target->indirection.count > 0)
-            TRY(bind_unsupported(b, target->node.location, "assignment to parts of a value is"));
         TRY(find_column(b, insert, target, &insert->targets[i]));
         for (uint32_t j = 0; j < i; j++) {
-            if (insert->targets[j] == insert->targets[i])
+            if (insert->targets[j] == insert->targets[i] &&
+                !(part_target(insert, i) && part_target(insert, j)))
                 BIND_FAIL(b, target->node.location, E_DUPLICATE_COLUMN,
                           "column \"%.*s\" specified more than once", STR_ARGS(target->name));
         }
@@ -114,7 +123,11 @@ static Status complete_row(Binder *b, Insert *insert, Expr *const *values, uint3
         bool use_default = values[i] == NULL;
         if (!use_default)
             TRY(check_identity(b, insert, column, &use_default));
-        if (!use_default)
+        if (part_target(insert, i))
+            TRY(bind_assign_part(b, insert->level, part_target(insert, i),
+                                 row[at] ? row[at] : expr_null(b->scope, column->type), values[i],
+                                 &row[at]));
+        else if (!use_default)
             TRY(bind_assign(b, column, values[i], &row[at]));
     }
     for (uint32_t i = 0; i < insert->table->columns_count; i++) {
@@ -271,8 +284,11 @@ static bool read_literals(Binder *b, const Insert *insert, const AstLiteralRows 
 
     if (insert->view || rows->width > insert->targets_count)
         return false;
-    for (uint32_t i = 0; i < rows->width; i++)
+    for (uint32_t i = 0; i < rows->width; i++) {
+        if (part_target(insert, i))
+            return false;
         types[i] = insert->table->columns[insert->targets[i]].type;
+    }
     return bind_literals(b, rows, types, out);
 }
 

@@ -81,6 +81,7 @@ typedef struct RangeItem {
     Plan *scan;         /* its scan */
     Expr *tableoid;     /* of a system view, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
+    Oid row_type;       /* of a view or a function that returns a composite type, else 0 */
     bool is_join;
     bool is_subquery;
     bool working;     /* a recursion's own rows */

@@ -6,13 +6,36 @@
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 
-static Status check_supported(Binder *b, const AstRangeFunction *ast)
+/* The column definition list, if there is one. A function with a `template_arg` receives it as a
+ * record of NULLs. */
+static Status bind_definitions(Binder *b, const AstRangeFunction *ast, Expr *call, TargetList *out)
 {
+    Status st = OK;
     const AstRowsFromItem *item = (const AstRowsFromItem *)ast->functions.items[0];
+    const AstList *list = item->column_defs.count ? &item->column_defs : &ast->column_defs;
+    const FuncInfo *info = call->kind == EXPR_FUNC ? call->func.info : NULL;
+    bool anonymous = call->type.oid == OID_RECORD && !(info && info->column_names);
 
-    if (ast->column_defs.count > 0 || item->column_defs.count > 0)
-        return bind_unsupported(b, ast->node.location, "column definition lists of functions are");
-    return OK;
+    if (list->count == 0 && anonymous && info && info->template_arg)
+        BIND_FAIL(b, call->location, E_SYNTAX,
+                  "a column definition list is required for functions returning \"record\"");
+    if (list->count == 0)
+        return OK;
+    if (!anonymous)
+        BIND_FAIL(b, list->items[0]->location, E_SYNTAX, "a column definition list is %s",
+                  call->type.oid == OID_RECORD ? "redundant for a function with OUT parameters"
+                  : type_is_row(call->type.oid)
+                      ? "redundant for a function returning a named composite type"
+                      : "only allowed for functions returning \"record\"");
+    TRY(bind_column_definitions(b, list, out));
+    if (info && info->template_arg) {
+        Expr **args = scope_new_array(b->scope, Expr *, call->args_count + 1);
+        memcpy(args, call->args, call->args_count * sizeof *args);
+        TRY(bind_named_row(b, out, -1, &args[call->args_count++]));
+        call->args = args;
+    }
+done:
+    return st;
 }
 
 static Status bind_the_call(Binder *b, Level *level, const AstRangeFunction *ast, Expr **out)
@@ -225,20 +248,32 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
 }
 
 /* A function that returns rows of a table gives that table's columns. */
-static void expand_row(Binder *b, Level *level, const Expr *call, BoundQuery *query)
+static Status expand_row(Binder *b, Level *level, const Expr *call, const TargetList *defined,
+                         BoundQuery *query)
 {
+    Status st = OK;
     const Expr *shape = call->type.oid == OID_RECORD ? bind_row_shape(b, call) : NULL;
     TargetList fields = {0};
 
-    if (shape == NULL || shape->func.info->oid != NAMED_ROW_FUNC_OID)
-        return;
+    if (!type_is_row(call->type.oid) || (call->kind == EXPR_FUNC && call->func.info->columns))
+        return OK;
+    if (call->type.oid == OID_RECORD && defined->count == 0 &&
+        (shape == NULL || shape->func.info->oid != NAMED_ROW_FUNC_OID))
+        return OK;
     bind_column_info(b, query->columns[0].id)->source = shape;
     for (uint32_t i = 0; i < query->columns_count; i++) {
         const BoundColumn *column = &query->columns[i];
         Expr *value = expr_column(b->scope, column->id, column->type, bind_c(b, column->name));
-        if (i == 0)
+        for (uint32_t k = 0; i == 0 && k < defined->count; k++) {
+            Target field = defined->data[k];
+            SqlType type = field.expr->type;
+            TRY(bind_coerce(b, bind_field_at(b, expr_copy(b->scope, value), k, type), type,
+                            CAST_ASSIGNMENT, -1, &field.expr));
+            array_push(b->scope, &fields, field);
+        }
+        if (i == 0 && defined->count == 0)
             bind_row_fields(b, value, &fields);
-        else
+        else if (i > 0)
             array_push(b->scope, &fields, (Target){.expr = value, .name = column->name});
     }
     ColumnId *ids = scope_new_array(b->scope, ColumnId, fields.count + 1);
@@ -248,6 +283,8 @@ static void expand_row(Binder *b, Level *level, const Expr *call, BoundQuery *qu
     for (uint32_t i = 0; i < fields.count; i++)
         query->columns[i] = (BoundColumn){
             .name = fields.data[i].name, .id = ids[i], .type = fields.data[i].expr->type};
+done:
+    return st;
 }
 
 Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
@@ -258,12 +295,16 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
 
     if (ast->functions.count > 1 || is_wide_unnest(ast))
         return bind_rows_from(b, level, ast, out);
-    TRY(check_supported(b, ast));
     const AstNode *function = ((const AstRowsFromItem *)ast->functions.items[0])->function;
+    if (bind_is_file_function(function) && ast->column_defs.count)
+        return bind_unsupported(b, ast->node.location,
+                                "column definition lists of file functions are");
     if (bind_is_file_function(function))
         return bind_file_function(b, level, ast, function, out);
     TRY(bind_the_call(b, level, ast, &call));
     TRY(check_nested_sets(b, call));
+    TargetList defined = {0};
+    TRY(bind_definitions(b, ast, call, &defined));
     Str name = call_name(ast, call);
     bool single = !(call->kind == EXPR_FUNC && call->func.info->column_names);
     function_columns(b, call, single && ast->alias ? ast->alias->name : name, &query);
@@ -273,9 +314,10 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
     for (uint32_t i = 0; i < query.columns_count; i++)
         query.columns[i].id = bind_new_column(b, level);
     query.plan = function_plan(b, call, &query, ast->ordinality);
-    expand_row(b, level, call, &query);
+    TRY(expand_row(b, level, call, &defined, &query));
     RangeItem *item = bind_add_query_item(b, level, ast->alias ? ast->alias->name : name, &query);
     item->is_subquery = false;
+    item->row_type = type_is_composite(call->type.oid) ? call->type.oid : OID_INVALID;
     item->is_scalar = !single && call->func.info->columns == NULL;
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
     *out = query.plan;

@@ -182,3 +182,25 @@ const AstAlias *bind_surviving_alias(Binder *b, const AstTableRef *ref, const Ta
     }
     return alias;
 }
+
+void bind_trace_fields(Binder *b, const AstIndirection *star, const Str *names, uint32_t count)
+{
+    BindTrace *trace = trace_of(b);
+    uint32_t steps = star->steps.count;
+
+    if (trace == NULL)
+        return;
+    AstList *list = scope_new(b->scope, AstList);
+    *list = (AstList){scope_new_array(b->scope, AstNode *, count + 1), count};
+    for (uint32_t i = 0; i < count; i++) {
+        AstIndirection *copy = scope_new(b->scope, AstIndirection);
+        AstField *field = ast_new(b->scope, AST_FIELD, AstField, -1);
+        field->name = names[i];
+        *copy = *star;
+        copy->steps.items = scope_new_array(b->scope, AstNode *, steps);
+        memcpy(copy->steps.items, star->steps.items, steps * sizeof(AstNode *));
+        copy->steps.items[steps - 1] = &field->node;
+        list->items[i] = &copy->node;
+    }
+    u64map_put(trace->stars, (uintptr_t)star, list);
+}

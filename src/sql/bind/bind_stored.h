@@ -20,4 +20,7 @@ void bind_trace_primary_key(Binder *b, const Table *table);
 /* The alias of a table in a view, without the names of columns that have been dropped since. */
 const AstAlias *bind_surviving_alias(Binder *b, const AstTableRef *ref, const Table *table);
 
+/* (value).* stands for these fields. */
+void bind_trace_fields(Binder *b, const AstIndirection *star, const Str *names, uint32_t count);
+
 #endif

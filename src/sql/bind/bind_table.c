@@ -355,6 +355,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
     Str name = ast->alias ? ast->alias->name : ast->name.name;
     RangeItem *item = bind_add_query_item(b, level, name, &query);
     item->table_name = view->object.name;
+    item->row_type = type_of_relation(view->object.oid);
     if (ast->alias == NULL) {
         const Object *schema = catalog_by_oid(b->env->catalog, view->object.schema);
         item->schema = system && ast->name.schema.ptr ? ast->name.schema

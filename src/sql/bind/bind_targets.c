@@ -85,8 +85,13 @@ static Status bind_target(Binder *b, Level *level, const AstTarget *ast, TargetL
     const AstColumnRef *row = star_of_row(b, ast->value);
     Expr *expr;
 
-    if (row)
+    RangeItem *item = NULL;
+    if (row && row->path.count == 1)
+        TRY(bind_find_item(b, level, (Str){0}, row->path.items[0], -1, &item));
+    if (item)
         return bind_star(b, level, row, out);
+    if (bind_is_field_star(ast->value))
+        return bind_field_star(b, level, (const AstIndirection *)ast->value, out);
 
     if (is_star(ast->value))
         return bind_star(b, level, (const AstColumnRef *)ast->value, out);

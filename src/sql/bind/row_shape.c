@@ -4,6 +4,7 @@
 // functions, and selects their fields; see row_shape.h.
 #include "sql/bind/row_shape.h"
 
+#include "catalog/types/row_type.h"
 #include "types/array.h"
 
 static bool is_call(const Expr *expr, Oid function)
@@ -58,22 +59,32 @@ static Str field_name(Binder *b, const Expr *shape, uint32_t at)
     return str_copy(b->scope, strview_str(&name.string));
 }
 
+Expr *bind_field_at(Binder *b, Expr *row, uint32_t at, SqlType type)
+{
+    if (type.oid == OID_NUMERIC) /* in a record it carries its own scale */
+        type.typmod = -1;
+    if (type.oid == OID_UNKNOWN)
+        type.oid = OID_TEXT;
+    Expr *field = expr_new(b->scope, EXPR_FUNC, type, 3);
+    field->func.info = func_by_oid(ROW_FIELD_FUNC_OID);
+    field->location = row->location;
+    field->args[0] = row;
+    field->args[1] = bind_int4(b, (int32_t)at);
+    field->args[2] = expr_null(b->scope, type);
+    return field;
+}
+
 void bind_row_fields(Binder *b, Expr *row, TargetList *out)
 {
     const Expr *shape = row->type.oid == OID_RECORD ? bind_row_shape(b, row) : NULL;
+    RowType declared = catalog_row_type(b->env->catalog, row->type.oid);
+    uint32_t count = shape ? shape->args_count - first_field(shape) : declared.count;
 
-    for (uint32_t i = 0; shape && i + first_field(shape) < shape->args_count; i++) {
-        SqlType type = shape->args[i + first_field(shape)]->type;
-        if (type.oid == OID_NUMERIC) /* in a record it carries its own scale */
-            type.typmod = -1;
-        Expr *field = expr_new(b->scope, EXPR_FUNC, type, 3);
-        field->func.info = func_by_oid(ROW_FIELD_FUNC_OID);
-        field->location = row->location;
-        field->args[0] = expr_copy(b->scope, row);
-        field->args[1] =
-            expr_const(b->scope, &(Datum){.type = sql_type(OID_INT4), .int32 = (int32_t)i});
-        field->args[2] = expr_null(b->scope, type);
-        array_push(b->scope, out, (Target){.expr = field, .name = field_name(b, shape, i)});
+    for (uint32_t i = 0; i < count; i++) {
+        SqlType type = shape ? shape->args[i + first_field(shape)]->type : declared.columns[i].type;
+        array_push(b->scope, out,
+                   (Target){.expr = bind_field_at(b, expr_copy(b->scope, row), i, type),
+                            .name = shape ? field_name(b, shape, i) : declared.columns[i].name});
     }
 }
 
@@ -87,6 +98,11 @@ Status bind_named_field(Binder *b, Expr *row, Str name, Expr **out)
         if (str_equal(fields.data[i].name, name))
             return OK;
     }
+    if (row->type.oid != OID_RECORD)
+        return bind_at(b, row->location,
+                       error_raise(b->ctx, E_UNDEFINED_COLUMN,
+                                   "column \"%.*s\" not found in data type %s", STR_ARGS(name),
+                                   bind_type_name(b, row->type.oid)));
     return bind_at(b, row->location,
                    error_raise(b->ctx, E_UNDEFINED_COLUMN,
                                "could not identify column \"%.*s\" in record data type",

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The fields of record values at bind time. All rows have the one type `record`, so the binder
-// traces a value back to the row constructor that made it: its shape. The executor checks each
-// field's type again. One thread.
+// The fields of row values at bind time. The catalog knows those of composite types. For `record`
+// the binder traces a value back to the row constructor that made it: its shape. The executor
+// checks each field's type again. One thread.
 #ifndef DBASPOT_SQL_BIND_ROW_SHAPE_H
 #define DBASPOT_SQL_BIND_ROW_SHAPE_H
 
@@ -20,5 +20,35 @@ const Expr *bind_row_shape(Binder *b, const Expr *expr);
 void bind_row_fields(Binder *b, Expr *row, TargetList *out);
 /* (row).name */
 Status bind_named_field(Binder *b, Expr *row, Str name, Expr **out);
+
+/* Field `at` of a row, which must be of `type`. */
+Expr *bind_field_at(Binder *b, Expr *row, uint32_t at, SqlType type);
+/* An anonymous record that carries the names of its fields. */
+Status bind_named_row(Binder *b, const TargetList *fields, int32_t location, Expr **out);
+
+/* bind_composite.c */
+bool bind_is_row_constructor(const Expr *expr);
+/* Coerces the fields of a constructor to the attributes of a composite type. */
+Status bind_coerce_row(Binder *b, Expr *row, Oid type, CastContext context, int32_t location,
+                       Expr **out);
+/* Adds the checks of the column's domain, if it has one. */
+Status bind_column_domain(Binder *b, const Column *column, Expr **value);
+/* (value).* */
+bool bind_is_field_star(const AstNode *node);
+Status bind_field_star(Binder *b, Level *level, const AstIndirection *ast, TargetList *out);
+/* A column definition list, as named NULLs of the columns' types. */
+Status bind_column_definitions(Binder *b, const AstList *definitions, TargetList *out);
+
+/* bind_part.c: `whole` with `value` assigned to the part that target->indirection selects. */
+Status bind_assign_part(Binder *b, Level *level, const AstTarget *target, Expr *whole, Expr *value,
+                        Expr **out);
+bool bind_is_part_assignment(const Expr *expr);
+
+/* bind_array.c: the lower and upper bound of each step of a slice. */
+Status bind_slice_bounds(Binder *b, Level *level, const AstList *steps, Expr **out);
+/* An integer or text subscript of jsonb. */
+Status bind_json_subscript(Binder *b, Level *level, const AstSubscript *step, Expr **out);
+/* value[…][…] */
+Status bind_subscripts(Binder *b, Level *level, const AstIndirection *ast, Expr *arg, Expr **out);
 
 #endif

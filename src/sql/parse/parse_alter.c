@@ -99,9 +99,10 @@ static AstNode *convert_rename(Parse *p, const RenameStmt *rename)
     AstRename *out = PARSE_NEW(p, AST_RENAME, AstRename, -1);
 
     out->relation_type = AST_OBJ_TABLE;
-    if (!parse_object_type(rename->renameType, &out->type) ||
-        (rename->renameType == OBJECT_COLUMN &&
-         !parse_object_type(rename->relationType, &out->relation_type)))
+    ObjectType renamed =
+        rename->renameType == OBJECT_ATTRIBUTE ? OBJECT_COLUMN : rename->renameType;
+    if (!parse_object_type(renamed, &out->type) ||
+        (renamed == OBJECT_COLUMN && !parse_object_type(rename->relationType, &out->relation_type)))
         return parse_unsupported_statement(p, parse_statement_name((const Node *)rename));
     out->object =
         object_of(p, rename->renameType, rename->relation, rename->object, rename->subname);
@@ -271,7 +272,7 @@ static AstNode *convert_alter_table(Parse *p, const AlterTableStmt *alter)
 {
     AstAlterTable *out = PARSE_NEW(p, AST_ALTER_TABLE, AstAlterTable, -1);
 
-    if (!parse_object_type(alter->objtype, &out->type) || out->type == AST_OBJ_TYPE)
+    if (!parse_object_type(alter->objtype, &out->type))
         return parse_unsupported_statement(p, parse_statement_name((const Node *)alter));
     out->table = parse_table_ref(p, alter->relation);
     out->if_exists = alter->missing_ok;

@@ -112,7 +112,6 @@ static const struct {
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
     {T_AlterTypeStmt, "ALTER TYPE"},
     {T_RuleStmt, "CREATE RULE"},
-    {T_CompositeTypeStmt, "CREATE TYPE"},
     {T_CreateRangeStmt, "CREATE TYPE"},
     {T_LoadStmt, "LOAD"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},

@@ -62,9 +62,19 @@ static AstNode *convert_alter_domain(Parse *p, const AlterDomainStmt *alter)
     return &out->node;
 }
 
+static AstNode *convert_create_composite(Parse *p, const CompositeTypeStmt *create)
+{
+    AstCreateComposite *out = PARSE_NEW(p, AST_CREATE_COMPOSITE, AstCreateComposite, -1);
+
+    out->name = parse_table_ref(p, create->typevar)->name;
+    out->columns = parse_list(p, create->coldeflist, parse_column_def);
+    return &out->node;
+}
+
 AstNode *parse_type_statement(Parse *p, const Node *node)
 {
     switch (nodeTag(node)) {
+    case T_CompositeTypeStmt: return convert_create_composite(p, (const CompositeTypeStmt *)node);
     case T_CreateEnumStmt: return convert_create_enum(p, (const CreateEnumStmt *)node);
     case T_AlterEnumStmt: return convert_alter_enum(p, (const AlterEnumStmt *)node);
     case T_CreateDomainStmt: return convert_create_domain(p, (const CreateDomainStmt *)node);

@@ -2,6 +2,7 @@
 //
 // The vocabulary of resolved text: numbered types, enum labels by oid, and the objects that a text
 // refers to. See stored.h.
+#include "catalog/types/row_type.h"
 #include "sql/ast_walk.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -79,8 +80,10 @@ static bool label_output(void *catalog, Oid oid, int64_t value, StrBuf *out)
 
 TypeIoContext stored_io(const Catalog *catalog)
 {
-    return (TypeIoContext){
-        .reg_input = label_input, .reg_output = label_output, .reg_arg = (void *)catalog};
+    return (TypeIoContext){.reg_input = label_input,
+                           .reg_output = label_output,
+                           .row_field = catalog_row_field,
+                           .reg_arg = (void *)catalog};
 }
 
 Status stored_parse_query(Ctx *ctx, Scope *scope, Str sql, AstNode **out)

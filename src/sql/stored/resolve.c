@@ -2,6 +2,7 @@
 //
 // Resolves definitions: binds a private copy of the tree with a BindTrace, then writes the binder's
 // decisions back into that copy. See stored.h.
+#include "catalog/types/row_type.h"
 #include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/trace.h"
@@ -52,9 +53,11 @@ static AstNode *typed_literal(Resolver *r, AstNode *literal, Oid type)
 {
     AstCast *cast = ast_new(r->scope, AST_CAST, AstCast, -1);
     Oid element = element_or_self(type);
-    const char *name = type_is_user(type) ? scope_printf(r->scope, "\"#%u=\"%s", element,
-                                                         element == type ? "" : "[]")
-                                          : type_format(r->scope, sql_type(type));
+    const char *name =
+        type_is_user(type)
+            ? scope_printf(r->scope, "\"#%u=\"%s", catalog_type_object(r->env.catalog, type)->oid,
+                           element == type ? "" : "[]")
+            : type_format(r->scope, sql_type(type));
 
     cast->arg = literal;
     r->status = sql_parse_type(r->ctx, r->scope, str_from(name), &cast->type);
@@ -74,9 +77,10 @@ static bool resolve_cast(Resolver *r, AstNode **node)
     if (r->status != OK)
         return false;
     if (domain || type_is_user(type.oid)) {
-        Oid oid = domain ? domain->object.oid : element_or_self(type.oid);
+        Oid oid = domain ? domain->object.oid : catalog_type_object(r->env.catalog, type.oid)->oid;
         cast->type->name = (AstName){.name = str_from(scope_printf(r->scope, "#%u", oid))};
-        if (!domain && oid != type.oid && cast->type->bounds.count == 0) /* written as _name */
+        if (!domain && type_info(type.oid)->element &&
+            cast->type->bounds.count == 0) /* written as _name */
             cast->type->bounds = ((AstCast *)typed_literal(r, NULL, type.oid))->type->bounds;
     }
     if (domain || !resolve_text(r, cast->arg))
@@ -88,7 +92,13 @@ static bool resolve_cast(Resolver *r, AstNode **node)
 
 static const AstList *star_columns(Resolver *r, const AstNode *node)
 {
-    if (ast_is(node, AST_INDIRECTION)) /* (t).* */
+    const AstList *steps =
+        ast_is(node, AST_INDIRECTION) ? &((const AstIndirection *)node)->steps : NULL;
+    const AstList *fields = steps ? u64map_get(r->trace.stars, (uintptr_t)node) : NULL;
+
+    if (fields) /* (value).* */
+        return fields;
+    if (steps) /* (t).* */
         node = ((const AstIndirection *)node)->arg;
     return ast_is(node, AST_COLUMN_REF) ? u64map_get(r->trace.stars, trace_key(node->location))
                                         : NULL;

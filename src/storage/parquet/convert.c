@@ -9,6 +9,7 @@
 #include "types/array.h"
 #include "types/datetime.h"
 #include "types/decimal/decimal.h"
+#include "types/ops.h"
 
 #include <math.h>
 
@@ -270,12 +271,13 @@ done:
     return st;
 }
 
-static Status check_arrays(Ctx *ctx, const StrView *from, uint32_t count, StrView *out)
+static Status check_arrays(Ctx *ctx, const Leaf *leaf, const StrView *from, uint32_t count,
+                           StrView *out)
 {
     Status st = OK;
 
     for (uint32_t i = 0; i < count; i++) {
-        TRY(array_check(ctx, strview_str(&from[i])));
+        TRY(type_ops(leaf->type.oid)->check(ctx, strview_str(&from[i])));
         out[i] = from[i];
     }
 done:
@@ -287,7 +289,7 @@ Status values_convert(Ctx *ctx, Scope *scope, const Leaf *leaf, const void *from
 {
     switch (leaf->form) {
     case FORM_TEXT: return read_texts(ctx, scope, leaf, from, count, out);
-    case FORM_ARRAY: return check_arrays(ctx, from, count, out);
+    case FORM_ARRAY: return check_arrays(ctx, leaf, from, count, out);
     default: break;
     }
     if (leaf->form == FORM_DECIMAL && !type_is_scaled(leaf->type))

@@ -5,6 +5,7 @@
 // Called when a file is opened or begun.
 #include "storage/parquet/nested.h"
 #include "storage/parquet/parquet_int.h"
+#include "types/ops.h"
 
 static const uint32_t widths[] = {
     [PHYSICAL_BOOLEAN] = 1, [PHYSICAL_INT32] = 4,  [PHYSICAL_INT64] = 8, [PHYSICAL_INT96] = 12,
@@ -172,12 +173,13 @@ static void write_string(SqlType type, Leaf *out)
     const TypeInfo *info = type_info(type.oid);
 
     *out = (Leaf){.physical = PHYSICAL_BYTES, .logical = LOGICAL_STRING};
-    if (info->element) {
+    if (info->element || (info->ops && info->ops->check)) {
         out->logical = LOGICAL_NONE;
         out->form = FORM_ARRAY;
     } else if (type.oid == OID_BYTEA) {
         out->logical = LOGICAL_NONE;
-    } else if (info->category != 'S' && type.oid != OID_UNKNOWN && type.oid != OID_CHAR) {
+    } else if (info->ops ||
+               (info->category != 'S' && type.oid != OID_UNKNOWN && type.oid != OID_CHAR)) {
         out->form = FORM_TEXT;
     }
 }

@@ -99,14 +99,13 @@ static Status bind_subscript(Binder *b, Level *level, const AstSubscript *step, 
 }
 
 /* array[from:to]...; a bound that is left out is the array's, and [n] among slices is [1:n]. */
-static Status bind_slice(Binder *b, Level *level, Expr *array, const AstList *steps, Expr **out)
+Status bind_slice_bounds(Binder *b, Level *level, const AstList *steps, Expr **out)
 {
     Status st = OK;
-    Expr *args[1 + 2 * ARRAY_DIMENSIONS_MAX] = {array};
 
     for (uint32_t i = 0; i < steps->count; i++) {
         const AstSubscript *step = (const AstSubscript *)steps->items[i];
-        Expr **bounds = &args[1 + 2 * i];
+        Expr **bounds = &out[2 * i];
         bounds[0] = bind_int4(b, step->slice ? INT32_MIN : 1);
         bounds[1] = bind_int4(b, INT32_MAX);
         if (step->lower)
@@ -114,6 +113,16 @@ static Status bind_slice(Binder *b, Level *level, Expr *array, const AstList *st
         if (step->upper)
             TRY(bind_place(b, level, step->upper, &bounds[1]));
     }
+done:
+    return st;
+}
+
+static Status bind_slice(Binder *b, Level *level, Expr *array, const AstList *steps, Expr **out)
+{
+    Status st = OK;
+    Expr *args[1 + 2 * ARRAY_DIMENSIONS_MAX] = {array};
+
+    TRY(bind_slice_bounds(b, level, steps, args + 1));
     TRY(bind_call(b, STR("dbaspot_array_slice"), args, 1 + 2 * steps->count,
                   steps->items[0]->location, out));
 done:
@@ -145,12 +154,14 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
     Status st = OK;
     const AstColumnRef *ref = (const AstColumnRef *)ast->arg;
     RangeItem *item = NULL;
-    Expr *arg;
+    Expr *arg = NULL;
 
     if (ast_is(ast->arg, AST_COLUMN_REF) && ref->path.count == 1 && ast->steps.count == 1 &&
         !field->star)
         TRY(bind_find_item(b, level, (Str){0}, ref->path.items[0], -1, &item));
-    if (item != NULL) {
+    if (item != NULL)
+        TRY(bind_find_column_here(b, level, ref->path.items[0], -1, &arg));
+    if (item != NULL && (arg == NULL || !type_is_row(arg->type.oid))) {
         Str path[2] = {ref->path.items[0], field->name};
         AstColumnRef whole = {.node = ref->node, .path = {.items = path, .count = 2}};
         return bind_column_ref(b, level, &whole, out);
@@ -162,11 +173,30 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
         return bind_call(b,
                          str_is(field->name, "x") ? STR("dbaspot_place_x") : STR("dbaspot_place_n"),
                          &arg, 1, ast->node.location, out);
-    if (arg->type.oid == OID_RECORD && !field->star)
+    if (type_is_row(arg->type.oid) && !field->star)
         return bind_named_field(b, arg, field->name, out);
     BIND_FAIL(b, bind_start(arg), E_WRONG_OBJECT_TYPE,
               "column notation .%.*s applied to type %s, which is not a composite type",
               STR_ARGS(field->name), bind_type_name(b, arg->type.oid));
+done:
+    return st;
+}
+
+Status bind_json_subscript(Binder *b, Level *level, const AstSubscript *step, Expr **out)
+{
+    Status st = OK;
+
+    *out = NULL;
+    if (step->slice)
+        BIND_FAIL(b, step->node.location, E_DATATYPE_MISMATCH,
+                  "jsonb subscript does not support slices");
+    TRY(bind_expr(b, level, step->upper, out));
+    Oid from = (*out)->type.oid;
+    Oid to = bind_can_coerce(from, OID_TEXT, CAST_IMPLICIT) ? OID_TEXT : OID_INT4;
+    if (!bind_can_coerce(from, to, CAST_IMPLICIT))
+        BIND_FAIL(b, bind_start(*out), E_DATATYPE_MISMATCH, "subscript type %s is not supported",
+                  bind_type_name(b, from));
+    TRY(bind_coerce(b, *out, sql_type(to), CAST_IMPLICIT, (*out)->location, out));
 done:
     return st;
 }
@@ -180,14 +210,7 @@ static Status bind_json_steps(Binder *b, Level *level, const AstIndirection *ast
     for (uint32_t i = 0; i < ast->steps.count; i++) {
         const AstSubscript *step = (const AstSubscript *)ast->steps.items[i];
         Expr *place;
-        if (step->slice)
-            BIND_FAIL(b, step->node.location, E_DATATYPE_MISMATCH,
-                      "jsonb subscript does not support slices");
-        TRY(bind_expr(b, level, step->upper, &place));
-        if (!bind_can_coerce(place->type.oid, OID_INT4, CAST_IMPLICIT) &&
-            !bind_can_coerce(place->type.oid, OID_TEXT, CAST_IMPLICIT))
-            BIND_FAIL(b, bind_start(place), E_DATATYPE_MISMATCH,
-                      "subscript type %s is not supported", bind_type_name(b, place->type.oid));
+        TRY(bind_json_subscript(b, level, step, &place));
         Expr *args[] = {value, NULL};
         TRY(bind_coerce(b, place, sql_type(OID_TEXT), CAST_EXPLICIT, place->location, &args[1]));
         TRY(bind_call(b, STR("jsonb_extract_path"), args, 2, step->node.location, &value));
@@ -215,7 +238,17 @@ Status bind_indirection(Binder *b, Level *level, const AstIndirection *ast, Expr
     if (ast_is(ast->steps.items[0], AST_FIELD))
         return bind_field(b, level, ast, (const AstField *)ast->steps.items[0], out);
     TRY(bind_expr(b, level, ast->arg, &arg));
+    TRY(bind_subscripts(b, level, ast, arg, out));
+done:
+    return st;
+}
+
+Status bind_subscripts(Binder *b, Level *level, const AstIndirection *ast, Expr *arg, Expr **out)
+{
+    Status st = OK;
+    uint32_t count = ast->steps.count;
     const TypeInfo *info = type_info(arg->type.oid);
+
     if (arg->type.oid == OID_NAME && count == 1) {
         Expr *letter[] = {arg, NULL};
         TRY(bind_subscript(b, level, (const AstSubscript *)ast->steps.items[0], &letter[1]));

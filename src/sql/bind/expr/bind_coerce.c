@@ -4,6 +4,7 @@
 // else gets a cast where there is one (PostgreSQL's parse_coerce.c).
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/row_shape.h"
 
 bool bind_can_coerce(Oid from, Oid to, CastContext context)
 {
@@ -89,6 +90,12 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
     if (from == OID_UNKNOWN)
         return coerce_unknown(b, expr, target, context, out);
     if (from == target.oid && (target.typmod < 0 || target.typmod == expr->type.typmod)) {
+        *out = expr;
+        goto done;
+    }
+    if (type_is_composite(target.oid) && bind_is_row_constructor(expr))
+        return bind_coerce_row(b, expr, target.oid, context, location, out);
+    if (type_is_composite(from) && target.oid == OID_RECORD) { /* it is one, and keeps its type */
         *out = expr;
         goto done;
     }

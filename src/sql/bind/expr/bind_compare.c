@@ -305,7 +305,7 @@ Status bind_null_test(Binder *b, Level *level, const AstNullTest *ast, Expr **ou
     if (ast_is(ast->arg, AST_ROW) && ((const AstRow *)ast->arg)->args.count > 0)
         return bind_row_null_test(b, level, ast, out);
     TRY(bind_expr(b, level, ast->arg, &arg));
-    if (arg->type.oid == OID_RECORD)
+    if (type_is_row(arg->type.oid))
         return bind_call(b, of_row, &arg, 1, ast->node.location, out);
     *out = null_test(b, arg, ast->negated, ast->node.location);
 done:

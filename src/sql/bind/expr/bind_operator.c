@@ -126,6 +126,13 @@ static Status coerce_operands(Binder *b, const OperatorInfo *op, Operands *in)
     Oid declared[2] = {op->left, op->right};
     Oid inputs[2] = {in->left ? in->left->type.oid : OID_INVALID, in->right->type.oid};
 
+    /* A literal or a written row beside a composite value takes its type. */
+    if (in->left && op->left == OID_RECORD && op->right == OID_RECORD) {
+        if (type_is_composite(inputs[0]) && !type_is_composite(inputs[1]))
+            return coerce_operand(b, &in->right, inputs[0], in->location);
+        if (type_is_composite(inputs[1]) && !type_is_composite(inputs[0]))
+            return coerce_operand(b, &in->left, inputs[1], in->location);
+    }
     if (!overload_polymorphic(declared, inputs, 2, &in->poly))
         TRY(no_operator(b, in->name, in->left, in->right, in->location, false));
     if (in->poly.used && in->poly.element == OID_INVALID)

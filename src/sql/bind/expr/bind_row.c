@@ -3,6 +3,7 @@
 // Rows as values, and comparisons of written rows, which are spelled out column by column:
 // (a, b) < (c, d) is a < c OR (a = c AND b < d), (a, b) = (c, d) is a = c AND b = d. Each column's
 // operator is found on its own. One thread.
+#include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 #include "types/array.h"
@@ -30,33 +31,34 @@ Status bind_row_value(Binder *b, Level *level, const AstRow *ast, Expr **out)
             TRY(bind_star(b, level, (const AstColumnRef *)arg, &fields));
             continue;
         }
+        if (bind_is_field_star(arg)) {
+            TRY(bind_field_star(b, level, (const AstIndirection *)arg, &fields));
+            continue;
+        }
         TRY(bind_expr(b, level, arg, &field.expr));
-        TRY(bind_resolve_unknown(b, &field.expr));
+        if (field.expr->kind != EXPR_CONST) /* a cast of the row may still type a literal */
+            TRY(bind_resolve_unknown(b, &field.expr));
         array_push(b->scope, &fields, field);
     }
     if (fields.count > TARGETS_MAX)
         BIND_FAIL(b, ast->node.location, E_TOO_MANY_COLUMNS,
                   "ROW expressions can have at most %d entries", TARGETS_MAX);
-    *out = bind_fold(b, make_row(b, &fields, ast->node.location));
+    *out = make_row(b, &fields, ast->node.location);
 done:
     return st;
 }
 
 /* A table's row knows its columns' names: JSON shows them. */
-static Status make_named_row(Binder *b, const RangeItem *item, const TargetList *fields,
-                             int32_t location, Expr **out)
+Status bind_named_row(Binder *b, const TargetList *fields, int32_t location, Expr **out)
 {
     Status st = OK;
-    Datum *names = scope_new_array(b->scope, Datum, item->columns_count + 1);
+    Datum *names = scope_new_array(b->scope, Datum, fields->count + 1);
     Datum array = {.type = sql_type(OID_TEXT_ARRAY)};
     TargetList all = {0};
 
-    for (uint32_t i = 0; i < item->columns_count; i++)
-        names[i] =
-            (Datum){.type = sql_type(OID_TEXT),
-                    .string = strview_make(item->columns[i].name.ptr, item->columns[i].name.len)};
-    TRY(array_make_1d(b->ctx, b->scope, sql_type(OID_TEXT), names, item->columns_count,
-                      &array.string));
+    for (uint32_t i = 0; i < fields->count; i++)
+        names[i] = datum_string(OID_TEXT, fields->data[i].name);
+    TRY(array_make_1d(b->ctx, b->scope, sql_type(OID_TEXT), names, fields->count, &array.string));
     array_push(b->scope, &all, (Target){.expr = expr_const(b->scope, &array)});
     for (uint32_t i = 0; i < fields->count; i++)
         array_push(b->scope, &all, fields->data[i]);
@@ -76,6 +78,19 @@ static const RangeColumn *never_null(const RangeItem *item)
     return NULL;
 }
 
+/* The row type of a table or view whose columns the item shows unchanged, else record. */
+static SqlType item_row_type(Binder *b, const RangeItem *item)
+{
+    Oid type = item->table ? type_of_relation(item->table->object.oid) : item->row_type;
+    RowType row = catalog_row_type(b->env->catalog, type);
+    bool same = row.count > 0 && row.count == item->columns_count;
+
+    for (uint32_t i = 0; same && i < row.count; i++)
+        same = str_equal(row.columns[i].name, item->columns[i].name) &&
+               row.columns[i].type.oid == item->columns[i].expr->type.oid;
+    return sql_type(same ? type : OID_RECORD);
+}
+
 Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr **out)
 {
     Status st = OK;
@@ -86,10 +101,16 @@ Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr *
         return OK;
     }
     for (uint32_t i = 0; i < item->columns_count; i++) {
-        Target field = {.expr = bind_range_ref(b, &item->columns[i], location)};
+        Target field = {.expr = bind_range_ref(b, &item->columns[i], location),
+                        .name = item->columns[i].name};
         array_push(b->scope, &fields, field);
     }
-    TRY(make_named_row(b, item, &fields, location, out));
+    SqlType type = item_row_type(b, item);
+    if (type.oid == OID_RECORD)
+        TRY(bind_named_row(b, &fields, location, out));
+    else
+        *out = make_row(b, &fields, location);
+    (*out)->type = type;
     if (!item->nullable)
         goto done;
     const RangeColumn *marker = never_null(item);
@@ -97,11 +118,11 @@ Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr *
         TRY(bind_unsupported(b, location,
                              "whole rows of an outer join's optional side without a column that is "
                              "NOT NULL are"));
-    Expr *choice = expr_new(b->scope, EXPR_CASE, sql_type(OID_RECORD), 3);
+    Expr *choice = expr_new(b->scope, EXPR_CASE, type, 3);
     Expr *missing = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
     missing->args[0] = bind_range_ref(b, marker, location);
     choice->args[0] = missing;
-    choice->args[1] = expr_null(b->scope, sql_type(OID_RECORD));
+    choice->args[1] = expr_null(b->scope, type);
     choice->args[2] = *out;
     choice->location = location;
     *out = choice;

@@ -2,6 +2,7 @@
 //
 // Types as written, and the types that several expressions have in common (PostgreSQL 15, chapter
 // 10.5: UNION, CASE, ARRAY, GREATEST …).
+#include "catalog/types/row_type.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/stored/stored.h"
 
@@ -46,26 +47,26 @@ done:
     return st;
 }
 
-/* Enums and domains: as the view under work says, by oid (stored expressions say "#16400"), in the
+/* User-defined types: as the view under work says, by oid (stored expressions say "#16400"), in the
    schema written, or along the search path. */
-static const UserType *find_user_type(Binder *b, const AstName *name)
+static const Object *find_user_type(Binder *b, const AstName *name)
 {
     const Catalog *catalog = b->env->catalog;
     const ViewSource *source = bind_view_source(b, name);
     Oid oid = source ? source->oid : stored_type_oid(name);
     const Object *object = oid ? catalog_by_oid(catalog, oid) : NULL;
-    const UserType *found = NULL;
+    const Object *found = NULL;
 
-    if (object && object->kind == OBJECT_TYPE)
-        return (const UserType *)object;
+    if (catalog_object_type(object))
+        return object;
     if (name->schema.ptr) {
         const Schema *schema = catalog_schema(catalog, name->schema);
-        found = schema ? catalog_type(catalog, schema->object.oid, name->name) : NULL;
+        found = schema ? catalog_find_type(catalog, schema->object.oid, name->name) : NULL;
     }
     for (uint32_t i = 0; !name->schema.ptr && !found && i < b->env->search_path_count; i++)
-        found = catalog_type(catalog, b->env->search_path[i], name->name);
+        found = catalog_find_type(catalog, b->env->search_path[i], name->name);
     if (found && b->view == NULL && b->env->named)
-        b->env->named(b->env->named_arg, name, &found->object);
+        b->env->named(b->env->named_arg, name, found);
     return found;
 }
 
@@ -75,8 +76,8 @@ static const TypeInfo *find_enum_array(Binder *b, AstName name)
     if (name.name.len < 2 || name.name.ptr[0] != '_')
         return NULL;
     name.name = str_make(name.name.ptr + 1, name.name.len - 1);
-    const UserType *element = find_user_type(b, &name);
-    return element && !element->is_domain ? type_info(type_info(element->object.oid)->array) : NULL;
+    Oid element = catalog_object_type(find_user_type(b, &name));
+    return type_is_user(element) ? type_info(type_info(element)->array) : NULL;
 }
 
 static Status check_type_syntax(Binder *b, const AstTypeName *ast)
@@ -95,7 +96,7 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
 {
     Status st = OK;
     const TypeInfo *info = NULL;
-    const UserType *user = NULL;
+    const Object *user = NULL;
 
     *domain = NULL;
     TRY(check_type_syntax(b, ast));
@@ -112,15 +113,15 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
         info = find_enum_array(b, ast->name);
     if (info == NULL && user == NULL)
         TRY(unknown_type(b, ast));
-    if (user && user->is_domain) {
+    if (user && !type_is_user(catalog_object_type(user))) {
         if (ast->bounds.count)
             TRY(bind_unsupported(b, ast->node.location, "arrays of domains are"));
-        *domain = user;
-        *out = user->base;
+        *domain = (const UserType *)user;
+        *out = (*domain)->base;
         goto done;
     }
     if (user)
-        info = type_info(user->object.oid);
+        info = type_info(catalog_object_type(user));
     *out = sql_type(info->oid);
     TRY(bind_typmods(b, ast, info->oid, &out->typmod));
     if (ast->bounds.count > 0 && info->element == 0) {
@@ -168,6 +169,8 @@ Status bind_common_type(Binder *b, Expr *const *exprs, uint32_t count, const cha
         const TypeInfo *a = type_info(chosen), *c = type_info(next);
         if (chosen == OID_UNKNOWN) {
             chosen = next;
+        } else if (type_is_row(chosen) && type_is_row(next)) {
+            chosen = chosen == OID_RECORD ? next : chosen;
         } else if (a->category != c->category) {
             *out = OID_INVALID;
             if (context == NULL)

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps stored row values in step with their type. Values hold their fields by position, so that
+// storage can compare and print them without the catalog; adding or dropping an attribute therefore
+// rewrites the tables that store the type. See composite.h.
+#include "commands/acl/privilege.h"
+#include "commands/table/alter_int.h"
+#include "commands/types/composite.h"
+#include "sql/stored/stored.h"
+
+typedef struct Users {
+    Ddl *d;
+    Oid type;
+    OidList tables;
+    OidList views;
+} Users;
+
+static bool add_table(void *arg, const Object *object)
+{
+    Users *users = arg;
+    Oid own = catalog_object_type(object);
+
+    if (own != users->type && catalog_type_contains(users->d->catalog, own, users->type))
+        array_push(users->d->scope, &users->tables, object->oid);
+    return true;
+}
+
+/* Views that name a composite type or read a relation that holds values of the row type. */
+static bool add_view(void *arg, const Object *object)
+{
+    Users *users = arg;
+    const View *view = (const View *)object;
+    bool uses = false;
+
+    for (uint32_t i = 0; i < view->depends_count && !uses; i++) {
+        Oid used = catalog_object_type(catalog_by_oid(users->d->catalog, view->depends[i]));
+        uses = view->depends[i] != type_relation(users->type) &&
+               catalog_type_contains(users->d->catalog, used, users->type);
+    }
+    if (uses)
+        array_push(users->d->scope, &users->views, object->oid);
+    return true;
+}
+
+static AstNode *integer(Ddl *d, uint32_t value)
+{
+    AstConst *constant = ast_new(d->scope, AST_CONST, AstConst, -1);
+
+    constant->kind = AST_CONST_INT;
+    constant->integer = (int32_t)value;
+    return &constant->node;
+}
+
+/* `added` and `at` as for dbaspot_row_reshape. */
+static Status rewrite(Ddl *d, const Table *table, Oid type, uint32_t at, Oid added)
+{
+    TableDraft draft;
+
+    ddl_draft_from(d, table, &draft);
+    AstNode **values = ddl_same_values(d, table, &draft);
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (!catalog_type_contains(d->catalog, table->columns[i].type.oid, type))
+            continue;
+        AstFuncCall *call = ast_new(d->scope, AST_FUNC_CALL, AstFuncCall, -1);
+        AstNode *args[] = {values[i], integer(d, type), integer(d, at), integer(d, added)};
+        call->name = (AstName){.schema = STR("pg_catalog"), .name = STR("dbaspot_row_reshape")};
+        call->args = (AstList){memcpy(scope_alloc(d->scope, sizeof args), args, sizeof args),
+                               ARRAY_COUNT(args)};
+        values[i] = &call->node;
+        alter_forget_statistics(d, &draft, table->columns[i].id);
+    }
+    ddl_draft_new_relation(d, &draft);
+    return ddl_rewrite(d, table, &draft, values);
+}
+
+static Status bind_expressions(Ddl *d, const Table *table)
+{
+    Status st = OK;
+    Expr *bound;
+    bool reads;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        if (column->default_sql.len)
+            TRY(ddl_bind_stored(d, column->generated == GENERATED_STORED ? table : NULL,
+                                column->default_sql, column->type, &bound));
+    }
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        TRY(ddl_bind_stored(d, table, table->checks[i].expr_sql, sql_type(OID_BOOL), &bound));
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        TRY(alter_index_reads(d, table, table->indexes[i], table->next_column_id, &reads));
+done:
+    return st;
+}
+
+/* Stored definitions name attributes and spell out values: the change must leave them valid. */
+static Status check_definitions(Ddl *d, Oid type, const Object *user)
+{
+    StoredReferences keys = {0};
+    Str text;
+    Status st = user->kind == OBJECT_TABLE ? bind_expressions(d, (const Table *)user)
+                                           : stored_resolve_view(d->ctx, d->scope, d->bind,
+                                                                 (const View *)user, &text, &keys);
+
+    if (st != E_UNDEFINED_COLUMN && st != E_INVALID_TEXT && st != E_CANNOT_COERCE)
+        return st;
+    char *cause = scope_strdup(d->scope, d->ctx->error.message);
+    error_clear(d->ctx);
+    error_raise(d->ctx, E_DEPENDENT_OBJECTS,
+                "cannot alter type %s because %s depends on its attributes",
+                ddl_type_name(d, sql_type(type)), ddl_describe(d, user));
+    error_detail(d->ctx, "Its definition would fail: %s.", cause);
+    return E_DEPENDENT_OBJECTS;
+}
+
+RowChange ddl_row_change_begin(Ddl *d, Oid object)
+{
+    Oid type = catalog_object_type(catalog_by_oid(d->catalog, object));
+
+    catalog_pin(d->catalog, d->scope);
+    return (RowChange){type, catalog_row_type(d->catalog, type)};
+}
+
+static bool is_same_attribute(const Column *a, const Column *b)
+{
+    return str_equal(a->name, b->name) && type_equal(a->type, b->type);
+}
+
+Status ddl_row_change_end(Ddl *d, const RowChange *change)
+{
+    Status st = OK;
+    RowType before = change->before, after = catalog_row_type(d->catalog, change->type);
+    Users users = {.d = d, .type = change->type};
+    uint32_t at = 0;
+
+    while (at < MIN(before.count, after.count) &&
+           is_same_attribute(&before.columns[at], &after.columns[at]))
+        at++;
+    if (at == MAX(before.count, after.count))
+        return OK;
+    const char *name = ddl_type_name(d, sql_type(change->type));
+    if (at < after.count &&
+        catalog_type_contains(d->catalog, after.columns[at].type.oid, change->type))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+             "composite type %s cannot be made a member of itself", name);
+    Oid added = after.count > before.count ? after.columns[at].type.oid : OID_INVALID;
+    bool retyped =
+        before.count == after.count && !type_equal(before.columns[at].type, after.columns[at].type);
+    catalog_each(d->catalog, OBJECT_TABLE, add_table, &users);
+    for (uint32_t i = 0; i < users.tables.count; i++) {
+        TRY(ddl_lock(d, users.tables.data[i], TABLE_ACCESS_EXCLUSIVE));
+        const Object *table = catalog_by_oid(d->catalog, users.tables.data[i]);
+        if (table == NULL)
+            continue;
+        if (retyped)
+            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type %s because %s uses it", name,
+                 ddl_describe(d, table));
+        if (!d->cascading)
+            TRY(check_definitions(d, change->type, table));
+        ddl_permit(d, table->oid);
+        if (before.count != after.count)
+            TRY(rewrite(d, (const Table *)table, change->type, at, added));
+    }
+    catalog_each(d->catalog, OBJECT_VIEW, add_view, &users);
+    for (uint32_t i = 0; i < users.views.count && !d->cascading; i++)
+        TRY(check_definitions(d, change->type, catalog_by_oid(d->catalog, users.views.data[i])));
+done:
+    return st;
+}
