@@ -7,7 +7,9 @@
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
+#include "commands/stored/stored.h"
 #include "commands/type_ddl.h"
+#include "commands/types/composite.h"
 
 bool ddl_handles(AstKind kind)
 {
@@ -19,6 +21,7 @@ bool ddl_handles(AstKind kind)
     case AST_REFRESH:
     case AST_CREATE_SEQUENCE:
     case AST_ALTER_SEQUENCE:
+    case AST_CREATE_COMPOSITE:
     case AST_CREATE_ENUM:
     case AST_ALTER_ENUM:
     case AST_CREATE_DOMAIN:
@@ -115,6 +118,14 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
     const Schema *schema;
 
     TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_REINDEX));
+    const AstOption *option = ast_option_find(&ast->options, "upgrade");
+    bool upgrade = false;
+    if (option)
+        TRY(ast_option_bool(d->ctx, option, &upgrade));
+    if (upgrade)
+        return ast->kind == AST_REINDEX_INDEX
+                   ? ddl_upgrade_index(d, &ast->relation->name)
+                   : ddl_unsupported(d, -1, "UPGRADE of anything but an index is", NULL);
     switch (ast->kind) {
     case AST_REINDEX_TABLE:
         spec.kind = OBJECT_TABLE;
@@ -151,6 +162,7 @@ done:
 static Status execute_shared(Ddl *d, const AstNode *ast)
 {
     switch (ast->kind) {
+    case AST_CREATE_COMPOSITE: return ddl_create_composite(d, (const AstCreateComposite *)ast);
     case AST_CREATE_ENUM: return ddl_create_enum(d, (const AstCreateEnum *)ast);
     case AST_ALTER_ENUM: return ddl_alter_enum(d, (const AstAlterEnum *)ast);
     case AST_CREATE_DOMAIN: return ddl_create_domain(d, (const AstCreateDomain *)ast);
