@@ -83,6 +83,7 @@ typedef struct RangeItem {
     Expr *tableoid;     /* of a system view, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
     struct InheritedLock *lock; /* of a subquery or view under a locking clause */
+    Oid row_type;       /* of a view or a function that returns a composite type, else 0 */
     bool is_join;
     bool is_subquery;
     bool working;     /* a recursion's own rows */

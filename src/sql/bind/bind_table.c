@@ -358,6 +358,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
     RangeItem *item = bind_add_query_item(b, level, name, &query);
     item->table_name = view->object.name;
     item->lock = lock;
+    item->row_type = type_of_relation(view->object.oid);
     if (ast->alias == NULL) {
         const Object *schema = catalog_by_oid(b->env->catalog, view->object.schema);
         item->schema = system && ast->name.schema.ptr ? ast->name.schema
