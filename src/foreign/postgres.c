@@ -14,7 +14,7 @@
 #define POLL_MS         50
 #define CONNECT_SECONDS 30
 #define ROWS_ESTIMATE   100000
-#define SETUP           "SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3"
+#define SETUP           "SET datestyle=ISO; SET intervalstyle=postgres; SET extra_float_digits=3"
 
 // clang-format off
 #define PQ_FUNCTIONS(X)                                                                           \

@@ -296,9 +296,6 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
     if (ast->functions.count > 1 || is_wide_unnest(ast))
         return bind_rows_from(b, level, ast, out);
     const AstNode *function = ((const AstRowsFromItem *)ast->functions.items[0])->function;
-    if (bind_is_file_function(function) && ast->column_defs.count)
-        return bind_unsupported(b, ast->node.location,
-                                "column definition lists of file functions are");
     if (bind_is_file_function(function))
         return bind_file_function(b, level, ast, function, out);
     TRY(bind_the_call(b, level, ast, &call));
