@@ -5,6 +5,7 @@
 #include "catalog/view_int.h"
 #include "func/func.h"
 #include "types/cast.h"
+#include "types/range/range.h"
 
 #include <stdio.h>
 
@@ -75,7 +76,8 @@ static Oid io_function(const TypeInfo *type, const char *what)
                        : type->category == 'A' && type->length == -1 &&
                                type->oid != OID_INT2VECTOR && type->oid != OID_OIDVECTOR
                            ? "array"
-                           : type->name;
+                       : type->oid == OID_MONEY ? "cash"
+                                                : type->name;
     char text[2 * NAME_BYTES_MAX];
     uint32_t count;
 
@@ -147,6 +149,23 @@ Status view_pg_type(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     for (uint32_t i = 0; i < count; i++)
         view_write_type(writer, &(TypeRow){types[i].oid, str_from(types[i].name), &types[i], NULL});
     return view_user_types(ctx, writer, catalog);
+}
+
+Status view_pg_range(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog UNUSED)
+{
+    uint32_t count;
+    const TypeInfo *types = type_rows(&count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (types[i].ops != &range_ops)
+            continue;
+        writer_int(writer, types[i].oid);
+        writer_int(writer, types[i].subtype);
+        writer_int(writer, range_type_over(types[i].oid));
+        writer_int(writer, view_type_operator_class(type_info(types[i].subtype)));
+        writer_end(writer);
+    }
+    return OK;
 }
 
 typedef struct ProcRow {

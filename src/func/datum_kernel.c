@@ -147,3 +147,48 @@ Status kernel_compiled(FuncCall *call, Str source, KernelCompile compile, void *
 done:
     return st;
 }
+
+/* The comparison operators of any type, by its TypeOps. */
+KERNEL_ROWS(func_ordered, {
+    int order = vector_compare(args[0], i, args[1], i);
+    if (call->func->variant == ORDER_CMP)
+        KERNEL_RESULT(int32_t) = (order > 0) - (order < 0);
+    else
+        KERNEL_RESULT(uint8_t) = (call->func->variant & (order < 0   ? ORDER_LT
+                                                         : order > 0 ? ORDER_GT
+                                                                     : ORDER_EQ)) != 0;
+})
+
+Status kernel_apply(FuncCall *call, FuncKernel kernel, const Datum *arg, uint32_t count, Datum *out)
+{
+    Vector vectors[FUNC_ARGS_MAX], result;
+    const Vector *args[FUNC_ARGS_MAX];
+    FuncCall inner = *call;
+
+    for (uint32_t k = 0; k < count; k++) {
+        datum_to_vector(&arg[k], call->scope, &vectors[k]);
+        args[k] = &vectors[k];
+    }
+    inner.args_count = count;
+    inner.result_type = out->type;
+    vector_init_flat(&result, call->scope, out->type, 1);
+    Status st = kernel(&inner, args, 1, &result);
+    call->state = inner.state;
+    if (st == OK)
+        *out = datum_from_vector(&result, 0);
+    return st;
+}
+
+Status kernel_setting(FuncCall *call, const char *name, const char *fallback, Str *out)
+{
+    const SessionInfo *session = call->session;
+    bool found = false;
+    Status st = session && session->hooks
+                    ? session->hooks->setting_get(session->session, call->ctx, call->scope,
+                                                  str_from(name), true, out, &found)
+                    : OK;
+
+    if (!found || out->len == 0)
+        *out = str_from(fallback);
+    return st;
+}

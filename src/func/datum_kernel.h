@@ -46,6 +46,14 @@ Status kernel_elements(FuncCall *call, const Datum *array, DatumList *out);
 /* A one-dimensional array of out->type. */
 Status kernel_return_array(FuncCall *call, const DatumList *elements, Datum *out);
 
+/* Keys and values in turn, from one text array of pairs or from two arrays. */
+Status kernel_pairs(FuncCall *call, const Datum *arg, DatumList *out);
+/* Runs another kernel on one row. It shares call->state, and its result is of out->type. */
+Status kernel_apply(FuncCall *call, FuncKernel kernel, const Datum *arg, uint32_t count,
+                    Datum *out);
+/* The text of a session setting; `fallback` if there is no session or no such setting. */
+Status kernel_setting(FuncCall *call, const char *name, const char *fallback, Str *out);
+
 /* Keeps what `compile` makes of an argument (a path, a query) in call->state while it is unchanged.
  */
 typedef Status (*KernelCompile)(Ctx *ctx, Scope *scope, Str source, void **out);

@@ -4,6 +4,7 @@
 // separator matches any separator or none, blanks are skipped, a number ends where digits end
 // unless the next field is digits too). See format_date.h.
 #include "func/format_date.h"
+#include "func/json/path.h"
 #include "func/rows.h"
 #include "types/datetime.h"
 
@@ -31,7 +32,8 @@ typedef struct Reader {
     size_t at;
     const FormatNode *node;
     Fields fields;
-    bool exact; /* FX */
+    bool exact;    /* FX */
+    bool standard; /* SQL/JSON: literals must match */
     int extra_skip;
 } Reader;
 
@@ -487,6 +489,11 @@ static Status read_fields(Reader *r, const FormatNode *nodes)
             skip_spaces(r);
         if (!more(r))
             break;
+        if (!action && r->standard &&
+            !str_equal(r->node->text,
+                       str_make(r->in.ptr + r->at, MIN(r->node->text.len, r->in.len - r->at))))
+            FAIL(r->ctx, E_INVALID_DATETIME, "unmatched format character \"%.*s\"",
+                 (int)r->node->text.len, r->node->text.ptr);
         if (!action) {
             pass_literal(r);
             continue;
@@ -676,3 +683,51 @@ KERNEL_TRY_ROWS(func_to_timestamp_text, {
         TRY(timestamp_to_timestamptz(call->ctx, local, kernel_io(call)->zone,
                                      &KERNEL_RESULT(int64_t)));
 })
+
+static Oid type_of_format(const FormatNode *node)
+{
+    bool date = false, time = false, zone = false;
+
+    for (; node->kind != NODE_END; node++) {
+        int id = node->kind == NODE_ACTION ? node->keyword->id : KEY_FX;
+        if (id == KEY_TZH || id == KEY_TZM)
+            zone = true;
+        else if (id == KEY_AM || (id >= KEY_FF1 && id <= KEY_FF6) || id == KEY_HH24 ||
+                 id == KEY_HH12 || id == KEY_MI || id == KEY_MS || id == KEY_SSSS || id == KEY_SS ||
+                 id == KEY_US)
+            time = true;
+        else
+            date |= id != KEY_FX;
+    }
+    if (!time)
+        return date && !zone ? OID_DATE : OID_INVALID;
+    return date ? (zone ? OID_TIMESTAMPTZ : OID_TIMESTAMP) : zone ? OID_TIMETZ : OID_TIME;
+}
+
+Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out)
+{
+    Status st = OK;
+    Reader r = {.ctx = call->ctx, .in = text, .exact = true, .standard = true};
+    const FormatNode *nodes = format_parse_date(call->scope, format);
+    DateTime at = {0};
+
+    *out = (PathItem){.datetime = type_of_format(nodes)};
+    if (out->datetime == OID_INVALID)
+        FAIL(r.ctx, E_INVALID_DATETIME, "datetime format is neither a date nor a time");
+    TRY(read_fields(&r, nodes));
+    skip_spaces(&r);
+    if (r.node->kind != NODE_END)
+        FAIL(r.ctx, E_INVALID_DATETIME, "input string is too short for datetime format");
+    if (more(&r))
+        FAIL(r.ctx, E_INVALID_DATETIME,
+             "trailing characters remain in input string after datetime format");
+    TRY(settle_time(&r, &at));
+    TRY(settle_date(&r, &at));
+    TRY(check_time(&r, &at));
+    if (at.year < -4713 || at.year > 294277 || !timestamp_join(&at, &out->local_us) ||
+        r.fields.zone_hours < 0 || r.fields.zone_minutes < 0)
+        TRY(out_of_range(&r));
+    out->offset_s = r.fields.zone_sign * (r.fields.zone_hours * 3600 + r.fields.zone_minutes * 60);
+done:
+    return st;
+}

@@ -8,6 +8,7 @@
 
 #include "func/derive.h"
 #include "func/kernel.h"
+#include "func/variants.h"
 
 #define FUNC(oid, name, result, kernel, ...) Status kernel(KERNEL_PARAMS);
 #define SET_FUNC(oid, name, result, set, ...) \

@@ -100,7 +100,7 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
         append_record(buf, io, value->type.oid, strview_str(&value->string));
         return;
     }
-    if (info->category == 'D' && value->type.oid != OID_TIME) {
+    if (info->category == 'D' && value->type.oid != OID_TIME && info->ops == NULL) {
         append_moment(buf, io, value);
         return;
     }
@@ -109,7 +109,7 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
     Str shown = strbuf_str(&text);
     bool number = info->category == 'N' && shown.len && !strchr("NI", shown.ptr[0]) &&
                   !strchr("NI", shown.ptr[shown.len > 1]) && strncmp(info->name, "reg", 3) != 0 &&
-                  info->oid != OID_OID;
+                  info->oid != OID_OID && info->oid != OID_MONEY;
     if (value->type.oid == OID_BOOL)
         strbuf_append_c(buf, value->boolean ? "true" : "false");
     else if (number || value->type.oid == OID_JSON || value->type.oid == OID_JSONB)

@@ -10,6 +10,7 @@
 #include "types/datetime.h"
 #include "types/io_int.h"
 #include "types/row/composite.h"
+#include "types/scalar/timetz.h"
 
 static const CastInfo infos[] = {
 #define CAST_DEF(from, to, context, method, kernel) {from, to, context, method},
@@ -109,6 +110,7 @@ static bool needs_typmod(SqlType from, SqlType to)
     case OID_VARCHAR:
     case OID_BPCHAR: return !(from.oid == to.oid && from.typmod >= 4 && from.typmod <= to.typmod);
     case OID_TIME:
+    case OID_TIMETZ:
     case OID_TIMESTAMP:
     case OID_TIMESTAMPTZ: return to.typmod < 6;
     case OID_BIT:
@@ -158,6 +160,12 @@ static Status apply_typmod(const CastCall *call, uint32_t rows, Vector *v)
                                           call->target.typmod));
         }
         break;
+    case OID_TIMETZ:
+        for (uint32_t row = 0; row < rows; row++) {
+            if (cast_row_valid(v, row))
+                timetz_round((StrView *)v->values + row, call->target.typmod);
+        }
+        break;
     default:
         for (uint32_t row = 0; row < rows; row++) {
             if (cast_row_valid(v, row))
@@ -194,6 +202,26 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
     }
 done:
     strbuf_free(&text);
+    return st;
+}
+
+Status cast_each(const CastCall *call, const Vector *in, uint32_t rows, CastValue convert,
+                 Vector *out)
+{
+    Status st = OK;
+    size_t bytes = phys_size[out->phys];
+
+    for (uint32_t row = 0; row < rows; row++) {
+        if (!cast_row_valid(in, row))
+            continue;
+        Datum from = datum_from_vector(in, row), to = {.type = call->target};
+        io_unscale_numeric(&from);
+        TRY(convert(call, &from, &to));
+        memcpy((char *)out->values + row * bytes, to.bytes, bytes);
+        if (to.is_null)
+            bitmap_clear(vector_make_validity(out, call->scope, rows), row);
+    }
+done:
     return st;
 }
 

@@ -92,6 +92,28 @@ Status cast_timestamptz_timestamp(const CastCall *call, const Vector *in, uint32
 Status cast_time_interval(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_interval_time(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 
+/* A kernel whose body, which follows the macro, converts one value. Numerics carry their scale. */
+typedef Status (*CastValue)(const CastCall *call, const Datum *in, Datum *out);
+Status cast_each(const CastCall *call, const Vector *in, uint32_t rows, CastValue convert,
+                 Vector *out);
+#define CAST_KERNEL(name)                                                           \
+    static Status name##_value(const CastCall *call, const Datum *in, Datum *out);  \
+    Status name(const CastCall *call, const Vector *in, uint32_t rows, Vector *out) \
+    {                                                                               \
+        return cast_each(call, in, rows, name##_value, out);                        \
+    }                                                                               \
+    static Status name##_value(UNUSED const CastCall *call, const Datum *in, Datum *out)
+
+/* scalar/, contrib/ */
+Status cast_inet_cidr(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_inet_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_macaddr(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_to_money(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_money_numeric(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_to_timetz(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_timetz_time(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_array_hstore(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+
 static inline bool cast_row_valid(const Vector *in, uint32_t row)
 {
     return in->validity == NULL || bitmap_get(in->validity, row);

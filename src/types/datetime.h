@@ -71,6 +71,7 @@ bool date_parse_iso(Str text, int32_t *out);
  */
 Status date_parse(Ctx *ctx, Str text, const TypeIoContext *io, int32_t *out);
 Status time_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, int64_t *out);
+Status timetz_parse(Ctx *ctx, Str text, const TypeIoContext *io, int64_t *time, int32_t *offset_s);
 Status timestamp_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, int64_t *out);
 Status timestamptz_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, int64_t *out);
 Status interval_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, Interval *out);
@@ -81,6 +82,8 @@ Status datetime_parse_offset(Ctx *ctx, Str text, bool *found, int32_t *offset_s)
 bool date_style_parse(Str text, TypeIoContext *io);
 void date_print(StrBuf *out, int32_t date, const TypeIoContext *io);
 void time_print(StrBuf *out, int64_t time);
+/* An offset east of UTC: +02, -03:30. */
+void datetime_print_offset(StrBuf *out, int32_t offset_s);
 void timestamp_print(StrBuf *out, int64_t timestamp, const TypeIoContext *io);
 void timestamptz_print(StrBuf *out, int64_t timestamp, const TypeIoContext *io);
 void interval_print(StrBuf *out, Interval interval, const TypeIoContext *io);

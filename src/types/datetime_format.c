@@ -387,3 +387,10 @@ void interval_print(StrBuf *out, Interval interval, const TypeIoContext *io)
     default: print_postgres(out, &parts);
     }
 }
+
+void datetime_print_offset(StrBuf *out, int32_t offset_s)
+{
+    char *start = strbuf_reserve(out, 16);
+
+    out->len += (size_t)(put_offset(start, offset_s) - start);
+}

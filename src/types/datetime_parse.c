@@ -721,6 +721,22 @@ static int32_t offset_of(const Decoder *d)
     return timezone_offset_local(d->zone ? d->zone : session_zone(d), local);
 }
 
+Status timetz_parse(Ctx *ctx, Str text, const TypeIoContext *io, int64_t *time, int32_t *offset_s)
+{
+    Status st = OK;
+    DateTimeText fields;
+    Decoder d = {.io = io, .time_only = true};
+
+    TRY(decode_text(ctx, text, "time with time zone", &fields, &d));
+    *time =
+        d.hour * US_PER_HOUR + d.at.minute * US_PER_MINUTE + d.at.second * US_PER_SECOND + d.at.us;
+    if ((d.seen & SEEN_DATE) != SEEN_DATE)
+        date_to_ymd(timestamp_to_date(local_now(&d)), &d.at.year, &d.at.month, &d.at.day);
+    *offset_s = offset_of(&d);
+done:
+    return st;
+}
+
 /* yyyy-mm-dd hh:mm:ss[.ffffff], the form that dumps and drivers write. */
 static bool parse_iso_timestamp(Str text, int64_t *out)
 {

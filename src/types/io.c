@@ -21,13 +21,20 @@ static Status pseudo_input(Ctx *ctx, Scope *scope UNUSED, SqlType type, Str text
                        info->sql_name);
 }
 
-static void pseudo_output(StrBuf *out, SqlType type UNUSED, const Vector *v, uint32_t row,
-                          const TypeIoContext *io UNUSED)
+void type_write_bytes(TYPE_WRITE_PARAMS)
 {
-    strbuf_append_str(out, strview_str(&vector_at(v, StrView, row)));
+    strbuf_append_str(out, vector_str(v, row));
 }
 
-static const TypeIo pseudo_io = {pseudo_input, pseudo_output, pseudo_input, pseudo_output};
+Status type_keep_bytes(Ctx *ctx, Scope *scope, Str bytes, Datum *out)
+{
+    if (bytes.len > INT32_MAX / 2)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "value exceeds the maximum size");
+    out->string = strview_make(bytes.ptr, bytes.len);
+    return value_own(ctx, scope, PHYS_STRING, &out->string);
+}
+
+static const TypeIo pseudo_io = {pseudo_input, type_write_bytes, pseudo_input, type_write_bytes};
 
 static const TypeIo *find(Oid oid)
 {

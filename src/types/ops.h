@@ -37,7 +37,14 @@ typedef struct TypeOps {
     bool unordered; /* has no equality or order in SQL */
 } TypeOps;
 
-extern const TypeOps array_ops, record_ops, jsonb_ops;
+extern const TypeOps array_ops, record_ops, jsonb_ops, range_ops, multirange_ops, inet_ops,
+    macaddr_ops, money_ops, timetz_ops, point_ops, jsonpath_ops, tsvector_ops, tsquery_ops,
+    regconfig_ops, citext_ops, hstore_ops;
+
+/* `output` or `send` for a type whose values are held in that form. */
+void type_write_bytes(TYPE_WRITE_PARAMS);
+/* Ends an `input` or `receive`: copies the bytes to `scope`, within its memory budget. */
+Status type_keep_bytes(Ctx *ctx, Scope *scope, Str bytes, Datum *out);
 
 /* NULL for a basic type. */
 static inline const TypeOps *type_ops(Oid oid)

@@ -141,6 +141,7 @@ static char *format_scalar(Scope *scope, const TypeInfo *info, int32_t typmod)
         return scope_printf(scope, "numeric(%d,%d)", type_numeric_precision(type),
                             type_numeric_scale(type));
     case OID_TIME: return scope_printf(scope, "time(%d) without time zone", typmod);
+    case OID_TIMETZ: return scope_printf(scope, "time(%d) with time zone", typmod);
     case OID_TIMESTAMP: return scope_printf(scope, "timestamp(%d) without time zone", typmod);
     case OID_TIMESTAMPTZ: return scope_printf(scope, "timestamp(%d) with time zone", typmod);
     case OID_INTERVAL: return format_interval(scope, typmod);
@@ -265,6 +266,7 @@ Status type_make_typmod(Ctx *ctx, Oid oid, const int32_t *mods, uint32_t count, 
     case OID_VARBIT:
     case OID_TIME:
     case OID_TIMESTAMP:
+    case OID_TIMETZ:
     case OID_TIMESTAMPTZ: break;
     default: FAIL(ctx, E_SYNTAX, "type modifier is not allowed for type \"%s\"", info->name);
     }

@@ -185,3 +185,35 @@ Status unicode_normalize(Ctx *ctx, Scope *scope, Str text, Str form, StrBuf *out
 done:
     return st;
 }
+
+uint32_t unicode_next(Str text, size_t *at)
+{
+    UChar32 code = 0;
+
+    if (*at < text.len)
+        U8_NEXT_OR_FFFD(text.ptr, *at, text.len, code);
+    return (uint32_t)code;
+}
+
+bool unicode_append(StrBuf *out, uint32_t code)
+{
+    if (code > UCHAR_MAX_VALUE || U_IS_SURROGATE(code))
+        return false;
+    strbuf_reserve(out, U8_MAX_LENGTH);
+    U8_APPEND_UNSAFE(out->ptr, out->len, code);
+    return true;
+}
+
+bool unicode_is_letter(uint32_t code)
+{
+    return code < 128
+               ? (code | 32) - 'a' < 26
+               : (U_GET_GC_MASK((UChar32)code) & (U_GC_L_MASK | U_GC_M_MASK | U_GC_ND_MASK)) != 0;
+}
+
+void unicode_append_lower(StrBuf *out, Str text)
+{
+    char *to = strbuf_reserve(out, UNICODE_CASE_BYTES(text.len));
+
+    out->len += unicode_to_case(to, text, UNICODE_LOWER);
+}

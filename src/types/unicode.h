@@ -28,4 +28,12 @@ size_t unicode_to_case(char *out, Str text, UnicodeCase to);
 uint32_t unicode_lower(uint32_t code);
 uint32_t unicode_upper(uint32_t code);
 
+/* The character at *at of valid UTF-8, which is advanced; 0 at the end. */
+uint32_t unicode_next(Str text, size_t *at);
+/* False for a surrogate or a number beyond Unicode. */
+bool unicode_append(StrBuf *out, uint32_t code);
+/* Letters and the marks that combine with them. */
+bool unicode_is_letter(uint32_t code);
+void unicode_append_lower(StrBuf *out, Str text);
+
 #endif

@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "session/session_int.h"
 #include "txn/lock.h"
+#include "types/scalar/inet.h"
 
 /* PostgreSQL's track_activity_query_size. */
 #define QUERY_BYTES_MAX 1023u
@@ -254,8 +255,9 @@ static void put_row_locked(Scope *scope, const Activity *activity, bool allowed,
     put_time(&row[COLUMN_QUERY_START], activity->query_start_us);
     put_time(&row[COLUMN_START], activity->start_us);
     put_time(&row[COLUMN_CHANGE], activity->change_us);
-    if (info->client_address.len)
-        put_text(scope, &row[COLUMN_ADDRESS], info->client_address);
+    Inet address;
+    if (inet_parse(info->client_address, false, &address))
+        row[COLUMN_ADDRESS] = (Datum){.string = inet_pack(scope, address)};
     row[COLUMN_PORT] = (Datum){.int32 = info->client_address.len ? info->client_port : -1};
     if (transaction) /* xid has 32 bits */
         row[COLUMN_TRANSACTION] = (Datum){.int64 = (uint32_t)transaction};

@@ -261,7 +261,10 @@ bool type_is_settings_bound(Oid oid)
 
     if (type_is_user(oid))
         return true;
-    switch (info && info->element ? info->element : oid) {
+    if (info && (info->element || info->subtype))
+        return type_is_settings_bound(info->element ? info->element : info->subtype);
+    switch (oid) {
+    case OID_TIMETZ:
     case OID_DATE:
     case OID_TIME:
     case OID_TIMESTAMP:

@@ -249,10 +249,19 @@ Status bind_subscripts(Binder *b, Level *level, const AstIndirection *ast, Expr 
     uint32_t count = ast->steps.count;
     const TypeInfo *info = type_info(arg->type.oid);
 
-    if (arg->type.oid == OID_NAME && count == 1) {
+    if (arg->type.oid == OID_HSTORE && count == 1) {
+        Expr *key;
+        TRY(bind_json_subscript(b, level, (const AstSubscript *)ast->steps.items[0], &key));
+        return bind_call(b, STR("dbaspot_hstore_subscript"), (Expr *[]){arg, key}, 2,
+                         ast->node.location, out);
+    }
+    if ((arg->type.oid == OID_NAME || arg->type.oid == OID_POINT) && count == 1) {
         Expr *letter[] = {arg, NULL};
         TRY(bind_subscript(b, level, (const AstSubscript *)ast->steps.items[0], &letter[1]));
-        return bind_call(b, STR("dbaspot_name_letter"), letter, 2, ast->node.location, out);
+        return bind_call(b,
+                         arg->type.oid == OID_NAME ? STR("dbaspot_name_letter")
+                                                   : STR("dbaspot_point_coordinate"),
+                         letter, 2, ast->node.location, out);
     }
     if (arg->type.oid == OID_JSONB)
         return bind_json_steps(b, level, ast, arg, out);

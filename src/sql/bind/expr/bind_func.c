@@ -483,7 +483,7 @@ Status bind_sql_value(Binder *b, const AstSqlValue *ast, Expr **out)
     case AST_CURRENT_TIMESTAMP: return now_as(b, OID_TIMESTAMPTZ, ast, out);
     case AST_LOCALTIMESTAMP: return now_as(b, OID_TIMESTAMP, ast, out);
     case AST_LOCALTIME: return now_as(b, OID_TIME, ast, out);
-    case AST_CURRENT_TIME: return bind_unsupported(b, ast->node.location, "time with time zone is");
+    case AST_CURRENT_TIME: return now_as(b, OID_TIMETZ, ast, out);
     case AST_CURRENT_ROLE:
     case AST_CURRENT_USER:
     case AST_USER: name = STR("current_user"); break;

@@ -3,6 +3,7 @@
 // Which overload of a function or operator a call means: PostgreSQL 15, chapters 10.2 and 10.3
 // (func_select_candidate in parse_func.c), and what polymorphic types stand for.
 #include "sql/bind/expr/expr_int.h"
+#include "types/range/range.h"
 
 bool overload_accepts(Oid input, Oid declared)
 {
@@ -12,6 +13,8 @@ bool overload_accepts(Oid input, Oid declared)
     case OID_ANYNONARRAY: return input == OID_UNKNOWN || type_info(input)->element == 0;
     case OID_ANYARRAY: return input == OID_UNKNOWN || type_info(input)->element != 0;
     case OID_ANYENUM: return input == OID_UNKNOWN || type_info(input)->category == 'E';
+    case OID_ANYRANGE: return input == OID_UNKNOWN || type_ops(input) == &range_ops;
+    case OID_ANYMULTIRANGE: return input == OID_UNKNOWN || type_ops(input) == &multirange_ops;
     default: return bind_can_coerce(input, declared, CAST_IMPLICIT);
     }
 }
@@ -45,11 +48,18 @@ static bool arrays_alone(const Oid *declared, uint32_t count)
     return true;
 }
 
+static bool is_any_range(Oid declared)
+{
+    return declared == OID_ANYRANGE || declared == OID_ANYMULTIRANGE;
+}
+
 bool overload_polymorphic(const Oid *declared, const Oid *inputs, uint32_t count, PolyTypes *out)
 {
     bool compatible = !arrays_alone(declared, count);
 
     *out = (PolyTypes){0};
+    for (uint32_t i = 0; i < count; i++)
+        compatible &= !is_any_range(declared[i]);
     for (uint32_t i = 0; i < count; i++) {
         if (!type_is_polymorphic(declared[i]))
             continue;
@@ -59,12 +69,14 @@ bool overload_polymorphic(const Oid *declared, const Oid *inputs, uint32_t count
         Oid element = inputs[i];
         if (declared[i] == OID_ANYARRAY)
             element = type_info(inputs[i])->element;
+        if (is_any_range(declared[i]))
+            element = range_bound_type(inputs[i]);
         if (element == OID_INVALID || !poly_agree(out, element, compatible))
             return false;
     }
     for (uint32_t i = 0; out->element != OID_INVALID && i < count; i++) {
-        if (overload_actual(declared[i], out) == OID_INVALID && declared[i] == OID_ANYARRAY)
-            return false; /* the element type has no array type */
+        if (overload_actual(declared[i], out) == OID_INVALID && type_is_polymorphic(declared[i]))
+            return false; /* the element type has no array or range type */
     }
     return true;
 }
@@ -76,6 +88,8 @@ Oid overload_actual(Oid declared, const PolyTypes *poly)
     case OID_ANYENUM:
     case OID_ANYNONARRAY: return poly->element;
     case OID_ANYARRAY: return poly->element ? type_info(poly->element)->array : OID_INVALID;
+    case OID_ANYRANGE: return range_type_over(poly->element);
+    case OID_ANYMULTIRANGE: return range_type_over(range_type_over(poly->element));
     default: return declared;
     }
 }

@@ -73,7 +73,7 @@ Oid overload_actual(Oid declared, const PolyTypes *poly);
 static inline bool type_is_polymorphic(Oid oid)
 {
     return oid == OID_ANYELEMENT || oid == OID_ANYARRAY || oid == OID_ANYNONARRAY ||
-           oid == OID_ANYENUM;
+           oid == OID_ANYENUM || oid == OID_ANYRANGE || oid == OID_ANYMULTIRANGE;
 }
 
 // --- expressions -------------------------------------------------------------------------------

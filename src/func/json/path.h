@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Evaluation of SQL/JSON paths, depth first. Errors of class 22 are those that predicates and the
+// `silent` argument suppress. Work is cancellable, memory is charged to call->scope and recursion
+// is bounded. Private to this layer; one thread.
+#ifndef DBASPOT_FUNC_JSON_PATH_H
+#define DBASPOT_FUNC_JSON_PATH_H
+
+#include "func/datum_kernel.h"
+#include "types/jsonb.h"
+#include "types/jsonpath/jsonpath.h"
+
+typedef struct PathItem {
+    Str json;     /* of a datetime, its text as a string */
+    Oid datetime; /* the type of a result of .datetime(), else 0 */
+    int32_t offset_s;
+    int64_t local_us;
+} PathItem;
+typedef ARRAY(PathItem) PathItems;
+
+typedef struct PathRun {
+    FuncCall *call;
+    const JsonPath *path;
+    Str root, variables;
+    PathItem current;
+    int64_t last; /* subscript of the innermost array */
+    bool lenient; /* structural errors are ignored: in lax mode, and after .** */
+    uint32_t depth;
+    JsonbBuilder *builder;
+} PathRun;
+
+typedef enum PathTruth { TRUTH_FALSE, TRUTH_UNKNOWN, TRUTH_TRUE } PathTruth;
+
+/* path_exec.c: appends the results of `node` (NULL: the item itself) and its accessors. With `out`
+ * NULL, the first result ends the run with STATUS_ENOUGH. */
+Status path_execute(PathRun *run, PathNode *node, PathItem item, PathItems *out);
+/* The same with arrays unwrapped in lax mode. */
+Status path_operands(PathRun *run, PathNode *node, PathItem item, PathItems *out);
+/* The builder of computed values, and path_execute on the value that was put into it. */
+JsonbBuilder *path_builder(PathRun *run);
+Status path_built(PathRun *run, PathNode *next, PathItems *out);
+Status path_number(PathRun *run, PathNode *next, Numeric value, PathItems *out);
+/* Clears the error if it can be suppressed. */
+bool path_suppress(PathRun *run, Status status);
+
+/* path_predicate.c */
+Status path_test(PathRun *run, PathNode *node, PathItem item, PathTruth *out);
+Status path_exists(PathRun *run, PathNode *node, PathItem item, bool *out);
+
+/* path_method.c */
+Status path_arithmetic(PathRun *run, PathNode *node, PathItem item, PathItems *out);
+Status path_method(PathRun *run, PathNode *node, PathItem item, PathItems *out);
+
+/* format_date_parse.c: fills in all but out->json. */
+Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out);
+
+static inline bool path_is(PathItem item, JsonKind kind)
+{
+    return item.datetime == OID_INVALID && jsonb_kind(item.json) == kind;
+}
+
+static inline PathItem path_child(PathItem item, uint32_t at)
+{
+    return (PathItem){.json = jsonb_at(item.json, at)};
+}
+
+#endif

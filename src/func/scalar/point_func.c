@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Functions and operators of point. Products and quotients treat points as complex numbers.
+// See datum_kernel.h.
+#include "func/datum_kernel.h"
+#include "types/scalar/point.h"
+
+#include <math.h>
+
+/* PostgreSQL's tolerance in geometric comparisons. */
+#define EPSILON 1e-6
+
+static bool is_near(double a, double b)
+{
+    return a == b || fabs(a - b) <= EPSILON;
+}
+
+static bool is_finite(Point p)
+{
+    return isfinite(p.x) && isfinite(p.y);
+}
+
+DATUM_KERNEL(func_point_construct)
+{
+    return point_pack(call->ctx, call->scope, (Point){arg[0].float64, arg[1].float64}, out);
+}
+
+DATUM_KERNEL(func_point_coordinate)
+{
+    Point point = point_unpack(datum_str(arg));
+
+    out->float64 = arg[1].int32 ? point.y : point.x;
+    out->is_null = (uint32_t)arg[1].int32 > 1;
+    return OK;
+}
+
+KERNEL_ROWS(func_point_distance, {
+    Point a = point_unpack(KERNEL_STR(0)), b = point_unpack(KERNEL_STR(1));
+    KERNEL_RESULT(double) = hypot(a.x - b.x, a.y - b.y);
+})
+
+KERNEL_ROWS(func_point_slope, {
+    Point a = point_unpack(KERNEL_STR(0)), b = point_unpack(KERNEL_STR(1));
+    KERNEL_RESULT(double) = is_near(a.x, b.x)   ? HUGE_VAL
+                            : is_near(a.y, b.y) ? 0
+                                                : (a.y - b.y) / (a.x - b.x);
+})
+
+DATUM_KERNEL(func_point_position)
+{
+    Point a = point_unpack(datum_str(&arg[0])), b = point_unpack(datum_str(&arg[1]));
+
+    switch (call->func->variant) {
+    case POINT_LEFT: out->boolean = a.x + EPSILON < b.x; break;
+    case POINT_RIGHT: out->boolean = b.x + EPSILON < a.x; break;
+    case POINT_BELOW: out->boolean = a.y + EPSILON < b.y; break;
+    case POINT_ABOVE: out->boolean = b.y + EPSILON < a.y; break;
+    case POINT_VERT: out->boolean = is_near(a.x, b.x); break;
+    case POINT_HORIZ: out->boolean = is_near(a.y, b.y); break;
+    default:
+        out->boolean =
+            (is_near(a.x, b.x) && is_near(a.y, b.y)) == (call->func->variant == POINT_EQ);
+    }
+    return OK;
+}
+
+DATUM_KERNEL(func_point_arithmetic)
+{
+    Point a = point_unpack(datum_str(&arg[0])), b = point_unpack(datum_str(&arg[1])), result;
+    double norm = b.x * b.x + b.y * b.y;
+
+    switch (call->func->variant) {
+    case '+': result = (Point){a.x + b.x, a.y + b.y}; break;
+    case '-': result = (Point){a.x - b.x, a.y - b.y}; break;
+    case '*': result = (Point){a.x * b.x - a.y * b.y, a.x * b.y + a.y * b.x}; break;
+    default:
+        if (norm == 0)
+            return error_raise(call->ctx, E_DIVISION_BY_ZERO, "division by zero");
+        result = (Point){(a.x * b.x + a.y * b.y) / norm, (a.y * b.x - a.x * b.y) / norm};
+    }
+    if (is_finite(a) && is_finite(b) && !is_finite(result))
+        return error_raise(call->ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
+    return point_pack(call->ctx, call->scope, result, out);
+}

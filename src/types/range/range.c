@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Packing, normalization and order of ranges and multiranges; see range.h.
+// Any thread.
+#include "types/range/range.h"
+
+#include "base/hash.h"
+#include "types/compare.h"
+#include "types/datetime.h"
+#include "types/key.h"
+
+#include <stdlib.h>
+
+enum { BOUND_INCLUSIVE = 1, BOUND_INFINITE = 2 };
+
+Oid range_type_over(Oid subtype)
+{
+    uint32_t count;
+    const TypeInfo *types = type_rows(&count);
+
+    for (uint32_t i = 0; subtype && i < count; i++) {
+        if (types[i].subtype == subtype)
+            return types[i].oid;
+    }
+    return OID_INVALID;
+}
+
+RangeReader range_read(Str bytes)
+{
+    RangeReader reader = {.rest = {bytes.ptr + sizeof(Oid), bytes.len - sizeof(Oid)}};
+
+    memcpy(&reader.bound_type, bytes.ptr, sizeof(Oid));
+    return reader;
+}
+
+static RangeBound read_bound(RangeReader *reader, bool is_lower)
+{
+    const char *at = reader->rest.ptr;
+    RangeBound bound = {{.type = sql_type(reader->bound_type), .is_null = *at & BOUND_INFINITE},
+                        *at & BOUND_INCLUSIVE,
+                        is_lower};
+    size_t used = 1;
+    uint32_t length;
+
+    if (!bound.value.is_null) {
+        memcpy(&length, at + 1, sizeof length);
+        datum_from_flat_bytes(str_make(at + 1 + sizeof length, length), &bound.value);
+        used += sizeof length + length;
+    }
+    reader->rest = str_make(at + used, reader->rest.len - used);
+    return bound;
+}
+
+static void write_bound(StrBuf *out, const RangeBound *bound)
+{
+    Str bytes = datum_flat_bytes(&bound->value);
+    uint32_t length = (uint32_t)bytes.len;
+
+    strbuf_append_char(out, bound->value.is_null ? BOUND_INFINITE
+                            : bound->inclusive   ? BOUND_INCLUSIVE
+                                                 : 0);
+    if (bound->value.is_null)
+        return;
+    strbuf_append(out, &length, sizeof length);
+    strbuf_append_str(out, bytes);
+}
+
+bool range_next(RangeReader *reader, RangeSpan *out)
+{
+    if (reader->rest.len == 0)
+        return false;
+    out->lower = read_bound(reader, true);
+    out->upper = read_bound(reader, false);
+    return true;
+}
+
+void range_spans(Scope *scope, Str bytes, RangeSpans *out)
+{
+    RangeReader reader = range_read(bytes);
+    RangeSpan span;
+
+    while (range_next(&reader, &span))
+        array_push(scope, out, span);
+}
+
+bool range_extent(Str bytes, RangeSpan *out)
+{
+    RangeReader reader = range_read(bytes);
+    RangeSpan span;
+
+    if (!range_next(&reader, out))
+        return false;
+    while (range_next(&reader, &span))
+        out->upper = span.upper;
+    return true;
+}
+
+static int infinity(const RangeBound *bound)
+{
+    return !bound->value.is_null ? 0 : bound->is_lower ? -1 : 1;
+}
+
+/* An exclusive bound lies just inside its value. */
+static int nudge(const RangeBound *bound)
+{
+    return bound->inclusive ? 0 : bound->is_lower ? 1 : -1;
+}
+
+int range_compare_bounds(const RangeBound *a, const RangeBound *b)
+{
+    if (a->value.is_null || b->value.is_null)
+        return infinity(a) - infinity(b);
+    int order = datum_compare(&a->value, &b->value);
+    return order ? order : nudge(a) - nudge(b);
+}
+
+bool range_bounds_touch(const RangeBound *upper, const RangeBound *lower)
+{
+    return upper->inclusive != lower->inclusive && datum_equal(&upper->value, &lower->value);
+}
+
+static Status canonicalize(Ctx *ctx, RangeBound *bound)
+{
+    Datum *value = &bound->value;
+    Oid type = value->type.oid;
+
+    bound->inclusive &= !value->is_null;
+    if (value->is_null || bound->inclusive == bound->is_lower ||
+        !(type == OID_INT4 || type == OID_INT8 ||
+          (type == OID_DATE && date_is_finite(value->int32))))
+        return OK;
+    bound->inclusive = bound->is_lower;
+    if (type == OID_DATE)
+        return date_add_days(ctx, value->int32, 1, &value->int32);
+    if (type == OID_INT4 ? __builtin_add_overflow(value->int32, 1, &value->int32)
+                         : __builtin_add_overflow(value->int64, 1, &value->int64))
+        return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "%s out of range",
+                           type_info(type)->sql_name);
+    return OK;
+}
+
+Status range_add(Ctx *ctx, Scope *scope, RangeSpan span, RangeSpans *spans)
+{
+    Status st = OK;
+
+    span.lower.is_lower = true;
+    if (!span.lower.value.is_null && !span.upper.value.is_null &&
+        datum_compare(&span.lower.value, &span.upper.value) > 0)
+        FAIL(ctx, E_DATA_EXCEPTION,
+             "range lower bound must be less than or equal to range upper bound");
+    if (range_compare_bounds(&span.lower, &span.upper) > 0)
+        return OK;
+    TRY(canonicalize(ctx, &span.lower));
+    TRY(canonicalize(ctx, &span.upper));
+    TRY(scope_charge(ctx, scope, sizeof span));
+    if (range_compare_bounds(&span.lower, &span.upper) <= 0)
+        array_push(scope, spans, span);
+done:
+    return st;
+}
+
+static int compare_spans(const void *left, const void *right)
+{
+    const RangeSpan *a = left, *b = right;
+    int order = range_compare_bounds(&a->lower, &b->lower);
+
+    return order ? order : range_compare_bounds(&a->upper, &b->upper);
+}
+
+Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
+{
+    Oid bound_type = range_bound_type(out->type.oid);
+    uint32_t kept = 0;
+    StrBuf bytes;
+
+    if (spans->count > 1)
+        qsort(spans->data, spans->count, sizeof *spans->data, compare_spans);
+    for (uint32_t i = 0; i < spans->count; i++) {
+        RangeSpan next = spans->data[i];
+        RangeBound *end = kept ? &spans->data[kept - 1].upper : NULL;
+        if (end == NULL ||
+            (range_compare_bounds(end, &next.lower) < 0 && !range_bounds_touch(end, &next.lower)))
+            spans->data[kept++] = next;
+        else if (range_compare_bounds(end, &next.upper) <= 0)
+            *end = next.upper;
+    }
+    spans->count = kept;
+    strbuf_init(&bytes);
+    strbuf_append(&bytes, &bound_type, sizeof bound_type);
+    for (uint32_t i = 0; i < kept; i++) {
+        write_bound(&bytes, &spans->data[i].lower);
+        write_bound(&bytes, &spans->data[i].upper);
+    }
+    Status st = type_keep_bytes(ctx, scope, strbuf_str(&bytes), out);
+    strbuf_free(&bytes);
+    return st;
+}
+
+int range_compare(Str a, Str b)
+{
+    RangeReader x = range_read(a), y = range_read(b);
+    RangeSpan left, right;
+
+    for (;;) {
+        bool has_left = range_next(&x, &left), has_right = range_next(&y, &right);
+        int order = has_left && has_right ? compare_spans(&left, &right) : has_left - has_right;
+        if (order || !has_left)
+            return order;
+    }
+}
+
+uint64_t range_hash(Str bytes)
+{
+    RangeReader reader = range_read(bytes);
+    uint64_t hash = 0;
+    RangeSpan span;
+
+    while (range_next(&reader, &span))
+        hash = hash_combine(hash_combine(hash, datum_hash(&span.lower.value)),
+                            datum_hash(&span.upper.value));
+    return hash;
+}
+
+void range_sort_key(StrBuf *out, Str bytes)
+{
+    RangeReader reader = range_read(bytes);
+
+    for (bool is_lower = true; reader.rest.len; is_lower = !is_lower) {
+        RangeBound bound = read_bound(&reader, is_lower);
+        strbuf_append_char(out, (char)(2 + infinity(&bound)));
+        if (bound.value.is_null)
+            continue;
+        key_append_part(out, &bound.value);
+        strbuf_append_char(out, (char)(2 + nudge(&bound)));
+    }
+}

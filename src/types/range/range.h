@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Ranges and multiranges share one form: a list of disjoint, non-adjacent spans in ascending order.
+// A range has at most one span, and none if it is empty. Bytes: the bounds' type oid (4), then for
+// each bound its flags (1) and, unless it is infinite, a length (4) and the value. Any thread.
+#ifndef DBASPOT_TYPES_RANGE_RANGE_H
+#define DBASPOT_TYPES_RANGE_RANGE_H
+
+#include "base/array.h"
+#include "types/ops.h"
+
+typedef struct RangeBound {
+    Datum value; /* NULL: infinite */
+    bool inclusive;
+    bool is_lower;
+} RangeBound;
+
+typedef struct RangeSpan {
+    RangeBound lower, upper;
+} RangeSpan;
+typedef ARRAY(RangeSpan) RangeSpans;
+
+static inline bool type_is_multirange(Oid type)
+{
+    return type_info(type)->ops == &multirange_ops;
+}
+
+/* The type of the bounds of a range or multirange type; 0 for other types. */
+static inline Oid range_bound_type(Oid type)
+{
+    return type_info(type_is_multirange(type) ? type_info(type)->subtype : type)->subtype;
+}
+
+/* The range type over a type, or the multirange type over a range type; 0 if there is none. */
+Oid range_type_over(Oid subtype);
+
+typedef struct RangeReader {
+    Oid bound_type;
+    Str rest;
+} RangeReader;
+RangeReader range_read(Str bytes);
+bool range_next(RangeReader *reader, RangeSpan *out);
+/* Appends the spans of a value. */
+void range_spans(Scope *scope, Str bytes, RangeSpans *out);
+/* From the first lower bound to the last upper one; false if the value is empty. */
+bool range_extent(Str bytes, RangeSpan *out);
+
+/* Orders lower and upper bounds alike, by the points that they admit. */
+int range_compare_bounds(const RangeBound *a, const RangeBound *b);
+/* The bound of what lies on the other side. REQUIRES: it is finite. */
+static inline RangeBound range_flip(RangeBound bound)
+{
+    return (RangeBound){bound.value, !bound.inclusive, !bound.is_lower};
+}
+/* True if `lower` begins exactly where `upper` ends. */
+bool range_bounds_touch(const RangeBound *upper, const RangeBound *lower);
+
+/* Appends a span as a user gave it: checks its order, makes discrete bounds [), drops it if empty.
+ */
+Status range_add(Ctx *ctx, Scope *scope, RangeSpan span, RangeSpans *spans);
+/* Sorts and merges the spans, which are not empty, and packs them as a value of out->type. */
+Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out);
+
+/* For the TypeOps in range_io.c. */
+int range_compare(Str a, Str b);
+uint64_t range_hash(Str bytes);
+void range_sort_key(StrBuf *out, Str bytes);
+
+#endif
