@@ -33,6 +33,12 @@ dbaspot_find(LIBEDIT libedit)
 dbaspot_find(CURL libcurl>=7.88) # headers only: the library is loaded on first use
 dbaspot_find(CMOCKA cmocka)
 
+# libstemmer has no pkg-config file.
+find_library(STEMMER_LIBRARY NAMES stemmer)
+if(NOT STEMMER_LIBRARY)
+  list(APPEND DBASPOT_MISSING libstemmer)
+endif()
+
 # libpg_query has no pkg-config file. The static library is linked and its symbols are hidden: they are PostgreSQL's own
 # names (palloc, equal, errcode ...), which no embedding program may see.
 find_library(PG_QUERY_LIBRARY NAMES libpg_query.a)
@@ -83,7 +89,7 @@ endif()
 # What the engine needs of the system; a program that links it statically must name them, too.
 set(DBASPOT_ENGINE_LIBRARIES ROCKSDB LIBUV OPENSSL ZSTD LZ4 SNAPPY ZLIB ICU PCRE2)
 add_library(dbaspot_engine_deps INTERFACE)
-target_link_libraries(dbaspot_engine_deps INTERFACE ${PG_QUERY_LIBRARY} Threads::Threads m dl)
+target_link_libraries(dbaspot_engine_deps INTERFACE ${PG_QUERY_LIBRARY} ${STEMMER_LIBRARY} Threads::Threads m dl)
 foreach(prefix ${DBASPOT_ENGINE_LIBRARIES})
   target_link_libraries(dbaspot_engine_deps INTERFACE PkgConfig::${prefix})
 endforeach()

@@ -4,7 +4,7 @@
 # no absolute path, so the prefix may be moved. `cmake --install BUILD --component embedded` installs this alone.
 
 # The archive has the engine and libpg_query; these are the libraries that it leaves to the program.
-set(libraries "")
+set(libraries stemmer)
 foreach(prefix ${DBASPOT_ENGINE_LIBRARIES})
   list(APPEND libraries ${${prefix}_LIBRARIES})
 endforeach()

@@ -5,6 +5,8 @@
 #ifndef DBASPOT_FUNC_VARIANTS_H
 #define DBASPOT_FUNC_VARIANTS_H
 
+#include "types/search/tsquery.h"
+
 /* The outcomes of a comparison for which the result is true; ORDER_CMP gives -1, 0 or 1. */
 enum { ORDER_CMP, ORDER_LT, ORDER_EQ, ORDER_LE, ORDER_GT, ORDER_NE, ORDER_GE };
 enum { RANGE_BEFORE, RANGE_AFTER, RANGE_OVERLEFT, RANGE_OVERRIGHT, RANGE_ADJACENT };

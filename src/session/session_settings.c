@@ -59,6 +59,14 @@ static Status check_value(Session *session, SettingId id, Str value)
                                "invalid value for parameter \"DateStyle\": \"%.*s\"",
                                (int)value.len, value.ptr);
         return OK;
+    case SETTING_DEFAULT_TEXT_SEARCH_CONFIG:
+        if (type_input(&session->ctx, session->scope, sql_type(OID_REGCONFIG), value, NULL,
+                       &(Datum){0}) == OK)
+            return OK;
+        error_clear(&session->ctx);
+        return error_raise(&session->ctx, E_INVALID_PARAMETER_VALUE,
+                           "invalid value for parameter \"default_text_search_config\": \"%.*s\"",
+                           (int)value.len, value.ptr);
     case SETTING_TIMEZONE:
         if (timezone_find(value))
             return OK;

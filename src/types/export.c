@@ -5,6 +5,8 @@
 // Any thread.
 #include "types/export.h"
 
+#include "types/ops.h"
+
 static bool refers_to_catalog(Oid oid)
 {
     switch (oid) {
@@ -16,8 +18,11 @@ static bool refers_to_catalog(Oid oid)
     case OID_REGCLASS:
     case OID_REGTYPE:
     case OID_REGROLE:
-    case OID_REGNAMESPACE: return true;
-    default: return type_is_user(oid);
+    case OID_REGNAMESPACE:
+        return true;
+        /* Also those whose in-memory form would mean nothing outside. */
+    default:
+        return type_is_user(oid) || (oid != OID_JSONB && type_ops(oid) && !type_info(oid)->element);
     }
 }
 
