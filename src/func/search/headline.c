@@ -246,7 +246,7 @@ static Status headline(Headline *h, Str text, StrBuf *out)
     Status st = OK;
     const Options *o = &h->options;
     const char *end = text.ptr;
-    int64_t shown = 0;
+    int64_t shown = 0, first_hit = -1;
     Datum vector;
 
     h->words.count = h->covers.count = 0;
@@ -270,9 +270,14 @@ static Status headline(Headline *h, Str text, StrBuf *out)
         strbuf_append_str(out, word->text);
         strbuf_append_str(out, word->hit ? o->stop : STR(""));
         end = word->text.ptr + word->text.len;
+        first_hit = first_hit < 0 && word->hit ? i : first_hit;
         shown++;
     }
-    if (h->words.count == 0 || (array_last(&h->words).shown && (whole || o->max_fragments == 0)))
+    /* An excerpt that ran into the end of the document keeps its last punctuation. */
+    bool short_tail = h->words.count - first_hit < (int64_t)o->min_words;
+    if (h->words.count == 0 ||
+        (array_last(&h->words).shown &&
+         (whole || (o->max_fragments == 0 && (short_tail || array_last(&h->words).weak)))))
         print_gap(h, end, text.ptr + text.len, out);
 done:
     return st;
