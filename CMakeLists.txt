@@ -26,7 +26,7 @@ enable_testing()
 # --- the library ------------------------------------------------------------------------------------------
 dbaspot_collect_sources()
 
-# Layers below cluster/ are the embedded engine; cluster/, server/ and cli/ exist only in the program.
+# Layers below cluster/ are the embedded engine; the others exist only in the program.
 add_library(dbaspot_engine_objects OBJECT ${DBASPOT_ENGINE_SOURCES})
 add_library(dbaspot_program_objects OBJECT ${DBASPOT_PROGRAM_SOURCES})
 foreach(target dbaspot_engine_objects dbaspot_program_objects)

@@ -3,6 +3,7 @@
 // Reading a table's options that say how its rows are kept: strictly when a statement gives them,
 // leniently when they come from the catalog. See table_layout.h. Any thread.
 #include "catalog/table_layout.h"
+#include "storage/sharded/shard_key.h"
 
 #define GROUP_ROWS_MAX 1048576u
 
@@ -45,6 +46,17 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
         hint = "It is a number from 1 to 1048576.";
     if (str_is(name, "bloom"))
         layout->bloom = value;
+    if (str_is(name, "shard_key"))
+        layout->shard_key = value;
+    if (str_is(name, "shards") &&
+        (!read_number(value, &layout->shards) || layout->shards > SHARDS_MAX))
+        hint = "It is a number from 1 to 1024.";
+    if (str_is(name, "replicas") &&
+        (!read_number(value, &layout->replicas) || layout->replicas > SHARD_REPLICAS_MAX))
+        hint = "It is a number from 1 to 9.";
+    if (hint) /* the first release stored any option unchecked */
+        layout->shards = layout->replicas = 0;
+    layout->is_sharded = layout->shard_key.len || layout->shards || layout->replicas;
     if (hint == NULL)
         goto done;
     st = error_raise(ctx, E_INVALID_PARAMETER_VALUE,

@@ -20,6 +20,9 @@ typedef struct TableLayout {
     Compression compression;
     uint32_t group_rows; /* 0: as the node has it */
     Str bloom;           /* ids of the columns that have Bloom filters; in the options' memory */
+    bool is_sharded;     /* one of the next three is given */
+    Str shard_key;       /* column ids, as `bloom` */
+    uint32_t shards, replicas; /* 0: the default */
 } TableLayout;
 
 /* Takes one option in; E_INVALID_PARAMETER_VALUE if the value makes no sense. */

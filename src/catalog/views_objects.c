@@ -87,13 +87,13 @@ static void append_name(StrBuf *out, Str name)
 }
 
 /* "bloom=3 7" as it was given: by names. */
-static Str bloom_option(Scope *scope, const Table *table, Str ids)
+static Str bloom_option(Scope *scope, const Table *table, Str prefix, Str ids)
 {
     StrBuf text;
     uint32_t id;
 
     strbuf_init(&text);
-    strbuf_append_c(&text, "bloom=");
+    strbuf_append_str(&text, prefix);
     for (bool first = true; table_layout_next_id(&ids, &id);) {
         for (uint32_t i = 0; i < table->columns_count; i++) {
             if (table->columns[i].id != id)
@@ -111,16 +111,17 @@ static Str bloom_option(Scope *scope, const Table *table, Str ids)
 /* `table` NULL: the options are an index's. */
 static void write_options(RowWriter *w, const Table *table, Str options)
 {
-    static const char bloom[] = "bloom=";
     ARRAY(Datum) items = {0};
 
     while (options.len) {
         const char *comma = memchr(options.ptr, ',', options.len);
         size_t length = comma ? (size_t)(comma - options.ptr) : options.len;
         Str item = {options.ptr, length};
-        if (table && length >= sizeof bloom - 1 && memcmp(item.ptr, bloom, sizeof bloom - 1) == 0)
-            item = bloom_option(writer_scope(w), table,
-                                (Str){item.ptr + sizeof bloom - 1, length - (sizeof bloom - 1)});
+        const char *equals = memchr(item.ptr, '=', length);
+        Str prefix = {item.ptr, equals ? (size_t)(equals + 1 - item.ptr) : 0};
+        if (table && (str_is(prefix, "bloom=") || str_is(prefix, "shard_key=")))
+            item = bloom_option(writer_scope(w), table, prefix,
+                                (Str){item.ptr + prefix.len, length - prefix.len});
         array_push(writer_scope(w), &items,
                    (Datum){.type = sql_type(OID_TEXT), .string = strview_make(item.ptr, item.len)});
         options =

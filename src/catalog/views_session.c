@@ -62,3 +62,13 @@ Status view_dbaspot_usage(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "usage");
 }
+
+Status view_dbaspot_shards(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "shards");
+}
+
+Status view_dbaspot_index_shards(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "index_shards");
+}

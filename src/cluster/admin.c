@@ -83,13 +83,16 @@ static Status start_command(void *arg, Ctx *ctx, ClusterCommand command, uint32_
     Cluster *cluster = arg;
     ClusterShared *shared = &cluster->shared;
 
+    const char *veto = command == CLUSTER_REMOVE && !cluster->home
+                           ? cluster->host.vetoes_removal(cluster->host.arg, node)
+                           : NULL;
     mutex_lock(&shared->mutex);
     const Member *member = members_find(&shared->members, node);
     if (atomic_load(&cluster->leader) != cluster->id)
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "cannot %s: this node is not the leader", verbs[command]);
     if (!member && (node || command != CLUSTER_TRANSFER_LEADER))
         FAIL(ctx, E_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)node);
-    const char *obstacle = obstacle_locked(cluster, command, member);
+    const char *obstacle = veto ? veto : obstacle_locked(cluster, command, member);
     if (obstacle)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "cannot %s: %s", verbs[command], obstacle);
     shared->commands[shared->commands_count++] = (AdminRequest){command, node};

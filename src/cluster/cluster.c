@@ -80,6 +80,8 @@ static void on_wake(uv_poll_t *poll, int result UNUSED, int events UNUSED)
     ClusterShared *shared = &cluster->shared;
 
     waker_clear(&cluster->waker);
+    if (cluster->handovers)
+        sets_take_handovers(cluster, true);
     mutex_lock(&shared->mutex);
     while (shared->cancels_count) {
         const CancelRequest *request = &shared->cancels[--shared->cancels_count];
@@ -196,12 +198,9 @@ done:
     return st;
 }
 
-Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
-                    const ClusterHost *host, Cluster **out)
+static Cluster *cluster_new(const Settings *settings, const ClusterHost *host)
 {
-    Status st = OK;
     Cluster *cluster = mem_alloc_zero(sizeof *cluster);
-    bool is_member = false;
     bool has_loop = uv_loop_init(&cluster->loop) == 0 && waker_open(&cluster->waker);
 
     ASSERT(has_loop);
@@ -216,7 +215,14 @@ Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
     mutex_init(&cluster->shared.mutex);
     ctx_init(&cluster->shared.failure);
     lease_init(&cluster->lease, clock_boot_ns());
-    *out = cluster;
+    return cluster;
+}
+
+static Status start(Ctx *ctx, Cluster *cluster, const char *address)
+{
+    Status st = OK;
+    bool is_member = false;
+
     TRY(setup_network(ctx, cluster, address));
     TRY(setup_directory(ctx, cluster, &is_member));
     if (is_member)
@@ -224,6 +230,27 @@ Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
     TRY(thread_start(ctx, &cluster->thread, "raft", raft_thread_main, cluster));
 done:
     return st;
+}
+
+Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
+                    const ClusterHost *host, Cluster **out)
+{
+    *out = cluster_new(settings, host);
+    return start(ctx, *out, address);
+}
+
+Status cluster_open_set(Ctx *ctx, Cluster *home, uint32_t set, const Settings *settings,
+                        const ClusterHost *host, Cluster **out)
+{
+    *out = cluster_new(settings, host);
+    (*out)->home = home;
+    (*out)->set = set;
+    return start(ctx, *out, "");
+}
+
+bool cluster_was_removed(const Cluster *cluster)
+{
+    return atomic_load(&cluster->removed);
 }
 
 void cluster_retire(Cluster *cluster)
@@ -242,6 +269,8 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
         thread_join(&cluster->thread);
     else
         close_loop(cluster);
+    if (cluster->home)
+        sets_leave(cluster);
     engine_free(cluster->engine);
     consensus_free(cluster->consensus);
     gossip_free(cluster->gossip);
@@ -268,6 +297,7 @@ ClusterView cluster_view(const Cluster *cluster)
     ClusterView view = {.self = atomic_load(&cluster->id), .leader = atomic_load(&cluster->leader)};
     int64_t lease_ns = atomic_load(&cluster->lease.until_ns);
 
+    view.term = atomic_load(&cluster->term);
     view.has_lease = lease_ns && clock_boot_ns() < lease_ns; /* CLUSTER-2 */
     view.role = view.self ? engine_role(cluster->engine) : CLUSTER_CHANGING;
     if (view.role == CLUSTER_LEADING && atomic_load(&cluster->leadership.is_handing_over))
@@ -297,6 +327,14 @@ bool cluster_is_live(Cluster *cluster, NodeId id)
     bool is_live = member && shared->health[member - shared->members.members] >= HEALTH_BEHIND;
     mutex_unlock(&shared->mutex);
     return is_live;
+}
+
+void cluster_members(Cluster *cluster, MemberTable *out, Health health[MEMBERS_MAX])
+{
+    mutex_lock(&cluster->shared.mutex);
+    *out = cluster->shared.members;
+    memcpy(health, cluster->shared.health, sizeof cluster->shared.health);
+    mutex_unlock(&cluster->shared.mutex);
 }
 
 void cluster_cancel(Cluster *cluster, NodeId at, int32_t pid, int32_t secret)

@@ -7,6 +7,7 @@
 #define DBASPOT_CLUSTER_CLUSTER_H
 
 #include "cluster/net/link.h"
+#include "cluster/placement.h"
 #include "node/node.h"
 
 typedef struct Cluster Cluster;
@@ -16,6 +17,8 @@ typedef struct ClusterHost {
     void *arg;
     void (*log)(void *arg, const char *message);
     Status (*attach)(void *arg, Ctx *ctx, Node *node);
+    /* The node has been promoted, and serves as the leader once this returns. May block. */
+    Status (*lead)(void *arg, Ctx *ctx);
     /* Returns when nothing of the host uses the node. */
     void (*detach)(void *arg);
     /* The view or a member's liveness has changed. */
@@ -25,6 +28,10 @@ typedef struct ClusterHost {
     uint32_t (*count_transactions)(void *arg);
     /* Another node relays a client's session; the socket passes to the host. */
     void (*accept_session)(void *arg, LinkSocket socket, NodeId from);
+    /* The same for a Channel. */
+    void (*accept_calls)(void *arg, LinkSocket socket, NodeId from);
+    /* Why the node must not be removed now; NULL: it may. */
+    const char *(*vetoes_removal)(void *arg, NodeId id);
     void (*cancel)(void *arg, int32_t pid, int32_t secret);
     /* The host should stop and call cluster_close: after cluster_retire, or after a failure. */
     void (*stop)(void *arg);
@@ -35,6 +42,14 @@ typedef struct ClusterHost {
    too. */
 Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
                     const ClusterHost *host, Cluster **out);
+/* The same for a replica of a set: another Raft group, reached through the listener of `home`,
+   which must outlive it. Its host needs no accept_, cancel or vetoes_removal callbacks. */
+Status cluster_open_set(Ctx *ctx, Cluster *home, uint32_t set, const Settings *settings,
+                        const ClusterHost *host, Cluster **out);
+/* A set numbers its members itself; this is the member's id in the home group. */
+NodeId cluster_set_member_node(const Member *member);
+/* It has stopped because it is no longer a member. */
+bool cluster_was_removed(const Cluster *cluster);
 /* Hands leadership over, if it can, and then asks the host to stop. */
 void cluster_retire(Cluster *cluster);
 /* Returns the failure that made the node stop, if any. NULL allowed. */
@@ -52,10 +67,18 @@ typedef struct ClusterView {
     NodeId self;
     NodeId leader; /* 0: none is known */
     bool has_lease;
+    uint64_t term;
 } ClusterView;
 
 ClusterView cluster_view(const Cluster *cluster);
 bool cluster_is_live(Cluster *cluster, NodeId id);
+void cluster_members(Cluster *cluster, MemberTable *out, Health health[MEMBERS_MAX]);
+
+static inline bool cluster_role_leads(ClusterRole role)
+{
+    return role == CLUSTER_LEADING || role == CLUSTER_HANDING_OVER;
+}
+
 ClusterControl cluster_control(Cluster *cluster);
 
 /* A read barrier. Once its ticket has passed, this node has applied every commit that was

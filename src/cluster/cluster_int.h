@@ -60,6 +60,7 @@ typedef struct ClusterShared {
         int64_t until_ns;
     } complaints[COMPLAINTS_MAX];
     Ctx failure;
+    Cluster *sets; /* of the home group */
 } ClusterShared;
 
 /* Read-index rounds, for barriers and the lease. */
@@ -101,11 +102,17 @@ struct Cluster {
     Member self; /* but for its id */
     int64_t tick_ns;
     File *lock;
+    Cluster *home; /* of a set; NULL and 0 in the home group */
+    uint32_t set;
+
+    /* Of a set, under the home group's shared.mutex. */
+    Cluster *next_set;
+    struct Handover *_Atomic handovers;
     /* For all threads. */
     _Atomic NodeId id; /* 0: not a member yet; `log` and `engine` are set before it */
     _Atomic NodeId leader;
     _Atomic uint64_t term;
-    _Atomic bool retiring, stopping, failed;
+    _Atomic bool retiring, stopping, failed, removed;
     ClusterShared shared;
     Waker waker;
     RaftLog *log;
@@ -198,6 +205,8 @@ Status peers_check_welcome(Ctx *ctx, const Frame *frame);
 
 /* inbound.c: incoming links. */
 void inbound_accept(uv_stream_t *listener, int result);
+/* A connection whose hello another thread has read. */
+void inbound_adopt(Cluster *cluster, LinkSocket socket, Str hello);
 /* Those from one node; 0: all. */
 void inbound_close(Cluster *cluster, NodeId from);
 
@@ -209,5 +218,14 @@ void snapshot_need(Cluster *cluster, const LogPoint *base);
 void snapshot_reap(Cluster *cluster, bool all);
 /* Consensus has accepted the snapshot that was just offered. */
 void snapshot_accepted(void *arg);
+
+/* sets.c */
+void sets_inherit(Cluster *cluster);
+void sets_leave(Cluster *cluster);
+/* For a FRAME_SET_HELLO; the caller closes the link. */
+void sets_hand_over(Cluster *home, Link *link, ByteReader *payload);
+void sets_take_handovers(Cluster *cluster, bool accepts);
+/* As frame_open. */
+size_t sets_open_hello(const Cluster *cluster, StrBuf *out);
 
 #endif

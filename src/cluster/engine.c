@@ -321,6 +321,8 @@ static Status lead_locked(Ctx *ctx, Engine *engine)
     engine->outbox = engine->spent = outbox_new(&consumer);
     mutex_unlock(&engine->mutex);
     Status st = node_lead(ctx, engine->node, engine->spent);
+    if (st == OK)
+        st = engine->cluster->host.lead(engine->cluster->host.arg, ctx);
     mutex_lock(&engine->mutex);
     if (engine->reopenings) { /* deposed meanwhile */
         error_clear(ctx);

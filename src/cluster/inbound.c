@@ -77,6 +77,7 @@ static void greet(Inbound *inbound, ByteReader *payload)
         member_decode(payload, &joiner);
         key_proof = bytes_take_str(payload);
     }
+    payload->bad |= cluster->home && hello.purpose >= LINK_SESSION;
     if (payload->bad)
         return;
     if (hello.purpose != LINK_JOIN)
@@ -103,9 +104,17 @@ static void greet(Inbound *inbound, ByteReader *payload)
     if (is_welcome && link_detach(link, &socket)) {
         if (hello.purpose == LINK_SESSION)
             cluster->host.accept_session(cluster->host.arg, socket, hello.from);
+        else if (hello.purpose == LINK_CALLS)
+            cluster->host.accept_calls(cluster->host.arg, socket, hello.from);
         else
             snapshot_serve(cluster, socket, hello.from);
     }
+    drop(inbound);
+}
+
+static void pass_on(Inbound *inbound, ByteReader payload)
+{
+    sets_hand_over(inbound->cluster, inbound->link, &payload);
     drop(inbound);
 }
 
@@ -161,6 +170,8 @@ static Status on_received(Ctx *ctx, Link *link)
             dispatch(cluster, peers_find(cluster, inbound->from), &frame);
         else if (frame.kind == FRAME_HELLO)
             greet(inbound, &frame.payload);
+        else if (frame.kind == FRAME_SET_HELLO)
+            pass_on(inbound, frame.payload);
         else
             frame.payload.bad = true;
         if (frame.payload.bad)
@@ -180,9 +191,25 @@ static void on_failed(Link *link, const Error *error)
     drop(inbound);
 }
 
+static const LinkEvents events = {.received = on_received, .failed = on_failed};
+
+void inbound_adopt(Cluster *cluster, LinkSocket socket, Str hello)
+{
+    Inbound *inbound = mem_alloc(sizeof *inbound);
+    ByteReader payload = {.rest = hello};
+
+    *inbound =
+        (Inbound){.next = cluster->inbound,
+                  .cluster = cluster,
+                  .link = link_adopt(&cluster->loop, &cluster->links, socket, &events, inbound)};
+    cluster->inbound = inbound;
+    greet(inbound, &payload);
+    if (payload.bad)
+        drop(inbound);
+}
+
 void inbound_accept(uv_stream_t *listener, int result)
 {
-    static const LinkEvents events = {.received = on_received, .failed = on_failed};
     Cluster *cluster = listener->loop->data;
 
     if (result < 0) {

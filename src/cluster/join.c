@@ -116,7 +116,7 @@ void join_tick(Cluster *cluster)
     joiner->link = link_connect(&cluster->loop, &cluster->links, address, &events, cluster);
     joiner->redirect[0] = '\0';
     StrBuf *out = &joiner->link->output;
-    size_t start = frame_open(out, FRAME_HELLO);
+    size_t start = sets_open_hello(cluster, out);
     hello_encode(out, &(Hello){.purpose = LINK_JOIN});
     member_encode(out, &cluster->self);
     ctx_init(&ctx);

@@ -76,6 +76,7 @@ void membership_fail_removed(Cluster *cluster)
     Ctx ctx;
 
     ctx_init(&ctx);
+    atomic_store(&cluster->removed, true);
     error_raise(&ctx, E_CONFIG_FILE, "node %u was removed from the cluster", cluster->id);
     error_hint(&ctx,
                "To add this machine again, start it with an empty data directory and --join.");

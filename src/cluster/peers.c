@@ -75,7 +75,7 @@ Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose 
     hello.cluster_id = cluster->shared.members.cluster_id;
     mutex_unlock(&cluster->shared.mutex);
     Link *link = link_connect(loop, &cluster->links, address, events, owner);
-    size_t start = frame_open(&link->output, FRAME_HELLO);
+    size_t start = sets_open_hello(cluster, &link->output);
     hello_encode(&link->output, &hello);
     frame_close(&link->output, start);
     return link;

@@ -170,6 +170,10 @@ Status setup_network(Ctx *ctx, Cluster *cluster, const char *address)
     profile->read_only = settings_int(cluster->settings, SETTING_REPLICA) == 1;
     snprintf(profile->version, sizeof profile->version, "%s", DBASPOT_VERSION);
     TRY(random_entropy(ctx, &cluster->self.run, sizeof cluster->self.run));
+    if (cluster->home) {
+        sets_inherit(cluster);
+        return read_seeds(ctx, cluster);
+    }
     TRY(copy_label(ctx, cluster->settings, SETTING_REGION, profile->region));
     TRY(copy_label(ctx, cluster->settings, SETTING_ZONE, profile->zone));
     TRY(advertise(ctx, cluster, SETTING_ADVERTISE, address, profile->address));

@@ -8,6 +8,7 @@
 #include "commands/materialized.h"
 #include "commands/options.h"
 #include "commands/stored/stored.h"
+#include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 #include "commands/types/composite.h"
 
@@ -217,6 +218,13 @@ static Status execute(Ddl *d, const AstNode *statement)
     }
 }
 
+static Status before_change(void *d, const Object *before, const Object *after)
+{
+    Status st = ddl_guard_catalog(d, before, after);
+
+    return st == OK && after ? sharding_place(d, after) : st;
+}
+
 Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement)
 {
     Status st = OK;
@@ -226,7 +234,7 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     if (catalog_by_oid(d.catalog, d.bind->role) == NULL)
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the current role has been dropped");
     TRY(ddl_check_database(&d, 0));
-    catalog_set_guard(d.catalog, ddl_guard_catalog, &d);
+    catalog_set_guard(d.catalog, before_change, &d);
     st = execute(&d, statement);
     catalog_set_guard(d.catalog, NULL, NULL);
 done:

@@ -24,6 +24,7 @@ typedef struct DdlEnv {
     BindEnv *bind;
     const DdlHooks *hooks;
     Storage *storage;
+    bool shards_new_tables;
     Str source; /* the whole text: AST locations point into it */
     /* "relation "t" already exists, skipping": level NOTICE. */
     void (*notice)(void *arg, const char *sqlstate, const char *message);

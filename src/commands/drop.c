@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
+#include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 
 // --- DROP ---------------------------------------------------------------------------------------
@@ -250,7 +251,9 @@ Status ddl_empty_table(Ddl *d, const Table *table)
     TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         Index index = *table->indexes[i];
-        index.relation_id = index.clustered ? draft.table.relation_id : ddl_new_relation(d);
+        index.clustered = index.primary && draft.key_count;
+        index.relation_id =
+            index.clustered ? draft.table.relation_id : sharding_index_relation(d, &draft.table);
         TRY(catalog_put(d->ctx, d->catalog, &index.object));
     }
     TRY(ddl_drop_table_relations(d, table));

@@ -270,7 +270,8 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
 
     TRY(base_ranges(query, self));
     if ((query->workers_max > 1 || learns_bound(self->to)) && self->ranges_count == 1 &&
-        !scan_uses_index(scan) && (rows < 0 || rows >= SPLIT_ROWS_MIN))
+        !relation_is_sharded(scan->table->relation_id) && !scan_uses_index(scan) &&
+        (rows < 0 || rows >= SPLIT_ROWS_MIN))
         TRY(table_split(query->ctx, query->scope, query->env->snapshot, &scan->table->relation,
                         self->ranges[0], query->workers_max * MORSELS_PER_WORKER, &self->ranges,
                         &self->ranges_count));

@@ -9,6 +9,7 @@
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "node/auto_analyze.h"
+#include "node/piece.h"
 #include "node/upgrade.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -48,12 +49,13 @@ static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable 
     TableSearch search = {.relation = relation};
 
     rwlock_lock_read(&node->catalogs_lock);
+    bool is_open = node->catalogs != NULL;
     if (node->catalogs)
         catalog_each(catalog_open(node->catalogs, scope, 0, NULL), OBJECT_TABLE, is_other_table,
                      &search);
     rwlock_unlock(&node->catalogs_lock);
     if (search.found == NULL)
-        return false;
+        return is_open && piece_describe(node->storage, scope, relation, out);
     *out = table_in_columns(scope, search.found);
     return true;
 }

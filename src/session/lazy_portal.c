@@ -217,7 +217,7 @@ static Status read_base(Session *session, Scope *scope, Portal *portal, const Sn
     lazy->rows_scope = fresh;
     lazy->rows = keeper.into;
     lazy->rows_used = 0;
-    lazy->read_ts = snapshot->read_ts;
+    lazy->read_ts = snapshot->cluster_ts;
     fresh = NULL;
 done:
     scope_close(fresh);
@@ -233,7 +233,7 @@ static Status input_changed(Session *session, const LazyPortal *lazy, const Snap
     const Batch *batch = &lazy->input->batch;
 
     *out = false;
-    if (lazy->lock == NULL || snapshot->read_ts == lazy->read_ts)
+    if (lazy->lock == NULL || snapshot->cluster_ts == lazy->read_ts)
         return OK;
     for (uint32_t i = 0; i < lazy->lock->lock_rows.count; i++) {
         RelationId relation = lazy->lock->lock_rows.tables[i]->relation_id;
@@ -301,8 +301,8 @@ static Status start(Session *session, Scope *scope, Portal *portal, const Snapsh
         TRY(txn_begin(&session->ctx, session->node->txns, &(TxnOptions){.read_only = true},
                       &reader));
         scope_defer(portal->scope, end_reader, reader);
-        TRY(txn_read_past(&session->ctx, reader, snapshot->read_ts));
-        lazy->opened_ts = snapshot->read_ts;
+        TRY(txn_read_past(&session->ctx, reader, snapshot->cluster_ts));
+        lazy->opened_ts = snapshot->cluster_ts;
         lazy->opened_mark = txn_savepoint(session->txn).writes;
         lazy->had_loads = snapshot->manifest != NULL;
     }

@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "catalog/acl.h"
+#include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "os/random.h"
 #include "storage/replica/outbox.h"
@@ -554,7 +555,8 @@ static void note_end(Session *session)
 /* Its commit would wait for the network, which an event loop must not. */
 static bool commit_blocks(const Session *session)
 {
-    return session->routing.context.enabled && session->txn && txn_commit_blocks(session->txn);
+    return session->routing.context.enabled && session->txn &&
+           (txn_commit_blocks(session->txn) || deferred_keys_pending(session->deferred));
 }
 
 /* Runs the request's statement to its end: STEP_DONE when it is told, or has failed. */

@@ -8,6 +8,7 @@
 #include "session/session_concurrency.h"
 
 #include "session/session_replay.h"
+#include "txn/remote.h"
 
 /* How many transactions lock as they go after a loss. */
 #define CAREFUL_MIN       1000u
@@ -34,6 +35,8 @@ static uint64_t late_rows(const Session *session)
 void concurrency_choose(Session *session)
 {
     txn_lock_late(session->txn, late_rows(session));
+    if (session->routing.context.enabled)
+        txn_limit_remote_waits(session->txn, settings_int(session->settings, SETTING_LOCK_TIMEOUT));
 }
 
 void concurrency_note_lost(Session *session)

@@ -15,6 +15,7 @@
 #include "sql/ident.h"
 #include "txn/lock.h"
 #include "txn/read_only.h"
+#include "txn/remote.h"
 
 static Status find_sequence(Session *session, Ctx *ctx, Oid oid, const Sequence **out)
 {
@@ -264,7 +265,7 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
 static uint32_t hook_blocking_pids(void *arg, int32_t pid, int32_t *out, uint32_t max)
 {
     const Session *session = arg;
-    return lock_blockers(txn_manager_locks(atomic_load(&session->node->txns)), pid, out, max);
+    return txn_manager_blockers(atomic_load(&session->node->txns), pid, out, max);
 }
 
 static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *what,

@@ -16,6 +16,7 @@
 #include "session/lazy_portal.h"
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
+#include "txn/remote.h"
 
 #include <stdio.h>
 
@@ -458,6 +459,8 @@ done:
 
 RunAnswer session_run(Session *session, Run *run, bool on_pool)
 {
+    if (!on_pool && session->txn && txn_is_distributed(session->txn))
+        return RUN_POOL;
     RunAnswer answer;
 
     session->waits_for_lock = false;

@@ -10,6 +10,7 @@
 #include "catalog/acl.h"
 #include "commands/options.h"
 #include "session/session_snapshot.h"
+#include "txn/remote.h"
 
 #include <stdio.h>
 
@@ -66,6 +67,7 @@ void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindE
     bind->text = text;
     *out = (DdlEnv){.bind = bind,
                     .hooks = &hooks,
+                    .shards_new_tables = settings_bool(session->settings, SETTING_SHARD_NEW_TABLES),
                     .storage = session->node->storage,
                     .source = text,
                     .notice = ddl_notice,
@@ -256,8 +258,14 @@ static Status settle(Session *session, const TableList *list)
 
     for (uint32_t i = 0; i < list->oids.count; i++) {
         const Object *table = catalog_by_oid(session->catalog, list->oids.data[i]);
-        if (table)
-            TRY(storage_settle(&session->ctx, storage, ((const Table *)table)->relation_id));
+        RelationId relation = table ? ((const Table *)table)->relation_id : 0;
+        if (relation_is_sharded(relation))
+            TRY(session_txn_ensure(session));
+        if (relation_is_sharded(relation))
+            TRY(txn_shard_command(&session->ctx, session->txn,
+                                  &(ShardCommand){.kind = SHARD_SETTLE, .relation = relation}));
+        else if (table)
+            TRY(storage_settle(&session->ctx, storage, relation));
     }
     TRY(storage_checkpoint(&session->ctx, storage));
 done:

@@ -26,6 +26,7 @@ typedef enum FrameKind {
     FRAME_FILE = 11,          /* path, offset, bytes */
     FRAME_SNAPSHOT_END = 12,  /* LogPoint, MemberTable */
     FRAME_CANCEL = 13,        /* pid and secret of a relayed session */
+    FRAME_SET_HELLO = 14,     /* the id of a set, then a FRAME_HELLO for its Raft group */
 } FrameKind;
 
 typedef struct Frame {

@@ -24,7 +24,7 @@ void hello_decode(ByteReader *reader, Hello *out)
     out->from = bytes_take_u32(reader);
     out->to = bytes_take_u32(reader);
     bytes_take_text(reader, out->address, sizeof out->address);
-    reader->bad = reader->bad || out->purpose > LINK_SESSION;
+    reader->bad = reader->bad || out->purpose > LINK_CALLS;
 }
 
 void peer_status_encode(StrBuf *out, const PeerStatus *status)

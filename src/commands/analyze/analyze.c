@@ -8,6 +8,7 @@
 #include "commands/ddl_int.h"
 
 #include "base/hash.h"
+#include "txn/remote.h"
 
 #include <math.h>
 
@@ -223,6 +224,8 @@ Status ddl_analyze_table(Ddl *d, const Table *table)
     table = (const Table *)catalog_by_oid(d->catalog, oid);
     if (table == NULL)
         return OK; /* dropped meanwhile */
+    if (relation_is_sharded(table->relation_id))
+        TRY(txn_shard_command(d->ctx, d->txn, &(ShardCommand){.kind = SHARD_MEASURE}));
     storage_relation_size(d->env->storage, table->relation_id, &rows, &bytes);
     bool complete = rows <= FULL_SCAN_ROWS;
     sampler_init(&sampler, d, table, (double)MIN(rows, FULL_SCAN_ROWS));

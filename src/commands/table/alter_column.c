@@ -7,6 +7,7 @@
 #include "commands/table/foreign_key.h"
 
 #include "catalog/statistics.h"
+#include "commands/table/sharding.h"
 #include "sql/parse/parse.h"
 #include "types/cast.h"
 
@@ -363,8 +364,9 @@ Status alter_drop_not_null(Ddl *d, Oid table, const AstAlterCommand *command)
     if (column_is_identity(&from->columns[at]))
         return is_identity(d, from, &from->columns[at]);
     ddl_draft_from(d, from, &draft);
-    for (uint32_t i = 0; i < draft.key_count; i++) {
-        if (draft.key_ids[i] == from->columns[at].id)
+    const Index *primary = table_primary_key(from);
+    for (uint32_t i = 0; primary && i < primary->columns_count; i++) {
+        if (primary->columns[i].column == from->columns[at].id)
             FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" is in a primary key",
                  STR_ARGS(command->name));
     }

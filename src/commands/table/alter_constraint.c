@@ -5,6 +5,7 @@
 // thread.
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
+#include "commands/table/sharding.h"
 
 // --- ADD ----------------------------------------------------------------------------------------
 
@@ -59,7 +60,7 @@ done:
 
 static Status check_one_primary_key(Ddl *d, const Table *table, const AstConstraint *ast)
 {
-    if (ast->kind != AST_CONSTR_PRIMARY_KEY || table->key_columns_count == 0)
+    if (ast->kind != AST_CONSTR_PRIMARY_KEY || !table_primary_key(table))
         return OK;
     return ddl_at(d, ast->node.location,
                   error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,

@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/options.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/sharding.h"
 #include "commands/types/composite.h"
 
 const Table *alter_table_now(const Ddl *d, Oid table)
@@ -59,7 +60,8 @@ static void keep_options(StrBuf *out, Str stored, const AstList *options)
         Str item = {stored.ptr, length};
         const char *equals = memchr(item.ptr, '=', item.len);
         Str name = {item.ptr, equals ? (size_t)(equals - item.ptr) : item.len};
-        bool named = false;
+        bool named = (str_is(name, "shards") || str_is(name, "replicas")) &&
+                     ast_option_find(options, "colocate_with");
         for (uint32_t i = 0; i < options->count; i++)
             named = named || str_equal(((const AstOption *)options->items[i])->name, name);
         if (!named) {
@@ -88,6 +90,12 @@ static Status alter_options(Ddl *d, Oid oid, const AstAlterCommand *command)
         strbuf_append_char(&text, ',');
     strbuf_append_str(&text, added);
     draft.table.options = str_copy(d->scope, strbuf_str(&text));
+    const Table *from = alter_table_now(d, oid);
+    if (sharding_needs_rewrite(d, from, &draft)) {
+        TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
+        TRY(ddl_rewrite(d, from, &draft, ddl_same_values(d, from, &draft)));
+        goto done;
+    }
     TRY(alter_put(d, &draft, false));
 done:
     strbuf_free(&text);

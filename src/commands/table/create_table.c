@@ -287,7 +287,9 @@ static Status put_table(CreateTable *t)
     for (uint32_t i = 0; i < t->specs.count; i++) {
         const IndexSpec *spec = &t->specs.data[i];
         const Table *now = (const Table *)catalog_by_oid(d->catalog, table->object.oid);
-        TRY(catalog_put(d->ctx, d->catalog, &ddl_new_index(d, now, spec, spec->primary)->object));
+        TRY(catalog_put(
+            d->ctx, d->catalog,
+            &ddl_new_index(d, now, spec, spec->primary && now->key_columns_count)->object));
     }
     for (uint32_t i = 0; i < t->references.count; i++)
         TRY(ddl_add_foreign_key(d, table->object.oid, t->references.data[i].ast,
@@ -316,12 +318,12 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     }
     ddl_draft_new(d, schema, name, &t.draft);
     TRY(add_elements(&t, &ast->elements));
-    TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.computed.count; i++)
         t.draft.columns.data[t.computed.data[i].at].generated = GENERATED_STORED;
     for (uint32_t i = 0; i < t.computed.count; i++)
         TRY(ddl_store_generated(d, &t.draft, t.computed.data[i].at, t.computed.data[i].constraint));
     TRY(add_keys(&t));
+    TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.checks.count; i++)
         TRY(ddl_add_check(d, &t.draft, t.checks.data[i]));
     for (uint32_t i = 0; i < t.draft.checks.count; i++)

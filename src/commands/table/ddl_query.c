@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "commands/acl/privilege.h"
+#include "commands/table/sharding.h"
 #include "exec/insert.h"
 #include "exec/row_store.h"
 #include "sql/deparse.h"
@@ -490,7 +491,9 @@ static void renew_indexes(Ddl *d, Table *table)
                 columns[k].key.type = table->columns[at].type;
         }
         index->columns = columns;
-        index->relation_id = index->clustered ? table->relation_id : ddl_new_relation(d);
+        index->clustered = index->primary && table->key_columns_count;
+        index->relation_id =
+            index->clustered ? table->relation_id : sharding_index_relation(d, table);
         indexes[i] = index;
     }
     table->indexes = indexes;

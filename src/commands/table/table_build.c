@@ -6,6 +6,7 @@
 #include "catalog/table_layout.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
+#include "commands/table/sharding.h"
 #include "sql/ident.h"
 #include "types/ops.h"
 
@@ -33,7 +34,7 @@ void ddl_draft_from(Ddl *d, const Table *table, TableDraft *out)
 
 void ddl_draft_new_relation(Ddl *d, TableDraft *draft)
 {
-    draft->table.relation_id = ddl_new_relation(d);
+    draft->table.relation_id = sharding_index_relation(d, &draft->table);
     draft->table.relation = (Relation){.id = draft->table.relation_id};
 }
 
@@ -69,6 +70,9 @@ static Status add_row_schema(Ddl *d, TableDraft *draft)
 
 Status ddl_draft_seal(Ddl *d, TableDraft *draft, bool new_schema)
 {
+    bool is_new_relation = new_schema && draft->table.relation.schemas_count == 0;
+    if (is_new_relation)
+        sharding_choose(d, draft);
     Table *table = &draft->table;
     KeyColumn *keys = scope_new_array(d->scope, KeyColumn, draft->key_count + 1);
     uint32_t *key_at = scope_new_array(d->scope, uint32_t, draft->key_count + 1);
@@ -85,7 +89,8 @@ Status ddl_draft_seal(Ddl *d, TableDraft *draft, bool new_schema)
     }
     table->key_columns = keys;
     table->key_column_at = key_at;
-    return new_schema ? add_row_schema(d, draft) : OK;
+    Status st = new_schema ? add_row_schema(d, draft) : OK;
+    return st == OK && is_new_relation ? sharding_place(d, &table->object) : st;
 }
 
 uint32_t ddl_column_at(const Column *columns, uint32_t count, Str name)
@@ -533,7 +538,7 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
     *index = (Index){
         .object = ddl_new_object(d, OBJECT_INDEX, table->object.schema, name),
         .table = table->object.oid,
-        .relation_id = clustered ? table->relation_id : ddl_new_relation(d),
+        .relation_id = clustered ? table->relation_id : sharding_index_relation(d, table),
         .unique = spec->unique,
         .primary = spec->primary,
         .clustered = clustered,
@@ -604,6 +609,7 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
 {
     Status st = OK;
     TableLayout layout = {0};
+    Str colocated = {0};
     StrBuf buf;
     Str value;
 
@@ -619,11 +625,19 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
             continue; /* WITH (oids = false): what old dumps say; there is no TOAST table */
         if (str_is(option->name, "bloom"))
             TRY(bloom_ids(d, draft, value, &value));
+        if (str_is(option->name, "shard_key"))
+            TRY(sharding_key_ids(d, draft, value, &value));
+        if (str_is(option->name, "colocate_with")) {
+            colocated = value;
+            continue;
+        }
         TRY(table_layout_set(d->ctx, &layout, option->name, value));
         if (buf.len)
             strbuf_append_char(&buf, ',');
         strbuf_printf(&buf, "%.*s=%.*s", STR_ARGS(option->name), STR_ARGS(value));
     }
+    if (colocated.ptr)
+        TRY(sharding_colocate(d, draft, colocated, &buf));
     *out = str_copy(d->scope, strbuf_str(&buf));
 done:
     strbuf_free(&buf);

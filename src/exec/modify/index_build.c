@@ -8,6 +8,7 @@
 #include "exec/insert.h"
 #include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
+#include "txn/remote.h"
 
 typedef struct Build {
     const IndexBuild *spec;
@@ -156,8 +157,18 @@ done:
     return st;
 }
 
-static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
+typedef struct Entries {
+    Build *build;
+    const Tuple *tuples;
+    uint64_t count;
+} Entries;
+
+static Status put_entries(void *arg)
 {
+    const Entries *entries = arg;
+    Build *build = entries->build;
+    const Tuple *tuples = entries->tuples;
+    uint64_t count = entries->count;
     Status st = OK;
     const TupleField *fields = build->sorter->layout.fields;
     bool exists;
@@ -176,6 +187,15 @@ static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
     }
 done:
     return st;
+}
+
+static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
+{
+    Entries entries = {build, tuples, count};
+
+    if (txn_wants_batch(build->writer.txn, build->spec->index->relation_id))
+        return txn_run_batched(build->writer.worker->ctx, build->writer.txn, put_entries, &entries);
+    return put_entries(&entries);
 }
 
 static Status write_sorted(Build *build)

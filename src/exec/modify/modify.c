@@ -7,6 +7,7 @@
 #include "exec/modify/modify_int.h"
 
 #include "exec/insert.h"
+#include "exec/modify/row_shards.h"
 
 /* An INSERT of more rows from other tables than this streams in one thread instead. */
 #define BUFFER_ROWS_MAX 200000
@@ -90,31 +91,22 @@ done:
 }
 
 /* Rows that another part of the statement has written since the snapshot are left as they are. */
-static void drop_rewritten(Worker *worker, const ModifyPlan *plan, uint32_t key_at, Batch *rows)
+static Status drop_rewritten(Worker *worker, const ModifyPlan *plan, uint32_t key_at, Batch *rows)
 {
-    const Snapshot *snapshot = worker->query->env->snapshot;
-    const WriteSet *writes = worker->query->env->written->own;
-    RelationId relation = plan->table->relation_id;
     uint32_t *kept = scope_new_array(worker->batch, uint32_t, rows->rows_count + 1), count = 0;
-    Str now, before;
-
-    if (writes == NULL)
-        return;
+    bool *rewritten = scope_new_array(worker->batch, bool, rows->rows_count + 1);
+    Status st = row_shards_rewritten(worker, plan->table->relation_id, &rows->columns[key_at],
+                                     rows->rows_count, rewritten);
 
     for (uint32_t i = 0; i < rows->rows_count; i++) {
-        Str key = strview_str(&vector_at(&rows->columns[key_at], StrView, i));
-        WriteFound found = writeset_get(writes, relation, key, &now);
-        WriteFound seen = WRITE_ABSENT;
-        if (snapshot->own)
-            seen = writeset_get_at(writes, relation, key, snapshot->own_mark, &before);
-        bool same = found == seen && (found != WRITE_ROW || now.ptr == before.ptr);
         kept[count] = i;
-        count += same;
+        count += !rewritten[i];
     }
     if (count < rows->rows_count) {
         Batch all = *rows;
         batch_slice(rows, worker->batch, &all, kept, count);
     }
+    return st;
 }
 
 static Status write_rows(Worker *worker, ModifyState *state, const Batch *rows)
@@ -159,7 +151,7 @@ static Status modify_push(Worker *worker, Stage *stage UNUSED, void *arg, const 
             batch_slice(&rows, worker->batch, in, fresh, count);
     }
     if (worker->query->env->written && plan->kind != MODIFY_INSERT)
-        drop_rewritten(worker, plan, at, &rows);
+        TRY(drop_rewritten(worker, plan, at, &rows));
     if (rows.rows_count)
         TRY(write_rows(worker, state, &rows));
 done:

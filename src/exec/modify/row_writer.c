@@ -4,6 +4,7 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
+#include "exec/modify/row_shards.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -107,6 +108,7 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
         FAIL(worker->ctx, E_INTERNAL, "a modification needs a transaction");
     for (uint32_t i = 0; i < table->key_columns_count; i++)
         writer->key_touched |= touches(plan, table->key_column_at[i]);
+    writer->key_touched |= row_shards_key_is_touched(writer);
     strbuf_init_in(&writer->keys.bytes, worker->scope);
     strbuf_init_in(&writer->rows.bytes, worker->scope);
     TRY(init_indexes(writer));
@@ -162,7 +164,9 @@ Status row_writer_encode_keys(RowWriter *writer, const Batch *rows)
 
     byte_list_clear(&writer->keys, writer->worker->scope, rows->rows_count);
     if (table->key_columns_count == 0)
-        return encode_hidden_keys(writer, rows->rows_count);
+        return relation_is_sharded(table->relation_id)
+                   ? row_shards_encode_keys(writer, rows)
+                   : encode_hidden_keys(writer, rows->rows_count);
     for (uint32_t row = 0; row < rows->rows_count; row++) {
         for (uint32_t i = 0; i < table->key_columns_count; i++)
             key_append(&writer->keys.bytes, &table->key_columns[i],
@@ -243,6 +247,8 @@ done:
 
 Status row_writer_insert_entries(RowWriter *writer, const Batch *rows)
 {
+    if (row_shards_wants_batch(writer, rows))
+        return row_shards_batch(writer, rows, row_writer_insert_entries);
     Status st = OK;
 
     for (uint32_t i = 0; i < writer->indexes_count; i++)
@@ -253,6 +259,8 @@ done:
 
 Status row_writer_insert_rows(RowWriter *writer, const Batch *rows)
 {
+    if (row_shards_wants_batch(writer, rows))
+        return row_shards_batch(writer, rows, row_writer_insert_rows);
     Status st = OK;
 
     TRY(row_writer_encode(writer, rows));
@@ -452,6 +460,8 @@ done:
 
 Status row_writer_update(RowWriter *writer, const Batch *rows)
 {
+    if (row_shards_wants_batch(writer, rows))
+        return row_shards_batch(writer, rows, row_writer_update);
     Status st = OK;
     const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
     ByteList old_row_keys = {0};
@@ -480,6 +490,8 @@ done:
 
 Status row_writer_delete(RowWriter *writer, const Batch *rows)
 {
+    if (row_shards_wants_batch(writer, rows))
+        return row_shards_batch(writer, rows, row_writer_delete);
     Status st = OK;
     const Vector *keys = &rows->columns[writer->table->columns_count];
     TxnVerdict verdict;

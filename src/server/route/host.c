@@ -37,7 +37,10 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
 {
     Server *server = arg;
     ServerCluster *host = server->cluster;
-    Status st = server_attach_node(ctx, server, node, cluster_control(host->cluster));
+    ClusterControl control = cluster_control(host->cluster);
+
+    control.shards = shard_attach(host->shards, node);
+    Status st = server_attach_node(ctx, server, node, control);
 
     mutex_lock(&host->mutex);
     host->is_attached = st == OK;
@@ -51,6 +54,7 @@ static void on_detach(void *arg)
     Server *server = arg;
     ServerCluster *host = server->cluster;
 
+    shard_detach(host->shards);
     mutex_lock(&host->mutex);
     host->is_attached = false;
     on_changed(server);
@@ -77,6 +81,21 @@ static void on_session(void *arg, LinkSocket socket, NodeId from)
     mutex_unlock(&loop->mutex);
     atomic_fetch_add(&server->cluster->changes, 1);
     waker_set(&loop->waker);
+}
+
+static Status on_lead(void *arg, Ctx *ctx)
+{
+    return shard_lead(ctx, ((Server *)arg)->cluster->shards);
+}
+
+static void on_calls(void *arg, LinkSocket socket, NodeId from)
+{
+    shard_accept(((Server *)arg)->cluster->shards, socket, from);
+}
+
+static const char *vetoes_removal(void *arg, NodeId id)
+{
+    return shard_vetoes_removal(((Server *)arg)->cluster->shards, id);
 }
 
 static void on_cancel(void *arg, int32_t pid, int32_t secret)
@@ -152,6 +171,7 @@ static void follow_view(Loop *loop)
     loop->has_node = loop->has_node || host->is_attached;
     bool detaches = loop->cluster->is_detaching = loop->has_node && !host->is_attached;
     mutex_unlock(&host->mutex);
+    shard_mark_event_loop();
     drop_spares(loop, view.leader);
     for (Conn *conn = loop->conns; conn; conn = conn->next) {
         NodeId origin = conn->route->origin;
@@ -211,6 +231,9 @@ Status server_cluster_open(Ctx *ctx, Server *server)
                              .barrier_passed = on_barrier,
                              .count_transactions = count_transactions,
                              .accept_session = on_session,
+                             .lead = on_lead,
+                             .accept_calls = on_calls,
+                             .vetoes_removal = vetoes_removal,
                              .cancel = on_cancel,
                              .stop = on_stop};
     ServerCluster *host = server->cluster = mem_alloc_zero(sizeof *host);
@@ -221,19 +244,24 @@ Status server_cluster_open(Ctx *ctx, Server *server)
     condition_init(&host->released);
     for (uint32_t i = 0; i < server->loops_count; i++)
         server->loops[i].cluster = mem_alloc_zero(sizeof(LoopCluster));
-    return cluster_open(ctx, server->settings, server->address, &callbacks, &host->cluster);
+    host->shards = shard_service_new(server->settings, &host->cluster, &callbacks);
+    Status st = cluster_open(ctx, server->settings, server->address, &callbacks, &host->cluster);
+    return st == OK ? shard_service_start(ctx, host->shards) : st;
 }
 
 void server_cluster_retire(Server *server)
 {
+    shard_service_retire(server->cluster->shards);
     cluster_retire(server->cluster->cluster);
 }
 
 Status server_cluster_close(Ctx *ctx, Server *server)
 {
     ServerCluster *host = server->cluster;
-    Status st = cluster_close(ctx, host->cluster);
 
+    shard_service_stop(host->shards);
+    Status st = cluster_close(ctx, host->cluster);
+    shard_service_free(host->shards);
     for (uint32_t i = 0; i < server->loops_count; i++) {
         take_arrivals(&server->loops[i], false);
         mem_free(server->loops[i].cluster);

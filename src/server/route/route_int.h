@@ -9,6 +9,7 @@
 #include "cluster/cluster.h"
 #include "server/route/route.h"
 #include "session/route/route.h"
+#include "shard/shard.h"
 
 #define MESSAGE_HEADER_BYTES 5u
 #define SPARE_LINKS_MAX      8u
@@ -85,6 +86,7 @@ struct LoopCluster {
 
 struct ServerCluster {
     Cluster *cluster;
+    ShardService *shards;
     int64_t timeout_ns;
     bool reads_locally;
     _Atomic uint64_t changes; /* of the view, and passed barriers */

@@ -172,6 +172,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return statement_stats_write(arg, writer);
     if (strcmp(name, "nodes") == 0)
         return session_write_nodes(arg, writer);
+    if (strcmp(name, "shards") == 0 || strcmp(name, "index_shards") == 0)
+        return session_write_shards(arg, ctx, name[0] == 'i', writer);
     if (strcmp(name, "usage") == 0)
         return session_usage_write(arg, writer);
     if (strcmp(name, "running") == 0)

@@ -6,11 +6,15 @@
 #include "catalog/system_views.h"
 #include "session/session_int.h"
 
+enum { REBALANCE_PAUSE = CLUSTER_TRANSFER_LEADER + 1, REBALANCE_RESUME };
+
 static const char *const command_names[] = {
     [CLUSTER_DRAIN] = "dbaspot_cluster_drain",
     [CLUSTER_RESUME] = "dbaspot_cluster_resume",
     [CLUSTER_REMOVE] = "dbaspot_cluster_remove",
     [CLUSTER_TRANSFER_LEADER] = "dbaspot_cluster_transfer_leader",
+    [REBALANCE_PAUSE] = "dbaspot_rebalance_pause",
+    [REBALANCE_RESUME] = "dbaspot_rebalance_resume",
 };
 
 bool session_in_recovery(const Session *session)
@@ -63,6 +67,8 @@ Status session_cluster_function(Session *session, Ctx *ctx, const char *name, co
             return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                                "this server is not part of a cluster");
         *out = true;
+        if (i >= REBALANCE_PAUSE)
+            return cluster->shards.pause_moves(cluster->shards.arg, ctx, i == REBALANCE_PAUSE);
         return cluster->command(cluster->arg, ctx, (ClusterCommand)i, (uint32_t)args[0].int32);
     }
     *handled = false;

@@ -4,6 +4,7 @@
 // at the first statement that needs it, so a statement that would tie a read-write transaction to a
 // replica goes to the leader as well. See route.h.
 #include "catalog/replica.h"
+#include "catalog/system_views.h"
 #include "catalog/temporary.h"
 #include "session/session_int.h"
 #include "txn/replica.h"
@@ -104,8 +105,13 @@ static void search_plan(Plan *plan, bool *found);
 /* Functions that write nothing, but whose state only the leader has. */
 static bool search_node(void *arg, Expr *expr)
 {
-    static const char *const prefixes[] = {"currval",          "lastval",          "pg_advisory_",
-                                           "pg_try_advisory_", "pg_prepared_xact", "txid_"};
+    static const char *const prefixes[] = {"currval",
+                                           "lastval",
+                                           "pg_advisory_",
+                                           "pg_try_advisory_",
+                                           "pg_prepared_xact",
+                                           "dbaspot_rebalance_",
+                                           "txid_"};
     bool *found = arg;
 
     if (expr->kind == EXPR_SUBQUERY)
@@ -124,6 +130,9 @@ static void search_plan(Plan *plan, bool *found)
 {
     if (!plan || *found)
         return;
+    *found = plan->kind == PLAN_SCAN ? relation_is_sharded(plan->scan.table->relation_id)
+                                     : plan->kind == PLAN_VIRTUAL && plan->virtual_table.view &&
+                                           strstr(plan->virtual_table.view->name, "shards");
     plan_each_expr(plan, search_expr, found);
     search_plan(plan->children[0], found);
     search_plan(plan->children[1], found);

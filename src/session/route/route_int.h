@@ -49,4 +49,7 @@ Status session_write_nodes(Session *session, void *writer);
 Status session_cluster_function(Session *session, Ctx *ctx, const char *name, const Datum *args,
                                 int64_t *out, bool *handled);
 
+/* dbaspot.shards or dbaspot.index_shards, for a RowWriter. */
+Status session_write_shards(Session *session, Ctx *ctx, bool of_indexes, void *writer);
+
 #endif

@@ -2,6 +2,7 @@
 //
 // The optimiser's door: the order of the passes, and what a finished statement tells besides its
 // plan.
+#include "catalog/table_shards.h"
 #include "sql/optimise/cte_filter.h"
 #include "sql/plan/effects.h"
 
@@ -297,6 +298,9 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     TRY(plan_query(&o, &statement->plan, &none, true));
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
     statement->is_short = is_short_plan(statement->plan);
+    for (uint32_t i = 0; statement->is_short && i < statement->tables_count; i++)
+        statement->is_short = !table_reaches_shards(env->catalog, statement->tables[i],
+                                                    statement->table_modes[i] > TABLE_ROW_SHARE);
     statement->columns_next = o.column_next;
 done:
     return st;

@@ -27,12 +27,18 @@ static uint32_t slot_of_bytes(const void *bytes, size_t count)
     return (uint32_t)(hash_xxh64(bytes, count) >> (64 - SHARD_SLOT_BITS));
 }
 
-static uint64_t hash_column(const Datum *value, Str encoded)
+static uint64_t hash_column(Scope *scratch, bool descending, const Datum *value, Str encoded)
 {
     Oid type = value->type.oid;
 
-    if (value->is_null)
+    if (encoded.len == 1) /* NULL, whichever end it sorts to */
         return 0;
+    if (descending && !is_integer(type)) {
+        char *ascending = memcpy(scope_alloc(scratch, encoded.len), encoded.ptr, encoded.len);
+        for (size_t i = 1; i < encoded.len; i++)
+            ascending[i] = (char)~ascending[i];
+        encoded.ptr = ascending;
+    }
     if (!is_integer(type))
         return hash_xxh64(encoded.ptr, encoded.len);
     int64_t wide = type == OID_INT2 ? value->int16 : type == OID_INT4 ? value->int32 : value->int64;
@@ -54,7 +60,8 @@ static size_t slot_of_prefix(Scope *scratch, const ShardKey *spec, Str key, uint
             ctx_free(&ctx);
             return 0;
         }
-        by_column[i] = hash_column(&value, str_make(start.ptr, start.len - rest.len));
+        by_column[i] = hash_column(scratch, spec->columns[i].descending, &value,
+                                   str_make(start.ptr, start.len - rest.len));
     }
     for (uint32_t i = 0; i < spec->hashed_count; i++)
         hashes[i] = by_column[spec->hashed[i]];

@@ -127,6 +127,18 @@ const WriteRun *writeset_run(const WriteSet *set, WriteMark number)
     return &set->runs[at];
 }
 
+Status writeset_check_size(Ctx *ctx, Str key, Str row)
+{
+    if (key.len > WRITE_KEY_LEN_MAX)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "index row size %zu exceeds maximum %zu",
+                           key.len, WRITE_KEY_LEN_MAX);
+    if (row.len > WRITE_ROW_LEN_MAX)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED,
+                           "row is too big: size %zu, maximum size %zu", row.len,
+                           WRITE_ROW_LEN_MAX);
+    return OK;
+}
+
 static const DeltaVersion *version_after(const DeltaVersion *version)
 {
     size_t bytes = delta_version_bytes(delta_version_key(version).len, version->row_len);
@@ -162,12 +174,7 @@ static Status write(Ctx *ctx, WriteSet *set, RelationId id, const GenerationWrit
     Timestamp seen_ts = write->commit_ts;
     size_t bytes = delta_version_bytes(write->key.len, write->row.len);
 
-    if (write->key.len > WRITE_KEY_LEN_MAX)
-        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "index row size %zu exceeds maximum %zu",
-             write->key.len, WRITE_KEY_LEN_MAX);
-    if (write->row.len > WRITE_ROW_LEN_MAX)
-        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "row is too big: size %zu, maximum size %zu",
-             write->row.len, WRITE_ROW_LEN_MAX);
+    TRY(writeset_check_size(ctx, write->key, write->row));
     if (set->rows.starved || set->nodes.starved) {
         st = error_raise(ctx, E_OUT_OF_MEMORY, "out of memory");
         error_detail(ctx,

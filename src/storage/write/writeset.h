@@ -29,6 +29,8 @@ void writeset_use_pool(WriteSet *set, MemoryPool *pool);
 Status writeset_put(Ctx *ctx, WriteSet *set, RelationId relation, Str key, Str row,
                     Timestamp seen_ts);
 Status writeset_delete(Ctx *ctx, WriteSet *set, RelationId relation, Str key, Timestamp seen_ts);
+/* The limits that those two enforce. */
+Status writeset_check_size(Ctx *ctx, Str key, Str row);
 /* *row points into the set. */
 WriteFound writeset_get(const WriteSet *set, RelationId relation, Str key, Str *row);
 /* As of a mark: what was written since is not seen (a statement does not see its own writes). */

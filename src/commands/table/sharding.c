@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A row's shard must follow from its key. If the primary key has the shard key's columns it does;
+// otherwise the table gets hidden row ids that end in the slot, and its primary key becomes a
+// separate index. See sharding.h.
+#include "commands/table/sharding.h"
+
+#include "catalog/acl.h"
+#include "catalog/codec.h"
+#include "catalog/table_layout.h"
+#include "catalog/table_shards.h"
+#include "sql/ident.h"
+#include "sql/parse/parse.h"
+#include "txn/remote.h"
+
+#define REPLICAS_DEFAULT 3u
+
+static const KeyColumn row_id_column = {.type = {OID_INT8, -1}};
+
+const Index *table_primary_key(const Table *table)
+{
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (table->indexes[i]->primary)
+            return table->indexes[i];
+    }
+    return NULL;
+}
+
+RelationId sharding_index_relation(Ddl *d, const Table *table)
+{
+    return ddl_new_relation(d) | (table->relation_id & RELATION_SHARDED_BIT);
+}
+
+// --- options ------------------------------------------------------------------------------------
+
+Status sharding_key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
+{
+    Status st = OK;
+    uint32_t count = 0, positions[TABLE_SHARD_COLUMNS_MAX];
+    const char *ids = "";
+    Str rest = names, name;
+    bool repeats = false;
+
+    for (; count < TABLE_SHARD_COLUMNS_MAX && ident_next(d->scope, &rest, &name); count++) {
+        uint32_t at = positions[count] =
+            ddl_column_at(draft->columns.data, draft->columns.count, name);
+        if (at == UINT32_MAX)
+            FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" named in shard_key does not exist",
+                 STR_ARGS(name));
+        TRY(ddl_check_key_type(d, draft->columns.data[at].type));
+        for (uint32_t i = 0; i < count; i++)
+            repeats |= positions[i] == at;
+        ids = scope_printf(d->scope, "%s%s%u", ids, count ? " " : "", draft->columns.data[at].id);
+    }
+    if (count == 0 || repeats || str_trim(rest).len) {
+        st = error_raise(d->ctx, E_INVALID_PARAMETER_VALUE,
+                         "invalid value for parameter \"shard_key\": \"%.*s\"", STR_ARGS(names));
+        error_hint(d->ctx, "It is a list of 1 to %u different columns.", TABLE_SHARD_COLUMNS_MAX);
+    }
+    *out = str_from(ids);
+done:
+    return st;
+}
+
+static Status find_table(Ddl *d, Str text, const Table **out)
+{
+    Status st = OK;
+    const Object *object = NULL;
+    AstNode *node;
+
+    TRY(sql_parse_expr(d->ctx, d->scope, text, &node));
+    const AstColumnRef *ref = (const AstColumnRef *)node;
+    if (!ast_is(node, AST_COLUMN_REF) || ref->path.count - 1 > 1)
+        FAIL(d->ctx, E_INVALID_NAME, "invalid table name \"%.*s\" in colocate_with",
+             STR_ARGS(text));
+    AstName name = {.name = ref->path.items[ref->path.count - 1]};
+    if (ref->path.count == 2)
+        name.schema = ref->path.items[0];
+    TRY(acl_check_schema_name(d->ctx, d->catalog, d->bind->role, name.schema));
+    object = ddl_find(d, &name);
+    if (!object)
+        FAIL(d->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist", STR_ARGS(text));
+    if (object->kind != OBJECT_TABLE)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a table", STR_ARGS(object->name));
+    *out = (const Table *)object;
+done:
+    return st;
+}
+
+/* The draft as a table with these options, as far as table_shard_columns looks. */
+static Table outline_of(Ddl *d, const TableDraft *draft, Str options)
+{
+    Table table = {.columns = draft->columns.data,
+                   .columns_count = draft->columns.count,
+                   .key_columns_count = draft->key_count,
+                   .options = options};
+    uint32_t *key_at = scope_new_array(d->scope, uint32_t, draft->key_count + 1);
+
+    for (uint32_t i = 0; i < draft->key_count; i++)
+        key_at[i] = ddl_column_by_id(&table, draft->key_ids[i]);
+    table.key_column_at = key_at;
+    return table;
+}
+
+Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *options)
+{
+    Status st = OK;
+    TableLayout given = table_layout(strbuf_str(options));
+    Table own =
+        outline_of(d, draft, given.shard_key.len ? strbuf_str(options) : draft->table.options);
+    const Table *other = NULL;
+
+    TRY(find_table(d, name, &other));
+    TableLayout layout = table_layout(other->options);
+    uint32_t replicas = layout.replicas ? layout.replicas : REPLICAS_DEFAULT;
+    ShardColumns ours = table_shard_columns(&own), theirs = table_shard_columns(other);
+    const char *problem = ours.count && ours.count == theirs.count
+                              ? NULL
+                              : "their shard keys differ in length, or are missing";
+    for (uint32_t i = 0; !problem && i < ours.count; i++) {
+        if (!shard_key_types_match(own.columns[ours.at[i]].type, other->columns[theirs.at[i]].type))
+            problem = "their shard keys differ in type";
+    }
+    if ((given.shards && given.shards != layout.shards) ||
+        (given.replicas && given.replicas != replicas))
+        problem = "their numbers of shards or replicas differ";
+    if (!layout.is_sharded && !relation_is_sharded(other->relation_id))
+        problem = "that table is not sharded";
+    if (problem)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot colocate \"%.*s\" with \"%.*s\": %s",
+             STR_ARGS(draft->table.object.name), STR_ARGS(other->object.name), problem);
+    if (layout.shards && !given.shards)
+        strbuf_printf(options, "%sshards=%u", options->len ? "," : "", layout.shards);
+    if (!given.replicas)
+        strbuf_printf(options, "%sreplicas=%u", options->len ? "," : "", replicas);
+done:
+    return st;
+}
+
+void sharding_choose(Ddl *d, TableDraft *draft)
+{
+    Table *table = &draft->table;
+    const Index *primary = table_primary_key(table);
+    TableLayout layout = table_layout(table->options);
+    bool is_new = !catalog_by_oid(d->catalog, table->object.oid);
+    bool shards = layout.is_sharded || relation_is_sharded(table->relation_id) ||
+                  (is_new && d->env->shards_new_tables);
+    uint32_t id;
+
+    shards = shards && txn_can_shard(d->txn) && !catalog_is_temp(d->catalog, &table->object);
+    table->relation_id =
+        (table->relation_id & ~RELATION_SHARDED_BIT) | (shards ? RELATION_SHARDED_BIT : 0);
+    table->relation.id = table->relation_id;
+    for (; primary && relation_is_sharded(primary->relation_id) &&
+           draft->key_count < primary->columns_count;
+         draft->key_count++)
+        draft->key_ids[draft->key_count] = primary->columns[draft->key_count].column;
+    while (shards && table_layout_next_id(&layout.shard_key, &id)) {
+        bool is_in_key = false;
+        for (uint32_t i = 0; i < draft->key_count; i++)
+            is_in_key |= draft->key_ids[i] == id;
+        draft->key_count = is_in_key ? draft->key_count : 0;
+    }
+}
+
+bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
+{
+    TableLayout before = table_layout(from->options), after = table_layout(draft->table.options);
+    ShardColumns old_key = table_shard_columns(from), new_key = table_shard_columns(&draft->table);
+    bool was_sharded = relation_is_sharded(from->relation_id);
+    bool is_sharded = after.is_sharded || (was_sharded && !before.is_sharded);
+
+    if (!txn_can_shard(d->txn) ||
+        (is_sharded == was_sharded &&
+         (!is_sharded || memcmp(&old_key, &new_key, sizeof old_key) == 0)))
+        return false;
+    draft->table.relation_id = is_sharded ? RELATION_SHARDED_BIT : 0;
+    ddl_draft_new_relation(d, draft);
+    return true;
+}
+
+// --- shards -------------------------------------------------------------------------------------
+
+/* A key's columns so far, and their positions in the table. */
+typedef struct KeyDraft {
+    ShardKey *key;
+    uint32_t count;
+    uint32_t at[SHARD_KEY_COLUMNS_MAX];
+} KeyDraft;
+
+static void add_column(KeyDraft *draft, KeyColumn column, uint32_t at)
+{
+    static_assert(SHARD_KEY_COLUMNS_MAX >= 2 * KEY_COLUMNS_MAX, "an index's and its table's");
+    draft->key->columns[draft->count] = column;
+    draft->at[draft->count++] = at;
+}
+
+/* True if the key so far has the whole shard key, which is then what is hashed. */
+static bool hash_shard_key(const KeyDraft *draft, const Table *table)
+{
+    ShardColumns wanted = table_shard_columns(table);
+    uint32_t used = 0;
+
+    for (uint32_t i = 0; i < wanted.count; i++) {
+        uint32_t found = 0;
+        while (found < draft->count && draft->at[found] != wanted.at[i])
+            found++;
+        if (found == draft->count)
+            return false;
+        draft->key->hashed[i] = (uint8_t)found;
+        used = MAX(used, found + 1);
+    }
+    draft->key->columns_count = used;
+    draft->key->hashed_count = wanted.count;
+    return used > 0;
+}
+
+/* Index entries lie with their rows, but for those of a unique index without the shard key. */
+static void describe_key(const Table *table, const Index *index, ShardKey *key)
+{
+    KeyDraft draft = {.key = key};
+
+    for (uint32_t i = 0; index && i < index->columns_count; i++)
+        add_column(&draft, index->columns[i].key,
+                   ddl_column_by_id(table, index->columns[i].column));
+    if (hash_shard_key(&draft, table))
+        return;
+    if (index && index->unique) {
+        for (key->columns_count = draft.count; key->hashed_count < draft.count; key->hashed_count++)
+            key->hashed[key->hashed_count] = (uint8_t)key->hashed_count;
+        return;
+    }
+    for (uint32_t i = 0; i < table->key_columns_count; i++)
+        add_column(&draft, table->key_columns[i], table->key_column_at[i]);
+    if (!hash_shard_key(&draft, table)) {
+        add_column(&draft, row_id_column, UINT32_MAX);
+        key->columns_count = draft.count;
+    }
+}
+
+static Status place(Ddl *d, const Table *table, const Index *index)
+{
+    TableLayout layout = table_layout(table->options);
+    ShardSpec spec = {.shards = layout.shards,
+                      .replicas = layout.replicas ? layout.replicas : REPLICAS_DEFAULT};
+    StrBuf definition = {0};
+
+    describe_key(table, index, &spec.key);
+    if (!index)
+        table_encode_storage(&definition, table);
+    Status st = txn_shard_command(d->ctx, d->txn,
+                                  &(ShardCommand){SHARD_PLACE,
+                                                  index ? index->relation_id : table->relation_id,
+                                                  &spec, strbuf_str(&definition)});
+    strbuf_free(&definition);
+    return st;
+}
+
+static Status check_shard_key(Ddl *d, const Table *table)
+{
+    Str ids = table_layout(table->options).shard_key;
+    uint32_t id;
+
+    while (table_layout_next_id(&ids, &id)) {
+        if (ddl_column_by_id(table, id) != UINT32_MAX)
+            continue;
+        error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
+                    "cannot drop a column of the shard key of \"%.*s\"",
+                    STR_ARGS(table->object.name));
+        error_hint(d->ctx, "Change or reset shard_key first.");
+        return E_INVALID_TABLE_DEFINITION;
+    }
+    return OK;
+}
+
+Status sharding_place(Ddl *d, const Object *object)
+{
+    Status st = OK;
+    const Table *table = (const Table *)object;
+    const Index *index = (const Index *)object;
+
+    if (object->kind == OBJECT_INDEX && relation_is_sharded(index->relation_id) &&
+        !index->clustered)
+        return place(d, (const Table *)catalog_by_oid(d->catalog, index->table), index);
+    if (object->kind != OBJECT_TABLE)
+        return OK;
+    TRY(check_shard_key(d, table));
+    if (table_layout(table->options).is_sharded && catalog_is_temp(d->catalog, object))
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "temporary tables cannot be sharded");
+    if (!relation_is_sharded(table->relation_id))
+        return OK;
+    TRY(place(d, table, NULL));
+    const Table *before = (const Table *)catalog_by_oid(d->catalog, object->oid);
+    if (!before || before->relation_id != table->relation_id ||
+        str_equal(before->options, table->options))
+        return OK;
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (!table->indexes[i]->clustered)
+            TRY(place(d, table, table->indexes[i]));
+    }
+done:
+    return st;
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sharding in DDL: the options of a table, and the shards of its rows and indexes. A single server
+// keeps the options and stores the table itself.
+#ifndef DBASPOT_COMMANDS_TABLE_SHARDING_H
+#define DBASPOT_COMMANDS_TABLE_SHARDING_H
+
+#include "commands/ddl_int.h"
+
+/* "a, b" as column ids, the form in which shard_key is stored. */
+Status sharding_key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out);
+/* Adds to `options` the numbers of shards and replicas of the table `name`. */
+Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *options);
+
+/* Before a draft with a new relation is sealed: whether it is sharded, and its clustering key. */
+void sharding_choose(Ddl *d, TableDraft *draft);
+/* Creates or updates the shards of a table or index; does nothing for other objects. */
+Status sharding_place(Ddl *d, const Object *object);
+/* For a draft whose options have changed: true if its rows must be written again. Then it has a new
+   relation. */
+bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft);
+/* A new relation for an index of the table. */
+RelationId sharding_index_relation(Ddl *d, const Table *table);
+
+/* NULL: none. It does not cluster the rows if it lacks a column of the shard key. */
+const Index *table_primary_key(const Table *table);
+
+#endif

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What writing a sharded table adds to RowWriter: row ids that carry their slot, and batches.
+// One thread.
+#ifndef DBASPOT_EXEC_MODIFY_ROW_SHARDS_H
+#define DBASPOT_EXEC_MODIFY_ROW_SHARDS_H
+
+#include "exec/modify/row_writer.h"
+#include "txn/remote.h"
+
+/* The keys of a sharded table without a clustering key. */
+Status row_shards_encode_keys(RowWriter *writer, const Batch *rows);
+/* Whether an UPDATE can move rows to another shard. */
+bool row_shards_key_is_touched(const RowWriter *writer);
+
+static inline bool row_shards_wants_batch(const RowWriter *writer, const Batch *rows)
+{
+    return rows->rows_count > 1 && txn_wants_batch(writer->txn, writer->table->relation_id);
+}
+
+/* Calls `step` under txn_run_batched. */
+Status row_shards_batch(RowWriter *writer, const Batch *rows,
+                        Status (*step)(RowWriter *writer, const Batch *rows));
+/* By row: whether another part of the statement has written its key, which is in `keys`. */
+Status row_shards_rewritten(Worker *worker, RelationId relation, const Vector *keys, uint32_t count,
+                            bool *out);
+
+#endif

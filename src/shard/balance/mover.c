@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The thread that brings the shard maps to what the planner wants, one move at a time. It keeps no
+// queue: after a crash, the difference between the two is the work that is left. Low slots move
+// first in all relations, so colocated tables are apart for one shard at most.
+#include "shard/balance/move.h"
+
+#define ROUND_NS (100 * SHARD_MS_NS)
+#define RETRY_NS (1000 * SHARD_MS_NS)
+
+typedef struct Search {
+    const SetTable *table;
+    Scope *trial, *kept; /* of the map at hand, and of `best` */
+    MovePlan best;       /* map NULL: none */
+} Search;
+
+/* The shortest run from `first` whose end is a wanted boundary. Its start is one already. */
+static MovePlan plan_from(const ShardMap *map, uint32_t first, const ShardMap *wanted)
+{
+    const Shard *start = shard_map_at_slot(wanted, shard_map_first_slot(map, first));
+    MovePlan plan = {.map = map,
+                     .first = first,
+                     .count = 1,
+                     .targets = &wanted->shards[start - wanted->shards],
+                     .targets_count = 1};
+
+    for (;;) {
+        uint32_t source_end = map->shards[first + plan.count - 1].end_slot;
+        uint32_t target_end = plan.targets[plan.targets_count - 1].end_slot;
+        if (source_end == target_end)
+            return plan;
+        plan.count += source_end < target_end;
+        plan.targets_count += source_end > target_end;
+    }
+}
+
+static Status examine(Ctx *ctx, void *arg, Str key, Str row)
+{
+    Status st = OK;
+    Search *search = arg;
+    Scope *scope = search->trial;
+    uint32_t first = 0;
+    ShardMap *map;
+
+    scope_reset(scope);
+    TRY(shard_map_decode(ctx, scope, row, &map));
+    const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec);
+    while (first < map->count && shard_map_is_placed(map, first, wanted))
+        first++;
+    if (wanted->count == 0 || first == map->count ||
+        (search->best.map && shard_map_first_slot(search->best.map, search->best.first) <=
+                                 shard_map_first_slot(map, first)))
+        goto done;
+    search->best = plan_from(map, first, wanted);
+    search->best.relation = bytes_take_u32(&(ByteReader){.rest = key});
+    search->trial = search->kept;
+    search->kept = scope;
+done:
+    return st;
+}
+
+static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
+{
+    Status st = OK;
+    Search search = {.table = coordinator_table(self, scope),
+                     .trial = scope_open(scope, "shard map"),
+                     .kept = scope_open(scope, "shard map")};
+
+    TRY(move_clean_up(ctx, scope, self));
+    if (!search.table->moves_paused)
+        TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP},
+                      examine, &search));
+    if (search.best.map)
+        TRY(move_run(ctx, scope, self, &search.best));
+done:
+    return st;
+}
+
+void mover_main(void *coordinator)
+{
+    Coordinator *self = coordinator;
+    Scope *scope = scope_open(NULL, "mover");
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    ctx.cancel = &self->is_stopping;
+    for (int64_t rest_ns = ROUND_NS; coordinator_rest(self, rest_ns); error_clear(&ctx)) {
+        rest_ns = ROUND_NS;
+        self->is_moving = self->may_need_moves;
+        if (!self->is_moving || shard_home_view(self->service).role != CLUSTER_LEADING)
+            continue;
+        self->may_need_moves = false;
+        Status st = move_next(&ctx, scope, self);
+        scope_reset(scope);
+        if (st != OK)
+            self->may_need_moves = true;
+        if (st == OK && self->may_need_moves)
+            rest_ns = 0;
+        if (st != OK && st != STATUS_RETRY && self->is_leading) {
+            shard_log(self->service, "a shard move failed and will be repeated: %s",
+                      ctx.error.message);
+            rest_ns = RETRY_NS;
+        }
+    }
+    scope_close(scope);
+}

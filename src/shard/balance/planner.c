@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Greedy steps, each of which lowers the crowding of zones or the spread of the load.
+// See planner.h.
+#include "shard/balance/planner.h"
+
+#define SHARDS_DEFAULT      12u
+/* With so many shards in each set, one more or less makes a difference of at most 20 %. */
+#define SHARDS_PER_SET_EVEN 5u
+
+typedef struct Planner {
+    SetTable *table;
+    uint32_t replicas;
+    const DataNodes *nodes;
+} Planner;
+
+static const DataNode *find_node(const Planner *planner, NodeId id)
+{
+    for (uint32_t i = 0; i < planner->nodes->count; i++) {
+        if (planner->nodes->nodes[i].id == id)
+            return &planner->nodes->nodes[i];
+    }
+    return NULL;
+}
+
+/* A set whose founder went away before it was ready is abandoned (SHARD-5). */
+static bool counts(const Planner *planner, const SetInfo *set)
+{
+    return set->replicas == planner->replicas &&
+           (set->is_ready || find_node(planner, set->founder));
+}
+
+static uint32_t load_of(const Planner *planner, NodeId id, bool as_leader)
+{
+    uint32_t load = 0;
+
+    for (SetId i = 1; i <= planner->table->last; i++) {
+        const SetInfo *set = &planner->table->sets[i];
+        load += counts(planner, set) &&
+                (as_leader ? set->members.ids[0] == id : node_list_has(&set->members, id));
+    }
+    return load;
+}
+
+/* What the node would cost as the member at `place`; lower is better. */
+static uint32_t cost_of(const Planner *planner, const SetInfo *set, uint32_t place,
+                        const DataNode *node)
+{
+    uint32_t crowding = 0;
+
+    for (uint32_t i = 0; i < set->members.count; i++) {
+        const DataNode *other = find_node(planner, set->members.ids[i]);
+        crowding += i != place && other && other->zone == node->zone;
+    }
+    return crowding * SETS_MAX + load_of(planner, node->id, false) -
+           node_list_has(&set->members, node->id);
+}
+
+/* Puts a better node at `place`, if there is one. */
+static bool improve(const Planner *planner, SetInfo *set, uint32_t place)
+{
+    const DataNode *now =
+        place < set->members.count ? find_node(planner, set->members.ids[place]) : NULL;
+    const DataNode *best = now;
+
+    for (uint32_t i = 0; i < planner->nodes->count; i++) {
+        const DataNode *node = &planner->nodes->nodes[i];
+        if (node->is_live && !node_list_has(&set->members, node->id) &&
+            (!best || cost_of(planner, set, place, node) < cost_of(planner, set, place, best)))
+            best = node;
+    }
+    if (best == now)
+        return false;
+    set->members.ids[place] = best->id;
+    set->members.count = MAX(set->members.count, place + 1);
+    return true;
+}
+
+static void make_leader(SetInfo *set, NodeId id)
+{
+    for (uint32_t i = 1; i < set->members.count; i++) {
+        if (set->members.ids[i] == id)
+            set->members.ids[i] = set->members.ids[0];
+    }
+    set->members.ids[0] = id;
+}
+
+static bool repair(const Planner *planner, SetInfo *set)
+{
+    const NodeList *members = &set->members;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        bool stays = find_node(planner, members->ids[i]) != NULL;
+        if (!stays && improve(planner, set, i))
+            return true;
+        if (stays && !find_node(planner, members->ids[0])) {
+            make_leader(set, members->ids[i]);
+            return true;
+        }
+    }
+    return members->count < set->replicas && improve(planner, set, members->count);
+}
+
+static const DataNode *idlest_leader(const Planner *planner)
+{
+    const DataNode *best = NULL;
+
+    for (uint32_t i = 0; i < planner->nodes->count; i++) {
+        const DataNode *node = &planner->nodes->nodes[i];
+        if (node->is_live &&
+            (!best || load_of(planner, node->id, true) < load_of(planner, best->id, true)))
+            best = node;
+    }
+    return best;
+}
+
+static bool even_out(const Planner *planner, SetInfo *set, NodeId idlest)
+{
+    if (load_of(planner, set->members.ids[0], true) > load_of(planner, idlest, true) + 1) {
+        make_leader(set, idlest);
+        return true;
+    }
+    for (uint32_t i = 1; i < set->members.count; i++) {
+        if (improve(planner, set, i))
+            return true;
+    }
+    return false;
+}
+
+bool planner_step(SetTable *table, uint32_t replicas, const DataNodes *nodes, bool evens_out)
+{
+    Planner planner = {table, replicas, nodes};
+    const DataNode *idlest = idlest_leader(&planner);
+    uint32_t count = 0;
+
+    if (!idlest)
+        return false;
+    for (SetId id = 1; id <= table->last; id++)
+        count += counts(&planner, &table->sets[id]);
+    if (count < nodes->count && load_of(&planner, idlest->id, true) == 0 &&
+        table->last + 1 < SETS_MAX) {
+        table->sets[++table->last] =
+            (SetInfo){.replicas = replicas, .founder = idlest->id, .members = {1, {idlest->id}}};
+        return true;
+    }
+    for (SetId id = 1; id <= table->last; id++) {
+        if (counts(&planner, &table->sets[id]) && repair(&planner, &table->sets[id]))
+            return true;
+    }
+    for (SetId id = 1; id <= table->last; id++) {
+        SetInfo *set = &table->sets[id];
+        if (counts(&planner, set) && (evens_out || !set->founded_ts) &&
+            even_out(&planner, set, idlest->id))
+            return true;
+    }
+    return false;
+}
+
+/* The set takes its share, one shard at a time from a set that has the most. */
+static void take_share(SetId id, uint32_t share, uint32_t shards, SetId *owners, uint32_t *loads)
+{
+    while (loads[id] < share) {
+        uint32_t taken = 0;
+        for (uint32_t i = 1; i < shards; i++)
+            taken =
+                owners[taken] == id || (owners[i] != id && loads[owners[i]] >= loads[owners[taken]])
+                    ? i
+                    : taken;
+        loads[owners[taken]]--;
+        loads[id]++;
+        owners[taken] = id;
+    }
+}
+
+uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[SHARDS_MAX])
+{
+    uint32_t shards = spec->shards ? spec->shards : SHARDS_DEFAULT;
+    uint32_t loads[SETS_MAX] = {0}, count = 0;
+    SetId ready[SETS_MAX];
+
+    for (SetId id = 1; id <= table->last; id++) {
+        if (table->sets[id].replicas != spec->replicas || !table->sets[id].is_ready)
+            continue;
+        ready[count++] = id;
+        while (!spec->shards && shards % count && shards < count * SHARDS_PER_SET_EVEN)
+            shards *= 2;
+    }
+    if (count == 0)
+        return 0;
+    for (uint32_t i = 0; i < shards; i++)
+        out[i] = ready[0];
+    loads[ready[0]] = shards;
+    for (uint32_t i = 1; i < count; i++)
+        take_share(ready[i], shards / (i + 1), shards, out, loads);
+    return shards;
+}

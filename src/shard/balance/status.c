@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the coordinator knows about the shards: their sizes for the optimiser, the rows of
+// dbaspot.shards, and whether a node can be removed.
+#include "shard/coord/coordinator.h"
+#include "shard/coord/shard_map.h"
+
+static void add_size(StorageTiers *to, const StorageTiers *size)
+{
+    to->store.rows += size->store.rows;
+    to->store.bytes += size->store.bytes;
+    to->files.rows += size->files.rows;
+    to->files.bytes += size->files.bytes;
+}
+
+static void take_sizes(Coordinator *self, SetId set, ByteReader *reply)
+{
+    Scope *scope = scope_open(NULL, "shard sizes");
+    U64Map *sizes = u64map_new(scope);
+
+    while (reply->rest.len && !reply->bad) {
+        StorageTiers *size = scope_new(scope, StorageTiers);
+        u64map_put(sizes, bytes_take_u32(reply), size);
+        RelationId relation = bytes_take_u32(reply);
+        size->store.rows = bytes_take_u64(reply);
+        size->store.bytes = bytes_take_u64(reply);
+        size->files.rows = bytes_take_u64(reply);
+        size->files.bytes = bytes_take_u64(reply);
+        if (!u64map_get(sizes, relation))
+            u64map_put(sizes, relation, scope_new(scope, StorageTiers));
+        add_size(u64map_get(sizes, relation), size);
+    }
+    mutex_lock(&self->mutex);
+    scope_close(self->sizes[set].scope);
+    self->sizes[set].scope = scope;
+    self->sizes[set].by_relation = sizes;
+    mutex_unlock(&self->mutex);
+}
+
+void status_measure(Coordinator *self)
+{
+    Scope *scope = scope_open(NULL, "measuring");
+    SetId last = coordinator_table(self, scope)->last;
+    SetCall *calls[SETS_MAX];
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (SetId id = 1; id <= last; id++) {
+        calls[id] = set_call_new(scope, self, id);
+        set_call_begin(calls[id], CALL_MEASURE, (SetHeader){0});
+        set_call_send(calls[id]);
+    }
+    for (SetId id = 1; id <= last; id++) {
+        if (call_receive(&ctx, &calls[id]->call) == CALL_OK)
+            take_sizes(self, id, &calls[id]->call.reply);
+        else
+            atomic_compare_exchange_strong(&self->leaders[id], &calls[id]->call.node, 0);
+    }
+    ctx_free(&ctx);
+    scope_close(scope);
+}
+
+void status_size(void *coordinator, RelationId relation, StorageTiers *out)
+{
+    Coordinator *self = coordinator;
+
+    *out = (StorageTiers){0};
+    mutex_lock(&self->mutex);
+    for (SetId id = 1; id <= self->table.last; id++) {
+        const StorageTiers *size =
+            self->sizes[id].scope ? u64map_get(self->sizes[id].by_relation, relation) : NULL;
+        if (size)
+            add_size(out, size);
+    }
+    mutex_unlock(&self->mutex);
+}
+
+static NodeList replicas_locked(const Coordinator *self, SetId id)
+{
+    return self->reports[id].voters.count ? self->reports[id].voters : self->table.sets[id].members;
+}
+
+static ShardRow describe_shard(Coordinator *self, Scope *scope, RelationId relation,
+                               const ShardMap *map, uint32_t at, const ShardMap *wanted)
+{
+    const Shard *shard = &map->shards[at];
+    NodeList *replicas = scope_new(scope, NodeList);
+    StorageTiers size;
+
+    status_size(self, shard->piece, &size);
+    ShardRow row = {.set = shard->set,
+                    .leader = self->leaders[shard->set],
+                    .first_slot = shard_map_first_slot(map, at),
+                    .last_slot = shard->end_slot - 1,
+                    .replicas = replicas->ids,
+                    .rows = size.store.rows + size.files.rows,
+                    .bytes = size.store.bytes + size.files.bytes};
+    mutex_lock(&self->mutex);
+    const MoveProgress *move = &self->move;
+    bool moves = move->relation == relation && move->first_slot <= row.first_slot &&
+                 row.last_slot < move->end_slot;
+    *replicas = replicas_locked(self, shard->set);
+    row.replicas_count = replicas->count;
+    row.copied_rows = moves ? move->copied_rows : 0;
+    if (row.leader == 0)
+        row.state = "unavailable";
+    else if (shard_map_is_placed(map, at, wanted))
+        row.state = self->reports[shard->set].is_settled ? "ready" : "reconfiguring";
+    else
+        row.state = self->table.moves_paused ? "paused" : moves ? "moving" : "queued";
+    mutex_unlock(&self->mutex);
+    return row;
+}
+
+static Status list_shards(void *arg, Ctx *ctx, Scope *scope, RelationId relation, bool measures,
+                          ShardRow **out, uint32_t *count)
+{
+    Status st = OK;
+    Coordinator *self = arg;
+    ShardMap *map;
+    bool found;
+    Str row;
+
+    *count = 0;
+    TRY(coordinator_check(ctx, self));
+    if (measures)
+        status_measure(self);
+    TRY(rows_get(ctx, scope, self->node->storage,
+                 &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)}, &row, &found));
+    if (!found)
+        goto done;
+    TRY(shard_map_decode(ctx, scope, row, &map));
+    const ShardMap *wanted = shard_map_wanted(scope, coordinator_table(self, scope), &map->spec);
+    *out = scope_new_array(scope, ShardRow, map->count);
+    for (; *count < map->count; ++*count)
+        (*out)[*count] = describe_shard(self, scope, relation, map, *count, wanted);
+done:
+    return st;
+}
+
+ShardControl coordinator_control(Coordinator *self)
+{
+    return (ShardControl){.arg = self, .list = list_shards, .pause_moves = director_pause_moves};
+}
+
+const char *shard_vetoes_removal(ShardService *service, NodeId id)
+{
+    Coordinator *self = shard_borrow_coordinator(service);
+    bool is_needed = false;
+
+    if (!self)
+        return "this node is not the leader";
+    mutex_lock(&self->mutex);
+    for (SetId set = 1; set <= self->table.last; set++) {
+        NodeList voters = replicas_locked(self, set);
+        uint32_t others = 0;
+        for (uint32_t i = 0; i < voters.count; i++)
+            others += voters.ids[i] != id && cluster_is_live(*service->home, voters.ids[i]);
+        is_needed |= self->table.sets[set].is_ready && node_list_has(&voters, id) &&
+                     others <= voters.count / 2;
+    }
+    mutex_unlock(&self->mutex);
+    shard_return_coordinator(service);
+    return is_needed
+               ? "shards would lose their quorum; drain the node and wait until they have moved"
+               : NULL;
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The coordinator's life cycle and its clock.
+// See coordinator.h.
+#include "shard/coord/remote_txn.h"
+
+/* Above the ceiling, for the records that sets log without asking. */
+#define TAKEOVER_MARGIN_TS ((Timestamp)1000 << TIMESTAMP_COUNTER_BITS)
+
+static void coordinator_free(void *arg)
+{
+    Coordinator *self = arg;
+
+    ASSERT(!self->commits && !self->waits);
+    for (SetId id = 0; id < SETS_MAX; id++)
+        scope_close(self->sizes[id].scope);
+    condition_free(&self->changed);
+    mutex_free(&self->mutex);
+}
+
+Coordinator *coordinator_new(ShardService *service, Node *node)
+{
+    Coordinator *self = scope_new(node->scope, Coordinator);
+
+    self->service = service;
+    self->node = node;
+    mutex_init(&self->mutex);
+    condition_init(&self->changed);
+    scope_defer(node->scope, coordinator_free, self);
+    txn_manager_set_remote(node->txns, &remote_txn_ops, self);
+    storage_set_sharded_size(node->storage, status_size, self);
+    return self;
+}
+
+Status coordinator_tick(Ctx *ctx, Coordinator *self, Timestamp ts)
+{
+    storage_raise_clock(self->node->storage, ts);
+    return rows_commit(ctx, self->node->storage, writeset_new());
+}
+
+Status coordinator_lead(Ctx *ctx, Coordinator *self)
+{
+    Status st = OK;
+
+    self->term = shard_home_view(self->service).term;
+    TRY(director_load(ctx, self));
+    if (self->table.last) /* SHARD-3 */
+        TRY(coordinator_tick(ctx, self,
+                             storage_installed_ts(self->node->storage) + CEILING_TS +
+                                 TAKEOVER_MARGIN_TS));
+    self->is_leading = self->may_need_moves = true;
+    TRY(thread_start(ctx, &self->director, "shard-director", director_main, self));
+    TRY(thread_start(ctx, &self->mover, "shard-mover", mover_main, self));
+done:
+    return st;
+}
+
+void coordinator_stop(Coordinator *self)
+{
+    mutex_lock(&self->mutex);
+    self->is_stopping = true;
+    self->is_leading = false;
+    condition_broadcast(&self->changed);
+    mutex_unlock(&self->mutex);
+    thread_join(&self->director);
+    thread_join(&self->mover);
+}
+
+Status coordinator_check(Ctx *ctx, const Coordinator *self)
+{
+    if (LIKELY(self->is_leading))
+        return shard_on_event_loop() ? STATUS_TO_POOL : OK;
+    if (self->is_stopping)
+        return storage_leader_changed(ctx);
+    error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                "a transaction that reads a follower's own copy cannot use sharded tables");
+    error_hint(
+        ctx, "Begin it without READ ONLY, or on a voting node at the default dbaspot.consistency.");
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
+bool coordinator_rest(Coordinator *self, int64_t ns)
+{
+    int64_t deadline_ns = clock_mono_ns() + ns;
+
+    mutex_lock(&self->mutex);
+    while (self->is_leading && condition_wait_until(&self->changed, &self->mutex, deadline_ns)) {
+    }
+    mutex_unlock(&self->mutex);
+    return self->is_leading;
+}
+
+SetTable *coordinator_table(Coordinator *self, Scope *scope)
+{
+    SetTable *table = scope_new(scope, SetTable);
+
+    mutex_lock(&self->mutex);
+    *table = self->table;
+    mutex_unlock(&self->mutex);
+    return table;
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The home leader's part in sharding: it runs the sessions, chooses the timestamps, logs the
+// outcome of distributed transactions, and directs the sets. A Coordinator lives as long as its
+// Node and leads for at most one term. Thread-safe.
+#ifndef DBASPOT_SHARD_COORD_COORDINATOR_H
+#define DBASPOT_SHARD_COORD_COORDINATOR_H
+
+#include "base/map.h"
+#include "shard/rpc/call.h"
+
+/* No commit is acknowledged more than this above the home group's log (SHARD-3). */
+#define CEILING_TS ((Timestamp)250000 << TIMESTAMP_COUNTER_BITS)
+
+/* A two-phase commit between its first prepare and its commit record. */
+typedef struct OpenCommit {
+    struct OpenCommit *next;
+    TxnName name;
+} OpenCommit;
+
+/* A session that waits for a lock in a set. */
+typedef struct RemoteWait {
+    struct RemoteWait *next;
+    int32_t pid;
+    int64_t since_ns, asked_ns; /* since_ns 0: not listed; `blockers` are newer than asked_ns */
+    int64_t suspected_ns;       /* when it was first seen in a cycle; 0: it is in none */
+    RowsResult blockers;
+} RemoteWait;
+
+typedef struct MoveProgress {
+    RelationId relation;
+    uint32_t first_slot, end_slot;
+    uint64_t copied_rows;
+} MoveProgress;
+
+struct Coordinator {
+    ShardService *service;
+    Node *node;
+    uint64_t term;
+    _Atomic bool is_leading, is_stopping;
+    _Atomic NodeId leaders[SETS_MAX]; /* as last heard */
+    _Atomic Timestamp founded_ts[SETS_MAX];
+    _Atomic bool may_need_moves, is_moving;
+    Thread director, mover;
+
+    Mutex mutex; /* guards the rest */
+    Condition changed;
+    SetTable table; /* durable */
+    SetReport reports[SETS_MAX];
+    uint32_t wanted_replicas; /* a bit for each number that sets were asked for */
+    bool wants_pause;
+    uint64_t commits_count;
+    OpenCommit *commits;
+    RemoteWait *waits;
+    MoveProgress move;
+    struct {
+        Scope *scope;
+        U64Map *by_relation; /* StorageTiers of pieces and of sharded relations */
+    } sizes[SETS_MAX];
+};
+
+/* coordinator.c */
+Coordinator *coordinator_new(ShardService *service, Node *node);
+Status coordinator_lead(Ctx *ctx, Coordinator *self);
+void coordinator_stop(Coordinator *self);
+/* Fails unless it leads, and with STATUS_TO_POOL on an event loop. */
+Status coordinator_check(Ctx *ctx, const Coordinator *self);
+/* Logs an empty commit above `ts`, which raises snapshots, the horizon and the ceiling. */
+Status coordinator_tick(Ctx *ctx, Coordinator *self, Timestamp ts);
+/* Sleeps; false: it has stopped. */
+bool coordinator_rest(Coordinator *self, int64_t ns);
+SetTable *coordinator_table(Coordinator *self, Scope *scope);
+
+/* set_call.c: a call to whichever node leads a set. */
+typedef struct SetCall {
+    Call call;
+    Coordinator *coordinator;
+    SetId set;
+    bool was_open;   /* when the request was sent */
+    bool is_pending; /* begun and not finished */
+    CallResult result;
+} SetCall;
+
+SetCall *set_call_new(Scope *scope, Coordinator *coordinator, SetId set);
+/* Fills in the header's set and term. */
+StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header);
+void set_call_send(SetCall *self);
+/* Awaits the reply. Unless the connection held state, looks for the leader until cluster_timeout.
+ */
+Status set_call_finish(Ctx *ctx, SetCall *self);
+Status set_call_run(Ctx *ctx, SetCall *self);
+
+/* outcomes.c */
+void outcomes_open(Coordinator *self, OpenCommit *commit);
+/* From now on it is aborted unless its record is installed. May be repeated. */
+void outcomes_close(Coordinator *self, const OpenCommit *commit);
+/* `participants` is a byte for each set. */
+Status outcomes_record(Ctx *ctx, Txn *txn, TxnName name, Str participants);
+/* Deletes the records that no set needs any more. *from, zeros at first, is where the rest begin.
+ */
+Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from);
+
+/* deadlock.c. E_DEADLOCK if this waiter is the victim. */
+Status deadlock_note_wait(Ctx *ctx, Coordinator *self, RemoteWait *wait, const RowsResult *result,
+                          int64_t asked_ns);
+void deadlock_end_wait(Coordinator *self, RemoteWait *wait);
+uint32_t deadlock_blockers(void *coordinator, int32_t pid, int32_t *out, uint32_t max);
+
+/* balance/status.c */
+ShardControl coordinator_control(Coordinator *self);
+/* Asks the sets for their sizes; those without a leader keep the old ones. */
+void status_measure(Coordinator *self);
+void status_size(void *coordinator, RelationId relation, StorageTiers *out);
+
+/* balance/director.c */
+Status director_load(Ctx *ctx, Coordinator *self);
+void director_main(void *coordinator);
+/* Waits until there are sets for tables with so many replicas. */
+Status director_provide_sets(Ctx *ctx, Coordinator *self, uint32_t replicas);
+Status director_pause_moves(void *coordinator, Ctx *ctx, bool pauses);
+
+/* balance/mover.c */
+void mover_main(void *coordinator);
+
+#endif

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The shard maps of one transaction. Readers use the map of their snapshot and take no lock; the
+// old piece of a shard stays until the horizon has passed its move. Writers lock the newest map.
+#include "shard/coord/remote_txn.h"
+#include "txn/lock.h"
+
+MapEntry *maps_entry(RemoteTxn *self, RelationId relation)
+{
+    MapEntry *entry = u64map_get(self->maps, relation);
+
+    if (!entry) {
+        entry = scope_new(self->scope, MapEntry);
+        u64map_put(self->maps, relation, entry);
+    }
+    return entry;
+}
+
+void maps_forget(RemoteTxn *self)
+{
+    uint64_t relation;
+    void *entry;
+
+    for (uint32_t at = 0; u64map_next(self->maps, &at, &relation, &entry);) {
+        ((MapEntry *)entry)->seen_ts = 0;
+        ((MapEntry *)entry)->locked = NULL;
+    }
+}
+
+static Status load(Ctx *ctx, RemoteTxn *self, RelationId relation, Timestamp ts,
+                   const ShardMap **out)
+{
+    Status st = OK;
+    const MapEntry *entry = maps_entry(self, relation);
+    const ShardMap *known = entry->seen ? entry->seen : entry->locked;
+    Snapshot snapshot = {.read_ts = ts,
+                         .own = txn_profile(self->txn).writes,
+                         .view = storage_view_pin(self->coordinator->node->storage)};
+    ShardMap *map = NULL;
+    bool found;
+    Str row;
+
+    TRY(table_get(ctx, self->scratch, &snapshot, RELATION_SHARD_MAP, relation_key(&relation), &row,
+                  &found));
+    bool is_known = found && known && str_equal(known->encoded, row);
+    if (found && !is_known)
+        TRY(shard_map_decode(ctx, self->scope, row, &map));
+    *out = is_known ? known : map;
+done:
+    storage_view_unpin(snapshot.view);
+    return st;
+}
+
+Status maps_at_snapshot(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, RelationId relation,
+                        const ShardMap **out)
+{
+    Status st = OK;
+    MapEntry *entry = maps_entry(self, relation);
+
+    if (entry->seen_ts != snapshot->read_ts)
+        TRY(load(ctx, self, relation, snapshot->read_ts, &entry->seen));
+    if (!entry->seen) /* the table is younger than the snapshot */
+        TRY(load(ctx, self, relation, TIMESTAMP_MAX, &entry->seen));
+    if (!entry->seen)
+        return remote_table_unreachable(ctx);
+    entry->seen_ts = snapshot->read_ts;
+    *out = entry->seen;
+done:
+    return st;
+}
+
+Status maps_lock(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out)
+{
+    Status st = OK;
+    MapEntry *entry = maps_entry(self, relation);
+    LockTag tag = {.kind = LOCK_BULK, .object = relation};
+    bool is_granted;
+
+    if (!entry->locked || entry->locked_releases != txn_releases(self->txn)) {
+        TRY(txn_lock_here(ctx, self->txn, &tag, BULK_INTENT, 0, &is_granted));
+        if (!is_granted) {
+            remote_block(self);
+            TRY(txn_lock_here(ctx, self->txn, &tag, BULK_INTENT, INT64_MAX, &is_granted));
+        }
+        TRY(load(ctx, self, relation, TIMESTAMP_MAX, &entry->locked));
+        entry->locked_releases = txn_releases(self->txn);
+    }
+    *out = entry->locked;
+done:
+    return st;
+}
+
+Status maps_put(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap *map)
+{
+    StrBuf row = {0};
+
+    self->has_changed_maps = true;
+    maps_forget(self);
+    if (!map)
+        return txn_delete_unlocked(ctx, self->txn, RELATION_SHARD_MAP, relation_key(&relation));
+    shard_map_encode(&row, map);
+    Status st = txn_put_unlocked(ctx, self->txn, RELATION_SHARD_MAP, relation_key(&relation),
+                                 strbuf_str(&row));
+    strbuf_free(&row);
+    return st;
+}
+
+Status maps_moved(Ctx *ctx, const RemoteTxn *self)
+{
+    if (txn_isolation(self->txn) == ISOLATION_READ_COMMITTED)
+        return STATUS_RETRY;
+    error_raise(ctx, E_SERIALIZATION_FAILURE,
+                "could not serialize access due to a concurrent shard move");
+    error_hint(ctx, "The transaction might succeed if retried.");
+    return E_SERIALIZATION_FAILURE;
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commit records. A distributed transaction has committed if and only if its record is durable in
+// the home group, and the record's timestamp is its commit timestamp (SHARD-6). One that is neither
+// open nor recorded is presumed aborted.
+#include "shard/coord/coordinator.h"
+
+#define FORMAT 1u
+
+void outcomes_open(Coordinator *self, OpenCommit *commit)
+{
+    mutex_lock(&self->mutex);
+    *commit = (OpenCommit){self->commits, txn_name(self->term, ++self->commits_count)};
+    self->commits = commit;
+    mutex_unlock(&self->mutex);
+}
+
+void outcomes_close(Coordinator *self, const OpenCommit *commit)
+{
+    OpenCommit **at = &self->commits;
+
+    mutex_lock(&self->mutex);
+    while (*at && *at != commit)
+        at = &(*at)->next;
+    if (*at)
+        *at = commit->next;
+    mutex_unlock(&self->mutex);
+}
+
+Status outcomes_record(Ctx *ctx, Txn *txn, TxnName name, Str participants)
+{
+    char row[SETS_MAX] = {FORMAT};
+
+    memcpy(row + 1, participants.ptr, participants.len);
+    /* Past the READ ONLY check: a transaction may turn read-only after it has written. */
+    return writeset_put(ctx, (WriteSet *)txn_profile(txn).writes, RELATION_SHARD_OUTCOMES,
+                        txn_name_key(&name), str_make(row, participants.len + 1), TIMESTAMP_MAX);
+}
+
+// --- answering the sets -------------------------------------------------------------------------
+
+static bool is_before(TxnName a, TxnName b)
+{
+    return memcmp(&a, &b, sizeof a) < 0;
+}
+
+static bool is_open(Coordinator *self, TxnName name)
+{
+    mutex_lock(&self->mutex);
+    const OpenCommit *commit = self->commits;
+    while (commit && memcmp(&commit->name, &name, sizeof name) != 0)
+        commit = commit->next;
+    mutex_unlock(&self->mutex);
+    return commit != NULL;
+}
+
+/* REQUIRES: later commits are at or above `bound_ts`, and earlier ones installed. */
+static Status answer(Ctx *ctx, Coordinator *self, Served *call, Timestamp wanted_ts,
+                     Timestamp bound_ts)
+{
+    Status st = OK;
+    Storage *storage = self->node->storage;
+    TxnName name = txn_name_decode(&call->body);
+    /* Looked at before the record, which is installed before the commit is closed. */
+    Outcome outcome = is_open(self, name) ? OUTCOME_OPEN : OUTCOME_ABORTED;
+    Timestamp commit_ts;
+    bool is_recorded;
+
+    if (!is_before(name, txn_name(self->term + 1, 0)))
+        return storage_leader_changed(ctx);
+    TRY(storage_newest(ctx, storage, RELATION_SHARD_OUTCOMES, txn_name_key(&name), &commit_ts,
+                       &is_recorded));
+    if (is_recorded && commit_ts <= wanted_ts)
+        TRY(storage_wait_durable(ctx, storage, commit_ts));
+    if (is_recorded)
+        outcome = commit_ts <= storage_durable_ts(storage) ? OUTCOME_COMMITTED : OUTCOME_OPEN;
+    bytes_put_u8(call->reply, (uint8_t)outcome);
+    bytes_put_u64(call->reply, is_recorded ? commit_ts : bound_ts);
+done:
+    return st;
+}
+
+Status outcomes_serve_push(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Timestamp wanted_ts = bytes_take_u64(&call->body), now_ts = shard_wall_ts();
+    Timestamp bound_ts = MAX(wanted_ts, now_ts) + ORDER_ROOM;
+    Coordinator *self = shard_borrow_coordinator(call->service);
+
+    if (!self)
+        return storage_leader_changed(ctx);
+    storage_raise_clock(self->node->storage, bound_ts);
+    while (st == OK && call->body.rest.len >= sizeof(TxnName))
+        st = answer(ctx, self, call, wanted_ts, bound_ts);
+    shard_return_coordinator(call->service);
+    return st;
+}
+
+// --- collecting ---------------------------------------------------------------------------------
+
+typedef struct Collection {
+    Storage *storage;
+    WriteSet *deletions;
+    TxnName kept; /* the least name that may still have a record */
+    Timestamp durable_ts[UINT8_MAX + 1];
+} Collection;
+
+/* A set logs in timestamp order, so one that is durable past the commit has installed it. */
+static Status collect_record(Ctx *ctx, void *arg, Str key, Str row)
+{
+    Status st = OK;
+    Collection *collection = arg;
+    TxnName name = txn_name_decode(&(ByteReader){.rest = key});
+    Timestamp commit_ts;
+    bool is_done;
+
+    TRY(storage_newest(ctx, collection->storage, RELATION_SHARD_OUTCOMES, key, &commit_ts,
+                       &is_done));
+    for (size_t i = 1; i < row.len; i++)
+        is_done = is_done && collection->durable_ts[(uint8_t)row.ptr[i]] >= commit_ts;
+    if (is_done)
+        TRY(writeset_delete(ctx, collection->deletions, RELATION_SHARD_OUTCOMES, key,
+                            TIMESTAMP_MAX));
+    else if (is_before(name, collection->kept))
+        collection->kept = name;
+done:
+    return st;
+}
+
+Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from)
+{
+    Collection collection = {.storage = self->node->storage, .deletions = writeset_new()};
+
+    mutex_lock(&self->mutex);
+    collection.kept = txn_name(self->term, self->commits_count + 1);
+    for (const OpenCommit *commit = self->commits; commit; commit = commit->next)
+        collection.kept = commit->name; /* the oldest is last */
+    for (SetId id = 1; id < SETS_MAX; id++)
+        collection.durable_ts[id] = self->reports[id].durable_ts;
+    mutex_unlock(&self->mutex);
+    Status st =
+        rows_each(ctx, collection.storage, &(KeyPlace){RELATION_SHARD_OUTCOMES, txn_name_key(from)},
+                  collect_record, &collection);
+    if (st == OK && !writeset_is_empty(collection.deletions))
+        st = rows_commit(ctx, collection.storage, collection.deletions);
+    else
+        writeset_free(collection.deletions);
+    if (st == OK)
+        *from = collection.kept;
+    return st;
+}

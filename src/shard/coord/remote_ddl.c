@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Creating, changing and dropping the shards of a relation. These are ordinary writes of the
+// statement's transaction: to the shard map here, and to the rows of the pieces in their sets.
+#include "node/piece.h"
+#include "shard/coord/remote_txn.h"
+
+void remote_new_pieces(RemoteTxn *self, Shard *shards, uint32_t count)
+{
+    Catalog *catalog = catalog_open(self->coordinator->node->catalogs, self->scratch, 0, self->txn);
+
+    for (uint32_t i = 0; i < count; i++)
+        shards[i].piece = catalog_new_relation_id(catalog);
+}
+
+void remote_drop_pieces(RemoteTxn *self, const Shard *shards, uint32_t count)
+{
+    for (const Shard *shard = shards; shard < shards + count; shard++) {
+        remote_put(self, shard->set, RELATION_DROPS, relation_key(&shard->piece), &STR(""));
+        remote_put(self, shard->set, RELATION_SHARD_PIECES, relation_key(&shard->piece), NULL);
+    }
+}
+
+static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, const ShardMap *old)
+{
+    Status st = OK;
+    const ShardMap *seen = NULL;
+    StrBuf row = {0};
+    ShardMap map;
+
+    remote_block(self);
+    TRY(director_provide_sets(ctx, self->coordinator, command->spec->replicas));
+    if (old) { /* from here on the transaction reads through the map that it writes */
+        TRY(maps_at_snapshot(ctx, self, txn_profile(self->txn).snapshot, command->relation, &seen));
+        if (seen->count != old->count ||
+            memcmp(seen->shards, old->shards, old->count * sizeof(Shard)) != 0)
+            TRY(maps_moved(ctx, self));
+        map = *old;
+    } else {
+        map = *shard_map_wanted(self->scratch, coordinator_table(self->coordinator, self->scratch),
+                                command->spec);
+        remote_new_pieces(self, map.shards, map.count);
+    }
+    map.version++;
+    map.spec.shards = command->spec->shards;
+    map.spec.replicas = command->spec->replicas;
+    TRY(maps_put(ctx, self, command->relation, &map));
+    piece_row_encode(&row, command->relation, command->table);
+    for (uint32_t i = 0; i < map.count && (!old || command->table.len); i++)
+        remote_put(self, map.shards[i].set, RELATION_SHARD_PIECES,
+                   relation_key(&map.shards[i].piece), &(Str){row.ptr, row.len});
+done:
+    strbuf_free(&row);
+    return st;
+}
+
+static Status settle(Ctx *ctx, RemoteTxn *self, const ShardMap *map)
+{
+    Status st = OK;
+    bool is_new;
+
+    remote_block(self);
+    TRY(coordinator_tick(ctx, self->coordinator, 0));
+    for (uint32_t i = 0; i < map->count; i++) {
+        StrBuf *body = remote_request(self, map->shards[i].set, CALL_SETTLE, 0, &is_new);
+        if (is_new)
+            bytes_put_u64(body, txn_manager_horizon(self->coordinator->node->txns));
+        bytes_put_u32(body, map->shards[i].piece);
+    }
+    TRY(remote_exchange(ctx, self));
+done:
+    return st;
+}
+
+Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command)
+{
+    Status st = OK;
+    const ShardMap *map = NULL;
+
+    TRY(remote_enter(ctx, self));
+    if (command->kind != SHARD_MEASURE)
+        TRY(maps_lock(ctx, self, command->relation, &map));
+    if (command->kind == SHARD_PLACE) {
+        TRY(place(ctx, self, command, map));
+    } else if (command->kind == SHARD_DROP && map) {
+        TRY(maps_put(ctx, self, command->relation, NULL));
+        remote_drop_pieces(self, map->shards, map->count);
+    } else {
+        if (map)
+            TRY(settle(ctx, self, map));
+        remote_block(self);
+        status_measure(self->coordinator);
+    }
+done:
+    return remote_leave(self, st);
+}

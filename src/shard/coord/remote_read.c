@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Look-ups and scans over shards. A scan merges its shards by key, so it has the order of a local
+// one, and fetches growing chunks, so a LIMIT stays cheap.
+#include "shard/coord/remote_txn.h"
+
+#define FIRST_CHUNK_ROWS 32u
+#define CHUNK_ROWS_MAX   2048u
+
+typedef struct ShardCursor {
+    Shard shard;
+    StrBuf chunk;
+    ByteReader unread;
+    Str key, row; /* the current one; after the chunk's end, its last */
+    bool has_more, is_started, is_in_heap;
+} ShardCursor;
+
+typedef struct MergedScan {
+    RemoteScan scan; /* first */
+    RemoteTxn *remote;
+    Timestamp read_ts;
+    WriteMark own_mark;
+    KeyRange range;
+    bool descending;
+    uint64_t rows_count; /* so far */
+    uint32_t count, heap_count;
+    ShardCursor *cursors, **heap;
+} MergedScan;
+
+static WriteMark own_mark_of(const Snapshot *snapshot)
+{
+    return !snapshot->own       ? TXN_BEGINNING.writes
+           : snapshot->own_mark ? snapshot->own_mark
+                                : writeset_mark(snapshot->own);
+}
+
+// --- look-ups -----------------------------------------------------------------------------------
+
+/* Asks for the keys that still have a shard; each set answers at least one. */
+static Status get_round(Ctx *ctx, const RemoteRead *request, const Shard **shards, Str *rows,
+                        bool *found, uint32_t *left)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(request->snapshot);
+    bool is_new;
+
+    for (uint32_t i = 0; i < request->keys_count; i++) {
+        if (!shards[i])
+            continue;
+        StrBuf *out =
+            remote_request(self, shards[i]->set, CALL_GET, request->snapshot->cluster_ts, &is_new);
+        if (is_new) {
+            bytes_put_u64(out, own_mark_of(request->snapshot));
+            bytes_put_u8(out, rows != NULL);
+        }
+        bytes_put_u32(out, shards[i]->piece);
+        bytes_put_str(out, request->keys[i]);
+    }
+    TRY(remote_exchange(ctx, self));
+    for (uint32_t i = 0; i < request->keys_count; i++) {
+        ByteReader *reply = shards[i] ? remote_reply(self, shards[i]->set) : NULL;
+        if (!reply || reply->rest.len == 0)
+            continue;
+        found[i] = bytes_take_u8(reply);
+        Str row = bytes_take_str(reply);
+        TRY(call_check(ctx, reply));
+        if (rows && found[i])
+            rows[i] = str_copy(request->scope, row);
+        shards[i] = NULL;
+        --*left;
+    }
+done:
+    return st;
+}
+
+Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map, Str *rows,
+                       bool *found)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(request->snapshot);
+
+    TRY(remote_enter(ctx, self));
+    TRY(remote_settle_batch(ctx, self));
+    if (!map)
+        TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
+    const Shard **shards = scope_new_array(self->scratch, const Shard *, request->keys_count + 1);
+    for (uint32_t i = 0; i < request->keys_count; i++)
+        shards[i] = shard_map_at_key(self->scratch, map, request->keys[i]);
+    for (uint32_t left = request->keys_count; left;) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(get_round(ctx, request, shards, rows, found, &left));
+    }
+done:
+    return remote_leave(self, st);
+}
+
+Status remote_get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found)
+{
+    return remote_get_from(ctx, request, NULL, rows, found);
+}
+
+// --- scans --------------------------------------------------------------------------------------
+
+static bool comes_first(const MergedScan *scan, const ShardCursor *a, const ShardCursor *b)
+{
+    return (str_compare(a->key, b->key) < 0) != scan->descending;
+}
+
+static void sift_down(MergedScan *scan, uint32_t at)
+{
+    ShardCursor *moved = scan->heap[at];
+
+    for (uint32_t child; (child = 2 * at + 1) < scan->heap_count; at = child) {
+        child += child + 1 < scan->heap_count &&
+                 comes_first(scan, scan->heap[child + 1], scan->heap[child]);
+        if (!comes_first(scan, scan->heap[child], moved))
+            break;
+        scan->heap[at] = scan->heap[child];
+    }
+    scan->heap[at] = moved;
+}
+
+static bool step(ShardCursor *cursor)
+{
+    cursor->is_in_heap = cursor->unread.rest.len && !cursor->unread.bad;
+    if (cursor->is_in_heap) {
+        cursor->key = bytes_take_str(&cursor->unread);
+        cursor->row = bytes_take_str(&cursor->unread);
+    }
+    return cursor->is_in_heap;
+}
+
+static bool is_starved(const ShardCursor *cursor)
+{
+    return cursor->has_more && !cursor->is_in_heap;
+}
+
+static void request_chunk(MergedScan *scan, const ShardCursor *cursor)
+{
+    KeyRange rest = scan->range;
+    bool is_new;
+    StrBuf *out =
+        remote_request(scan->remote, cursor->shard.set, CALL_SCAN, scan->read_ts, &is_new);
+
+    if (is_new) {
+        bytes_put_u64(out, scan->own_mark);
+        bytes_put_u8(out, scan->descending);
+        bytes_put_u32(out, (uint32_t)MIN(FIRST_CHUNK_ROWS + 4 * scan->rows_count, CHUNK_ROWS_MAX));
+    }
+    if (cursor->is_started && scan->descending)
+        rest = (KeyRange){rest.low, cursor->key, true};
+    else if (cursor->is_started) /* the least greater key ends in a zero byte */
+        rest.low = str_make(str_to_c(scan->remote->scratch, cursor->key), cursor->key.len + 1);
+    bytes_put_u32(out, cursor->shard.piece);
+    key_range_encode(out, rest);
+}
+
+static Status refill(Ctx *ctx, MergedScan *scan)
+{
+    Status st = OK;
+
+    TRY(remote_enter(ctx, scan->remote));
+    TRY(remote_settle_batch(ctx, scan->remote));
+    for (uint32_t i = 0; i < scan->count; i++) {
+        if (is_starved(&scan->cursors[i]))
+            request_chunk(scan, &scan->cursors[i]);
+    }
+    TRY(remote_exchange(ctx, scan->remote));
+    for (ShardCursor *cursor = scan->cursors; cursor < scan->cursors + scan->count; cursor++) {
+        if (!is_starved(cursor))
+            continue;
+        ByteReader *reply = remote_reply(scan->remote, cursor->shard.set);
+        strbuf_clear(&cursor->chunk);
+        strbuf_append_str(&cursor->chunk, bytes_take_str(reply));
+        cursor->has_more = bytes_take_u8(reply);
+        cursor->is_started = true;
+        cursor->unread = (ByteReader){.rest = strbuf_str(&cursor->chunk)};
+        TRY(call_check(ctx, reply));
+        if (step(cursor))
+            scan->heap[scan->heap_count++] = cursor;
+    }
+    for (uint32_t i = scan->heap_count / 2; i-- > 0;)
+        sift_down(scan, i);
+done:
+    return remote_leave(scan->remote, st);
+}
+
+static Status scan_next(Ctx *ctx, RemoteScan *base, Str *keys, Str *values, uint32_t max,
+                        uint32_t *count)
+{
+    Status st = OK;
+    MergedScan *scan = (MergedScan *)base;
+
+    *count = 0;
+    TRY(refill(ctx, scan));
+    while (*count < max && scan->heap_count) {
+        ShardCursor *first = scan->heap[0];
+        keys[*count] = first->key;
+        values[(*count)++] = first->row;
+        if (!step(first))
+            scan->heap[0] = scan->heap[--scan->heap_count];
+        sift_down(scan, 0);
+        if (is_starved(first))
+            break;
+    }
+    scan->rows_count += *count;
+done:
+    return st;
+}
+
+RemoteScan *remote_scan_of(const RemoteRead *request, const Shard *shards, uint32_t count)
+{
+    Scope *scope = request->scope;
+    MergedScan *scan = scope_new(scope, MergedScan);
+    KeyRange range = request->range;
+
+    *scan = (MergedScan){
+        .scan.next = scan_next,
+        .remote = snapshot_remote(request->snapshot),
+        .read_ts = request->snapshot->cluster_ts,
+        .own_mark = own_mark_of(request->snapshot),
+        .range = {str_copy(scope, range.low),
+                  range.has_high ? str_copy(scope, range.high) : STR(""), range.has_high},
+        .descending = request->descending,
+        .count = count,
+        .cursors = scope_new_array(scope, ShardCursor, count),
+        .heap = scope_new_array(scope, ShardCursor *, count),
+    };
+    for (uint32_t i = 0; i < count; i++) {
+        scan->cursors[i] = (ShardCursor){.shard = shards[i], .has_more = true};
+        strbuf_init_in(&scan->cursors[i].chunk, scope);
+    }
+    return &scan->scan;
+}
+
+Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(request->snapshot);
+    const ShardMap *map = NULL;
+    uint32_t slot;
+
+    TRY(remote_enter(ctx, self));
+    TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
+    if (shard_key_range_slot(self->scratch, &map->spec.key, request->range, &slot))
+        *out = remote_scan_of(request, shard_map_at_slot(map, slot), 1);
+    else
+        *out = remote_scan_of(request, map->shards, map->count);
+done:
+    return remote_leave(self, st);
+}
+
+/* Any shard is a sample of the relation's keys. */
+Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
+                    uint32_t *count)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(request->snapshot);
+    KeyRange *parts = *out = scope_new_array(request->scope, KeyRange, parts_max + 1);
+    const ShardMap *map = NULL;
+
+    TRY(remote_enter(ctx, self));
+    TRY(remote_settle_batch(ctx, self));
+    TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
+    StrBuf *body =
+        remote_request(self, map->shards->set, CALL_SPLIT, request->snapshot->cluster_ts, NULL);
+    bytes_put_u32(body, map->shards->piece);
+    key_range_encode(body, request->range);
+    bytes_put_u32(body, parts_max);
+    TRY(remote_exchange(ctx, self));
+    ByteReader *reply = remote_reply(self, map->shards->set);
+    parts[0] = request->range;
+    for (*count = 1; reply->rest.len && *count < parts_max; ++*count) {
+        parts[*count] = request->range;
+        parts[*count].low = parts[*count - 1].high =
+            str_copy(request->scope, bytes_take_str(reply));
+        parts[*count - 1].has_high = true;
+    }
+    TRY(call_check(ctx, reply));
+done:
+    return remote_leave(self, st);
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The coordinator's state of one transaction: its branches, and the shard maps that it has used.
+// Parallel workers of a statement take turns under its mutex.
+#ifndef DBASPOT_SHARD_COORD_REMOTE_TXN_H
+#define DBASPOT_SHARD_COORD_REMOTE_TXN_H
+
+#include "shard/coord/coordinator.h"
+#include "shard/coord/shard_map.h"
+
+typedef struct RemoteBranch {
+    SetCall *call;
+    StrBuf ops;                     /* not sent yet */
+    size_t certain_bytes;           /* of those, the leading ones that cannot be refused */
+    WriteMark first_write, last_op; /* 0: none */
+    bool is_prepared;
+} RemoteBranch;
+
+typedef struct MapEntry {
+    const ShardMap *seen, *locked; /* at the snapshot, and the newest; NULL: not known */
+    Timestamp seen_ts;
+    uint64_t locked_releases;
+    bool is_written;
+} MapEntry;
+
+struct RemoteTxn {
+    Coordinator *coordinator;
+    Txn *txn;
+    Mutex mutex;
+    Scope *scope, *scratch;
+    U64Map *maps; /* MapEntry */
+    SetId last_set;
+    RemoteBranch *branches[SETS_MAX];
+    bool has_lost_branch; /* it can only be rolled back as a whole */
+    bool has_changed_maps, is_waiting;
+
+    RelationId batch_relation; /* of the queued operations that can be refused; 0: none */
+    bool batch_failed;
+
+    OpenCommit commit;
+    enum { COMMIT_NONE, COMMIT_PREPARING, COMMIT_RECORDED } phase;
+};
+
+extern const RemoteOps remote_txn_ops;
+
+/* remote_txn.c. Every operation runs between these two; leave also if entering fails. */
+Status remote_enter(Ctx *ctx, RemoteTxn *self);
+Status remote_leave(RemoteTxn *self, Status st);
+/* The thread is about to block, so its pool should replace it. */
+void remote_block(RemoteTxn *self);
+RemoteBranch *remote_branch(RemoteTxn *self, SetId set);
+/* Begins a call that carries the queued operations, unless one is begun; *is_new may be NULL. */
+StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read_ts, bool *is_new);
+/* Sends all calls that are begun, and awaits all; returns the first error. */
+Status remote_exchange(Ctx *ctx, RemoteTxn *self);
+
+static inline ByteReader *remote_reply(RemoteTxn *self, SetId set)
+{
+    return &self->branches[set]->call->call.reply;
+}
+
+/* maps.c */
+MapEntry *maps_entry(RemoteTxn *self, RelationId relation);
+Status maps_at_snapshot(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, RelationId relation,
+                        const ShardMap **out);
+/* The newest, which no move changes before the transaction ends (SHARD-7). *out NULL: none. */
+Status maps_lock(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out);
+void maps_forget(RemoteTxn *self);
+Status maps_put(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap *map);
+/* STATUS_RETRY, or 40001 above READ COMMITTED. */
+Status maps_moved(Ctx *ctx, const RemoteTxn *self);
+
+/* remote_write.c */
+void remote_queue(RemoteTxn *self, SetId set, const RowOp *op, WriteMark mark);
+/* Queues a write that takes no lock; `row` NULL deletes. */
+void remote_put(RemoteTxn *self, SetId set, RelationId relation, Str key, const Str *row);
+/* Sends the queued operations that can be refused, before any other call. */
+Status remote_settle_batch(Ctx *ctx, RemoteTxn *self);
+Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVerdict *verdict);
+Status remote_flush(Ctx *ctx, RemoteTxn *self, bool discards, bool *is_clean);
+void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks);
+
+/* remote_read.c. The last two read the given shards, whatever the request's relation. */
+Status remote_get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
+Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
+Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
+                    uint32_t *count);
+Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map, Str *rows,
+                       bool *found);
+RemoteScan *remote_scan_of(const RemoteRead *request, const Shard *shards, uint32_t count);
+
+/* remote_commit.c */
+Status remote_prepare(Ctx *ctx, RemoteTxn *self);
+Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts);
+/* Ends all branches that have not committed. */
+void remote_abort(RemoteTxn *self);
+
+/* remote_ddl.c */
+Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command);
+void remote_new_pieces(RemoteTxn *self, Shard *shards, uint32_t count);
+void remote_drop_pieces(RemoteTxn *self, const Shard *shards, uint32_t count);
+
+#endif

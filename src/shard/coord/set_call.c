@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finding a set's leader. A request on a connection without state is safe to repeat: whatever the
+// first attempt began has ended with its connection. See coordinator.h.
+#include "shard/coord/coordinator.h"
+
+#define RETRY_NS (5 * SHARD_MS_NS)
+
+static void close_call(void *call)
+{
+    call_close(call);
+}
+
+SetCall *set_call_new(Scope *scope, Coordinator *coordinator, SetId set)
+{
+    SetCall *self = scope_new(scope, SetCall);
+
+    *self = (SetCall){.call = {.service = coordinator->service, .active = &coordinator->is_leading},
+                      .coordinator = coordinator,
+                      .set = set};
+    scope_defer(scope, close_call, &self->call);
+    return self;
+}
+
+StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header)
+{
+    StrBuf *request = call_begin(&self->call, kind);
+    Timestamp founded_ts = self->coordinator->founded_ts[self->set];
+
+    header.set = self->set;
+    header.home_term = self->coordinator->term;
+    header.read_ts = MAX(header.read_ts, founded_ts); /* it was empty until then */
+    set_header_encode(request, &header);
+    self->is_pending = true;
+    return request;
+}
+
+void set_call_send(SetCall *self)
+{
+    self->was_open = self->call.is_open;
+    call_send(&self->call,
+              self->was_open ? self->call.node : self->coordinator->leaders[self->set]);
+}
+
+/* The last known leader and each voter in turn. */
+static NodeId candidate(const SetCall *self, uint32_t attempt)
+{
+    Coordinator *coordinator = self->coordinator;
+
+    mutex_lock(&coordinator->mutex);
+    NodeList nodes = coordinator->reports[self->set].voters;
+    if (nodes.count == 0)
+        nodes = coordinator->table.sets[self->set].members;
+    mutex_unlock(&coordinator->mutex);
+    uint32_t at = attempt % (nodes.count + 1);
+    return at ? nodes.ids[at - 1] : coordinator->leaders[self->set];
+}
+
+Status set_call_finish(Ctx *ctx, SetCall *self)
+{
+    Status st = OK;
+    Coordinator *coordinator = self->coordinator;
+    int64_t deadline_ns = 0;
+
+    self->is_pending = false;
+    for (uint32_t attempt = 0; (self->result = call_receive(ctx, &self->call)) >= CALL_REFUSED;
+         attempt++) {
+        if (self->was_open || ctx->error.status != OK ||
+            !coordinator_rest(coordinator, attempt ? RETRY_NS : 0))
+            return storage_leader_changed(ctx);
+        TRY(ctx_check_cancel(ctx));
+        deadline_ns = attempt ? deadline_ns : clock_mono_ns() + coordinator->service->timeout_ns;
+        if (clock_mono_ns() > deadline_ns) {
+            error_raise(ctx, E_CANNOT_CONNECT_NOW,
+                        "the shards in set %u have no leader with a quorum", self->set);
+            error_hint(ctx, "dbaspot.shards shows the nodes that store them.");
+            return E_CANNOT_CONNECT_NOW;
+        }
+        call_send(&self->call, candidate(self, attempt));
+    }
+    if (deadline_ns)
+        coordinator->leaders[self->set] = self->call.node;
+    st = self->result == CALL_OK ? OK : ctx->error.status;
+done:
+    return st;
+}
+
+Status set_call_run(Ctx *ctx, SetCall *self)
+{
+    set_call_send(self);
+    return set_call_finish(ctx, self);
+}

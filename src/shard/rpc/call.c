@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calling side, and the node's idle connections.
+// See call.h.
+#include "shard/rpc/call.h"
+
+#include "shard/set/participant.h"
+
+#define IDLE_MAX 256u
+
+typedef struct IdleChannel {
+    NodeId node;
+    Channel *channel;
+} IdleChannel;
+
+typedef struct ChannelPool {
+    Mutex mutex;
+    uint32_t count;
+    IdleChannel idle[IDLE_MAX];
+} ChannelPool;
+
+ChannelPool *channel_pool_new(void)
+{
+    ChannelPool *pool = mem_alloc_zero(sizeof *pool);
+
+    mutex_init(&pool->mutex);
+    return pool;
+}
+
+void channel_pool_free(ChannelPool *pool)
+{
+    for (uint32_t i = 0; i < pool->count; i++)
+        channel_close(pool->idle[i].channel);
+    mutex_free(&pool->mutex);
+    mem_free(pool);
+}
+
+static Channel *take_idle(ChannelPool *pool, NodeId node)
+{
+    Channel *channel = NULL;
+
+    mutex_lock(&pool->mutex);
+    for (uint32_t i = pool->count; !channel && i-- > 0;) {
+        if (pool->idle[i].node == node) {
+            channel = pool->idle[i].channel;
+            pool->idle[i] = pool->idle[--pool->count];
+        }
+    }
+    mutex_unlock(&pool->mutex);
+    return channel;
+}
+
+static void release_channel(Call *call)
+{
+    ChannelPool *pool = call->service->channels;
+
+    mutex_lock(&pool->mutex);
+    bool fits = pool->count < IDLE_MAX;
+    if (fits)
+        pool->idle[pool->count++] = (IdleChannel){call->node, call->channel};
+    mutex_unlock(&pool->mutex);
+    if (!fits)
+        channel_close(call->channel);
+    call->channel = NULL;
+}
+
+/* The idle connections to that node have probably ended too. */
+static void lose_channel(Call *call)
+{
+    while (call->channel) {
+        channel_close(call->channel);
+        call->channel = take_idle(call->service->channels, call->node);
+    }
+}
+
+static bool is_worth_waiting(void *arg)
+{
+    const Call *call = arg;
+
+    return !call->service->stopping && (!call->active || *call->active) &&
+           cluster_is_live(*call->service->home, call->node);
+}
+
+static bool is_local(const Call *call)
+{
+    return call->node == shard_home_view(call->service).self;
+}
+
+StrBuf *call_begin(Call *call, CallKind kind)
+{
+    strbuf_clear(&call->request);
+    bytes_put_u8(&call->request, CALL_VERSION);
+    bytes_put_u8(&call->request, (uint8_t)kind);
+    return &call->request;
+}
+
+void call_send(Call *call, NodeId to)
+{
+    ASSERT(call->is_open ? to == call->node : !call->channel);
+    call->node = to;
+    if (is_local(call))
+        return;
+    if (!call->is_open)
+        call->channel = take_idle(call->service->channels, to);
+    if (!call->is_open && !call->channel && is_worth_waiting(call))
+        call->channel = channel_connect(*call->service->home, to);
+    if (call->channel && !channel_send(call->channel, strbuf_str(&call->request),
+                                       (Patience){is_worth_waiting, call}))
+        lose_channel(call);
+}
+
+CallResult call_receive(Ctx *ctx, Call *call)
+{
+    Str reply = {0};
+
+    if (call->channel) {
+        if (!channel_receive(call->channel, &call->buffer, (Patience){is_worth_waiting, call},
+                             &reply))
+            reply.len = 0;
+    } else if (is_local(call)) {
+        call->local = call->local ? call->local : branch_new();
+        endpoint_serve(call->service, call->local, strbuf_str(&call->request), &call->buffer);
+        reply = strbuf_str(&call->buffer);
+    }
+    call->reply = (ByteReader){.rest = reply};
+    CallResult result = (CallResult)bytes_take_u8(&call->reply);
+    call->is_open = bytes_take_u8(&call->reply);
+    if (call->reply.bad) {
+        lose_channel(call);
+        return CALL_LOST;
+    }
+    if (call->channel && !call->is_open)
+        release_channel(call);
+    return result == CALL_FAILED && call_error_decode(ctx, &call->reply) != OK
+               ? CALL_FAILED
+               : MIN(result, CALL_LOST);
+}
+
+void call_close(Call *call)
+{
+    channel_close(call->channel);
+    branch_free(call->local);
+    strbuf_free(&call->request);
+    strbuf_free(&call->buffer);
+    *call = (Call){.service = call->service, .active = call->active};
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The life cycle of the service, and small helpers of the whole layer.
+// See shard.h and shard_int.h.
+#include <stdarg.h>
+
+#include "shard/coord/coordinator.h"
+#include "shard/set/replicas.h"
+
+static _Thread_local bool is_event_loop;
+
+ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
+                                const ClusterHost *host)
+{
+    ShardService *service = mem_alloc_zero(sizeof *service);
+
+    service->settings = settings;
+    service->home = home;
+    service->host = *host;
+    service->timeout_ns = settings_int(settings, SETTING_CLUSTER_TIMEOUT) * SHARD_MS_NS;
+    service->channels = channel_pool_new();
+    service->endpoints = endpoints_new();
+    service->replicas = replicas_new(service);
+    mutex_init(&service->mutex);
+    condition_init(&service->returned);
+    return service;
+}
+
+Status shard_service_start(Ctx *ctx, ShardService *service)
+{
+    return replicas_start(ctx, service->replicas);
+}
+
+void shard_service_retire(ShardService *service)
+{
+    service->retiring = true;
+}
+
+void shard_service_stop(ShardService *service)
+{
+    replicas_stop(service->replicas);
+    service->stopping = true;
+    endpoints_stop(service->endpoints);
+}
+
+void shard_service_free(ShardService *service)
+{
+    ASSERT(!service->coordinator);
+    endpoints_free(service->endpoints);
+    replicas_free(service->replicas);
+    channel_pool_free(service->channels);
+    condition_free(&service->returned);
+    mutex_free(&service->mutex);
+    mem_free(service);
+}
+
+// --- the coordinator ----------------------------------------------------------------------------
+
+ShardControl shard_attach(ShardService *service, Node *node)
+{
+    Coordinator *coordinator = coordinator_new(service, node);
+
+    mutex_lock(&service->mutex);
+    service->coordinator = coordinator;
+    mutex_unlock(&service->mutex);
+    return coordinator_control(coordinator);
+}
+
+Status shard_lead(Ctx *ctx, ShardService *service)
+{
+    return coordinator_lead(ctx, service->coordinator);
+}
+
+void shard_detach(ShardService *service)
+{
+    if (service->coordinator)
+        coordinator_stop(service->coordinator);
+    mutex_lock(&service->mutex);
+    service->coordinator = NULL;
+    while (service->borrowers)
+        condition_wait(&service->returned, &service->mutex);
+    mutex_unlock(&service->mutex);
+}
+
+Coordinator *shard_borrow_coordinator(ShardService *service)
+{
+    mutex_lock(&service->mutex);
+    Coordinator *coordinator = service->coordinator;
+    bool leads =
+        coordinator && coordinator->is_leading && cluster_role_leads(shard_home_view(service).role);
+    service->borrowers += leads;
+    mutex_unlock(&service->mutex);
+    return leads ? coordinator : NULL;
+}
+
+void shard_return_coordinator(ShardService *service)
+{
+    mutex_lock(&service->mutex);
+    service->borrowers--;
+    condition_signal(&service->returned);
+    mutex_unlock(&service->mutex);
+}
+
+// --- helpers ------------------------------------------------------------------------------------
+
+void shard_log(const ShardService *service, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    char *message = mem_vprintf(format, args);
+    va_end(args);
+    service->host.log(service->host.arg, message);
+    mem_free(message);
+}
+
+void shard_mark_event_loop(void)
+{
+    is_event_loop = true;
+}
+
+bool shard_on_event_loop(void)
+{
+    return is_event_loop;
+}
+
+void shard_sleep(int64_t ns)
+{
+    Event never;
+
+    event_init(&never);
+    event_wait_until(&never, clock_mono_ns() + ns);
+}
+
+void shard_raise(_Atomic Timestamp *value, Timestamp ts)
+{
+    Timestamp known = atomic_load(value);
+
+    while (known < ts && !atomic_compare_exchange_weak(value, &known, ts)) {
+    }
+}
+
+void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active)
+{
+    Str dir = settings_string(service->settings, SETTING_FAILPOINT_DIRECTORY);
+    bool exists;
+    Ctx ctx;
+
+    if (LIKELY(dir.len == 0))
+        return;
+    char *path = mem_printf("%s/%s", dir.ptr, name);
+    ctx_init(&ctx);
+    for (bool is_first = true;
+         *active && files_exists(&ctx, files_os(), path, &exists) == OK && exists;
+         is_first = false) {
+        if (is_first)
+            shard_log(service, "waiting at failpoint %s", name);
+        shard_sleep(10 * SHARD_MS_NS);
+    }
+    ctx_free(&ctx);
+    mem_free(path);
+}
+
+bool shard_confirm_leadership(const ShardService *service, Cluster *group)
+{
+    ClusterView view = cluster_view(group);
+
+    if (LIKELY(view.has_lease))
+        return cluster_role_leads(view.role);
+    int64_t deadline_ns = clock_mono_ns() + service->timeout_ns;
+    uint64_t ticket = cluster_request_barrier(group);
+    for (;; shard_sleep(SHARD_MS_NS)) {
+        bool has_passed = cluster_barrier_passed(group, ticket);
+        if (!cluster_role_leads(cluster_view(group).role) || clock_mono_ns() > deadline_ns)
+            return false;
+        if (has_passed)
+            return true;
+    }
+}

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A branch: the part of a distributed transaction in one set, an ordinary Txn with its writes and
+// locks. It ends with its connection or with the leader's term, and is never reopened. A call that
+// only reads leaves nothing behind.
+#include "shard/set/participant.h"
+#include "txn/lock.h"
+
+/* A lock wait returns to the coordinator this often, for cancels and deadlock detection. */
+#define LOCK_POLL_NS (20 * SHARD_MS_NS)
+
+Branch *branch_new(void)
+{
+    Branch *branch = mem_alloc_zero(sizeof *branch);
+
+    branch->scope = scope_open(NULL, "call");
+    mutex_init(&branch->mutex);
+    condition_init(&branch->granted);
+    return branch;
+}
+
+void branch_reset(Branch *branch)
+{
+    if (branch->txn)
+        txn_abort(branch->txn);
+    branch->txn = NULL;
+    branch->participant->transactions -= branch->has_operated;
+    branch->has_operated = false;
+    strbuf_free(&branch->savepoints);
+}
+
+Status branch_enter(Ctx *ctx, Served *call)
+{
+    Participant *self = call->participant;
+    Branch *branch = call->branch;
+
+    if (branch->participant && branch->participant != self)
+        return error_raise(ctx, E_PROTOCOL_VIOLATION, "a branch was called for another set");
+    mutex_lock(&self->mutex);
+    while (branch->is_listed && !self->is_serving) /* participant_stop resets it */
+        condition_wait(&self->changed, &self->mutex);
+    if (!branch->participant && self->is_serving) {
+        ClusterRole role = cluster_view(self->group).role;
+        branch->is_listed =
+            call->header.ops.len ? role == CLUSTER_LEADING : cluster_role_leads(role);
+        branch->home_term = call->header.home_term;
+        branch->next = self->branches;
+        self->branches = branch->is_listed ? branch : self->branches;
+    }
+    branch->participant = branch->is_listed ? self : NULL;
+    self->calls += branch->is_listed;
+    mutex_unlock(&self->mutex);
+    return branch->participant ? OK : storage_leader_changed(ctx);
+}
+
+void branch_leave(Served *call, bool aborts)
+{
+    Participant *self = call->participant;
+    Branch *branch = call->branch;
+    bool ends = aborts || !(branch->has_operated || branch->watch || branch->fragment);
+
+    scope_reset(branch->scope);
+    if (ends)
+        branch_reset(branch);
+    else if (branch->txn && !branch->fragment)
+        txn_branch_unpin(branch->txn);
+    mutex_lock(&self->mutex);
+    if (ends) {
+        Branch **at = &self->branches;
+        while (*at != branch)
+            at = &(*at)->next;
+        *at = branch->next;
+        watch_end_locked(branch);
+        branch->is_listed = false;
+        branch->participant = NULL;
+    }
+    if (--self->calls == 0 && !self->is_serving)
+        condition_broadcast(&self->changed);
+    mutex_unlock(&self->mutex);
+}
+
+void branch_free(Branch *branch)
+{
+    Ctx ctx;
+
+    if (!branch)
+        return;
+    Served call = {.branch = branch, .participant = branch->participant};
+    ctx_init(&ctx);
+    if (branch->participant && branch_enter(&ctx, &call) == OK)
+        branch_leave(&call, true);
+    ctx_free(&ctx);
+    scope_close(branch->scope);
+    condition_free(&branch->granted);
+    mutex_free(&branch->mutex);
+    mem_free(branch);
+}
+
+// --- snapshots and row operations ---------------------------------------------------------------
+
+static void on_granted(void *arg)
+{
+    Branch *branch = arg;
+
+    mutex_lock(&branch->mutex);
+    branch->is_granted = true;
+    condition_signal(&branch->granted);
+    mutex_unlock(&branch->mutex);
+}
+
+static bool await_grant(Branch *branch)
+{
+    int64_t deadline_ns = clock_mono_ns() + LOCK_POLL_NS;
+    bool in_time = true;
+
+    while (txn_is_waiting(branch->txn)) {
+        if (!in_time)
+            return false;
+        mutex_lock(&branch->mutex);
+        in_time = branch->is_granted ||
+                  condition_wait_until(&branch->granted, &branch->mutex, deadline_ns);
+        branch->is_granted = false;
+        mutex_unlock(&branch->mutex);
+    }
+    return true;
+}
+
+static Status ensure_txn(Ctx *ctx, Served *call)
+{
+    TxnOptions options = {
+        .isolation =
+            call->header.keeps_snapshot ? ISOLATION_REPEATABLE_READ : ISOLATION_READ_COMMITTED,
+        .wake = on_granted,
+        .wake_arg = call->branch,
+        .pid = call->header.pid,
+    };
+
+    return call->branch->txn
+               ? OK
+               : txn_begin(ctx, call->participant->node->txns, &options, &call->branch->txn);
+}
+
+Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out)
+{
+    Status st = OK;
+
+    TRY(ensure_txn(ctx, call));
+    *out = txn_branch_pin(call->branch->txn, call->header.read_ts, own_mark);
+    if (*out)
+        goto done;
+    st = error_raise(ctx, E_SERIALIZATION_FAILURE,
+                     "the snapshot is older than the restart of a shard's leader");
+    error_hint(ctx, "The transaction might succeed if retried.");
+done:
+    return st;
+}
+
+static TxnSavepoint *last_savepoint(const Branch *branch)
+{
+    const StrBuf *all = &branch->savepoints;
+
+    return all->len ? (TxnSavepoint *)(void *)(all->ptr + all->len) - 1 : NULL;
+}
+
+/* The coordinator may have set a savepoint before any mark. */
+static void note_savepoint(Branch *branch, WriteMark mark)
+{
+    TxnSavepoint now = {.writes = mark, .locks = txn_savepoint(branch->txn).locks};
+    TxnSavepoint *last = last_savepoint(branch);
+
+    if (last && (last->writes >= mark || last->locks == now.locks))
+        last->writes = MAX(last->writes, mark);
+    else
+        strbuf_append(&branch->savepoints, &now, sizeof now);
+}
+
+static void undo(Branch *branch, WriteMark mark, bool releases_locks)
+{
+    txn_cancel_wait(branch->txn);
+    TxnSavepoint to = {.writes = mark, .locks = txn_savepoint(branch->txn).locks};
+    while (releases_locks && branch->savepoints.len && last_savepoint(branch)->writes >= mark) {
+        to.locks = last_savepoint(branch)->locks;
+        branch->savepoints.len -= sizeof to;
+    }
+    txn_rollback_to(branch->txn, to);
+}
+
+static Status apply_checked(Ctx *ctx, Served *call, const RowOp *op, RowsStop *stop)
+{
+    Status st = OK;
+    Txn *txn = call->branch->txn;
+    TxnVerdict verdict = TXN_WAIT;
+    const Snapshot *snapshot;
+    bool flag = false;
+
+    if (!txn_profile(txn).snapshot->view)
+        TRY(branch_snapshot(ctx, call, 0, &snapshot));
+    while (verdict == TXN_WAIT && (*stop != ROWS_WAIT || await_grant(call->branch))) {
+        TRY(txn_branch_row(ctx, txn, op, &flag, &verdict));
+        *stop = verdict == TXN_WAIT    ? ROWS_WAIT
+                : verdict == TXN_RETRY ? ROWS_RETRY
+                : flag                 ? ROWS_FLAGGED
+                                       : ROWS_DONE;
+    }
+done:
+    return st;
+}
+
+static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsStop *stop)
+{
+    Status st = OK;
+    Branch *branch = call->branch;
+    TxnVerdict verdict;
+    WriteMark mark;
+    bool flag;
+    RowOp op;
+
+    row_op_decode(ops, &op, &mark);
+    TRY(call_check(ctx, ops));
+    txn_branch_skip_to(branch->txn, mark);
+    if ((int)op.kind == BRANCH_OP_UNDO || (int)op.kind == BRANCH_OP_ROLLBACK) {
+        undo(branch, mark, (int)op.kind == BRANCH_OP_ROLLBACK);
+        *stop = ROWS_DONE;
+    } else if (op.kind <= ROW_OP_ERASE) {
+        TRY(txn_branch_row(ctx, branch->txn, &op, &flag, &verdict));
+    } else {
+        note_savepoint(branch, mark);
+        return apply_checked(ctx, call, &op, stop);
+    }
+done:
+    if (st != OK) /* its statement may have been acknowledged */
+        branch_reset(branch);
+    return st;
+}
+
+static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
+{
+    Status st = OK;
+    Branch *branch = call->branch;
+    ByteReader ops = {.rest = call->header.ops};
+
+    if (ops.rest.len == 0)
+        goto done;
+    TRY(ensure_txn(ctx, call));
+    call->participant->transactions += !branch->has_operated;
+    branch->has_operated = true;
+    txn_lock_late(branch->txn, call->header.late_max);
+    result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
+    do {
+        result->applied_bytes = call->header.ops.len - ops.rest.len;
+        TRY(apply(ctx, call, &ops, &result->stop));
+    } while (ops.rest.len && result->stop == ROWS_DONE);
+done:
+    return st;
+}
+
+Status branch_apply_queued(Ctx *ctx, Served *call)
+{
+    return apply_all(ctx, call, &(RowsResult){0});
+}
+
+Status branch_serve_rows(Ctx *ctx, Served *call)
+{
+    RowsResult result = {0};
+    Status st = apply_all(ctx, call, &result);
+
+    if (result.stop == ROWS_WAIT)
+        result.blockers_count = lock_blockers(txn_manager_locks(call->participant->node->txns),
+                                              call->header.pid, result.blockers, BLOCKERS_MAX);
+    result.met_ts = call->participant->met_ts;
+    rows_result_encode(call->reply, &result);
+    return st;
+}
+
+// --- ending -------------------------------------------------------------------------------------
+
+static Status validate(Ctx *ctx, Served *call)
+{
+    call->body.bad |= !call->branch->has_operated;
+    Status st = call_check(ctx, &call->body);
+    return st == OK ? txn_branch_validate(ctx, call->branch->txn) : st;
+}
+
+Status branch_serve_commit(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Participant *self = call->participant;
+    CommitWindow window = {.floor_ts = bytes_take_u64(&call->body)};
+    Timestamp ts;
+
+    window.now_ts = bytes_take_u64(&call->body);
+    window.limit_ts = bytes_take_u64(&call->body);
+    TRY(validate(ctx, call));
+    shard_failpoint(self->service, "commit-received", &self->is_serving);
+    TRY(participant_write(ctx, self, txn_branch_writes(call->branch->txn), &window, &ts));
+    bytes_put_u64(call->reply, ts);
+    if (ts == 0)
+        goto done;
+    branch_reset(call->branch);
+    TRY(storage_wait_durable(ctx, self->node->storage, ts));
+    shard_failpoint(self->service, "commit-logged", &self->is_serving);
+done:
+    return st;
+}
+
+Status branch_serve_prepare(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    TxnName name = txn_name_decode(&call->body);
+    Txn *txn = call->branch->txn;
+    Timestamp bound_ts;
+
+    TRY(validate(ctx, call));
+    call->branch->txn = NULL;
+    st = prepares_add(ctx, call->participant, name, txn, &bound_ts);
+    branch_reset(call->branch);
+    bytes_put_u64(call->reply, bound_ts);
+done:
+    return st;
+}
+
+Status branch_serve_end(Ctx *ctx UNUSED, Served *call)
+{
+    branch_reset(call->branch);
+    mutex_lock(&call->participant->mutex);
+    watch_end_locked(call->branch);
+    mutex_unlock(&call->participant->mutex);
+    return OK;
+}

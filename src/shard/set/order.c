@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The entries are few, one for each prepared transaction, so they form a plain list.
+// See order.h.
+#include "shard/set/order.h"
+
+Timestamp order_next_ts(const CommitOrder *order, const CommitWindow *window)
+{
+    Timestamp ts = order->last_ts + 1;
+
+    if (!window)
+        return ts;
+    ts = MAX(ts, order->read_ts + 1); /* SHARD-2 */
+    ts = MAX(ts, window->floor_ts + 1);
+    if (!order_blocker(order, NULL, window->now_ts + ORDER_ROOM))
+        ts = MAX(ts, window->now_ts);
+    return ts <= window->limit_ts ? ts : 0; /* SHARD-3 */
+}
+
+OrderEntry *order_blocker(const CommitOrder *order, const OrderEntry *from, Timestamp ts)
+{
+    OrderEntry *entry = from ? from->next : order->entries;
+
+    while (entry && (entry->outcome == OUTCOME_ABORTED || entry->ts > ts))
+        entry = entry->next;
+    return entry;
+}
+
+OrderEntry *order_ready(const CommitOrder *order)
+{
+    OrderEntry *first = NULL;
+
+    /* Commit timestamps are unique, so an open entry with an equal bound comes later. */
+    for (OrderEntry *entry = order->entries; entry; entry = entry->next) {
+        if (entry->outcome != OUTCOME_ABORTED &&
+            (!first || entry->ts < first->ts ||
+             (entry->ts == first->ts && entry->outcome == OUTCOME_COMMITTED)))
+            first = entry;
+    }
+    return first && first->outcome == OUTCOME_COMMITTED ? first : NULL;
+}
+
+void order_add(CommitOrder *order, OrderEntry *entry, bool is_inherited)
+{
+    entry->outcome = OUTCOME_OPEN;
+    entry->ts =
+        is_inherited ? order->last_ts + 1 : MAX(order->last_ts, order->read_ts) + ORDER_ROOM;
+    entry->next = order->entries;
+    order->entries = entry;
+}
+
+void order_remove(CommitOrder *order, const OrderEntry *entry)
+{
+    OrderEntry **at = &order->entries;
+
+    while (*at != entry)
+        at = &(*at)->next;
+    *at = entry->next;
+}
+
+OrderEntry *order_find(const CommitOrder *order, TxnName name)
+{
+    OrderEntry *entry = order->entries;
+
+    while (entry && memcmp(&entry->name, &name, sizeof name) != 0)
+        entry = entry->next;
+    return entry;
+}
+
+void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts)
+{
+    OrderEntry *entry = order_find(order, name);
+
+    if (!entry || entry->outcome != OUTCOME_OPEN)
+        return;
+    ASSERT(outcome != OUTCOME_COMMITTED || ts >= entry->ts); /* SHARD-1 */
+    entry->outcome = outcome;
+    entry->ts = MAX(entry->ts, ts);
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules that keep a set's log in commit timestamp order although the home group chooses the
+// timestamps of distributed transactions. A prepared transaction has a lower bound for its
+// timestamp, and nothing is logged at or above that bound before it (SHARD-1). Pure state, which
+// order_test.c drives through seeded schedules.
+#ifndef DBASPOT_SHARD_SET_ORDER_H
+#define DBASPOT_SHARD_SET_ORDER_H
+
+#include "storage/relation.h"
+
+/* Timestamps that a new bound leaves for other commits. */
+#define ORDER_ROOM ((Timestamp)1 << TIMESTAMP_COUNTER_BITS)
+
+/* The home group's term and a number within it, big-endian, so that names sort as keys. */
+typedef struct TxnName {
+    uint64_t parts[2];
+} TxnName;
+
+static inline TxnName txn_name(uint64_t term, uint64_t number)
+{
+    return (TxnName){{__builtin_bswap64(term), __builtin_bswap64(number)}};
+}
+
+static inline Str txn_name_key(const TxnName *name)
+{
+    return str_make((const char *)name, sizeof *name);
+}
+
+typedef enum Outcome { OUTCOME_OPEN = 0, OUTCOME_COMMITTED = 1, OUTCOME_ABORTED = 2 } Outcome;
+
+typedef struct OrderEntry {
+    struct OrderEntry *next;
+    TxnName name;
+    Outcome outcome;
+    Timestamp ts; /* the commit timestamp, or while it is open a lower bound */
+} OrderEntry;
+
+typedef struct CommitOrder {
+    Timestamp last_ts; /* of the log */
+    Timestamp read_ts; /* the greatest that was read at */
+    OrderEntry *entries;
+} CommitOrder;
+
+/* What the coordinator allows a commit in one set. */
+typedef struct CommitWindow {
+    Timestamp floor_ts; /* exclusive */
+    Timestamp now_ts;   /* preferred */
+    Timestamp limit_ts; /* inclusive */
+} CommitWindow;
+
+/* The next record's timestamp. `window` NULL: the record has no rows that readers see. 0: the
+   window has passed. It may be used only if order_blocker finds nothing at it. */
+Timestamp order_next_ts(const CommitOrder *order, const CommitWindow *window);
+/* The first entry after `from` (NULL: the start) that may commit at or below `ts`; NULL: none. */
+OrderEntry *order_blocker(const CommitOrder *order, const OrderEntry *from, Timestamp ts);
+/* The committed entry that is next in the log; NULL: none is certain to be. */
+OrderEntry *order_ready(const CommitOrder *order);
+
+/* After its prepare is in the log; `is_inherited`: by an earlier leader. */
+void order_add(CommitOrder *order, OrderEntry *entry, bool is_inherited);
+void order_remove(CommitOrder *order, const OrderEntry *entry);
+OrderEntry *order_find(const CommitOrder *order, TxnName name);
+/* Takes in what the coordinator says; repeated, late and unknown answers are harmless. */
+void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts);
+
+#endif

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes to a set's log, one at a time and in timestamp order, and the waits of readers. Whoever is
+// blocked by a prepared transaction does the work: it installs those that have committed, and asks
+// the coordinator to decide or postpone the open ones.
+#include "shard/set/participant.h"
+
+#define RETRY_NS (20 * SHARD_MS_NS)
+
+void participant_init(Participant *self, ShardService *service)
+{
+    self->service = service;
+    mutex_init(&self->mutex);
+    condition_init(&self->changed);
+    condition_init(&self->stopped);
+}
+
+void participant_free(Participant *self)
+{
+    condition_free(&self->stopped);
+    condition_free(&self->changed);
+    mutex_free(&self->mutex);
+}
+
+Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node)
+{
+    Status st = OK;
+
+    mutex_lock(&self->mutex);
+    self->group = group;
+    self->node = node;
+    self->order = (CommitOrder){.last_ts = storage_installed_ts(node->storage)};
+    self->met_ts = self->order.last_ts;
+    self->recent_count = 0;
+    self->is_stopping = false;
+    TRY(prepares_restore(ctx, self));
+    self->is_serving = true;
+    TRY(thread_start(ctx, &self->resolver, "shard-resolver", prepares_resolver_main, self));
+done:
+    mutex_unlock(&self->mutex);
+    return st;
+}
+
+void participant_stop(Participant *self)
+{
+    mutex_lock(&self->mutex);
+    self->is_serving = false;
+    self->is_stopping = true;
+    condition_broadcast(&self->changed);
+    condition_broadcast(&self->stopped);
+    while (self->calls)
+        condition_wait(&self->changed, &self->mutex);
+    mutex_unlock(&self->mutex);
+    thread_join(&self->resolver);
+    self->resolver = (Thread){0};
+
+    mutex_lock(&self->mutex);
+    for (; self->branches; self->branches = self->branches->next) {
+        branch_reset(self->branches);
+        watch_end_locked(self->branches);
+        self->branches->is_listed = false;
+    }
+    while (self->order.entries) { /* their rows stay, for the next leader */
+        OrderEntry *entry = self->order.entries;
+        order_remove(&self->order, entry);
+        prepare_free((Prepare *)entry);
+    }
+    condition_broadcast(&self->changed);
+    mutex_unlock(&self->mutex);
+}
+
+static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp ts, bool has_rows)
+{
+    ASSERT(!self->is_writing && ts >= self->order.last_ts); /* SHARD-1 */
+    self->is_writing = true;
+    self->order.last_ts = ts;
+    if (has_rows) {
+        self->installing_ts = ts;
+        watch_note_locked(self, set);
+    }
+    mutex_unlock(&self->mutex);
+    Status st = storage_commit_at(ctx, self->node->storage, set, ts);
+    mutex_lock(&self->mutex);
+    self->is_writing = false;
+    self->installing_ts = 0;
+    condition_broadcast(&self->changed);
+    return st;
+}
+
+static Status install_locked(Ctx *ctx, Participant *self, Prepare *prepare)
+{
+    Status st = write_locked(ctx, self, txn_branch_writes(prepare->txn), prepare->entry.ts, true);
+
+    if (st == OK) {
+        order_remove(&self->order, &prepare->entry);
+        prepare_free(prepare);
+    }
+    return st;
+}
+
+static bool has_open_blocker(const CommitOrder *order, Timestamp ts)
+{
+    const OrderEntry *entry = order_blocker(order, NULL, ts);
+
+    while (entry && entry->outcome != OUTCOME_OPEN)
+        entry = order_blocker(order, entry, ts);
+    return entry != NULL;
+}
+
+Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int64_t *deadline_ns)
+{
+    OrderEntry *ready = self->is_writing ? NULL : order_ready(&self->order);
+    int64_t now_ns = clock_mono_ns();
+
+    if (!self->is_serving)
+        return storage_leader_changed(ctx);
+    if (*deadline_ns == 0 || self->is_writing || ready) /* only silence of the coordinator counts */
+        *deadline_ns = now_ns + self->service->timeout_ns;
+    if (ready)
+        return install_locked(ctx, self, (Prepare *)ready);
+    if (now_ns > *deadline_ns)
+        return error_raise(ctx, E_CANNOT_CONNECT_NOW,
+                           "a shard could not learn the outcome of a prepared transaction");
+    if (self->is_writing || self->is_pushing || !has_open_blocker(&self->order, ts) ||
+        !prepares_push_locked(self, ts))
+        condition_wait_until(&self->changed, &self->mutex, clock_mono_ns() + RETRY_NS);
+    return OK;
+}
+
+Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
+                         Timestamp *out)
+{
+    Status st = OK;
+    int64_t deadline_ns = 0;
+
+    mutex_lock(&self->mutex);
+    while ((*out = order_next_ts(&self->order, window)) != 0 &&
+           (self->is_writing || order_blocker(&self->order, NULL, *out)))
+        TRY(participant_advance_locked(ctx, self, *out, &deadline_ns));
+    if (*out == 0)
+        goto done;
+    if (window)
+        self->met_ts = *out;
+    TRY(write_locked(ctx, self, set, *out, window != NULL));
+    if (window)
+        self->recent[self->recent_count++ % RECENT_COMMITS] = *out;
+done:
+    mutex_unlock(&self->mutex);
+    return st;
+}
+
+static bool writes_into(const Prepare *prepare, const KeyPlace *places, uint32_t count)
+{
+    const WriteSet *writes = txn_branch_writes(prepare->txn);
+    Str row;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (places[i].key.ptr
+                ? writeset_get(writes, places[i].relation, places[i].key, &row) != WRITE_ABSENT
+                : writeset_has_relation(writes, places[i].relation))
+            return true;
+    }
+    return false;
+}
+
+static bool must_wait_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
+                             uint32_t count)
+{
+    const OrderEntry *entry = NULL;
+
+    if (self->installing_ts && self->installing_ts <= ts)
+        return true;
+    while ((entry = order_blocker(&self->order, entry, ts)) != NULL) {
+        if (writes_into((const Prepare *)entry, places, count))
+            return true;
+    }
+    return false;
+}
+
+/* A commit that covers the one-phase commits up to `ts`; 0: there is none. */
+static Timestamp recent_through_locked(const Participant *self, Timestamp ts)
+{
+    for (uint32_t age = 1; age <= self->recent_count; age++) {
+        Timestamp commit_ts = self->recent[(self->recent_count - age) % RECENT_COMMITS];
+        if (commit_ts <= ts || age == RECENT_COMMITS)
+            return commit_ts;
+    }
+    return 0;
+}
+
+Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
+                               uint32_t count)
+{
+    Status st = OK;
+    Storage *storage = self->node->storage;
+    int64_t deadline_ns = 0;
+
+    mutex_lock(&self->mutex);
+    self->order.read_ts = MAX(self->order.read_ts, ts); /* SHARD-2 */
+    while (st == OK && must_wait_locked(self, ts, places, count))
+        st = participant_advance_locked(ctx, self, ts, &deadline_ns);
+    Timestamp needed_ts = recent_through_locked(self, ts);
+    mutex_unlock(&self->mutex);
+    if (st != OK)
+        return st;
+    if ((needed_ts <= storage_durable_ts(storage) ||
+         storage_wait_durable(ctx, storage, needed_ts) == OK) &&
+        shard_confirm_leadership(self->service, self->group))
+        return OK;
+    error_clear(ctx);
+    return storage_leader_changed(ctx);
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leader of a set as a participant in distributed transactions, and its branches. Calls run on
+// their connections' threads; `mutex` guards the commit order and the lists.
+#ifndef DBASPOT_SHARD_SET_PARTICIPANT_H
+#define DBASPOT_SHARD_SET_PARTICIPANT_H
+
+#include "shard/rpc/call.h"
+#include "txn/branch.h"
+
+#define RECENT_COMMITS 256u
+
+/* A prepared transaction. It has left its branch, and belongs to whichever thread finishes it. */
+typedef struct Prepare {
+    OrderEntry entry;    /* first */
+    Txn *txn;            /* NULL: only some of its rows were logged */
+    uint32_t rows_count; /* in RELATION_SHARD_PREPARES */
+    int64_t since_ns;
+} Prepare;
+
+/* Lives as long as the service; the pointers are valid while it serves. */
+typedef struct Participant {
+    ShardService *service;
+    Cluster *group;
+    Node *node;
+    _Atomic bool is_serving, is_stopping;
+    _Atomic uint32_t transactions; /* open branches, for a planned transfer */
+    Thread resolver;
+
+    Mutex mutex;
+    Condition changed, stopped;
+    uint32_t calls;
+    Branch *branches;
+    CommitOrder order;
+    bool is_writing, is_pushing;
+    Timestamp installing_ts; /* of rows that are being written; 0: none */
+    /* One-phase commits, which count only once they are durable. */
+    Timestamp recent[RECENT_COMMITS];
+    uint64_t recent_count;
+    _Atomic Timestamp met_ts; /* at or above them all */
+} Participant;
+
+/* What one connection holds in a set. */
+struct Branch {
+    Scope *scope;             /* of the call at hand */
+    Participant *participant; /* NULL: it holds nothing, and is in no call */
+    Branch *next;
+    bool is_listed; /* false although `participant` is set: the leader has changed */
+    uint64_t home_term;
+    Txn *txn;
+    bool has_operated;
+    StrBuf savepoints; /* TxnSavepoint, by mark */
+    Mutex mutex;       /* with the two below, for lock waits */
+    Condition granted;
+    bool is_granted;
+    struct Watch *watch;
+    struct FragmentRun *fragment;
+};
+
+/* participant.c */
+void participant_init(Participant *self, ShardService *service);
+void participant_free(Participant *self);
+Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node);
+/* Returns when nothing uses the node any more. */
+void participant_stop(Participant *self);
+/* Logs the set as its turn comes; see order_next_ts. Does not wait until it is durable. */
+Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
+                         Timestamp *out);
+/* Waits until the places hold exactly the commits up to `ts`. A key with a NULL pointer stands for
+   its whole relation. */
+Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
+                               uint32_t count);
+/* One step towards having no blocker at `ts`; may release the mutex meanwhile. *deadline_ns is 0 at
+ * first. */
+Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int64_t *deadline_ns);
+
+/* prepares.c */
+Status prepares_restore(Ctx *ctx, Participant *self);
+/* Takes the validated transaction over, also on failure. */
+Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timestamp *bound_ts);
+/* Asks the coordinator about the open ones; releases the mutex meanwhile. False: no answer. */
+bool prepares_push_locked(Participant *self, Timestamp ts);
+void prepares_resolver_main(void *participant);
+void prepare_free(Prepare *prepare);
+
+/* branch.c */
+Branch *branch_new(void);
+/* NULL allowed. */
+void branch_free(Branch *branch);
+/* Around a call to a set. */
+Status branch_enter(Ctx *ctx, Served *call);
+void branch_leave(Served *call, bool aborts);
+/* Aborts whatever it holds, but for its watch. */
+void branch_reset(Branch *branch);
+Status branch_apply_queued(Ctx *ctx, Served *call);
+/* The snapshot at the header's timestamp; pinned until the call ends. */
+Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out);
+
+/* watch.c */
+void watch_note_locked(Participant *self, const WriteSet *set);
+void watch_end_locked(Branch *branch);
+
+/* fragment_run.c */
+void fragment_run_end(Branch *branch);
+
+#endif

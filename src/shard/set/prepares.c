@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Prepared transactions of a set. One is logged as rows of RELATION_SHARD_PREPARES, each in its own
+// commit so that a large one does not hold up the log. Its writes and the deletion of these rows
+// are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
+#include "shard/set/participant.h"
+
+#define FORMAT           1u
+#define ROW_BYTES        ((size_t)200 << 10)
+#define RESOLVE_NS       (100 * SHARD_MS_NS)
+#define PUSHED_NAMES_MAX 256u
+
+typedef struct RowKey {
+    TxnName name;
+    uint64_t number; /* big-endian */
+} RowKey;
+
+void prepare_free(Prepare *prepare)
+{
+    if (prepare->txn)
+        txn_abort(prepare->txn);
+    mem_free(prepare);
+}
+
+static Prepare *prepare_new(TxnName name, Txn *txn)
+{
+    Prepare *prepare = mem_alloc(sizeof *prepare);
+
+    *prepare = (Prepare){.entry.name = name, .txn = txn};
+    return prepare;
+}
+
+static Str row_key(const Prepare *prepare, uint32_t number, RowKey *key)
+{
+    *key = (RowKey){prepare->entry.name, __builtin_bswap64(number)};
+    return str_make((const char *)key, sizeof *key);
+}
+
+static Status delete_rows(Ctx *ctx, const Prepare *prepare, WriteSet *set)
+{
+    Status st = OK;
+    RowKey key;
+
+    for (uint32_t i = 0; st == OK && i < prepare->rows_count; i++)
+        st = writeset_delete(ctx, set, RELATION_SHARD_PREPARES, row_key(prepare, i, &key),
+                             TIMESTAMP_MAX);
+    return st;
+}
+
+// --- preparing ----------------------------------------------------------------------------------
+
+/* A row is the format, whether it is the last one, and a part of the transaction's image. */
+static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp *ts)
+{
+    Status st = OK;
+    WriteSet *set = writeset_new();
+    StrBuf image = {0}, row = {0};
+    RowKey key;
+
+    txn_branch_encode(&image, prepare->txn);
+    for (ByteReader unlogged = {.rest = strbuf_str(&image)}; unlogged.rest.len;) {
+        Str part = bytes_take(&unlogged, MIN(unlogged.rest.len, ROW_BYTES));
+        strbuf_clear(&row);
+        bytes_put_u8(&row, FORMAT);
+        bytes_put_u8(&row, unlogged.rest.len == 0);
+        strbuf_append_str(&row, part);
+        TRY(writeset_put(ctx, set, RELATION_SHARD_PREPARES,
+                         row_key(prepare, prepare->rows_count++, &key), strbuf_str(&row),
+                         TIMESTAMP_MAX));
+        TRY(participant_write(ctx, self, set, NULL, ts));
+    }
+    TRY(delete_rows(ctx, prepare, txn_branch_writes(prepare->txn)));
+done:
+    writeset_free(set);
+    strbuf_free(&image);
+    strbuf_free(&row);
+    return st;
+}
+
+Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timestamp *bound_ts)
+{
+    Prepare *prepare = prepare_new(name, txn);
+    Timestamp ts = 0;
+
+    shard_failpoint(self->service, "prepare-received", &self->is_serving);
+    Status st = log_rows(ctx, self, prepare, &ts);
+    if (st == OK && storage_wait_durable(ctx, self->node->storage, ts) != OK) {
+        error_clear(ctx);
+        st = storage_leader_changed(ctx);
+    }
+    /* It gets no timestamp before the reply, so until now it has blocked nobody. */
+    mutex_lock(&self->mutex);
+    prepare->since_ns = clock_mono_ns();
+    order_add(&self->order, &prepare->entry, false);
+    *bound_ts = prepare->entry.ts;
+    if (st != OK)
+        order_learn(&self->order, name, OUTCOME_ABORTED, 0);
+    mutex_unlock(&self->mutex);
+    shard_failpoint(self->service, "prepare-logged", &self->is_serving);
+    return st;
+}
+
+typedef struct Restoring {
+    Participant *participant;
+    StrBuf image;
+} Restoring;
+
+static Status restore_row(Ctx *ctx, void *arg, Str key, Str row)
+{
+    Status st = OK;
+    Restoring *restoring = arg;
+    CommitOrder *order = &restoring->participant->order;
+    TxnName name = txn_name_decode(&(ByteReader){.rest = key});
+    Prepare *prepare = (Prepare *)order_find(order, name);
+    ByteReader reader = {.rest = row};
+    Txn *txn;
+
+    if (bytes_take_u8(&reader) != FORMAT)
+        FAIL(ctx, E_DATA_CORRUPTED, "a prepared transaction of a shard has an unknown format");
+    if (!prepare) {
+        prepare = prepare_new(name, NULL);
+        order_add(order, &prepare->entry, true);
+        prepare->entry.outcome = OUTCOME_ABORTED; /* unless its last row follows */
+        strbuf_clear(&restoring->image);
+    }
+    bool is_last = bytes_take_u8(&reader);
+    prepare->rows_count++;
+    strbuf_append_str(&restoring->image, reader.rest);
+    if (!is_last)
+        goto done;
+    TRY(txn_branch_decode(ctx, restoring->participant->node->txns, strbuf_str(&restoring->image),
+                          &txn));
+    prepare->txn = txn;
+    prepare->entry.outcome = OUTCOME_OPEN;
+    TRY(delete_rows(ctx, prepare, txn_branch_writes(txn)));
+done:
+    return st;
+}
+
+Status prepares_restore(Ctx *ctx, Participant *self)
+{
+    Restoring restoring = {.participant = self};
+    Status st =
+        rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_PREPARES},
+                  restore_row, &restoring);
+
+    strbuf_free(&restoring.image);
+    return st;
+}
+
+// --- finishing ----------------------------------------------------------------------------------
+
+bool prepares_push_locked(Participant *self, Timestamp ts)
+{
+    Call call = {.service = self->service, .active = &self->is_serving};
+    StrBuf *request = call_begin(&call, CALL_PUSH);
+    TxnName names[PUSHED_NAMES_MAX];
+    const OrderEntry *entry = NULL;
+    uint32_t count = 0;
+    Ctx ctx;
+
+    while (count < PUSHED_NAMES_MAX && (entry = order_blocker(&self->order, entry, ts)) != NULL) {
+        if (entry->outcome == OUTCOME_OPEN)
+            names[count++] = entry->name;
+    }
+    bytes_put_u64(request, ts);
+    strbuf_append(request, names, count * sizeof *names);
+    self->is_pushing = true;
+    mutex_unlock(&self->mutex);
+    ctx_init(&ctx);
+    call_send(&call, shard_home_view(self->service).leader);
+    bool is_answered = call_receive(&ctx, &call) == CALL_OK;
+    mutex_lock(&self->mutex);
+    for (uint32_t i = 0; is_answered && i < count; i++) {
+        Outcome outcome = (Outcome)bytes_take_u8(&call.reply);
+        Timestamp answer_ts = bytes_take_u64(&call.reply);
+        if (!call.reply.bad && outcome <= OUTCOME_ABORTED)
+            order_learn(&self->order, names[i], outcome, answer_ts);
+    }
+    self->is_pushing = false;
+    if (is_answered)
+        condition_broadcast(&self->changed);
+    call_close(&call);
+    ctx_free(&ctx);
+    return is_answered;
+}
+
+/* Its locks stay until its rows are deleted, or a new leader could find two holders. */
+static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
+{
+    WriteSet *set = writeset_new();
+    Timestamp ts;
+
+    order_remove(&self->order, &prepare->entry);
+    mutex_unlock(&self->mutex);
+    Status st = delete_rows(ctx, prepare, set);
+    if (st == OK)
+        st = participant_write(ctx, self, set, NULL, &ts);
+    writeset_free(set);
+    mutex_lock(&self->mutex);
+    if (st == OK) {
+        prepare_free(prepare);
+    } else {
+        order_add(&self->order, &prepare->entry, false);
+        prepare->entry.outcome = OUTCOME_ABORTED;
+    }
+    return st;
+}
+
+static Status finish_locked(Ctx *ctx, Participant *self, TxnName name)
+{
+    Status st = OK;
+    int64_t deadline_ns = 0;
+    OrderEntry *entry;
+
+    while (st == OK && (entry = order_find(&self->order, name)) != NULL &&
+           entry->outcome != OUTCOME_OPEN)
+        st = entry->outcome == OUTCOME_ABORTED
+                 ? discard_locked(ctx, self, (Prepare *)entry)
+                 : participant_advance_locked(ctx, self, entry->ts, &deadline_ns);
+    return st;
+}
+
+Status prepares_serve_decide(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Participant *self = call->participant;
+    TxnName name = txn_name_decode(&call->body);
+    Timestamp ts = bytes_take_u64(&call->body);
+
+    TRY(call_check(ctx, &call->body));
+    mutex_lock(&self->mutex);
+    order_learn(&self->order, name, ts ? OUTCOME_COMMITTED : OUTCOME_ABORTED, ts);
+    condition_broadcast(&self->changed);
+    st = finish_locked(ctx, self, name);
+    mutex_unlock(&self->mutex);
+    shard_failpoint(self->service, "decision-installed", &self->is_serving);
+done:
+    return st;
+}
+
+static Status resolve_locked(Ctx *ctx, Participant *self)
+{
+    Status st = OK;
+    int64_t old_ns = clock_mono_ns() - RESOLVE_NS;
+    Timestamp ts = 0;
+
+    for (const OrderEntry *entry = self->order.entries; entry; entry = entry->next) {
+        if (entry->outcome == OUTCOME_OPEN && ((const Prepare *)entry)->since_ns < old_ns)
+            ts = MAX(ts, entry->ts);
+    }
+    if (ts && !self->is_pushing)
+        prepares_push_locked(self, ts);
+    for (const OrderEntry *entry = self->order.entries; entry;) {
+        if (entry->outcome == OUTCOME_OPEN) {
+            entry = entry->next;
+            continue;
+        }
+        TRY(finish_locked(ctx, self, entry->name));
+        entry = self->order.entries;
+    }
+done:
+    return st;
+}
+
+void prepares_resolver_main(void *participant)
+{
+    Participant *self = participant;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    mutex_lock(&self->mutex);
+    while (self->is_serving) {
+        if (resolve_locked(&ctx, self) != OK)
+            error_clear(&ctx); /* the next round tries again */
+        if (self->is_serving)
+            condition_wait_until(&self->stopped, &self->mutex, clock_mono_ns() + RESOLVE_NS);
+    }
+    mutex_unlock(&self->mutex);
+}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Look-ups and scans of pieces, as encoded rows. A scan keeps no cursor here: the coordinator asks
+// for the rest of its range, so it can go on at another leader.
+#include "shard/set/participant.h"
+
+#define STEP_ROWS 64u
+
+typedef ARRAY(KeyPlace) PlaceList;
+
+static Status open_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const PlaceList *places,
+                            const Snapshot **out)
+{
+    Status st = OK;
+
+    TRY(call_check(ctx, &call->body));
+    TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, places->data,
+                                places->count));
+    TRY(branch_snapshot(ctx, call, own_mark, out));
+done:
+    return st;
+}
+
+Status reads_serve_get(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    WriteMark own_mark = bytes_take_u64(&call->body);
+    bool wants_rows = bytes_take_u8(&call->body);
+    const Snapshot *snapshot = NULL;
+    PlaceList places = {0};
+
+    while (call->body.rest.len && !call->body.bad) {
+        RelationId piece = bytes_take_u32(&call->body);
+        array_push(call->scope, &places, (KeyPlace){piece, bytes_take_str(&call->body)});
+    }
+    TRY(open_snapshot(ctx, call, own_mark, &places, &snapshot));
+    for (uint32_t i = 0; i < places.count && call->reply->len < CALL_BYTES_TARGET; i++) {
+        const KeyPlace *at = &places.data[i];
+        Str row = {0};
+        bool found;
+        if (wants_rows)
+            TRY(table_get(ctx, call->scope, snapshot, at->relation, at->key, &row, &found));
+        else
+            found = table_is_rewritten(snapshot, snapshot->own, at->relation, at->key);
+        bytes_put_u8(call->reply, found);
+        bytes_put_str(call->reply, found ? row : STR(""));
+    }
+done:
+    return st;
+}
+
+static Status put_rows(Ctx *ctx, RawScan *scan, uint32_t rows_max, size_t bytes_max, StrBuf *out)
+{
+    Status st = OK;
+    Str keys[STEP_ROWS], rows[STEP_ROWS];
+    uint32_t count = 1;
+
+    bytes_put_u32(out, 0);
+    size_t start = out->len;
+    while (count && rows_max && out->len - start < bytes_max) {
+        TRY(table_raw_scan_next(ctx, scan, keys, rows, MIN(rows_max, STEP_ROWS), &count));
+        for (uint32_t i = 0; i < count && out->len - start < bytes_max; i++, rows_max--) {
+            bytes_put_str(out, keys[i]);
+            bytes_put_str(out, rows[i]);
+        }
+    }
+    uint32_t length = (uint32_t)(out->len - start);
+    memcpy(out->ptr + start - sizeof length, &length, sizeof length);
+    bytes_put_u8(out, count > 0);
+done:
+    return st;
+}
+
+Status reads_serve_scan(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    WriteMark own_mark = bytes_take_u64(&call->body);
+    bool descending = bytes_take_u8(&call->body);
+    uint32_t rows_max = bytes_take_u32(&call->body);
+    Scope *scope = scope_open(call->scope, "scan");
+    const Snapshot *snapshot = NULL;
+    ARRAY(KeyRange) ranges = {0};
+    PlaceList places = {0};
+    RawScan *scan;
+
+    while (call->body.rest.len && !call->body.bad) {
+        array_push(call->scope, &places, (KeyPlace){.relation = bytes_take_u32(&call->body)});
+        array_push(call->scope, &ranges, key_range_decode(&call->body));
+    }
+    TRY(open_snapshot(ctx, call, own_mark, &places, &snapshot));
+    for (uint32_t i = 0; i < ranges.count; i++, scope_reset(scope)) {
+        TRY(table_raw_scan_open(ctx, scope, snapshot, places.data[i].relation, ranges.data[i],
+                                descending, &scan));
+        TRY(put_rows(ctx, scan, rows_max, CALL_BYTES_TARGET / ranges.count + 1, call->reply));
+    }
+done:
+    return st;
+}
+
+Status reads_serve_split(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Relation piece = {.id = bytes_take_u32(&call->body)};
+    KeyRange range = key_range_decode(&call->body), *parts;
+    uint32_t count = bytes_take_u32(&call->body);
+    const Snapshot *snapshot = NULL;
+
+    TRY(open_snapshot(ctx, call, 0, &(PlaceList){0}, &snapshot));
+    TRY(table_split(ctx, call->scope, snapshot, &piece, range, MIN(count, UINT16_MAX), &parts,
+                    &count));
+    for (uint32_t i = 1; i < count; i++)
+        bytes_put_str(call->reply, parts[i].low);
+done:
+    return st;
+}

@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The supervisor thread, and the host of each replica's Raft group.
+// See replicas.h.
+#include "shard/set/replicas.h"
+
+#include "shard/set/participant.h"
+
+#define ROUND_NS         (100 * SHARD_MS_NS)
+#define REOPEN_NS        (2000 * SHARD_MS_NS)
+/* A node has about as many replicas as its tables have copies, beside the home group. */
+#define MEMORY_SHARE     4
+#define MEMORY_BYTES_MIN ((size_t)64 << 20)
+
+typedef struct Replica {
+    Participant participant;
+    SetId id;
+    Settings *settings;
+    Cluster *group; /* NULL: not open */
+    Node *node;
+    bool is_on_disk;
+    _Atomic bool has_stopped;
+    int64_t reopen_ns;
+    SetReport report; /* under the mutex of Replicas; no voters: this node does not lead */
+} Replica;
+
+struct Replicas {
+    ShardService *service;
+    Scope *scope, *scratch;
+    const char *dir;
+    Thread thread;
+    Replica all[SETS_MAX];
+
+    Mutex mutex; /* guards the rest */
+    Condition directed;
+    bool is_stopping;
+    SetTable wanted;
+};
+
+// --- the host of a group ------------------------------------------------------------------------
+
+static void on_log(void *arg, const char *message)
+{
+    const Replica *replica = arg;
+
+    shard_log(replica->participant.service, "set %u: %s", replica->id, message);
+}
+
+static Status on_attach(void *arg, Ctx *ctx UNUSED, Node *node)
+{
+    Replica *replica = arg;
+
+    replica->node = node;
+    txn_manager_follow_horizon(node->txns, &replica->participant.service->horizon);
+    return OK;
+}
+
+static Status on_lead(void *arg, Ctx *ctx)
+{
+    Replica *replica = arg;
+
+    return participant_start(ctx, &replica->participant, replica->group, replica->node);
+}
+
+static void on_detach(void *arg)
+{
+    participant_stop(&((Replica *)arg)->participant);
+}
+
+static void on_event(void *arg UNUSED)
+{
+}
+
+static uint32_t count_transactions(void *arg)
+{
+    return ((Replica *)arg)->participant.transactions;
+}
+
+static void on_stop(void *arg)
+{
+    ((Replica *)arg)->has_stopped = true;
+}
+
+// --- opening and closing one --------------------------------------------------------------------
+
+static const char *dir_of(const Replicas *self, SetId id)
+{
+    return scope_printf(self->scratch, "%s/%u", self->dir, id);
+}
+
+/* Every node, since the wanted members may all be new; the founder and the wanted leader first. */
+static const char *seeds_of(const Replicas *self, const SetInfo *wanted)
+{
+    const char *seeds = "";
+    Health health[MEMBERS_MAX];
+    MemberTable table;
+
+    cluster_members(*self->service->home, &table, health);
+    for (uint32_t i = 0; i < table.count; i++) {
+        const Member *member = &table.members[i];
+        const char *address = member->profile.cluster_address;
+        bool is_first = member->id == wanted->founder || member->id == wanted->members.ids[0];
+        seeds = scope_printf(self->scratch, "%s%s%s", is_first ? address : seeds, i ? "," : "",
+                             is_first ? seeds : address);
+    }
+    return seeds;
+}
+
+static Status open_replica(Ctx *ctx, Replicas *self, Replica *replica, const SetInfo *wanted)
+{
+    Status st = OK;
+    ShardService *service = self->service;
+    ClusterHost host = {.arg = replica,
+                        .log = on_log,
+                        .attach = on_attach,
+                        .lead = on_lead,
+                        .detach = on_detach,
+                        .changed = on_event,
+                        .barrier_passed = on_event,
+                        .count_transactions = count_transactions,
+                        .stop = on_stop};
+    /* SHARD-5 */
+    bool founds = !wanted->founded_ts && wanted->founder == shard_home_view(service).self;
+    size_t memory = MAX(node_memory_limit(service->settings) / MEMORY_SHARE, MEMORY_BYTES_MIN);
+    const struct {
+        SettingId id;
+        const char *value;
+    } changes[] = {
+        {SETTING_DATA_DIRECTORY, dir_of(self, replica->id)},
+        {SETTING_JOIN, founds ? "" : seeds_of(self, wanted)},
+        {SETTING_REPLICATION_FACTOR, scope_printf(self->scratch, "%u", wanted->replicas)},
+        {SETTING_MEMORY_LIMIT, scope_printf(self->scratch, "%zukB", memory >> 10)},
+    };
+
+    replica->settings = settings_copy(service->settings);
+    for (size_t i = 0; i < ARRAY_COUNT(changes); i++)
+        TRY(settings_set(ctx, replica->settings, changes[i].id, str_from(changes[i].value)));
+    TRY(files_make_dir(ctx, files_os(), self->dir));
+    TRY(files_sync_dir(ctx, files_os(), scope_printf(self->scratch, "%s/..", self->dir)));
+    replica->is_on_disk = true;
+    TRY(cluster_open_set(ctx, *service->home, replica->id, replica->settings, &host,
+                         &replica->group));
+done:
+    return st;
+}
+
+/* By way of another name, so that a crash leaves no half of a replica. */
+static Status delete_directory(Ctx *ctx, Replicas *self, Replica *replica)
+{
+    Status st = OK;
+    const char *removed = scope_printf(self->scratch, "%s/removed", self->dir);
+
+    TRY(files_remove_tree(ctx, files_os(), removed));
+    TRY(files_rename(ctx, files_os(), dir_of(self, replica->id), removed));
+    replica->is_on_disk = false;
+    TRY(files_sync_dir(ctx, files_os(), self->dir));
+    TRY(files_remove_tree(ctx, files_os(), removed));
+    on_log(replica, "deleted this node's replica");
+done:
+    return st;
+}
+
+static void close_replica(Ctx *ctx, Replicas *self, Replica *replica)
+{
+    bool deletes = replica->group && cluster_was_removed(replica->group);
+    Status st = cluster_close(ctx, replica->group);
+
+    settings_free(replica->settings);
+    replica->settings = NULL;
+    replica->group = NULL;
+    replica->has_stopped = false;
+    replica->reopen_ns = clock_mono_ns() + REOPEN_NS;
+    if (deletes) {
+        error_clear(ctx);
+        st = delete_directory(ctx, self, replica);
+    }
+    if (st != OK || ctx->error.status != OK)
+        on_log(replica, ctx->error.message);
+    error_clear(ctx);
+}
+
+// --- the supervisor -----------------------------------------------------------------------------
+
+static void supervise(Ctx *ctx, Replicas *self, Replica *replica, NodeId node)
+{
+    bool retires = self->service->retiring;
+    SetReport report = {0};
+
+    mutex_lock(&self->mutex);
+    SetInfo wanted = self->wanted.sets[replica->id];
+    mutex_unlock(&self->mutex);
+    bool belongs =
+        wanted.founded_ts ? node_list_has(&wanted.members, node) : wanted.founder == node;
+    if (replica->group && retires)
+        cluster_retire(replica->group);
+    else if (replica->has_stopped ||
+             (!replica->group && !retires && (belongs || replica->is_on_disk) &&
+              clock_mono_ns() >= replica->reopen_ns &&
+              open_replica(ctx, self, replica, &wanted) != OK))
+        close_replica(ctx, self, replica);
+    else if (replica->participant.is_serving)
+        report = replicas_steer(replica->group, &wanted);
+    mutex_lock(&self->mutex);
+    replica->report = report;
+    mutex_unlock(&self->mutex);
+    scope_reset(self->scratch);
+}
+
+static void supervisor_main(void *arg)
+{
+    Replicas *self = arg;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (bool stops = false; !stops;) {
+        mutex_lock(&self->mutex);
+        if (!self->is_stopping)
+            condition_wait_until(&self->directed, &self->mutex, clock_mono_ns() + ROUND_NS);
+        stops = self->is_stopping;
+        mutex_unlock(&self->mutex);
+        NodeId node = shard_home_view(self->service).self;
+        for (SetId id = 1; node && id < SETS_MAX; id++)
+            supervise(&ctx, self, &self->all[id], node);
+    }
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        while (self->all[id].group && !self->all[id].has_stopped)
+            shard_sleep(5 * SHARD_MS_NS);
+        if (self->all[id].group)
+            close_replica(&ctx, self, &self->all[id]);
+    }
+}
+
+static void put_report(Served *call, Replica *replica, SetReport report)
+{
+    Participant *participant = &replica->participant;
+
+    mutex_lock(&participant->mutex);
+    if (participant->is_serving && cluster_view(participant->group).has_lease) {
+        report.durable_ts = storage_durable_ts(participant->node->storage);
+        bytes_put_u32(call->reply, replica->id);
+        set_report_encode(call->reply, &report);
+    }
+    mutex_unlock(&participant->mutex);
+}
+
+Status replicas_serve_direct(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Replicas *self = call->service->replicas;
+    Timestamp horizon = bytes_take_u64(&call->body);
+    SetTable *table = scope_new(call->scope, SetTable);
+
+    set_table_decode(&call->body, table);
+    TRY(call_check(ctx, &call->body));
+    shard_raise(&call->service->horizon, horizon);
+    bytes_put_u8(call->reply, settings_int(call->service->settings, SETTING_NODE_ROLE) == 0);
+    mutex_lock(&self->mutex);
+    if (table->version > self->wanted.version) {
+        self->wanted = *table;
+        for (SetId id = 1; id < SETS_MAX; id++)
+            self->all[id].report.is_settled = false;
+        condition_signal(&self->directed);
+    }
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        if (self->all[id].report.voters.count)
+            put_report(call, &self->all[id], self->all[id].report);
+    }
+    mutex_unlock(&self->mutex);
+done:
+    return st;
+}
+
+Participant *replicas_participant(Replicas *self, SetId set)
+{
+    return &self->all[set].participant;
+}
+
+Replicas *replicas_new(ShardService *service)
+{
+    Replicas *self = mem_alloc_zero(sizeof *self);
+    Str data = settings_string(service->settings, SETTING_DATA_DIRECTORY);
+
+    self->service = service;
+    self->scope = scope_open(NULL, "replicas");
+    self->scratch = scope_open(self->scope, "replica");
+    self->dir = files_absolute(
+        self->scope, scope_printf(self->scope, "%.*s/" REPLICAS_DIR, (int)data.len, data.ptr));
+    for (SetId id = 0; id < SETS_MAX; id++) {
+        self->all[id].id = id;
+        participant_init(&self->all[id].participant, service);
+    }
+    mutex_init(&self->mutex);
+    condition_init(&self->directed);
+    return self;
+}
+
+Status replicas_start(Ctx *ctx, Replicas *self)
+{
+    Status st = OK;
+
+    for (SetId id = 1; id < SETS_MAX; id++)
+        TRY(node_is_cluster_member(ctx, dir_of(self, id), &self->all[id].is_on_disk));
+    TRY(thread_start(ctx, &self->thread, "shard-replicas", supervisor_main, self));
+done:
+    return st;
+}
+
+void replicas_stop(Replicas *self)
+{
+    mutex_lock(&self->mutex);
+    self->service->retiring = self->is_stopping = true;
+    condition_signal(&self->directed);
+    mutex_unlock(&self->mutex);
+    thread_join(&self->thread);
+}
+
+void replicas_free(Replicas *self)
+{
+    for (SetId id = 0; id < SETS_MAX; id++)
+        participant_free(&self->all[id].participant);
+    condition_free(&self->directed);
+    mutex_free(&self->mutex);
+    scope_close(self->scope);
+    mem_free(self);
+}

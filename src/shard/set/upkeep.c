@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Calls about a set's pieces as a whole: their sizes, and VACUUM.
+// The calls are listed in rpc/calls.def.
+#include "node/piece.h"
+#include "shard/set/participant.h"
+
+Status upkeep_serve_settle(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Storage *storage = call->participant->node->storage;
+
+    ctx->cancel = &call->participant->is_stopping;
+    shard_raise(&call->service->horizon, bytes_take_u64(&call->body));
+    while (call->body.rest.len >= sizeof(RelationId))
+        TRY(storage_settle(ctx, storage, bytes_take_u32(&call->body)));
+done:
+    return st;
+}
+
+static Status put_size(Ctx *ctx UNUSED, void *arg, Str key, Str row)
+{
+    Served *call = arg;
+    RelationId piece = bytes_take_u32(&(ByteReader){.rest = key});
+    StorageTiers tiers;
+
+    storage_relation_tiers(call->participant->node->storage, piece, &tiers);
+    bytes_put_u32(call->reply, piece);
+    bytes_put_u32(call->reply, piece_row_relation(row));
+    bytes_put_u64(call->reply, MAX(tiers.memory.rows, tiers.store.rows));
+    bytes_put_u64(call->reply, MAX(tiers.memory.bytes, tiers.store.bytes));
+    bytes_put_u64(call->reply, tiers.files.rows);
+    bytes_put_u64(call->reply, tiers.files.bytes);
+    return OK;
+}
+
+Status upkeep_serve_measure(Ctx *ctx, Served *call)
+{
+    return rows_each(ctx, call->participant->node->storage,
+                     &(KeyPlace){.relation = RELATION_SHARD_PIECES}, put_size, call);
+}

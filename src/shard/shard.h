@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sharding on one node of a cluster: its replicas of the sets, the calls that it serves, and, while
+// it leads the home group, the coordinator of distributed transactions. The server connects these
+// functions to the home group's ClusterHost.
+#ifndef DBASPOT_SHARD_SHARD_H
+#define DBASPOT_SHARD_SHARD_H
+
+#include "cluster/cluster.h"
+
+typedef struct ShardService ShardService;
+
+/* *home is set later, before any other call. Of `host`, only the log is used. */
+ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
+                                const ClusterHost *host);
+Status shard_service_start(Ctx *ctx, ShardService *service);
+/* Begins to hand over the leadership of its sets. */
+void shard_service_retire(ShardService *service);
+/* Before the home group is closed, and after it. */
+void shard_service_stop(ShardService *service);
+void shard_service_free(ShardService *service);
+
+ShardControl shard_attach(ShardService *service, Node *node);
+Status shard_lead(Ctx *ctx, ShardService *service);
+/* Work of the node's sessions on sharded tables fails from now on. */
+void shard_detach(ShardService *service);
+void shard_accept(ShardService *service, LinkSocket socket, NodeId from);
+const char *shard_vetoes_removal(ShardService *service, NodeId id);
+
+/* The calling thread must not wait for the network. */
+void shard_mark_event_loop(void);
+
+#endif

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The service that the parts of this layer share, and their common helpers.
+// Thread-safe.
+#ifndef DBASPOT_SHARD_SHARD_INT_H
+#define DBASPOT_SHARD_SHARD_INT_H
+
+#include "base/array.h"
+#include "base/memory.h"
+#include "os/clock.h"
+#include "session/node_state.h"
+#include "shard/balance/set_table.h"
+#include "shard/shard.h"
+#include "storage/sharded/shard_storage.h"
+#include "txn/remote.h"
+
+#define SHARD_MS_NS INT64_C(1000000)
+
+typedef struct Coordinator Coordinator;
+
+struct ShardService {
+    const Settings *settings;
+    Cluster *const *home;
+    ClusterHost host;
+    int64_t timeout_ns; /* cluster_timeout */
+    _Atomic bool retiring, stopping;
+    _Atomic Timestamp horizon; /* no snapshot of the cluster is older */
+    struct ChannelPool *channels;
+    struct Endpoints *endpoints;
+    struct Replicas *replicas;
+
+    Mutex mutex; /* guards the rest */
+    Condition returned;
+    Coordinator *coordinator; /* of the attached node */
+    uint32_t borrowers;
+};
+
+static inline ClusterView shard_home_view(const ShardService *service)
+{
+    return cluster_view(*service->home);
+}
+
+static inline Timestamp shard_wall_ts(void)
+{
+    return (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
+}
+
+/* NULL unless this node leads the home group. */
+Coordinator *shard_borrow_coordinator(ShardService *service);
+void shard_return_coordinator(ShardService *service);
+
+void shard_log(const ShardService *service, const char *format, ...) PRINTF_LIKE(2, 3);
+bool shard_on_event_loop(void);
+void shard_sleep(int64_t ns);
+void shard_raise(_Atomic Timestamp *value, Timestamp ts);
+/* Waits while failpoint_directory has a file of this name, unless `*active` turns false. */
+void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active);
+/* True if no other node could have led the group at some moment during the call. */
+bool shard_confirm_leadership(const ShardService *service, Cluster *group);
+
+/* rows.c: the newest state of a system relation, outside transactions. */
+Status rows_get(Ctx *ctx, Scope *scope, Storage *storage, const KeyPlace *at, Str *row,
+                bool *found);
+/* From the key `from` on, until `visit` fails or returns STATUS_ENOUGH. */
+Status rows_each(Ctx *ctx, Storage *storage, const KeyPlace *from,
+                 Status (*visit)(Ctx *ctx, void *arg, Str key, Str row), void *arg);
+/* Commits the set, frees it, and waits until it is durable. For the home group. */
+Status rows_commit(Ctx *ctx, Storage *storage, WriteSet *set);
+Status rows_put(Ctx *ctx, Storage *storage, const KeyPlace *at, Str row);
+
+static inline Str relation_key(const RelationId *relation)
+{
+    return str_make((const char *)relation, sizeof *relation);
+}
+
+#endif
