@@ -46,7 +46,8 @@ typedef struct TypeIoContext {
        refused. Output appends the name, false if there is none (then the number is printed). */
     Status (*reg_input)(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out);
     bool (*reg_output)(void *arg, Oid type, int64_t value, StrBuf *out);
-    /* Attribute `at` of a composite type, from 0; false past the last one. */
+    /* Attribute `at` of a composite type, or label `at` of an enum, from 0; false past the last
+     * one. */
     bool (*row_field)(void *arg, Oid type, uint32_t at, RowField *out);
     void *reg_arg;
 } TypeIoContext;

@@ -34,6 +34,7 @@ FROM pg_proc LEFT JOIN pg_aggregate ON aggfnoid::oid = pg_proc.oid
 UNION ALL SELECT 'op', oprname::text, concat_ws(' ', nullif(oprleft, 0), oprright), false FROM pg_operator
 UNION ALL SELECT 'cast', typname::text, castsource::text, false FROM pg_cast JOIN pg_type t ON t.oid = casttarget
 """
+UNORDERED = ("json", "xid", "oidvector", "jsonpath", "point", "tsvector", "tsquery")
 ELEMENTS = ["int4", "text", "numeric", "mood"]
 
 
@@ -53,10 +54,16 @@ class Routine:
         if self.variadic:
             types[-1:] = types[-1:] * rng.randint(1, 4)
         has_array = any(re.fullmatch("any(compatible)?array", t) for t in types)
-        scalars = [t for t in EDGES if t[0] != "_" and t not in ("json", "xid", "oidvector")]
+        scalars = [t for t in EDGES if t[0] != "_" and t not in UNORDERED]
         element = "mood" if "anyenum" in types else rng.choice(ELEMENTS if has_array else scalars)
 
+        ranges = rng.choice([("int4", "int4"), ("numeric", "num"), ("date", "date"), ("timestamptz", "tstz")])
+        if any(t in ("anyrange", "anymultirange") for t in types):
+            element = ranges[0]
+
         def choose(kind):
+            if kind in ("anyrange", "anymultirange"):
+                return ranges[1] + kind[3:]
             if kind == "any":
                 return rng.choice([*EDGES, "record"])
             if re.fullmatch("any(compatible)?array", kind):

@@ -62,6 +62,32 @@ EDGES = {
     "_numeric": words("{}|{1.0,1.00}|{1e50,NULL,NaN}|{{0},{1}}"),
     "_float8": words("{}|{0,0.5,1}|{NULL,0.25}"),
 }
+RANGES = {
+    "int4": ("1", "5", "9"),
+    "int8": ("1", "5", "9"),
+    "num": ("1", "5.5", "9"),
+    "date": ("2024-01-01", "2024-02-29", "infinity"),
+    "ts": ("2024-01-01", "2024-02-29 12:00", "infinity"),
+    "tstz": ("2024-01-01", "2024-02-29 12:00", "infinity"),
+}
+for prefix, (a, b, c) in RANGES.items():
+    spans = words(f"empty|(,)|[{a},{b})|({a},{b}]|[{b},{c}]|({b},)|(,{a})|[{b},{b}]")
+    EDGES[prefix + "range"] = spans
+    EDGES[prefix + "multirange"] = [f"{{{x},{y}}}" for x in spans for y in spans]
+EDGES |= {
+    "cidr": words("0/0|10|10.1.2|10.1.2.128/25|192.168.1.1|::/0|::1|2001:db8::/32|2001:db8:0:1::/64"),
+    "inet": words("0.0.0.0|10.1.2.3|10.1.2.3/8|10.1.2.200/25|255.255.255.255|::1|2001:db8::5/32|::ffff:1.2.3.4"),
+    "macaddr": words("00:00:00:00:00:00|08:00:2b:01:02:03|FFFF.FFFF.FFFF"),
+    "macaddr8": words("08:00:2b:01:02:03|08:00:2b:01:02:03:04:05|ffffffffffffffff"),
+    "money": words("0|0.01|-1|12.5|$1,234,567.89|9000000000000000"),
+    "point": words("0,0|1,0|0,1|1.0000001,0|3,4|-2.5,1e10"),
+    "timetz": words("00:00+00|24:00-12|10:00+02|08:00Z|12:34:56.789+05:30|23:59:59-15:59"),
+    "jsonpath": words(
+        '$|$.a|strict $.a|$[*]|$.**|$[last]|$.a.b[0] + 1|-$|$ > 1|$.* ? (@ == null)|$a|$.size()|$ == "a"'
+    ),
+    "tsvector": words("|a|a b|a:1 b:2|a:1A,3 ab:2B c:9C|b:1 a:2,7 c:3"),
+    "tsquery": ["", "a", "!a", "a:*", "a:A | b", "a & b", "a <-> b", "c & !(a <2> a)", "!b <-> a"],
+}
 ROWS = ["ROW(1, 'a'::text)", "ROW(1, NULL::text)", "ROW(2, 'a b'::text)", "ROW(NULL::int, ''::text)"]
 
 FIELDS = words(

@@ -53,6 +53,13 @@ bool catalog_row_field(void *catalog, Oid type, uint32_t at, RowField *out)
 {
     RowType row = catalog ? catalog_row_type(catalog, type) : (RowType){0};
 
+    const UserType *labelled = catalog && type_info(type)->category == 'E'
+                                   ? (const UserType *)catalog_by_oid(catalog, type)
+                                   : NULL;
+    if (labelled && at < labelled->labels_count) {
+        *out = (RowField){labelled->labels[at].name, sql_type(type)};
+        return true;
+    }
     if (at < row.count)
         *out = (RowField){row.columns[at].name, row.columns[at].type};
     return at < row.count;
