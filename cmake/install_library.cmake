@@ -27,7 +27,8 @@ configure_file(cmake/dbaspotConfig.cmake.in dbaspotConfig.cmake @ONLY)
 write_basic_package_version_file(dbaspotConfigVersion.cmake COMPATIBILITY SameMinorVersion)
 
 install(TARGETS dbaspot_shared LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT embedded)
-install(FILES include/dbaspot.h include/dbaspot_arrow.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT embedded)
+install(FILES include/dbaspot.h include/dbaspot_arrow.h include/dbaspot_plugin.h
+  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT embedded)
 install(FILES "${CMAKE_BINARY_DIR}/dbaspot.pc" DESTINATION ${pc_dir} COMPONENT embedded)
 install(FILES "${CMAKE_BINARY_DIR}/dbaspotConfig.cmake" "${CMAKE_BINARY_DIR}/dbaspotConfigVersion.cmake"
   DESTINATION ${package_dir} COMPONENT embedded)

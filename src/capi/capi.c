@@ -6,6 +6,8 @@
 #include "capi/capi_int.h"
 
 #include "base/memory.h"
+#include "dbaspot_plugin.h"
+#include "func/extension/extension.h"
 
 static _Thread_local char open_error[1024];
 
@@ -65,6 +67,14 @@ static int fail_open(Ctx *ctx)
 const char *dbaspot_open_error(void)
 {
     return open_error;
+}
+
+int dbaspot_register_plugin(const dbaspot_plugin *plugin)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    return plugin_register(&ctx, plugin) == OK ? DBASPOT_OK : fail_open(&ctx);
 }
 
 void conn_forget_error(dbaspot_conn *conn)

@@ -178,6 +178,8 @@ static void code_object(Coder *c, Object *object)
     code(c, &object->owner);
     code_str(c, &object->name);
     code_str(c, &object->comment);
+    if (c->format >= 6)
+        code_str(c, &object->properties);
     if (c->format > 1)
         code_acl(c, object);
     else if (object->kind == OBJECT_SCHEMA) /* everybody might use it then */

@@ -45,7 +45,8 @@ typedef struct Object {
     Oid schema;   /* of tables, indexes, sequences, views */
     Oid owner;
     Str name;
-    Str comment; /* empty: none */
+    Str comment;    /* empty: none */
+    Str properties; /* catalog/property.h */
     uint32_t acl_count;
     const AclItem *acl; /* NULL: what objects of the kind have at first (acl_items) */
     uint64_t

@@ -130,6 +130,7 @@ static void build(void)
                              .name = row->name,
                              .oid = row->oid,
                              .secret = strcmp(row->name, "pg_authid") == 0 ||
+                                       strcmp(row->name, "pg_user_mapping") == 0 ||
                                        strcmp(row->name, "pg_shadow") == 0,
                              .write = row->write};
         parse_columns(row->columns, view);

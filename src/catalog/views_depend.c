@@ -4,6 +4,7 @@
 // is its rule "_RETURN", which has the view's oid. Stored expressions are read as text: they are
 // printed by the deparser, so names stand as they are, or in double quotes.
 #include "catalog/class/class.h"
+#include "catalog/external/external.h"
 #include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
 
@@ -213,6 +214,8 @@ static bool write_sequence_depends(void *arg, const Object *object)
 /* The query of a view or materialized view; NULL for a table. */
 static const View *query_of(const Object *object)
 {
+    if (is_foreign_table(object))
+        return NULL;
     return object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
 }
 
@@ -307,13 +310,31 @@ static void write_edge(const ViewWalk *walk, Part self, Dependency edge)
         return;
     Part on = part_of(used);
     on.column = (int)edge.attnum;
-    write_depend(walk->writer, self, on, edge.automatic ? "a" : "n");
+    write_depend(walk->writer, self, on,
+                 !edge.automatic                  ? "n"
+                 : used->kind == OBJECT_EXTENSION ? "e"
+                                                  : "a");
+}
+
+/* As members of their extension, they stay out of dumps. */
+static void write_own_views(RowWriter *w, Part extension)
+{
+    uint32_t count;
+    const SystemView *views = system_view_rows(&count);
+
+    write_depend(w, (Part){CLASS_SCHEMA, OID_SCHEMA_OWN_VIEWS, 0}, extension, "e");
+    for (uint32_t i = 0; i < count; i++) {
+        if (strcmp(views[i].schema, "dbaspot") == 0)
+            write_depend(w, (Part){CLASS_RELATION, views[i].oid, 0}, extension, "e");
+    }
 }
 
 static bool write_class_depends(void *arg, const Object *object)
 {
     const ClassObject *member = (const ClassObject *)object;
 
+    if (object->kind == OBJECT_EXTENSION && str_is(object->name, OWN_VIEWS_EXTENSION))
+        write_own_views(((ViewWalk *)arg)->writer, part_of(object));
     write_edge(arg, part_of(object), (Dependency){.oid = object->schema});
     write_edge(arg, part_of(object), (Dependency){.oid = member->parent, .automatic = true});
     for (uint32_t i = 0; i < member->depends_count; i++)

@@ -2,6 +2,7 @@
 //
 // pg_catalog's views of roles and their memberships. Columns in the order of system_views.def. See
 // PostgreSQL 15, chapters 53 and 54. Any thread.
+#include "catalog/property.h"
 #include "catalog/view_int.h"
 
 static const char hidden[] = "********";
@@ -39,7 +40,7 @@ static bool write_role(void *arg, const Object *object)
     writer_c(w, hidden);
     write_valid_until(w, role);
     writer_bool(w, role->bypass_rls);
-    writer_null(w);
+    writer_properties(w, object, scope_printf(writer_scope(w), PROPERTY_SETTING, 0));
     writer_int(w, object->oid);
     writer_end(w);
     return true;
@@ -95,7 +96,7 @@ static bool write_user(void *arg, const Object *object)
     writer_bool(w, role->bypass_rls);
     writer_c(w, hidden);
     write_valid_until(w, role);
-    writer_null(w);
+    writer_properties(w, object, scope_printf(writer_scope(w), PROPERTY_SETTING, 0));
     writer_end(w);
     return true;
 }

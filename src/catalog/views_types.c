@@ -2,6 +2,7 @@
 //
 // pg_catalog's tables of what is built in: types, functions, operators, access methods. Made from
 // the tables that the engine itself runs on.
+#include "catalog/external/external.h"
 #include "catalog/view_int.h"
 #include "func/func.h"
 #include "types/cast.h"
@@ -215,6 +216,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     (void)catalog;
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = &funcs[i];
+        if (f->extension && !catalog_extension(catalog, f->extension))
+            continue;
         write_proc(writer, &(ProcRow){.oid = f->oid,
                                       .name = f->name,
                                       .kind = 'f',

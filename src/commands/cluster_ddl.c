@@ -33,6 +33,7 @@ Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
     Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, name)};
     if (owner)
         schema.object.owner = owner->object.oid;
+    ddl_apply_default_acl(d, &schema.object);
     TRY(catalog_put(d->ctx, d->catalog, &schema.object));
 done:
     return st;

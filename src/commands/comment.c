@@ -3,6 +3,7 @@
 // COMMENT ON: the text stands in the object; a column's and a constraint's in its table. An empty
 // text or NULL takes it away. One thread.
 #include "commands/class/class_ddl.h"
+#include "commands/external/external_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
@@ -142,6 +143,8 @@ done:
 
 Status ddl_comment(Ddl *d, const AstComment *ast)
 {
+    if (ddl_repeats_extension_comment(ast))
+        return OK;
     if (ddl_class_kind(ast->type)) {
         const Object *object;
         Status st = ddl_class_open(d, ast->type, ast->object, &object);
@@ -152,6 +155,7 @@ Status ddl_comment(Ddl *d, const AstComment *ast)
     case AST_OBJ_TABLE: return comment_relation(d, ast, OBJECT_TABLE);
     case AST_OBJ_INDEX: return comment_relation(d, ast, OBJECT_INDEX);
     case AST_OBJ_SEQUENCE: return comment_relation(d, ast, OBJECT_SEQUENCE);
+    case AST_OBJ_FOREIGN_TABLE:
     case AST_OBJ_VIEW: return comment_relation(d, ast, OBJECT_VIEW);
     case AST_OBJ_COLUMN: return comment_column(d, ast);
     case AST_OBJ_TABLE_CONSTRAINT: return comment_constraint(d, ast);

@@ -3,6 +3,7 @@
 // Names: finding and locking what a statement is about, choosing names as PostgreSQL does, and the
 // words of messages. See ddl_int.h; one thread.
 #include "base/memory.h"
+#include "catalog/external/external.h"
 #include "catalog/system_views.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -66,6 +67,8 @@ const char *ddl_kind_words(ObjectKind kind)
 
 const char *ddl_object_words(const Object *object)
 {
+    if (is_foreign_table(object))
+        return "foreign table";
     bool materialized = (object->kind == OBJECT_TABLE && ((const Table *)object)->definition) ||
                         (object->kind == OBJECT_VIEW && ((const View *)object)->materialized);
 
@@ -378,12 +381,15 @@ Status ddl_find_role(Ddl *d, const AstRole *ast, const Role **out)
 
 Object ddl_new_object(Ddl *d, ObjectKind kind, Oid schema, Str name)
 {
-    return (Object){.kind = kind,
-                    .oid = catalog_new_oid(d->catalog),
-                    .database = d->bind->database,
-                    .schema = schema,
-                    .owner = d->bind->role,
-                    .name = name};
+    Object object = {.kind = kind,
+                     .oid = catalog_new_oid(d->catalog),
+                     .database = d->bind->database,
+                     .schema = schema,
+                     .owner = d->bind->role,
+                     .name = name};
+
+    ddl_apply_default_acl(d, &object);
+    return object;
 }
 
 // --- choosing names -----------------------------------------------------------------------------

@@ -221,6 +221,10 @@ static bool is_of_type(const Column *column, const Object *type)
 {
     Oid oid = catalog_object_type(type);
 
+    if (type->kind == OBJECT_EXTENSION) {
+        const TypeInfo *info = type_info(column->type.oid);
+        return str_is(type->name, (info->element ? type_info(info->element) : info)->extension);
+    }
     return oid && (column->domain == oid || column->type.oid == oid ||
                    type_info(column->type.oid)->element == oid);
 }
@@ -465,7 +469,9 @@ static Status check_owner(DropSet *set, const DropItem *item)
 
 static Status add_dependents(DropSet *set, const Object *object)
 {
-    Status st = catalog_object_type(object) ? add_type_users(set, object) : OK;
+    Status st = catalog_object_type(object) || object->kind == OBJECT_EXTENSION
+                    ? add_type_users(set, object)
+                    : OK;
 
     if (st != OK)
         return st;

@@ -204,6 +204,7 @@ static ObjectKind relation_kind(AstObjectType type)
 {
     switch (type) {
     case AST_OBJ_INDEX: return OBJECT_INDEX;
+    case AST_OBJ_FOREIGN_TABLE:
     case AST_OBJ_VIEW: return OBJECT_VIEW;
     case AST_OBJ_SEQUENCE: return OBJECT_SEQUENCE;
     default: return 0; /* ALTER TABLE renames any relation */
@@ -345,6 +346,7 @@ Status ddl_rename(Ddl *d, const AstRename *ast)
     case AST_OBJ_MATVIEW:
     case AST_OBJ_TABLE:
     case AST_OBJ_INDEX:
+    case AST_OBJ_FOREIGN_TABLE:
     case AST_OBJ_VIEW:
     case AST_OBJ_SEQUENCE: return rename_relation(d, ast);
     case AST_OBJ_SCHEMA: return rename_schema(d, ast);

@@ -4,6 +4,7 @@
 // sequence another row to count in, so that it is undone with the transaction; the values
 // themselves are not transactional (catalog/sequence.h). One thread.
 #include "commands/ddl_int.h"
+#include "commands/properties.h"
 
 typedef struct SequenceOptions {
     const AstOption *as, *increment, *minvalue, *maxvalue, *start, *restart, *cache, *cycle;
@@ -298,6 +299,7 @@ Status ddl_create_sequence(Ddl *d, const AstCreateSequence *ast)
         return OK;
     }
     Sequence sequence = {.object = ddl_new_object(d, OBJECT_SEQUENCE, schema, name->name)};
+    ddl_set_persistence(d, ast->persistence, &sequence.object);
     TRY(ddl_sequence_options(d, &sequence, &ast->options, true));
     TRY(catalog_put(d->ctx, d->catalog, &sequence.object));
 done:

@@ -4,8 +4,10 @@
 // it meant and which columns it then had (ViewSource), so that renames, additions and another
 // search path change nothing. One thread.
 #include "base/map.h"
+#include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
+#include "commands/properties.h"
 #include "commands/stored/stored.h"
 
 #define VIEWS_DEPTH_MAX 64
@@ -152,13 +154,6 @@ static void mark_sources(Ddl *d, const PlannedStatement *query, SourceList *list
 
 // --- the view -----------------------------------------------------------------------------------
 
-static Status check_supported(Ddl *d, const AstCreateView *ast)
-{
-    if (ast->options.count)
-        return ddl_unsupported(d, -1, "options of a view are", NULL);
-    return OK;
-}
-
 static Status view_columns(Ddl *d, const AstCreateView *ast, const PlannedStatement *query,
                            View *view)
 {
@@ -245,7 +240,7 @@ static Status find_old(Ddl *d, const AstCreateView *ast, Oid schema, const View 
         return OK;
     if (!ast->replace)
         FAIL(d->ctx, E_DUPLICATE_TABLE, "relation \"%.*s\" already exists", STR_ARGS(name));
-    if (object->kind != OBJECT_VIEW)
+    if (object->kind != OBJECT_VIEW || is_foreign_table(object))
         return ddl_wrong_kind(d, object, OBJECT_VIEW);
     TRY(ddl_check_owner(d, object));
     TRY(ddl_lock(d, object->oid, TABLE_ACCESS_EXCLUSIVE));
@@ -344,7 +339,6 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     AstPersistence persistence = ast->persistence;
     Oid schema;
 
-    TRY(check_supported(d, ast));
     TRY(bind_view(d, ast->query, &sources, &query));
     if (writes_or_locks_rows(&query))
         TRY(ddl_unsupported(d, -1, "data changes and row locks in a view are", NULL));
@@ -359,6 +353,8 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     View view = {.query_sql = stored_text(d->scope, ast->query),
                  .check_option = (uint8_t)ast->check};
     view.object = old ? old->object : ddl_new_object(d, OBJECT_VIEW, schema, ast->view->name.name);
+    view.object.properties = (Str){0};
+    TRY(ddl_view_options(d, &ast->options, false, &view));
     TRY(view_columns(d, ast, &query, &view));
     view.depends = sources.depends.data;
     view.depends_count = sources.depends.count;

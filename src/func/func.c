@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/map.h"
 #include "func/derive.h"
+#include "func/extension/extension.h"
 #include "func/func_int.h"
 #include "os/thread.h"
 
@@ -175,6 +176,8 @@ static const void *const *overloads(StrMap *const *map, Str name, uint32_t *coun
 {
     once_run(&tables.once, build);
     const Overloads *found = strmap_get(*map, name);
+    if (found == NULL && (map == &tables.funcs || map == &tables.aggs))
+        return plugin_overloads(name, map == &tables.aggs, count);
     *count = found ? found->rows.count : 0;
     return found ? found->rows.data : NULL;
 }

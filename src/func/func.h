@@ -67,9 +67,10 @@ typedef struct FuncInfo {
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     uint16_t cost;     /* relative to an integer comparison = 1 */
     const char
-        *column_names;   /* of a set function with several columns: "a,b"; types in `columns` */
-    const char *example; /* "expression => text result", run as a test */
-    const Oid *columns;  /* types of column_names */
+        *column_names;     /* of a set function with several columns: "a,b"; types in `columns` */
+    const char *example;   /* "expression => text result", run as a test */
+    const Oid *columns;    /* types of column_names */
+    const char *extension; /* that must be installed to call it; NULL for a core function */
 } FuncInfo;
 
 struct SessionInfo {
@@ -187,6 +188,7 @@ typedef struct AggInfo {
     bool ordered;     /* the order of input matters (string_agg, array_agg): ORDER BY is honoured */
     bool ordered_set; /* called with WITHIN GROUP: what it is ordered by are the last arguments */
     const char *example; /* "select agg => text" */
+    const char *extension;
 } AggInfo;
 
 /* Functions that exist over windows only; the executor computes them (exec/window). */

@@ -5,6 +5,7 @@
 #include "os/crypto.h"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
@@ -29,6 +30,23 @@ Status crypto_digest(Ctx *ctx, DigestKind kind, Str bytes, uint8_t out[DIGEST_BY
         return error_raise(ctx, E_INTERNAL, "could not compute a digest: unsupported");
     *out_bytes = length;
     return OK;
+}
+
+Status crypto_named_digest(Ctx *ctx, const char *name, const Str *key, Str bytes, StrBuf *out)
+{
+    const EVP_MD *kind = EVP_get_digestbyname(name);
+    unsigned char *to = (unsigned char *)strbuf_reserve(out, EVP_MAX_MD_SIZE);
+    unsigned int length = 0;
+    bool made = kind && (key ? HMAC(kind, key->ptr, (int)key->len, (const unsigned char *)bytes.ptr,
+                                    bytes.len, to, &length) != NULL
+                             : EVP_Digest(bytes.ptr, bytes.len, to, &length, kind, NULL) == 1);
+
+    out->len += length;
+    if (made)
+        return OK;
+    ERR_clear_error(); /* TLS connections of this thread read the same queue */
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "Cannot use \"%s\": No such hash algorithm",
+                       name);
 }
 
 Status crypto_hmac_sha256(Ctx *ctx, Str key, Str bytes, uint8_t out[SHA256_BYTES])

@@ -23,6 +23,9 @@ typedef enum DigestKind {
 Status crypto_digest(Ctx *ctx, DigestKind kind, Str bytes, uint8_t out[DIGEST_BYTES_MAX],
                      size_t *out_bytes);
 
+/* The digest that the library knows by this name (else 22023), or its HMAC if `key` is not NULL. */
+Status crypto_named_digest(Ctx *ctx, const char *name, const Str *key, Str bytes, StrBuf *out);
+
 #define SHA256_BYTES 32
 
 /* Keyed digests and derived keys, as SCRAM needs them; E_INTERNAL as above. */

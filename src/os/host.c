@@ -29,6 +29,13 @@ bool host_load_function(const char *library, const char *name, void *out)
     return address != NULL;
 }
 
+const char *host_load_error(void)
+{
+    const char *reason = dlerror();
+
+    return reason ? reason : "unknown error";
+}
+
 bool host_wait_readable(int fd, int timeout_ms)
 {
     return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) > 0;

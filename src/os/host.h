@@ -12,6 +12,8 @@ const char *host_variable(const char *name);
 /* Stores the address of a function in *out, a function pointer. The library stays loaded. False:
    the library or the symbol is missing. */
 bool host_load_function(const char *library, const char *name, void *out);
+/* Why that has just failed on this thread. */
+const char *host_load_error(void);
 /* Waits until the socket has input or has failed, or for `timeout_ms`. False: it has not. */
 bool host_wait_readable(int fd, int timeout_ms);
 bool host_wait_writable(int fd, int timeout_ms);

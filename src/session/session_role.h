@@ -30,5 +30,7 @@ Status session_check_schema(Session *session, Ctx *ctx, const AstName *name);
 
 /* Records in one of RoleState's maps which role a name meant. */
 void session_pin_role(Session *session, StrMap *names, Str name, Oid role);
+/* The default settings of the database and the login role (role_defaults.c). */
+void session_apply_defaults(Session *session);
 
 #endif

@@ -344,6 +344,7 @@ static const char *const fixed_tags[AST_KIND_COUNT] = {
     [AST_SHOW] = "SHOW",
     [AST_LOCK] = "LOCK TABLE",
     [AST_CREATE_EXTENSION] = "CREATE EXTENSION",
+    [AST_DEFAULT_PRIVILEGES] = "ALTER DEFAULT PRIVILEGES",
     [AST_REINDEX] = "REINDEX",
     [AST_CHECKPOINT] = "CHECKPOINT",
     [AST_DECLARE_CURSOR] = "DECLARE CURSOR",
@@ -360,6 +361,7 @@ const char *ast_command_tag(const AstNode *statement)
     case AST_CREATE_TABLE_AS: return create_table_as_tag((const AstCreateTableAs *)statement);
     case AST_DROP: return drop_tags[((const AstDrop *)statement)->type];
     case AST_ALTER_TABLE: return alter_tags[((const AstAlterTable *)statement)->type];
+    case AST_EXTERNAL: return ((const AstExternal *)statement)->tag;
     case AST_RENAME: return rename_tag((const AstRename *)statement);
     case AST_SET_SCHEMA: return alter_tags[((const AstSetSchema *)statement)->type];
     case AST_SET_OWNER: return alter_tags[((const AstSetOwner *)statement)->type];

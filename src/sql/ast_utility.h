@@ -222,6 +222,7 @@ typedef struct AstCreateExtension {
     AstNode node;
     Str name;
     bool if_not_exists;
+    AstList options; /* schema, new_version, cascade */
 } AstCreateExtension;
 
 typedef struct AstSetConstraints {

@@ -114,7 +114,7 @@ static const char *kind_name(AstObjectType type)
     }
 }
 
-static ObjectKind statement_kind(AstObjectType type)
+ObjectKind ddl_grant_kind(AstObjectType type)
 {
     if (ddl_class_kind(type))
         return ddl_class_kind(type);
@@ -128,7 +128,7 @@ static ObjectKind statement_kind(AstObjectType type)
 static Status read_privileges(Ddl *d, const AstGrant *ast, uint32_t *out)
 {
     Status st = OK;
-    uint32_t all = acl_all(statement_kind(ast->type));
+    uint32_t all = acl_all(ddl_grant_kind(ast->type));
 
     if (ast->type == AST_OBJ_TABLE)
         all |= acl_all(OBJECT_SEQUENCE); /* GRANT ON TABLE takes sequences too */
@@ -222,6 +222,19 @@ done:
     return st;
 }
 
+Status ddl_grant_on(Ddl *d, const AstGrant *ast, const Object *object)
+{
+    Status st = OK;
+    uint32_t privileges, all = acl_all(ddl_grant_kind(ast->type));
+
+    TRY(read_privileges(d, ast, &privileges));
+    if (privileges & ~all)
+        FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type USAGE for relation");
+    TRY(edit_object(d, ast, object, privileges ? privileges : all));
+done:
+    return st;
+}
+
 // --- objects ------------------------------------------------------------------------------------
 
 static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
@@ -270,13 +283,13 @@ static Status edit_all_in_schema(Ddl *d, const AstGrant *ast, Str name, uint32_t
     TRY(ddl_find_schema(d, name, &schema));
     TRY(ddl_check_privilege(d, &schema->object, ACL_USAGE));
     walk.schema = schema->object.oid;
-    catalog_each(d->catalog, statement_kind(ast->type), note_relation, &walk);
+    catalog_each(d->catalog, ddl_grant_kind(ast->type), note_relation, &walk);
     if (ast->type == AST_OBJ_TABLE)
         catalog_each(d->catalog, OBJECT_VIEW, note_relation, &walk);
     for (uint32_t i = 0; i < walk.oids.count; i++) {
         TRY(ddl_lock(d, walk.oids.data[i], TABLE_SHARE_UPDATE_EXCLUSIVE));
         const Object *object = catalog_by_oid(d->catalog, walk.oids.data[i]);
-        const ClassCommands *commands = ddl_class_commands(statement_kind(ast->type));
+        const ClassCommands *commands = ddl_class_commands(ddl_grant_kind(ast->type));
         if (object && (!commands || !commands->is_type || commands->is_type(object, ast->type)))
             TRY(edit_object(d, ast, object, privileges));
     }

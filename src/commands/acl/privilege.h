@@ -28,6 +28,14 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner);
 /* Changes the owner, also as grantor and grantee in the object's ACL. */
 Status ddl_put_owner(Ddl *d, const Object *object, Oid owner);
 
+/* The kind of object that GRANT ... ON `type` is about. */
+ObjectKind ddl_grant_kind(AstObjectType type);
+/* Applies the statement to this object instead of those that it names. */
+Status ddl_grant_on(Ddl *d, const AstGrant *ast, const Object *object);
+Status ddl_alter_default_privileges(Ddl *d, const AstDefaultPrivileges *ast);
+/* Gives a new object the default privileges of its owner and schema. */
+void ddl_apply_default_acl(Ddl *d, Object *object);
+
 /* Deny by default: a command changes, drops or scans only objects that its role owns, unless it
    has applied another rule (TRUNCATE privilege, grant option, CREATEROLE) and called this. */
 void ddl_permit(Ddl *d, Oid object);

@@ -55,6 +55,11 @@ static bool visit(void *arg, AstNode **node)
     Display *display = arg;
     Ctx ctx;
 
+    const Object *extension = catalog_by_oid(display->env.catalog, stored_extension_oid(*node));
+    if (extension) {
+        ((AstFuncCall *)*node)->name.schema = ddl_display_name(&display->env, extension).schema;
+        display->changed = true;
+    }
     if ((*node)->kind != AST_CAST)
         return true;
     AstCast *cast = (AstCast *)*node;
@@ -82,7 +87,7 @@ Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (sql.len > 0 && memmem(sql.ptr, sql.len, "::", 2) &&
+    if (sql.len > 0 && (memmem(sql.ptr, sql.len, "::", 2) || memchr(sql.ptr, '#', sql.len)) &&
         sql_parse_expr(&ctx, scope, sql, &ast) == OK)
         ast_walk(&ast, visit, &display);
     ctx_free(&ctx);

@@ -3,6 +3,7 @@
 // CREATE TABLE AS and SELECT INTO: the query's columns become the table's, its rows are inserted
 // batch by batch as they come. One thread; the query may use workers.
 #include "commands/materialized.h"
+#include "commands/properties.h"
 #include "commands/table/temporary.h"
 
 static Status check_supported(Ddl *d, const AstCreateTableAs *ast)
@@ -72,6 +73,7 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     view.populated = !ast->with_no_data;
     draft.table.definition = ast->materialized_view ? &view : NULL;
     TRY(add_columns(d, ast, &query, &draft));
+    ddl_set_persistence(d, ast->persistence, &draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &draft, &draft.table.options));
     TRY(ddl_draft_seal(d, &draft, true));
     TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));

@@ -6,6 +6,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/bind_external.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/parse/parse.h"
 
@@ -59,6 +60,9 @@ static bool find_in_schema(Binder *b, const Schema *schema, Str name, const Obje
         *view_out = system_view_find(schema->object.name, name);
     if (*view_out == NULL)
         *out = catalog_relation(b->env->catalog, schema->object.oid, name);
+    if (*out == NULL && str_is(name, "pg_stat_statements") &&
+        bind_sees_extension(b, "pg_stat_statements", schema->object.name))
+        *view_out = system_view_find(STR("pg_catalog"), name);
     return *out != NULL || *view_out != NULL;
 }
 
@@ -296,7 +300,9 @@ void bind_enter_view(Binder *b, const View *view, ViewPlace *place)
         memcpy(path + 1, env->search_path, env->search_path_count * sizeof *path);
     b->stored = true;
     b->view = view;
-    b->role = view->object.owner;
+    b->role = property_is_true(&view->object, PROPERTY_OPTION "security_invoker")
+                  ? env->role
+                  : view->object.owner;
     b->views_depth++;
     b->stored_depth++;
     env->search_path = path;
@@ -343,7 +349,14 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
 
     InheritedLock *lock =
         system ? NULL : bind_offer_lock(b, level, ast->alias ? ast->alias->name : ast->name.name);
-    TRY(bind_view_query(b, view, &query));
+    if (lock && is_foreign_table(&view->object))
+        TRY(bind_unsupported(b, ast->node.location, "row locks on a foreign table are"));
+    TRY(is_foreign_table(&view->object) ? bind_foreign_table(b, level, view, &query)
+                                        : bind_view_query(b, view, &query));
+    if (property_is_true(&view->object, PROPERTY_OPTION "security_barrier")) {
+        query.plan = bind_over(b, PLAN_LIMIT, query.plan); /* no condition moves below OFFSET 0 */
+        query.plan->limit.offset = expr_const(b->scope, &(Datum){.type = sql_type(OID_INT8)});
+    }
     if (query.columns_count != view->columns_count + system)
         FAIL(b->ctx, E_DATA_CORRUPTED, "view \"%.*s\" has %u columns, its query %u",
              STR_ARGS(view->object.name), view->columns_count, query.columns_count);

@@ -6,6 +6,7 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
+#include "catalog/external/external.h"
 #include "sql/parse/parse.h"
 
 /* Why PostgreSQL does not change rows through a view; NULL: it does. */
@@ -200,6 +201,9 @@ Status bind_view_target(Binder *b, const View *view, const char *verb, const Ast
     AstList statements;
 
     TRY(check_columns(b, view, columns));
+    if (is_foreign_table(&view->object))
+        FAIL(b->ctx, E_FEATURE_NOT_SUPPORTED, "foreign table \"%.*s\" is read-only",
+             STR_ARGS(view->object.name));
     TRY(sql_parse(b->ctx, b->scope, view->query_sql, &statements));
     t->view = view;
     t->verb = verb;

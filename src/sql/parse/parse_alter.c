@@ -301,7 +301,7 @@ static AstNode *convert_grant(Parse *p, const GrantStmt *grant)
 {
     AstGrant *out = PARSE_NEW(p, AST_GRANT, AstGrant, -1);
 
-    if (!parse_object_type(grant->objtype, &out->type) || grant->targtype == ACL_TARGET_DEFAULTS)
+    if (!parse_object_type(grant->objtype, &out->type))
         return parse_unsupported_statement(p, grant->is_grant ? "GRANT on this kind of object"
                                                               : "REVOKE on this kind of object");
     out->grant = grant->is_grant;

@@ -103,6 +103,7 @@ AstNode *parse_create_view(Parse *p, const ViewStmt *view);
 /* parse_ddl.c, parse_alter.c, parse_type.c, parse_utility.c: NULL when the statement is not of
  * their family. */
 AstNode *parse_ddl_statement(Parse *p, const Node *node);
+AstNode *parse_external_statement(Parse *p, const Node *node);
 AstNode *parse_alter_statement(Parse *p, const Node *node);
 AstNode *parse_type_statement(Parse *p, const Node *node);
 AstNode *parse_utility_statement(Parse *p, const Node *node);

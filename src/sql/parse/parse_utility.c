@@ -338,6 +338,7 @@ static AstNode *convert_extension(Parse *p, const CreateExtensionStmt *statement
     AstCreateExtension *out = PARSE_NEW(p, AST_CREATE_EXTENSION, AstCreateExtension, -1);
 
     out->name = parse_str(p, statement->extname);
+    out->options = parse_options(p, statement->options);
     out->if_not_exists = statement->if_not_exists;
     return &out->node;
 }

@@ -35,6 +35,13 @@ Oid stored_type_oid(const AstName *name)
         str_make(name->name.ptr + 1, name->name.len - 1 - ends_with_equals(name->name)));
 }
 
+Oid stored_extension_oid(const AstNode *node)
+{
+    if (node->kind != AST_FUNC_CALL)
+        return 0;
+    return stored_type_oid(&(AstName){.name = ((const AstFuncCall *)node)->name.schema});
+}
+
 bool stored_is_enum_literal(const AstCast *cast)
 {
     return ast_is_string(cast->arg) && stored_type_oid(&cast->type->name) &&
@@ -135,6 +142,7 @@ static bool visit_reference(void *arg, AstNode **node)
 {
     const Search *search = arg;
 
+    stored_add_reference(search->scope, search->found, stored_extension_oid(*node));
     if ((*node)->kind != AST_CAST)
         return true;
     const AstCast *cast = (const AstCast *)*node;

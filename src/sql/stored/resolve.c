@@ -19,6 +19,7 @@ static void resolver_init(Resolver *r, Ctx *ctx, Scope *scope, const BindEnv *en
 {
     *r = (Resolver){.ctx = ctx, .scope = scope, .env = *env};
     r->trace = (BindTrace){.literals = u64map_new(scope),
+                           .extensions = u64map_new(scope),
                            .stars = u64map_new(scope),
                            .natural_joins = u64map_new(scope)};
     r->env.trace = &r->trace;
@@ -159,6 +160,10 @@ static bool visit(void *arg, AstNode **node)
 
     if (r->status != OK)
         return false;
+    const Object *extension = u64map_get(r->trace.extensions, trace_key((*node)->location));
+    if (extension && (*node)->kind == AST_FUNC_CALL)
+        ((AstFuncCall *)*node)->name.schema =
+            str_from(scope_printf(r->scope, "#%u", extension->oid));
     switch ((*node)->kind) {
     case AST_CONST:
         type = resolve_text(r, *node);

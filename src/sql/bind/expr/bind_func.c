@@ -3,6 +3,7 @@
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
 #include "catalog/acl.h"
+#include "sql/bind/bind_external.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 
@@ -125,6 +126,19 @@ static bool uses_no_default(const FuncInfo *info, uint32_t args_count)
     return info->args_count <= args_count;
 }
 
+/* Core functions are in pg_catalog, but for one that JDBC's driver calls. */
+static bool is_built_in(Str schema, Str name)
+{
+    return schema.ptr == NULL || str_is(schema, "pg_catalog") ||
+           (str_is(schema, "information_schema") && str_is(name, "_pg_expandarray"));
+}
+
+static bool is_visible(Binder *b, const Call *call, const char *extension)
+{
+    return extension ? bind_sees_extension(b, extension, call->schema)
+                     : is_built_in(call->schema, call->name);
+}
+
 static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oid **declared)
 {
     Status st = OK;
@@ -138,7 +152,7 @@ static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oi
     *out = NULL;
     for (uint32_t i = 0; i < all_count; i++) {
         const Oid *types = declared_types(b, all[i], call);
-        if (types == NULL)
+        if (types == NULL || !is_visible(b, call, all[i]->extension))
             continue;
         if (all[i]->args_count == call->args_count && same_types(types, inputs, call->args_count)) {
             *out = all[i];
@@ -223,7 +237,7 @@ static bool only_reads(const FuncInfo *info)
                                            "current_setting"};
 
     /* Those of the server's administration, locks, sleep. */
-    if (info->volatility != VOLATILE || strncmp(info->name, "pg_", 3) == 0)
+    if (info->volatility != VOLATILE || info->extension || strncmp(info->name, "pg_", 3) == 0)
         return true;
     for (uint32_t i = 0; i < ARRAY_COUNT(harmless); i++) {
         if (strcmp(info->name, harmless[i]) == 0)
@@ -258,6 +272,7 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
         memcpy(expr->args, call->args, call->args_count * sizeof *call->args);
     expr->func.info = info;
     expr->location = call->location;
+    bind_trace_extension(b, info->extension, call->location);
     if (!only_reads(info))
         b->writes = true;
     if (info->set)
@@ -275,7 +290,8 @@ static Status call_as_cast(Binder *b, const Call *call, Expr **out)
 
     *out = NULL;
     if (call->args_count != 1 || call->variadic || type == NULL ||
-        !str_is(call->name, type->name) || type->category == 'P' ||
+        !is_visible(b, call, type->extension) || !str_is(call->name, type->name) ||
+        type->category == 'P' ||
         !bind_can_coerce(call->args[0]->type.oid, type->oid, CAST_EXPLICIT))
         return OK;
     return bind_coerce(b, call->args[0], sql_type(type->oid), CAST_EXPLICIT, call->location, out);
@@ -415,19 +431,12 @@ done:
 
 // --- a call ------------------------------------------------------------------------------------
 
-/* Only pg_catalog holds functions, but for one that JDBC's driver calls. */
-static bool is_built_in(Str schema, Str name)
-{
-    return schema.ptr == NULL || str_is(schema, "pg_catalog") ||
-           (str_is(schema, "information_schema") && str_is(name, "_pg_expandarray"));
-}
-
 static Status check_schema(Binder *b, const Call *call)
 {
     if (is_built_in(call->schema, call->name))
         return OK;
-    if (catalog_schema(b->env->catalog, call->schema) != NULL)
-        return no_function(b, call, false);
+    if (catalog_schema(b->env->catalog, call->schema) != NULL || call->schema.ptr[0] == '#')
+        return OK;
     return bind_at(b, call->location,
                    error_raise(b->ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
                                STR_ARGS(call->schema)));
@@ -443,9 +452,11 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
                  .variadic = ast->variadic,
                  .location = ast->node.location};
 
-    agg_overloads(ast->name.name, &aggs_count);
+    const AggInfo *const *aggs = agg_overloads(ast->name.name, &aggs_count);
     window_overloads(ast->name.name, &windows_count);
-    bool built_in = is_built_in(schema, ast->name.name);
+    bool built_in = is_visible(b, &call, aggs ? aggs[0]->extension : NULL);
+    if (aggs && built_in)
+        bind_trace_extension(b, aggs[0]->extension, call.location);
     if (ast->over && aggs_count + windows_count > 0 && built_in)
         return bind_window_call(b, level, ast, out);
     if (aggs_count > 0 && built_in)

@@ -47,6 +47,10 @@ static bool find_aggregate(Optimiser *o, Plan *plan, ScalarAggregate *s)
             break;
         case PLAN_AGGREGATE:
             s->aggregate = plan;
+            for (uint32_t i = 0; i < plan->aggregate.aggs.count; i++) {
+                if (plan->aggregate.aggs.data[i]->agg.info->extension)
+                    return false; /* its value for no rows is not known */
+            }
             return plan->aggregate.groups.count == 0 && plan->aggregate.sets_count == 0;
         default: return false;
         }

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Optional named values of any catalog object, stored as terminated names and values in turn. A
+// name's prefix says which list it belongs to. Any thread.
+#ifndef DBASPOT_CATALOG_PROPERTY_H
+#define DBASPOT_CATALOG_PROPERTY_H
+
+#include "catalog/system_views.h"
+
+#define PROPERTY_UNLOGGED "unlogged"
+#define PROPERTY_OPTION   "option." /* of a view, or of a foreign server, table or user mapping */
+#define PROPERTY_SETTING  "set.%u." /* of a role in the database with this oid; else 0 */
+
+typedef struct Property {
+    const char *name, *value;
+} Property;
+
+/* Consumes *rest up to the next property with the prefix, which `out` omits. */
+bool property_next(Str *rest, const char *prefix, Property *out);
+/* NULL if absent. */
+const char *property_get(const Object *object, const char *name);
+bool property_is_true(const Object *object, const char *name);
+/* A NULL value removes it. */
+void property_set(Scope *scope, Object *object, const char *prefix, Property property);
+/* A text[] of name=value; NULL if there is none. */
+void writer_properties(RowWriter *writer, const Object *object, const char *prefix);
+/* pg_class.relpersistence. Indexes and owned sequences follow their table. */
+const char *relation_persistence(const Catalog *catalog, const Object *relation);
+
+#endif

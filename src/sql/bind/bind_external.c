@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds the members of installed extensions, and plans foreign tables.
+// See bind_external.h.
+#include "sql/bind/bind_external.h"
+
+#include "catalog/acl.h"
+#include "foreign/foreign.h"
+#include "sql/bind/derived/derived.h"
+#include "sql/stored/trace.h"
+
+bool bind_sees_extension(Binder *b, const char *extension, Str schema)
+{
+    const Catalog *catalog = b->env->catalog;
+    const Object *installed = catalog_extension(catalog, extension);
+    bool found = false;
+
+    if (installed == NULL)
+        return false;
+    for (uint32_t i = 0; i < b->env->search_path_count; i++)
+        found |= b->env->search_path[i] == installed->schema;
+    if (schema.ptr == NULL)
+        return found;
+    const Object *home = catalog_by_oid(catalog, installed->schema);
+    bool may_use = acl_privileges(catalog, b->role, home) & ACL_USAGE;
+    if (stored_type_oid(&(AstName){.name = schema}) == installed->oid)
+        return may_use || b->stored || b->env->stored;
+    return may_use && str_equal(schema, home->name);
+}
+
+void bind_trace_extension(Binder *b, const char *extension, int32_t location)
+{
+    if (extension && b->env->trace && b->stored_depth == 0 && location >= 0)
+        u64map_put(b->env->trace->extensions, trace_key(location),
+                   (void *)catalog_extension(b->env->catalog, extension));
+}
+
+Status bind_foreign_table(Binder *b, Level *level, const View *table, BoundQuery *out)
+{
+    Status st = OK;
+    ForeignSource *source = scope_new(b->scope, ForeignSource);
+    TargetList columns = {0};
+
+    if (b->env->defines) { /* a view over it can be defined, and restored, without the data */
+        for (uint32_t i = 0; i < table->columns_count; i++) {
+            Target column = {.expr = expr_null(b->scope, table->columns[i].type),
+                             .name = table->columns[i].name};
+            column.expr->is_cast = true;
+            array_push(b->scope, &columns, column);
+        }
+        *out = (BoundQuery){.plan = plan_new(b->scope, PLAN_VALUES, 0)};
+        bind_reproject(b, level, &columns, out);
+        return OK;
+    }
+    /* Checked now, because errors about the files can quote them. */
+    bind_need(b, table->object.oid, ACL_SELECT);
+    TRY(bind_check_access(b));
+    TRY(foreign_table_source(b->ctx, b->scope, b->env->catalog, table, b->role, source));
+    TRY(bind_foreign_source(b, level, source, out));
+done:
+    return st;
+}

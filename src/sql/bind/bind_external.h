@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Name resolution for extensions, and foreign tables. Stored expressions qualify an extension's
+// functions with "#oid", which makes them depend on it and follow it to another schema.
+#ifndef DBASPOT_SQL_BIND_BIND_EXTERNAL_H
+#define DBASPOT_SQL_BIND_BIND_EXTERNAL_H
+
+#include "catalog/external/external.h"
+#include "sql/bind/query_int.h"
+
+/* Whether a name, qualified by `schema` unless that is absent, can mean a member of the extension.
+ */
+bool bind_sees_extension(Binder *b, const char *extension, Str schema);
+/* Records for a stored definition that the call at `location` is to the extension; NULL: to none.
+ */
+void bind_trace_extension(Binder *b, const char *extension, int32_t location);
+Status bind_foreign_table(Binder *b, Level *level, const View *table, BoundQuery *out);
+
+#endif
