@@ -6,6 +6,7 @@
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"
 #include "sql/parse/parse.h"
+#include "commands/properties.h"
 
 typedef struct KeyItem {
     const AstConstraint *ast;
@@ -323,6 +324,7 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     for (uint32_t i = 0; i < t.computed.count; i++)
         TRY(ddl_store_generated(d, &t.draft, t.computed.data[i].at, t.computed.data[i].constraint));
     TRY(add_keys(&t));
+    ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.checks.count; i++)
         TRY(ddl_add_check(d, &t.draft, t.checks.data[i]));
