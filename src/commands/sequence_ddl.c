@@ -4,7 +4,7 @@
 // sequence another row to count in, so that it is undone with the transaction; the values
 // themselves are not transactional (catalog/sequence.h). One thread.
 #include "commands/ddl_int.h"
-#include "commands/properties.h"
+#include "commands/external/properties.h"
 
 typedef struct SequenceOptions {
     const AstOption *as, *increment, *minvalue, *maxvalue, *start, *restart, *cache, *cycle;

@@ -3,10 +3,10 @@
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/external/properties.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"
 #include "sql/parse/parse.h"
-#include "commands/properties.h"
 
 typedef struct KeyItem {
     const AstConstraint *ast;

@@ -6,8 +6,8 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
-#include "sql/bind/bind_external.h"
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/external/bind_external.h"
 #include "sql/parse/parse.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)

@@ -3,9 +3,9 @@
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
 #include "catalog/acl.h"
-#include "sql/bind/bind_external.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/external/bind_external.h"
 
 #define CALL_ARGS_MAX 100
 
