@@ -160,6 +160,8 @@ STATEMENTS = {
 
 # These must be refused for every role. Implementing one means moving it to STATEMENTS.
 UNSUPPORTED = {
+    "EXTERNAL": ["ALTER EXTENSION plpgsql UPDATE"],
+    "DEFAULT_PRIVILEGES": ["ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO spare"],
     "ALTER_DATABASE_SET": ["ALTER DATABASE db SET work_mem = '8MB'"],
     "ALTER_ROLE_SET": ["ALTER ROLE owner SET work_mem = '8MB'"],
     "NOTIFY": ["LISTEN channel"],

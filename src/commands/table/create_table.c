@@ -3,6 +3,7 @@
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/external/properties.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"
 #include "sql/parse/parse.h"
@@ -323,6 +324,7 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     for (uint32_t i = 0; i < t.computed.count; i++)
         TRY(ddl_store_generated(d, &t.draft, t.computed.data[i].at, t.computed.data[i].constraint));
     TRY(add_keys(&t));
+    ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.checks.count; i++)
         TRY(ddl_add_check(d, &t.draft, t.checks.data[i]));
