@@ -599,8 +599,10 @@ static void code_type(Coder *c, UserType *type)
     code(c, &type->not_null);
     code_str(c, &type->default_sql);
     code_checks(c, &type->checks_count, &type->checks);
-    if (c->format >= 6)
+    if (c->format >= 6) {
         code_columns(c, &type->columns_count, &type->columns);
+        code(c, &type->collation);
+    }
 }
 
 static void code_fields(Coder *c, const ClassField *fields, char *base)

@@ -136,6 +136,7 @@ typedef struct UserType {
     const CheckConstraint *checks;
     uint32_t columns_count;
     const Column *columns;
+    Oid collation; /* of a domain; 0: the default */
 } UserType;
 
 typedef struct IndexColumn {

@@ -54,8 +54,8 @@ void view_write_type(RowWriter *w, const TypeRow *row);
 Status view_user_types(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 /* Conditions of domains, for pg_constraint. */
 Status view_domain_checks(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
-/* The btree operator class that orders it; 0 if none does. */
-Oid view_type_operator_class(const TypeInfo *type);
+/* The installed extension that provides a type or its element type; NULL if there is none. */
+const Object *view_type_extension(const Catalog *catalog, const TypeInfo *type);
 
 /* The numbers of the columns that a stored expression names, each once, into `out`, which has room
    for all; returns how many. */

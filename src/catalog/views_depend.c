@@ -284,6 +284,18 @@ static bool write_column_type_depends(void *arg, const Object *object)
     return true;
 }
 
+static void write_extension_types(RowWriter *w, const Catalog *catalog)
+{
+    uint32_t count;
+    const TypeInfo *types = type_rows(&count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        const Object *extension = view_type_extension(catalog, &types[i]);
+        if (extension)
+            write_depend(w, (Part){CLASS_TYPE, types[i].oid, 0}, part_of(extension), "e");
+    }
+}
+
 static bool write_type_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
@@ -352,6 +364,7 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_view_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
+    write_extension_types(writer, catalog);
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_ANY_CLASS, write_class_depends));

@@ -4,6 +4,7 @@
 // Columns in the order of system_views.def. See PostgreSQL 15, chapter 53.
 #include "base/array.h"
 #include "catalog/table_layout.h"
+#include "catalog/types/index_method.h"
 #include "catalog/view_int.h"
 
 #include <ctype.h>
@@ -184,9 +185,11 @@ static bool write_index_class(void *arg, const Object *object)
 {
     const Index *index = (const Index *)object;
 
-    write_class_row(
-        arg,
-        &(ClassRow){.object = object, .am = 403, .kind = 'i', .columns = index->columns_count});
+    write_class_row(arg, &(ClassRow){.object = object,
+                                     .am = index_methods[index->method].oid,
+                                     .options = index->options,
+                                     .kind = 'i',
+                                     .columns = index->columns_count});
     return true;
 }
 
@@ -279,6 +282,7 @@ typedef struct AttributeRow {
     bool generated;
     bool dropped;
     Oid domain;
+    Oid collation;
 } AttributeRow;
 
 static void write_attribute_row(RowWriter *w, const AttributeRow *row)
@@ -300,7 +304,7 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     writer_text(w, (Str){&row->identity, row->identity != 0});
     writer_c(w, row->generated ? "s" : "");
     writer_bool(w, row->dropped);
-    writer_int(w, info ? view_type_collation(info) : 0);
+    writer_int(w, row->collation ? row->collation : info ? view_type_collation(info) : 0);
     writer_end(w);
 }
 
@@ -317,6 +321,7 @@ static void write_columns(RowWriter *w, Oid relation, const Column *columns, uin
                                .has_default = c->default_sql.len > 0 && !column_is_identity(c),
                                .generated = c->generated == GENERATED_STORED,
                                .domain = c->domain,
+                               .collation = c->collation,
                                .identity = c->generated == GENERATED_ALWAYS_IDENTITY       ? 'a'
                                            : c->generated == GENERATED_BY_DEFAULT_IDENTITY ? 'd'
                                                                                            : 0});
@@ -477,8 +482,8 @@ static void write_index_vectors(RowWriter *w, const Index *index)
         const IndexColumn *column = &index->columns[i];
         const TypeInfo *type = type_info(column->key.type.oid);
         keys[i] = column->column == UINT32_MAX ? 0 : view_attnum(column->column);
-        collations[i] = view_type_collation(type);
-        classes[i] = view_type_operator_class(type);
+        collations[i] = column->collation ? column->collation : view_type_collation(type);
+        classes[i] = index_opclass(index, i) ? index_opclass(index, i)->oid : 0;
         options[i] = (column->key.descending ? 1 : 0) | (column->key.nulls_first ? 2 : 0);
     }
     for (uint32_t i = 0; i < index->included_count; i++)
@@ -517,9 +522,11 @@ static bool write_index(void *arg, const Object *object)
     writer_int(w, index->table);
     writer_int(w, index->columns_count + index->included_count);
     writer_int(w, index->columns_count);
-    writer_bool(w, index->unique);
+    writer_bool(w, index_is_unique(index));
     writer_bool(w, index->nulls_not_distinct);
     writer_bool(w, index->primary);
+    writer_bool(w, index->exclusion);
+    writer_bool(w, !index->deferrable);
     write_index_vectors(w, index);
     write_index_exprs(w, index);
     if (index->predicate_sql.len)
@@ -575,8 +582,8 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
     writer_text(w, row->name);
     writer_int(w, row->table->object.schema);
     writer_text(w, (Str){&row->type, 1});
-    writer_bool(w, key->deferrable);
-    writer_bool(w, key->initially_deferred);
+    writer_bool(w, row->index ? row->index->deferrable : key->deferrable);
+    writer_bool(w, row->index ? row->index->initially_deferred : key->initially_deferred);
     writer_bool(w, row->valid);
     writer_int(w, row->table->object.oid);
     writer_int(w, 0);
@@ -612,7 +619,9 @@ static bool write_constraints(void *arg, const Object *object)
             write_constraint_row(w, &(ConstraintRow){.table = table,
                                                      .oid = index->constraint_oid,
                                                      .name = index->object.name,
-                                                     .type = index->primary ? 'p' : 'u',
+                                                     .type = index->primary     ? 'p'
+                                                             : index->exclusion ? 'x'
+                                                                                : 'u',
                                                      .valid = true,
                                                      .index = index});
     }

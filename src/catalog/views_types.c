@@ -5,6 +5,7 @@
 #include "catalog/external/external.h"
 #include "catalog/view_int.h"
 #include "func/func.h"
+#include "func/index/opclass.h"
 #include "types/cast.h"
 #include "types/range/range.h"
 
@@ -51,23 +52,9 @@ Oid view_type_collation(const TypeInfo *type)
     return info->category == 'S' || info->oid == OID_PG_NODE_TREE ? 100 : 0;
 }
 
-Oid view_type_operator_class(const TypeInfo *type)
+const Object *view_type_extension(const Catalog *catalog, const TypeInfo *type)
 {
-    static const struct {
-        Oid type, class;
-    } classes[] = {
-        {OID_BOOL, 10003},     {OID_BYTEA, 10006},  {OID_CHAR, 10007},       {OID_NAME, 10028},
-        {OID_INT8, 3124},      {OID_INT2, 1979},    {OID_INT4, 1978},        {OID_TEXT, 3126},
-        {OID_VARCHAR, 3126},   {OID_OID, 1981},     {OID_FLOAT4, 10012},     {OID_FLOAT8, 3123},
-        {OID_BPCHAR, 10004},   {OID_DATE, 3122},    {OID_TIME, 10038},       {OID_TIMESTAMP, 3128},
-        {OID_INTERVAL, 10022}, {OID_NUMERIC, 3125}, {OID_TIMESTAMPTZ, 3127}, {OID_UUID, 10065},
-    };
-
-    for (uint32_t i = 0; i < ARRAY_COUNT(classes); i++) {
-        if (classes[i].type == type->oid)
-            return classes[i].class;
-    }
-    return 0;
+    return type->extension ? catalog_extension(catalog, type->extension) : NULL;
 }
 
 /* The function that reads or writes the type: its name ends in `what`, maybe with an underscore. */
@@ -103,8 +90,7 @@ static void write_domain_part(RowWriter *w, const UserType *domain)
 void view_write_type(RowWriter *w, const TypeRow *row)
 {
     const TypeInfo *t = row->info;
-    const UserType *domain =
-        row->user && !type_is_user(row->oid) ? (const UserType *)row->user : NULL;
+    const UserType *domain = row->oid != t->oid ? (const UserType *)row->user : NULL;
     char kind = domain               ? 'd'
                 : t->category == 'E' ? 'e'
                 : t->category == 'C' ? 'c'
@@ -132,7 +118,7 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_c(w, view_type_alignment(t));
     writer_c(w, view_type_storage(t));
     write_domain_part(w, domain);
-    writer_int(w, view_type_collation(t));
+    writer_int(w, domain && domain->collation ? domain->collation : view_type_collation(t));
     for (int i = 0; i < 2; i++) {
         if (domain && domain->default_sql.len)
             writer_text(w, domain->default_sql);
@@ -147,8 +133,12 @@ Status view_pg_type(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const TypeInfo *types = type_rows(&count);
 
-    for (uint32_t i = 0; i < count; i++)
-        view_write_type(writer, &(TypeRow){types[i].oid, str_from(types[i].name), &types[i], NULL});
+    for (uint32_t i = 0; i < count; i++) {
+        const Object *extension = view_type_extension(catalog, &types[i]);
+        if (extension || types[i].extension == NULL)
+            view_write_type(
+                writer, &(TypeRow){types[i].oid, str_from(types[i].name), &types[i], extension});
+    }
     return view_user_types(ctx, writer, catalog);
 }
 
@@ -163,7 +153,7 @@ Status view_pg_range(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog 
         writer_int(writer, types[i].oid);
         writer_int(writer, types[i].subtype);
         writer_int(writer, range_type_over(types[i].oid));
-        writer_int(writer, view_type_operator_class(type_info(types[i].subtype)));
+        writer_int(writer, opclass_of(METHOD_BTREE, 0, types[i].subtype)->oid);
         writer_end(writer);
     }
     return OK;
@@ -263,6 +253,8 @@ Status view_pg_operator(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     (void)catalog;
     for (uint32_t i = 0; i < count; i++) {
         const OperatorInfo *op = &operators[i];
+        if (op->func->extension && !catalog_extension(catalog, op->func->extension))
+            continue;
         const OperatorInfo *commutator =
             op->commutator ? operator_exact(op->commutator, op->right, op->left) : NULL;
         const OperatorInfo *negator =

@@ -22,6 +22,7 @@ bool ddl_handles(AstKind kind)
     case AST_REFRESH:
     case AST_CREATE_SEQUENCE:
     case AST_ALTER_SEQUENCE:
+    case AST_CREATE_COLLATION:
     case AST_CREATE_COMPOSITE:
     case AST_CREATE_ENUM:
     case AST_ALTER_ENUM:
@@ -163,6 +164,7 @@ done:
 static Status execute_shared(Ddl *d, const AstNode *ast)
 {
     switch (ast->kind) {
+    case AST_CREATE_COLLATION: return ddl_create_collation(d, (const AstCreateCollation *)ast);
     case AST_CREATE_COMPOSITE: return ddl_create_composite(d, (const AstCreateComposite *)ast);
     case AST_CREATE_ENUM: return ddl_create_enum(d, (const AstCreateEnum *)ast);
     case AST_ALTER_ENUM: return ddl_alter_enum(d, (const AstAlterEnum *)ast);

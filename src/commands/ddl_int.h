@@ -175,12 +175,13 @@ Status ddl_generated_from(Ddl *d, const Table *table, uint32_t at, uint32_t *out
 /* A key or index to be made. */
 typedef struct IndexSpec {
     Str name; /* empty: chosen */
-    bool unique, primary, constraint, nulls_not_distinct;
+    bool unique, primary, constraint, nulls_not_distinct, exclusion, deferrable, initially_deferred;
+    uint8_t method; /* IndexMethod */
     uint32_t columns_count;
     IndexColumn *columns;
     Str predicate_sql;
     Str *name_parts; /* a column's name, or what stands for an expression, for the chosen name */
-    Str comment;
+    Str comment, options;
     uint32_t included_count, *included; /* INCLUDE: column ids */
 } IndexSpec;
 /* Adds a column of INCLUDE; REQUIRES: room for it. */

@@ -4,6 +4,7 @@
 // columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
+#include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/stored/stored.h"
@@ -221,6 +222,8 @@ static bool is_of_type(const Column *column, const Object *type)
 {
     Oid oid = catalog_object_type(type);
 
+    if (type->kind == OBJECT_COLLATION)
+        return column->collation == type->oid;
     if (type->kind == OBJECT_EXTENSION) {
         const TypeInfo *info = type_info(column->type.oid);
         return str_is(type->name, (info->element ? type_info(info->element) : info)->extension);
@@ -260,6 +263,10 @@ static Status add_type_users(DropSet *set, const Object *type)
             if (is_of_type(&table->columns[k], type))
                 TRY(add_column_of_type(set, &table->object, &table->columns[k], on));
         }
+        for (uint32_t k = 0; type->kind == OBJECT_EXTENSION && k < table->indexes_count; k++) {
+            if (index_uses_extension(table->indexes[k], type->name))
+                TRY(add_dependent(set, &table->indexes[k]->object, on));
+        }
     }
     for (uint32_t i = 0; i < set->views.count; i++) {
         const View *view = set->views.data[i];
@@ -270,8 +277,10 @@ static Status add_type_users(DropSet *set, const Object *type)
     }
     for (uint32_t i = 0; i < set->types.count; i++) {
         const UserType *other = set->types.data[i];
-        if (other->is_domain &&
-            is_of_type(&(Column){.type = other->base, .domain = other->base_domain}, type))
+        if (other->is_domain && is_of_type(&(Column){.type = other->base,
+                                                     .domain = other->base_domain,
+                                                     .collation = other->collation},
+                                           type))
             TRY(add_dependent(set, &other->object, on));
         for (uint32_t k = 0; k < other->columns_count; k++) {
             if (is_of_type(&other->columns[k], type))
@@ -469,7 +478,8 @@ static Status check_owner(DropSet *set, const DropItem *item)
 
 static Status add_dependents(DropSet *set, const Object *object)
 {
-    Status st = catalog_object_type(object) || object->kind == OBJECT_EXTENSION
+    Status st = catalog_object_type(object) || object->kind == OBJECT_EXTENSION ||
+                        object->kind == OBJECT_COLLATION
                     ? add_type_users(set, object)
                     : OK;
 

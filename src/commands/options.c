@@ -34,6 +34,11 @@ static const OptionInfo known_options[] = {
     {"colocate_with", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},
     {"deduplicate_items", OPTION_INDEX, VALUE_BOOL, 0, 0},
+    {"fastupdate", OPTION_INDEX, VALUE_BOOL, 0, 0},
+    {"gin_pending_list_limit", OPTION_INDEX, VALUE_NUMBER, 64, INT32_MAX},
+    {"buffering", OPTION_INDEX, VALUE_TEXT, 0, 0},
+    {"pages_per_range", OPTION_INDEX, VALUE_NUMBER, 1, 131072},
+    {"autosummarize", OPTION_INDEX, VALUE_BOOL, 0, 0},
     {"oids", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"autovacuum_enabled", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"user_catalog_table", OPTION_TABLE, VALUE_BOOL, 0, 0},
@@ -128,25 +133,6 @@ Status options_check(Ctx *ctx, Scope *scope, const AstList *options, OptionUse u
     }
 done:
     return st;
-}
-
-Status options_check_collation(Ctx *ctx, Str name, Oid type)
-{
-    static const char *const known[] = {"C", "POSIX", "default", "ucs_basic", "C.UTF-8", "C.utf8"};
-    const TypeInfo *info = type_info(type);
-    bool found = false;
-
-    if (name.ptr == NULL)
-        return OK;
-    for (size_t i = 0; i < ARRAY_COUNT(known); i++)
-        found |= str_is(name, known[i]);
-    if (!found)
-        return error_raise(ctx, E_UNDEFINED_OBJECT,
-                           "collation \"%.*s\" for encoding \"UTF8\" does not exist", (int)name.len,
-                           name.ptr);
-    if (info->category == 'S' || (info->element && type_info(info->element)->category == 'S'))
-        return OK;
-    return error_raise(ctx, E_DATATYPE_MISMATCH, "collations are supported only by string types");
 }
 
 Status options_check_compression(Ctx *ctx, Str name)

@@ -20,7 +20,6 @@ typedef enum OptionUse {
 /* 22023 for a storage parameter, 42601 for a command's option. */
 Status options_check(Ctx *ctx, Scope *scope, const AstList *options, OptionUse use);
 /* Clauses of a column, domain or index key. An absent one (no `ptr`) is valid. */
-Status options_check_collation(Ctx *ctx, Str name, Oid type);
 Status options_check_compression(Ctx *ctx, Str name);
 Status options_check_storage(Ctx *ctx, Str name);
 

@@ -280,8 +280,10 @@ Status ddl_create_domain(Ddl *d, const AstCreateDomain *ast)
     if (type_info(type.base.oid)->category == 'P')
         FAIL(d->ctx, E_DATATYPE_MISMATCH, "\"%s\" is not a valid base type for a domain",
              ddl_type_name(d, type.base));
-    TRY(options_check_collation(d->ctx, ast->collation.name, type.base.oid));
+    TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &ast->collation, type.base.oid,
+                           &type.collation));
     if (below) {
+        type.collation = type.collation ? type.collation : below->collation;
         type.base_domain = below->object.oid;
         type.default_sql = below->default_sql;
     }

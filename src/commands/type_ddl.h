@@ -15,4 +15,6 @@ Status ddl_alter_domain(Ddl *d, const AstAlterDomain *ast);
 /* The table of one column, "value", over which a domain's checks are bound. */
 const Table *ddl_value_table(Scope *scope, const UserType *type);
 
+Status ddl_create_collation(Ddl *d, const AstCreateCollation *ast);
+
 #endif

@@ -7,6 +7,7 @@
 // kept.
 #include "exec/scan.h"
 
+#include "exec/index/term_search.h"
 #include "exec/scan_bounds.h"
 
 #define MORSELS_PER_WORKER 16
@@ -404,7 +405,7 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
     } else if (!scan_uses_index(scan)) {
         scan_make_zones(query, self);
     }
-    scan_count_usage(query, scan, 1, 0);
-    pipeline_add(query, &self->source, to);
+    scan_count_usage(query, scan, scan->terms == NULL, 0);
+    pipeline_add(query, scan->terms ? term_scan_new(query, &self->source) : &self->source, to);
     return OK;
 }

@@ -92,6 +92,10 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
         strbuf_append_c(buf, "null");
         return;
     }
+    if (value->type.oid == OID_HSTORE) {
+        jsonb_print(buf, datum_str(value), false);
+        return;
+    }
     if (type_is_array(info)) {
         append_array(buf, io, strview_str(&value->string));
         return;

@@ -27,6 +27,7 @@ enum {
 /* jsonpath functions: the _tz forms, and the operators, which suppress errors. */
 enum { JSONPATH_CALL, JSONPATH_CALL_TZ, JSONPATH_CALL_OPR };
 enum { TSQUERY_TO, TSQUERY_PLAINTO, TSQUERY_PHRASETO, TSQUERY_WEBSEARCH_TO };
+enum { HSTORE_ARRAY, HSTORE_MATRIX, HSTORE_KEYS, HSTORE_VALS };
 /* pg_trgm: bits. */
 enum { TRIGRAM_WORD = 1, TRIGRAM_STRICT = 2, TRIGRAM_COMMUTED = 4, TRIGRAM_DISTANCE = 8 };
 

@@ -158,6 +158,7 @@ typedef struct KeySearch {
     Str name;
     Oid schema; /* 0: any */
     const ForeignKey *found;
+    ForeignKey of_index; /* only its oid and whether it is deferrable */
 } KeySearch;
 
 static bool find_key(void *arg, const Object *object)
@@ -169,6 +170,15 @@ static bool find_key(void *arg, const Object *object)
         if (str_equal(table->foreign_keys[i].name, search->name) &&
             (search->schema == 0 || search->schema == object->schema))
             search->found = &table->foreign_keys[i];
+    }
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        const Index *index = table->indexes[i];
+        if (index->constraint_oid && str_equal(index->object.name, search->name) &&
+            (search->schema == 0 || search->schema == object->schema)) {
+            search->of_index =
+                (ForeignKey){.oid = index->constraint_oid, .deferrable = index->deferrable};
+            search->found = &search->of_index;
+        }
     }
     return search->found == NULL;
 }

@@ -24,7 +24,8 @@ typedef enum AstConstraintKind {
     AST_CONSTR_CHECK,
     AST_CONSTR_PRIMARY_KEY,
     AST_CONSTR_UNIQUE,
-    AST_CONSTR_FOREIGN_KEY
+    AST_CONSTR_FOREIGN_KEY,
+    AST_CONSTR_EXCLUSION /* the node is an AstExclusion */
 } AstConstraintKind;
 
 /* A column's or a table's constraint; a column's PRIMARY KEY, UNIQUE, REFERENCES has no columns. */
@@ -167,12 +168,6 @@ typedef struct AstCreateView {
 /* Options: as (AstTypeName), increment, minvalue, maxvalue, start, restart, cache (AstConst int or
    float; NULL value: NO MINVALUE, plain RESTART), cycle (AstConst bool), owned_by (AstNameList),
    sequence_name (AstNameList). */
-typedef struct AstCreateEnum {
-    AstNode node;
-    AstName name;
-    AstNames labels;
-} AstCreateEnum;
-
 /* ADD VALUE, or with `from` RENAME VALUE. */
 typedef struct AstAlterEnum {
     AstNode node;

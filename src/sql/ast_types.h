@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Syntax trees of the statements that define composite types and collations, and of exclusion
+// Syntax trees of the statements that define types and collations, and of exclusion
 // constraints. Plain data in the parse's scope.
 #ifndef DBASPOT_SQL_AST_TYPES_H
 #define DBASPOT_SQL_AST_TYPES_H
 
 #include "sql/ast_ddl.h"
+
+typedef struct AstCreateEnum {
+    AstNode node;
+    AstName name;
+    AstNames labels;
+} AstCreateEnum;
 
 typedef struct AstCreateComposite {
     AstNode node;

@@ -634,6 +634,9 @@ static void deparse_constraint_body(StrBuf *buf, const AstConstraint *constraint
         deparse_columns(buf, " ", &constraint->columns);
         break;
     case AST_CONSTR_FOREIGN_KEY: deparse_foreign_key(buf, constraint); break;
+    case AST_CONSTR_EXCLUSION:
+        strbuf_append_c(buf, "EXCLUDE");
+        break; /* described from its index */
     }
     deparse_columns(buf, " INCLUDE ", &constraint->including);
 }

@@ -56,6 +56,11 @@ Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, 
    the type it rests on, and itself in *domain (else NULL). */
 Status sql_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName *type, SqlType *out,
                      const UserType **domain);
+/* Appends "schema." if the extension (NULL: none) is installed outside the search path. */
+void sql_append_extension_schema(StrBuf *out, const BindEnv *env, const char *extension);
+/* The collation `name` (0 if it is absent) for values of a type: 42704, 42804. */
+Status sql_bind_collation(Ctx *ctx, Scope *scope, const BindEnv *env, const AstName *name, Oid type,
+                          Oid *out);
 /* As type_format, but users' types by their names. */
 char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type);
 /* Rewrites, join order, access paths, methods; resolves slots. `threads` for costing. */

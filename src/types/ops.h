@@ -56,6 +56,11 @@ static inline const TypeOps *type_ops(Oid oid)
     return info->element || oid == OID_ANYARRAY ? &array_ops : info->ops;
 }
 
+static inline bool type_is_collatable(Oid oid)
+{
+    return type_info(type_info(oid)->element ? type_info(oid)->element : oid)->category == 'S';
+}
+
 static inline Str vector_str(const Vector *v, uint32_t row)
 {
     return strview_str(&vector_at(v, StrView, row));

@@ -10,7 +10,7 @@ NOT_COMPARED = {
     "depends on the catalog, the session or the server (tests/sql/catalog)": (
         r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"
         r"session_user|getpgusername|version|inet_(client|server)|txid_|set_config|format_type|lastval|"
-        r"::reg|.*[(,]_?(reg\w+|aclitem|pg_node_tree)[,)]"
+        r"::reg|.*[(,]_?(reg\w+|aclitem|pg_node_tree|citext|hstore)[,)]|::(citext|hstore)"
     ),
     "VARIADIC in PostgreSQL; compared as the operator -": r"jsonb_delete\(jsonb,_text",
     "the order is arbitrary, and not PostgreSQL's": r"(ts\w+_[lg][te]|[<>]=?)\(ts(vector|query)",
@@ -21,6 +21,11 @@ NOT_COMPARED = {
 
 # (reason, pattern in the statement, pattern of "our outcome, PostgreSQL's outcome")
 KNOWN_DIFFERENCES = [
+    ("PostgreSQL ignores weights and prefix marks", r'(=|<>|tsquery_(eq|ne)).*"tsquery"', "value value"),
+    ("IPv6 networks are abbreviated as they are printed", r'"abbrev".*:.*\'::"cidr"', "value value"),
+    ("PostgreSQL reports an internal error", r"_to_tsvector", "22023 XX000"),
+    ("the encoding is checked even for empty input", r'"length".*bytea', "22023 .*|.* 22023"),
+    ("offsets are limited as in input", r'"timezone".*timetz', "22009 value"),
     ("PostgreSQL 15 subtracts infinity's internal value", r'"age".*infinity', "22008 value"),
     ("PostgreSQL 15 lets the fields wrap around", r'"make_interval"', "22008 value"),
     (
@@ -46,7 +51,11 @@ KNOWN_DIFFERENCES = [
 ]
 
 # Results that PostgreSQL rounds more often than we do, with their relative tolerance.
-APPROXIMATE = {r'"date_part"': 1e-15, r'"sum".*float4': 1e-4, r"\"sum\".*'-0'": 0}
+APPROXIMATE = {
+    r'"date_part"|"point"': 1e-15,
+    r'"sum".*float4|"ts_rank': 1e-4,
+    r"\"sum\".*'-0'": 0,
+}
 
 
 def is_not_compared(signature):

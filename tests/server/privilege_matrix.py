@@ -93,6 +93,7 @@ STATEMENTS = {
     "CREATE_SEQUENCE": each("CREATE SEQUENCE s.new {}", "", "OWNED BY s.t.n"),
     "ALTER_SEQUENCE": each("ALTER SEQUENCE s.q {}", "RESTART", "OWNED BY s.t.n"),
     "CREATE_ENUM": ["CREATE TYPE s.new AS ENUM ()"],
+    "CREATE_COLLATION": ['CREATE COLLATION s.new FROM "C"'],
     "CREATE_COMPOSITE": ["CREATE TYPE s.new AS (a int)"],
     "ALTER_ENUM": each("ALTER TYPE s.e {}", "ADD VALUE 'b'", "RENAME VALUE 'a' TO 'b'"),
     "CREATE_DOMAIN": ["CREATE DOMAIN s.new AS int", "CREATE DOMAIN open.new AS s.d"],

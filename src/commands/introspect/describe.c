@@ -6,6 +6,9 @@
 #include "commands/introspect/describe.h"
 
 #include "catalog/acl.h"
+#include "catalog/external/external.h"
+#include "catalog/types/collation.h"
+#include "catalog/types/index_method.h"
 #include "commands/ddl_int.h"
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
@@ -145,8 +148,31 @@ static bool is_call(Str sql)
     return call;
 }
 
+static void append_opclass(Describe *call, const Index *index, const IndexColumn *column)
+{
+    const OpClass *opclass =
+        column->opclass ? opclass_of(index->method, column->opclass, column->key.type.oid) : NULL;
+
+    if (opclass == NULL)
+        return;
+    strbuf_append_char(&call->out, ' ');
+    sql_append_extension_schema(&call->out, call->env, opclass->extension);
+    strbuf_append_c(&call->out, opclass->name);
+}
+
+static void append_index_options(Describe *call, Str options)
+{
+    strbuf_append_c(&call->out, options.len ? " WITH (" : "");
+    for (size_t i = 0; i < options.len; i++)
+        strbuf_append_str(&call->out, options.ptr[i] == '='   ? STR("='")
+                                      : options.ptr[i] == ',' ? STR("', ")
+                                                              : str_make(options.ptr + i, 1));
+    strbuf_append_c(&call->out, options.len ? "')" : "");
+}
+
+/* With `index`, also the operator class and the order. */
 static void append_index_column(Describe *call, const Table *table, const IndexColumn *column,
-                                bool with_order)
+                                const Index *index)
 {
     const KeyColumn *key = &column->key;
 
@@ -160,8 +186,17 @@ static void append_index_column(Describe *call, const Table *table, const IndexC
         append_expr(call, column->expr_sql);
         strbuf_append_char(&call->out, ')');
     }
-    if (!with_order)
+    if (index == NULL)
         return;
+    const Collation *collation = catalog_collation(call->catalog, column->collation);
+    if (collation) {
+        strbuf_append_c(&call->out, " COLLATE ");
+        if (collation->head.object.schema == OID_SCHEMA_PG_CATALOG)
+            sql_quote_identifier(&call->out, collation->head.object.name);
+        else
+            ddl_append_name(&call->out, call->env, &collation->head.object);
+    }
+    append_opclass(call, index, column);
     if (key->descending)
         strbuf_append_c(&call->out, key->nulls_first ? " DESC" : " DESC NULLS LAST");
     else if (key->nulls_first)
@@ -179,6 +214,33 @@ static void append_included(Describe *call, const Table *table, const Index *ind
         strbuf_append_char(&call->out, ')');
 }
 
+static void append_index_constraint(Describe *call, const Table *table, const Index *index)
+{
+    if (index->exclusion)
+        strbuf_printf(&call->out, "EXCLUDE USING %s", index_methods[index->method].name);
+    else
+        strbuf_printf(&call->out, "%s%s", index->primary ? "PRIMARY KEY" : "UNIQUE",
+                      index->nulls_not_distinct ? " NULLS NOT DISTINCT" : "");
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        strbuf_append_c(&call->out, i ? ", " : " (");
+        append_index_column(call, table, &index->columns[i], index->exclusion ? index : NULL);
+        if (index->exclusion)
+            strbuf_printf(&call->out, " WITH %.*s", STR_ARGS(index->columns[i].excludes));
+    }
+    strbuf_append_char(&call->out, ')');
+    append_included(call, table, index);
+    if (index->exclusion)
+        append_index_options(call, index->options);
+    if (index->predicate_sql.len) {
+        strbuf_append_c(&call->out, " WHERE (");
+        append_expr(call, index->predicate_sql);
+        strbuf_append_char(&call->out, ')');
+    }
+    if (index->deferrable)
+        strbuf_append_c(&call->out, index->initially_deferred ? " DEFERRABLE INITIALLY DEFERRED"
+                                                              : " DEFERRABLE");
+}
+
 static Status describe_index(Describe *call)
 {
     const Object *object = catalog_by_oid(call->catalog, (Oid)arg_number(call, 0));
@@ -191,24 +253,26 @@ static Status describe_index(Describe *call)
     call->found = true;
     if (only > 0) {
         if (only <= index->columns_count)
-            append_index_column(call, table, &index->columns[only - 1], false);
+            append_index_column(call, table, &index->columns[only - 1], NULL);
         return OK;
     }
-    strbuf_printf(&call->out, "CREATE %sINDEX ", index->unique ? "UNIQUE " : "");
+    strbuf_printf(&call->out, "CREATE %sINDEX ", index_is_unique(index) ? "UNIQUE " : "");
     sql_quote_identifier(&call->out, object->name);
     strbuf_append_c(&call->out, " ON ");
     if (arg_pretty(call))
         ddl_append_name(&call->out, call->env, &table->object);
     else
         append_qualified(call, &table->object);
+    strbuf_printf(&call->out, " USING %s", index_methods[index->method].name);
     for (uint32_t i = 0; i < index->columns_count; i++) {
-        strbuf_append_c(&call->out, i ? ", " : " USING btree (");
-        append_index_column(call, table, &index->columns[i], true);
+        strbuf_append_c(&call->out, i ? ", " : " (");
+        append_index_column(call, table, &index->columns[i], index);
     }
     strbuf_append_char(&call->out, ')');
     append_included(call, table, index);
     if (index->nulls_not_distinct)
         strbuf_append_c(&call->out, " NULLS NOT DISTINCT");
+    append_index_options(call, index->options);
     if (index->predicate_sql.len) {
         strbuf_append_c(&call->out, " WHERE ");
         append_expr(call, index->predicate_sql);
@@ -341,15 +405,7 @@ static Status describe_constraint(Describe *call)
             append_expr(call, search.check->expr_sql);
         strbuf_printf(&call->out, ")%s", search.check->not_valid ? " NOT VALID" : "");
     } else if (search.index) {
-        const Index *index = search.index;
-        strbuf_printf(&call->out, "%s%s", index->primary ? "PRIMARY KEY" : "UNIQUE",
-                      index->nulls_not_distinct ? " NULLS NOT DISTINCT" : "");
-        for (uint32_t i = 0; i < index->columns_count; i++) {
-            strbuf_append_c(&call->out, i ? ", " : " (");
-            append_index_column(call, search.table, &index->columns[i], false);
-        }
-        strbuf_append_char(&call->out, ')');
-        append_included(call, search.table, index);
+        append_index_constraint(call, search.table, search.index);
     } else if (search.key) {
         append_foreign_key(call, search.table, search.key);
     }

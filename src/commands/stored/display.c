@@ -57,7 +57,18 @@ static bool visit(void *arg, AstNode **node)
 
     const Object *extension = catalog_by_oid(display->env.catalog, stored_extension_oid(*node));
     if (extension) {
-        ((AstFuncCall *)*node)->name.schema = ddl_display_name(&display->env, extension).schema;
+        AstName *name = (*node)->kind == AST_CAST ? &((AstCast *)*node)->type->name
+                                                  : &((AstFuncCall *)*node)->name;
+        name->schema = ddl_display_name(&display->env, extension).schema;
+        display->changed = true;
+    }
+    const Object *collation =
+        (*node)->kind == AST_COLLATE
+            ? catalog_by_oid(display->env.catalog,
+                             stored_type_oid(&((AstCollate *)*node)->collation))
+            : NULL;
+    if (collation) {
+        ((AstCollate *)*node)->collation = ddl_display_name(&display->env, collation);
         display->changed = true;
     }
     if ((*node)->kind != AST_CAST)

@@ -45,7 +45,7 @@ static Status add_primary_key(Ddl *d, Oid table, TableDraft *draft, const IndexS
             TRY(ddl_validate_not_null(d, from, &from->columns[i]));
     }
     draft->key_count = 0;
-    for (uint32_t i = 0; i < spec->columns_count; i++)
+    for (uint32_t i = 0; spec->unique && i < spec->columns_count; i++)
         draft->key_ids[draft->key_count++] = spec->columns[i].column;
     ddl_draft_new_relation(d, draft);
     indexes[0] = ddl_new_index(d, &draft->table, spec, true);
@@ -110,6 +110,8 @@ static Status add_using_index(Ddl *d, Oid table, const AstConstraint *ast)
     TableDraft draft;
 
     TRY(find_unique_index(d, from, ast->using_index, &index));
+    if (ast->deferrable)
+        return ddl_unsupported(d, -1, "DEFERRABLE with USING INDEX is", NULL);
     Str name = ast->name.ptr ? ast->name : index->object.name;
     if (!str_equal(name, index->object.name))
         ddl_notice(d, "00000",

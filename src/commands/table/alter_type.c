@@ -5,6 +5,7 @@
 // follow, CHECKs are looked at again. One thread.
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/index_method.h"
 #include "sql/parse/parse.h"
 #include "types/cast.h"
 
@@ -241,6 +242,12 @@ static Status retype_index_exprs(Ddl *d, TableDraft *draft, uint32_t column_id, 
         for (uint32_t k = 0; k < index->columns_count; k++)
             TRY(rebind(d, &table, column_id, keys[k].expr_sql, &keys[k].key.type, stale));
         TRY(rebind(d, &table, column_id, index->predicate_sql, NULL, stale));
+        for (uint32_t k = 0; k < index->columns_count; k++) {
+            IndexColumn key = keys[k];
+            if (key.column == column_id)
+                key.key.type = table.columns[ddl_column_by_id(&table, column_id)].type;
+            TRY(ddl_check_index_column(d, index->method, &key));
+        }
         indexes[i] = index;
     }
     draft->table.indexes = indexes;
@@ -279,7 +286,8 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "type \"%.*s\" does not exist",
              STR_ARGS(command->column->type->name.name));
     SqlType old = from->columns[at].type;
-    if (type_equal(old, type) && command->expr == NULL && typed.domain == from->columns[at].domain)
+    if (type_equal(old, type) && command->expr == NULL &&
+        typed.domain == from->columns[at].domain && typed.collation == from->columns[at].collation)
         return OK;
     TRY(ddl_generated_from(d, from, at, &user));
     if (user != UINT32_MAX) {
@@ -298,6 +306,7 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     Column *column = &draft.columns.data[at];
     column->type = type;
     column->domain = typed.domain;
+    column->collation = typed.collation;
     column->missing.type = type;
     TRY(check_default(d, from, column));
     alter_forget_statistics(d, &draft, column->id);

@@ -1,76 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CREATE INDEX: one kind of index, ordered keys, called btree as everywhere; columns, expressions,
-// partial ones. The table's SHARE lock keeps writers out while it is filled. One thread.
+// CREATE INDEX: columns, expressions and partial indexes, of any access method.
+// The table's SHARE lock keeps writers out while it is filled. One thread.
 #include "commands/ddl_int.h"
 #include "commands/options.h"
-
-static Status check_method(Ddl *d, Str method)
-{
-    static const char *const others[] = {"hash", "gist", "gin", "spgist", "brin"};
-
-    if (method.ptr == NULL || str_is(method, "btree"))
-        return OK;
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
-        if (str_is(method, others[i])) {
-            Status st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                                    "access method \"%s\" is not supported", others[i]);
-            error_hint(d->ctx, "Use btree, which serves equality and ranges.");
-            return st;
-        }
-    }
-    return error_raise(d->ctx, E_UNDEFINED_OBJECT, "access method \"%.*s\" does not exist",
-                       STR_ARGS(method));
-}
+#include "commands/table/index_method.h"
 
 static Status check_supported(Ddl *d, const AstCreateIndex *ast)
 {
     Status st = OK;
 
-    TRY(check_method(d, ast->method));
     if (ast->tablespace.ptr != NULL && !str_is(ast->tablespace, "pg_default"))
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist",
              STR_ARGS(ast->tablespace));
     if (ast->keys.count > KEY_COLUMNS_MAX)
         FAIL(d->ctx, E_TOO_MANY_COLUMNS, "cannot use more than %d columns in an index",
              KEY_COLUMNS_MAX);
-    TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_INDEX));
 done:
     return st;
-}
-
-/* PostgreSQL's B-tree classes are named TYPE_ops. The type's category; 0: no such class. */
-static char operator_class_category(Str name)
-{
-    if (name.len < 5 || !str_is((Str){name.ptr + name.len - 4, 4}, "_ops"))
-        return 0;
-    name.len -= 4;
-    if (str_is(name, "text_pattern") || str_is(name, "varchar_pattern") ||
-        str_is(name, "bpchar_pattern"))
-        return 'S';
-    if (str_is(name, "array"))
-        return 'A';
-    if (str_is(name, "enum"))
-        return 'E';
-    const TypeInfo *type = type_by_name(name);
-    return type ? type->category : 0;
-}
-
-/* Operator classes change nothing where every text is in C order. */
-static Status check_key_options(Ddl *d, const AstIndexKey *key, SqlType type)
-{
-    Str opclass = key->opclass.name;
-    char category = operator_class_category(opclass);
-
-    if (opclass.ptr != NULL && category == 0)
-        return error_raise(d->ctx, E_UNDEFINED_OBJECT,
-                           "operator class \"%.*s\" does not exist for access method \"btree\"",
-                           STR_ARGS(opclass));
-    if (category && category != type_info(type.oid)->category)
-        return error_raise(d->ctx, E_DATATYPE_MISMATCH,
-                           "operator class \"%.*s\" does not accept data type %s",
-                           STR_ARGS(opclass), ddl_type_name(d, type));
-    return options_check_collation(d->ctx, key->collation.name, type.oid);
 }
 
 static Status mutable_error(Ddl *d, const char *what)
@@ -129,8 +76,9 @@ static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexS
     } else {
         TRY(add_expression(d, table, key, column, &part));
     }
-    TRY(ddl_check_key_type(d, column->key.type));
-    TRY(check_key_options(d, key, column->key.type));
+    TRY(ddl_index_opclass(d, spec->method, key, column));
+    TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &key->collation, column->key.type.oid,
+                           &column->collation));
     column->key.descending = key->order == AST_SORT_DESC;
     column->key.nulls_first =
         key->nulls == AST_NULLS_DEFAULT ? column->key.descending : key->nulls == AST_NULLS_FIRST;
@@ -169,6 +117,21 @@ done:
     return st;
 }
 
+Status ddl_exclusion_spec(Ddl *d, const Table *table, const AstExclusion *ast, IndexSpec *spec)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < ast->keys.count; i++) {
+        TRY(add_key(d, table, (const AstIndexKey *)ast->keys.items[i], spec));
+        spec->columns[i].excludes = str_copy(d->scope, ast->operators.items[i]);
+    }
+    if (ast->where)
+        TRY(add_predicate(d, table, ast->where, spec));
+    TRY(ddl_check_index_spec(d, spec));
+done:
+    return st;
+}
+
 static Status wrong_relation(Ddl *d, const Object *object)
 {
     static const char *const plurals[] = {
@@ -188,6 +151,7 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     const Object *object;
 
     TRY(check_supported(d, ast));
+    TRY(ddl_index_method(d, ast->method, &ast->options, &spec));
     TRY(ddl_open(d, &ast->table->name, (OpenSpec){.lock = TABLE_SHARE}, &object));
     if (object->kind != OBJECT_TABLE)
         return wrong_relation(d, object);
@@ -201,6 +165,7 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     for (uint32_t i = 0; i < ast->keys.count; i++)
         TRY(add_key(d, table, (const AstIndexKey *)ast->keys.items[i], &spec));
     TRY(add_included(d, table, &ast->including, &spec));
+    TRY(ddl_check_index_spec(d, &spec));
     if (ast->where)
         TRY(add_predicate(d, table, ast->where, &spec));
     const Index *index = ddl_new_index(d, table, &spec, false);

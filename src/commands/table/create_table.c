@@ -183,6 +183,7 @@ static bool is_redundant(const CreateTable *t, const IndexSpec *spec)
     for (uint32_t i = 0; spec->name.ptr == NULL && i < t->specs.count; i++) {
         const IndexSpec *other = &t->specs.data[i];
         bool same = other->columns_count == spec->columns_count && other->constraint &&
+                    other->unique && spec->unique &&
                     other->nulls_not_distinct == spec->nulls_not_distinct;
         for (uint32_t k = 0; same && k < spec->columns_count; k++)
             same = other->columns[k].column == spec->columns[k].column;
@@ -197,12 +198,13 @@ static Status add_spec(CreateTable *t, const IndexSpec *spec, int32_t location)
     Status st = OK;
     Ddl *d = t->d;
 
-    if (spec->primary && t->draft.key_count)
+    /* Primary keys come first. A deferrable one may hold duplicates, so it does not cluster. */
+    if (spec->primary && t->specs.count)
         TRY(ddl_at(d, location,
                    error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
                                "multiple primary keys for table \"%.*s\" are not allowed",
                                STR_ARGS(t->draft.table.object.name))));
-    for (uint32_t i = 0; spec->primary && i < spec->columns_count; i++)
+    for (uint32_t i = 0; spec->primary && spec->unique && i < spec->columns_count; i++)
         t->draft.key_ids[t->draft.key_count++] = spec->columns[i].column;
     if (spec->primary || !is_redundant(t, spec))
         array_push(d->scope, &t->specs, *spec);
@@ -217,6 +219,11 @@ static Status add_like_index(CreateTable *t, const LikeIndex *like)
     const Index *index = like->index;
     uint32_t count = index->columns_count;
     IndexSpec spec = {.unique = index->unique,
+                      .method = index->method,
+                      .exclusion = index->exclusion,
+                      .deferrable = index->deferrable,
+                      .initially_deferred = index->initially_deferred,
+                      .options = index->options,
                       .primary = index->primary,
                       .constraint = index->constraint,
                       .nulls_not_distinct = index->nulls_not_distinct,

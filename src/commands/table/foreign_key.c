@@ -201,6 +201,10 @@ static Status use_primary_key(KeyDraft *k)
         const Index *index = table->indexes[i];
         if (!index->primary)
             continue;
+        if (index->deferrable)
+            return error_raise(k->d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                               "cannot use a deferrable primary key for referenced table \"%.*s\"",
+                               STR_ARGS(table->object.name));
         if (index->columns_count != k->key.columns_count)
             break;
         for (uint32_t c = 0; c < index->columns_count; c++)

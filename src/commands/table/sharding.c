@@ -9,6 +9,7 @@
 #include "catalog/codec.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
+#include "catalog/types/index_method.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 #include "txn/remote.h"
@@ -151,7 +152,7 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     table->relation_id =
         (table->relation_id & ~RELATION_SHARDED_BIT) | (shards ? RELATION_SHARDED_BIT : 0);
     table->relation.id = table->relation_id;
-    for (; primary && relation_is_sharded(primary->relation_id) &&
+    for (; primary && !primary->deferrable && relation_is_sharded(primary->relation_id) &&
            draft->key_count < primary->columns_count;
          draft->key_count++)
         draft->key_ids[draft->key_count] = primary->columns[draft->key_count].column;
@@ -220,7 +221,9 @@ static void describe_key(const Table *table, const Index *index, ShardKey *key)
 {
     KeyDraft draft = {.key = key};
 
-    for (uint32_t i = 0; index && i < index->columns_count; i++)
+    if (index && index_is_inverted(index)) /* the term */
+        add_column(&draft, (KeyColumn){.type = sql_type(OID_BYTEA)}, UINT32_MAX);
+    for (uint32_t i = 0; index && !index_is_inverted(index) && i < index->columns_count; i++)
         add_column(&draft, index->columns[i].key,
                    ddl_column_by_id(table, index->columns[i].column));
     if (hash_shard_key(&draft, table))

@@ -6,6 +6,7 @@
 #include "catalog/table_layout.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
+#include "commands/table/index_method.h"
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
 #include "types/ops.h"
@@ -194,7 +195,10 @@ Status ddl_column_type(Ddl *d, const AstColumnDef *ast, Column *out, char *seria
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
              STR_ARGS(ast->name), ddl_type_name(d, out->type));
     out->domain = domain ? domain->object.oid : 0;
-    TRY(options_check_collation(d->ctx, ast->collation.name, out->type.oid));
+    TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &ast->collation, out->type.oid,
+                           &out->collation));
+    if (domain && out->collation == OID_INVALID)
+        out->collation = domain->collation;
     TRY(options_check_compression(d->ctx, ast->compression));
 done:
     return st;
@@ -244,6 +248,7 @@ static Status add_part(Ddl *d, Str table, const AstColumnDef *ast, const AstCons
         break;
     case AST_CONSTR_CHECK: array_push(d->scope, &out->checks, constraint); break;
     case AST_CONSTR_PRIMARY_KEY:
+    case AST_CONSTR_EXCLUSION:
     case AST_CONSTR_UNIQUE: array_push(d->scope, &out->keys, constraint); break;
     case AST_CONSTR_FOREIGN_KEY: array_push(d->scope, &out->references, constraint); break;
     }
@@ -464,19 +469,22 @@ Status ddl_key_spec(Ddl *d, TableDraft *draft, const AstConstraint *ast, Str col
 {
     Status st = OK;
     bool of_column = column.ptr != NULL && ast->columns.count == 0;
-    uint32_t count = of_column ? 1 : ast->columns.count;
+    const AstExclusion *exclusion =
+        ast->kind == AST_CONSTR_EXCLUSION ? (const AstExclusion *)ast : NULL;
+    uint32_t count = exclusion ? exclusion->keys.count : of_column ? 1 : ast->columns.count;
 
-    TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_INDEX));
     if (ast->tablespace.ptr && !str_is(ast->tablespace, "pg_default"))
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist",
              STR_ARGS(ast->tablespace));
     *out = (IndexSpec){.name = ast->name,
-                       .unique = true,
+                       .unique = !exclusion && !ast->deferrable,
+                       .exclusion = exclusion != NULL,
+                       .deferrable = ast->deferrable,
+                       .initially_deferred = ast->initially_deferred,
                        .primary = ast->kind == AST_CONSTR_PRIMARY_KEY,
                        .constraint = true,
                        .nulls_not_distinct = ast->nulls_not_distinct};
-    if (ast->deferrable)
-        TRY(ddl_unsupported(d, ast->node.location, "deferrable constraints are", NULL));
+    TRY(ddl_index_method(d, exclusion ? exclusion->method : (Str){0}, &ast->options, out));
     out->included = scope_new_array(d->scope, uint32_t, ast->including.count + 1);
     for (uint32_t i = 0; i < ast->including.count; i++)
         TRY(ddl_include(d, draft->columns.data, draft->columns.count, ast->including.items[i],
@@ -486,7 +494,11 @@ Status ddl_key_spec(Ddl *d, TableDraft *draft, const AstConstraint *ast, Str col
              KEY_COLUMNS_MAX);
     out->columns = scope_new_array(d->scope, IndexColumn, count);
     out->name_parts = scope_new_array(d->scope, Str, count);
-    for (uint32_t i = 0; i < count; i++)
+    if (exclusion) {
+        TRY(ddl_draft_seal(d, draft, false));
+        TRY(ddl_exclusion_spec(d, &draft->table, exclusion, out));
+    }
+    for (uint32_t i = 0; !exclusion && i < count; i++)
         TRY(add_key_column(d, draft, ast, of_column ? column : ast->columns.items[i], out));
     if (out->name.ptr != NULL)
         TRY(check_constraint_name(d, &draft->table, out->name));
@@ -509,6 +521,7 @@ Str ddl_index_name(Ddl *d, const Table *table, const IndexSpec *spec)
     StrList taken = {0};
     NameParts parts = {.name1 = table->object.name,
                        .label = spec->primary      ? "pkey"
+                                : spec->exclusion  ? "excl"
                                 : spec->constraint ? "key"
                                                    : "idx"};
 
@@ -540,6 +553,11 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
         .table = table->object.oid,
         .relation_id = clustered ? table->relation_id : sharding_index_relation(d, table),
         .unique = spec->unique,
+        .method = spec->method,
+        .exclusion = spec->exclusion,
+        .deferrable = spec->deferrable,
+        .initially_deferred = spec->initially_deferred,
+        .options = spec->options,
         .primary = spec->primary,
         .clustered = clustered,
         .constraint = spec->constraint,

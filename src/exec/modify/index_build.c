@@ -5,6 +5,7 @@
 // the table is read again for the message. Or checking that an old one has an entry for each row
 // and no other. One thread, under a table lock that keeps writers out.
 #include "catalog/acl.h"
+#include "exec/index/exclusion.h"
 #include "exec/insert.h"
 #include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
@@ -83,23 +84,14 @@ done:
     return st;
 }
 
-static Status sort_batch(Build *build, const Batch *scanned)
+static Status sort_entries(Build *build, uint32_t count)
 {
     Status st = OK;
     Worker *worker = build->writer.worker;
     Vector columns[ENTRY_COLUMNS];
     const Vector *sorted_by[] = {&columns[ENTRY_KEY]};
-    Batch entries = {0, ENTRY_COLUMNS, columns};
+    Batch entries = {count, ENTRY_COLUMNS, columns};
 
-    TRY(make_entries(build, scanned));
-    for (uint32_t row = 0; row < scanned->rows_count; row++) {
-        Str key = byte_list_at(&build->index.keys, row),
-            value = byte_list_at(&build->row_keys, row);
-        if (!build->index.present[row])
-            continue;
-        build->keys[entries.rows_count] = strview_make(key.ptr, key.len);
-        build->values[entries.rows_count++] = strview_make(value.ptr, value.len);
-    }
     for (uint32_t i = 0; i < ENTRY_COLUMNS; i++)
         columns[i] = (Vector){.type = sql_type(OID_BYTEA),
                               .phys = PHYS_STRING,
@@ -108,6 +100,48 @@ static Status sort_batch(Build *build, const Batch *scanned)
     if (spill_is_possible(worker->query) &&
         sorter_bytes(build->sorter) > spill_threshold(worker->query))
         TRY(sorter_spill(worker, build->sorter));
+done:
+    return st;
+}
+
+static Status sort_batch(Build *build, const Batch *scanned)
+{
+    Status st = OK;
+    uint32_t count = 0;
+    Str key, value;
+
+    TRY(make_entries(build, scanned));
+    for (uint32_t row = 0; row < scanned->rows_count; row++) {
+        for (Str rest = byte_list_at(&build->index.keys, row);
+             build->index.present[row] && rest.len; count %= BATCH_ROWS_MAX) {
+            index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row), &key,
+                             &value);
+            build->keys[count] = strview_make(key.ptr, key.len);
+            build->values[count++] = strview_make(value.ptr, value.len);
+            if (count == BATCH_ROWS_MAX)
+                TRY(sort_entries(build, count));
+        }
+    }
+    TRY(sort_entries(build, count));
+done:
+    return st;
+}
+
+/* Of an exclusion constraint or a deferrable key, once all entries are written. */
+static Status check_claims(Build *build, const Batch *scanned)
+{
+    Status st = OK;
+    Worker *worker = build->writer.worker;
+
+    TRY(make_entries(build, scanned));
+    strbuf_clear(&build->index.claims);
+    for (uint32_t row = 0; row < scanned->rows_count; row++) {
+        if (build->index.present[row])
+            TRY(exclusion_note(&build->writer, &build->index, byte_list_at(&build->row_keys, row),
+                               row));
+    }
+    TRY(exclusion_check(worker->ctx, worker->scope, worker->query->env, build->spec->index,
+                        strbuf_str(&build->index.claims), true));
 done:
     return st;
 }
@@ -231,19 +265,21 @@ done:
 
 // --- checking -----------------------------------------------------------------------------------
 
-static Status check_entry(Build *build, uint32_t row)
+static Status check_entry(Build *build, uint32_t row, Str *entries)
 {
     Status st = OK;
     Worker *worker = build->writer.worker;
-    Str row_key;
+    Str row_key, key, value;
     bool found;
 
+    index_next_entry(build->spec->index, entries, byte_list_at(&build->row_keys, row), &key,
+                     &value);
+
     TRY(table_get(worker->ctx, worker->batch, worker->query->env->snapshot,
-                  build->spec->index->relation_id, byte_list_at(&build->index.keys, row), &row_key,
-                  &found));
+                  build->spec->index->relation_id, key, &row_key, &found));
     if (!found)
         TRY(fail_at(build, row, E_INDEX_CORRUPTED, "a row has no entry in index", "is missing"));
-    if (!str_equal(row_key, byte_list_at(&build->row_keys, row)))
+    if (!str_equal(row_key, value))
         TRY(fail_at(build, row, E_INDEX_CORRUPTED, "an entry names the wrong row in index",
                     "belongs to another row"));
     build->entries_count++;
@@ -257,8 +293,9 @@ static Status check_batch(Build *build, const Batch *scanned)
 
     TRY(make_entries(build, scanned));
     for (uint32_t row = 0; row < scanned->rows_count; row++) {
-        if (build->index.present[row])
-            TRY(check_entry(build, row));
+        for (Str rest = byte_list_at(&build->index.keys, row);
+             build->index.present[row] && rest.len;)
+            TRY(check_entry(build, row, &rest));
     }
 done:
     return st;
@@ -316,6 +353,8 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
     } else {
         TRY(scan_table(build, sort_batch));
         TRY(write_sorted(build));
+        if (index_is_checked_later(spec->index))
+            TRY(scan_table(build, check_claims));
     }
 done:
     scope_close(own);

@@ -6,6 +6,7 @@
 #include "exec/modify/row_writer.h"
 
 #include "catalog/acl.h"
+#include "exec/index/exclusion.h"
 #include "sql/deparse.h"
 
 void byte_list_clear(ByteList *list, Scope *scope, uint32_t rows)
@@ -52,7 +53,6 @@ static void append_entry(IndexWriter *writer, const ByteList *row_keys, uint32_t
     }
     if (!index->unique || (any_null && !index->nulls_not_distinct))
         strbuf_append_str(&writer->keys.bytes, byte_list_at(row_keys, row));
-    writer->keys.ends[row] = writer->keys.bytes.len;
 }
 
 Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
@@ -77,8 +77,14 @@ Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
     if (index->predicate)
         TRY(eval_run(worker, index->predicate, rows, &index->kept));
     mark_present(index, count);
-    for (uint32_t row = 0; row < count; row++)
-        append_entry(index, row_keys, row);
+    bool inverted = index_is_inverted(index->index);
+    for (uint32_t row = 0; row < count; row++) {
+        if (!inverted)
+            append_entry(index, row_keys, row);
+        else if (index->present[row])
+            TRY(inverted_append_entries(writer, index, byte_list_at(row_keys, row), row));
+        index->keys.ends[row] = index->keys.bytes.len;
+    }
 done:
     return st;
 }
@@ -86,8 +92,15 @@ done:
 Status index_insert(RowWriter *writer, IndexWriter *index, const ByteList *row_keys, uint32_t row,
                     bool *exists)
 {
-    return index_put(writer, index, byte_list_at(&index->keys, row), byte_list_at(row_keys, row),
-                     exists);
+    Str entry = byte_list_at(&index->keys, row), row_key = byte_list_at(row_keys, row);
+    Status st =
+        index_is_checked_later(index->index) ? exclusion_note(writer, index, row_key, row) : OK;
+
+    *exists = false;
+    if (st != OK)
+        return st;
+    return index_is_inverted(index->index) ? inverted_replace(writer, index->index, (Str){0}, entry)
+                                           : index_put(writer, index, entry, row_key, exists);
 }
 
 Status index_put(RowWriter *writer, const IndexWriter *index, Str key, Str value, bool *exists)
@@ -113,6 +126,8 @@ Status index_delete(RowWriter *writer, IndexWriter *index, Str key)
     RelationId relation = index->index->relation_id;
     TxnVerdict verdict;
 
+    if (index_is_inverted(index->index))
+        return inverted_replace(writer, index->index, key, (Str){0});
     if (!index->index->unique)
         return txn_delete_unlocked(ctx, writer->txn, relation, key);
     TRY(txn_delete(ctx, writer->txn, relation, key, &verdict));

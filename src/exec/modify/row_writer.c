@@ -4,6 +4,7 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
+#include "exec/index/exclusion.h"
 #include "exec/modify/row_shards.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
@@ -39,6 +40,11 @@ Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWrite
     out->touched = writer->key_touched;
     strbuf_init_in(&out->keys.bytes, worker->scope);
     strbuf_init_in(&out->old_keys.bytes, worker->scope);
+    strbuf_init_in(&out->claims, worker->scope);
+    if (index_is_inverted(index)) {
+        strbuf_reserve(&out->keys.bytes, 1); /* a row may have no entries, but needs an address */
+        strbuf_reserve(&out->old_keys.bytes, 1);
+    }
     for (uint32_t i = 0; i < count; i++) {
         out->column_at[i] = column_position(writer->table, index->columns[i].column);
         if (out->column_at[i] != UINT32_MAX) {
@@ -53,7 +59,7 @@ Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWrite
         out->touched = true;
         TRY(eval_compile(worker, source->predicate, &visible, &out->predicate));
     }
-    if (index->unique && out->touched)
+    if ((index->unique || index_is_checked_later(index)) && out->touched)
         writer->update_mode = ROW_UPDATE;
 done:
     return st;
@@ -129,6 +135,8 @@ Status row_writer_finish(RowWriter *writer)
     Status st = OK;
 
     TRY(row_load_finish(writer));
+    for (uint32_t i = 0; i < writer->indexes_count; i++)
+        TRY(exclusion_finish(writer, &writer->indexes[i]));
     if (writer->referential)
         TRY(referential_finish(writer->referential));
     writer->inserted = 0; /* a prepared INSERT goes on with the same writer */
@@ -326,6 +334,18 @@ static Status try_insert_entry(RowWriter *writer, IndexWriter *index, const Batc
     if (!index->present[0])
         goto done;
     TRY(index_insert(writer, index, &writer->keys, 0, &exists));
+    if (index_is_checked_later(index->index) &&
+        (!writer->arbiter || writer->arbiter == index->index)) {
+        if (index->index->deferrable)
+            FAIL(writer->worker->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                 "ON CONFLICT does not support deferrable unique constraints/exclusion constraints "
+                 "as arbiters");
+        st = exclusion_finish(writer, index);
+        exists = st == E_EXCLUSION_VIOLATION;
+        if (exists)
+            error_clear(writer->worker->ctx);
+        TRY(exists ? OK : st);
+    }
     if (exists && writer->arbiter && writer->arbiter != index->index)
         TRY(index_violation(writer, index->index, index->values, 0));
     *hit = exists ? index->index : NULL;
@@ -421,6 +441,8 @@ static Status update_entry(RowWriter *writer, IndexWriter *index, const ByteList
 
     if (old && now && same_row && str_equal(old_key, key))
         return OK;
+    if (index_is_inverted(index->index) && !index->index->exclusion)
+        return inverted_replace(writer, index->index, old_key, key);
     if (old)
         TRY(index_delete(writer, index, old_key));
     if (now)

@@ -36,6 +36,7 @@ typedef struct IndexWriter {
     ByteList keys, old_keys;
     bool *present, *old_present; /* by row: it has an entry */
     uint32_t present_capacity;
+    StrBuf claims; /* rows still to be checked: exec/index/exclusion.h */
 } IndexWriter;
 
 /* Where an INSERT of many rows puts them: row_load.c. */

@@ -3,6 +3,7 @@
 // Deferred foreign keys: keys to look at again at the end of the transaction, or when SET
 // CONSTRAINTS says so, and which constraints wait at the moment. Memory belongs to the
 // transaction. See referential.h.
+#include "exec/index/exclusion.h"
 #include "exec/referential/referential.h"
 
 typedef struct Mode {
@@ -18,11 +19,18 @@ typedef struct DeferredEvent {
     RowStore keys;
 } DeferredEvent;
 
+typedef struct DeferredClaims {
+    Oid index;
+    RelationId relation;
+    StrBuf claims;
+} DeferredClaims;
+
 struct DeferredKeys {
     Scope *scope;
     bool all_set, all_deferred; /* SET CONSTRAINTS ALL */
     ARRAY(Mode) modes;          /* since then, by constraint */
     ARRAY(DeferredEvent *) events;
+    ARRAY(DeferredClaims *) claims;
 };
 
 DeferredKeys *deferred_keys_new(Scope *transaction)
@@ -61,8 +69,33 @@ static bool is_deferred(const DeferredKeys *self, const ForeignKey *key)
     return self->all_set ? self->all_deferred : key->initially_deferred;
 }
 
+bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claims)
+{
+    ForeignKey mode = {.oid = index->constraint_oid,
+                       .deferrable = index->deferrable,
+                       .initially_deferred = index->initially_deferred};
+    uint32_t at = 0;
+
+    if (self == NULL || !is_deferred(self, &mode))
+        return false;
+    while (at < self->claims.count && self->claims.data[at]->relation != index->relation_id)
+        at++;
+    if (at == self->claims.count) {
+        DeferredClaims *added = scope_new(self->scope, DeferredClaims);
+        *added = (DeferredClaims){.index = index->object.oid, .relation = index->relation_id};
+        strbuf_init_in(&added->claims, self->scope);
+        array_push(self->scope, &self->claims, added);
+    }
+    strbuf_append_str(&self->claims.data[at]->claims, claims);
+    return true;
+}
+
 bool deferred_keys_pending(const DeferredKeys *self)
 {
+    for (uint32_t i = 0; i < self->claims.count; i++) {
+        if (self->claims.data[i]->claims.len)
+            return true;
+    }
     for (uint32_t i = 0; i < self->events.count; i++) {
         if (self->events.data[i]->keys.rows_count)
             return true;
@@ -129,6 +162,15 @@ Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
     Status st = OK;
     DeferredKeys *self = env->deferred;
 
+    for (uint32_t i = 0; i < self->claims.count; i++) {
+        DeferredClaims *pending = self->claims.data[i];
+        const Index *index = (const Index *)catalog_by_oid(env->catalog, pending->index);
+        if (index && key && index->constraint_oid != key)
+            continue;
+        if (index && index->relation_id == pending->relation) /* a rebuild has checked all rows */
+            TRY(exclusion_check(ctx, scope, env, index, strbuf_str(&pending->claims), false));
+        strbuf_clear(&pending->claims);
+    }
     for (uint32_t i = 0; i < self->events.count; i++) {
         DeferredEvent *deferred = self->events.data[i];
         ReferentialEvent event;

@@ -15,9 +15,6 @@ static Status describe(FuncCall *call, const Datum *row, RowField **out, uint32_
     *count = 0;
     if (type_is_composite(row->type.oid))
         return record_describe(call->ctx, call->scope, call->io, row->type.oid, out, count);
-    if (row->type.oid != OID_RECORD)
-        return error_raise(call->ctx, E_DATATYPE_MISMATCH,
-                           "first argument of %s must be a row type", call->func->name);
     if (row->is_null)
         return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
                            "could not determine row type for result of %s", call->func->name);
@@ -128,7 +125,8 @@ static Status convert(FuncCall *call, JsonValue json, Datum *value)
     if (kind != JSON_STRING && type_info(type.oid)->element)
         return convert_array(call, json, value);
     strbuf_init(&text);
-    if (type.oid == OID_JSON || type.oid == OID_JSONB)
+    /* The values of an hstore are the text of the fields. */
+    if ((type.oid == OID_JSON || type.oid == OID_JSONB) && call->func->args[1] != OID_HSTORE)
         json_print(&text, json);
     else
         TRY(json_print_plain(call->ctx, &text, json));
@@ -148,14 +146,22 @@ static Datum base_row(const FuncCall *call, const Datum *arg)
     return base.is_null && last->type.oid == OID_RECORD ? *last : base;
 }
 
+static Status not_a_row(FuncCall *call)
+{
+    return error_raise(call->ctx, E_DATATYPE_MISMATCH, "first argument of %s must be a row type",
+                       call->func->name);
+}
+
 DATUM_KERNEL(func_json_record)
 {
     const Datum *json = &arg[call->func->variant];
 
     *out = base_row(call, arg);
+    if (!type_is_row(out->type.oid))
+        return not_a_row(call);
     return json->is_null
                ? OK
-               : convert_row(call, json_value(datum_str(json), json->type.oid == OID_JSONB), out);
+               : convert_row(call, json_value(datum_str(json), json->type.oid != OID_JSON), out);
 }
 
 DATUM_SET(set_json_records)
@@ -166,6 +172,8 @@ DATUM_SET(set_json_records)
     JsonWalk walk;
     bool more;
 
+    if (!type_is_row(base_row(call, arg).type.oid))
+        return not_a_row(call);
     if (json->is_null)
         return OK;
     JsonValue value = json_value(datum_str(json), json->type.oid == OID_JSONB);

@@ -68,7 +68,7 @@ DATUM_KERNEL(func_range_union)
     DatumList parts = {(Datum *)arg, call->args_count, 0};
     RangeSpans spans = {0};
 
-    if (parts.count == 1 && type_info(arg->type.oid)->element)
+    if (parts.count == 1 && !arg->is_null && type_info(arg->type.oid)->element)
         TRY(kernel_elements(call, arg, &parts));
     for (uint32_t i = 0; i < parts.count; i++) {
         if (parts.data[i].is_null)

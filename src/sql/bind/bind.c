@@ -2,6 +2,7 @@
 //
 // The binder's doors: statements and stored expressions. It makes the Binder, hands over to the
 // statement's file, and fills in what a finished statement tells besides its plan.
+#include "catalog/external/external.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/deparse.h"
@@ -56,6 +57,19 @@ static bool type_is_visible(const BindEnv *env, const Object *type)
     return false;
 }
 
+void sql_append_extension_schema(StrBuf *out, const BindEnv *env, const char *extension)
+{
+    const Object *installed = extension ? catalog_extension(env->catalog, extension) : NULL;
+    bool visible = installed == NULL;
+
+    for (uint32_t i = 0; !visible && i < env->search_path_count; i++)
+        visible = env->search_path[i] == installed->schema;
+    if (visible)
+        return;
+    sql_quote_identifier(out, catalog_by_oid(env->catalog, installed->schema)->name);
+    strbuf_append_char(out, '.');
+}
+
 char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
 {
     const TypeInfo *info = type_info(type.oid);
@@ -64,15 +78,17 @@ char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
         info && !type_is_user(oid) ? NULL : catalog_type_object(env->catalog, oid);
     StrBuf name;
 
-    if (object == NULL)
+    if (object == NULL && (info == NULL || info->extension == NULL))
         return type_format(scope, type);
     strbuf_init(&name);
-    if (!type_is_visible(env, object)) {
+    if (object == NULL) {
+        sql_append_extension_schema(&name, env, info->extension);
+    } else if (!type_is_visible(env, object)) {
         const Object *schema = catalog_by_oid(env->catalog, object->schema);
         sql_quote_identifier(&name, schema ? schema->name : STR("?"));
         strbuf_append_char(&name, '.');
     }
-    sql_quote_identifier(&name, object->name);
+    sql_quote_identifier(&name, object ? object->name : str_from(type_info(oid)->name));
     if (oid != type.oid)
         strbuf_append_c(&name, "[]");
     char *text = scope_strndup(scope, name.ptr, name.len);

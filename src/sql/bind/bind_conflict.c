@@ -5,6 +5,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "catalog/types/index_method.h"
 
 /* The inference clause: what the index must have, in any order. */
 typedef struct Inference {
@@ -131,7 +132,7 @@ static Status infer_index(Binder *b, const AstOnConflict *ast, Inference *in, co
     for (uint32_t i = 0; i < table->indexes_count && *out == NULL; i++) {
         const Index *index = table->indexes[i];
         bool keys, predicate;
-        if (!index->unique)
+        if (!index_is_unique(index))
             continue;
         TRY(keys_match(b, in, index, &keys));
         TRY(predicate_matches(b, in, index, &predicate));
@@ -164,8 +165,13 @@ static Status find_arbiter(Binder *b, const AstOnConflict *ast, Inference *in, c
     Status st = OK;
 
     *out = NULL;
-    if (ast->constraint.ptr)
-        return named_index(b, in->table, ast->constraint, out);
+    if (ast->constraint.ptr) {
+        TRY(named_index(b, in->table, ast->constraint, out));
+        if ((*out)->exclusion && ast->update)
+            FAIL(b->ctx, E_WRONG_OBJECT_TYPE,
+                 "ON CONFLICT DO UPDATE not supported with exclusion constraints");
+        return OK;
+    }
     if (ast->infer.count > 0)
         return infer_index(b, ast, in, out);
     if (!ast->update)

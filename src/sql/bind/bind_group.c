@@ -5,6 +5,7 @@
 // key of its table is grouped by: then it is one more (dependent) group column.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
 {
@@ -48,7 +49,7 @@ static bool primary_key_grouped(const Grouping *grouping, const RangeItem *item)
 {
     for (uint32_t i = 0; i < item->table->indexes_count; i++) {
         const Index *index = item->table->indexes[i];
-        bool all = index->primary;
+        bool all = index->primary && !index->deferrable;
         for (uint32_t j = 0; j < index->columns_count && all; j++)
             all = is_grouped(grouping, item_column(item, index->columns[j].column));
         if (all)
@@ -62,6 +63,8 @@ static void add_group(Binder *b, Grouping *grouping, Expr *expr)
     bool own = expr->kind == EXPR_COLUMN && grouping->sets.count == 0 &&
                bind_column_info(b, expr->column.id)->level == grouping->level;
     ColumnId id = own ? expr->column.id : bind_new_column(b, grouping->level);
+    if (!own)
+        bind_set_collation(b, id, bind_collation_of(b, expr));
 
     if (!own)
         bind_column_info(b, id)->computed = true;

@@ -57,6 +57,7 @@ typedef struct ColumnInfo {
     int16_t attnum;
     bool computed; /* an aggregate's or set-returning function's result: not subject to grouping */
     const Expr *source; /* what computes it, for bind_row_shape; may be NULL */
+    Oid collation;
 } ColumnInfo;
 
 typedef struct RangeColumn {
@@ -83,7 +84,7 @@ typedef struct RangeItem {
     Expr *tableoid;     /* of a system view, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
     struct InheritedLock *lock; /* of a subquery or view under a locking clause */
-    Oid row_type;       /* of a view or a function that returns a composite type, else 0 */
+    Oid row_type;               /* of a view or a function that returns a composite type, else 0 */
     bool is_join;
     bool is_subquery;
     bool working;     /* a recursion's own rows */
@@ -191,6 +192,7 @@ typedef struct Binder {
     uint32_t stored_depth;           /* stored texts entered from the tree that was given */
     struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
+    bool collated; /* an ICU collation has been seen */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     Oid role; /* whose privileges are asked for */

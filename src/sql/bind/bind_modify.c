@@ -5,6 +5,7 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
 
 // --- target ------------------------------------------------------------------------------------
@@ -92,6 +93,7 @@ RangeItem *bind_row_item(Binder *b, Level *level, const Table *table, Str name, 
         info->level = level;
         info->table = table->object.oid;
         info->attnum = (int16_t)(column->id + 1);
+        bind_set_collation(b, ids[i], column->collation);
         item->columns[i].name = column->name;
         item->columns[i].expr =
             expr_column(b->scope, ids[i], column->type, bind_qualified_name(b, name, column->name));

@@ -3,6 +3,7 @@
 // ORDER BY, one item of GROUP BY, DISTINCT ON: items that may be output names, positions or
 // expressions (PostgreSQL's findTargetlistEntrySQL92); LIMIT and OFFSET.
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 static const Str *simple_name(const AstNode *node)
 {
@@ -159,6 +160,7 @@ Status bind_order(Binder *b, Level *level, const AstList *ast, bool names_only, 
         bool repeated = false;
         TRY(find_target(b, &in, item->expr, &key.target));
         TRY(bind_sort_options(b, item, &key));
+        TRY(bind_check_collation(b, targets->data[key.target].expr));
         for (uint32_t j = 0; j < out->count; j++)
             repeated |= out->data[j].target == key.target;
         if (!repeated)

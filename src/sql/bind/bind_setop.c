@@ -3,6 +3,7 @@
 // UNION, INTERSECT, EXCEPT and VALUES: rows of several origins brought to common column types; and
 // the coercion of a finished query's columns.
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 // --- coercing a query --------------------------------------------------------------------------
 
@@ -177,7 +178,11 @@ static Status combine(Binder *b, Level *level, const AstSelect *ast, BoundQuery 
     left->plan = plan;
     for (uint32_t i = 0; i < count; i++) {
         BoundColumn *column = &left->columns[i];
+        Oid collation = bind_merge_collations(
+            bind_collation_of(b, expr_column(b->scope, column->id, types[i], NULL)),
+            bind_collation_of(b, expr_column(b->scope, right->columns[i].id, types[i], NULL)));
         column->id = bind_new_column(b, level);
+        bind_set_collation(b, column->id, collation);
         column->declared = column->declared && right->columns[i].declared;
         column->type = types[i];
         plan->columns[i] = (PlanColumn){column->id, types[i], bind_c(b, column->name)};
@@ -278,6 +283,10 @@ static Status values_query(Binder *b, Level *level, const AstSelect *ast, BoundQ
         column->location = rows[0].data[i]->location;
         column->name = str_from(scope_printf(b->scope, "column%u", i + 1));
         column->id = bind_new_column(b, level);
+        for (uint32_t row = 0; b->collated && row < rows_count; row++)
+            bind_set_collation(b, column->id,
+                               bind_merge_collations(bind_column_info(b, column->id)->collation,
+                                                     bind_collation_of(b, rows[row].data[i])));
         plan->columns[i] = (PlanColumn){column->id, column->type, column->name.ptr};
     }
     plan->values.rows_count = rows_count;

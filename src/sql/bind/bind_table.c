@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
@@ -163,6 +164,7 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
         ColumnInfo *info = bind_column_info(b, id);
         info->table = table->object.oid;
         info->attnum = (int16_t)(column->id + 1);
+        bind_set_collation(b, id, column->collation);
         column_at[i] = i;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, column->name)};
         item->columns[i].name = column->name;
@@ -364,6 +366,8 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         ColumnInfo *info = bind_column_info(b, query.columns[i].id);
         *info = (ColumnInfo){.level = level,
                              .table = view->object.oid,
+                             .collation = info->source ? bind_collation_of(b, info->source)
+                                                       : info->collation,
                              .attnum = (int16_t)(view->columns[i].id + 1)};
         query.columns[i].name = view->columns[i].name;
     }

@@ -3,6 +3,7 @@
 // The end of every query, be it a SELECT, VALUES or a set operation: the projection of its targets,
 // then DISTINCT, ORDER BY, row locks, LIMIT, and the removal of what only these needed.
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 Plan *bind_over(Binder *b, PlanKind kind, Plan *child)
 {
@@ -61,8 +62,8 @@ static SortKey *sort_keys(Binder *b, const Tail *tail, const ColumnId *ids)
 
     for (uint32_t i = 0; i < tail->order.count; i++) {
         const OrderKey *key = &tail->order.data[i];
-        keys[i] =
-            (SortKey){column_of(b, tail, ids, key->target), key->descending, key->nulls_first};
+        keys[i] = (SortKey){bind_collation_key(b, column_of(b, tail, ids, key->target)),
+                            key->descending, key->nulls_first};
     }
     return keys;
 }

@@ -5,6 +5,7 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
 
 static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
 {
@@ -143,6 +144,7 @@ static ColumnId target_id(Binder *b, Level *level, const Plan *child, const Plan
         return expr->column.id;
     ColumnId id = bind_new_column(b, level);
     bind_column_info(b, id)->source = bind_row_shape(b, expr);
+    bind_set_collation(b, id, bind_collation_of(b, expr));
     if (column) {
         const ColumnInfo origin = *bind_column_info(b, expr->column.id);
         bind_column_info(b, id)->table = origin.table;

@@ -3,6 +3,7 @@
 // Windows: definitions with what they copy from others, their frames, and the plan. Windows over
 // the same partitions whose orders are prefixes of each other share a node, and so a sort.
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 // --- definitions -------------------------------------------------------------------------------
 
@@ -59,6 +60,8 @@ static Status bind_own_keys(Binder *b, Level *level, Window *window)
         TRY(bind_sort_options(b, key, &options));
         if (window->order_count == before)
             continue;
+        TRY(bind_check_collation(b, window->order[before].expr));
+        window->order[before].expr = bind_collation_key(b, window->order[before].expr);
         window->order[before].descending = options.descending;
         window->order[before].nulls_first = options.nulls_first;
     }

@@ -58,6 +58,7 @@ Status bind_cte_ref(Binder *b, Level *level, Cte *cte, const AstTableRef *ast, P
         bind_column_info(b, id)->table = origin.table;
         bind_column_info(b, id)->attnum = origin.attnum;
         bind_column_info(b, id)->source = origin.source;
+        bind_column_info(b, id)->collation = origin.collation;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, cte->names[i])};
         item->columns[i].name = cte->names[i];
         item->columns[i].skips_star = i >= cte->columns_count - cte->added_count;
@@ -236,7 +237,9 @@ static Status recursive_plan(Binder *b, Recursion *r, BoundQuery *out)
     out->columns = scope_new_array(b->scope, BoundColumn, count + 1);
     for (uint32_t i = 0; i < count; i++) {
         out->columns[i] = r->base.columns[i];
+        Oid collation = bind_column_info(b, out->columns[i].id)->collation;
         out->columns[i].id = bind_new_column(b, r->level);
+        bind_column_info(b, out->columns[i].id)->collation = collation;
         plan->columns[i] =
             (PlanColumn){out->columns[i].id, types[i], bind_c(b, out->columns[i].name)};
     }

@@ -6,6 +6,7 @@
 // cached plan is a point access for every value.
 #include "sql/optimise/optimise_int.h"
 
+#include "sql/optimise/index_match.h"
 #include "types/cast.h"
 #include "types/compare.h"
 
@@ -18,6 +19,7 @@ typedef struct KeyInfo {
     const Index *index; /* NULL: the clustering key */
     uint32_t count;
     uint32_t *columns; /* positions in the table; UINT32_MAX: an expression */
+    Expr **exprs;      /* of the expressions, over the scan; NULL: unusable */
     SqlType *types;
     bool unique;
 } KeyInfo;
@@ -121,17 +123,24 @@ static ColumnId key_column(const AccessSearch *s, uint32_t at)
     return 0;
 }
 
+static bool is_key(const AccessSearch *s, const Expr *expr, uint32_t at)
+{
+    if (s->key->columns[at] != UINT32_MAX)
+        return expr->kind == EXPR_COLUMN && expr_is_column(expr, key_column(s, at));
+    return s->key->exprs[at] && expr_equal(expr, s->key->exprs[at]);
+}
+
 /* The value that the conjunct compares the column with. */
-static Expr *compared_value(const AccessSearch *s, const Expr *conjunct, ColumnId id, CompareOp *op)
+static Expr *compared_value(const AccessSearch *s, const Expr *conjunct, uint32_t at, CompareOp *op)
 {
     Expr *value = NULL;
 
     *op = predicate_compare(conjunct);
     if (*op == COMPARE_NONE || *op == COMPARE_NE)
         return NULL;
-    if (expr_is_column(conjunct->args[0], id)) {
+    if (is_key(s, conjunct->args[0], at)) {
         value = conjunct->args[1];
-    } else if (expr_is_column(conjunct->args[1], id)) {
+    } else if (is_key(s, conjunct->args[1], at)) {
         value = conjunct->args[0];
         *op = compare_commute(*op);
     }
@@ -140,11 +149,10 @@ static Expr *compared_value(const AccessSearch *s, const Expr *conjunct, ColumnI
 
 static bool match_equal(AccessSearch *s, uint32_t at)
 {
-    ColumnId id = key_column(s, at);
     CompareOp op;
 
-    for (uint32_t i = 0; id && i < s->conjuncts->count; i++) {
-        Expr *value = compared_value(s, s->conjuncts->data[i], id, &op);
+    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
+        Expr *value = compared_value(s, s->conjuncts->data[i], at, &op);
         if (value == NULL || op != COMPARE_EQ || s->path.used[i])
             continue;
         value = bound_value(s->o, value, s->key->types[at]);
@@ -170,11 +178,9 @@ static bool in_values(AccessSearch *s, const Expr *in, SqlType type, Expr **out)
 
 static bool match_in(AccessSearch *s, uint32_t at)
 {
-    ColumnId id = key_column(s, at);
-
-    for (uint32_t i = 0; id && i < s->conjuncts->count; i++) {
+    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
         const Expr *in = s->conjuncts->data[i];
-        if (in->kind != EXPR_IN || in->test.negated || !expr_is_column(in->args[0], id) ||
+        if (in->kind != EXPR_IN || in->test.negated || !is_key(s, in->args[0], at) ||
             in->args_count > IN_VALUES_MAX)
             continue;
         Expr **values = scope_new_array(s->o->scope, Expr *, in->args_count);
@@ -190,12 +196,11 @@ static bool match_in(AccessSearch *s, uint32_t at)
 
 static bool match_range(AccessSearch *s, uint32_t at)
 {
-    ColumnId id = key_column(s, at);
     KeyBounds *bounds = &s->path.bounds;
     CompareOp op;
 
-    for (uint32_t i = 0; id && i < s->conjuncts->count; i++) {
-        Expr *value = compared_value(s, s->conjuncts->data[i], id, &op);
+    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
+        Expr *value = compared_value(s, s->conjuncts->data[i], at, &op);
         if (value == NULL || s->path.used[i])
             continue;
         bool low = op == COMPARE_GT || op == COMPARE_GE,
@@ -260,13 +265,16 @@ static uint32_t position_of(const Table *table, uint32_t column_id)
     return UINT32_MAX;
 }
 
-static void index_key(Optimiser *o, const Table *table, const Index *index, KeyInfo *out)
+static void index_key(Optimiser *o, const Plan *scan, const Index *index, KeyInfo *out)
 {
     *out = (KeyInfo){.index = index, .count = index->columns_count, .unique = index->unique};
     out->columns = scope_new_array(o->scope, uint32_t, out->count + 1);
     out->types = scope_new_array(o->scope, SqlType, out->count + 1);
+    out->exprs = scope_new_array(o->scope, Expr *, out->count + 1);
     for (uint32_t i = 0; i < out->count; i++) {
-        out->columns[i] = position_of(table, index->columns[i].column);
+        out->columns[i] = position_of(scan->scan.table, index->columns[i].column);
+        if (out->columns[i] == UINT32_MAX)
+            out->exprs[i] = index_column_expr(o, scan, index, i);
         out->types[i] = index->columns[i].key.type;
     }
 }
@@ -349,17 +357,21 @@ static double filters_cost(const ExprList *conjuncts, const AccessPath *path)
 
 // --- choosing ----------------------------------------------------------------------------------
 
-/* The way's key; false: there is no such way, or it is a partial index. */
-static bool way_key(Optimiser *o, const Table *table, uint32_t way, KeyInfo *out)
+/* The way's key; false: there is no such way, or it may lack rows that are wanted. */
+static bool way_key(const AccessSearch *s, uint32_t way, KeyInfo *out)
 {
+    Optimiser *o = s->o;
+    const Table *table = s->scan->scan.table;
+
     if (way == 0) {
         clustering_key(o, table, out);
         return out->count > 0;
     }
     const Index *index = table->indexes[way - 1];
-    if (index->clustered || index->predicate_sql.len)
+    if (index->clustered || index_is_inverted(index) ||
+        !index_covers(o, s->scan, index, s->conjuncts))
         return false;
-    index_key(o, table, index, out);
+    index_key(o, s->scan, index, out);
     return true;
 }
 
@@ -384,13 +396,24 @@ void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, Ac
     out->rows = table_size(o, table)->rows;
     out->cost = full_cost(o, scan) + filters_cost(conjuncts, out);
     for (uint32_t way = 0; way <= table->indexes_count; way++) {
-        if (!way_key(o, table, way, &key) || !search_key(&s))
+        if (!way_key(&s, way, &key) || !search_key(&s))
             continue;
         cost_path(&s);
         s.path.cost += filters_cost(conjuncts, &s.path);
         if (is_better(&s.path, out))
             *out = s.path;
+        if (way == 0 && out->unique && out->bounds.in_count == 0)
+            return; /* nothing beats it */
     }
+    double share, rows = table_size(o, table)->rows;
+    const TermPlan *terms = out->unique ? NULL : index_plan_terms(o, scan, conjuncts, &share);
+    double cost = terms ? (1 + MAX(rows, GROWN_ROWS) * share) * lookup_cost(o, scan) : 0;
+    if (terms && (out->method == SCAN_FULL || cost < out->cost))
+        *out = (AccessPath){.method = SCAN_FULL,
+                            .used = scope_new_array(o->scope, bool, conjuncts->count + 1),
+                            .rows = rows,
+                            .cost = MIN(cost, out->cost),
+                            .terms = terms};
 }
 
 bool access_in_order(Optimiser *o, const Plan *scan, const ExprList *conjuncts, uint32_t way,
@@ -400,7 +423,7 @@ bool access_in_order(Optimiser *o, const Plan *scan, const ExprList *conjuncts, 
     AccessSearch s = {.o = o, .scan = scan, .conjuncts = conjuncts};
     KeyInfo key;
 
-    if (way > table->indexes_count || !way_key(o, table, way, &key))
+    if (way > table->indexes_count || !way_key(&s, way, &key))
         return false;
     s.own = idset_of_plan(o->scope, scan);
     s.key = &key;
@@ -418,6 +441,7 @@ bool access_in_order(Optimiser *o, const Plan *scan, const ExprList *conjuncts, 
     cost_path(&s);
     if (!bounded) {
         s.path.method = way ? SCAN_INDEX : SCAN_FULL;
+        s.path.terms = way ? NULL : index_plan_terms(o, scan, conjuncts, &(double){0});
         s.path.rows = table_size(o, table)->rows;
         s.path.cost = full_cost(o, scan) + (way ? s.path.rows * lookup_cost(o, scan) : 0);
     }
@@ -477,6 +501,7 @@ void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const Acc
     }
     scan->scan.method = path->method;
     scan->scan.index = path->index;
+    scan->scan.terms = path->terms;
     scan->scan.bounds = path->bounds;
     scan->scan.unique_match = path->unique && path->bounds.in_count == 0;
     scan->scan.rows_read = path->rows * MAX(path->bounds.in_count, 1);

@@ -237,6 +237,7 @@ typedef struct AccessPath {
     bool *used;  /* by conjunct: the bounds imply it */
     double rows; /* read from the table, for one set of bounds */
     double cost;
+    const struct TermPlan *terms; /* SCAN_FULL */
 } AccessPath;
 
 /* The cheapest way to read the scan's table with these conjuncts; other relations' columns in them

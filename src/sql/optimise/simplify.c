@@ -6,6 +6,7 @@
 // three-valued answer, so that they hold everywhere, not only in WHERE.
 #include "sql/optimise/optimise_int.h"
 
+#include "catalog/types/collation.h"
 #include "types/array.h"
 
 #define ANY_VALUES_MAX 10000
@@ -359,7 +360,11 @@ static Expr *simplify_node(void *arg, Expr *expr)
     case EXPR_NOT: expr = negate(o, expr->args[0]); break;
     case EXPR_CASE: expr = simplify_case(o, expr); break;
     case EXPR_ANY: expr = simplify_any(o, expr); break;
-    case EXPR_FUNC: expr = simplify_date(o, expr); break;
+    case EXPR_FUNC:
+        if (expr->func.info->oid == COLLATE_FUNC_OID && type_equal(expr->type, expr->args[0]->type))
+            return expr->args[0];
+        expr = simplify_date(o, expr);
+        break;
     default: break;
     }
     return expr->args_count ? sql_fold(o->scope, o->env, expr) : expr;

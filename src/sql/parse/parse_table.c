@@ -22,6 +22,23 @@ static void convert_foreign_key(Parse *p, const Constraint *raw, AstConstraint *
     out->on_delete_columns = parse_names(p, raw->fk_del_set_cols);
 }
 
+static AstConstraint *convert_exclusion(Parse *p, const Constraint *raw)
+{
+    AstExclusion *out = PARSE_NEW(p, AST_CONSTRAINT, AstExclusion, raw->location);
+    uint32_t count = (uint32_t)list_length(raw->exclusions);
+
+    out->method = parse_str(p, raw->access_method);
+    out->where = parse_expr(p, raw->where_clause);
+    out->keys = (AstList){scope_new_array(p->scope, AstNode *, count), count};
+    out->operators = (AstNames){scope_new_array(p->scope, Str, count), count};
+    for (uint32_t i = 0; i < count; i++) {
+        const List *pair = list_nth(raw->exclusions, (int)i);
+        out->keys.items[i] = parse_index_key(p, linitial(pair));
+        out->operators.items[i] = parse_name(p, lsecond(pair), raw->location).name;
+    }
+    return &out->constraint;
+}
+
 static bool constraint_kind(ConstrType type, AstConstraintKind *out)
 {
     switch (type) {
@@ -33,6 +50,7 @@ static bool constraint_kind(ConstrType type, AstConstraintKind *out)
     case CONSTR_CHECK: *out = AST_CONSTR_CHECK; return true;
     case CONSTR_PRIMARY: *out = AST_CONSTR_PRIMARY_KEY; return true;
     case CONSTR_UNIQUE: *out = AST_CONSTR_UNIQUE; return true;
+    case CONSTR_EXCLUSION: *out = AST_CONSTR_EXCLUSION; return true;
     case CONSTR_FOREIGN: *out = AST_CONSTR_FOREIGN_KEY; return true;
     default: return false;
     }
@@ -41,10 +59,12 @@ static bool constraint_kind(ConstrType type, AstConstraintKind *out)
 AstNode *parse_constraint(Parse *p, const Node *node)
 {
     const Constraint *raw = castNode(Constraint, node);
-    AstConstraint *out = PARSE_NEW(p, AST_CONSTRAINT, AstConstraint, raw->location);
+    AstConstraint *out = raw->contype == CONSTR_EXCLUSION
+                             ? convert_exclusion(p, raw)
+                             : PARSE_NEW(p, AST_CONSTRAINT, AstConstraint, raw->location);
 
     if (!constraint_kind(raw->contype, &out->kind))
-        parse_unsupported(p, raw->location, "an exclusion constraint");
+        parse_unsupported(p, raw->location, "this constraint");
     out->name = parse_str(p, raw->conname);
     out->expr = parse_expr(p, raw->raw_expr);
     out->deferrable = raw->deferrable;

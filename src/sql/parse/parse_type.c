@@ -71,9 +71,25 @@ static AstNode *convert_create_composite(Parse *p, const CompositeTypeStmt *crea
     return &out->node;
 }
 
+static AstNode *convert_create_collation(Parse *p, const DefineStmt *create)
+{
+    if (create->kind != OBJECT_COLLATION)
+        return NULL;
+    AstCreateCollation *out = PARSE_NEW(p, AST_CREATE_COLLATION, AstCreateCollation, -1);
+    const DefElem *first = linitial(create->definition);
+    out->name = parse_name(p, create->defnames, -1);
+    out->if_not_exists = create->if_not_exists;
+    if (strcmp(first->defname, "from") == 0 && first->arg && IsA(first->arg, List))
+        out->from = parse_name(p, (const List *)first->arg, -1);
+    else
+        out->options = parse_options(p, create->definition);
+    return &out->node;
+}
+
 AstNode *parse_type_statement(Parse *p, const Node *node)
 {
     switch (nodeTag(node)) {
+    case T_DefineStmt: return convert_create_collation(p, (const DefineStmt *)node);
     case T_CompositeTypeStmt: return convert_create_composite(p, (const CompositeTypeStmt *)node);
     case T_CreateEnumStmt: return convert_create_enum(p, (const CreateEnumStmt *)node);
     case T_AlterEnumStmt: return convert_alter_enum(p, (const AlterEnumStmt *)node);

@@ -91,6 +91,7 @@ typedef struct ScanPlan {
     bool descending;    /* order asked of the scan */
     bool unique_match;  /* at most one row: the point path */
     double rows_read;   /* estimate: within the bounds, whether they pass the filters or not */
+    const struct TermPlan *terms; /* of a scan without bounds (term_plan.h); may be NULL */
 } ScanPlan;
 
 typedef struct JoinPlan {

@@ -7,6 +7,7 @@
 #include "sql/plan/print_int.h"
 
 #include "sql/deparse.h"
+#include "sql/plan/term_plan.h"
 
 #define Q_ERROR_SHOWN 2.0
 
@@ -207,6 +208,17 @@ static const char *quoted(PlanPrinter *p, Str name)
     return text;
 }
 
+/* `names` with those of the plan's indexes that it lacks. */
+static const char *term_indexes(PlanPrinter *p, const TermPlan *plan, const char *names)
+{
+    const char *name =
+        plan->index ? scope_printf(p->scope, " %s,", quoted(p, plan->index->object.name)) : "";
+
+    for (uint32_t i = 0; i < plan->parts.count; i++)
+        names = term_indexes(p, plan->parts.data[i], names);
+    return strstr(names, name) ? names : scope_printf(p->scope, "%s%s", names, name);
+}
+
 static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
 {
     const char *table = quoted(p, scan->table->object.name);
@@ -214,6 +226,11 @@ static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
 
     if (scan->alias && !str_is(scan->table->object.name, scan->alias))
         table = scope_printf(p->scope, "%s %s", table, quoted(p, str_from(scan->alias)));
+    if (scan->terms) {
+        const char *names = term_indexes(p, scan->terms, "");
+        return scope_printf(p->scope, "Index Scan using%.*s on %s", (int)strlen(names) - 1, names,
+                            table);
+    }
     if (scan->method == SCAN_KEY_RANGE) {
         for (uint32_t i = 0; index == NULL && i < scan->table->indexes_count; i++) {
             if (scan->table->indexes[i]->clustered)

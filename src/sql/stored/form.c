@@ -37,6 +37,8 @@ Oid stored_type_oid(const AstName *name)
 
 Oid stored_extension_oid(const AstNode *node)
 {
+    if (node->kind == AST_CAST)
+        return stored_type_oid(&(AstName){.name = ((const AstCast *)node)->type->name.schema});
     if (node->kind != AST_FUNC_CALL)
         return 0;
     return stored_type_oid(&(AstName){.name = ((const AstFuncCall *)node)->name.schema});
@@ -143,6 +145,9 @@ static bool visit_reference(void *arg, AstNode **node)
     const Search *search = arg;
 
     stored_add_reference(search->scope, search->found, stored_extension_oid(*node));
+    if ((*node)->kind == AST_COLLATE)
+        stored_add_reference(search->scope, search->found,
+                             stored_type_oid(&((const AstCollate *)*node)->collation));
     if ((*node)->kind != AST_CAST)
         return true;
     const AstCast *cast = (const AstCast *)*node;

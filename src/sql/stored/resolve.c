@@ -2,6 +2,7 @@
 //
 // Resolves definitions: binds a private copy of the tree with a BindTrace, then writes the binder's
 // decisions back into that copy. See stored.h.
+#include "catalog/external/external.h"
 #include "catalog/types/row_type.h"
 #include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
@@ -84,6 +85,10 @@ static bool resolve_cast(Resolver *r, AstNode **node)
             cast->type->bounds.count == 0) /* written as _name */
             cast->type->bounds = ((AstCast *)typed_literal(r, NULL, type.oid))->type->bounds;
     }
+    if (domain == NULL && type_info(type.oid)->extension)
+        cast->type->name.schema = str_from(
+            scope_printf(r->scope, "#%u",
+                         catalog_extension(r->env.catalog, type_info(type.oid)->extension)->oid));
     if (domain || !resolve_text(r, cast->arg))
         return true;
     if (type_is_user(type.oid))
@@ -141,6 +146,15 @@ static void resolve_join(Resolver *r, AstJoin *join)
     }
 }
 
+static void resolve_collation(Resolver *r, AstName *name)
+{
+    Oid oid;
+
+    r->status = sql_bind_collation(r->ctx, r->scope, &r->env, name, OID_TEXT, &oid);
+    if (r->status == OK && catalog_by_oid(r->env.catalog, oid))
+        *name = (AstName){.name = str_from(scope_printf(r->scope, "#%u", oid))};
+}
+
 static bool visit(void *arg, AstNode **node);
 
 /* A cast can give a target its name, which must not change. */
@@ -170,6 +184,7 @@ static bool visit(void *arg, AstNode **node)
         if (type)
             *node = typed_literal(r, *node, type);
         return false;
+    case AST_COLLATE: resolve_collation(r, &((AstCollate *)*node)->collation); break;
     case AST_CAST: return resolve_cast(r, node);
     case AST_TARGET: resolve_target(r, (AstTarget *)*node); return false;
     case AST_SELECT: expand_stars(r, &((AstSelect *)*node)->targets); break;

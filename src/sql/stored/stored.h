@@ -36,7 +36,7 @@ bool stored_refers_to(Scope *scope, Str sql, Oid oid);
 
 /* The oid in a type name "#oid" or "#oid=", else 0. */
 Oid stored_type_oid(const AstName *name);
-/* The extension in a call "#oid".f(...), else 0. */
+/* The extension in a call "#oid".f(...) or a cast to "#oid".t, else 0. */
 Oid stored_extension_oid(const AstNode *node);
 bool stored_is_enum_literal(const AstCast *cast);
 /* True for the types whose literals are resolved. */

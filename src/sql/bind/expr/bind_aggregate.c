@@ -4,6 +4,7 @@
 // level keeps them, the expression gets the column that will hold the result. An aggregate whose
 // arguments are all of an enclosing query belongs to that query.
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 const char *bind_clause_words(Clause clause)
 {
@@ -414,6 +415,7 @@ Status bind_window_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Ex
         BIND_FAIL(b, ast->node.location, E_FEATURE_NOT_SUPPORTED,
                   "OVER is not supported for ordered-set aggregate %.*s", STR_ARGS(ast->name.name));
     TRY(bind_agg_call(b, level, ast, out));
+    TRY(bind_collate_aggregate(b, *out));
 done:
     return st;
 }
@@ -433,9 +435,10 @@ Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
     level->no_sets = no_sets;
     TRY(st);
     TRY(check_distinct_order(b, agg));
+    TRY(bind_collate_aggregate(b, agg));
     Level *owner = level_of(b, level, agg);
     TRY(check_allowed(b, owner, agg, ast->node.location));
-    *out = place(b, owner, agg);
+    *out = bind_collated_result(b, agg, place(b, owner, agg));
     (*out)->location = ast->node.location;
 done:
     return st;

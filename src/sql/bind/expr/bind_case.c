@@ -4,6 +4,7 @@
 // (bind_types.c). CASE x WHEN v becomes CASE WHEN x = v. Set-returning functions may not stand in
 // what is evaluated only sometimes. One thread.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/plan/effects.h"
 
 /* Set-returning functions may not stand in conditional parts; restores by leave_conditional. */
@@ -140,8 +141,10 @@ Status bind_coalesce(Binder *b, Level *level, const AstCoalesce *ast, Expr **out
 
 Status bind_min_max(Binder *b, Level *level, const AstMinMax *ast, Expr **out)
 {
-    return bind_alike(b, level, ast->least ? EXPR_LEAST : EXPR_GREATEST, &ast->args,
-                      ast->node.location, out);
+    Status st = bind_alike(b, level, ast->least ? EXPR_LEAST : EXPR_GREATEST, &ast->args,
+                           ast->node.location, out);
+
+    return st == OK ? bind_collate_call(b, out) : st;
 }
 
 Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)

@@ -5,6 +5,7 @@
 // thread.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/stored/stored.h"
 
 static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr **out)
@@ -53,35 +54,6 @@ static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
         undeclare(b, out);
     if (domain)
         TRY(bind_domain_value(b, domain, *out, out));
-done:
-    return st;
-}
-
-static bool is_collatable(Oid oid)
-{
-    const TypeInfo *info = type_info(oid);
-    Oid base = info->element ? info->element : oid;
-
-    return base == OID_TEXT || base == OID_VARCHAR || base == OID_BPCHAR || base == OID_NAME;
-}
-
-static Status bind_collate(Binder *b, Level *level, const AstCollate *ast, Expr **out)
-{
-    static const char *const known[] = {"C", "POSIX", "default", "ucs_basic", "C.UTF-8", "C.utf8"};
-    Status st = OK;
-    Str name = ast->collation.name;
-    bool found = false;
-
-    TRY(bind_expr(b, level, ast->arg, out));
-    TRY(bind_resolve_unknown(b, out));
-    if (!is_collatable((*out)->type.oid))
-        BIND_FAIL(b, ast->node.location, E_DATATYPE_MISMATCH,
-                  "collations are not supported by type %s", bind_type_name(b, (*out)->type.oid));
-    for (uint32_t i = 0; i < ARRAY_COUNT(known); i++)
-        found |= str_is(name, known[i]);
-    if (!found)
-        BIND_FAIL(b, ast->node.location, E_UNDEFINED_OBJECT,
-                  "collation \"%.*s\" for encoding \"UTF8\" does not exist", STR_ARGS(name));
 done:
     return st;
 }

@@ -6,6 +6,7 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/types/bind_collation.h"
 
 #define CALL_ARGS_MAX 100
 
@@ -273,6 +274,7 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
     expr->func.info = info;
     expr->location = call->location;
     bind_trace_extension(b, info->extension, call->location);
+    TRY(bind_collate_call(b, &expr));
     if (!only_reads(info))
         b->writes = true;
     if (info->set)

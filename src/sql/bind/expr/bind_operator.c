@@ -3,13 +3,35 @@
 // Operators: found by PostgreSQL's rules (chapter 10.2), applied with their operands coerced.
 // Numeric operands stay scaled where the operator derives its result's scale; comparisons bring
 // both sides to one scale.
+#include "catalog/external/external.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/external/bind_external.h"
+#include "sql/bind/types/bind_collation.h"
+
+static bool is_of_extension(Binder *b, const AstName *name)
+{
+    uint32_t count;
+    const OperatorInfo *const *all = operator_overloads(name->name, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (all[i]->func->extension &&
+            bind_sees_extension(b, all[i]->func->extension, name->schema))
+            return true;
+    }
+    return false;
+}
+
+/* An extension's operators are visible whatever the search path. */
+static bool is_installed(Binder *b, const OperatorInfo *op)
+{
+    return op->func->extension == NULL || catalog_extension(b->env->catalog, op->func->extension);
+}
 
 Status bind_op_name(Binder *b, const AstName *name, int32_t location, Str *out)
 {
     Status st = OK;
 
-    if (name->schema.ptr && !str_is(name->schema, "pg_catalog"))
+    if (name->schema.ptr && !str_is(name->schema, "pg_catalog") && !is_of_extension(b, name))
         BIND_FAIL(b, location, E_UNDEFINED_FUNCTION, "operator does not exist: %.*s.%.*s",
                   STR_ARGS(name->schema), STR_ARGS(name->name));
     *out = name->name;
@@ -63,12 +85,12 @@ Status bind_find_operator(Binder *b, Str name, const Expr *left, const Expr *rig
     Candidate *candidates;
 
     *out = find_exact(all, count, left, inputs);
-    if (*out != NULL)
+    if (*out != NULL && is_installed(b, *out))
         goto done;
     candidates = scope_new_array(b->scope, Candidate, count + 1);
     for (uint32_t i = 0; i < count; i++) {
         const Oid *declared = left ? &all[i]->left : &all[i]->right;
-        if ((all[i]->left == OID_INVALID) != (left == NULL))
+        if ((all[i]->left == OID_INVALID) != (left == NULL) || !is_installed(b, all[i]))
             continue;
         candidates[fitting++] =
             (Candidate){.args = declared, .args_count = left ? 2 : 1, .ref = all[i]};
@@ -185,6 +207,7 @@ Status bind_apply_op(Binder *b, Str name, Expr *left, Expr *right, int32_t locat
     SqlType types[2] = {expr->args[0]->type, in.right->type};
     expr->type = op->func->derive ? op->func->derive(types, count)
                                   : sql_type(overload_actual(op->result, &in.poly));
+    TRY(bind_collate_call(b, &expr));
     *out = bind_fold(b, expr);
 done:
     return st;

@@ -4,6 +4,7 @@
 // 10.5: UNION, CASE, ARRAY, GREATEST …).
 #include "catalog/types/row_type.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/external/bind_external.h"
 #include "sql/stored/stored.h"
 
 #include <stdlib.h>
@@ -80,6 +81,15 @@ static const TypeInfo *find_enum_array(Binder *b, AstName name)
     return type_is_user(element) ? type_info(type_info(element)->array) : NULL;
 }
 
+static const TypeInfo *find_built_in(Binder *b, const AstName *name)
+{
+    const TypeInfo *info = type_by_name(name->name);
+
+    if (info && info->extension)
+        return bind_sees_extension(b, info->extension, name->schema) ? info : NULL;
+    return name->schema.ptr == NULL || str_is(name->schema, "pg_catalog") ? info : NULL;
+}
+
 static Status check_type_syntax(Binder *b, const AstTypeName *ast)
 {
     Status st = OK;
@@ -100,12 +110,13 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
 
     *domain = NULL;
     TRY(check_type_syntax(b, ast));
-    if (ast->name.schema.ptr == NULL || str_is(ast->name.schema, "pg_catalog"))
-        info = type_by_name(ast->name.name);
-    if (ast->name.schema.ptr && catalog_schema(b->env->catalog, ast->name.schema) == NULL)
+    info = find_built_in(b, &ast->name);
+    if (info == NULL && ast->name.schema.ptr &&
+        catalog_schema(b->env->catalog, ast->name.schema) == NULL)
         BIND_FAIL(b, ast->node.location, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
                   STR_ARGS(ast->name.schema));
-    if (ast->name.schema.ptr && !b->stored && b->env->text.ptr) /* not in stored expressions */
+    if (info == NULL && ast->name.schema.ptr && !b->stored &&
+        b->env->text.ptr) /* not in stored expressions */
         TRY(bind_check_schema(b, catalog_schema(b->env->catalog, ast->name.schema)));
     if (info == NULL)
         user = find_user_type(b, &ast->name);

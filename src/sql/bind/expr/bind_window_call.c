@@ -4,6 +4,7 @@
 // with the number of its window, the expression gets the column that will hold the result. Windows
 // themselves are bound when the clauses before them are (bind_window.c).
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 /* The window that OVER means: a name, or a definition of the call's own. */
 static Status find_window(Binder *b, Level *level, const AstWindowDef *over, uint32_t *out)
@@ -170,7 +171,7 @@ static Expr *place(Binder *b, Level *level, Expr *call, uint32_t window)
     }
     Expr *column = expr_column(b->scope, id, call->type, bind_window_column_name(b, call));
     column->location = call->location;
-    return column;
+    return bind_collated_result(b, call, column);
 }
 
 Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The object class of collations, the built-in ones, and pg_collation; see collation.h. The oid of
+// an ICU collation is a checksum of its name, so that it is the same with every version of ICU.
+#include "catalog/types/collation.h"
+
+#include "base/crc32c.h"
+#include "base/map.h"
+#include "catalog/view_int.h"
+#include "os/thread.h"
+#include "types/collation/icu.h"
+
+#define ICU_OID_MIN  0x30000000u
+#define ICU_OID_MASK 0x0fffffffu
+
+const ObjectClass collation_class = {.noun = "collation",
+                                     .catalog = 3456,
+                                     .bytes = sizeof(Collation),
+                                     .fields =
+                                         (const ClassField[]){CLASS_FIELD(Collation, locale), {0}},
+                                     .in_schema = true};
+
+static struct {
+    Once once;
+    Scope *scope; /* never closed */
+    ARRAY(Collation *) all;
+    U64Map *by_oid;
+    StrMap *by_name;
+} built_in = {.once = ONCE_INIT};
+
+static void add(Oid oid, const char *name, const char *locale)
+{
+    Collation *collation = scope_new(built_in.scope, Collation);
+
+    collation->head.object = (Object){.kind = OBJECT_COLLATION,
+                                      .oid = oid,
+                                      .schema = OID_SCHEMA_PG_CATALOG,
+                                      .owner = OID_ROLE_POSTGRES,
+                                      .name = str_from(name)};
+    collation->locale = str_from(locale);
+    if (u64map_get(built_in.by_oid, oid))
+        return;
+    array_push(built_in.scope, &built_in.all, collation);
+    u64map_put(built_in.by_oid, oid, collation);
+    strmap_put(built_in.by_name, str_from(name), collation);
+}
+
+static void list_built_in(void)
+{
+    const char *locale;
+
+    built_in.scope = scope_open(NULL, "collations");
+    built_in.by_oid = u64map_new(built_in.scope);
+    built_in.by_name = strmap_new(built_in.scope);
+    add(OID_COLLATION_DEFAULT, "default", NULL);
+    add(OID_COLLATION_C, "C", NULL);
+    add(951, "POSIX", NULL);
+    add(962, "ucs_basic", NULL);
+    add(9251, "C.utf8", NULL);
+    add(9252, "C.UTF-8", NULL);
+    for (uint32_t i = 0; (locale = icu_locale_at(built_in.scope, i)); i++)
+        add(ICU_OID_MIN | (crc32c(0, locale, strlen(locale)) & ICU_OID_MASK),
+            scope_printf(built_in.scope, "%s-x-icu", locale), locale);
+}
+
+const Collation *catalog_collation(const Catalog *catalog, Oid oid)
+{
+    const Object *object = catalog_by_oid(catalog, oid);
+
+    if (object && object->kind == OBJECT_COLLATION)
+        return (const Collation *)object;
+    once_run(&built_in.once, list_built_in);
+    return oid ? u64map_get(built_in.by_oid, oid) : NULL;
+}
+
+const Collation *catalog_find_collation(const Catalog *catalog, Scope *scope, Oid schema, Str name)
+{
+    ClassObjects named = catalog_named(catalog, scope, OBJECT_COLLATION, name);
+
+    for (uint32_t i = 0; i < named.count; i++) {
+        if (named.data[i]->object.schema == schema)
+            return (const Collation *)named.data[i];
+    }
+    once_run(&built_in.once, list_built_in);
+    return schema == OID_SCHEMA_PG_CATALOG ? strmap_get(built_in.by_name, name) : NULL;
+}
+
+static bool write_collation(void *writer, const Object *object)
+{
+    Str locale = ((const Collation *)object)->locale;
+    bool is_default = object->oid == OID_COLLATION_DEFAULT;
+
+    writer_int(writer, object->oid);
+    writer_text(writer, object->name);
+    writer_int(writer, object->schema);
+    writer_int(writer, object->owner);
+    writer_c(writer, is_default ? "d" : locale.len ? "i" : "c");
+    for (int i = 0; i < 2; i++) {
+        if (is_default || locale.len)
+            writer_null(writer);
+        else
+            writer_c(writer, str_is(object->name, "POSIX") ? "POSIX" : "C");
+    }
+    if (locale.len)
+        writer_text(writer, locale);
+    else
+        writer_null(writer);
+    writer_end(writer);
+    return true;
+}
+
+Status view_pg_collation(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
+{
+    once_run(&built_in.once, list_built_in);
+    for (uint32_t i = 0; i < built_in.all.count; i++)
+        write_collation(writer, &built_in.all.data[i]->head.object);
+    catalog_each(catalog, OBJECT_COLLATION, write_collation, writer);
+    return OK;
+}

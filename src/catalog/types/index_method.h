@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The access method and operator classes of an index in the catalog.
+// Any thread.
+#ifndef DBASPOT_CATALOG_TYPES_INDEX_METHOD_H
+#define DBASPOT_CATALOG_TYPES_INDEX_METHOD_H
+
+#include "catalog/object.h"
+#include "func/index/opclass.h"
+
+static inline bool index_is_inverted(const Index *index)
+{
+    return index_methods[index->method].inverted;
+}
+
+/* Never NULL for an inverted index. */
+static inline const OpClass *index_opclass(const Index *index, uint32_t column)
+{
+    return opclass_of(index->method, index->columns[column].opclass,
+                      index->columns[column].key.type.oid);
+}
+
+/* Through an operator class for a type that is not the extension's own. */
+static inline bool index_uses_extension(const Index *index, Str extension)
+{
+    for (uint32_t i = 0; index_is_inverted(index) && i < index->columns_count; i++) {
+        const OpClass *opclass = index_opclass(index, i);
+        if (str_is(extension, opclass->extension) && !type_info(opclass->type)->extension)
+            return true;
+    }
+    return false;
+}
+
+/* As declared: a deferrable key too. */
+static inline bool index_is_unique(const Index *index)
+{
+    return index->unique || (index->deferrable && !index->exclusion);
+}
+
+/* Its constraint is checked after its entries are written. */
+static inline bool index_is_checked_later(const Index *index)
+{
+    return index->exclusion || index->deferrable;
+}
+
+#endif

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// pg_am, pg_opclass and pg_opfamily, from the tables of func/index/opclass.h.
+// Columns in the order of system_views.def.
+#include "catalog/external/external.h"
+#include "catalog/view_int.h"
+#include "func/index/opclass.h"
+
+static void write_method(RowWriter *writer, const IndexMethodInfo *method, const char *type)
+{
+    writer_int(writer, method->oid);
+    writer_c(writer, method->name);
+    writer_int(writer, method->handler);
+    writer_c(writer, type);
+    writer_end(writer);
+}
+
+Status view_pg_am(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog UNUSED)
+{
+    write_method(writer, &(IndexMethodInfo){.name = "heap", .oid = 2, .handler = 3}, "t");
+    for (int i = 0; i < METHODS_COUNT; i++)
+        write_method(writer, &index_methods[i], "i");
+    return OK;
+}
+
+/* The classes of a family are adjacent. */
+static Status write_classes(RowWriter *writer, const Catalog *catalog, bool families)
+{
+    uint32_t count;
+    const OpClass *classes = opclass_rows(&count);
+
+    for (const OpClass *c = classes; c < classes + count; c++) {
+        if ((c->extension && !catalog_extension(catalog, c->extension)) ||
+            (families && c > classes && c[-1].family == c->family))
+            continue;
+        writer_int(writer, families ? c->family : c->oid);
+        writer_int(writer, index_methods[c->method].oid);
+        writer_c(writer, families ? c->family_name : c->name);
+        if (!families) {
+            writer_int(writer, c->family);
+            writer_int(writer, c->type);
+            writer_bool(writer, c->is_default);
+        }
+        writer_end(writer);
+    }
+    return OK;
+}
+
+Status view_pg_opclass(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
+{
+    return write_classes(writer, catalog, false);
+}
+
+Status view_pg_opfamily(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
+{
+    return write_classes(writer, catalog, true);
+}

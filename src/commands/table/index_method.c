@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Resolves and checks access methods and operator classes; see index_method.h.
+// Storage parameters are checked and recorded, and have no effect.
+#include "commands/table/index_method.h"
+
+#include "catalog/external/external.h"
+#include "commands/options.h"
+
+Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spec)
+{
+    Status st = OK;
+    const char *text = "";
+
+    while (name.ptr && spec->method < METHODS_COUNT &&
+           !str_is(name, index_methods[spec->method].name))
+        spec->method++;
+    if (spec->method == METHODS_COUNT)
+        FAIL(d->ctx, E_UNDEFINED_OBJECT, "access method \"%.*s\" does not exist", STR_ARGS(name));
+    TRY(options_check(d->ctx, d->scope, options, OPTION_INDEX));
+    for (uint32_t i = 0; i < options->count; i++) {
+        const AstOption *option = (const AstOption *)options->items[i];
+        Str value = STR("true");
+        if (option->value)
+            TRY(ast_option_string(d->ctx, d->scope, option, &value));
+        if (str_is(option->name, "buffering") && !str_is(value, "auto"))
+            TRY(type_input(d->ctx, d->scope, sql_type(OID_BOOL), value, NULL, &(Datum){0}));
+        text = scope_printf(d->scope, "%s%s%.*s=%.*s", text, i ? "," : "", STR_ARGS(option->name),
+                            STR_ARGS(value));
+    }
+    spec->options = str_from(text);
+done:
+    return st;
+}
+
+static Status unable(Ddl *d, IndexMethod method, const char *what)
+{
+    return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "access method \"%s\" does not support %s",
+                       index_methods[method].name, what);
+}
+
+static bool is_installed(Ddl *d, const OpClass *opclass)
+{
+    return opclass &&
+           (opclass->extension == NULL || catalog_extension(d->catalog, opclass->extension));
+}
+
+/* Conflicts are found by one term of each value, or by the key. */
+static bool can_exclude(const OpClass *opclass, const char *name)
+{
+    const TermOps *terms = opclass ? opclass->terms : NULL;
+
+    if (strcmp(name, "=") == 0 || strcmp(name, "<>") == 0)
+        return terms ? opclass_searches(opclass, "=") : *name == '=';
+    const OperatorInfo *op = terms == &interval_terms || terms == &point_terms
+                                 ? operator_exact(name, opclass->type, opclass->type)
+                                 : NULL;
+    return op && op->commutator && strcmp(op->commutator, name) == 0 &&
+           opclass_searches(opclass, name);
+}
+
+Status ddl_check_index_column(Ddl *d, IndexMethod method, const IndexColumn *column)
+{
+    Status st = OK;
+    SqlType type = sql_type(column->key.type.oid);
+    const OpClass *opclass = opclass_of(method, column->opclass, type.oid);
+
+    if (method == METHOD_BTREE)
+        TRY(ddl_check_key_type(d, type));
+    else if (column->opclass && opclass == NULL)
+        FAIL(d->ctx, E_DATATYPE_MISMATCH, "the index's operator class does not accept data type %s",
+             ddl_type_name(d, type));
+    else if (!is_installed(d, opclass)) {
+        error_raise(d->ctx, E_UNDEFINED_OBJECT,
+                    "data type %s has no default operator class for access method \"%s\"",
+                    ddl_type_name(d, type), index_methods[method].name);
+        error_hint(
+            d->ctx, "%s",
+            opclass ? scope_printf(d->scope, "The extension %s provides one.", opclass->extension)
+                    : "You must specify an operator class for the index.");
+        return E_UNDEFINED_OBJECT;
+    }
+    if (column->excludes.len && !can_exclude(opclass, str_to_c(d->scope, column->excludes)))
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
+             "operator %.*s is not a commutative member of the operator class for %s",
+             STR_ARGS(column->excludes), ddl_type_name(d, type));
+done:
+    return st;
+}
+
+static Status find_opclass(Ddl *d, IndexMethod method, Str name, IndexColumn *column)
+{
+    uint32_t count;
+    const OpClass *classes = opclass_rows(&count);
+    Oid type = column->key.type.oid;
+
+    for (const OpClass *c = classes; c < classes + count; c++) {
+        if (c->method != method || !str_is(name, c->name) || !is_installed(d, c))
+            continue;
+        bool accepts = opclass_accepts(c, type);
+        column->opclass = accepts && c != opclass_of(method, 0, type) ? c->oid : 0;
+        /* The first release took any btree class of the type's category. */
+        if (accepts ||
+            (method == METHOD_BTREE && type_info(c->type)->category == type_info(type)->category))
+            return OK;
+        return error_raise(d->ctx, E_DATATYPE_MISMATCH,
+                           "operator class \"%s\" does not accept data type %s", c->name,
+                           ddl_type_name(d, column->key.type));
+    }
+    return error_raise(d->ctx, E_UNDEFINED_OBJECT,
+                       "operator class \"%.*s\" does not exist for access method \"%s\"",
+                       STR_ARGS(name), index_methods[method].name);
+}
+
+Status ddl_index_opclass(Ddl *d, IndexMethod method, const AstIndexKey *key, IndexColumn *column)
+{
+    if (method != METHOD_BTREE &&
+        (key->order != AST_SORT_DEFAULT || key->nulls != AST_NULLS_DEFAULT))
+        return unable(d, method, "ASC/DESC and NULLS FIRST/LAST options");
+    return key->opclass.name.ptr ? find_opclass(d, method, key->opclass.name, column) : OK;
+}
+
+Status ddl_check_index_spec(Ddl *d, const IndexSpec *spec)
+{
+    Status st = OK;
+    const IndexMethodInfo *method = &index_methods[spec->method];
+
+    if (spec->unique && spec->method != METHOD_BTREE)
+        return unable(d, spec->method, "unique indexes");
+    if (spec->included_count && !method->includes)
+        return unable(d, spec->method, "included columns");
+    if (spec->columns_count > 1 && !method->multicolumn)
+        return unable(d, spec->method, "multicolumn indexes");
+    if (spec->exclusion && !method->excludes)
+        return unable(d, spec->method, "exclusion constraints");
+    for (uint32_t i = 0; i < spec->columns_count && st == OK; i++)
+        st = ddl_check_index_column(d, spec->method, &spec->columns[i]);
+    return st;
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CREATE COLLATION. The other statements on collations are those of every object class.
+// One thread.
+#include "catalog/types/collation.h"
+#include "commands/class/class_ddl.h"
+#include "commands/type_ddl.h"
+#include "types/collation/icu.h"
+
+const ClassCommands collation_commands = {.types = AST_OBJ_BIT(AST_OBJ_COLLATION)};
+
+enum {
+    OPTION_PROVIDER,
+    OPTION_LOCALE,
+    OPTION_LC_COLLATE,
+    OPTION_LC_CTYPE,
+    OPTION_DETERMINISTIC,
+    OPTION_VERSION,
+    OPTIONS_COUNT
+};
+
+static Status read_options(Ddl *d, const AstList *options, Str *out)
+{
+    static const char *const names[OPTIONS_COUNT] = {"provider", "locale",        "lc_collate",
+                                                     "lc_ctype", "deterministic", "version"};
+    Status st = OK;
+
+    for (uint32_t i = 0; i < options->count; i++) {
+        const AstOption *option = (const AstOption *)options->items[i];
+        int at = 0;
+        while (at < OPTIONS_COUNT && !str_is(option->name, names[at]))
+            at++;
+        if (at == OPTIONS_COUNT)
+            FAIL(d->ctx, E_SYNTAX, "collation attribute \"%.*s\" not recognized",
+                 STR_ARGS(option->name));
+        if (out[at].ptr)
+            FAIL(d->ctx, E_SYNTAX, "conflicting or redundant options");
+        if (option->value || at != OPTION_DETERMINISTIC)
+            TRY(ast_option_string(d->ctx, d->scope, option, &out[at]));
+    }
+done:
+    return st;
+}
+
+static Status choose_locale(Ddl *d, const AstList *list, Str *out)
+{
+    Status st = OK;
+    Str options[OPTIONS_COUNT] = {0};
+    Datum deterministic = {.boolean = true};
+    Collator *collator;
+
+    TRY(read_options(d, list, options));
+    Str provider = options[OPTION_PROVIDER];
+    bool icu = str_equal_nocase(provider, STR("icu"));
+    Str locale = options[icu || options[OPTION_LOCALE].ptr ? OPTION_LOCALE : OPTION_LC_COLLATE];
+    if (provider.ptr && !icu && !str_equal_nocase(provider, STR("libc")))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "unrecognized collation provider: %.*s",
+             STR_ARGS(provider));
+    if (locale.ptr == NULL)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "parameter \"locale\" must be specified");
+    if (options[OPTION_DETERMINISTIC].ptr)
+        TRY(type_input(d->ctx, d->scope, sql_type(OID_BOOL), options[OPTION_DETERMINISTIC], NULL,
+                       &deterministic));
+    if (!deterministic.boolean)
+        return ddl_unsupported(d, -1, "nondeterministic collations are",
+                               "Use the citext extension, or an index on lower(column).");
+    const Collation *plain =
+        catalog_find_collation(d->catalog, d->scope, OID_SCHEMA_PG_CATALOG, locale);
+    if (!icu)
+        return plain && plain->locale.len == 0
+                   ? OK
+                   : ddl_unsupported(d, -1, "libc locales other than C are", "Use provider = icu.");
+    *out = locale.len ? locale : STR("und");
+    TRY(collator_open(d->ctx, d->scope, str_to_c(d->scope, *out), &collator));
+done:
+    return st;
+}
+
+Status ddl_create_collation(Ddl *d, const AstCreateCollation *ast)
+{
+    Status st = OK;
+    Collation collation = {0};
+    Oid schema, from;
+
+    TRY(ddl_creation_schema(d, &ast->name, AST_PERMANENT, &schema));
+    if (ast->if_not_exists &&
+        catalog_find_collation(d->catalog, d->scope, schema, ast->name.name)) {
+        ddl_notice(d, "42710", "collation \"%.*s\" already exists, skipping",
+                   STR_ARGS(ast->name.name));
+        return OK;
+    }
+    TRY(sql_bind_collation(d->ctx, d->scope, d->bind, &ast->from, OID_TEXT, &from));
+    if (from)
+        collation.locale = catalog_collation(d->catalog, from)->locale;
+    else
+        TRY(choose_locale(d, &ast->options, &collation.locale));
+    collation.head.object = ddl_new_object(d, OBJECT_COLLATION, schema, ast->name.name);
+    TRY(ddl_class_put(d, &collation.head));
+done:
+    return st;
+}

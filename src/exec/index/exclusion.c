@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Notes and checks the claims of exclusion constraints and deferrable keys.
+// See exclusion.h.
+#include "exec/index/exclusion.h"
+
+#include "catalog/acl.h"
+#include "types/cast.h"
+#include "types/compare.h"
+#include "types/record.h"
+
+/* In place of a column's number, above all of them. */
+#define CLAIM_MARK       '\xff'
+#define ENTRIES_PER_READ 16
+
+typedef struct Claim {
+    Str record;
+    Datum *values; /* by index column */
+    Str row_key;
+    Str equal;       /* the key of the equality columns */
+    uint32_t probed; /* the column whose term follows it; columns_count: none */
+    Str key;         /* of its entry */
+} Claim;
+
+typedef struct Check {
+    FuncCall call;
+    const ExecEnv *env;
+    const Index *index;
+    const Table *table;
+    const Snapshot *snapshot;
+    bool building;
+} Check;
+
+static bool is_equality(const IndexColumn *column)
+{
+    return column->excludes.len == 0 || str_is(column->excludes, "=");
+}
+
+/* Empty if a NULL exempts the row. */
+static Status make_record(FuncCall *call, const IndexWriter *writer, Str row_key, uint32_t row,
+                          StrView *out)
+{
+    uint32_t count = writer->index->columns_count;
+    Datum *fields = scope_new_array(call->scope, Datum, count + 1);
+
+    *out = (StrView){0};
+    for (uint32_t i = 0; i < count; i++) {
+        fields[i] = datum_from_vector(writer->values[i], row);
+        if (fields[i].is_null && !writer->index->nulls_not_distinct)
+            return OK;
+    }
+    fields[count] = datum_string(OID_BYTEA, row_key);
+    return record_make(call->ctx, call->scope, fields, count + 1, (Str){0}, out);
+}
+
+static Status read_claim(FuncCall *call, const Index *index, Str record, Claim *out)
+{
+    Status st = OK;
+    uint32_t count;
+    Terms terms = {0};
+    StrBuf *key = scope_new(call->scope, StrBuf);
+
+    *out = (Claim){.record = record,
+                   .values = record_fields(call->scope, record, &count),
+                   .probed = index->columns_count};
+    out->row_key = datum_str(&out->values[index->columns_count]);
+    strbuf_init_in(key, call->scope);
+    if (index_is_inverted(index))
+        strbuf_append_char(key, CLAIM_MARK);
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        const IndexColumn *column = &index->columns[i];
+        Datum value = out->values[i];
+        if (value.type.oid == OID_NUMERIC) /* a record does not hold it scaled */
+            TRY(cast_datum(call->ctx, call->scope, &out->values[i], column->key.type, false, NULL,
+                           &value));
+        if (is_equality(column))
+            key_append_datum(key, &column->key, &value);
+        else if (terms.count == 0 && !str_is(column->excludes, "<>")) {
+            out->probed = i;
+            TRY(index_opclass(index, i)->terms->extract(call, &value, &terms));
+        }
+    }
+    out->equal = str_copy(call->scope, strbuf_str(key));
+    if (index_is_inverted(index)) {
+        strbuf_clear(key);
+        inverted_append_term(key, out->equal, terms.count ? terms.data[0] : STR(""));
+    }
+    strbuf_append_str(key, out->row_key);
+    out->key = strbuf_str(key);
+done:
+    return st;
+}
+
+Status exclusion_append_entry(FuncCall *call, IndexWriter *index, Str row_key, uint32_t row)
+{
+    Status st = OK;
+    StrView record;
+    Claim claim;
+
+    TRY(make_record(call, index, row_key, row, &record));
+    if (record.len == 0)
+        return OK;
+    TRY(read_claim(call, index->index, strview_str(&record), &claim));
+    packed_append(&index->keys.bytes, claim.key);
+    packed_append(&index->keys.bytes, claim.record);
+done:
+    return st;
+}
+
+Status exclusion_note(RowWriter *writer, IndexWriter *index, Str row_key, uint32_t row)
+{
+    FuncCall call = {.ctx = writer->worker->ctx, .scope = writer->worker->batch};
+    StrView record;
+    Status st = make_record(&call, index, row_key, row, &record);
+
+    if (st == OK && record.len)
+        packed_append(&index->claims, strview_str(&record));
+    return st;
+}
+
+Status exclusion_finish(RowWriter *writer, IndexWriter *index)
+{
+    Worker *worker = writer->worker;
+    const ExecEnv *env = worker->query->env;
+    Str claims = strbuf_str(&index->claims);
+
+    strbuf_clear(&index->claims);
+    if (claims.len == 0 || deferred_keys_take_claims(env->deferred, index->index, claims))
+        return OK;
+    return exclusion_check(worker->ctx, worker->scope, env, index->index, claims, false);
+}
+
+// --- checking ---
+
+static const char *key_text(Check *c, RowWriter *writer, const Datum *values)
+{
+    Scope *scope = c->call.scope;
+    const Vector **vectors = scope_new_array(scope, const Vector *, c->index->columns_count);
+    StrBuf *text = scope_new(scope, StrBuf);
+
+    for (uint32_t i = 0; i < c->index->columns_count; i++) {
+        Vector *vector = scope_new(scope, Vector);
+        datum_to_vector(&values[i], scope, vector);
+        vectors[i] = vector;
+    }
+    strbuf_init_in(text, scope);
+    index_key_text(writer, c->index, vectors, 0, text);
+    return strbuf_c(text);
+}
+
+static Status violation(Check *c, const Datum *own, const Datum *other)
+{
+    static const char *const messages[2][2] = {
+        {"duplicate key value violates unique constraint", "could not create unique index"},
+        {"conflicting key value violates exclusion constraint",
+         "could not create exclusion constraint"}};
+    Ctx *ctx = c->call.ctx;
+    RowWriter writer = {.worker = query_new(ctx, c->call.scope, c->env, NULL, NULL)->caller,
+                        .table = c->table};
+    const char *name = str_to_c(c->call.scope, c->index->object.name);
+    Status st = error_raise(ctx, c->index->exclusion ? E_EXCLUSION_VIOLATION : E_UNIQUE_VIOLATION,
+                            "%s \"%s\"", messages[c->index->exclusion][c->building], name);
+
+    row_writer_error_object(&writer, NULL, name);
+    if (!acl_session_may_read(c->env->catalog, &c->table->object))
+        return st;
+    if (c->index->exclusion)
+        error_detail(ctx, "Key %s conflicts with %skey %s.", key_text(c, &writer, own),
+                     c->building ? "" : "existing ", key_text(c, &writer, other));
+    else
+        error_detail(ctx, "Key %s %s.", key_text(c, &writer, own),
+                     c->building ? "is duplicated" : "already exists");
+    return st;
+}
+
+static Status lock(Check *c, RelationId relation, Str key, RowLock mode)
+{
+    TxnVerdict verdict = TXN_GRANTED;
+    bool skipped;
+    Status st = c->building ? OK
+                            : txn_lock_row(c->call.ctx, c->env->txn, relation, key, mode, false,
+                                           false, &skipped, &verdict);
+
+    return st == OK ? verdict_status(verdict) : st;
+}
+
+/* `entry` is the value of another row's entry with the same equality columns. */
+static Status check_entry(Check *c, const Claim *claim, Str entry)
+{
+    Status st = OK;
+    uint32_t count;
+    bool inverted = index_is_inverted(c->index), conflicts = true;
+    const Datum *other = inverted ? record_fields(c->call.scope, entry, &count) : claim->values;
+
+    for (uint32_t i = 0; i < c->index->columns_count && conflicts; i++) {
+        const IndexColumn *column = &c->index->columns[i];
+        if (str_is(column->excludes, "<>")) {
+            conflicts = !datum_equal(&claim->values[i], &other[i]);
+        } else if (!is_equality(column)) {
+            Oid type = index_opclass(c->index, i)->type;
+            TRY(operator_holds(&c->call, operator_exact(column->excludes.ptr, type, type),
+                               &claim->values[i], &other[i], &conflicts));
+        }
+    }
+    if (!conflicts)
+        return OK;
+    /* Waits for a transaction that is deleting or changing that row. */
+    TRY(lock(c, c->table->relation_id,
+             inverted ? datum_str(&other[c->index->columns_count]) : entry, ROW_KEY_SHARE));
+    st = violation(c, claim->values, other);
+done:
+    return st;
+}
+
+static Status check_range(Check *c, const Claim *claim, KeyRange range)
+{
+    Status st = OK;
+    Str keys[ENTRIES_PER_READ], values[ENTRIES_PER_READ];
+    uint32_t count;
+    RawScan *scan;
+
+    TRY(table_raw_scan_open(c->call.ctx, c->call.scope, c->snapshot, c->index->relation_id, range,
+                            false, &scan));
+    do {
+        TRY(ctx_check_cancel(c->call.ctx));
+        TRY(table_raw_scan_next(c->call.ctx, scan, keys, values, ENTRIES_PER_READ, &count));
+        for (uint32_t i = 0; i < count; i++) {
+            if (!str_equal(keys[i], claim->key))
+                TRY(check_entry(c, claim, values[i]));
+        }
+    } while (count);
+done:
+    return st;
+}
+
+static Status check_claim(Check *c, const Claim *claim)
+{
+    Status st = OK;
+    Scope *scope = c->call.scope;
+    bool inverted = index_is_inverted(c->index), found;
+    TermSearch search = {0};
+    Str stored;
+
+    /* The row may have been changed, deleted or rolled back since. */
+    TRY(table_get(c->call.ctx, scope, c->snapshot, c->index->relation_id, claim->key, &stored,
+                  &found));
+    if (!found || (inverted && !str_equal(stored, claim->record)))
+        return OK;
+    if (!inverted) {
+        StrBuf end = {(char *)str_copy(scope, claim->equal).ptr, claim->equal.len, 0};
+        key_successor(&end);
+        return check_range(
+            c, claim, (KeyRange){.low = claim->equal, .high = strbuf_str(&end), .has_high = true});
+    }
+    if (claim->probed == c->index->columns_count)
+        search_add_range(&c->call, &search, STR(""), STR(""));
+    else
+        TRY(index_opclass(c->index, claim->probed)
+                ->terms->search(&c->call, c->index->columns[claim->probed].excludes.ptr,
+                                &claim->values[claim->probed], &search));
+    for (uint32_t i = 0; i < search.parts.count; i++)
+        TRY(check_range(c, claim, inverted_key_range(scope, claim->equal, search.parts.data[i])));
+done:
+    return st;
+}
+
+/* No entry has this key, so the lock never meets a newer version. */
+static Status lock_claim(Check *c, const Claim *claim)
+{
+    return lock(c, c->index->relation_id, claim->equal, ROW_UPDATE);
+}
+
+static Status each_claim(Check *c, Str claims, Status (*step)(Check *c, const Claim *claim))
+{
+    Status st = OK;
+    Snapshot outer;
+    Claim claim;
+
+    c->snapshot = txn_consequence_begin(c->env->txn, true, &outer);
+    while (claims.len && st == OK) {
+        st = read_claim(&c->call, c->index, packed_next(&claims), &claim);
+        if (st == OK)
+            st = step(c, &claim);
+        scope_reset(c->call.scope);
+    }
+    txn_consequence_end(c->env->txn, &outer);
+    return st;
+}
+
+Status exclusion_check(Ctx *ctx, Scope *scope, const ExecEnv *env, const Index *index, Str claims,
+                       bool building)
+{
+    Check c = {.call = inverted_call(ctx, scope_open(scope, "exclusion"), env),
+               .env = env,
+               .index = index,
+               .table = (const Table *)catalog_by_oid(env->catalog, index->table),
+               .building = building};
+    Status st = building ? OK : each_claim(&c, claims, lock_claim);
+
+    if (st == OK) /* at a snapshot that is newer than the locks */
+        st = each_claim(&c, claims, check_claim);
+    scope_close(c.call.scope);
+    return st;
+}

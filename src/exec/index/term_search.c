@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Evaluates term searches. Posting lists are read in rounds with a growing limit, and a list that
+// exceeds it counts as matching every row. So a conjunction costs about as much as its rarest
+// terms, without statistics; the scan's filters remove the extra candidates. See term_search.h.
+#include "exec/index/term_search.h"
+#include "exec/spill.h"
+
+#include <stdlib.h>
+
+#define ENTRIES_PER_READ 64
+#define FIRST_LIMIT      128
+#define LIMIT_GROWTH     4
+/* Fetching and rechecking a row costs about as much as reading so many entries. */
+#define ENTRIES_PER_ROW  16
+
+/* What has been read of a range of terms. */
+typedef struct Postings {
+    RelationId relation;
+    KeyRange rest;
+    Candidates found;
+    bool sorted;
+} Postings;
+
+typedef struct Search {
+    Query *query;
+    FuncCall call;
+    Scope *scratch;
+    uint64_t limit;
+    uint32_t unfinished; /* lists, in this round */
+    uint64_t entries;    /* read in all */
+} Search;
+
+static void attach(Search *s, const TermPlan *leaf, TermSearch *search)
+{
+    for (uint32_t i = 0; i < search->parts.count; i++)
+        attach(s, leaf, search->parts.data[i]);
+    if (!search->is_range)
+        return;
+    Postings *postings = scope_new(s->call.scope, Postings);
+    *postings =
+        (Postings){.relation = leaf->index->relation_id,
+                   .rest = inverted_key_range(
+                       s->call.scope, str_make(&(char){(char)(leaf->column + 1)}, 1), search),
+                   .found.overflow = true,
+                   .sorted = str_equal(search->low, search->high)};
+    search->source = postings;
+}
+
+static Status prepare(Search *s, const TermPlan *plan, TermSearch *out)
+{
+    Status st = OK;
+    Eval *eval;
+    Datum operand;
+
+    out->needed = plan->any;
+    for (uint32_t i = 0; i < plan->parts.count; i++)
+        TRY(prepare(s, plan->parts.data[i], search_add(&s->call, out, !plan->any)));
+    if (plan->index == NULL)
+        return OK;
+    TRY(eval_compile(s->query->caller, plan->operand, &(Visible){0}, &eval));
+    TRY(eval_datum(s->query->caller, eval, &operand));
+    out->needed = operand.is_null;
+    if (!operand.is_null)
+        TRY(index_opclass(plan->index, plan->column)
+                ->terms->search(&s->call, plan->op, &operand, out));
+    attach(s, plan, out);
+    usage_add(s->query->env->usage, plan->index->object.oid, USAGE_INDEX_SCANS, 1);
+done:
+    return st;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return str_compare(*(const Str *)a, *(const Str *)b);
+}
+
+/* Sorts the keys and keeps, once, those that occur at least `needed` times. */
+static void keep_frequent(Candidates *c, uint32_t needed)
+{
+    uint32_t kept = 0, run = 0;
+    Str previous = {0};
+
+    if (c->keys.count > 1)
+        qsort(c->keys.data, c->keys.count, sizeof(Str), compare_keys);
+    for (uint32_t i = 0; i < c->keys.count; i++) {
+        run = str_equal(previous, c->keys.data[i]) ? run + 1 : 1;
+        previous = c->keys.data[i];
+        if (run == needed)
+            c->keys.data[kept++] = previous;
+    }
+    c->keys.count = kept;
+}
+
+static Status read_postings(Search *s, Postings *p)
+{
+    Status st = OK;
+    Str keys[ENTRIES_PER_READ], values[ENTRIES_PER_READ];
+    uint32_t count;
+    RawScan *scan;
+    void *copy;
+
+    TRY(table_raw_scan_open(s->call.ctx, s->scratch, s->query->env->snapshot, p->relation, p->rest,
+                            false, &scan));
+    do {
+        size_t bytes = 1;
+        TRY(ctx_check_cancel(s->call.ctx));
+        TRY(table_raw_scan_next(s->call.ctx, scan, keys, values, ENTRIES_PER_READ, &count));
+        for (uint32_t i = 0; i < count; i++)
+            bytes += values[i].len;
+        TRY(scope_alloc_data(s->call.ctx, s->call.scope, bytes, &copy));
+        for (uint32_t i = 0; i < count; copy = (char *)copy + values[i++].len)
+            array_push(s->call.scope, &p->found.keys,
+                       str_make(memcpy(copy, values[i].ptr, values[i].len), values[i].len));
+        s->entries += count;
+    } while (count && p->found.keys.count < s->limit);
+    p->found.overflow = count > 0;
+    if (count) /* the copy's terminator makes it the next possible key */
+        p->rest.low =
+            str_make(str_copy(s->call.scope, keys[count - 1]).ptr, keys[count - 1].len + 1);
+    else if (!p->sorted)
+        keep_frequent(&p->found, 1);
+done:
+    scope_reset(s->scratch);
+    return st;
+}
+
+static bool is_full(const Search *s)
+{
+    return s->entries * 4 * sizeof(Str) > spill_threshold(s->query);
+}
+
+static Candidates intersect(Scope *scope, Candidates a, Candidates b)
+{
+    Candidates both = {0};
+
+    for (uint32_t i = 0, k = 0; i < a.keys.count && k < b.keys.count;) {
+        int order = str_compare(a.keys.data[i], b.keys.data[k]);
+        if (order == 0)
+            array_push(scope, &both.keys, a.keys.data[i]);
+        i += order <= 0;
+        k += order >= 0;
+    }
+    return both;
+}
+
+static Status evaluate(Search *s, const TermSearch *search, Candidates *out)
+{
+    Status st = OK;
+    Postings *postings = (Postings *)search->source;
+    bool all = search->needed == search->parts.count;
+    uint32_t needed = search->needed, lists = 0;
+    Candidates part;
+
+    if (postings) {
+        st = postings->found.overflow && !is_full(s) ? read_postings(s, postings) : OK;
+        *out = postings->found;
+        s->unfinished += out->overflow;
+        return st;
+    }
+    *out = (Candidates){0};
+    /* A conjunction stops when a further list would cost more than the rows that are left. */
+    for (uint32_t i = 0;
+         i < search->parts.count && needed > 0 && !(all && lists && out->keys.count <= 2); i++) {
+        TRY(evaluate(s, search->parts.data[i], &part));
+        needed -= part.overflow;
+        if (part.overflow)
+            continue;
+        if (all)
+            *out = lists++ ? intersect(s->call.scope, *out, part) : part;
+        for (uint32_t k = 0; !all && k < part.keys.count; k++)
+            array_push(s->call.scope, &out->keys, part.keys.data[k]);
+    }
+    out->overflow = needed == 0;
+    if (!all && needed)
+        keep_frequent(out, needed);
+done:
+    return st;
+}
+
+Status term_search_run(Query *query, const TermPlan *plan, uint32_t limit, Candidates *out)
+{
+    Status st = OK;
+    Search s = {.query = query,
+                .call =
+                    inverted_call(query->ctx, scope_open(query->scope, "candidates"), query->env)};
+    TermSearch search = {0};
+
+    *out = (Candidates){.overflow = true};
+    s.scratch = scope_open(s.call.scope, "postings");
+    TRY(prepare(&s, plan, &search));
+    for (s.limit = FIRST_LIMIT;; s.limit *= LIMIT_GROWTH) {
+        s.unfinished = 0;
+        TRY(evaluate(&s, &search, out));
+        uint64_t rows = out->overflow ? limit : out->keys.count;
+        if (s.unfinished == 0 || is_full(&s) ||
+            (out->overflow ? s.limit > rows
+                           : rows * ENTRIES_PER_ROW < s.limit * LIMIT_GROWTH * s.unfinished))
+            break;
+    }
+    out->overflow |= out->keys.count > limit;
+    if (out->overflow)
+        scope_close(s.call.scope);
+done:
+    return st;
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds the candidate rows of a scan in its inverted indexes.
+// One thread.
+#ifndef DBASPOT_EXEC_INDEX_TERM_SEARCH_H
+#define DBASPOT_EXEC_INDEX_TERM_SEARCH_H
+
+#include "exec/index/inverted.h"
+#include "sql/plan/term_plan.h"
+
+typedef struct Candidates {
+    ARRAY(Str) keys; /* of rows, ascending */
+    bool overflow;   /* there are too many: `keys` is of no use */
+} Candidates;
+
+/* At most `limit` candidates, in query->scope. */
+Status term_search_run(Query *query, const TermPlan *plan, uint32_t limit, Candidates *out);
+
+/* term_scan.c: a source that reads the candidates, or else behaves as `table_scan`. */
+Source *term_scan_new(Query *query, Source *table_scan);
+
+#endif

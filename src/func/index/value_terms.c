@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Terms that are order-preserving keys: of scalars, of the elements of arrays, and of points.
+// See opclass.h.
+#include "func/datum_kernel.h"
+#include "func/index/opclass.h"
+#include "types/key.h"
+#include "types/scalar/point.h"
+
+/* Beyond the tolerance of the operators on points. */
+#define POINT_MARGIN 1e-5
+
+static Status scalar_extract(FuncCall *call, const Datum *value, Terms *out)
+{
+    Datum plain = element_from_datum(*value);
+    StrBuf key;
+
+    /* The operands of a comparison may be integers of different widths. */
+    if (plain.type.oid == OID_INT2 || plain.type.oid == OID_INT4)
+        plain = (Datum){.type = sql_type(OID_INT8),
+                        .int64 = plain.type.oid == OID_INT2 ? plain.int16 : plain.int32};
+    strbuf_init(&key);
+    key_append_part(&key, &plain);
+    Status st = terms_add(call, out, strbuf_str(&key));
+    strbuf_free(&key);
+    return st;
+}
+
+/* Between two values; an operator that starts with < or > leaves one end open. */
+static Status search_between(FuncCall *call, const char *op, const Datum *low, const Datum *high,
+                             TermSearch *out)
+{
+    Status st = OK;
+    Terms keys = {0};
+
+    TRY(scalar_extract(call, low, &keys));
+    TRY(scalar_extract(call, high, &keys));
+    search_add_range(call, out, *op == '<' ? STR("") : keys.data[0],
+                     *op == '>' ? term_prefix_end(call, STR("")) : keys.data[1]);
+    out->needed = 1;
+done:
+    return st;
+}
+
+static Status scalar_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
+{
+    return search_between(call, op, operand, operand, out);
+}
+
+const TermOps scalar_terms = {" = < <= > >= ", scalar_extract, scalar_search};
+
+static Datum x_of(const Datum *point, double shift)
+{
+    return (Datum){.type = sql_type(OID_FLOAT8),
+                   .float64 = point_unpack(datum_str(point)).x + shift};
+}
+
+static Status point_extract(FuncCall *call, const Datum *value, Terms *out)
+{
+    Datum x = x_of(value, 0);
+
+    return scalar_extract(call, &x, out);
+}
+
+static Status point_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
+{
+    Datum low = x_of(operand, -POINT_MARGIN), high = x_of(operand, POINT_MARGIN);
+
+    return search_between(call, op, &low, &high, out);
+}
+
+const TermOps point_terms = {" ~= << >> ", point_extract, point_search};
+
+static Status add_elements(FuncCall *call, const Datum *array, Terms *out)
+{
+    Status st = OK;
+    ArrayView view;
+
+    array_view(datum_str(array), &view);
+    for (uint32_t i = 0; i < view.count && st == OK; i++) {
+        Datum element = array_get(&view, i);
+        st = element.is_null ? OK : scalar_extract(call, &element, out);
+    }
+    return st;
+}
+
+/* An array without values has the empty term, for <@ to find it. */
+static Status array_extract(FuncCall *call, const Datum *value, Terms *out)
+{
+    Status st = add_elements(call, value, out);
+
+    return st == OK && out->count == 0 ? terms_add(call, out, STR("")) : st;
+}
+
+static Status array_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
+{
+    Terms terms = {0};
+    Status st = (*op == '=' ? array_extract : add_elements)(call, operand, &terms);
+
+    if (*op == '<')
+        array_push(call->scope, &terms, STR(""));
+    search_add_terms(call, out, &terms, *op == '<' || *op == '&' ? 1 : terms.count);
+    return st;
+}
+
+const TermOps array_terms = {" @> <@ && = ", array_extract, array_search};

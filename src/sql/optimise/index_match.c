@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binds the stored expressions of indexes over a scan's columns, and compares them with its
+// conjuncts; see index_match.h.
+#include "sql/optimise/index_match.h"
+
+#include "sql/parse/parse.h"
+
+/* An index is made for selective searches; the executor notices when one is not. */
+#define TERM_SHARE_MAX 0.002
+
+typedef struct Mapping {
+    const Plan *scan;
+    bool complete;
+} Mapping;
+
+/* From the ids of sql_bind_expr to the scan's. */
+static Expr *map_column(void *arg, Expr *expr)
+{
+    Mapping *mapping = arg;
+    const Plan *scan = mapping->scan;
+
+    if (expr->kind != EXPR_COLUMN)
+        return expr;
+    for (uint32_t i = 0; i < scan->columns_count - scan->scan.with_key; i++) {
+        if (scan->scan.column_at[i] + 1 == expr->column.id) {
+            expr->column.id = scan->columns[i].id;
+            return expr;
+        }
+    }
+    mapping->complete = false;
+    return expr;
+}
+
+static Expr *over_scan(Optimiser *o, const Plan *scan, const Expr *expr)
+{
+    Mapping mapping = {scan, true};
+    Expr *mapped = expr_rewrite(o->scope, expr, map_column, &mapping);
+
+    return mapping.complete ? simplify(o, mapped) : NULL;
+}
+
+static Expr *bind_definition(Optimiser *o, const Plan *scan, Str sql)
+{
+    BindEnv env = *o->env;
+    AstNode *ast;
+    Expr *expr;
+    Ctx ctx;
+
+    env.stored = env.defines = true;
+    env.text = (Str){0};
+    env.named = NULL;
+    ctx_init(&ctx);
+    bool bound = sql_parse_expr(&ctx, o->scope, sql, &ast) == OK &&
+                 sql_bind_expr(&ctx, o->scope, &env, ast, scan->scan.table, sql_type(OID_INVALID),
+                               &expr) == OK;
+    ctx_free(&ctx);
+    return bound ? over_scan(o, scan, expr) : NULL;
+}
+
+Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint32_t column)
+{
+    const IndexColumn *key = &index->columns[column];
+    const Table *table = scan->scan.table;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].id == key->column)
+            return over_scan(o, scan, expr_column(o->scope, i + 1, table->columns[i].type, NULL));
+    }
+    Expr *expr = bind_definition(o, scan, key->expr_sql);
+    return expr && type_equal(expr->type, key->key.type) ? expr : NULL;
+}
+
+static bool implies(const Expr *known, const Expr *wanted)
+{
+    bool not_null = wanted->kind == EXPR_IS_NULL && wanted->test.negated &&
+                    known->kind == EXPR_FUNC && known->func.info->strict;
+
+    for (uint32_t i = 0; not_null && i < known->args_count; i++) {
+        if (expr_equal(known->args[i], wanted->args[0]))
+            return true;
+    }
+    for (uint32_t i = 0; wanted->kind == EXPR_OR && i < wanted->args_count; i++) {
+        if (implies(known, wanted->args[i]))
+            return true;
+    }
+    return expr_equal(known, wanted);
+}
+
+bool index_covers(Optimiser *o, const Plan *scan, const Index *index, const ExprList *conjuncts)
+{
+    ExprList wanted = {0};
+
+    if (index->predicate_sql.len == 0)
+        return true;
+    Expr *predicate = conjuncts->count ? bind_definition(o, scan, index->predicate_sql) : NULL;
+    bool covered = predicate != NULL;
+    if (covered)
+        expr_conjuncts(o->scope, predicate, &wanted);
+    for (uint32_t i = 0; covered && i < wanted.count; i++) {
+        covered = false;
+        for (uint32_t k = 0; !covered && k < conjuncts->count; k++)
+            covered = implies(conjuncts->data[k], wanted.data[i]);
+    }
+    return covered;
+}
+
+// --- inverted indexes ---
+
+typedef struct Indexed {
+    const Index *index;
+    uint32_t column;
+    const Expr *expr;
+} Indexed;
+typedef ARRAY(Indexed) IndexedList;
+
+static bool is_integer(Oid type)
+{
+    return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
+}
+
+/* Without a cast that keeps both the bytes and their meaning. */
+static const Expr *uncast(const Expr *expr)
+{
+    Oid from = expr->kind == EXPR_CAST ? expr->args[0]->type.oid : OID_INVALID, to = expr->type.oid;
+
+    return (from == OID_VARCHAR && to == OID_TEXT) || (from == OID_CIDR && to == OID_INET)
+               ? expr->args[0]
+               : expr;
+}
+
+static const TermPlan *match_operator(Optimiser *o, const Indexed *indexed, const Expr *call,
+                                      int side)
+{
+    const OperatorInfo *op = call->func.op;
+    const char *name = side == 0 ? op->name : op->commutator;
+    const Expr *operand = call->args[!side];
+
+    if (name == NULL || op->oid >= OID_USER_MIN ||
+        !expr_equal(uncast(call->args[side]), uncast(indexed->expr)))
+        return NULL;
+    const OpClass *opclass = index_opclass(indexed->index, indexed->column);
+    IdSet used = idset_of_expr(o->scope, operand);
+    if (!opclass_searches(opclass, name) || !idset_empty(&used) || expr_is_volatile(operand) ||
+        expr_has_subquery(operand) ||
+        (opclass->terms == &scalar_terms && op->left != op->right &&
+         !(is_integer(op->left) && is_integer(op->right))))
+        return NULL;
+    TermPlan *leaf = scope_new(o->scope, TermPlan);
+    *leaf = (TermPlan){.index = indexed->index,
+                       .column = indexed->column,
+                       .op = name,
+                       .operand = expr_copy(o->scope, operand)};
+    return leaf;
+}
+
+static const TermPlan *match(Optimiser *o, const IndexedList *all, const Expr *condition)
+{
+    const TermPlan *part = NULL;
+
+    if (condition->kind == EXPR_FUNC && condition->func.op && condition->args_count == 2) {
+        for (uint32_t i = 0; i < 2 * all->count && part == NULL; i++)
+            part = match_operator(o, &all->data[i / 2], condition, i % 2);
+    }
+    if (condition->kind != EXPR_AND && condition->kind != EXPR_OR)
+        return part;
+    TermPlan *plan = scope_new(o->scope, TermPlan);
+    plan->any = condition->kind == EXPR_OR;
+    for (uint32_t i = 0; i < condition->args_count; i++) {
+        part = match(o, all, condition->args[i]);
+        if (part)
+            array_push(o->scope, &plan->parts, part);
+        else if (plan->any)
+            return NULL;
+    }
+    return plan->parts.count ? plan : NULL;
+}
+
+const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList *conjuncts,
+                                 double *share)
+{
+    const Table *table = scan->scan.table;
+    IndexedList all = {0};
+
+    for (uint32_t i = 0;
+         i < table->indexes_count && conjuncts->count && !o->env->planner.as_written; i++) {
+        const Index *index = table->indexes[i];
+        if (!index_is_inverted(index) || !index_covers(o, scan, index, conjuncts))
+            continue;
+        for (uint32_t k = 0; k < index->columns_count; k++) {
+            Indexed indexed = {index, k, index_column_expr(o, scan, index, k)};
+            if (indexed.expr)
+                array_push(o->scope, &all, indexed);
+        }
+    }
+    *share = TERM_SHARE_MAX;
+    return all.count ? match(o, &all, expr_and(o->scope, conjuncts->data, conjuncts->count)) : NULL;
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Matches a scan's conjuncts with the definitions of indexes: expressions, predicates, and the
+// operators of inverted indexes. One thread.
+#ifndef DBASPOT_SQL_OPTIMISE_INDEX_MATCH_H
+#define DBASPOT_SQL_OPTIMISE_INDEX_MATCH_H
+
+#include "sql/optimise/optimise_int.h"
+#include "sql/plan/term_plan.h"
+
+/* A column of the index over the scan's columns; NULL if the scan does not read them all. */
+Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint32_t column);
+/* True if the index has an entry for each row that satisfies the conjuncts. */
+bool index_covers(Optimiser *o, const Plan *scan, const Index *index, const ExprList *conjuncts);
+/* NULL if no inverted index answers a conjunct. *share: the estimated share of rows found. */
+const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList *conjuncts,
+                                 double *share);
+
+#endif

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The adapter of ICU's collation and locale services.
+// See icu.h.
+#include "types/collation/icu.h"
+
+#include <unicode/ucasemap.h>
+#include <unicode/ucol.h>
+
+#define KEY_PART_BYTES 1024
+
+struct Collator {
+    UCollator *order;
+    UCaseMap *cases;
+};
+
+static Status check(Ctx *ctx, UErrorCode code)
+{
+    return U_SUCCESS(code) ? OK
+                           : error_raise(ctx, E_INVALID_PARAMETER_VALUE, "ICU collation failed: %s",
+                                         u_errorName(code));
+}
+
+static void close_collator(void *collator)
+{
+    ucol_close(((Collator *)collator)->order);
+    ucasemap_close(((Collator *)collator)->cases);
+}
+
+Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out)
+{
+    UErrorCode code = U_ZERO_ERROR;
+
+    *out = scope_new(scope, Collator);
+    (*out)->order = ucol_open(locale, &code);
+    (*out)->cases = ucasemap_open(locale, 0, &code);
+    scope_defer(scope, close_collator, *out);
+    return check(ctx, code);
+}
+
+Status collator_sort_key(Ctx *ctx, Collator *collator, Str text, StrBuf *out)
+{
+    UErrorCode code = U_ZERO_ERROR;
+    int32_t room = (int32_t)text.len + KEY_PART_BYTES, written = room;
+    uint32_t state[2] = {0};
+    UCharIterator characters;
+
+    uiter_setUTF8(&characters, text.ptr, (int32_t)text.len);
+    while (written == room && U_SUCCESS(code)) {
+        written = ucol_nextSortKeyPart(collator->order, &characters, state,
+                                       (uint8_t *)strbuf_reserve(out, (size_t)room), room, &code);
+        out->len += (size_t)written;
+    }
+    return check(ctx, code);
+}
+
+Status collator_map_case(Ctx *ctx, Collator *collator, Str text, bool upper, StrBuf *out)
+{
+    UErrorCode code = U_ZERO_ERROR;
+    size_t room = MIN(3 * text.len + 1, INT32_MAX);
+    int32_t written = (upper ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
+        collator->cases, strbuf_reserve(out, room), (int32_t)room, text.ptr, (int32_t)text.len,
+        &code);
+
+    out->len += U_SUCCESS(code) ? (size_t)written : 0;
+    return check(ctx, code);
+}
+
+const char *icu_locale_at(Scope *scope, uint32_t at)
+{
+    UErrorCode code = U_ZERO_ERROR;
+    char tag[ULOC_FULLNAME_CAPACITY] = {0};
+
+    if (at > (uint32_t)uloc_countAvailable())
+        return NULL;
+    uloc_toLanguageTag(at ? uloc_getAvailable((int32_t)at - 1) : "", tag, sizeof tag - 1, false,
+                       &code);
+    return scope_strdup(scope, tag);
+}
