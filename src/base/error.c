@@ -33,6 +33,8 @@ void ctx_init(Ctx *ctx)
     error->schema_name = error->table_name = error->column_name = error->constraint_name = NULL;
     error->position = 0;
     error->routine = NULL;
+    error->datatype_name = NULL;
+    error->sqlstate[0] = '\0';
     ctx->cancel = NULL;
 }
 
@@ -121,6 +123,7 @@ void error_clear(Ctx *ctx)
     mem_free(error->table_name);
     mem_free(error->column_name);
     mem_free(error->constraint_name);
+    mem_free(error->datatype_name);
     *error = (Error){0};
 }
 
@@ -162,4 +165,25 @@ Status ctx_charge(Ctx *ctx, uint64_t units)
     if (ctx->work_left)
         ctx->work_left -= units;
     return ctx_check_cancel(ctx);
+}
+
+const char *error_code(const Error *error)
+{
+    return error->sqlstate[0] ? error->sqlstate : error_sqlstate(error->status);
+}
+#define CONTEXT_BYTES_MAX 8192
+
+void error_add_context(Ctx *ctx, const char *format, ...)
+{
+    char *before = ctx->error.where;
+    va_list args;
+
+    if (ctx->error.status == OK || (before && strlen(before) > CONTEXT_BYTES_MAX))
+        return;
+    va_start(args, format);
+    char *line = mem_vprintf(format, args);
+    va_end(args);
+    ctx->error.where = mem_printf("%s%s%s", before ? before : "", before ? "\n" : "", line);
+    mem_free(line);
+    mem_free(before);
 }

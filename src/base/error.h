@@ -33,6 +33,8 @@ typedef struct Error {
     char *table_name;
     char *column_name;
     char *constraint_name;
+    char *datatype_name;
+    char sqlstate[6];    /* chosen by RAISE; empty: the status's */
     const char *routine; /* static: PostgreSQL's routine name, where drivers depend on it */
     int32_t position;    /* 1-based character offset into the statement text, 0 = unknown */
 } Error;
@@ -54,6 +56,8 @@ int error_raise(Ctx *ctx, Status status, const char *format, ...) PRINTF_LIKE(3,
 void error_detail(Ctx *ctx, const char *format, ...) PRINTF_LIKE(2, 3);
 void error_hint(Ctx *ctx, const char *format, ...) PRINTF_LIKE(2, 3);
 void error_where(Ctx *ctx, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Appends a line to the context, unless that is very long already. */
+void error_add_context(Ctx *ctx, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Names the object an integrity error is about; each may be NULL. */
 void error_object(Ctx *ctx, const char *schema, const char *table, const char *column,
                   const char *constraint);
@@ -67,6 +71,8 @@ void error_adopt(Ctx *parent, Ctx *child);
 /* Five characters, and the condition name, of a status. */
 const char *error_sqlstate(Status status);
 const char *error_condition(Status status);
+/* The SQLSTATE that the client sees. */
+const char *error_code(const Error *error);
 
 /* E_QUERY_CANCELED if the statement was asked to stop. Call it once a batch. */
 Status ctx_check_cancel(Ctx *ctx);

@@ -131,7 +131,7 @@ const char *dbaspot_errmsg(const dbaspot_conn *conn)
 
 const char *dbaspot_sqlstate(const dbaspot_conn *conn)
 {
-    return error_sqlstate(conn->error.status);
+    return error_code(&conn->error);
 }
 
 const char *dbaspot_errdetail(const dbaspot_conn *conn)

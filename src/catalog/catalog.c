@@ -834,6 +834,11 @@ static Status put_table_index(Ctx *ctx, Catalog *catalog, Oid table_oid, Oid ind
     return put_changed(ctx, catalog, &copy.object);
 }
 
+void *catalog_guard_arg(const Catalog *catalog)
+{
+    return catalog->guard_arg;
+}
+
 void catalog_set_guard(Catalog *catalog, CatalogGuard guard, void *arg)
 {
     catalog->guard = guard;

@@ -103,5 +103,7 @@ Status catalog_remove(Ctx *ctx, Catalog *catalog, Oid oid);
    new object, `after` for one being removed. A NULL guard removes the current one. */
 typedef Status (*CatalogGuard)(void *arg, const Object *before, const Object *after);
 void catalog_set_guard(Catalog *catalog, CatalogGuard guard, void *arg);
+/* The argument of the current guard; NULL if there is none. */
+void *catalog_guard_arg(const Catalog *catalog);
 
 #endif

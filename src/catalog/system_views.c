@@ -177,6 +177,7 @@ struct RowWriter {
     ARRAY(Batch) batches;
     uint32_t row; /* in the last batch */
     uint32_t column;
+    const char *override; /* see writer_override */
 };
 
 Status view_unsupported(Ctx *ctx, RowWriter *writer, const Catalog *catalog UNUSED)
@@ -214,11 +215,46 @@ static void begin_batch(RowWriter *writer)
     writer->row = 0;
 }
 
+RowWriter *writer_override(RowWriter *writer, const char *column)
+{
+    writer->override = column;
+    return writer;
+}
+
+static uint32_t override_position(const RowWriter *writer)
+{
+    const SystemView *view = writer->scan->view;
+    uint32_t at = 0;
+
+    while (at < view->columns_count && strcmp(view->columns[at].name, writer->override) != 0)
+        at++;
+    ASSERT(at < view->columns_count);
+    return at;
+}
+
+static Vector *overridden_column(RowWriter *writer)
+{
+    uint32_t at = override_position(writer);
+
+    writer->override = NULL;
+    if (writer->vector_at[at] == UINT32_MAX)
+        return NULL;
+    Vector *v = &array_last(&writer->batches).columns[writer->vector_at[at]];
+    if (v->form == VECTOR_CONST && vector_copy_flat(writer->ctx, writer->scope, (Vector[]){*v},
+                                                    BATCH_ROWS_MAX, false, v) != OK)
+        return NULL;
+    if (v->validity)
+        bitmap_set(v->validity, writer->row);
+    return v;
+}
+
 /* The vector of the next value; NULL if nobody wants it. */
 static Vector *next_column(RowWriter *writer)
 {
     const SystemView *view = writer->scan->view;
 
+    if (writer->override)
+        return overridden_column(writer);
     if (writer->column == 0 && (writer->batches.count == 0 || writer->row == BATCH_ROWS_MAX))
         begin_batch(writer);
     while (writer->column < view->columns_count && view->columns[writer->column].fixed)
@@ -306,9 +342,9 @@ void writer_null(RowWriter *writer)
 static Oid next_type(const RowWriter *writer)
 {
     const SystemView *view = writer->scan->view;
-    uint32_t at = writer->column;
+    uint32_t at = writer->override ? override_position(writer) : writer->column;
 
-    while (at < view->columns_count && view->columns[at].fixed)
+    while (!writer->override && at < view->columns_count && view->columns[at].fixed)
         at++;
     ASSERT(at < view->columns_count);
     return view->columns[at].type;

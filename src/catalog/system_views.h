@@ -64,6 +64,8 @@ void writer_oids(RowWriter *writer, Oid element, const int64_t *values, uint32_t
 void writer_array(RowWriter *writer, Oid element, const Datum *items, uint32_t count);
 /* The object's list of privileges (aclitem[]); NULL if it has the defaults. */
 void writer_acl(RowWriter *writer, const Object *object);
+/* After a row's first value: the next value goes to this fixed column instead. Returns `writer`. */
+RowWriter *writer_override(RowWriter *writer, const char *column);
 void writer_end(RowWriter *writer);
 Scope *writer_scope(RowWriter *writer);
 

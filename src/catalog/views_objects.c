@@ -3,6 +3,8 @@
 // pg_catalog's tables of objects: namespaces, classes, attributes, indexes, constraints, databases.
 // Columns in the order of system_views.def. See PostgreSQL 15, chapter 53.
 #include "base/array.h"
+#include "catalog/class/class.h"
+#include "catalog/routine/views.h"
 #include "catalog/table_layout.h"
 #include "catalog/view_int.h"
 
@@ -154,7 +156,10 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_int(w, row->columns);
     writer_int(w, row->checks);
     writer_bool(w, row->kind == 'v' || row->kind == 'm'); /* its query is a rule */
-    writer_bool(w, row->has_triggers);
+    writer_bool(
+        w,
+        row->has_triggers ||
+            catalog_parts(walk->catalog, writer_scope(w), OBJECT_TRIGGER, row->object->oid).count);
     writer_bool(w, row->kind != 'm' || ((const Table *)row->object)->definition->populated);
     writer_c(w, row->kind == 'r' || row->kind == 'm' ? "d" : "n");
     writer_acl(w, row->object);
@@ -641,6 +646,8 @@ Status view_pg_constraint(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = walk(ctx, writer, catalog, OBJECT_TABLE, write_constraints);
 
+    if (st == OK)
+        st = view_trigger_constraints(ctx, writer, catalog);
     return st == OK ? view_domain_checks(ctx, writer, catalog) : st;
 }
 

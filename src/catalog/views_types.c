@@ -3,6 +3,7 @@
 // pg_catalog's tables of what is built in: types, functions, operators, access methods. Made from
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
+#include "catalog/routine/views.h"
 #include "catalog/view_int.h"
 #include "func/func.h"
 #include "types/cast.h"
@@ -212,8 +213,6 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const FuncInfo *funcs = func_rows(&count);
 
-    (void)ctx;
-    (void)catalog;
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = &funcs[i];
         if (f->extension && !catalog_extension(catalog, f->extension))
@@ -251,7 +250,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                                       .args = windows[i].args,
                                       .result = windows[i].result,
                                       .cost = 1});
-    return OK;
+    return view_user_routines(ctx, writer, catalog);
 }
 
 Status view_pg_operator(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
@@ -259,8 +258,6 @@ Status view_pg_operator(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const OperatorInfo *operators = operator_rows(&count);
 
-    (void)ctx;
-    (void)catalog;
     for (uint32_t i = 0; i < count; i++) {
         const OperatorInfo *op = &operators[i];
         const OperatorInfo *commutator =
@@ -281,7 +278,7 @@ Status view_pg_operator(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
         writer_int(writer, op->func->oid);
         writer_end(writer);
     }
-    return OK;
+    return view_user_operators(ctx, writer, catalog);
 }
 
 Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
@@ -289,15 +286,13 @@ Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const AggInfo *aggs = agg_rows(&count);
 
-    (void)ctx;
-    (void)catalog;
     for (uint32_t i = 0; i < count; i++) {
         writer_int(writer, aggs[i].oid);
         writer_c(writer, aggs[i].ordered_set ? "o" : "n");
         writer_int(writer, aggs[i].ordered_set ? aggs[i].args_count - 1 : 0);
         writer_end(writer);
     }
-    return OK;
+    return view_user_aggregates(ctx, writer, catalog);
 }
 
 /* A cast has no oid of its own here: its place in the table is one. */
@@ -306,8 +301,6 @@ Status view_pg_cast(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const CastInfo *casts = cast_rows(&count);
 
-    (void)ctx;
-    (void)catalog;
     for (uint32_t i = 0; i < count; i++) {
         const CastInfo *cast = &casts[i];
         writer_int(writer, 10000 + i);
@@ -319,5 +312,5 @@ Status view_pg_cast(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
         writer_c(writer, cast->method == CAST_BINARY ? "b" : cast->method == CAST_IO ? "i" : "f");
         writer_end(writer);
     }
-    return OK;
+    return view_user_casts(ctx, writer, catalog);
 }

@@ -7,6 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
+#include "commands/routine/routine_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
@@ -45,6 +46,12 @@ bool ddl_handles(AstKind kind)
     case AST_GRANT:
     case AST_GRANT_ROLE:
     case AST_TRUNCATE:
+    case AST_CREATE_ROUTINE:
+    case AST_ALTER_ROUTINE:
+    case AST_CREATE_AGGREGATE:
+    case AST_CREATE_OPERATOR:
+    case AST_CREATE_CAST:
+    case AST_CREATE_TRIGGER:
     case AST_REINDEX: return true;
     default: return false;
     }
@@ -214,6 +221,12 @@ static Status execute(Ddl *d, const AstNode *statement)
     case AST_SET_OWNER: return ddl_set_owner(d, (const AstSetOwner *)statement);
     case AST_COMMENT: return ddl_comment(d, (const AstComment *)statement);
     case AST_TRUNCATE: return ddl_truncate(d, (const AstTruncate *)statement);
+    case AST_CREATE_ROUTINE: return ddl_create_routine(d, (const AstCreateRoutine *)statement);
+    case AST_ALTER_ROUTINE: return ddl_alter_routine(d, (const AstAlterRoutine *)statement);
+    case AST_CREATE_AGGREGATE: return ddl_create_aggregate(d, (const AstDefineRoutine *)statement);
+    case AST_CREATE_OPERATOR: return ddl_create_operator(d, (const AstDefineRoutine *)statement);
+    case AST_CREATE_CAST: return ddl_create_cast(d, (const AstCreateCast *)statement);
+    case AST_CREATE_TRIGGER: return ddl_create_trigger(d, (const AstCreateTrigger *)statement);
     default: return execute_shared(d, statement);
     }
 }
@@ -234,9 +247,10 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     if (catalog_by_oid(d.catalog, d.bind->role) == NULL)
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the current role has been dropped");
     TRY(ddl_check_database(&d, 0));
+    Ddl *outer = catalog_guard_arg(d.catalog); /* DDL may call a routine that runs DDL */
     catalog_set_guard(d.catalog, before_change, &d);
     st = execute(&d, statement);
-    catalog_set_guard(d.catalog, NULL, NULL);
+    catalog_set_guard(d.catalog, outer ? before_change : NULL, outer);
 done:
     return st;
 }

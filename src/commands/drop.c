@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
+#include "commands/routine/routine_ddl.h"
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 
@@ -302,6 +303,20 @@ done:
     return st;
 }
 
+static Status empty_tables(Ddl *d, const OidList *tables, bool restart)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < tables->count; i++) {
+        const Table *table = (const Table *)catalog_by_oid(d->catalog, tables->data[i]);
+        TRY(ddl_empty_table(d, table));
+        if (restart)
+            TRY(restart_owned(d, table));
+    }
+done:
+    return st;
+}
+
 Status ddl_truncate(Ddl *d, const AstTruncate *ast)
 {
     Status st = OK;
@@ -325,10 +340,8 @@ Status ddl_truncate(Ddl *d, const AstTruncate *ast)
             return ddl_wrong_kind(d, &table->object, OBJECT_TABLE);
         TRY(ddl_check_privilege(d, &table->object, ACL_TRUNCATE));
         ddl_permit(d, table->object.oid);
-        TRY(ddl_empty_table(d, table));
-        if (ast->restart_identity)
-            TRY(restart_owned(d, table));
     }
+    TRY(ddl_with_truncate_triggers(d, &tables, empty_tables, ast->restart_identity));
 done:
     return st;
 }

@@ -7,6 +7,7 @@
 #include "exec/node_time.h"
 #include "exec/referential/referential.h"
 #include "exec/row_store.h"
+#include "exec/trigger/trigger.h"
 #include "os/clock.h"
 
 /* What one query may take in all where there are no files that the rest could go to. */
@@ -76,17 +77,19 @@ static bool has_parts(Plan *plan)
 }
 
 /* No part sees what another wrote; foreign keys look at the work of all. */
-static const ExecEnv *hide_writes(Scope *scope, const ExecEnv *env)
+static const ExecEnv *hide_writes(Scope *scope, const ExecEnv *env, bool parts)
 {
     ExecEnv *hiding = scope_new(scope, ExecEnv);
     Snapshot *snapshot = scope_new(scope, Snapshot);
+
     *hiding = *env;
     *snapshot = *env->snapshot;
-    if (snapshot->own)
+    if (snapshot->own && snapshot->own_mark == 0)
         snapshot->own_mark = writeset_mark(snapshot->own);
     hiding->snapshot = snapshot;
     hiding->written = env->snapshot;
-    if (env->referential == NULL)
+    hiding->has_parts = parts;
+    if (parts && env->referential == NULL)
         hiding->referential = referential_queue_new(scope);
     return hiding;
 }
@@ -114,13 +117,15 @@ done:
     return st;
 }
 
-Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const ExecEnv *env,
-                const ExecSink *sink, uint64_t *rows_affected)
+static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
+                       const ExecEnv *env, const ExecSink *sink, uint64_t *rows_affected)
 {
     Status st = OK;
     Scope *own = scope_open(scope, "query");
     bool parts = has_parts(statement->plan);
-    Query *query = query_new(ctx, own, parts ? hide_writes(own, env) : env, NULL, NULL);
+    Query *query =
+        query_new(ctx, own, parts || statement->runs_routines ? hide_writes(own, env, parts) : env,
+                  NULL, NULL);
     ResultStage *result = scope_new(own, ResultStage);
 
     if (!statement->authorized)
@@ -128,7 +133,8 @@ Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const
     if (env->work_mem && !env->temp_dir)
         scope_set_budget(own, MAX(env->work_mem * QUERY_WORK_MEMS, QUERY_BYTES_MIN));
     result->sink = sink;
-    if (statement->is_short || (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
+    if (statement->is_short || statement->runs_routines ||
+        (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
         query->workers_max = 1;
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);
     if (parts)
@@ -143,6 +149,26 @@ Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const
         *rows_affected = is_modification(statement->plan) ? query->rows_modified : result->rows;
 done:
     scope_close(own);
+    return st;
+}
+
+Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const ExecEnv *env,
+                const ExecSink *sink, uint64_t *rows_affected)
+{
+    Status st = OK;
+    ActiveStatement active = {.statement = statement};
+    TriggerQueue queue = {.scope = scope};
+    ExecEnv own = *env;
+
+    if (own.triggers == NULL)
+        own.triggers = &queue;
+    if (statement->runs_routines)
+        env->session->routines->enter(env->session->session, &active);
+    TRY(run_plan(ctx, scope, statement, &own, sink, rows_affected));
+    TRY(trigger_queue_run(&queue));
+done:
+    if (statement->runs_routines)
+        env->session->routines->leave(env->session->session);
     return st;
 }
 

@@ -225,11 +225,19 @@ static inline const Snapshot *query_written(const Query *query)
 {
     return query->env->written ? query->env->written : query->env->snapshot;
 }
+
+/* Nested statements may read and write between the query's own rows. */
+static inline bool query_runs_routines(const Query *query)
+{
+    return query->env->written && !query->env->has_parts;
+}
+
 /* True when another worker failed: stop quietly. */
 static inline bool query_stops(const Query *query)
 {
     return atomic_load_explicit(&query->failed, memory_order_relaxed);
 }
+
 struct RowStore *query_find_cte(const Query *query, uint32_t id);
 
 /* Adds the steps that run `plan` into `to`: build.c, and one function an operator. */

@@ -14,7 +14,7 @@ typedef struct RowStore {
     uint32_t columns_count;
     const SqlType *types; /* by column */
     uint64_t rows_count;
-    ARRAY(Batch) batches; /* all but the last are full */
+    ARRAY(Batch) batches; /* the first ones are smaller */
     uint32_t capacity;    /* of the last one */
 } RowStore;
 

@@ -53,7 +53,8 @@ static Status values_next(Worker *worker, Source *source, void *arg, Batch *out)
     Status st = OK;
     const Plan *plan = ((ValuesSource *)source)->plan;
     ValuesState *state = arg;
-    uint32_t rows = MIN(plan->values.rows_count - state->next, BATCH_ROWS_MAX);
+    uint32_t rows = MIN(plan->values.rows_count - state->next,
+                        query_runs_routines(worker->query) ? 1 : BATCH_ROWS_MAX);
 
     *out = (Batch){.rows_count = rows, .columns_count = plan->columns_count};
     if (rows == 0)
@@ -79,7 +80,8 @@ Status build_values(Query *query, const Plan *plan, Stage *to)
 
     self->source.ops = &values_ops;
     self->source.cheap = true;
-    self->source.single_batch = plan->values.rows_count <= BATCH_ROWS_MAX;
+    self->source.single_batch =
+        plan->values.rows_count <= (query_runs_routines(query) ? 1 : BATCH_ROWS_MAX);
     self->plan = plan;
     pipeline_add(query, &self->source, to);
     return OK;

@@ -62,6 +62,7 @@ typedef struct FuncInfo {
     bool strict;
     bool partial; /* raises errors for ordinary arguments: see expr_is_partial */
     bool uses_sequence;
+    bool is_routine;   /* user-defined: the first member of a RoutineCall */
     bool template_arg; /* takes its column definition list as a last argument: a record of NULLs */
     bool restricted;   /* only superusers may call it */
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
@@ -90,6 +91,7 @@ struct SessionInfo {
     /* Anything that needs the catalog, the transaction or the settings goes through these; NULL in
        unit tests. Implemented by api/session. */
     const struct SessionHooks *hooks;
+    const struct RoutineHooks *routines; /* sql/plan/routine_call.h */
     void *session;
 };
 
@@ -123,6 +125,7 @@ typedef struct SessionHooks {
     Status (*write_view)(void *session, Ctx *ctx, const char *name, void *writer);
     /* The calling thread begins or ends a long wait (pg_sleep). */
     void (*waits)(void *session, bool begins);
+    Status (*notify)(void *session, Str channel, Str payload);
 } SessionHooks;
 
 struct FuncCall {
@@ -184,6 +187,7 @@ typedef struct AggInfo {
     /* Writes the result of states[0..count) to out (flat, room for count), sets validity. */
     Status (*finish)(AggCall *call, void *const *states, uint32_t count, Vector *out);
     AggStateKind state_kind;
+    bool is_routine;    /* user-defined: the first member of a RoutineAggregate */
     bool zero_if_empty; /* else NULL */
     bool ordered;     /* the order of input matters (string_agg, array_agg): ORDER BY is honoured */
     bool ordered_set; /* called with WITHIN GROUP: what it is ordered by are the last arguments */

@@ -14,8 +14,10 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/sysinfo.h"
+#include "plpgsql/plpgsql.h"
 #include "session/monitor/replication.h"
 #include "session/node_state.h"
+#include "session/notify/notify.h"
 #include "sql/sql.h"
 #include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
@@ -124,6 +126,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->threads = threads ? (uint32_t)threads : sysinfo_cores();
     node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
+    node->notify = notify_hub_new(node->scope);
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
     node->usage = usage_stats_new(node->scope);
@@ -131,6 +134,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     sql_set_evaluator(exec_evaluate);
+    routine_register_plpgsql(&plpgsql_language);
     if (node->dir && !options->read_only && !options->clustered)
         TRY(refuse_cluster_member(ctx, node->dir));
     TRY(open_storage(ctx, node, options));

@@ -183,6 +183,8 @@ static void after_write(uv_write_t *request, int status)
         return;
     }
     count_unsent(conn);
+    if (conn->phase == CONN_IDLE)
+        conn_put_notifications(conn);
     conn_flush(conn);
     if (!conn->is_closing && !is_busy(conn))
         conn_process(conn);
@@ -531,6 +533,12 @@ static void take_back(Conn *conn)
     mutex_unlock(&conn->mutex);
 }
 
+static void send_notifications(Conn *conn)
+{
+    conn_put_notifications(conn);
+    conn_flush(conn);
+}
+
 void conn_woken(Conn *conn)
 {
     ASSERT(!conn->is_closing);
@@ -545,6 +553,8 @@ void conn_woken(Conn *conn)
                        "terminating connection due to administrator command");
         else if (conn->phase == CONN_HELD || conn->phase == CONN_RELAYED)
             route_woken(conn);
+        else if (conn->phase == CONN_IDLE)
+            send_notifications(conn);
         return;
     }
     if (conn->phase == CONN_POOL)

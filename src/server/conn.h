@@ -184,6 +184,8 @@ void conn_process_auth(Conn *conn, char type, Str payload);
 
 /* conn_sink.c: the session's sink for a connection, and portals' result formats. */
 SessionSink conn_sink(Conn *conn);
+/* Writes the session's notifications to `out`. REQUIRES: no request runs. */
+void conn_put_notifications(Conn *conn);
 /* The thread that has it in CONN_POOL: sends `out`, and waits while too much is unsent. */
 Status conn_hand_over(Conn *conn, Ctx *ctx);
 PortalFormats *conn_formats_find(const Conn *conn, Str name);

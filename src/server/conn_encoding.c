@@ -36,7 +36,10 @@ void conn_encode_message(Conn *conn, size_t start)
     if (how.encoding == NULL)
         return;
     bool has_columns = out->ptr[start] == 'T';
-    size_t header_bytes = 1 + sizeof(int32_t) + (has_columns ? sizeof(int16_t) : 0);
+    size_t header_bytes = 1 + sizeof(int32_t) +
+                          (has_columns              ? sizeof(int16_t)
+                           : out->ptr[start] == 'A' ? sizeof(int32_t)
+                                                    : 0);
     WireReader reader = cut_tail(out, start + header_bytes, &tail);
     ctx_init(&ctx);
     while (reader.rest.len && !reader.bad) {

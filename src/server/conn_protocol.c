@@ -26,7 +26,7 @@ void conn_log_error(const Conn *conn, LogLevel level, const Error *error, Str st
         return;
     conn_log(conn, &(LogRecord){.level = level,
                                 .message = error->message,
-                                .sqlstate = error_sqlstate(error->status),
+                                .sqlstate = error_code(error),
                                 .detail = error->detail,
                                 .hint = error->hint,
                                 .statement = statement});
@@ -103,6 +103,7 @@ static void send_ready(Conn *conn)
         return;
     char status = session_transaction_status(conn->session);
     session_report_settings(conn->session);
+    conn_put_notifications(conn);
     if (conn->route)
         route_note_ready(conn, status);
     wire_ready(&conn->out, status);

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "server/conn.h"
 #include "server/conn_encoding.h"
+#include "session/notify/notify.h"
 
 /* A pool thread hands results over when it has this much. */
 #define OUT_PIECE_BYTES  ((size_t)64 << 10)
@@ -252,4 +253,22 @@ PortalFormats *conn_formats_add(Conn *conn, Str name, uint32_t count)
     formats->next = conn->formats;
     conn->formats = formats;
     return formats;
+}
+
+static void put_notification(void *arg, int32_t pid, Str channel, Str payload)
+{
+    Conn *conn = arg;
+    size_t before = conn->out.len, start = wire_begin(&conn->out, 'A');
+
+    wire_put_int32(&conn->out, pid);
+    wire_put_text(&conn->out, channel);
+    wire_put_text(&conn->out, payload);
+    wire_end(&conn->out, start);
+    conn_encode_message(conn, before);
+}
+
+void conn_put_notifications(Conn *conn)
+{
+    if (conn->session && !conn->wants_close && !conn_is_clogged(conn))
+        notify_deliver(conn->session, put_notification, conn);
 }

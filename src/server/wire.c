@@ -152,7 +152,7 @@ void wire_error(StrBuf *out, const char *severity, const Error *error)
 
     put_field(out, 'S', severity);
     put_field(out, 'V', severity);
-    put_field(out, 'C', error_sqlstate(error->status));
+    put_field(out, 'C', error_code(error));
     put_field(out, 'M', error->message ? error->message : "");
     put_field(out, 'D', error->detail);
     put_field(out, 'H', error->hint);

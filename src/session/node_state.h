@@ -28,6 +28,7 @@ struct Node {
     ActivityList *activity;
     StatementStats *statements;
     UsageStats *usage;
+    struct NotifyHub *notify;
     int64_t started_us;            /* since 2000 */
     _Atomic int64_t configured_us; /* when the settings were last loaded */
     struct ReplicationMonitor *replication;

@@ -223,22 +223,28 @@ static const StoredBatch *find_batch(const ResultStore *store, uint64_t row)
     return &store->batches.data[low];
 }
 
+Status result_store_row(Ctx *ctx, ResultStore *store, uint64_t *row, Batch *out)
+{
+    Status st = OK;
+
+    ASSERT(*row < store->rows_count);
+    const StoredBatch *stored = find_batch(store, *row);
+    if (stored->columns == NULL && store->read_at != stored->first_row)
+        TRY(read_batch(ctx, store, stored));
+    *out = stored->columns ? (Batch){stored->rows_count, stored->columns_count, stored->columns}
+                           : store->read;
+    *row -= stored->first_row;
+done:
+    return st;
+}
+
 Status result_store_read(Ctx *ctx, Scope *scope, ResultStore *store, uint64_t row, Batch *out)
 {
     Status st = OK;
     Batch whole;
 
-    ASSERT(row < store->rows_count);
-    const StoredBatch *stored = find_batch(store, row);
-    if (stored->columns) {
-        whole = (Batch){stored->rows_count, stored->columns_count, stored->columns};
-    } else {
-        if (store->read_at != stored->first_row)
-            TRY(read_batch(ctx, store, stored));
-        whole = store->read;
-    }
-    uint32_t first = (uint32_t)(row - stored->first_row);
-    batch_range(out, scope, &whole, first, stored->rows_count - first);
+    TRY(result_store_row(ctx, store, &row, &whole));
+    batch_range(out, scope, &whole, (uint32_t)row, whole.rows_count - (uint32_t)row);
 done:
     return st;
 }

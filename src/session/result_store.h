@@ -20,5 +20,7 @@ uint64_t result_store_rows(const ResultStore *store);
 /* Rows from `row` on, as many as lie together, at least one; the batch lies in `scope`, its values
    are valid until the next call. REQUIRES: row < result_store_rows. */
 Status result_store_read(Ctx *ctx, Scope *scope, ResultStore *store, uint64_t row, Batch *out);
+/* The whole batch that holds row *row, which becomes the position in it. */
+Status result_store_row(Ctx *ctx, ResultStore *store, uint64_t *row, Batch *out);
 
 #endif

@@ -14,6 +14,7 @@
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "session/notify/notify.h"
 #include "storage/replica/outbox.h"
 #include "txn/replica.h"
 
@@ -24,23 +25,30 @@
 /* Of a failed statement's text, for the log. */
 #define FAILED_BYTES_MAX    ((size_t)8 << 10)
 
-void session_notice(Session *session, NoticeLevel level, const char *sqlstate, const char *format,
-                    ...)
+void nested_notice(Session *session, NoticeLevel level, const Error *notice)
 {
     /* client_min_messages' choices: debug5..debug1, log, notice, warning, error. */
     static const int rank[] = {4, 5, 6, 6, 7};
     const SessionSink *sink = &session->options.sink;
-    va_list args;
 
     if (sink->notice == NULL ||
         (level != NOTICE_INFO &&
          rank[level] < settings_int(session->settings, SETTING_CLIENT_MIN_MESSAGES)))
         return;
+    sink->notice(sink->arg, level, notice->sqlstate, notice->message, notice->detail, notice->hint);
+}
+
+void session_notice(Session *session, NoticeLevel level, const char *sqlstate, const char *format,
+                    ...)
+{
+    va_list args;
+
     va_start(args, format);
-    char *message = mem_vprintf(format, args);
+    Error notice = {.message = mem_vprintf(format, args)};
     va_end(args);
-    sink->notice(sink->arg, level, sqlstate, message, NULL, NULL);
-    mem_free(message);
+    snprintf(notice.sqlstate, sizeof notice.sqlstate, "%s", sqlstate);
+    nested_notice(session, level, &notice);
+    mem_free(notice.message);
 }
 
 static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *options)
@@ -114,6 +122,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     session->usage.counters = usage_open(node->usage, session->database);
     usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
     replay_begin(session);
+    nested_init(session);
     session->io.reg_input = session_reg_input;
     session->io.row_field = session_row_field;
     session->io.reg_output = session_reg_output;
@@ -161,12 +170,15 @@ void session_close(Session *session)
     if (session->reader)
         txn_abort(session->reader);
     session->txn = NULL;
+    notify_close(session);
+    session->nested.deferred = NULL;
     session_close_portals(session, true);
     for (; session->savepoints; session->savepoints = session->savepoints->outer)
         session_settings_release(session, session->savepoints);
     session_temp_close(session);
     advisory_free(session->advisory);
     session_forget_internal_plans(session);
+    routine_cache_close(session);
     while (strmap_next(session->prepared, &at, &name, &value))
         session_prepared_unref(value);
     settings_free(session->settings);
@@ -749,8 +761,8 @@ SessionStep session_step(Session *session, bool on_pool)
 
     if (still_waits(session))
         return STEP_WAIT;
-    if (!on_pool &&
-        (session->request.lost || session_has_deferred(session) || commit_blocks(session)))
+    if (!on_pool && (session->request.lost || session_has_deferred(session) ||
+                     notify_is_pending(session) || commit_blocks(session)))
         return STEP_POOL;
     if (session->request.lost) {
         session->request.lost = false;

@@ -42,7 +42,9 @@ static void forget_stale(InternalPlans *plans)
 
     if (plans->by_text && plans->catalog_version == version)
         return;
-    session_forget_internal_plans(plans->session);
+    /* After a routine has run, a calling statement may still use them. */
+    if (plans->session->nested.last_txn != txn_id(plans->session->txn))
+        session_forget_internal_plans(plans->session);
     plans->by_text = strmap_new(plans->scope);
     plans->catalog_version = version;
 }
@@ -109,7 +111,8 @@ const StatementPlanner *session_planner(Session *session)
 
 bool session_has_deferred(const Session *session)
 {
-    return session->txn && session->deferred && deferred_keys_pending(session->deferred);
+    return session->txn && session->deferred &&
+           (session->nested.deferred || deferred_keys_pending(session->deferred));
 }
 
 static Status check(Session *session, Oid key)
@@ -158,6 +161,8 @@ typedef struct KeySearch {
     Str name;
     Oid schema; /* 0: any */
     const ForeignKey *found;
+    const Catalog *catalog;
+    const Trigger *trigger;
 } KeySearch;
 
 static bool find_key(void *arg, const Object *object)
@@ -173,10 +178,22 @@ static bool find_key(void *arg, const Object *object)
     return search->found == NULL;
 }
 
+static bool find_trigger(void *arg, const Object *object)
+{
+    KeySearch *search = arg;
+    const Trigger *trigger = (const Trigger *)object;
+
+    if (trigger->deferrable && str_equal(object->name, search->name) &&
+        (search->schema == 0 ||
+         search->schema == catalog_by_oid(search->catalog, trigger->head.parent)->schema))
+        search->trigger = trigger;
+    return search->trigger == NULL;
+}
+
 static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred)
 {
     Status st = OK;
-    KeySearch search = {.name = ref->name.name};
+    KeySearch search = {.name = ref->name.name, .catalog = session->catalog};
 
     if (ref->name.schema.ptr) {
         const Schema *schema = catalog_schema(session->catalog, ref->name.schema);
@@ -184,6 +201,11 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
             FAIL(&session->ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
                  (int)ref->name.schema.len, ref->name.schema.ptr);
         search.schema = schema->object.oid;
+    }
+    catalog_each(session->catalog, OBJECT_TRIGGER, find_trigger, &search);
+    if (search.trigger) {
+        deferred_keys_set(session->deferred, search.trigger->constraint, is_deferred);
+        return routine_fire_deferred(session, false);
     }
     catalog_each(session->catalog, OBJECT_TABLE, find_key, &search);
     if (search.found == NULL)
@@ -211,6 +233,7 @@ Status session_set_constraints(Session *session, const AstSetConstraints *ast)
     TRY(session_txn_ensure(session));
     if (ast->constraints.count == 0) {
         deferred_keys_set(session->deferred, 0, ast->deferred);
+        TRY(routine_fire_deferred(session, false));
         return ast->deferred ? OK : check(session, 0);
     }
     for (uint32_t i = 0; i < ast->constraints.count; i++)

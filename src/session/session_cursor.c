@@ -218,7 +218,10 @@ Status session_fetch(Session *session, Run *run)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
              "FETCH from a portal that was not declared is not supported");
     /* Where the fetch would end in an endless result tells how many rows it needs. */
-    TRY(lazy_portal_fill(session, run, portal, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end));
+    portal->cursor->fetching = true;
+    st = lazy_portal_fill(session, run, portal, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end);
+    portal->cursor->fetching = false;
+    TRY(st);
     Fetch fetch = plan_fetch(ast, result_store_rows(portal->rows), portal->row_at);
     TRY(check_scroll(session, portal, &fetch));
     if (!ast->move)

@@ -10,7 +10,9 @@
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "commands/introspect/describe.h"
+#include "commands/routine/definition.h"
 #include "session/monitor/replication.h"
+#include "session/notify/notify.h"
 #include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
@@ -253,6 +255,11 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
                                                  : atomic_load(&session->node->configured_us);
         return OK;
     }
+    if (strcmp(what, "pg_trigger_depth") == 0) {
+        *out = nested_trigger_depth(session);
+        *is_null = false;
+        return OK;
+    }
     if (strncmp(what, "txid_current", 12) == 0) {
         *is_null = session->txn == NULL || (what[12] && !txn_has_written(session->txn));
         *out = *is_null ? 0 : (int64_t)txn_id(session->txn);
@@ -273,6 +280,10 @@ static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *wh
 {
     if (strcmp(what, "pg_lock_status") == 0)
         return session_lock_rows(arg, scope, out, count);
+    if (strcmp(what, "pg_listening_channels") == 0) {
+        *out = notify_channels(arg, scope, count);
+        return OK;
+    }
     if (strcmp(what, "pg_prepared_xact") == 0)
         return session_prepared_rows(arg, scope, out, count);
     return activity_rows(ctx, scope, arg, &args[0], out, count);
@@ -288,7 +299,14 @@ static void hook_waits(void *arg, bool begins)
         exec_pool_wait_end(session->node->pool);
 }
 
+static Status hook_notify(void *arg, Str channel, Str payload)
+{
+    return notify_command(
+        arg, &(AstNotify){.kind = AST_NOTIFY_NOTIFY, .channel = channel, .payload = payload});
+}
+
 const SessionHooks session_hooks = {
+    .notify = hook_notify,
     .sequence_next = hook_sequence_next,
     .sequence_current = hook_sequence_current,
     .sequence_set = hook_sequence_set,
@@ -371,12 +389,33 @@ done:
     return st;
 }
 
+static bool names_code(Oid type)
+{
+    return type == OID_REGPROC || type == OID_REGPROCEDURE || type == OID_REGOPER ||
+           type == OID_REGOPERATOR;
+}
+
+static Status input_code(Session *session, Ctx *ctx, Oid type, Str text, int64_t *out)
+{
+    Scope *scope = scope_open(NULL, "reg input");
+    BindEnv env;
+    Oid oid;
+
+    session_bind_env(session, &env, NULL, 0);
+    Status st = definition_find(ctx, scope, &env, type, text, &oid);
+    scope_close(scope);
+    *out = oid;
+    return st != OK || oid ? st : input_name(session, ctx, type, text, out);
+}
+
 Status session_reg_input(void *arg, Ctx *ctx, Oid type, Str text, int64_t *out)
 {
     if (type_is_user(type))
         return session_enum_input(arg, ctx, type, text, out);
     if (type == OID_REGTYPE)
         return session_type_input(arg, ctx, text, out);
+    if (names_code(type))
+        return input_code(arg, ctx, type, text, out);
     return input_name(arg, ctx, type, text, out);
 }
 
@@ -428,10 +467,17 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
         scope_close(scope);
         return true;
     }
-    if (type == OID_REGPROC || type == OID_REGPROCEDURE || type == OID_REGOPER ||
-        type == OID_REGOPERATOR)
-        return session_function_output(type, (Oid)value, out);
     object = session->catalog ? catalog_by_oid(session->catalog, (Oid)value) : NULL;
+    if (names_code(type) && object &&
+        (object->kind == OBJECT_ROUTINE || object->kind == OBJECT_OPERATOR)) {
+        BindEnv env;
+        session_bind_env(session, &env, NULL, 0);
+        definition_append_name(out, &env, object,
+                               type == OID_REGPROCEDURE || type == OID_REGOPERATOR);
+        return true;
+    }
+    if (names_code(type))
+        return session_function_output(type, (Oid)value, out);
     if (object == NULL)
         return type == OID_REGCLASS && append_system_view((Oid)value, out);
     if (type == OID_REGCLASS)

@@ -9,6 +9,7 @@
 #include "commands/ddl.h"
 #include "os/thread.h"
 #include "session/monitor/session_usage.h"
+#include "session/nested/state.h"
 #include "session/node_state.h"
 #include "session/result_store.h"
 #include "session/route/route_int.h"
@@ -46,13 +47,14 @@ typedef struct Prepared {
     int64_t made_us;
     uint64_t text_hash; /* of the statement, 0: not needed yet */
     PreparedTwin twin;
+    NestedQuery *call; /* of CALL and DO, once run */
 } Prepared;
 
 /* What DECLARE makes of a portal. */
 typedef struct Cursor {
     Str statement; /* the DECLARE's text */
     bool hold;
-    bool scroll;
+    bool scroll, fetching;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
     const Savepoint *savepoint; /* innermost at DECLARE: a rollback to it closes the cursor */
@@ -158,9 +160,7 @@ struct Session {
     uint64_t search_path_version;
     char schema_name[NAME_BYTES_MAX]; /* info.schema */
     bool search_path_stale;           /* or the role: names may mean other things */
-    Oid planned_role;                 /* whom the prepared statements' plans are for */
-    PlannerSettings planner_settings; /* … and how they were made */
-    uint64_t plan_epoch;              /* advances when one of these or the search path changes */
+    uint64_t plan_epoch;              /* identifies the role, search path and planner settings */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */
@@ -200,6 +200,8 @@ struct Session {
     int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
     StrBuf slow_plan;
     Routing routing;
+    NestedState nested;
+    struct NotifyState *notify; /* NULL until LISTEN or NOTIFY */
 };
 
 /* Without a full barrier, which each statement would pay for several times. */
@@ -238,11 +240,13 @@ static inline bool session_has_locks(const Prepared *prepared, const Txn *txn)
 {
     return prepared->locked_txn == txn_id(txn) && prepared->locked_at == txn_releases(txn);
 }
+
 static inline void session_note_locks(Prepared *prepared, const Txn *txn)
 {
     prepared->locked_txn = txn_id(txn);
     prepared->locked_at = txn_releases(txn);
 }
+
 RunAnswer session_run(Session *session, Run *run, bool on_pool);
 void session_run_free(Run *run);
 RunAnswer session_answer(Session *session, Status status);

@@ -87,30 +87,31 @@ static PlannerSettings planner_settings(const Session *session)
 
 void session_check_names(Session *session)
 {
-    Oid path[SEARCH_PATH_MAX];
-    uint32_t count = session->search_path_count;
-
-    if (count)
-        memcpy(path, session->search_path, count * sizeof *path);
-    resolve_search_path(session);
     PlannerSettings settings = planner_settings(session);
-    if (session->planned_role == session->role && session->search_path_count == count &&
-        settings.join_collapse_limit == session->planner_settings.join_collapse_limit &&
-        settings.as_written == session->planner_settings.as_written &&
-        (count == 0 || memcmp(path, session->search_path, count * sizeof *path) == 0))
-        return;
-    session->planned_role = session->role;
-    session->planner_settings = settings;
-    session->plan_epoch++;
+    uint32_t words[3 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
+                                           settings.as_written};
+    StrMap *epochs = session->nested.epochs;
+
+    resolve_search_path(session);
+    memcpy(words + 3, session->search_path, session->search_path_count * sizeof(Oid));
+    /* Numbered, not counted up: plans stay valid across a call that switches the role and back. */
+    Str key = {(const char *)words, (3 + session->search_path_count) * sizeof *words};
+    uint64_t *epoch = strmap_get(epochs, key);
+    if (epoch == NULL) {
+        epoch = scope_new(session->scope, uint64_t);
+        *epoch = strmap_count(epochs) + 1;
+        strmap_put(epochs, str_copy(session->scope, key), epoch);
+    }
+    session->plan_epoch = *epoch;
 }
 
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count)
 {
-    if (session->search_path_stale)
+    const NestedFrame *frame = session->nested.frame;
+
+    if (session->search_path_stale || session->info.schema.ptr == NULL ||
+        session->search_path_version != catalog_version(session->catalog))
         session_check_names(session);
-    else if (session->info.schema.ptr == NULL ||
-             session->search_path_version != catalog_version(session->catalog))
-        resolve_search_path(session);
     *env = (BindEnv){
         .catalog = session->catalog,
         .database = session->database,
@@ -124,6 +125,8 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .params_count = params_count,
         .params_cap = params_count,
         .planner = planner_settings(session),
+        .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
+        .trigger = frame ? frame->trigger : NULL,
     };
 }
 
@@ -189,6 +192,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .usage = &session->usage.counters,
         .planner = session_planner(session),
         .deferred = session->deferred,
+        .skips_foreign_keys = session_is_replica_role(session),
     };
 }
 

@@ -87,7 +87,7 @@ static bool may_repeat_function(const FuncInfo *info)
 
     if (info == NULL || info->volatility != VOLATILE)
         return true;
-    for (size_t i = 0; i < ARRAY_COUNT(HARMLESS); i++) {
+    for (size_t i = 0; !info->is_routine && i < ARRAY_COUNT(HARMLESS); i++) {
         if (strcmp(info->name, HARMLESS[i]) == 0)
             return true;
     }
@@ -287,4 +287,9 @@ Status replay_run(Session *session)
     if (st != OK && session->replay->at_commit)
         session_txn_abort(session);
     return st;
+}
+
+void replay_forbid(Session *session)
+{
+    session->replay->is_hopeless = true;
 }

@@ -21,6 +21,8 @@ void replay_forget_rows(Session *session);
 void replay_note_rows(Session *session, const Batch *batch, uint32_t columns_count);
 /* The request's statement has run well. */
 void replay_note_statement(Session *session);
+/* The current transaction must not be run again. */
+void replay_forbid(Session *session);
 /* The transaction has ended. */
 void replay_end(Session *session);
 

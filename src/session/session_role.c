@@ -80,23 +80,34 @@ void session_apply_role(Session *session)
     session->info.user = keep_name(session->user, str_is(name, "none") ? user : name);
 }
 
+void session_switch_role(Session *session, Oid role, bool restricted)
+{
+    const Object *object = catalog_by_oid(session->catalog, role);
+
+    session->role_state.restricted = restricted;
+    session->role = session->info.role = role;
+    session->info.user = keep_name(session->user, object ? object->name : STR(""));
+    session->search_path_stale = true;
+}
+
 Status session_run_as(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg)
 {
     Session *session = arg;
-    const Object *object = catalog_by_oid(session->catalog, role);
+    Oid caller = session->role;
+    bool restricted = session->role_state.restricted;
     Settings *settings = settings_copy(session->settings);
     Settings *after = session->settings_after ? settings_copy(session->settings_after) : NULL;
 
-    ASSERT(!session->role_state.restricted);
-    session->role_state.restricted = true;
-    session->role = session->info.role = role;
-    session->info.user = keep_name(session->user, object ? object->name : STR(""));
+    session_switch_role(session, role, true);
+    session->role_state.maintenance++;
     Status st = fn(fn_arg);
-    session->role_state.restricted = false;
+    session->role_state.maintenance--;
+    session_switch_role(session, caller, restricted);
     settings_free(session->settings);
     settings_free(session->settings_after);
     session->settings = settings;
     session->settings_after = after;
     session_apply_settings(session);
+    session_check_names(session);
     return st;
 }

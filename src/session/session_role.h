@@ -16,13 +16,16 @@ typedef struct RoleState {
     /* Name -> Oid as of the time each setting was checked. A rollback restores only names, which
      * may since have been dropped or given to other roles. */
     StrMap *roles, *session_roles;
-    bool restricted; /* inside session_run_as */
+    bool restricted;      /* inside session_run_as or a SECURITY DEFINER routine */
+    uint32_t maintenance; /* depth of session_run_as */
 } RoleState;
 
 /* A role the session may become; E_INVALID_PARAMETER_VALUE, E_INSUFFICIENT_PRIVILEGE. */
 Status session_check_role(Session *session, SettingId id, Str name);
 /* The names in the settings become the session's roles. */
 void session_apply_role(Session *session);
+/* Changes the current role without the settings. While restricted, SET ROLE is refused. */
+void session_switch_role(Session *session, Oid role, bool restricted);
 /* DdlHooks.run_as. */
 Status session_run_as(void *session, Oid role, Status (*fn)(void *arg), void *arg);
 /* 42501 if the name is qualified with a schema that the current role may not use. */

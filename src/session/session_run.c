@@ -470,8 +470,9 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     if (run->phase == RUN_PREPARE && session_check_failed(session, run->ast) != OK)
         return RUN_FAILED;
     if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_EXECUTE)) {
-        if (session_execute_statement(session, run) != OK)
-            return RUN_FAILED;
+        answer = session_answer(session, session_execute_statement(session, run));
+        if (answer != RUN_OK)
+            return answer;
     }
     if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_DECLARE_CURSOR)) {
         answer = session_answer(session, session_declare_cursor(session, run));

@@ -138,6 +138,8 @@ Status session_describe_utility(Session *session, Prepared *prepared)
     } else if (ast->kind == AST_EXECUTE || ast->kind == AST_FETCH) {
         describe_named(session, prepared);
         return OK;
+    } else if (ast->kind == AST_CALL) {
+        return routine_describe_call(session, prepared);
     } else if (ast->kind == AST_DECLARE_CURSOR) {
         return describe_declare(session, prepared);
     } else if (ast->kind != AST_EXPLAIN) {

@@ -14,6 +14,7 @@
 #include "catalog/replica.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
+#include "session/notify/notify.h"
 #include "storage/replica/replica.h"
 #include "txn/prepared.h"
 #include "txn/read_only.h"
@@ -50,6 +51,7 @@ Status session_txn_ensure(Session *session)
         .wake = session->options.wake,
         .wake_arg = session->options.wake_arg,
         .pid = session->info.backend_pid,
+        .waiter = &session->nested.waiter,
     };
     session->info.transaction_start_us = clock_wall_us() - EPOCH_2000_US;
     session->io.now_us = session->info.transaction_start_us;
@@ -122,6 +124,8 @@ static void back_to_defaults(Session *session)
     session->txn = NULL;
     replay_end(session);
     session->deferred = NULL;
+    session->nested.deferred = NULL;
+    notify_reset(session);
     drop_savepoints(session);
     session->isolation =
         isolation_from(settings_int(settings, SETTING_DEFAULT_TRANSACTION_ISOLATION));
@@ -168,6 +172,15 @@ static bool acknowledges_early(const Session *session)
     return settings_int(session->settings, SETTING_SYNCHRONOUS_COMMIT) == 1;
 }
 
+/* For work that continues after the commit: a procedure, or waking listeners. */
+static Status wait_durable_here(Session *session, Timestamp durable_ts)
+{
+    exec_pool_wait_begin(session->node->pool);
+    Status st = storage_wait_durable(&session->ctx, session->node->storage, durable_ts);
+    exec_pool_wait_end(session->node->pool);
+    return st;
+}
+
 /* Commits, or prepares under a name. */
 static Status end_txn(Session *session, const PreparedInfo *prepared, bool *waits)
 {
@@ -176,16 +189,20 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
     bool early = prepared == NULL && acknowledges_early(session);
 
     *waits = false;
-    if (session_check_deferred(session) != OK || session_temp_before_commit(session) != OK) {
+    if (routine_fire_deferred(session, true) != OK || session_check_deferred(session) != OK ||
+        session_temp_before_commit(session) != OK ||
+        notify_check(session, prepared != NULL) != OK) {
         st = session->ctx.error.status;
         session_txn_abort(session);
         return st;
     }
+    bool notifies = notify_is_pending(session);
     if (session->txn) {
         Txn *txn = session->txn;
         bool has_written = txn_has_written(txn);
-        st = prepared ? txn_prepare(&session->ctx, txn, prepared, &durable_ts)
-                      : txn_try_commit(&session->ctx, txn, &durable_ts);
+        st = prepared   ? txn_prepare(&session->ctx, txn, prepared, &durable_ts)
+             : notifies ? notify_commit(session, early, &durable_ts)
+                        : txn_try_commit(&session->ctx, txn, &durable_ts);
         if (st == E_SERIALIZATION_FAILURE && !prepared) {
             session->request.lost = replay_is_possible(session, true);
             if (session->request.lost)
@@ -210,9 +227,13 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
     back_to_defaults(session);
     if (early)
         txn_acknowledge_early(atomic_load(&session->node->txns), durable_ts);
+    else if (session->nested.frame || notifies)
+        st = wait_durable_here(session, durable_ts);
     else
         await_durable(session, durable_ts, waits);
-    return OK;
+    if (notifies)
+        notify_wake_listeners(session);
+    return st;
 }
 
 Status session_txn_commit(Session *session, bool *waits)

@@ -9,6 +9,7 @@
 
 #include "catalog/acl.h"
 #include "commands/options.h"
+#include "session/notify/notify.h"
 #include "session/session_snapshot.h"
 #include "txn/remote.h"
 
@@ -397,8 +398,10 @@ static Status discard(Session *session, const AstDiscard *ast)
 {
     Status st = OK;
 
-    if (ast->target == AST_DISCARD_ALL)
+    if (ast->target == AST_DISCARD_ALL) {
         TRY(session_check_no_block(session, &ast->node));
+        TRY(notify_command(session, &(AstNotify){.kind = AST_NOTIFY_UNLISTEN}));
+    }
     if (ast->target == AST_DISCARD_ALL || ast->target == AST_DISCARD_TEMP) {
         TRY(session_txn_ensure(session));
         TRY(session_temp_drop(session));
@@ -439,12 +442,6 @@ static Status checkpoint(Session *session)
     return storage_checkpoint(&session->ctx, session->node->storage);
 }
 
-/* Nobody can listen here, so NOTIFY and UNLISTEN have nothing to do. */
-static Status notify(Session *session, const AstNotify *ast)
-{
-    return ast->kind == AST_NOTIFY_LISTEN ? not_supported(session, &ast->node) : OK;
-}
-
 /* Migrations ask for plpgsql, which every database of PostgreSQL has. */
 static Status create_extension(Session *session, const AstCreateExtension *ast)
 {
@@ -477,7 +474,7 @@ static Status utility(Session *session, Run *run)
     case AST_PREPARE: return session_prepare_statement(session, run);
     case AST_DEALLOCATE: return deallocate(session, (const AstDeallocate *)ast);
     case AST_DISCARD: return discard(session, (const AstDiscard *)ast);
-    case AST_NOTIFY: return notify(session, (const AstNotify *)ast);
+    case AST_NOTIFY: return notify_command(session, (const AstNotify *)ast);
     case AST_CREATE_EXTENSION: return create_extension(session, (const AstCreateExtension *)ast);
     case AST_LOCK: return lock_statement(session, (const AstLock *)ast);
     case AST_SET_CONSTRAINTS:
@@ -485,6 +482,8 @@ static Status utility(Session *session, Run *run)
     case AST_VACUUM: return vacuum(session, run);
     case AST_CHECKPOINT: return checkpoint(session);
     case AST_EXPLAIN: return session_explain(session, run);
+    case AST_CALL:
+    case AST_DO: return routine_run_statement(session, run);
     case AST_FETCH: return session_fetch(session, run);
     case AST_CLOSE: return session_close_cursor(session, (const AstClose *)ast);
     default: return not_supported(session, ast);

@@ -4,6 +4,7 @@
 // names of unnamed columns. Callable from any thread; trees are only read.
 #include "sql/ast.h"
 
+#include "sql/ast_routine.h"
 #include "sql/deparse.h"
 #include "types/datetime.h"
 
@@ -351,6 +352,10 @@ static const char *const fixed_tags[AST_KIND_COUNT] = {
     [AST_SET_CONSTRAINTS] = "SET CONSTRAINTS",
     [AST_DO] = "DO",
     [AST_CALL] = "CALL",
+    [AST_CREATE_AGGREGATE] = "CREATE AGGREGATE",
+    [AST_CREATE_OPERATOR] = "CREATE OPERATOR",
+    [AST_CREATE_CAST] = "CREATE CAST",
+    [AST_CREATE_TRIGGER] = "CREATE TRIGGER",
 };
 
 const char *ast_command_tag(const AstNode *statement)
@@ -359,6 +364,10 @@ const char *ast_command_tag(const AstNode *statement)
     case AST_STATEMENT: return ast_command_tag(((const AstStatement *)statement)->body);
     case AST_UNSUPPORTED: return ((const AstUnsupported *)statement)->feature.ptr;
     case AST_CREATE_TABLE_AS: return create_table_as_tag((const AstCreateTableAs *)statement);
+    case AST_CREATE_ROUTINE:
+        return ((const AstCreateRoutine *)statement)->is_procedure ? "CREATE PROCEDURE"
+                                                                   : "CREATE FUNCTION";
+    case AST_ALTER_ROUTINE: return alter_tags[((const AstAlterRoutine *)statement)->type];
     case AST_DROP: return drop_tags[((const AstDrop *)statement)->type];
     case AST_ALTER_TABLE: return alter_tags[((const AstAlterTable *)statement)->type];
     case AST_EXTERNAL: return ((const AstExternal *)statement)->tag;

@@ -28,6 +28,7 @@
     AST_OBJ(AST_OBJ_ROUTINE, "ROUTINE")                            \
     AST_OBJ(AST_OBJ_AGGREGATE, "AGGREGATE")                        \
     AST_OBJ(AST_OBJ_OPERATOR, "OPERATOR")                          \
+    AST_OBJ(AST_OBJ_CAST, "CAST")                                  \
     AST_OBJ(AST_OBJ_COLLATION, "COLLATION")                        \
     AST_OBJ(AST_OBJ_CONVERSION, "CONVERSION")                      \
     AST_OBJ(AST_OBJ_EXTENSION, "EXTENSION")                        \
@@ -107,7 +108,9 @@ typedef enum AstAlterKind {
     AST_ALTER_CLUSTER_ON, /* name */
     AST_ALTER_SET_WITHOUT_CLUSTER,
     AST_ALTER_SET_WITHOUT_OIDS,
-    AST_ALTER_UNSUPPORTED /* value: what it is, "ENABLE TRIGGER" */
+    AST_ALTER_TRIGGER_MODE, /* name (absent: all), value: as in pg_trigger.tgenabled */
+    AST_ALTER_ALL_TRIGGERS, /* the same, and foreign keys too */
+    AST_ALTER_UNSUPPORTED   /* value: what it is, "ENABLE RULE" */
 } AstAlterKind;
 
 typedef struct AstAlterCommand {

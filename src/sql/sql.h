@@ -40,6 +40,11 @@ typedef struct BindEnv {
     bool stored;             /* the tree comes from the catalog */
     const struct Settings
         *server_settings; /* for literals that were stored unresolved; may be NULL */
+    /* Inside a routine (bind/routine/routine.h). Without variable_refs, values become constants. */
+    struct Variables *variables;
+    struct VariableRefs *variable_refs;
+    const struct TriggerFiring *trigger; /* whose transition tables are visible */
+    uint32_t inline_depth;
 } BindEnv;
 
 /* SELECT, VALUES, INSERT, UPDATE, DELETE, and the queries inside EXPLAIN, COPY (…), CREATE TABLE

@@ -152,6 +152,11 @@ static void take_snapshot(Txn *txn, bool durable)
 {
     TxnManager *manager = txn->manager;
 
+    if (txn->frames) { /* the suspended statement's snapshot must stay published */
+        txn_advance_snapshot(txn, &txn->snapshot);
+        txn->read_from_ts = txn->snapshot.read_ts;
+        return;
+    }
     Timestamp published_ts = atomic_load(&manager->remote.published_ts);
     durable = durable && atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
     if (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn->options.read_only)
@@ -186,8 +191,8 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     if (runs_again && txn->serial)
         serial_forget(txn->serial);
     Timestamp published_ts = atomic_load(&manager->remote.published_ts);
-    if (was_stale &&
-        (txn->remote.txn || !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts)))
+    if (was_stale && (txn->frames || txn->remote.txn ||
+                      !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts)))
         return newer_row(ctx, true);
     if (was_stale) {
         txn->read_from_ts = txn->snapshot.read_ts;
@@ -246,7 +251,7 @@ void txn_consequence_end(Txn *txn, const Snapshot *outer)
 void txn_statement_end(Txn *txn)
 {
     txn_drop_view(txn);
-    if (!one_snapshot(txn) && !txn->is_pinned) {
+    if (!one_snapshot(txn) && !txn->is_pinned && !txn->frames) {
         snapshot_withdraw(txn->slot);
         txn->has_snapshot = false;
     }
@@ -313,6 +318,8 @@ static Status take(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerd
     case LOCK_GRANTED: break;
     case LOCK_DEADLOCK: return deadlock(ctx, txn);
     case LOCK_QUEUED:
+        if (txn->options.waiter && txn->options.waiter->in_place)
+            return txn->options.waiter->wait(txn->options.waiter->arg, ctx);
         txn->runs_again = !txn->blocks;
         if (!txn->blocks)
             *verdict = TXN_WAIT;

@@ -47,6 +47,13 @@ typedef enum TxnVerdict {
  */
 typedef void (*TxnWake)(void *arg);
 
+/* While in_place is not 0, a lock conflict calls `wait` instead of answering TXN_WAIT. */
+typedef struct TxnWaiter {
+    uint32_t in_place;
+    Status (*wait)(void *arg, Ctx *ctx);
+    void *arg;
+} TxnWaiter;
+
 typedef struct TxnOptions {
     Isolation isolation;
     bool read_only;
@@ -54,7 +61,8 @@ typedef struct TxnOptions {
     bool autocommit; /* one statement: reads may use durable_ts */
     TxnWake wake;    /* NULL: lock conflicts block the calling thread (background work, tests) */
     void *wake_arg;
-    int32_t pid; /* the session's backend_pid; 0: none */
+    int32_t pid;             /* the session's backend_pid; 0: none */
+    const TxnWaiter *waiter; /* may be NULL */
 } TxnOptions;
 
 Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out);

@@ -113,6 +113,7 @@ struct Txn {
     uint32_t hooks_cap;
     WriteMark statement_mark;
     uint32_t statement_hooks;
+    uint32_t frames; /* suspended statements (frame.h) */
     RemoteState remote;
     BlockingWait blocking;
     bool blocks; /* no wake function was given: lock calls block */

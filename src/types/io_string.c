@@ -332,6 +332,7 @@ const TypeIo *io_string_find(Oid oid)
     case OID_TEXT:
     case OID_UNKNOWN:
     case OID_CSTRING:
+    case OID_REFCURSOR:
     case OID_PG_NODE_TREE:
     case OID_ACLITEM: return &text_io;
     case OID_JSON: return &json_io;

@@ -97,6 +97,7 @@ typedef enum TypeOid {
     OID_BIT = 1560,
     OID_VARBIT = 1562,
     OID_NUMERIC = 1700,
+    OID_REFCURSOR = 1790,
     OID_REGPROCEDURE = 2202,
     OID_REGOPER = 2203,
     OID_REGOPERATOR = 2204,
@@ -107,6 +108,7 @@ typedef enum TypeOid {
     OID_ANY = 2276,
     OID_ANYARRAY = 2277,
     OID_VOID = 2278,
+    OID_TRIGGER = 2279,
     OID_ANYELEMENT = 2283,
     OID_ANYNONARRAY = 2776,
     OID_UUID = 2950,
@@ -197,6 +199,7 @@ static inline bool type_is_array(const TypeInfo *info)
 {
     return info->category == 'A' || info->element == OID_RECORD;
 }
+
 /* All rows, for pg_type. */
 const TypeInfo *type_rows(uint32_t *count);
 

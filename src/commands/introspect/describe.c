@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "commands/ddl_int.h"
+#include "commands/routine/definition.h"
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/deparse.h"
@@ -618,6 +619,7 @@ static const struct {
     {"pg_get_function_identity_arguments", describe_arguments},
     {"pg_get_function_result", describe_result},
     {"pg_get_function_sqlbody", describe_none},
+    {"pg_get_function_arg_default", describe_none},
     {"current_schemas", describe_search_path},
     {"pg_get_ruledef", describe_rule},
     {"pg_get_triggerdef", describe_none},
@@ -647,6 +649,19 @@ Status describe_text(Ctx *ctx, Scope *scope, const BindEnv *env, const char *wha
             return OK;
     }
     strbuf_init(&call.out);
+    DefinitionRequest request = {.ctx = ctx,
+                                 .scope = scope,
+                                 .env = env,
+                                 .function = what,
+                                 .args = args,
+                                 .args_count = args_count,
+                                 .out = &call.out};
+    TRY(definition_describe(&request));
+    if (request.handled) {
+        *is_null = request.is_null;
+        *out = str_copy(scope, strbuf_str(&call.out));
+        goto done;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         if (strcmp(texts[i].name, what) != 0)
             continue;

@@ -91,8 +91,17 @@ static Status type_is_visible(Measure *m)
     return OK;
 }
 
+static void give_visibility(Measure *m, ObjectKind kind)
+{
+    const Object *object = catalog_by_oid(m->env->catalog, arg_oid(m, 0));
+
+    if (object && object->kind == kind)
+        give(m, ddl_is_visible(m->env, object));
+}
+
 static Status function_is_visible(Measure *m)
 {
+    give_visibility(m, OBJECT_ROUTINE);
     if (describe_is_function(arg_oid(m, 0)))
         give(m, 1);
     return OK;
@@ -100,6 +109,7 @@ static Status function_is_visible(Measure *m)
 
 static Status operator_is_visible(Measure *m)
 {
+    give_visibility(m, OBJECT_OPERATOR);
     if (operator_by_oid(arg_oid(m, 0)))
         give(m, 1);
     return OK;

@@ -4,6 +4,7 @@
 // objects and columns are names or numbers; see describe.h. PostgreSQL 15, table 9.72. Any thread
 // that may read the catalog handle.
 #include "catalog/acl.h"
+#include "catalog/routine/routine.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
 #include "sql/ident.h"
@@ -247,7 +248,8 @@ static Status find_by_reg_type(Question *q, Oid reg_type, Oid *out)
 /* Functions, types, languages and tablespaces have one privilege, which PUBLIC has or has not. */
 static Status has_fixed_privilege(Question *q, int64_t *out, bool *found)
 {
-    static const Builtin languages[] = {{12, "internal"}, {13, "c"}, {14, "sql"}, {0, NULL}};
+    static const Builtin languages[] = {
+        {12, "internal"}, {13, "c"}, {14, "sql"}, {LANGUAGE_PLPGSQL, "plpgsql"}, {0, NULL}};
     Status st = OK;
     Oid oid, owner = OID_ROLE_POSTGRES;
     bool is_public = true;
@@ -258,6 +260,11 @@ static Status has_fixed_privilege(Question *q, int64_t *out, bool *found)
         *found = describe_is_function(oid);
         is_public = func_by_oid(oid) == NULL || !func_by_oid(oid)->restricted;
         q->valid = ACL_EXECUTE;
+        const Object *routine = (const Object *)catalog_routine(q->env->catalog, oid);
+        *found |= routine != NULL;
+        if (routine)
+            return has_any(q, acl_privileges(q->env->catalog, q->role, routine),
+                           acl_grantable(q->env->catalog, q->role, routine), out);
     } else if (strstr(q->what, "_type_")) {
         TRY(find_by_reg_type(q, OID_REGTYPE, &oid));
         const TypeInfo *info = type_info(oid);

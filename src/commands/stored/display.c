@@ -56,10 +56,16 @@ static bool visit(void *arg, AstNode **node)
     Ctx ctx;
 
     const Object *extension = catalog_by_oid(display->env.catalog, stored_extension_oid(*node));
-    if (extension) {
+    if (extension && extension->kind == OBJECT_EXTENSION) {
         ((AstFuncCall *)*node)->name.schema = ddl_display_name(&display->env, extension).schema;
         display->changed = true;
     }
+    AstName *name = stored_routine_name(*node);
+    const Object *routine =
+        name ? catalog_by_oid(display->env.catalog, stored_routine_oid(name)) : NULL;
+    if (routine && routine->kind != OBJECT_EXTENSION)
+        *name = ddl_display_name(&display->env, routine);
+    display->changed |= routine != NULL;
     if ((*node)->kind != AST_CAST)
         return true;
     AstCast *cast = (AstCast *)*node;
@@ -87,7 +93,9 @@ Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (sql.len > 0 && (memmem(sql.ptr, sql.len, "::", 2) || memchr(sql.ptr, '#', sql.len)) &&
+    if (sql.len > 0 &&
+        ((memmem(sql.ptr, sql.len, "::", 2) || memchr(sql.ptr, '#', sql.len)) ||
+         memchr(sql.ptr, '#', sql.len)) &&
         sql_parse_expr(&ctx, scope, sql, &ast) == OK)
         ast_walk(&ast, visit, &display);
     ctx_free(&ctx);

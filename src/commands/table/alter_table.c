@@ -4,6 +4,7 @@
 // first, then types, columns, constraints), each as a step of its own. One thread.
 #include "commands/acl/privilege.h"
 #include "commands/options.h"
+#include "commands/routine/routine_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/sharding.h"
 #include "commands/types/composite.h"
@@ -197,7 +198,12 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
     switch (command->kind) {
     case AST_ALTER_ADD_COLUMN: return alter_add_column(d, oid, command);
     case AST_ALTER_DROP_COLUMN: return alter_drop_column(d, oid, command);
-    case AST_ALTER_COLUMN_TYPE: return alter_column_type(d, oid, command);
+    case AST_ALTER_COLUMN_TYPE:
+        return ddl_check_trigger_columns(d, oid, command->name) == OK
+                   ? alter_column_type(d, oid, command)
+                   : d->ctx->error.status;
+    case AST_ALTER_ALL_TRIGGERS:
+    case AST_ALTER_TRIGGER_MODE: return ddl_enable_triggers(d, oid, command);
     case AST_ALTER_SET_DEFAULT:
     case AST_ALTER_DROP_DEFAULT: return alter_set_default(d, oid, command);
     case AST_ALTER_SET_NOT_NULL: return alter_set_not_null(d, oid, command);

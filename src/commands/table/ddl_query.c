@@ -324,9 +324,35 @@ done:
     return st;
 }
 
+typedef struct IndexJob {
+    Ddl *d;
+    const Table *table;
+    const Index *index;
+    bool check_only;
+} IndexJob;
+
+static Status run_index_job(void *arg)
+{
+    const IndexJob *job = arg;
+
+    return run_index_build(job->d, job->table, job->index, job->check_only);
+}
+
+/* The functions in index expressions must not gain the privileges of whoever maintains the table.
+ */
+static Status run_as_owner(Ddl *d, const Table *table, const Index *index, bool check_only)
+{
+    IndexJob job = {d, table, index, check_only};
+
+    if (table->object.owner == d->bind->role)
+        return run_index_job(&job);
+    return d->env->hooks->run_as(d->bind->session->session, table->object.owner, run_index_job,
+                                 &job);
+}
+
 Status ddl_build_index(Ddl *d, const Table *table, const Index *index)
 {
-    return run_index_build(d, table, index, false);
+    return run_as_owner(d, table, index, false);
 }
 
 Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
@@ -334,7 +360,7 @@ Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
     /* The key that orders the rows has no entries. */
     if (index->relation_id == table->relation_id)
         return OK;
-    return run_index_build(d, table, index, true);
+    return run_as_owner(d, table, index, true);
 }
 
 // --- rewrites -----------------------------------------------------------------------------------

@@ -207,6 +207,7 @@ Status eval_init_any(Worker *worker, Eval *eval)
     any->answers = scope_alloc(worker->scope, BATCH_ROWS_MAX);
     eval->special = any;
     eval->call = (FuncCall){.func = eval->expr->func.info,
+                            .args_count = 2,
                             .result_type = sql_type(OID_BOOL),
                             .io = worker->query->env->io,
                             .session = worker->query->env->session,

@@ -165,8 +165,13 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
         update[columns + i] = existing->columns[i];
     }
     key_vector(worker, key, &update[2 * columns]);
+    TRY(row_writer_before(self->writer, MODIFY_UPDATE, &row));
+    if (row.rows_count == 0)
+        goto done;
     TRY(row_writer_check(self->writer, &row));
     TRY(row_writer_update(self->writer, &row));
+    TRY(row_writer_after(self->writer, MODIFY_UPDATE, &row));
+    row.columns = memmove(update, row.columns, columns * sizeof *update);
     (*written)++;
     if (self->returning == NULL)
         goto done;
@@ -216,6 +221,9 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
     *written = 0;
     for (uint32_t i = 0; i < rows->rows_count; i++) {
         batch_range(&row, writer->worker->batch, rows, i, 1);
+        TRY(row_writer_before(writer, MODIFY_INSERT, &row));
+        if (row.rows_count == 0)
+            continue;
         TRY(row_writer_check(writer, &row));
         TRY(row_writer_try_insert(writer, &row, &hit));
         if (hit) {
@@ -223,6 +231,7 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
             continue;
         }
         TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
+        TRY(row_writer_after(writer, MODIFY_INSERT, &row));
         (*written)++;
         if (self->returning)
             TRY(returning_add(writer->worker, self->returning, &row));

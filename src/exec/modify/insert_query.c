@@ -50,8 +50,8 @@ bool insert_query_fits(const PlannedStatement *statement)
 {
     const Plan *plan = statement->plan;
 
-    if (!statement->authorized || plan->kind != PLAN_MODIFY || plan->modify.kind != MODIFY_INSERT ||
-        plan->modify.conflict || plan->modify.has_returning ||
+    if (!plan_allows_fast_path(statement) || plan->kind != PLAN_MODIFY ||
+        plan->modify.kind != MODIFY_INSERT || plan->modify.conflict || plan->modify.has_returning ||
         plan->modify.table->foreign_keys_count)
         return false;
     for (uint32_t i = 0; i < plan->modify.table->columns_count; i++) {

@@ -5,6 +5,7 @@
 // newer version under the lock means that the statement runs again.
 #include "exec/limit.h"
 #include "exec/modify/row_writer.h"
+#include "exec/row_store.h"
 
 typedef struct LockStage {
     Stage stage;
@@ -85,6 +86,25 @@ done:
 
 static const StageOps lock_ops = {.name = "lock rows", .push = lock_push};
 
+static Status build_all_first(Query *query, LockStage *self, Stage *to)
+{
+    Status st = OK;
+    const Plan *plan = self->plan;
+    SqlType *types = scope_new_array(query->scope, SqlType, plan->columns_count + 1);
+    RowStore **rows = scope_new(query->scope, RowStore *);
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        types[i] = plan->columns[i].type;
+    *rows = scope_new(query->scope, RowStore);
+    row_store_init(*rows, query->scope, types, plan->columns_count);
+    TRY(build_plan(
+        query, plan->children[0],
+        stage_init(query, &self->stage, &lock_ops, store_stage_new(query, *rows), true)));
+    pipeline_add(query, store_source_new(query, rows), to);
+done:
+    return st;
+}
+
 Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
@@ -104,6 +124,8 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
             FAIL(query->ctx, E_INTERNAL, "no key column of a table to be locked");
         self->slots[i] = at;
     }
+    if (plan->lock_rows.all_first)
+        return build_all_first(query, self, to);
     TRY(build_plan(query, child, stage_init(query, &self->stage, &lock_ops, to, true)));
 done:
     return st;

@@ -61,25 +61,25 @@ static Status write_run(Worker *worker, MergeState *state, uint32_t action, cons
     uint32_t count = state->plan->table->columns_count;
     Vector *columns = scope_new_array(worker->batch, Vector, 2 * count + 1);
     Batch out = {rows->rows_count, count, columns};
+    Applied applied = {0};
 
     memcpy(columns, rows->columns + plan->first, count * sizeof *columns);
     if (plan->modify->kind == MODIFY_INSERT) {
-        TRY(row_writer_check(writer, &out));
-        TRY(row_writer_insert(writer, &out));
+        TRY(row_writer_apply(writer, &out, &applied));
         goto done;
     }
     TRY(check_once(worker, state, rows));
     if (plan->modify->kind == MODIFY_DELETE) {
         columns[count] = rows->columns[1 + count];
         out.columns_count = count + 1;
-        TRY(row_writer_delete(writer, &out));
+        TRY(row_writer_apply(writer, &out, &applied));
         goto done;
     }
     memcpy(columns + count, rows->columns + 1, (count + 1) * sizeof *columns);
     out.columns_count = 2 * count + 1;
-    TRY(row_writer_check(writer, &out));
-    TRY(row_writer_update(writer, &out));
+    TRY(row_writer_apply(writer, &out, &applied));
 done:
+    worker->query->rows_modified += applied.count;
     return st;
 }
 
@@ -96,7 +96,6 @@ static Status merge_push(Worker *worker, Stage *stage UNUSED, void *arg, const B
         batch_range(&run, worker->batch, in, from, to - from);
         TRY(write_run(worker, arg, (uint32_t)action, &run));
     }
-    worker->query->rows_modified += in->rows_count;
 done:
     return st;
 }

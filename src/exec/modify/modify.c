@@ -8,6 +8,7 @@
 
 #include "exec/insert.h"
 #include "exec/modify/row_shards.h"
+#include "exec/trigger/trigger.h"
 
 /* An INSERT of more rows from other tables than this streams in one thread instead. */
 #define BUFFER_ROWS_MAX 200000
@@ -114,18 +115,10 @@ static Status write_rows(Worker *worker, ModifyState *state, const Batch *rows)
     Status st = OK;
     RowWriter *writer = state->writer;
 
-    if (writer->plan->kind != MODIFY_DELETE)
-        TRY(row_writer_check(writer, rows));
-    switch (writer->plan->kind) {
-    case MODIFY_INSERT: TRY(row_writer_insert(writer, rows)); break;
-    case MODIFY_UPDATE: TRY(row_writer_update(writer, rows)); break;
-    case MODIFY_DELETE: TRY(row_writer_delete(writer, rows)); break;
-    case MODIFY_MERGE: ASSERT(false && "it has a stage of its own"); break;
-    }
+    Applied applied = {.returning = state->returning};
+    TRY(row_writer_apply(writer, rows, &applied));
     if (!writer->plan->in_with)
-        worker->query->rows_modified += rows->rows_count;
-    if (state->returning)
-        TRY(returning_add(worker, state->returning, rows));
+        worker->query->rows_modified += applied.count;
 done:
     return st;
 }
@@ -150,7 +143,7 @@ static Status modify_push(Worker *worker, Stage *stage UNUSED, void *arg, const 
         if (count < in->rows_count)
             batch_slice(&rows, worker->batch, in, fresh, count);
     }
-    if (worker->query->env->written && plan->kind != MODIFY_INSERT)
+    if (worker->query->env->has_parts && plan->kind != MODIFY_INSERT)
         TRY(drop_rewritten(worker, plan, at, &rows));
     if (rows.rows_count)
         TRY(write_rows(worker, state, &rows));
@@ -246,9 +239,13 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     if (modify->kind == MODIFY_MERGE)
         return build_merge(query, plan, store_of(query, child));
     self->plan = plan;
-    self->joins = modify->kind != MODIFY_INSERT && has_join(child);
+    self->joins = modify->kind != MODIFY_INSERT && modify->table->object.kind == OBJECT_TABLE &&
+                  has_join(child);
     if (modify->has_returning)
         self->returned = store_of(query, plan);
+    /* A routine sees the rows written before its call; the statement itself does not. */
+    if (query_runs_routines(query))
+        buffered = false;
     if (buffered && modify->kind == MODIFY_INSERT && child->rows_estimate > BUFFER_ROWS_MAX &&
         !reads_table(child, modify->table)) {
         buffered = false;
@@ -276,7 +273,52 @@ struct Inserter {
     RowWriter *writer;
     Worker *worker;
     uint64_t rows;
+    /* Only with triggers: */
+    ExecEnv env;
+    TriggerQueue queue;
 };
+/* Keeps triggers from altering the table, and makes lock conflicts wait in place. */
+static Status with_triggers(Inserter *inserter, const ModifyPlan *plan,
+                            Status (*step)(Inserter *, const void *), const void *arg)
+{
+    const SessionInfo *session = inserter->env.session;
+
+    if (session == NULL)
+        return step(inserter, arg);
+    Oid table = plan->table->object.oid;
+    ActiveStatement active = {.statement =
+                                  &(PlannedStatement){.tables = &table, .tables_count = 1}};
+    session->routines->enter(session->session, &active);
+    Status st = step(inserter, arg);
+    session->routines->leave(session->session);
+    return st;
+}
+
+static Status open_step(Inserter *inserter, const void *plan)
+{
+    return row_writer_new(inserter->worker, plan, &inserter->writer);
+}
+
+static Status insert_step(Inserter *inserter, const void *rows)
+{
+    Status st = OK;
+    Applied applied = {0};
+
+    TRY(row_writer_apply(inserter->writer, rows, &applied));
+    inserter->rows += applied.count;
+done:
+    return st;
+}
+
+static Status finish_step(Inserter *inserter, const void *arg UNUSED)
+{
+    Status st = OK;
+
+    TRY(row_writer_finish(inserter->writer));
+    TRY(trigger_queue_run(&inserter->queue));
+done:
+    return st;
+}
 
 Status inserter_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const ModifyPlan *plan,
                      Inserter **out)
@@ -287,7 +329,13 @@ Status inserter_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const ModifyPla
 
     ASSERT(plan->kind == MODIFY_INSERT && plan->conflict == NULL);
     inserter->worker = query->caller;
-    TRY(row_writer_new(query->caller, plan, &inserter->writer));
+    if (plan->triggers || plan->routing) {
+        inserter->queue.scope = scope;
+        inserter->env = *env;
+        inserter->env.triggers = &inserter->queue;
+        query->env = &inserter->env;
+    }
+    TRY(with_triggers(inserter, plan, open_step, plan));
     *out = inserter;
 done:
     return st;
@@ -298,9 +346,7 @@ Status inserter_batch(Ctx *ctx, Inserter *inserter, const Batch *rows)
     Status st = OK;
 
     inserter->worker->ctx = ctx;
-    TRY(row_writer_check(inserter->writer, rows));
-    TRY(row_writer_insert(inserter->writer, rows));
-    inserter->rows += rows->rows_count;
+    TRY(with_triggers(inserter, inserter->writer->plan, insert_step, rows));
 done:
     scope_reset(inserter->worker->batch);
     return st;
@@ -309,7 +355,7 @@ done:
 Status inserter_finish(Ctx *ctx, Inserter *inserter)
 {
     inserter->worker->ctx = ctx;
-    return row_writer_finish(inserter->writer);
+    return with_triggers(inserter, inserter->writer->plan, finish_step, NULL);
 }
 
 Status inserter_end_load(Ctx *ctx, Inserter *inserter)

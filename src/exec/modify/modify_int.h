@@ -19,6 +19,17 @@ typedef struct Returning {
 /* Keeps the RETURNING values of a batch of rows as they now are; NULL: there is none. */
 Status returning_add(Worker *worker, Returning *returning, const Batch *rows);
 
+typedef struct Applied {
+    Returning *returning; /* NULL: none */
+    uint64_t count;       /* grows by the rows that no trigger skipped */
+} Applied;
+
+/* Inserts, updates or deletes rows, as the writer's plan says, with checks and row triggers. */
+Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied);
+/* The triggers alone, for ON CONFLICT. The first may change the row, or skip it (no rows left). */
+Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row);
+Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows);
+
 /* MERGE: its rows go to `buffer` before the first is written. */
 Status build_merge(Query *query, const Plan *plan, RowStore *buffer);
 

@@ -5,6 +5,7 @@
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
 #include "exec/modify/row_shards.h"
+#include "exec/trigger/trigger.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -119,6 +120,12 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
         TRY(eval_compile(worker, plan->checks[i].expr, &visible, &writer->checks[i]));
     TRY(referential_new(worker, table, plan->kind == MODIFY_UPDATE ? plan->updated : NULL,
                         &writer->referential));
+    if (plan->triggers)
+        TRY(triggers_open(worker->ctx, worker->query->env, plan->triggers, false,
+                          &writer->triggers));
+    /* Nested statements could not read the rows of an open bulk load. */
+    writer->load.tried =
+        plan->triggers ? plan->triggers->before_row != 0 : query_runs_routines(worker->query);
     *out = writer;
 done:
     return st;

@@ -63,6 +63,7 @@ typedef struct RowWriter {
     const Index *arbiter;     /* its entry is written first, and a live one is no error */
     uint64_t inserted;        /* rows so far, by this statement */
     RowLoad load;
+    struct Triggers *triggers; /* NULL: none */
 } RowWriter;
 
 Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out);
@@ -108,6 +109,7 @@ static inline bool row_load_is_open(const RowWriter *writer)
 {
     return writer->load.load || writer->load.sort;
 }
+
 /* The rows alone, without entries. */
 Status row_writer_insert_rows(RowWriter *writer, const Batch *rows);
 

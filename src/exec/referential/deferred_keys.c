@@ -50,15 +50,18 @@ void deferred_keys_set(DeferredKeys *self, Oid key, bool is_deferred)
     array_push(self->scope, &self->modes, (Mode){key, is_deferred});
 }
 
-static bool is_deferred(const DeferredKeys *self, const ForeignKey *key)
+bool deferred_keys_mode(const DeferredKeys *self, Oid constraint, bool initially)
 {
-    if (!key->deferrable)
-        return false;
     for (uint32_t i = 0; i < self->modes.count; i++) {
-        if (self->modes.data[i].key == key->oid)
+        if (self->modes.data[i].key == constraint)
             return self->modes.data[i].is_deferred;
     }
-    return self->all_set ? self->all_deferred : key->initially_deferred;
+    return self->all_set ? self->all_deferred : initially;
+}
+
+static bool is_deferred(const DeferredKeys *self, const ForeignKey *key)
+{
+    return key->deferrable && deferred_keys_mode(self, key->oid, key->initially_deferred);
 }
 
 bool deferred_keys_pending(const DeferredKeys *self)

@@ -6,6 +6,7 @@
 #include "exec/referential/referential.h"
 
 #include "base/memory.h"
+#include "catalog/class/class.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "types/cast.h"
 #include "types/compare.h"
@@ -144,7 +145,9 @@ Status referential_new(Worker *worker, const Table *table, const bool *updated, 
     const Catalog *catalog = worker->query->env->catalog;
 
     *out = NULL;
-    if (table->foreign_keys_count + table->referrers_count == 0)
+    if (table->foreign_keys_count + table->referrers_count == 0 ||
+        worker->query->env->skips_foreign_keys ||
+        catalog_parts(catalog, worker->scope, OBJECT_KEY_BYPASS, table->object.oid).count)
         return OK;
     Referential *self = scope_new(worker->scope, Referential);
     self->worker = worker;
@@ -405,6 +408,7 @@ Status referential_queue_run(Ctx *ctx, const ExecEnv *env, ReferentialQueue *que
     own.referential = queue;
     own.counters = NULL;
     own.written = NULL;
+    own.has_parts = false;
     for (uint32_t i = 0; i < queue->events.count; i++) {
         ReferentialEvent event = queue->events.data[i]; /* the list may grow meanwhile */
         TRY(referential_run(ctx, queue->scope, &own, &event));

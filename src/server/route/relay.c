@@ -139,6 +139,10 @@ static Status answer(Ctx *ctx, Conn *conn, Str message)
     WireReader payload = {
         .rest = {message.ptr + MESSAGE_HEADER_BYTES, message.len - MESSAGE_HEADER_BYTES}};
 
+    if (message.ptr[0] == 'A') { /* a notification answers no request */
+        strbuf_append_str(&conn->out, message);
+        return OK;
+    }
     relay->is_answered = relay->in_flight;
     forget_unanswered(relay);
     if (message.ptr[0] == RELAY_STATE) {

@@ -103,7 +103,7 @@ void twin_end_bound(Conn *conn)
 {
     conn_fatal(conn, E_ADMIN_SHUTDOWN,
                "terminating connection because the leader changed, and the session's temporary "
-               "tables, advisory locks or held cursors are lost");
+               "tables, advisory locks, held cursors or LISTEN channels are lost");
 }
 
 static void suspend(Conn *conn)

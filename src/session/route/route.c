@@ -6,6 +6,7 @@
 #include "catalog/replica.h"
 #include "catalog/system_views.h"
 #include "catalog/temporary.h"
+#include "session/notify/notify.h"
 #include "session/session_int.h"
 #include "txn/replica.h"
 
@@ -105,13 +106,9 @@ static void search_plan(Plan *plan, bool *found);
 /* Functions that write nothing, but whose state only the leader has. */
 static bool search_node(void *arg, Expr *expr)
 {
-    static const char *const prefixes[] = {"currval",
-                                           "lastval",
-                                           "pg_advisory_",
-                                           "pg_try_advisory_",
-                                           "pg_prepared_xact",
-                                           "dbaspot_rebalance_",
-                                           "txid_"};
+    static const char *const prefixes[] = {
+        "currval",          "lastval",   "pg_advisory_",       "pg_try_advisory_",
+        "pg_prepared_xact", "pg_notify", "dbaspot_rebalance_", "txid_"};
     bool *found = arg;
 
     if (expr->kind == EXPR_SUBQUERY)
@@ -187,7 +184,8 @@ bool session_is_bound(const Session *session)
         if (((const Portal *)portal)->cursor && ((const Portal *)portal)->cursor->kept)
             return true;
     }
-    return catalog_has_temp_objects(session->catalog) || advisory_holds_any(session->advisory);
+    return catalog_has_temp_objects(session->catalog) || advisory_holds_any(session->advisory) ||
+           notify_is_listening(session);
 }
 
 bool session_can_move(const Session *session)

@@ -4,6 +4,7 @@
 // statement's file, and fills in what a finished statement tells besides its plan.
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
@@ -123,6 +124,7 @@ static Status bind_statement(Binder *b, const AstNode *statement, BoundQuery *ou
     case AST_UPDATE: return bind_update(b, (const AstUpdate *)statement, out);
     case AST_DELETE: return bind_delete(b, (const AstDelete *)statement, out);
     case AST_MERGE: return bind_merge(b, (const AstMerge *)statement, out);
+    case AST_CALL: return bind_procedure_call(b, (const AstCall *)statement, out);
     case AST_UNSUPPORTED:
         return bind_unsupported(
             b, statement->location,
@@ -187,6 +189,8 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
         memcpy(out->params, env->params, env->params_count * sizeof *env->params);
     }
     out->reads_only = !b.writes;
+    out->runs_routines = b.runs_routines;
+    out->procedure = b.procedure;
     out->catalog_version = catalog_version(env->catalog);
     out->columns_next = b.ids.count;
     out->tables = b.tables.data;
@@ -239,6 +243,7 @@ Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, 
     Clause clause = expr_clause(table, target);
 
     binder_init(&b, ctx, scope, env);
+    b.is_expression = true;
     level_init(&level, NULL);
     if (table && table->columns_count > 0) {
         ColumnId *ids = scope_new_array(scope, ColumnId, table->columns_count);

@@ -215,7 +215,7 @@ static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Table *t
 
     bind_row_item(b, level, table, STR("excluded"), plan->excluded);
     set.new_row = scope_new_array(b->scope, Expr *, count + 1);
-    set.updated = scope_new_array(b->scope, bool, count + 1);
+    plan->updated = set.updated = scope_new_array(b->scope, bool, count + 1);
     for (uint32_t i = 0; i < count; i++)
         set.new_row[i] = bind_range_ref(b, &existing->columns[i], -1);
     TRY(bind_set_list(b, &set, &ast->set));

@@ -324,6 +324,28 @@ done:
 
 // --- the statement -----------------------------------------------------------------------------
 
+/* VALUES (NEW.*) as a SELECT, which expands the star; NULL for other lists. */
+static AstNode *star_row_as_query(Binder *b, const AstSelect *values)
+{
+    const AstList *row = &((const AstValuesRow *)values->values.items[0])->values;
+    bool has_star = false;
+
+    for (uint32_t i = 0; values->values.count == 1 && i < row->count; i++)
+        has_star |=
+            bind_is_field_star(row->items[i]) ||
+            (ast_is(row->items[i], AST_COLUMN_REF) && ((const AstColumnRef *)row->items[i])->star);
+    if (!has_star)
+        return NULL;
+    AstSelect *select = ast_new(b->scope, AST_SELECT, AstSelect, values->node.location);
+    select->targets = ast_list(b->scope, row->items, row->count);
+    for (uint32_t i = 0; i < row->count; i++) {
+        AstTarget *target = ast_new(b->scope, AST_TARGET, AstTarget, row->items[i]->location);
+        target->value = row->items[i];
+        select->targets.items[i] = &target->node;
+    }
+    return &select->node;
+}
+
 static Status bind_source(Binder *b, Insert *insert, Plan **out)
 {
     const AstNode *source = insert->ast->source;
@@ -332,6 +354,15 @@ static Status bind_source(Binder *b, Insert *insert, Plan **out)
         return bind_default_row(b, insert, out);
     if (ast_is(source, AST_LITERAL_ROWS))
         return bind_literal_source(b, insert, (const AstLiteralRows *)source, out);
+    AstNode *query =
+        is_plain_values(source) ? star_row_as_query(b, (const AstSelect *)source) : NULL;
+    if (query) {
+        AstInsert *copy = scope_new(b->scope, AstInsert);
+        *copy = *insert->ast;
+        copy->source = query;
+        insert->ast = copy;
+        return bind_source_query(b, insert, out);
+    }
     if (is_plain_values(source))
         return bind_values_rows(b, insert, (const AstSelect *)source, out);
     return bind_source_query(b, insert, out);
@@ -354,13 +385,13 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
     plan->modify.kind = MODIFY_INSERT;
     plan->modify.table = table;
     plan->modify.new_columns = insert->ids;
-    TRY(bind_row_checks(b, &plan->modify));
-    if (insert->view)
-        TRY(bind_view_checks(b, insert->view, &plan->modify));
-    if (ast->on_conflict && insert->view)
+    if (ast->on_conflict && (insert->view || table->object.kind == OBJECT_VIEW))
         TRY(bind_unsupported(b, ast->on_conflict->node.location, "ON CONFLICT for a view is"));
     if (ast->on_conflict)
         TRY(bind_conflict(b, ast, table, &plan->modify.conflict));
+    TRY(bind_row_checks(b, &plan->modify));
+    if (insert->view)
+        TRY(bind_view_checks(b, insert->view, &plan->modify));
     level_init(returning, NULL);
     returning->ctes = insert->level->ctes;
     bind_row_item(b, returning, table, target_name(ast->table, table), insert->ids);

@@ -83,7 +83,7 @@ typedef struct RangeItem {
     Expr *tableoid;     /* of a system view, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
     struct InheritedLock *lock; /* of a subquery or view under a locking clause */
-    Oid row_type;       /* of a view or a function that returns a composite type, else 0 */
+    Oid row_type;               /* of a view or a function that returns a composite type, else 0 */
     bool is_join;
     bool is_subquery;
     bool working;     /* a recursion's own rows */
@@ -191,6 +191,10 @@ typedef struct Binder {
     uint32_t stored_depth;           /* stored texts entered from the tree that was given */
     struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
+    bool runs_routines;
+    bool keeps_calls;   /* no inlining */
+    bool is_expression; /* for sql_bind_expr */
+    const struct RoutineCall *procedure;
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     Oid role; /* whose privileges are asked for */

@@ -5,6 +5,7 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 
 // --- target ------------------------------------------------------------------------------------
@@ -48,7 +49,10 @@ Status bind_target_table(Binder *b, const AstTableRef *ast, const char *verb,
         BIND_FAIL(b, -1, E_WRONG_OBJECT_TYPE, "cannot change materialized view \"%.*s\"",
                   STR_ARGS(object->name));
     case OBJECT_VIEW:
-        TRY(bind_view_target(b, (const View *)object, verb, columns, location, view));
+        if (bind_instead_table(b, object, verb))
+            object = &bind_instead_table(b, object, verb)->object;
+        else
+            TRY(bind_view_target(b, (const View *)object, verb, columns, location, view));
         break;
     case OBJECT_SEQUENCE:
         BIND_FAIL(b, location, E_WRONG_OBJECT_TYPE, "cannot change sequence \"%.*s\"",
@@ -109,7 +113,8 @@ Status bind_assign(Binder *b, const Column *column, Expr *expr, Expr **out)
     Status st = OK;
     Oid from = expr->type.oid;
 
-    if (!bind_can_coerce(from, column->type.oid, CAST_ASSIGNMENT)) {
+    if (!bind_can_coerce(from, column->type.oid, CAST_ASSIGNMENT) &&
+        !bind_find_user_cast(b, from, column->type.oid, CAST_ASSIGNMENT)) {
         st = error_raise(b->ctx, E_DATATYPE_MISMATCH,
                          "column \"%.*s\" is of type %s but expression is of type %s",
                          STR_ARGS(column->name), bind_type_name(b, column->type.oid),
@@ -223,6 +228,7 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     }
     modify->checks_count = checks.count;
     modify->checks = checks.data;
+    TRY(bind_triggers(b, modify));
 done:
     return st;
 }

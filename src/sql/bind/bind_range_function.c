@@ -14,7 +14,8 @@ static Status bind_definitions(Binder *b, const AstRangeFunction *ast, Expr *cal
     const AstRowsFromItem *item = (const AstRowsFromItem *)ast->functions.items[0];
     const AstList *list = item->column_defs.count ? &item->column_defs : &ast->column_defs;
     const FuncInfo *info = call->kind == EXPR_FUNC ? call->func.info : NULL;
-    bool anonymous = call->type.oid == OID_RECORD && !(info && info->column_names);
+    bool anonymous = call->type.oid == OID_RECORD &&
+                     !(info && (info->column_names || (info->is_routine && !info->template_arg)));
 
     if (list->count == 0 && anonymous && info && info->template_arg)
         BIND_FAIL(b, call->location, E_SYNTAX,
@@ -30,7 +31,8 @@ static Status bind_definitions(Binder *b, const AstRangeFunction *ast, Expr *cal
     TRY(bind_column_definitions(b, list, out));
     if (info && info->template_arg) {
         Expr **args = scope_new_array(b->scope, Expr *, call->args_count + 1);
-        memcpy(args, call->args, call->args_count * sizeof *args);
+        if (call->args_count)
+            memcpy(args, call->args, call->args_count * sizeof *args);
         TRY(bind_named_row(b, out, -1, &args[call->args_count++]));
         call->args = args;
     }

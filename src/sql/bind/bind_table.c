@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
@@ -321,7 +322,7 @@ void bind_leave_view(Binder *b, const ViewPlace *place)
 }
 
 /* The view's query, with no outer names in sight. */
-static Status bind_view_query(Binder *b, const View *view, BoundQuery *out)
+Status bind_view_query(Binder *b, const View *view, BoundQuery *out)
 {
     Status st = OK;
     ViewPlace place;
@@ -401,6 +402,9 @@ Status bind_table_ref(Binder *b, Level *level, const AstTableRef *ast, Plan **ou
 
     if (cte)
         return bind_cte_ref(b, level, cte, ast, out);
+    TRY(bind_transition_table(b, level, ast, out));
+    if (*out)
+        return OK;
     TRY(bind_find_relation(b, &ast->name, location, &object, &system));
     if (system) {
         TRY(bind_check_system_view(b, system));

@@ -4,6 +4,7 @@
 // Names are PostgreSQL's (ast_target_name). One thread.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 
 static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
@@ -55,7 +56,7 @@ Status bind_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *o
     Str schema = path->count > 1 ? path->items[path->count - 2] : (Str){0};
     TRY(bind_find_item(b, level, schema, name, location, &item));
     if (item == NULL)
-        TRY(bind_missing_item(b, level, name, location));
+        return bind_variable_star(b, level, ref, out);
     bind_trace_star(b, level, item, location);
     push_item(b, item, location, out);
 done:

@@ -2,6 +2,7 @@
 //
 // UPDATE and DELETE: the target's rows with their keys, joined with FROM or USING and filtered; an
 // UPDATE's rows are projected to new row, old row, key and what RETURNING needs of the others.
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/view_target.h"
 
 /* A table, maybe behind a view. */
@@ -19,7 +20,11 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     Str name = ref->alias ? ref->alias->name : table->object.name;
 
     level->want_keys = true;
-    RangeItem *item = bind_scan_table(b, level, table, name);
+    if (table->object.kind == OBJECT_VIEW)
+        TRY(bind_instead_rows(b, level, ref, table, out));
+    else
+        bind_scan_table(b, level, table, name);
+    RangeItem *item = array_last(&level->items);
     level->want_keys = false;
     *out = item->scan;
     if (target->view)
@@ -175,6 +180,7 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
     TRY(bind_row_checks(b, &plan->modify));
     if (target->view)
         TRY(bind_view_checks(b, target->view, &plan->modify));
+    child = bind_lock_first(b, &plan->modify, set.new_row, child);
     Extras extras = {.b = b, .child = child, .skip = count + 1};
     find_extras(&extras, &plan->modify.returning);
     const ColumnId *inner = bind_generated_ids(b, level, table, ids);
@@ -240,6 +246,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
         plan->modify.new_columns[i] = level->items.data[0]->columns[i].expr->column.id;
     TRY(bind_returning(b, level, &ast->returning, plan, out));
     TRY(bind_row_checks(b, &plan->modify));
+    child = bind_lock_first(b, &plan->modify, NULL, child);
     Extras extras = {.b = b, .child = child, .skip = table->columns_count + 1};
     find_extras(&extras, &plan->modify.returning);
     plan->children[0] = ast->from.count > 0 ? row_project(b, table, NULL, NULL, &extras) : child;

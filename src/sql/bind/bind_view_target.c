@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 
 /* Why PostgreSQL does not change rows through a view; NULL: it does. */
@@ -181,6 +182,11 @@ static Status find_inner(Binder *b, ViewTarget *t, int32_t location)
         goto done;
     }
     bind_need(b, object->oid, ACL_SELECT | privilege_of(t->verb));
+    t->table = bind_instead_table(b, object, t->verb);
+    if (t->table) {
+        bind_use_table(b, object->oid, TABLE_ROW_EXCLUSIVE);
+        return OK;
+    }
     if (object->kind == OBJECT_VIEW) {
         TRY(bind_view_target(b, (const View *)object, t->verb, NULL, location, &t->inner));
         t->table = t->inner->table;

@@ -58,6 +58,7 @@ Status bind_find_relation(Binder *b, const AstName *name, int32_t location, cons
                           const struct SystemView **view_out);
 /* A scan of all columns (and the key, if level->want_keys), with an item for it. */
 RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alias);
+Status bind_view_query(Binder *b, const View *view, BoundQuery *out);
 /* Notes that the statement uses the table. */
 void bind_use_table(Binder *b, Oid table, TableLock mode);
 /* bind_access.c: notes privileges that the statement needs on a relation. */

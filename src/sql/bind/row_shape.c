@@ -5,6 +5,7 @@
 #include "sql/bind/row_shape.h"
 
 #include "catalog/types/row_type.h"
+#include "sql/plan/routine_call.h"
 #include "types/array.h"
 
 static bool is_call(const Expr *expr, Oid function)
@@ -34,6 +35,8 @@ const Expr *bind_row_shape(Binder *b, const Expr *expr)
         return expr;
     if (expr->kind == EXPR_COLUMN)
         return column_shape(b, expr->column.id);
+    if (expr->kind == EXPR_FUNC && expr->func.info->is_routine)
+        return ((const RoutineCall *)expr->func.info)->shape;
     if (expr->kind == EXPR_SUBQUERY)
         return column_shape(b, expr->subquery.outputs[0]);
     for (uint32_t i = 0; shape == NULL && i < expr->args_count; i++)

@@ -297,7 +297,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     origins_note(&o, statement->plan);
     TRY(plan_query(&o, &statement->plan, &none, true));
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
-    statement->is_short = is_short_plan(statement->plan);
+    statement->is_short = !statement->runs_routines && is_short_plan(statement->plan);
     for (uint32_t i = 0; statement->is_short && i < statement->tables_count; i++)
         statement->is_short = !table_reaches_shards(env->catalog, statement->tables[i],
                                                     statement->table_modes[i] > TABLE_ROW_SHARE);

@@ -249,6 +249,7 @@ static AstStatement *convert_statement(Parse *p, const RawStmt *raw)
     statement->start = (uint32_t)start;
     statement->length = (uint32_t)(end - start);
     p->params_max = 0;
+    p->statement = (Str){p->text.ptr + start, end - start};
     statement->body = parse_statement(p, raw->stmt);
     statement->params_max = p->params_max;
     return statement;

@@ -28,7 +28,9 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
     switch (nodeTag(node)) {
     case T_String: out->name.name = parse_str(p, strVal(node)); break;
     case T_List:
-        if (object_is_member(type))
+        if (type == OBJECT_CAST)
+            out->args = parse_list(p, (const List *)node, convert_arg_type);
+        else if (object_is_member(type))
             out->name = parse_member_name(p, (const List *)node, &out->member);
         else
             out->name = parse_name(p, (const List *)node, -1);
@@ -51,6 +53,11 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
     default: parse_unsupported(p, -1, "this kind of object"); break;
     }
     return out;
+}
+
+AstObject *parse_object(Parse *p, ObjectType type, const Node *node)
+{
+    return convert_object(p, type, node);
 }
 
 static AstList convert_objects(Parse *p, ObjectType type, const List *objects)
@@ -183,14 +190,14 @@ static const struct {
     {AT_DropCluster, AST_ALTER_SET_WITHOUT_CLUSTER, NULL},
     {AT_DropOids, AST_ALTER_SET_WITHOUT_OIDS, NULL},
     {AT_AlterColumnGenericOptions, AST_ALTER_UNSUPPORTED, "OPTIONS"},
-    {AT_EnableTrig, AST_ALTER_UNSUPPORTED, "ENABLE TRIGGER"},
-    {AT_EnableAlwaysTrig, AST_ALTER_UNSUPPORTED, "ENABLE ALWAYS TRIGGER"},
-    {AT_EnableReplicaTrig, AST_ALTER_UNSUPPORTED, "ENABLE REPLICA TRIGGER"},
-    {AT_DisableTrig, AST_ALTER_UNSUPPORTED, "DISABLE TRIGGER"},
-    {AT_EnableTrigAll, AST_ALTER_UNSUPPORTED, "ENABLE TRIGGER ALL"},
-    {AT_DisableTrigAll, AST_ALTER_UNSUPPORTED, "DISABLE TRIGGER ALL"},
-    {AT_EnableTrigUser, AST_ALTER_UNSUPPORTED, "ENABLE TRIGGER USER"},
-    {AT_DisableTrigUser, AST_ALTER_UNSUPPORTED, "DISABLE TRIGGER USER"},
+    {AT_EnableTrig, AST_ALTER_TRIGGER_MODE, "O"},
+    {AT_EnableAlwaysTrig, AST_ALTER_TRIGGER_MODE, "A"},
+    {AT_EnableReplicaTrig, AST_ALTER_TRIGGER_MODE, "R"},
+    {AT_DisableTrig, AST_ALTER_TRIGGER_MODE, "D"},
+    {AT_EnableTrigAll, AST_ALTER_ALL_TRIGGERS, "O"},
+    {AT_DisableTrigAll, AST_ALTER_ALL_TRIGGERS, "D"},
+    {AT_EnableTrigUser, AST_ALTER_TRIGGER_MODE, "O"},
+    {AT_DisableTrigUser, AST_ALTER_TRIGGER_MODE, "D"},
     {AT_EnableRule, AST_ALTER_UNSUPPORTED, "ENABLE RULE"},
     {AT_EnableAlwaysRule, AST_ALTER_UNSUPPORTED, "ENABLE ALWAYS RULE"},
     {AT_EnableReplicaRule, AST_ALTER_UNSUPPORTED, "ENABLE REPLICA RULE"},

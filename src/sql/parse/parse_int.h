@@ -20,6 +20,7 @@ typedef struct Parse {
     Ctx *ctx;
     Scope *scope;
     Str text;
+    Str statement; /* the part of it that is being converted */
     Status status; /* the first failure; converters do nothing after it */
     uint32_t depth;
     uint32_t arms_max; /* of the longest chain of set operations */
@@ -106,13 +107,17 @@ AstNode *parse_ddl_statement(Parse *p, const Node *node);
 AstNode *parse_external_statement(Parse *p, const Node *node);
 AstNode *parse_alter_statement(Parse *p, const Node *node);
 AstNode *parse_type_statement(Parse *p, const Node *node);
+AstNode *parse_routine_statement(Parse *p, const Node *node);
 AstNode *parse_utility_statement(Parse *p, const Node *node);
 /* SET and RESET, also as part of ALTER DATABASE and ALTER ROLE. */
 AstSet *parse_set(Parse *p, const VariableSetStmt *set);
 
+/* parse_alter.c */
+AstObject *parse_object(Parse *p, ObjectType type, const Node *node);
+
 /* parse_statement.c */
 AstNode *parse_statement(Parse *p, const Node *node);
-/* "CREATE TRIGGER" for a statement beyond the tree; never NULL. */
+/* "CREATE RULE" for a statement beyond the tree; never NULL. */
 const char *parse_statement_name(const Node *node);
 /* False for kinds of objects that the tree has no word for (casts, operator classes ...). */
 bool parse_object_type(ObjectType type, AstObjectType *out);

@@ -38,6 +38,7 @@ static const struct {
     {OBJECT_ROUTINE, AST_OBJ_ROUTINE},
     {OBJECT_AGGREGATE, AST_OBJ_AGGREGATE},
     {OBJECT_OPERATOR, AST_OBJ_OPERATOR},
+    {OBJECT_CAST, AST_OBJ_CAST},
     {OBJECT_COLLATION, AST_OBJ_COLLATION},
     {OBJECT_CONVERSION, AST_OBJ_CONVERSION},
     {OBJECT_EXTENSION, AST_OBJ_EXTENSION},
@@ -97,7 +98,6 @@ static const struct {
     {T_CreatePolicyStmt, "CREATE POLICY"},
     {T_AlterPolicyStmt, "ALTER POLICY"},
     {T_CreateAmStmt, "CREATE ACCESS METHOD"},
-    {T_CreateTrigStmt, "CREATE TRIGGER"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_AlterEventTrigStmt, "ALTER EVENT TRIGGER"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
@@ -107,7 +107,6 @@ static const struct {
     {T_SecLabelStmt, "SECURITY LABEL"},
     {T_CreateStatsStmt, "CREATE STATISTICS"},
     {T_AlterStatsStmt, "ALTER STATISTICS"},
-    {T_AlterFunctionStmt, "ALTER FUNCTION"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
     {T_AlterTypeStmt, "ALTER TYPE"},
@@ -117,7 +116,6 @@ static const struct {
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_ClusterStmt, "CLUSTER"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
-    {T_CreateCastStmt, "CREATE CAST"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
     {T_DropOwnedStmt, "DROP OWNED"},
     {T_ReassignOwnedStmt, "REASSIGN OWNED"},
@@ -138,8 +136,6 @@ static const struct {
 static const char *define_name(ObjectType kind)
 {
     switch (kind) {
-    case OBJECT_AGGREGATE: return "CREATE AGGREGATE";
-    case OBJECT_OPERATOR: return "CREATE OPERATOR";
     case OBJECT_TYPE: return "CREATE TYPE";
     case OBJECT_COLLATION: return "CREATE COLLATION";
     case OBJECT_TSPARSER: return "CREATE TEXT SEARCH PARSER";
@@ -153,7 +149,6 @@ static const char *define_name(ObjectType kind)
 static const char *drop_name(ObjectType kind)
 {
     switch (kind) {
-    case OBJECT_CAST: return "DROP CAST";
     case OBJECT_TRANSFORM: return "DROP TRANSFORM";
     case OBJECT_OPCLASS: return "DROP OPERATOR CLASS";
     case OBJECT_OPFAMILY: return "DROP OPERATOR FAMILY";
@@ -167,9 +162,6 @@ const char *parse_statement_name(const Node *node)
         return define_name(((const DefineStmt *)node)->kind);
     if (IsA(node, DropStmt))
         return drop_name(((const DropStmt *)node)->removeType);
-    if (IsA(node, CreateFunctionStmt))
-        return ((const CreateFunctionStmt *)node)->is_procedure ? "CREATE PROCEDURE"
-                                                                : "CREATE FUNCTION";
     for (size_t i = 0; i < ARRAY_COUNT(statement_names); i++)
         if (statement_names[i].tag == nodeTag(node))
             return statement_names[i].name;
@@ -212,6 +204,8 @@ static AstNode *convert_statement(Parse *p, const Node *node)
     default: break;
     }
     if ((out = parse_utility_statement(p, node)) != NULL || p->status != OK)
+        return out;
+    if ((out = parse_routine_statement(p, node)) != NULL || p->status != OK)
         return out;
     if ((out = parse_ddl_statement(p, node)) != NULL || p->status != OK)
         return out;

@@ -170,7 +170,10 @@ static bool node_same(const Expr *a, const Expr *b)
     case EXPR_PARAM: return a->param.at == b->param.at;
     case EXPR_FUNC:
     case EXPR_NULLIF:
-    case EXPR_ANY: return a->func.info == b->func.info && a->func.all == b->func.all;
+    case EXPR_ANY:
+        return (a->func.info == b->func.info ||
+                (a->func.info->is_routine && a->func.info->oid == b->func.info->oid)) &&
+               a->func.all == b->func.all;
     case EXPR_IS_NULL:
     case EXPR_DISTINCT:
     case EXPR_IN: return a->test.negated == b->test.negated;

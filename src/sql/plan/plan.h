@@ -10,6 +10,7 @@
 #include "catalog/catalog.h"
 #include "sql/ast_query.h"
 #include "sql/plan/expr.h"
+#include "sql/plan/plan_kinds.h"
 
 typedef struct PlanColumn {
     ColumnId id;
@@ -18,54 +19,6 @@ typedef struct PlanColumn {
 } PlanColumn;
 
 struct ExecCounters;
-typedef enum PlanKind {
-    PLAN_SCAN,     /* a table */
-    PLAN_VIRTUAL,  /* a system view (rows made by catalog code), or files */
-    PLAN_FUNCTION, /* a set-returning function */
-    PLAN_VALUES,   /* rows of expressions; one empty row = SELECT without FROM */
-    PLAN_ROWS,     /* rows that are there as vectors */
-    PLAN_FILTER,
-    PLAN_PROJECT,
-    PLAN_JOIN,
-    PLAN_AGGREGATE,
-    PLAN_DISTINCT, /* all columns, or DISTINCT ON (keys): first row of each in the child's order */
-    PLAN_SORT,     /* with limit: top-N */
-    PLAN_LIMIT,
-    PLAN_SETOP,
-    PLAN_CTE, /* children[0]: the common plan (materialised once), children[1]: the user */
-    PLAN_CTE_REF,
-    PLAN_RECURSIVE, /* children[0] the base, children[1] the step, reads PLAN_CTE_REF */
-    PLAN_WINDOW,
-    PLAN_PROJECT_SET, /* set-returning functions in a target list */
-    PLAN_MODIFY,      /* INSERT, UPDATE, DELETE */
-    PLAN_LOCK_ROWS,   /* SELECT FOR UPDATE … */
-} PlanKind;
-
-typedef enum JoinType {
-    JOIN_INNER,
-    JOIN_LEFT,
-    JOIN_RIGHT,
-    JOIN_FULL,
-    JOIN_SEMI,      /* output: the left's columns */
-    JOIN_ANTI,      /* output: the left's columns; NOT EXISTS semantics */
-    JOIN_ANTI_NULL, /* NOT IN semantics: a NULL key on either side makes the test unknown */
-    JOIN_MARK,      /* the left's columns and one boolean (may be NULL): IN / EXISTS as a value */
-    JOIN_SINGLE, /* LEFT, but more than one match is E_CARDINALITY_VIOLATION: scalar subqueries */
-} JoinType;
-
-typedef enum JoinMethod { JOIN_METHOD_NONE, JOIN_HASH, JOIN_NESTED_LOOP, JOIN_INDEX } JoinMethod;
-typedef enum AggMethod { AGG_METHOD_NONE, AGG_HASH, AGG_PLAIN } AggMethod;
-typedef enum ScanMethod { SCAN_METHOD_NONE, SCAN_FULL, SCAN_KEY_RANGE, SCAN_INDEX } ScanMethod;
-typedef enum SetOp {
-    SETOP_UNION_ALL,
-    SETOP_UNION,
-    SETOP_INTERSECT,
-    SETOP_INTERSECT_ALL,
-    SETOP_EXCEPT,
-    SETOP_EXCEPT_ALL
-} SetOp;
-typedef enum ModifyKind { MODIFY_INSERT, MODIFY_UPDATE, MODIFY_DELETE, MODIFY_MERGE } ModifyKind;
-
 /* Bounds on the leading columns of a key: column i = equal[i] for i < equal_count (the expressions
    hold no columns of this scan: constants, parameters, and for an index join the outer side's
    columns; a NULL matches nothing), then an optional range on the next column. Or an IN list: `in`
@@ -124,6 +77,7 @@ typedef struct ConflictPlan {
     ColumnId *existing, *excluded; /* one a table column */
     ExprList new_row;              /* the whole new row */
     Expr *where;
+    const bool *updated; /* by table column: SET names it */
 } ConflictPlan;
 
 typedef struct CheckExpr {
@@ -159,6 +113,8 @@ typedef struct ModifyPlan {
     bool in_with;       /* a common table expression: its rows are not the statement's */
     MergeAction *actions;
     uint32_t actions_count;
+    const struct TriggerSet *triggers;      /* NULL: none can fire */
+    const struct PartitionRouting *routing; /* of a partitioned table, else NULL */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */
@@ -252,6 +208,7 @@ struct Plan {
             uint32_t count;
             RowLock mode;
             bool nowait, skip_locked;
+            bool all_first; /* no row is passed on before all are locked */
         } lock_rows;
     };
 };
@@ -267,17 +224,27 @@ typedef struct PlannedStatement {
     int16_t *result_attnums;
     uint32_t params_count;
     SqlType *params;
-    bool reads_only;          /* no MODIFY, no locking, no volatile function that writes */
-    bool is_short;            /* point or small range access: may run on the loop thread */
-    bool authorized;          /* privileges were checked; the executor refuses the plan otherwise */
-    uint64_t catalog_version; /* stale when the catalog's differs */
-    uint64_t joins_tried;     /* while it was planned */
-    ColumnId columns_next;    /* the first ColumnId that no node uses yet */
-    uint32_t nodes_count;     /* with those of subqueries: each node_id is below it */
-    Oid *tables;              /* tables touched: to lock */
+    bool reads_only;    /* no MODIFY, no locking, no volatile function that writes */
+    bool is_short;      /* point or small range access: may run on the loop thread */
+    bool authorized;    /* privileges were checked; the executor refuses the plan otherwise */
+    bool runs_routines; /* calls user-defined code or fires triggers */
+    const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
+    uint64_t catalog_version;            /* stale when the catalog's differs */
+    uint64_t joins_tried;                /* while it was planned */
+    ColumnId columns_next;               /* the first ColumnId that no node uses yet */
+    uint32_t nodes_count;                /* with those of subqueries: each node_id is below it */
+    Oid *tables;                         /* tables touched: to lock */
     TableLock *table_modes;
     uint32_t tables_count;
 } PlannedStatement;
+/* Whether the statement may bypass exec_run. Every fast path asks this before it looks at the
+ * plan's shape. */
+static inline bool plan_allows_fast_path(const PlannedStatement *statement)
+{
+    return statement->authorized && !statement->runs_routines &&
+           !(statement->plan->kind == PLAN_MODIFY && statement->plan->modify.routing);
+}
+
 Plan *plan_new(Scope *scope, PlanKind kind, uint32_t columns_count);
 /* Ids of columns used from outside: those in the subtree's expressions that no node in it makes. */
 typedef ARRAY(ColumnId) ColumnList;

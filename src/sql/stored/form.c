@@ -42,6 +42,19 @@ Oid stored_extension_oid(const AstNode *node)
     return stored_type_oid(&(AstName){.name = ((const AstFuncCall *)node)->name.schema});
 }
 
+Oid stored_routine_oid(const AstName *name)
+{
+    return stored_type_oid(&(AstName){.name = name->schema});
+}
+
+AstName *stored_routine_name(AstNode *node)
+{
+    return node->kind == AST_FUNC_CALL ? &((AstFuncCall *)node)->name
+           : node->kind == AST_OP      ? &((AstOp *)node)->op
+           : node->kind == AST_OP_ANY  ? &((AstOpAny *)node)->op
+                                       : NULL;
+}
+
 bool stored_is_enum_literal(const AstCast *cast)
 {
     return ast_is_string(cast->arg) && stored_type_oid(&cast->type->name) &&
@@ -142,7 +155,9 @@ static bool visit_reference(void *arg, AstNode **node)
 {
     const Search *search = arg;
 
-    stored_add_reference(search->scope, search->found, stored_extension_oid(*node));
+    if (stored_routine_name(*node))
+        stored_add_reference(search->scope, search->found,
+                             stored_routine_oid(stored_routine_name(*node)));
     if ((*node)->kind != AST_CAST)
         return true;
     const AstCast *cast = (const AstCast *)*node;

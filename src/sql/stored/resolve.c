@@ -21,6 +21,7 @@ static void resolver_init(Resolver *r, Ctx *ctx, Scope *scope, const BindEnv *en
     r->trace = (BindTrace){.literals = u64map_new(scope),
                            .extensions = u64map_new(scope),
                            .stars = u64map_new(scope),
+                           .routines = u64map_new(scope),
                            .natural_joins = u64map_new(scope)};
     r->env.trace = &r->trace;
     r->env.text = (Str){0};
@@ -141,6 +142,16 @@ static void resolve_join(Resolver *r, AstJoin *join)
     }
 }
 
+static void resolve_routine(Resolver *r, AstNode *node)
+{
+    const Object *object = u64map_get(r->trace.routines, trace_key(node->location));
+    AstName *name = stored_routine_name(node);
+
+    if (object && str_equal(object->name, name->name))
+        *name = (AstName){.schema = str_from(scope_printf(r->scope, "#%u", object->oid)),
+                          .name = name->name};
+}
+
 static bool visit(void *arg, AstNode **node);
 
 /* A cast can give a target its name, which must not change. */
@@ -170,6 +181,9 @@ static bool visit(void *arg, AstNode **node)
         if (type)
             *node = typed_literal(r, *node, type);
         return false;
+    case AST_FUNC_CALL:
+    case AST_OP_ANY:
+    case AST_OP: resolve_routine(r, *node); break;
     case AST_CAST: return resolve_cast(r, node);
     case AST_TARGET: resolve_target(r, (AstTarget *)*node); return false;
     case AST_SELECT: expand_stars(r, &((AstSelect *)*node)->targets); break;
@@ -204,7 +218,8 @@ Status stored_resolve_expr(Ctx *ctx, Scope *scope, const BindEnv *env, const Tab
     TRY(sql_bind_expr(ctx, scope, &r.env, ast, table, target, &bound));
     ast_walk(&ast, visit, &r);
     TRY(r.status);
-    ast_walk(&ast, unqualify, NULL);
+    if (env->variables == NULL)
+        ast_walk(&ast, unqualify, NULL);
     *sql = stored_text(scope, ast);
 done:
     return st;

@@ -38,6 +38,10 @@ bool stored_refers_to(Scope *scope, Str sql, Oid oid);
 Oid stored_type_oid(const AstName *name);
 /* The extension in a call "#oid".f(...), else 0. */
 Oid stored_extension_oid(const AstNode *node);
+/* A user-defined routine or operator is named "#oid".name. Returns that oid, else 0. */
+Oid stored_routine_oid(const AstName *name);
+/* The name in a function call or operator expression; NULL for other nodes. */
+AstName *stored_routine_name(AstNode *node);
 bool stored_is_enum_literal(const AstCast *cast);
 /* True for the types whose literals are resolved. */
 bool stored_type_needs_resolving(Oid type);

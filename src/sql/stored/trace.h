@@ -13,6 +13,7 @@ typedef struct BindTrace {
     U64Map *extensions;    /* trace_key of a call -> the Object of its extension */
     U64Map *stars;         /* trace_key -> AstList of AstColumnRef */
     U64Map *natural_joins; /* address of the AstJoin -> AstNames */
+    U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
 } BindTrace;
 

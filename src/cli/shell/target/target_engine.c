@@ -186,8 +186,7 @@ static Status finish(Ctx *ctx, Engine *engine)
     } while (step != STEP_DONE);
     if (from->error.status == OK)
         return OK;
-    memcpy(engine->target.sqlstate, error_sqlstate(from->error.status),
-           sizeof engine->target.sqlstate);
+    memcpy(engine->target.sqlstate, error_code(&from->error), sizeof engine->target.sqlstate);
     error_adopt(ctx, from);
     return ctx->error.status;
 }

@@ -4,6 +4,7 @@
 // level keeps them, the expression gets the column that will hold the result. An aggregate whose
 // arguments are all of an enclosing query belongs to that query.
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
 
 const char *bind_clause_words(Clause clause)
 {
@@ -251,6 +252,9 @@ static Status choose(Binder *b, const AstFuncCall *ast, const Expr *agg, const A
     const AggInfo *const *all = agg_overloads(ast->name.name, &all_count);
     Candidate *candidates = scope_new_array(b->scope, Candidate, all_count);
 
+    TRY(bind_user_aggregate(b, ast, agg, out));
+    if (*out)
+        return OK;
     for (uint32_t i = 0; i < agg->args_count && i < ARRAY_COUNT(inputs); i++)
         inputs[i] = agg->args[i]->type.oid;
     for (uint32_t i = 0; i < all_count; i++) {
@@ -353,7 +357,7 @@ static Status check_within_group(Binder *b, const AstFuncCall *ast)
     uint32_t count;
     const AggInfo *const *all = agg_overloads(ast->name.name, &count);
 
-    if (all[0]->ordered_set == ast->within_group)
+    if (bind_is_user_aggregate(b, ast) || all[0]->ordered_set == ast->within_group)
         goto done;
     if (ast->within_group)
         BIND_FAIL(b, ast->node.location, E_WRONG_OBJECT_TYPE,

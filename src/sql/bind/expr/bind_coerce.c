@@ -4,6 +4,7 @@
 // else gets a cast where there is one (PostgreSQL's parse_coerce.c).
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 
 bool bind_can_coerce(Oid from, Oid to, CastContext context)
@@ -98,6 +99,11 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
     if (type_is_composite(from) && target.oid == OID_RECORD) { /* it is one, and keeps its type */
         *out = expr;
         goto done;
+    }
+    const UserCast *user_cast = bind_find_user_cast(b, from, target.oid, context);
+    if (user_cast) {
+        TRY(bind_user_cast(b, user_cast, expr, &expr));
+        return bind_coerce(b, expr, target, context, location, out);
     }
     if (from != target.oid && cast_find(from, target.oid, context) == CAST_NONE)
         BIND_FAIL(b, location, E_CANNOT_COERCE, "cannot cast type %s to %s",

@@ -3,6 +3,7 @@
 // Tests with a syntax of their own: ANY and ALL over arrays, IN lists, BETWEEN, LIKE and its kin,
 // IS NULL, IS TRUE, IS DISTINCT FROM.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/routine_int.h"
 
 // --- ANY, ALL ----------------------------------------------------------------------------------
 
@@ -34,10 +35,13 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
     const OperatorInfo *op;
     Str name;
 
-    TRY(bind_op_name(b, &ast->op, location, &name));
     TRY(bind_expr(b, level, ast->left, &left));
     TRY(bind_expr(b, level, ast->right, &array));
     TRY(any_array(b, left, &array, location));
+    TRY(bind_user_quantifier(b, ast, left, array, out));
+    if (*out)
+        return OK;
+    TRY(bind_op_name(b, &ast->op, location, &name));
     Expr element = {.kind = EXPR_COLUMN,
                     .type = sql_type(type_info(array->type.oid)->element),
                     .location = location};

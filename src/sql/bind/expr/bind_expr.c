@@ -5,6 +5,7 @@
 // thread.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/stored/stored.h"
 
 static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr **out)
@@ -90,8 +91,10 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
 {
     switch (node->kind) {
     case AST_CONST: return bind_const(b, (const AstConst *)node, out);
-    case AST_PARAM: return bind_param(b, (const AstParam *)node, out);
-    case AST_COLUMN_REF: return bind_column_ref(b, level, (const AstColumnRef *)node, out);
+    case AST_PARAM:
+        return (bind_has_variables(b) ? bind_variable_param : bind_param)(b, (const AstParam *)node,
+                                                                          out);
+    case AST_COLUMN_REF: return bind_name(b, level, (const AstColumnRef *)node, out);
     case AST_INDIRECTION: return bind_indirection(b, level, (const AstIndirection *)node, out);
     case AST_FUNC_CALL: return bind_func_call(b, level, (const AstFuncCall *)node, out);
     case AST_OP: return bind_op(b, level, (const AstOp *)node, out);
@@ -115,6 +118,7 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
     case AST_ROW: return bind_row_value(b, level, (const AstRow *)node, out);
     case AST_GROUPING: return bind_grouping(b, level, (const AstGrouping *)node, out);
     case AST_CURRENT_OF: return bind_unsupported(b, node->location, "WHERE CURRENT OF is");
+    case AST_ASSIGN_PART: return bind_variable_part(b, level, (const AstAssignPart *)node, out);
     case AST_NAMED_ARG: return bind_unsupported(b, node->location, "named arguments are");
     case AST_DEFAULT:
         return bind_at(b, node->location,

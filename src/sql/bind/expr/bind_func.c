@@ -6,6 +6,7 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/routine/routine_int.h"
 
 #define CALL_ARGS_MAX 100
 
@@ -442,6 +443,39 @@ static Status check_schema(Binder *b, const Call *call)
                                STR_ARGS(call->schema)));
 }
 
+void bind_built_in_candidates(Binder *b, CallSite *site)
+{
+    Call call = {.args_count = site->args_count, .variadic = site->variadic};
+    uint32_t count;
+    const FuncInfo *const *all = func_overloads(site->name.name, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        const Oid *types = declared_types(b, all[i], &call);
+        if (types)
+            array_push(b->scope, &site->built_in, (Candidate){.args = types});
+    }
+}
+
+Status bind_built_in_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **args, Expr **out)
+{
+    Status st = OK;
+    Call call = {.name = ast->name.name,
+                 .args = args,
+                 .args_count = ast->args.count,
+                 .variadic = ast->variadic,
+                 .location = ast->node.location};
+
+    TRY(bind_bound_call(b, level, &call, out));
+    TRY(check_plain_call(b, ast));
+done:
+    return st;
+}
+
+Status bind_check_plain_call(Binder *b, const AstFuncCall *ast)
+{
+    return check_plain_call(b, ast);
+}
+
 Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
@@ -452,6 +486,9 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
                  .variadic = ast->variadic,
                  .location = ast->node.location};
 
+    TRY(bind_routine_call(b, level, ast, out));
+    if (*out)
+        return OK;
     const AggInfo *const *aggs = agg_overloads(ast->name.name, &aggs_count);
     window_overloads(ast->name.name, &windows_count);
     bool built_in = is_visible(b, &call, aggs ? aggs[0]->extension : NULL);

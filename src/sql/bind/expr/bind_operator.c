@@ -4,6 +4,7 @@
 // Numeric operands stay scaled where the operator derives its result's scale; comparisons bring
 // both sides to one scale.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/routine_int.h"
 
 Status bind_op_name(Binder *b, const AstName *name, int32_t location, Str *out)
 {
@@ -206,18 +207,22 @@ Status bind_op(Binder *b, Level *level, const AstOp *ast, Expr **out)
     Str name;
     Expr *left = NULL, *right;
 
-    TRY(bind_op_name(b, &ast->op, ast->node.location, &name));
     if (is_row(ast->left) && (is_row(ast->right) || is_scalar_query(ast->right))) {
         RowPair rows = {.level = level,
                         .left = (const AstRow *)ast->left,
                         .right = is_row(ast->right) ? (const AstRow *)ast->right : NULL,
                         .right_query = (const AstSublink *)ast->right,
                         .location = ast->node.location};
+        TRY(bind_op_name(b, &ast->op, ast->node.location, &name));
         return bind_row_op(b, &rows, name, out);
     }
     if (ast->left)
         TRY(bind_expr(b, level, ast->left, &left));
     TRY(bind_expr(b, level, ast->right, &right));
+    TRY(bind_user_operator(b, &ast->op, left, right, ast->node.location, out));
+    if (*out)
+        return OK;
+    TRY(bind_op_name(b, &ast->op, ast->node.location, &name));
     TRY(bind_apply_op(b, name, left, right, ast->node.location, out));
 done:
     return st;

@@ -4,6 +4,7 @@
 // with the number of its window, the expression gets the column that will hold the result. Windows
 // themselves are bound when the clauses before them are (bind_window.c).
 #include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine_int.h"
 
 /* The window that OVER means: a name, or a definition of the call's own. */
 static Status find_window(Binder *b, Level *level, const AstWindowDef *over, uint32_t *out)
@@ -181,6 +182,7 @@ Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **
     Expr *call;
 
     agg_overloads(ast->name.name, &aggs_count);
+    aggs_count += bind_is_user_aggregate(b, ast);
     TRY(check_allowed(b, level, ast->node.location));
     level->in_window = level->no_sets = true;
     st = aggs_count ? bind_window_aggregate(b, level, ast, &call) : bind_pure(b, level, ast, &call);

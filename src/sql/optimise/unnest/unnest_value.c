@@ -48,6 +48,10 @@ static bool find_aggregate(Optimiser *o, Plan *plan, ScalarAggregate *s)
         case PLAN_AGGREGATE:
             s->aggregate = plan;
             for (uint32_t i = 0; i < plan->aggregate.aggs.count; i++) {
+                if (plan->aggregate.aggs.data[i]->agg.info->is_routine)
+                    return false; /* its result for no rows is not known */
+            }
+            for (uint32_t i = 0; i < plan->aggregate.aggs.count; i++) {
                 if (plan->aggregate.aggs.data[i]->agg.info->extension)
                     return false; /* its value for no rows is not known */
             }

@@ -1,0 +1,357 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Integer arithmetic, comparisons and conditions are computed directly. Other functions get one-row
+// vectors on the stack, and the remaining node kinds go to the vectorized evaluator. See scalar.h.
+#include "exec/eval/scalar.h"
+
+#include "types/cast.h"
+
+#define STACK_ARGS_MAX 6
+
+typedef enum IntegerOp {
+    ADD,
+    SUBTRACT,
+    MULTIPLY,
+    DIVIDE,
+    MODULO,
+    EQUAL,
+    UNEQUAL,
+    LESS,
+    AT_MOST,
+    GREATER,
+    AT_LEAST,
+    NO_INTEGER_OP
+} IntegerOp;
+
+struct Scalar {
+    Status (*run)(const ScalarEnv *env, Scalar *self, Datum *out);
+    const Expr *expr;
+    Scalar **args;
+    IntegerOp op;
+    uint8_t phys;
+    Scope *scope;
+    bool keeps_state;
+    void *state; /* FuncCall.state */
+};
+
+static Status run_const(const ScalarEnv *env UNUSED, Scalar *self, Datum *out)
+{
+    *out = self->expr->constant;
+    out->type = self->expr->type;
+    return OK;
+}
+
+static Status run_param(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    *out = *env->params[self->expr->param.at];
+    return OK;
+}
+
+static Status run_vectorized(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    Datum *params = scope_new_array(env->scope, Datum, env->params_count + 1);
+    ExecEnv exec = {.params = params,
+                    .params_count = env->params_count,
+                    .io = env->io,
+                    .session = env->session,
+                    .threads = 1};
+    Vector result;
+
+    for (uint32_t i = 0; i < env->params_count; i++)
+        params[i] = *env->params[i];
+    TRY(exec_eval(env->ctx, env->scope, self->expr, &exec, NULL, &result));
+    *out = datum_from_vector(&result, 0);
+done:
+    return st;
+}
+
+static Status call_kernel(const ScalarEnv *env, Scalar *self, Datum *args, Datum *out)
+{
+    Status st = OK;
+    const Expr *expr = self->expr;
+    Vector vectors[STACK_ARGS_MAX];
+    const Vector *pointers[STACK_ARGS_MAX] = {0};
+    uint64_t null = 0;
+    Datum room = {0};
+    Vector result = {.type = expr->type, .phys = self->phys, .values = room.bytes};
+    FuncCall call = {.ctx = env->ctx,
+                     .scope = env->scope,
+                     .func = expr->func.info,
+                     .args_count = expr->args_count,
+                     .result_type = expr->type,
+                     .io = env->io,
+                     .session = env->session,
+                     .state = self->state,
+                     .state_scope = self->keeps_state ? self->scope : env->scope};
+
+    *out = datum_null(expr->type);
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        if (args[i].is_null && call.func->strict)
+            return OK;
+        vectors[i] =
+            (Vector){.type = args[i].type,
+                     .phys = args[i].type.oid == OID_NUMERIC ? (uint8_t)type_phys(args[i].type)
+                                                             : self->args[i]->phys,
+                     .form = expr->args[i]->kind == EXPR_CONST ? VECTOR_CONST : VECTOR_FLAT,
+                     .validity = args[i].is_null ? &null : NULL,
+                     .values = args[i].bytes};
+        pointers[i] = &vectors[i];
+    }
+    st = call.func->kernel(&call, pointers, 1, &result);
+    if (self->keeps_state)
+        self->state = call.state;
+    TRY(st);
+    *out = datum_from_vector(&result, 0);
+done:
+    return st;
+}
+
+static Status run_func(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    Datum args[STACK_ARGS_MAX];
+
+    for (uint32_t i = 0; i < self->expr->args_count; i++)
+        TRY(scalar_run(env, self->args[i], &args[i]));
+    TRY(call_kernel(env, self, args, out));
+done:
+    return st;
+}
+
+static bool is_integer(Oid type)
+{
+    return type == OID_INT4 || type == OID_INT8;
+}
+
+/* False where the kernel must decide, which then raises the error. */
+static inline bool compute(IntegerOp op, int64_t a, int64_t b, int64_t *out)
+{
+    switch (op) {
+    case ADD: return !__builtin_add_overflow(a, b, out);
+    case SUBTRACT: return !__builtin_sub_overflow(a, b, out);
+    case MULTIPLY: return !__builtin_mul_overflow(a, b, out);
+    case DIVIDE: *out = b > 0 ? a / b : 0; return b > 0;
+    case MODULO: *out = b > 0 ? a % b : 0; return b > 0;
+    case EQUAL: *out = a == b; return true;
+    case UNEQUAL: *out = a != b; return true;
+    case LESS: *out = a < b; return true;
+    case AT_MOST: *out = a <= b; return true;
+    case GREATER: *out = a > b; return true;
+    default: *out = a >= b; return true;
+    }
+}
+
+static Status run_integer(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    const Datum *operands[2];
+    Datum args[2];
+    int64_t values[2], result = 0;
+
+    for (int i = 0; i < 2; i++) {
+        Scalar *arg = self->args[i];
+        operands[i] = arg->run == run_param   ? env->params[arg->expr->param.at]
+                      : arg->run == run_const ? &arg->expr->constant
+                                              : &args[i];
+        if (operands[i] == &args[i])
+            TRY(arg->run(env, arg, &args[i]));
+        values[i] = arg->phys == PHYS_INT32 ? operands[i]->int32 : operands[i]->int64;
+    }
+    if (UNLIKELY(operands[0]->is_null || operands[1]->is_null ||
+                 !compute(self->op, values[0], values[1], &result) ||
+                 (self->phys == PHYS_INT32 && result != (int32_t)result)))
+        return call_kernel(env, self, (Datum[]){*operands[0], *operands[1]}, out);
+    *out = (Datum){.type = self->expr->type};
+    if (self->phys == PHYS_INT32)
+        out->int32 = (int32_t)result;
+    else if (self->phys == PHYS_INT64)
+        out->int64 = result;
+    else
+        out->boolean = result;
+done:
+    return st;
+}
+
+static Status run_cast(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    Datum value;
+
+    TRY(scalar_run(env, self->args[0], &value));
+    *out = datum_null(self->expr->type);
+    if (!value.is_null)
+        TRY(cast_datum(env->ctx, env->scope, &value, self->expr->type,
+                       self->expr->cast.explicit_cast, env->io, out));
+done:
+    return st;
+}
+
+static Status run_junction(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    bool decisive = self->expr->kind == EXPR_OR, unknown = false;
+
+    for (uint32_t i = 0; i < self->expr->args_count; i++) {
+        TRY(scalar_run(env, self->args[i], out));
+        if (!out->is_null && out->boolean == decisive)
+            return OK;
+        unknown |= out->is_null;
+    }
+    *out = (Datum){.type = self->expr->type, .is_null = unknown, .boolean = !decisive};
+done:
+    return st;
+}
+
+static Status run_not(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+
+    TRY(scalar_run(env, self->args[0], out));
+    out->boolean = !out->is_null && !out->boolean;
+done:
+    return st;
+}
+
+static Status run_is_null(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+
+    TRY(scalar_run(env, self->args[0], out));
+    *out = (Datum){.type = self->expr->type, .boolean = out->is_null != self->expr->test.negated};
+done:
+    return st;
+}
+
+/* A branch of CASE or COALESCE may be a numeric of another scale. */
+static Status run_branch(const ScalarEnv *env, const Scalar *self, uint32_t at, Datum *out)
+{
+    Status st = OK;
+    SqlType type = self->expr->type;
+
+    TRY(scalar_run(env, self->args[at], out));
+    if (type.oid == OID_NUMERIC && !out->is_null && !type_equal(type, out->type))
+        TRY(cast_datum(env->ctx, env->scope, (Datum[]){*out}, type, false, env->io, out));
+    if (out->is_null)
+        *out = datum_null(type);
+    out->type = type;
+done:
+    return st;
+}
+
+static Status run_case(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+    uint32_t last = self->expr->args_count - 1;
+
+    for (uint32_t i = 0; i < last; i += 2) {
+        TRY(scalar_run(env, self->args[i], out));
+        if (!out->is_null && out->boolean)
+            return run_branch(env, self, i + 1, out);
+    }
+    TRY(run_branch(env, self, last, out));
+done:
+    return st;
+}
+
+static Status run_coalesce(const ScalarEnv *env, Scalar *self, Datum *out)
+{
+    Status st = OK;
+
+    out->is_null = true;
+    for (uint32_t i = 0; out->is_null && i < self->expr->args_count; i++)
+        TRY(run_branch(env, self, i, out));
+done:
+    return st;
+}
+
+static void choose_func(Scalar *self)
+{
+    static const char *const names[NO_INTEGER_OP] = {"+",  "-", "*",  "/", "%", "=",
+                                                     "<>", "<", "<=", ">", ">="};
+    const Expr *expr = self->expr;
+
+    if (expr->func.info->kernel == NULL || expr->args_count > STACK_ARGS_MAX)
+        return;
+    self->run = run_func;
+    /* A compiled constant pattern is worth keeping; other state could grow with every call. */
+    self->keeps_state = expr->func.info->volatility == IMMUTABLE && !expr->func.info->is_routine &&
+                        expr->args_count > 1;
+    for (uint32_t i = 1; i < expr->args_count; i++)
+        self->keeps_state &= expr->args[i]->kind == EXPR_CONST;
+    if (!expr->func.op || expr->args_count != 2 || !is_integer(expr->args[0]->type.oid) ||
+        !is_integer(expr->args[1]->type.oid))
+        return;
+    while (self->op < NO_INTEGER_OP && strcmp(names[self->op], expr->func.op->name) != 0)
+        self->op++;
+    if (self->op != NO_INTEGER_OP)
+        self->run = run_integer;
+}
+
+Scalar *scalar_compile(Scope *scope, const Expr *expr)
+{
+    Scalar *self = scope_new(scope, Scalar);
+
+    *self = (Scalar){.run = run_vectorized,
+                     .expr = expr,
+                     .phys = (uint8_t)type_phys(expr->type),
+                     .scope = scope};
+    switch (expr->kind) {
+    case EXPR_CONST: self->run = run_const; break;
+    case EXPR_PARAM: self->run = run_param; break;
+    case EXPR_FUNC: choose_func(self); break;
+    case EXPR_CAST: self->run = run_cast; break;
+    case EXPR_AND:
+    case EXPR_OR: self->run = run_junction; break;
+    case EXPR_NOT: self->run = run_not; break;
+    case EXPR_CASE: self->run = run_case; break;
+    case EXPR_COALESCE: self->run = run_coalesce; break;
+    case EXPR_IS_NULL:
+        self->run = type_is_row(expr->args[0]->type.oid) ? run_vectorized : run_is_null;
+        break;
+    default: break;
+    }
+    self->args = scope_new_array(scope, Scalar *, expr->args_count + 1);
+    for (uint32_t i = 0; self->run != run_vectorized && i < expr->args_count; i++)
+        self->args[i] = scalar_compile(scope, expr->args[i]);
+    return self;
+}
+
+Status scalar_run(const ScalarEnv *env, Scalar *scalar, Datum *out)
+{
+    return scalar->run(env, scalar, out);
+}
+
+void scalar_store(Scope *scope, const Datum *value, uint32_t row, uint32_t capacity, Vector *out)
+{
+    size_t bytes = phys_size[out->phys];
+    char *to = (char *)out->values + row * bytes;
+
+    if (!value->is_null) {
+        memcpy(to, value->bytes, bytes);
+        return;
+    }
+    memset(to, 0, bytes);
+    bitmap_clear(vector_make_validity(out, scope, capacity), row);
+}
+
+Status scalar_cell_set(Ctx *ctx, Scope *scope, ScalarCell *cell, const Datum *value)
+{
+    Status st = OK;
+    const StrView *payload = is_integer(value->type.oid) ? NULL : datum_payload(value);
+    void *buffer;
+
+    if (payload && payload->len > cell->capacity) {
+        size_t capacity = MAX(payload->len, 2 * cell->capacity);
+        TRY(scope_alloc_data(ctx, scope, capacity, &buffer));
+        cell->buffer = buffer;
+        cell->capacity = capacity;
+    }
+    if (payload)
+        memmove(cell->buffer, payload->ptr, payload->len);
+    cell->value = *value;
+    if (payload)
+        cell->value.string.ptr = cell->buffer;
+done:
+    return st;
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Evaluates an expression over parameters for a single row, without a query or batches: the fast
+// path of server-side code. A Scalar is reentrant, so a routine may recurse through it. One thread.
+#ifndef DBASPOT_EXEC_EVAL_SCALAR_H
+#define DBASPOT_EXEC_EVAL_SCALAR_H
+
+#include "exec/exec.h"
+
+typedef struct Scalar Scalar;
+
+typedef struct ScalarEnv {
+    Ctx *ctx;
+    Scope *scope; /* holds results */
+    const TypeIoContext *io;
+    const SessionInfo *session;
+    const Datum *const *params;
+    uint32_t params_count;
+} ScalarEnv;
+
+/* REQUIRES: no columns or subqueries. */
+Scalar *scalar_compile(Scope *scope, const Expr *expr);
+/* The result may share the bytes of a parameter. */
+Status scalar_run(const ScalarEnv *env, Scalar *scalar, Datum *out);
+/* Stores a value, not its out-of-line bytes, in a flat vector that has room for `capacity` rows. */
+void scalar_store(Scope *scope, const Datum *value, uint32_t row, uint32_t capacity, Vector *out);
+
+/* Keeps a value that is overwritten many times, in memory proportional to the largest one. */
+typedef struct ScalarCell {
+    Datum value;
+    char *buffer;
+    size_t capacity;
+} ScalarCell;
+
+Status scalar_cell_set(Ctx *ctx, Scope *scope, ScalarCell *cell, const Datum *value);
+
+#endif

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Applies changes for INSERT, UPDATE, DELETE, MERGE and COPY. With BEFORE ROW triggers each row is
+// written before the next trigger runs; otherwise whole batches are.
+#include "exec/modify/modify_int.h"
+#include "exec/trigger/trigger.h"
+
+static uint32_t event_of(ModifyKind kind)
+{
+    return kind == MODIFY_INSERT   ? TRIGGER_INSERT
+           : kind == MODIFY_UPDATE ? TRIGGER_UPDATE
+                                   : TRIGGER_DELETE;
+}
+
+static bool has_before_row(const RowWriter *writer, ModifyKind kind)
+{
+    return writer->triggers && (writer->plan->triggers->before_row & event_of(kind));
+}
+
+static Status was_rewritten(const RowWriter *writer, const Snapshot *seen, Str key, bool *out)
+{
+    Status st = OK;
+    Worker *worker = writer->worker;
+    const Snapshot *now = query_written(worker->query);
+    RelationId relation = writer->table->relation_id;
+    Str before = {0}, after = {0};
+    bool existed, exists;
+
+    *out = false;
+    if (!relation_is_sharded(relation) &&
+        (now->own == NULL || writeset_get(now->own, relation, key, &after) == WRITE_ABSENT))
+        return OK;
+    TRY(table_get(worker->ctx, worker->batch, seen, relation, key, &before, &existed));
+    TRY(table_get(worker->ctx, worker->batch, now, relation, key, &after, &exists));
+    *out = existed != exists || (exists && !str_equal(before, after));
+done:
+    return st;
+}
+
+/* The old values, from which index entries are removed, must still be the row's. */
+static Status check_unchanged(const RowWriter *writer, ModifyKind kind, const Snapshot *seen,
+                              const Batch *rows)
+{
+    Status st = OK;
+    uint32_t key_at = writer->table->columns_count * (kind == MODIFY_UPDATE ? 2 : 1);
+    Ctx *ctx = writer->worker->ctx;
+    bool changed = false;
+
+    for (uint32_t row = 0; kind != MODIFY_INSERT && !changed && row < rows->rows_count; row++)
+        TRY(was_rewritten(writer, seen,
+                          strview_str(&vector_at(&rows->columns[key_at], StrView, row)), &changed));
+    if (!changed)
+        return OK;
+    st = error_raise(
+        ctx, E_TRIGGERED_DATA_CHANGE,
+        "tuple to be %s was already modified by an operation triggered by the current command",
+        kind == MODIFY_UPDATE ? "updated" : "deleted");
+    error_hint(ctx, "Consider using an AFTER trigger instead of a BEFORE trigger to propagate "
+                    "changes to other rows.");
+done:
+    return st;
+}
+
+static bool is_in_unique_key(const Table *table, uint32_t column_id)
+{
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        const Index *index = table->indexes[i];
+        for (uint32_t k = 0; index->unique && k < index->columns_count; k++) {
+            if (index->columns[k].column == column_id)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A trigger may change any column, but only a changed key has to block foreign-key checks. */
+static RowLock update_mode(const Table *table, const Batch *row)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (!is_in_unique_key(table, table->columns[i].id))
+            continue;
+        Datum now = datum_from_vector(&row->columns[i], 0),
+              old = datum_from_vector(&row->columns[table->columns_count + i], 0);
+        if (now.is_null != old.is_null ||
+            !str_equal(datum_flat_bytes(&now), datum_flat_bytes(&old)))
+            return ROW_UPDATE;
+    }
+    return ROW_NO_KEY_UPDATE;
+}
+
+Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row)
+{
+    Status st = OK;
+
+    if (!has_before_row(writer, kind))
+        return OK;
+    Snapshot seen = *query_written(writer->worker->query);
+    if (seen.own)
+        seen.own_mark = writeset_mark(seen.own);
+    TRY(triggers_before_row(writer->triggers, writer->worker->batch, event_of(kind), row));
+    if (writer->plan->conflict) /* it read the row after the statement's snapshot */
+        TRY(check_unchanged(writer, kind, &seen, row));
+    if (kind == MODIFY_UPDATE && row->rows_count)
+        writer->update_mode = update_mode(writer->table, row);
+done:
+    return st;
+}
+
+Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows)
+{
+    return writer->triggers ? triggers_after_rows(writer->triggers, event_of(kind), rows) : OK;
+}
+
+static Status store_rows(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+    const ExecEnv *env = writer->worker->query->env;
+    ModifyKind kind = writer->plan->kind;
+
+    if (env->written)
+        TRY(check_unchanged(writer, kind, env->snapshot, rows));
+    if (kind != MODIFY_DELETE)
+        TRY(row_writer_check(writer, rows));
+    TRY((kind == MODIFY_INSERT   ? row_writer_insert
+         : kind == MODIFY_UPDATE ? row_writer_update
+                                 : row_writer_delete)(writer, rows));
+    TRY(row_writer_after(writer, kind, rows));
+done:
+    return st;
+}
+
+static Status write_rows(RowWriter *writer, const Batch *rows, Applied *applied)
+{
+    Status st = OK;
+
+    if (rows->rows_count == 0)
+        return OK;
+    if (writer->table->object.kind == OBJECT_TABLE) /* else INSTEAD OF triggers did the work */
+        TRY(store_rows(writer, rows));
+    applied->count += rows->rows_count;
+    if (applied->returning)
+        TRY(returning_add(writer->worker, applied->returning, rows));
+done:
+    return st;
+}
+
+Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
+{
+    Status st = OK;
+    Batch row;
+
+    if (!has_before_row(writer, writer->plan->kind))
+        return write_rows(writer, rows, applied);
+    for (uint32_t i = 0; i < rows->rows_count; i++) {
+        batch_range(&row, writer->worker->batch, rows, i, 1);
+        TRY(row_writer_before(writer, writer->plan->kind, &row));
+        TRY(write_rows(writer, &row, applied));
+    }
+done:
+    return st;
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Fires the triggers of a modification. BEFORE triggers run at once. AFTER events wait in the
+// statement's queue, which the statements of foreign-key actions share. The session's thread.
+#ifndef DBASPOT_EXEC_TRIGGER_TRIGGER_H
+#define DBASPOT_EXEC_TRIGGER_TRIGGER_H
+
+#include "exec/exec.h"
+#include "sql/plan/routine_call.h"
+
+typedef struct TriggerQueue {
+    Scope *scope;
+    struct TriggerTarget *targets;
+    struct AfterEvent *first, *last;
+} TriggerQueue;
+
+/* The triggers of one writer. */
+typedef struct Triggers Triggers;
+
+/* Fires the BEFORE STATEMENT triggers, once per relation and event. `rows_only`: the relation is a
+ * partition of the statement's target. */
+Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool rows_only,
+                     Triggers **out);
+/* Batches hold the new row, the old row, or both in that order. */
+/* Fires BEFORE ROW or INSTEAD OF triggers on one row and replaces its new values, in `scope`.
+ * rows_count becomes 0 if the row is to be skipped. */
+Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Batch *row);
+/* Queues AFTER ROW events and fills the transition tables. */
+Status triggers_after_rows(Triggers *triggers, uint32_t event, const Batch *rows);
+/* Fires the AFTER ROW events in order, then the AFTER STATEMENT triggers. */
+Status trigger_queue_run(TriggerQueue *queue);
+
+#endif

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Stores variables and serves them to embedded SQL. A row variable is kept as separate fields, so
+// reading or assigning one does not touch the others.
+#include "plpgsql/run/run.h"
+
+static SqlType current_type(const PlSlot *slot)
+{
+    return slot->shape ? sql_type(slot->shape->type) : slot->type.base;
+}
+
+static VariableMatch find(Variables *self, const Str *path, uint32_t count)
+{
+    const PlRun *r = (const PlRun *)self;
+    uint32_t used = 0;
+    const PlName *name = pl_find_name(r->names, path, count, &used);
+
+    if (name == NULL)
+        return (VariableMatch){0};
+    const PlSlot *slot = &r->slots[name->slot];
+    return (VariableMatch){used, name->slot, current_type(slot), slot->shape};
+}
+
+static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out)
+{
+    PlRun *r = (PlRun *)self;
+    const PlSlot *slot = &r->slots[ref->slot];
+    const RowShape *shape = slot->shape;
+
+    if (shape == NULL) {
+        *out = ref->field.len ? NULL : &slot->cell.value;
+        return OK;
+    }
+    if (ref->field.len) {
+        *out = ref->field_at < shape->count &&
+                       str_equal(shape->columns[ref->field_at].name, ref->field)
+                   ? &slot->fields[ref->field_at].value
+                   : NULL;
+        return OK;
+    }
+    Datum *row = scope_new(scope, Datum);
+    *out = row;
+    return pl_read(r, scope, ref->slot, row);
+}
+
+Variables pl_variables(const PlProgram *program)
+{
+    return (Variables){.find = find, .fetch = fetch, .conflict = program->conflict};
+}
+
+Datum *pl_read_fields(Scope *scope, const PlSlot *slot)
+{
+    Datum *fields = scope_new_array(scope, Datum, slot->shape->count + 1);
+
+    for (uint32_t i = 0; i < slot->shape->count; i++)
+        fields[i] = slot->fields[i].value;
+    return fields;
+}
+
+Status pl_read(PlRun *r, Scope *scope, uint32_t slot, Datum *out)
+{
+    const PlSlot *from = &r->slots[slot];
+
+    *out = from->shape ? datum_null(current_type(from)) : from->cell.value;
+    return from->shape && !from->cell.value.is_null
+               ? row_shape_pack(r->ctx, scope, from->shape, pl_read_fields(scope, from), out)
+               : OK;
+}
+
+static Scope *scope_of(const PlRun *r, const PlSlot *slot)
+{
+    return slot->scope ? slot->scope : r->invocation->scope;
+}
+
+static void clear(PlSlot *slot)
+{
+    slot->cell.value = datum_null(slot->type.base);
+    for (uint32_t i = 0; slot->shape && i < slot->shape->count; i++)
+        slot->fields[i].value = datum_null(slot->shape->columns[i].type);
+}
+
+void pl_define(PlRun *r, uint32_t slot, DeclaredType type, const RowShape *shape)
+{
+    PlSlot *to = &r->slots[slot];
+
+    if (shape && shape != to->shape)
+        to->fields = scope_new_array(scope_of(r, to), ScalarCell, shape->count + 1);
+    to->type = type;
+    to->shape = shape;
+    clear(to);
+}
+
+Status pl_resolve_type(Session *session, PlProgram *program, PlVariable *variable)
+{
+    Status st = OK;
+
+    if (variable->type_name == NULL)
+        return OK;
+    TRY(nested_bind_type(session, program->scope, variable->type_name, &variable->type));
+    const TypeInfo *info = type_info(variable->type.base.oid);
+    if (info->category == 'P' && info->oid != OID_RECORD)
+        FAIL(session_ctx(session), E_FEATURE_NOT_SUPPORTED, "variable \"%s\" has pseudo-type %s",
+             variable->name.ptr, info->sql_name);
+    const RowShape *shape =
+        row_shape_of_type(nested_catalog(session), program->scope, variable->type.base.oid);
+    variable->shape = shape ? row_shape_copy(program->scope, shape) : NULL;
+    variable->type_name = NULL;
+done:
+    return st;
+}
+
+Status pl_reset(PlRun *r, uint32_t slot)
+{
+    Status st = OK;
+    PlVariable *variable = r->program->variables.data[slot];
+    const PlSlot *like = variable->like.slot == PL_NO_SLOT ? NULL : &r->slots[variable->like.slot];
+
+    if (like && variable->like.field.len == 0) {
+        pl_define(r, slot, like->type, like->type.base.oid == OID_RECORD ? NULL : like->shape);
+        return OK;
+    }
+    uint32_t at = like && like->shape ? row_shape_find(like->shape, variable->like.field) : 0;
+    if (like && like->shape && at < like->shape->count &&
+        !type_is_row(like->shape->columns[at].type.oid)) {
+        pl_define(r, slot,
+                  (DeclaredType){like->shape->columns[at].type, like->shape->columns[at].domain},
+                  NULL);
+        return OK;
+    }
+    TRY(pl_resolve_type(r->session, r->program, variable));
+    pl_define(r, slot, variable->type, variable->shape);
+done:
+    return st;
+}
+
+static inline Status store(PlRun *r, Scope *scope, DeclaredType type, Datum *value,
+                           ScalarCell *cell)
+{
+    Status st = OK;
+
+    if (type.domain || !type_equal(value->type, type.base))
+        TRY(nested_cast(r->session, r->scratch, type, value));
+    TRY(scalar_cell_set(r->ctx, scope, cell, value));
+done:
+    return st;
+}
+
+static Status store_field(PlRun *r, PlSlot *slot, uint32_t at, Datum value)
+{
+    const Column *column = &slot->shape->columns[at];
+
+    slot->cell.value.is_null = false;
+    return store(r, scope_of(r, slot), (DeclaredType){column->type, column->domain}, &value,
+                 &slot->fields[at]);
+}
+
+static Datum field_or_null(const RowShape *shape, const Datum *fields, uint32_t at)
+{
+    return fields && at < shape->count ? fields[at] : datum_null(sql_type(OID_TEXT));
+}
+
+static Status store_row(PlRun *r, uint32_t at, const RowShape *shape, const Datum *fields)
+{
+    Status st = OK;
+    PlSlot *slot = &r->slots[at];
+
+    if (slot->type.base.oid == OID_RECORD &&
+        !(slot->shape && row_shape_equal(slot->shape, shape))) {
+        scope_close(slot->scope);
+        slot->scope = scope_open(r->invocation->scope, "record");
+        slot->shape = NULL;
+        pl_define(r, at, slot->type, row_shape_copy(slot->scope, shape));
+    }
+    if (fields == NULL)
+        clear(slot);
+    slot->cell.value.is_null = false;
+    for (uint32_t i = 0; fields && i < slot->shape->count; i++)
+        TRY(store_field(r, slot, i, field_or_null(shape, fields, i)));
+done:
+    return st;
+}
+
+static Status assign_field(PlRun *r, PlTarget target, const Datum *value)
+{
+    Status st = OK;
+    PlSlot *slot = &r->slots[target.slot];
+    const char *name = r->program->variables.data[target.slot]->name.ptr;
+
+    if (!type_is_row(slot->type.base.oid))
+        FAIL(r->ctx, E_SYNTAX, "\"%s.%s\" is not a known variable", name, target.field.ptr);
+    if (slot->shape == NULL)
+        FAIL(r->ctx, E_NOT_IN_PREREQUISITE_STATE, "record \"%s\" is not assigned yet", name);
+    uint32_t at = row_shape_find(slot->shape, target.field);
+    if (at == slot->shape->count)
+        FAIL(r->ctx, E_UNDEFINED_COLUMN, "record \"%s\" has no field \"%s\"", name,
+             target.field.ptr);
+    TRY(store_field(r, slot, at, *value));
+done:
+    return st;
+}
+
+static Status assign_packed(PlRun *r, uint32_t at, const Datum *value)
+{
+    Status st = OK;
+    PlSlot *slot = &r->slots[at];
+    Datum row = datum_copy(r->scratch, value); /* it may lie in one of the fields */
+    RowShape shape;
+
+    if (slot->type.domain || !type_is_row(row.type.oid))
+        TRY(nested_cast(r->session, r->scratch, slot->type, &row));
+    if (row.is_null) {
+        clear(slot);
+        return OK;
+    }
+    const Datum *fields = row_shape_unpack(nested_catalog(r->session), r->scratch, &row, &shape);
+    TRY(store_row(r, at, &shape, fields));
+done:
+    return st;
+}
+
+Status pl_assign(PlRun *r, PlTarget target, Datum *value)
+{
+    PlSlot *slot = &r->slots[target.slot];
+    const PlVariable *variable = r->program->variables.data[target.slot];
+
+    if (target.field.len)
+        return assign_field(r, target, value);
+    if (value->is_null && variable->not_null)
+        return error_raise(r->ctx, E_NULL_VALUE_NOT_ALLOWED,
+                           "null value cannot be assigned to variable \"%s\" declared NOT NULL",
+                           variable->name.ptr);
+    return type_is_row(slot->type.base.oid)
+               ? assign_packed(r, target.slot, value)
+               : store(r, r->invocation->scope, slot->type, value, &slot->cell);
+}
+
+Status pl_assign_row(PlRun *r, const PlTargets *targets, const RowShape *shape, const Datum *fields)
+{
+    Status st = OK;
+    PlTarget first = targets->data[0];
+
+    if (targets->count == 1 && first.field.len == 0 &&
+        type_is_row(r->slots[first.slot].type.base.oid))
+        return store_row(r, first.slot, shape, fields);
+    for (uint32_t i = 0; i < targets->count; i++) {
+        Datum value = field_or_null(shape, fields, i);
+        TRY(pl_assign(r, targets->data[i], &value));
+    }
+done:
+    return st;
+}
+
+Status pl_run_assign(PlRun *r, const PlStatement *s)
+{
+    Status st = OK;
+    Datum value;
+
+    TRY(pl_eval(r, s->expr, &value));
+    TRY(pl_assign(r, s->targets.data[0], &value));
+done:
+    return st;
+}
+
+Status pl_eval_as(PlRun *r, PlExpr *expr, Oid type, Datum *out)
+{
+    Status st = OK;
+
+    TRY(pl_eval(r, expr, out));
+    if (out->type.oid != type)
+        TRY(nested_cast(r->session, r->scratch, (DeclaredType){.base = sql_type(type)}, out));
+done:
+    return st;
+}
+
+Status pl_eval_condition(PlRun *r, PlExpr *expr, bool *out)
+{
+    Status st = OK;
+    Datum value;
+
+    TRY(pl_eval_as(r, expr, OID_BOOL, &value));
+    *out = !value.is_null && value.boolean;
+done:
+    return st;
+}
+
+Str pl_text(PlRun *r, const Datum *value)
+{
+    StrBuf text = {0};
+
+    if (value->is_null)
+        return (Str){0};
+    type_output_datum(&text, value, session_io(r->session));
+    Str copy = str_from(scope_strdup(r->scratch, strbuf_c(&text)));
+    strbuf_free(&text);
+    return copy;
+}

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the stack of statement frames, and gives running code its subtransactions, transaction
+// control, casts and lock waits. See nested.h.
+#include "session/session_cursor.h"
+#include "session/session_int.h"
+#include "session/session_replay.h"
+#include "types/cast.h"
+
+/* PostgreSQL's default max_stack_depth. */
+#define STACK_BYTES_MAX ((uintptr_t)2 << 20)
+
+static Status wait_in_place(void *arg, Ctx *ctx)
+{
+    Session *session = arg;
+
+    exec_pool_wait_begin(session->node->pool);
+    Status st =
+        txn_wait_here(ctx, session->txn, session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+    exec_pool_wait_end(session->node->pool);
+    return st;
+}
+
+void nested_init(Session *session)
+{
+    session->nested.waiter = (TxnWaiter){.wait = wait_in_place, .arg = session};
+    session->nested.epochs = strmap_new(session->scope);
+    session->info.routines = &routine_hooks;
+}
+
+Status nested_enter(Session *session, NestedFrame *frame)
+{
+    Status st = OK;
+    NestedState *state = &session->nested;
+    uintptr_t here = (uintptr_t)__builtin_frame_address(0);
+
+    if (session->request.on_loop)
+        return STATUS_TO_POOL;
+    if (state->frame == NULL)
+        state->stack_base = here;
+    if (here + STACK_BYTES_MAX < state->stack_base) {
+        error_raise(&session->ctx, E_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
+        error_hint(&session->ctx, "Check for a function or trigger that calls itself without end.");
+        return E_STATEMENT_TOO_COMPLEX;
+    }
+    TRY(ctx_check_cancel(&session->ctx));
+    if (session->txn == NULL)
+        TRY(session_txn_ensure(session));
+    txn_frame_push(session->txn, &frame->txn);
+    frame->outer = state->frame;
+    bool outer_inherits = frame->outer && frame->outer->inherits;
+    frame->inherits = frame->read_only && (outer_inherits || frame->txn.suspends);
+    if (frame->inherits)
+        frame->inherited =
+            outer_inherits ? frame->outer->inherited : txn_frame_snapshot(&frame->txn);
+    state->frame = frame;
+    state->last_txn = txn_id(session->txn);
+    state->waiter.in_place++;
+done:
+    return st;
+}
+
+void nested_leave(Session *session)
+{
+    NestedState *state = &session->nested;
+
+    txn_frame_pop(session->txn, &state->frame->txn);
+    state->frame = state->frame->outer;
+    state->waiter.in_place--;
+}
+
+void nested_context(const Session *session, StrBuf *out)
+{
+    for (const NestedFrame *frame = session->nested.frame; frame; frame = frame->outer) {
+        if (frame->describe == NULL)
+            continue;
+        if (frame->running)
+            strbuf_printf(out, "\nSQL statement \"%.*s\"", STR_ARGS(frame->running->text));
+        strbuf_append_c(out, out->len ? "\n" : "");
+        frame->describe(frame->describe_arg, out);
+    }
+}
+
+const Catalog *nested_catalog(const Session *session)
+{
+    return session->catalog;
+}
+
+bool nested_setting_is_on(const Session *session, SettingId id)
+{
+    return settings_bool(session->settings, id);
+}
+
+Status nested_bind_type(Session *session, Scope *scope, const AstTypeName *name, DeclaredType *out)
+{
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    return routine_bind_type(&session->ctx, scope, &env, name, out);
+}
+
+const char *nested_type_name(Session *session, Scope *scope, SqlType type)
+{
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    return sql_type_format(&env, scope, type);
+}
+
+static Status convert(Session *session, Scope *scope, SqlType type, Datum *value)
+{
+    Status st = OK;
+    Datum from = *value;
+    StrBuf text = {0};
+
+    if (from.is_null) {
+        *value = datum_null(type);
+        return OK;
+    }
+    if (from.type.oid == OID_INT4 && type.oid == OID_INT8) {
+        *value = (Datum){.type = type, .int64 = from.int32};
+        return OK;
+    }
+    if (cast_find(from.type.oid, type.oid, CAST_ASSIGNMENT) != CAST_NONE) {
+        TRY(cast_datum(&session->ctx, scope, &from, type, false, &session->io, value));
+    } else {
+        type_output_datum(&text, &from, &session->io);
+        TRY(type_input(&session->ctx, scope, type, str_copy(scope, strbuf_str(&text)), &session->io,
+                       value));
+    }
+    value->type = type;
+done:
+    strbuf_free(&text);
+    return st;
+}
+
+Status nested_cast(Session *session, Scope *scope, DeclaredType type, Datum *value)
+{
+    Status st = OK;
+    NestedQuery *check;
+
+    if (!type_equal(value->type, type.base))
+        TRY(convert(session, scope, type.base, value));
+    if (type.domain == 0)
+        return OK;
+    Arguments args = routine_arguments(NULL, value, 1);
+    TRY(routine_domain_query(session, scope, type.domain, &check));
+    TRY(nested_value(session, scope, check, &args.variables, &(Datum){0}));
+done:
+    return st;
+}
+
+void nested_savepoint(Session *session, Savepoint *savepoint)
+{
+    *savepoint = (Savepoint){.outer = session->savepoints,
+                             .mark = txn_savepoint(session->txn),
+                             .read_only = session->read_only};
+    session->savepoints = savepoint;
+}
+
+void nested_release(Session *session, Savepoint *savepoint, bool roll_back)
+{
+    uint32_t at = 0;
+    void *portal;
+    Str name;
+
+    if (roll_back) {
+        session_close_cursors_since(session, savepoint);
+        session_settings_rollback(session, savepoint);
+        txn_cancel_wait(session->txn);
+        txn_rollback_to(session->txn, savepoint->mark);
+    }
+    session_settings_release(session, savepoint);
+    while (strmap_next(session->portals, &at, &name, &portal)) {
+        Cursor *cursor = ((Portal *)portal)->cursor;
+        if (cursor && cursor->savepoint == savepoint)
+            cursor->savepoint = savepoint->outer;
+    }
+    session->savepoints = savepoint->outer;
+}
+
+Status nested_end_transaction(Session *session, bool commit, bool chain)
+{
+    Status st = OK;
+    Isolation isolation = session->isolation;
+    bool read_only = session->read_only, waits;
+
+    if (!session->nested.frame->may_commit)
+        FAIL(&session->ctx, E_INVALID_TRANSACTION_TERMINATION, "invalid transaction termination");
+    if (session->savepoints)
+        FAIL(&session->ctx, E_INVALID_TRANSACTION_TERMINATION,
+             "cannot %s while a subtransaction is active", commit ? "commit" : "roll back");
+    /* Running the CALL again would repeat what it has committed. */
+    replay_forbid(session);
+    if (commit)
+        TRY(session_txn_commit(session, &waits));
+    else
+        session_txn_abort(session);
+    if (chain) {
+        session->isolation = isolation;
+        session->read_only = read_only;
+    }
+    TRY(session_txn_ensure(session));
+    replay_forbid(session);
+    session->routing.has_led = session->routing.context.is_leader;
+done:
+    return st;
+}
+
+bool session_is_replica_role(const Session *session)
+{
+    return settings_int(session->settings, SETTING_REPLICATION_ROLE) == 1;
+}
+
+uint32_t nested_trigger_depth(const Session *session)
+{
+    uint32_t depth = 0;
+
+    for (const NestedFrame *frame = session->nested.frame; frame; frame = frame->outer)
+        depth += frame->trigger != NULL;
+    return depth;
+}

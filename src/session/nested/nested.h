@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Nested statements: how server-side code runs SQL in its session. They use the caller's
+// transaction, wait for locks in place and never ask the calling statement to restart. Errors go to
+// the session's Ctx. The session's thread, which may block.
+#ifndef DBASPOT_SESSION_NESTED_NESTED_H
+#define DBASPOT_SESSION_NESTED_NESTED_H
+
+#include "session/result_store.h"
+#include "session/session.h"
+#include "session/session_txn.h"
+#include "sql/bind/routine/routine.h"
+#include "txn/frame.h"
+
+/* One running routine. Lives on its caller's stack. */
+typedef struct NestedFrame {
+    struct NestedFrame *outer;
+    bool read_only; /* not VOLATILE: it reads at the calling statement's snapshot */
+    bool may_commit;
+    const TriggerFiring *trigger;
+    /* Appends the frame's line of the error context; may be NULL. */
+    void (*describe)(const void *arg, StrBuf *out);
+    const void *describe_arg;
+    const struct NestedQuery *running;
+    Variables *utility_variables;
+    TxnFrame txn;
+    bool inherits;
+    Snapshot inherited;
+} NestedFrame;
+
+/* The caller sets read_only, may_commit and trigger. 54001 if the stack is too deep. */
+Status nested_enter(Session *session, NestedFrame *frame);
+void nested_leave(Session *session);
+/* The call stack, innermost first. */
+void nested_context(const Session *session, StrBuf *out);
+/* Valid until the next nested statement. */
+const Catalog *nested_catalog(const Session *session);
+Status nested_bind_type(Session *session, Scope *scope, const AstTypeName *name, DeclaredType *out);
+const char *nested_type_name(Session *session, Scope *scope, SqlType type);
+/* An assignment cast or, failing that, conversion through text; checks domain constraints. */
+Status nested_cast(Session *session, Scope *scope, DeclaredType type, Datum *value);
+void nested_notice(Session *session, NoticeLevel level, const Error *notice);
+bool nested_setting_is_on(const Session *session, SettingId id);
+
+/* A parsed statement and its cached plan. It must not move after nested_query_init. */
+typedef struct NestedQuery {
+    Str text;
+    const AstNode *ast;
+    struct NestedPlan *plan;
+} NestedQuery;
+
+/* The plan is released when `scope` ends. */
+void nested_query_init(NestedQuery *query, Scope *scope, Str text, const AstNode *ast);
+
+typedef enum NestedKeep {
+    KEEP_NONE,
+    KEEP_FIRST, /* a query stops after its first row */
+    KEEP_ONLY,  /* the first row; a query stops after its second */
+    KEEP_ALL,
+} NestedKeep;
+
+typedef struct NestedResult {
+    Scope *scope;                 /* in: holds the result */
+    NestedKeep keep;              /* in */
+    bool may_commit;              /* in: CALL and DO inherit the frame's transaction control */
+    uint64_t count;               /* rows returned or modified */
+    const RowShape *shape;        /* NULL: the statement returns no rows */
+    Datum *first;                 /* NULL: no row, or KEEP_ALL */
+    ResultStore *rows;            /* KEEP_ALL */
+    const RoutineCall *procedure; /* of CALL */
+} NestedResult;
+
+Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result);
+/* The value of a query of one column and at most one row. It may share the bytes of a variable or
+ * of the plan. */
+Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variables *variables,
+                    Datum *out);
+/* Row `at` of a KEEP_ALL result, valid until the next call. */
+Status nested_row(Ctx *ctx, Scope *scope, const NestedResult *result, uint64_t at, Datum **out);
+/* The variables that the last run read; NULL for a utility statement. */
+const VariableRefs *nested_query_refs(const NestedQuery *query);
+
+typedef struct NestedCursor {
+    Str name; /* absent: a name is chosen */
+    bool scroll;
+    bool pinned; /* it outlasts the transaction; the caller closes it */
+} NestedCursor;
+
+/* The cursor is the session's: the client can fetch from it too. */
+Status nested_cursor_open(Session *session, NestedQuery *query, Variables *variables,
+                          NestedCursor *cursor);
+
+/* A subtransaction. */
+void nested_savepoint(Session *session, Savepoint *savepoint);
+void nested_release(Session *session, Savepoint *savepoint, bool roll_back);
+/* Ends the transaction and starts the next; 2D000 where that is not allowed. */
+Status nested_end_transaction(Session *session, bool commit, bool chain);
+
+#endif

@@ -1,0 +1,395 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Caches the plan of each nested statement until the catalog, the role, the search path or a
+// variable's type changes. A statement that reads no table is evaluated without a snapshot. See
+// nested.h.
+#include "exec/eval/scalar.h"
+#include "exec/point.h"
+#include "session/lazy_portal.h"
+#include "session/session_int.h"
+#include "session/session_past.h"
+
+#define STACK_PARAMS_MAX 8
+
+/* Reference-counted: a recursive call may replace a plan that its caller is running. */
+typedef struct NestedPlan {
+    uint32_t refs;
+    uint64_t epoch;
+    PlannedStatement statement;
+    VariableRefs variables;
+    RowShape shape;
+    Scalar **scalars; /* by column; NULL: the executor runs it */
+    PointQuery *point;
+    uint64_t locked_txn, locked_at;
+} NestedPlan;
+
+typedef struct Execution {
+    Session *session;
+    Scope *scope;
+    NestedQuery *query;
+    Variables *variables;
+    const Datum **params;
+    const Datum *room[STACK_PARAMS_MAX];
+} Execution;
+
+static void release_plan(void *arg)
+{
+    NestedPlan *plan = arg;
+
+    if (plan && --plan->refs == 0)
+        scope_close(plan->statement.scope);
+}
+
+static void release_query(void *query)
+{
+    release_plan(((NestedQuery *)query)->plan);
+}
+
+void nested_query_init(NestedQuery *query, Scope *scope, Str text, const AstNode *ast)
+{
+    *query = (NestedQuery){.text = text, .ast = ast};
+    scope_defer(scope, release_query, query);
+}
+
+const VariableRefs *nested_query_refs(const NestedQuery *query)
+{
+    return query->plan ? &query->plan->variables : NULL;
+}
+
+/* A STABLE routine inherits a snapshot, and a volatile built-in function may read or write rows. */
+static bool find_snapshot_use(void *found, Expr *expr)
+{
+    const FuncInfo *info = expr->kind == EXPR_FUNC ? expr->func.info : NULL;
+
+    if (info && info->is_routine)
+        *(bool *)found |= info->volatility == STABLE;
+    else if (info)
+        *(bool *)found |= info->volatility == VOLATILE && info->kernel && !info->uses_sequence &&
+                          expr->args_count;
+    return true;
+}
+
+static void compile_scalars(NestedPlan *plan, const BindEnv *env)
+{
+    const ExprList *exprs = routine_simple_exprs(plan->statement.plan);
+    Scope *scope = plan->statement.scope;
+    bool needs_snapshot = plan->statement.tables_count > 0;
+
+    for (uint32_t i = 0; exprs && i < exprs->count; i++)
+        expr_walk(exprs->data[i], find_snapshot_use, &needs_snapshot);
+    if (exprs == NULL || needs_snapshot || exprs->count != plan->shape.count)
+        return;
+    plan->scalars = scope_new_array(scope, Scalar *, exprs->count + 1);
+    for (uint32_t i = 0; i < exprs->count; i++)
+        plan->scalars[i] = scalar_compile(scope, sql_fold(scope, env, exprs->data[i]));
+}
+
+static Status make_plan(Execution *e)
+{
+    Status st = OK;
+    Session *session = e->session;
+    Scope *scope = scope_open(session->scope, "nested plan");
+    NestedPlan *plan = scope_new(scope, NestedPlan);
+    PlannedStatement *statement = &plan->statement;
+    BindEnv env;
+
+    catalog_refresh(session->catalog);
+    catalog_pin(session->catalog, scope);
+    session_bind_env(session, &env, NULL, 0);
+    env.text = e->query->text;
+    routine_use_variables(&env, e->variables, &plan->variables);
+    TRY(sql_bind(&session->ctx, scope, &env, e->query->ast, statement));
+    statement->params_count = plan->variables.count;
+    statement->params = scope_new_array(scope, SqlType, plan->variables.count + 1);
+    for (uint32_t i = 0; i < plan->variables.count; i++)
+        statement->params[i] = plan->variables.data[i].type;
+    plan->shape = routine_result_shape(scope, statement);
+    compile_scalars(plan, &env);
+    if (plan->scalars == NULL) {
+        TRY(sql_optimise(&session->ctx, scope, &env, session->node->storage, statement));
+        plan->point = point_query_new(scope, statement);
+    }
+    plan->refs = 1;
+    plan->epoch = session->plan_epoch;
+    release_plan(e->query->plan);
+    e->query->plan = plan;
+    return OK;
+done:
+    scope_close(scope);
+    return st;
+}
+
+static inline Status fetch_params(Execution *e, bool *fit)
+{
+    Status st = OK;
+    const VariableRefs *refs = &e->query->plan->variables;
+
+    e->params = refs->count <= STACK_PARAMS_MAX
+                    ? e->room
+                    : scope_new_array(e->scope, const Datum *, refs->count);
+    *fit = true;
+    for (uint32_t i = 0; *fit && i < refs->count; i++) {
+        TRY(e->variables->fetch(e->variables, e->scope, &refs->data[i], &e->params[i]));
+        *fit = e->params[i] && type_equal(e->params[i]->type, refs->data[i].type);
+    }
+done:
+    return st;
+}
+
+static inline Status prepare(Execution *e)
+{
+    Status st = OK;
+    Session *session = e->session;
+    const NestedPlan *plan = e->query->plan;
+    bool fit = false;
+
+    if (session->search_path_stale)
+        session_check_names(session);
+    if (plan && plan->epoch == session->plan_epoch &&
+        plan->statement.catalog_version == catalog_version(session->catalog))
+        TRY(fetch_params(e, &fit));
+    if (fit)
+        return OK;
+    TRY(make_plan(e));
+    TRY(fetch_params(e, &fit));
+    if (!fit)
+        FAIL(&session->ctx, E_INTERNAL, "a variable does not have its declared type");
+done:
+    return st;
+}
+
+static inline Status run_scalars(const Execution *e, NestedPlan *plan, Datum *out)
+{
+    Status st = OK;
+    Session *session = e->session;
+    ScalarEnv env = {&session->ctx,  e->scope,  &session->io,
+                     &session->info, e->params, plan->variables.count};
+
+    for (uint32_t i = 0; i < plan->shape.count; i++)
+        TRY(scalar_run(&env, plan->scalars[i], &out[i]));
+done:
+    return st;
+}
+
+void nested_reset_result(Session *session, NestedResult *result)
+{
+    result->count = 0;
+    result->first = NULL;
+    result->rows = result->keep == KEEP_ALL ? session_result_store(session, result->scope) : NULL;
+}
+
+Status nested_keep_rows(void *result, Ctx *ctx, const Batch *batch)
+{
+    NestedResult *to = result;
+
+    to->count += batch->rows_count;
+    if (to->keep == KEEP_NONE || batch->rows_count == 0 || to->first)
+        return OK;
+    if (to->keep == KEEP_ALL)
+        return result_store_add(ctx, to->rows, batch, to->shape->count);
+    to->first = scope_new_array(to->scope, Datum, to->shape->count + 1);
+    for (uint32_t i = 0; i < to->shape->count; i++) {
+        Datum value = datum_from_vector(&batch->columns[i], 0);
+        to->first[i] = datum_copy(to->scope, &value);
+    }
+    return OK;
+}
+
+static Status keep_enough(void *arg, Ctx *ctx, const Batch *batch)
+{
+    const NestedResult *result = arg;
+    Status st = nested_keep_rows(arg, ctx, batch);
+
+    return st == OK && result->first && result->count > (result->keep == KEEP_ONLY) ? STATUS_ENOUGH
+                                                                                    : st;
+}
+
+Status nested_row(Ctx *ctx, Scope *scope, const NestedResult *result, uint64_t at, Datum **out)
+{
+    Status st = OK;
+    Batch batch;
+
+    TRY(ctx_check_cancel(ctx));
+    TRY(result_store_row(ctx, result->rows, &at, &batch));
+    *out = scope_new_array(scope, Datum, batch.columns_count + 1);
+    for (uint32_t i = 0; i < batch.columns_count; i++)
+        (*out)[i] = datum_from_vector(&batch.columns[i], (uint32_t)at);
+done:
+    return st;
+}
+
+static Status run_simple(const Execution *e, NestedPlan *plan, NestedResult *result)
+{
+    Status st = OK;
+    uint32_t count = plan->shape.count;
+    Datum *row = scope_new_array(e->scope, Datum, count + 1);
+    Batch batch = {1, count, scope_new_array(e->scope, Vector, count + 1)};
+
+    TRY(run_scalars(e, plan, row));
+    for (uint32_t i = 0; i < count; i++)
+        datum_to_vector(&row[i], e->scope, &batch.columns[i]);
+    TRY(nested_keep_rows(result, &e->session->ctx, &batch));
+done:
+    return st;
+}
+
+/* STATUS_RETRY if the plan became stale while a lock was awaited. */
+static Status lock_tables(const Execution *e, NestedPlan *plan)
+{
+    Status st = OK;
+    Session *session = e->session;
+    const PlannedStatement *statement = &plan->statement;
+
+    for (uint32_t i = 0; session->nested.frame->read_only && i < statement->tables_count; i++) {
+        if (statement->table_modes[i] > TABLE_ACCESS_SHARE)
+            FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                 "%s is not allowed in a non-volatile function",
+                 statement->table_modes[i] == TABLE_ROW_SHARE ? "SELECT FOR UPDATE"
+                                                              : ast_command_tag(e->query->ast));
+    }
+    TRY(session_check_writes(session, statement, e->query->ast));
+    TRY(session_past_check(session, statement));
+    if (plan->locked_txn == txn_id(session->txn) && plan->locked_at == txn_releases(session->txn))
+        return OK;
+    TRY(session_lock_tables(session, statement));
+    plan->locked_txn = txn_id(session->txn);
+    plan->locked_at = txn_releases(session->txn);
+    catalog_refresh(session->catalog);
+    if (statement->catalog_version != catalog_version(session->catalog))
+        return STATUS_RETRY;
+done:
+    return st;
+}
+
+static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot *snapshot,
+                      NestedResult *result)
+{
+    Status st = OK;
+    Session *session = e->session;
+    Datum *params = scope_new_array(e->scope, Datum, plan->variables.count + 1);
+    ExecSink sink = {keep_enough, result};
+    ExecEnv env;
+    Batch found;
+
+    for (uint32_t i = 0; i < plan->variables.count; i++)
+        params[i] = *e->params[i];
+    if (plan->point) {
+        TRY(point_query_look(&session->ctx, e->scope, plan->point, snapshot, params, &found));
+        session_usage_point_read(&session->usage, point_query_index(plan->point), found.rows_count);
+        return nested_keep_rows(result, &session->ctx, &found);
+    }
+    session_exec_env(session, snapshot, params, plan->variables.count, &env);
+    TRY(exec_run(&session->ctx, e->scope, &plan->statement, &env, &sink, &result->count));
+done:
+    return st;
+}
+
+static Status attempt(Execution *e, NestedResult *result)
+{
+    Status st = OK;
+    Session *session = e->session;
+    const NestedFrame *frame = session->nested.frame;
+    const Snapshot *snapshot;
+
+    TRY(prepare(e));
+    NestedPlan *plan = e->query->plan;
+    plan->refs++;
+    scope_defer(e->scope, release_plan, plan);
+    nested_reset_result(session, result);
+    result->procedure = plan->statement.procedure;
+    result->shape = plan->shape.count || result->procedure || ast_is(e->query->ast, AST_SELECT)
+                        ? &plan->shape
+                        : NULL;
+    if (plan->scalars)
+        return run_simple(e, plan, result);
+    TRY(lock_tables(e, plan));
+    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
+    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
+done:
+    return st;
+}
+
+static Status run_planned(Execution *e, NestedResult *result)
+{
+    Session *session = e->session;
+    Status st;
+
+    while ((st = attempt(e, result)) == STATUS_RETRY || st == STATUS_LOCK_WAIT) {
+        error_clear(&session->ctx);
+        TRY(st == STATUS_RETRY ? ctx_check_cancel(&session->ctx)
+                               : session->nested.waiter.wait(session, &session->ctx));
+    }
+done:
+    return st;
+}
+
+static Status dispatch(Execution *e, NestedResult *result)
+{
+    Status st = OK;
+    Session *session = e->session;
+    const AstNode *ast = e->query->ast;
+    NestedKeep keep = result->keep;
+
+    if (session_is_planned(ast->kind))
+        return run_planned(e, result);
+    if (session->nested.frame->read_only && ast->kind != AST_FETCH && ast->kind != AST_CLOSE)
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
+             ast_command_tag(ast));
+    nested_reset_result(session, result);
+    result->shape = NULL;
+    if (ast->kind == AST_DO)
+        return routine_run_block(session, (const AstDo *)ast, result);
+    if (ast->kind != AST_CALL)
+        return nested_run_utility(session, e->query, e->variables, result);
+    result->keep = KEEP_FIRST;
+    TRY(run_planned(e, result));
+    result->keep = keep;
+    TRY(routine_run_procedure(session, result));
+done:
+    return st;
+}
+
+Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result)
+{
+    Execution e = {
+        .session = session, .scope = result->scope, .query = query, .variables = variables};
+    NestedFrame *frame = session->nested.frame;
+
+    frame->running = query;
+    Status st = dispatch(&e, result);
+    frame->running = NULL;
+    if (st != OK && frame->describe && query->text.len)
+        error_add_context(&session->ctx, "SQL statement \"%.*s\"", STR_ARGS(query->text));
+    return st;
+}
+
+Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variables *variables,
+                    Datum *out)
+{
+    Status st = OK;
+    Execution e; /* not cleared: this is the interpreter's inner loop */
+
+    e.session = session;
+    e.scope = scope;
+    e.query = query;
+    e.variables = variables;
+    TRY(prepare(&e));
+    NestedPlan *plan = query->plan;
+    if (plan->shape.count != 1)
+        FAIL(&session->ctx, E_SYNTAX, "query returned %u columns", plan->shape.count);
+    if (plan->scalars && !plan->statement.runs_routines)
+        return run_scalars(&e, plan, out);
+    if (plan->scalars) {
+        plan->refs++;
+        scope_defer(scope, release_plan, plan);
+        return run_scalars(&e, plan, out);
+    }
+    NestedResult result = {.scope = scope, .keep = KEEP_ONLY};
+    TRY(nested_run(session, query, variables, &result));
+    if (result.count > 1)
+        FAIL(&session->ctx, E_CARDINALITY_VIOLATION, "query returned more than one row");
+    *out = result.first ? result.first[0] : datum_null(result.shape->columns[0].type);
+done:
+    return st;
+}

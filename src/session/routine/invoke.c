@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Calls routines for the executor. Each call gets a statement frame and, for its duration, the role
+// and settings that its definition asks for.
+#include "exec/agg/agg_routine.h"
+#include "exec/eval/scalar.h"
+#include "exec/row_store.h"
+#include "session/routine/routine_int.h"
+
+static Str save_setting(Session *session, Scope *scope, Str name)
+{
+    SettingId id = setting_find(name);
+
+    return str_copy(scope, id == SETTINGS_COUNT ? settings_custom(session->settings, name)
+                                                : settings_show(session->settings, scope, id));
+}
+
+static Status restore_setting(Session *session, Str name, Str value)
+{
+    SettingId id = setting_find(name);
+
+    if (id != SETTINGS_COUNT)
+        return settings_set(&session->ctx, session->settings, id, value);
+    settings_set_custom(session->settings, name, value);
+    return OK;
+}
+
+static Status run_configured(Invocation *invocation, const Compiled *compiled)
+{
+    Status st = OK;
+    Session *session = invocation->session;
+    const Routine *routine = compiled->call->routine;
+    Str *saved = scope_new_array(invocation->scope, Str, routine->settings_count + 1);
+    Oid caller = session->role;
+    bool restricted = session->role_state.restricted;
+    uint32_t applied = 0;
+
+    invocation->frame.may_commit = false;
+    if (routine->security_definer)
+        session_switch_role(session, routine->head.object.owner, true);
+    for (; applied < routine->settings_count; applied++) {
+        const RoutineSetting *setting = &routine->settings[applied];
+        saved[applied] = save_setting(session, invocation->scope, setting->name);
+        TRY(session_set(session, setting->name, setting->value, true));
+    }
+    st = compiled->language->run(invocation, compiled->body);
+done:
+    for (; applied > 0; applied--) {
+        Status restored =
+            restore_setting(session, routine->settings[applied - 1].name, saved[applied - 1]);
+        st = st == OK ? restored : st;
+    }
+    if (routine->security_definer)
+        session_switch_role(session, caller, restricted);
+    if (routine->settings_count)
+        session_apply_settings(session);
+    session_check_names(session); /* the calling statement points at the search path */
+    return st;
+}
+
+Status routine_invoke(Session *session, Invocation *invocation, const Compiled *compiled)
+{
+    Status st = OK;
+    const TriggerFiring *trigger = invocation->trigger;
+
+    invocation->session = session;
+    invocation->ctx = &session->ctx;
+    invocation->scope = scope_open(invocation->result_scope, "call");
+    if (compiled == NULL)
+        TRY(routine_compiled(invocation,
+                             trigger ? trigger->trigger->function : invocation->call->info.oid,
+                             &compiled));
+    const Routine *routine = compiled->call->routine;
+    if (invocation->call == NULL)
+        invocation->call = compiled->call;
+    if (routine->result == OID_TRIGGER && trigger == NULL)
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+             "trigger functions can only be called as triggers");
+    invocation->result = datum_null(invocation->call->result.base);
+    invocation->frame.read_only = routine->volatility != VOLATILE;
+    invocation->frame.trigger = trigger;
+    TRY(nested_enter(session, &invocation->frame));
+    st = routine->security_definer || routine->settings_count
+             ? run_configured(invocation, compiled)
+             : compiled->language->run(invocation, compiled->body);
+    nested_leave(session);
+done:
+    session->ctx.error.position = 0; /* it would point into the body, not the client's text */
+    scope_close(invocation->scope);
+    return st;
+}
+
+void routine_append_signature(const Invocation *invocation, StrBuf *out)
+{
+    const Routine *routine = invocation->call->routine;
+    const TypeIoContext *io = &invocation->session->io;
+
+    if (!routine->head.object.oid ||
+        !io->reg_output(io->reg_arg, OID_REGPROCEDURE, routine->head.object.oid, out))
+        strbuf_append_str(out, routine->head.object.name);
+}
+
+static Status call_once(const FuncCall *call, const Datum *args, uint32_t args_count,
+                        Invocation *invocation)
+{
+    Session *session = call->session ? call->session->session : NULL;
+    const RoutineCall *site = (const RoutineCall *)call->func;
+
+    /* The planner evaluates constants and samples with a Ctx of its own. */
+    if (session == NULL || call->ctx != &session->ctx)
+        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "function %s cannot be called in this context", site->info.name);
+    invocation->call = site;
+    invocation->args = args;
+    invocation->columns = site->columns;
+    if (args_count > site->args_count) { /* a column definition list */
+        RowShape *defined = scope_new(invocation->result_scope, RowShape);
+        row_shape_unpack(session->catalog, invocation->result_scope, &args[args_count - 1],
+                         defined);
+        invocation->columns = defined;
+    }
+    if (site->info.set)
+        invocation->set = set_result_new(session, invocation->result_scope, site->result.base);
+    return routine_invoke(session, invocation, NULL);
+}
+
+static Status call_scalar(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    Status st = OK;
+    Datum *values = scope_new_array(call->scope, Datum, call->args_count + 1);
+
+    for (uint32_t row = 0; row < rows; row++) {
+        Invocation invocation = {.result_scope = call->scope, .result.is_null = true};
+        bool skip = false;
+        for (uint32_t i = 0; i < call->args_count; i++) {
+            values[i] = datum_from_vector(args[i], row);
+            skip |= values[i].is_null && call->func->strict;
+        }
+        if (!skip)
+            TRY(call_once(call, values, call->args_count, &invocation));
+        scalar_store(call->scope, &invocation.result, row, rows, out);
+    }
+done:
+    return st;
+}
+
+static Status call_set(FuncCall *call, const Datum *args, uint32_t args_count, Batch *out,
+                       bool *done)
+{
+    Status st = OK;
+
+    if (call->state == NULL) {
+        Invocation invocation = {.result_scope = call->state_scope};
+        TRY(call_once(call, args, args_count, &invocation));
+        call->state = invocation.set;
+    }
+    TRY(set_result_read(call->ctx, call->scope, call->state, out, done));
+done:
+    return st;
+}
+
+static Status read_transition(FuncCall *call, const Datum *args UNUSED, uint32_t args_count UNUSED,
+                              Batch *out, bool *done)
+{
+    const NestedFrame *frame = ((Session *)call->session->session)->nested.frame;
+    const TransitionScan *scan = (const TransitionScan *)call->func;
+    const RowStore *rows =
+        frame && frame->trigger && frame->trigger->trigger->head.object.oid == scan->info.oid
+            ? frame->trigger->tables[scan->is_new ? TRIGGER_NEW_ROW : TRIGGER_OLD_ROW]
+            : NULL;
+
+    if (rows == NULL || rows->columns_count != out->columns_count)
+        return error_raise(call->ctx, E_UNDEFINED_TABLE,
+                           "transition table \"%s\" exists only in its trigger", scan->info.name);
+    if (call->state == NULL)
+        call->state = scope_new(call->state_scope, uint32_t);
+    uint32_t at = (*(uint32_t *)call->state)++;
+    *done = at >= rows->batches.count;
+    if (!*done)
+        *out = rows->batches.data[at];
+    return OK;
+}
+
+Status routine_fire_now(Session *session, Scope *scope, TriggerFiring *firing)
+{
+    Invocation invocation = {.trigger = firing, .columns = firing->shape, .result_scope = scope};
+
+    firing->result = NULL;
+    return routine_invoke(session, &invocation, NULL);
+}
+
+static bool is_enabled(void *arg, const Trigger *trigger)
+{
+    return trigger->mode == TRIGGER_ALWAYS ||
+           trigger->mode == (session_is_replica_role(arg) ? TRIGGER_ON_REPLICA : TRIGGER_ON_ORIGIN);
+}
+
+static Status validate(void *arg, const Routine *routine)
+{
+    Status st = OK;
+    Session *session = arg;
+    const Language *language = routine_language(routine);
+    Scope *scope = scope_open(session->scope, "validation");
+    void *body;
+
+    TRY(language->compile(session, scope, routine, &body));
+    if (language->validate)
+        TRY(language->validate(session, body));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static void enter(void *arg, ActiveStatement *active)
+{
+    Session *session = arg;
+
+    active->outer = session->nested.active;
+    session->nested.active = active;
+    session->nested.waiter.in_place += !session->request.on_loop;
+}
+
+static void leave(void *arg)
+{
+    Session *session = arg;
+
+    session->nested.active = session->nested.active->outer;
+    session->nested.waiter.in_place -= !session->request.on_loop;
+}
+
+const RoutineHooks routine_hooks = {
+    .call = call_scalar,
+    .call_set = call_set,
+    .read_transition = read_transition,
+    .aggregate = &agg_routine_kernels,
+    .fire = routine_fire,
+    .is_enabled = is_enabled,
+    .validate = validate,
+    .enter = enter,
+    .leave = leave,
+};

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Converts what a routine returns to its declared type. The rows of a set are collected in full
+// batches, which go to a temporary file beyond work_mem.
+#include "exec/eval/scalar.h"
+#include "session/lazy_portal.h"
+#include "session/routine/routine_int.h"
+
+struct SetResult {
+    SqlType type;
+    ResultStore *full;
+    Scope *scope; /* of `last` */
+    ARRAY(Datum) last;
+    uint64_t read_at;
+};
+
+SetResult *set_result_new(Session *session, Scope *scope, SqlType type)
+{
+    SetResult *set = scope_new(scope, SetResult);
+
+    set->type = type;
+    set->full = session_result_store(session, scope);
+    set->scope = scope_open(scope, "set rows");
+    return set;
+}
+
+static Batch last_batch(const SetResult *set)
+{
+    Vector *column = scope_new(set->scope, Vector);
+
+    vector_init_flat(column, set->scope, set->type, set->last.count);
+    for (uint32_t i = 0; i < set->last.count; i++)
+        scalar_store(set->scope, &set->last.data[i], i, set->last.count, column);
+    return (Batch){set->last.count, 1, column};
+}
+
+static Status add_to_set(Ctx *ctx, SetResult *set, const Datum *value)
+{
+    Status st = OK;
+
+    array_push(set->scope, &set->last, *value);
+    if (set->last.count < BATCH_ROWS_MAX)
+        return OK;
+    Batch batch = last_batch(set);
+    TRY(result_store_add(ctx, set->full, &batch, 1));
+    scope_reset(set->scope);
+    set->last.count = set->last.cap = 0;
+done:
+    return st;
+}
+
+Status set_result_read(Ctx *ctx, Scope *scope, SetResult *set, Batch *out, bool *done)
+{
+    Status st = OK;
+
+    *done = set->read_at == result_store_rows(set->full);
+    if (!*done)
+        TRY(result_store_read(ctx, scope, set->full, set->read_at, out));
+    else if (set->last.count)
+        *out = last_batch(set);
+    set->read_at += out->rows_count;
+done:
+    return st;
+}
+
+static Status deliver(Invocation *invocation, Scope *scratch, Datum value)
+{
+    Status st = OK;
+
+    TRY(nested_cast(invocation->session, scratch, invocation->call->result, &value));
+    if (!value.is_null)
+        TRY(value_own(invocation->ctx,
+                      invocation->set ? invocation->set->scope : invocation->result_scope,
+                      type_phys(value.type), value.bytes));
+    if (invocation->set)
+        return add_to_set(invocation->ctx, invocation->set, &value);
+    invocation->result = value;
+done:
+    return st;
+}
+
+Status routine_check_row(Invocation *invocation, const RowShape *shape, const char *message)
+{
+    SqlType result = invocation->call->result.base;
+    RowShape scalar = {.count = 1, .columns = &(Column){.type = result}};
+    const RowShape *wanted =
+        invocation->columns || type_is_row(result.oid) ? invocation->columns : &scalar;
+    Ctx *ctx = invocation->ctx;
+
+    for (uint32_t i = 0; wanted && i < MIN(wanted->count, shape->count); i++) {
+        SqlType given = shape->columns[i].type, expected = wanted->columns[i].type;
+        if (given.oid == expected.oid)
+            continue;
+        error_raise(ctx, E_DATATYPE_MISMATCH, "%s", message);
+        error_detail(ctx, "Returned type %s does not match expected type %s in column %u.",
+                     nested_type_name(invocation->session, invocation->scope, given),
+                     nested_type_name(invocation->session, invocation->scope, expected), i + 1);
+        return E_DATATYPE_MISMATCH;
+    }
+    if (wanted == NULL || wanted->count == shape->count)
+        return OK;
+    error_raise(ctx, E_DATATYPE_MISMATCH, "%s", message);
+    error_detail(ctx, "Number of returned columns (%u) does not match expected column count (%u).",
+                 shape->count, wanted->count);
+    return E_DATATYPE_MISMATCH;
+}
+
+Status routine_return_row(Invocation *invocation, Scope *scratch, const RowShape *shape,
+                          const Datum *fields)
+{
+    Status st = OK;
+    const RowShape *wanted = invocation->columns ? invocation->columns : shape;
+    TriggerFiring *trigger = invocation->trigger;
+    Datum *values =
+        scope_new_array(trigger ? invocation->result_scope : scratch, Datum, shape->count + 1);
+    Datum row;
+
+    if (trigger || wanted->count != shape->count)
+        TRY(routine_check_row(
+            invocation, shape,
+            trigger ? "returned row structure does not match the structure of the triggering table"
+                    : "returned record type does not match expected record type"));
+    for (uint32_t i = 0; i < shape->count; i++) {
+        const Column *column = &wanted->columns[i];
+        values[i] = fields[i];
+        TRY(nested_cast(invocation->session, scratch,
+                        (DeclaredType){column->type, column->domain == shape->columns[i].domain
+                                                         ? 0
+                                                         : column->domain},
+                        &values[i]));
+        if (trigger)
+            values[i] = datum_copy(invocation->result_scope, &values[i]);
+    }
+    if (trigger) {
+        trigger->result = values;
+        return OK;
+    }
+    TRY(row_shape_pack(invocation->ctx, scratch, wanted, values, &row));
+    TRY(deliver(invocation, scratch, row));
+done:
+    return st;
+}
+
+Status routine_return_value(Invocation *invocation, Scope *scratch, Datum value)
+{
+    Oid wanted = invocation->call->result.base.oid;
+    RowShape shape;
+
+    if (value.is_null && invocation->trigger)
+        return OK;
+    if (value.is_null || !(invocation->trigger || type_is_row(wanted)) ||
+        (type_is_composite(wanted) && value.type.oid == wanted))
+        return deliver(invocation, scratch, value);
+    if (!type_is_row(value.type.oid))
+        return error_raise(
+            invocation->ctx, E_DATATYPE_MISMATCH,
+            "cannot return non-composite value from function returning composite type");
+    const Datum *fields = row_shape_unpack(invocation->session->catalog, scratch, &value, &shape);
+    return routine_return_row(invocation, scratch, &shape, fields);
+}

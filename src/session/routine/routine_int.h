@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of routine/ share: the cache of compiled bodies and the steps of a call. Private
+// to this folder; the session's thread.
+#ifndef DBASPOT_SESSION_ROUTINE_ROUTINE_INT_H
+#define DBASPOT_SESSION_ROUTINE_ROUTINE_INT_H
+
+#include "session/routine/language.h"
+#include "session/session_int.h"
+
+typedef struct Compiled {
+    const Language *language;
+    void *body;
+    const RoutineCall *call; /* with the declared types */
+} Compiled;
+
+/* cache.c. The entry is specific to the trigger or the call's types, and valid while the
+ * invocation's scope is. */
+Status routine_compiled(Invocation *invocation, Oid routine, const Compiled **out);
+const Language *routine_language(const Routine *routine);
+
+/* invoke.c. Runs invocation->call, or the trigger's function. `compiled` NULL: from the cache. */
+Status routine_invoke(Session *session, Invocation *invocation, const Compiled *compiled);
+
+/* result.c */
+typedef struct SetResult SetResult;
+SetResult *set_result_new(Session *session, Scope *scope, SqlType type);
+/* The next batch; all but the last are full. */
+Status set_result_read(Ctx *ctx, Scope *scope, SetResult *set, Batch *out, bool *done);
+
+#endif

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where the rest of the binder meets user-defined routines, operators, casts, variables and
+// triggers. A function that leaves *out NULL found nothing user-defined.
+#ifndef DBASPOT_SQL_BIND_ROUTINE_ROUTINE_INT_H
+#define DBASPOT_SQL_BIND_ROUTINE_ROUTINE_INT_H
+
+#include "sql/ast_routine.h"
+#include "sql/bind/expr/expr_int.h"
+#include "sql/bind/query_int.h"
+#include "sql/bind/routine/routine.h"
+
+typedef struct CallSite {
+    AstName name;
+    Expr **args;
+    Str *arg_names; /* by argument, empty if positional; NULL: all are */
+    uint32_t args_count;
+    bool variadic, is_procedure;
+    int32_t location;
+    ARRAY(Candidate) built_in; /* the competing overloads */
+} CallSite;
+
+/* What the polymorphic types stand for; 0: not determined. */
+typedef struct Polymorphs {
+    Oid element, compatible, range, multirange;
+} Polymorphs;
+
+typedef struct RoutineMatch {
+    const Routine *routine;
+    Oid *types;         /* by argument: the declared base type */
+    uint32_t *param_of; /* by argument */
+    bool spreads;       /* the arguments of the VARIADIC parameter are its elements */
+    bool ambiguous;
+    Polymorphs polymorphs;
+} RoutineMatch;
+
+/* resolve.c */
+Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassObjects *out);
+/* NULL if the arguments do not fit the routine. */
+RoutineMatch *bind_match_routine(Binder *b, const CallSite *site, const Routine *routine);
+Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routines,
+                           RoutineMatch **out);
+Status bind_no_routine(Binder *b, const CallSite *site, bool ambiguous);
+const char *bind_site_signature(Binder *b, const CallSite *site);
+bool bind_unify(Polymorphs *polymorphs, Oid declared, Oid given);
+Status bind_actual_type(Binder *b, const Polymorphs *polymorphs, Oid declared, DeclaredType *out);
+/* Records for stored text which object the name at `location` meant. */
+void bind_trace_object(Binder *b, int32_t location, const Object *object);
+
+/* call.c */
+Status bind_check_execute(Binder *b, const Routine *routine);
+Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
+Status bind_procedure_call(Binder *b, const AstCall *ast, BoundQuery *out);
+/* A routine or built-in function that an operator, cast or aggregate names by oid. */
+Status bind_support_call(Binder *b, Oid function, Expr **args, uint32_t count, Expr **out);
+/* bind_func.c */
+void bind_built_in_candidates(Binder *b, CallSite *site);
+Status bind_built_in_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **args, Expr **out);
+Status bind_check_plain_call(Binder *b, const AstFuncCall *ast);
+
+/* sql_body.c: replaces a call by the function's body where that means the same. */
+Status bind_inline(Binder *b, Expr **call);
+
+/* derived.c */
+Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *right, int32_t location,
+                          Expr **out);
+/* left op ANY (array), or ALL. */
+Status bind_user_quantifier(Binder *b, const AstOpAny *ast, Expr *left, Expr *array, Expr **out);
+const UserCast *bind_find_user_cast(Binder *b, Oid from, Oid to, CastContext context);
+Status bind_user_cast(Binder *b, const UserCast *cast, Expr *value, Expr **out);
+bool bind_is_user_aggregate(Binder *b, const AstFuncCall *ast);
+Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, const Expr *agg, const AggInfo **out);
+
+/* variables.c */
+static inline bool bind_has_variables(const Binder *b)
+{
+    return b->env->variables && !b->stored;
+}
+
+Expr *bind_param_at(Binder *b, uint32_t at, SqlType type);
+Status bind_name(Binder *b, Level *level, const AstColumnRef *ref, Expr **out);
+Status bind_variable_param(Binder *b, const AstParam *ast, Expr **out);
+/* variable.*; 42P01 if there is no such variable. */
+Status bind_variable_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *out);
+Status bind_variable_part(Binder *b, Level *level, const AstAssignPart *ast, Expr **out);
+
+/* triggers.c */
+Status bind_triggers(Binder *b, ModifyPlan *modify);
+Status bind_transition_table(Binder *b, Level *level, const AstTableRef *ast, Plan **out);
+/* A table without storage that stands for a view with an INSTEAD OF trigger; else NULL. */
+const Table *bind_instead_table(Binder *b, const Object *relation, const char *verb);
+/* The view's rows in the form of a scan with keys. */
+Status bind_instead_rows(Binder *b, Level *level, const AstTableRef *ref, const Table *table,
+                         Plan **out);
+/* Locks all target rows before any side effect, if the statement has such. `new_row` may be NULL.
+ */
+Plan *bind_lock_first(Binder *b, const ModifyPlan *modify, Expr *const *new_row, Plan *rows);
+
+#endif

@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Attaches triggers to a modification. A stored WHEN condition names columns by id, as in new."#3",
+// so that renaming a column does not change it.
+#include "sql/ast_walk.h"
+#include "sql/bind/routine/routine_int.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
+
+typedef struct TriggerRows {
+    Variables variables;
+    RowShape shape;
+    Scope *scope;
+    bool to_ids;
+} TriggerRows;
+
+static VariableMatch find_row(Variables *self, const Str *path, uint32_t count UNUSED)
+{
+    const TriggerRows *rows = (const TriggerRows *)self;
+    bool is_new = str_is(path[0], "new");
+
+    return (VariableMatch){is_new || str_is(path[0], "old"),
+                           is_new ? TRIGGER_NEW_ROW : TRIGGER_OLD_ROW, sql_type(rows->shape.type),
+                           &rows->shape};
+}
+
+static bool translate_column(void *arg, AstNode **node)
+{
+    const TriggerRows *rows = arg;
+
+    if (!ast_is(*node, AST_COLUMN_REF) || ((AstColumnRef *)*node)->path.count < 2)
+        return true;
+    Str *name = &((AstColumnRef *)*node)->path.items[1];
+    for (uint32_t i = 0; i < rows->shape.count; i++) {
+        const Column *column = &rows->shape.columns[i];
+        Str id = str_from(scope_printf(rows->scope, "#%u", column->id));
+        if (str_equal(*name, rows->to_ids ? column->name : id)) {
+            *name = rows->to_ids ? id : column->name;
+            break;
+        }
+    }
+    return false;
+}
+
+static TriggerRows rows_of(Scope *scope, const Catalog *catalog, const Trigger *trigger)
+{
+    return (TriggerRows){.variables = {.find = find_row, .conflict = CONFLICT_USE_VARIABLE},
+                         .shape =
+                             row_shape_of_relation(catalog_by_oid(catalog, trigger->head.parent)),
+                         .scope = scope};
+}
+
+Status trigger_named_condition(Ctx *ctx, Scope *scope, const Catalog *catalog,
+                               const Trigger *trigger, AstNode **out)
+{
+    Status st = OK;
+    TriggerRows rows = rows_of(scope, catalog, trigger);
+
+    TRY(sql_parse_expr(ctx, scope, trigger->when_sql, out));
+    ast_walk(out, translate_column, &rows);
+done:
+    return st;
+}
+
+Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundTrigger *bound,
+                              Str *resolved)
+{
+    Status st = OK;
+    static const Table no_columns;
+    TriggerRows rows = rows_of(scope, env->catalog, bound->trigger);
+    BindEnv own = *env;
+    AstNode *ast;
+
+    own.stored = resolved == NULL;
+    own.text = (Str){0};
+    routine_use_variables(&own, &rows.variables, &bound->refs);
+    TRY(trigger_named_condition(ctx, scope, env->catalog, bound->trigger, &ast));
+    TRY(sql_bind_expr(ctx, scope, &own, ast, &no_columns, sql_type(OID_BOOL), &bound->when));
+    if (resolved == NULL)
+        return OK;
+    *resolved = stored_text(scope, ast);
+    TRY(stored_resolve_expr(ctx, scope, &own, &no_columns, sql_type(OID_BOOL), resolved));
+    TRY(sql_parse_expr(ctx, scope, *resolved, &ast));
+    rows.to_ids = true;
+    ast_walk(&ast, translate_column, &rows);
+    *resolved = stored_text(scope, ast);
+done:
+    return st;
+}
+
+static bool updates_listed_column(const ModifyPlan *modify, const Trigger *trigger)
+{
+    const bool *updated = modify->conflict ? modify->conflict->updated : modify->updated;
+
+    for (uint32_t i = 0; updated && i < modify->table->columns_count; i++) {
+        const Column *column = &modify->table->columns[i];
+        for (uint32_t k = 0; k < trigger->columns_count; k++) {
+            if (trigger->columns[k] == column->id &&
+                (updated[i] || column->generated == GENERATED_STORED))
+                return true;
+        }
+    }
+    return trigger->columns_count == 0;
+}
+
+/* A BEFORE trigger may change what generated columns are computed from. */
+static Status bind_generated_columns(Binder *b, const Table *table, TriggerSet *set)
+{
+    Status st = OK;
+    Expr **row = scope_new_array(b->scope, Expr *, table->columns_count + 1);
+
+    set->generated = scope_new_array(b->scope, Expr *, table->columns_count + 1);
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        row[i] = bind_param_at(b, i, table->columns[i].type);
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].generated == GENERATED_STORED)
+            TRY(bind_generated_value(b, table, i, row, &set->generated[i]));
+    }
+done:
+    return st;
+}
+
+Status bind_triggers(Binder *b, ModifyPlan *modify)
+{
+    Status st = OK;
+    const Table *table = modify->table;
+    ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_TRIGGER, table->object.oid);
+
+    if (all.count == 0)
+        return OK;
+    TriggerSet *set = scope_new(b->scope, TriggerSet);
+    set->relation = catalog_by_oid(b->env->catalog, table->object.oid);
+    set->shape = row_shape_of_relation(set->relation);
+    set->events = modify->kind == MODIFY_INSERT   ? TRIGGER_INSERT
+                  : modify->kind == MODIFY_UPDATE ? TRIGGER_UPDATE
+                                                  : TRIGGER_DELETE;
+    if (modify->conflict && modify->conflict->do_update)
+        set->events |= TRIGGER_UPDATE;
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Trigger *trigger = (const Trigger *)all.data[i];
+        BoundTrigger bound = {.trigger = trigger, .events = trigger->type & set->events};
+        if (!updates_listed_column(modify, trigger))
+            bound.events &= ~(uint32_t)TRIGGER_UPDATE;
+        if (bound.events == 0 || trigger->mode == TRIGGER_DISABLED)
+            continue;
+        if (trigger->when_sql.len)
+            TRY(trigger_bind_condition(b->ctx, b->scope, b->env, &bound, NULL));
+        if ((trigger->type & TRIGGER_ROW) && (trigger->type & (TRIGGER_BEFORE | TRIGGER_INSTEAD)))
+            set->before_row |= bound.events;
+        array_push(b->scope, &set->triggers, bound);
+    }
+    if (set->triggers.count == 0)
+        return OK;
+    if (set->before_row)
+        TRY(bind_generated_columns(b, table, set));
+    for (uint32_t i = 0; modify->updated && set->before_row && i < table->columns_count; i++)
+        modify->updated[i] = true;
+    modify->triggers = set;
+    b->runs_routines = true;
+done:
+    return st;
+}
+
+Status bind_transition_table(Binder *b, Level *level, const AstTableRef *ast, Plan **out)
+{
+    const TriggerFiring *firing = b->env->trigger;
+    Str name = ast->name.name;
+
+    *out = NULL;
+    if (firing == NULL || b->stored || b->env->defines || ast->name.schema.ptr ||
+        !(str_equal(name, firing->trigger->new_table) ||
+          str_equal(name, firing->trigger->old_table)))
+        return OK;
+    const RowShape *shape = row_shape_copy(b->scope, firing->shape);
+    TransitionScan *scan = scope_new(b->scope, TransitionScan);
+    BoundQuery query = {.plan = plan_new(b->scope, PLAN_FUNCTION, shape->count),
+                        .columns_count = shape->count,
+                        .columns = scope_new_array(b->scope, BoundColumn, shape->count + 1)};
+    scan->is_new = str_equal(name, firing->trigger->new_table);
+    scan->info = (FuncInfo){.oid = firing->trigger->head.object.oid,
+                            .name = bind_c(b, name),
+                            .set = b->env->session->routines->read_transition,
+                            .volatility = STABLE};
+    for (uint32_t i = 0; i < shape->count; i++) {
+        const Column *column = &shape->columns[i];
+        query.columns[i] = (BoundColumn){.name = column->name,
+                                         .id = bind_new_column(b, level),
+                                         .type = column->type,
+                                         .declared = true};
+        query.plan->columns[i] = (PlanColumn){query.columns[i].id, column->type, column->name.ptr};
+    }
+    query.plan->function.call = expr_new(b->scope, EXPR_FUNC, sql_type(OID_RECORD), 0);
+    query.plan->function.call->func.info = &scan->info;
+    *out = query.plan;
+    return bind_apply_alias(b, bind_add_query_item(b, level, name, &query), ast->alias,
+                            ast->node.location);
+}
+
+const Table *bind_instead_table(Binder *b, const Object *relation, const char *verb)
+{
+    uint32_t wanted = TRIGGER_INSTEAD | (verb[0] == 'i'   ? TRIGGER_INSERT
+                                         : verb[0] == 'u' ? TRIGGER_UPDATE
+                                                          : TRIGGER_DELETE);
+
+    if (relation->kind != OBJECT_VIEW)
+        return NULL;
+    ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_TRIGGER, relation->oid);
+    const View *view = (const View *)relation;
+    for (uint32_t i = 0; i < all.count; i++) {
+        if ((((const Trigger *)all.data[i])->type & wanted) != wanted)
+            continue;
+        Table *table = scope_new(b->scope, Table);
+        *table = (Table){
+            .object = *relation, .columns = view->columns, .columns_count = view->columns_count};
+        return table;
+    }
+    return NULL;
+}
+
+Status bind_instead_rows(Binder *b, Level *level, const AstTableRef *ref, const Table *table,
+                         Plan **out)
+{
+    Status st = OK;
+    uint32_t count = table->columns_count;
+    ColumnId *ids = scope_new_array(b->scope, ColumnId, count + 1);
+    BoundQuery query;
+    TRY(bind_view_query(b, (const View *)catalog_by_oid(b->env->catalog, table->object.oid),
+                        &query));
+
+    *out = plan_new(b->scope, PLAN_PROJECT, count + 1);
+    (*out)->children[0] = query.plan;
+    for (uint32_t i = 0; i <= count; i++) {
+        const char *name = i < count ? table->columns[i].name.ptr : "ctid";
+        Expr *value = i < count
+                          ? expr_column(b->scope, query.columns[i].id, query.columns[i].type, name)
+                          : expr_null(b->scope, sql_type(OID_BYTEA));
+        if (i < count)
+            TRY(bind_assign(b, &table->columns[i], value, &value));
+        ids[i] = bind_new_column(b, level);
+        (*out)->columns[i] = (PlanColumn){ids[i], value->type, name};
+        array_push(b->scope, &(*out)->project.exprs, value);
+    }
+    bind_row_item(b, level, table, ref->alias ? ref->alias->name : table->object.name, ids)->scan =
+        *out;
+done:
+    return st;
+}
+
+Plan *bind_lock_first(Binder *b, const ModifyPlan *modify, Expr *const *new_row, Plan *rows)
+{
+    const Table *table = modify->table;
+    bool has_effects = modify->triggers && modify->triggers->before_row;
+
+    for (uint32_t i = 0; new_row && i < table->columns_count; i++)
+        has_effects |= expr_is_volatile(new_row[i]);
+    if (!has_effects || table->object.kind != OBJECT_TABLE)
+        return rows;
+    Plan *lock = bind_over(b, PLAN_LOCK_ROWS, rows);
+    lock->lock_rows.tables = scope_new(b->scope, const Table *);
+    lock->lock_rows.keys = scope_new(b->scope, ColumnId);
+    lock->lock_rows.tables[0] = table;
+    lock->lock_rows.keys[0] = rows->columns[table->columns_count].id;
+    lock->lock_rows.count = 1;
+    lock->lock_rows.mode = new_row ? ROW_NO_KEY_UPDATE : ROW_UPDATE;
+    lock->lock_rows.all_first = true;
+    return lock;
+}

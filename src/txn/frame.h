@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Statement frames. Server-side code runs statements of its own while the calling statement is
+// open; a frame suspends that statement's snapshot and undo marks meanwhile.
+#ifndef DBASPOT_TXN_FRAME_H
+#define DBASPOT_TXN_FRAME_H
+
+#include "txn/txn.h"
+
+typedef struct TxnFrame {
+    bool suspends; /* a statement was open */
+    Snapshot snapshot;
+    WriteMark mark;
+    uint32_t hooks;
+} TxnFrame;
+
+/* Until txn_frame_pop, txn_statement_begin starts nested statements. The outer snapshot stays
+ * published, which also protects their newer ones. */
+void txn_frame_push(Txn *txn, TxnFrame *frame);
+void txn_frame_pop(Txn *txn, const TxnFrame *frame);
+/* The suspended statement's snapshot without its own writes. REQUIRES: frame->suspends. */
+Snapshot txn_frame_snapshot(const TxnFrame *frame);
+/* Removes the end hooks with this function, just before the transaction ends. */
+void txn_forget_hooks(Txn *txn, TxnHook hook);
+
+#endif
