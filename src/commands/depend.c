@@ -263,8 +263,8 @@ static Status add_type_users(DropSet *set, const Object *type)
             if (is_of_type(&table->columns[k], type))
                 TRY(add_column_of_type(set, &table->object, &table->columns[k], on));
         }
-        for (uint32_t k = 0; type->kind == OBJECT_EXTENSION && k < table->indexes_count; k++) {
-            if (index_uses_extension(table->indexes[k], type->name))
+        for (uint32_t k = 0; k < table->indexes_count; k++) {
+            if (index_uses(table->indexes[k], type))
                 TRY(add_dependent(set, &table->indexes[k]->object, on));
         }
     }

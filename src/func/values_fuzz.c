@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 /* By the letter that chooses them, from 'a'. */
 static const char *const types[] = {"jsonpath",  "tsquery", "tsvector", "nummultirange",
                                     "int4range", "inet",    "cidr",     "macaddr8",
-                                    "money",     "timetz",  "text"};
+                                    "money",     "timetz",  "text",     "hstore"};
 
 static Datum constant(FuncCall *call, Oid type, const char *text)
 {

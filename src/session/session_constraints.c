@@ -142,6 +142,8 @@ Status session_check_deferred(Session *session)
 
     while (session_has_deferred(session)) {
         st = check(session, 0);
+        if (st == OK)
+            deferred_keys_finish(session->deferred, session->txn);
         if (st != STATUS_LOCK_WAIT && st != STATUS_RETRY)
             break;
         error_clear(&session->ctx);
@@ -161,12 +163,9 @@ typedef struct KeySearch {
     Str name;
     Oid schema; /* 0: any */
     const ForeignKey *found;
-<<<<<<< HEAD
-    ForeignKey of_index; /* only its oid and whether it is deferrable */
-=======
     const Catalog *catalog;
     const Trigger *trigger;
->>>>>>> dev
+    ForeignKey of_index; /* only its oid and whether it is deferrable */
 } KeySearch;
 
 static bool find_key(void *arg, const Object *object)

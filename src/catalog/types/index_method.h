@@ -20,12 +20,16 @@ static inline const OpClass *index_opclass(const Index *index, uint32_t column)
                       index->columns[column].key.type.oid);
 }
 
-/* Through an operator class for a type that is not the extension's own. */
-static inline bool index_uses_extension(const Index *index, Str extension)
+/* A collation; or an extension, through an operator class for a type that is not its own. */
+static inline bool index_uses(const Index *index, const Object *object)
 {
-    for (uint32_t i = 0; index_is_inverted(index) && i < index->columns_count; i++) {
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        if (index->columns[i].collation == object->oid)
+            return true;
+        if (object->kind != OBJECT_EXTENSION || !index_is_inverted(index))
+            continue;
         const OpClass *opclass = index_opclass(index, i);
-        if (str_is(extension, opclass->extension) && !type_info(opclass->type)->extension)
+        if (str_is(object->name, opclass->extension) && !type_info(opclass->type)->extension)
             return true;
     }
     return false;

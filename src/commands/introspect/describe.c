@@ -163,12 +163,21 @@ static void append_opclass(Describe *call, const Index *index, const IndexColumn
 
 static void append_index_options(Describe *call, Str options)
 {
-    strbuf_append_c(&call->out, options.len ? " WITH (" : "");
-    for (size_t i = 0; i < options.len; i++)
-        strbuf_append_str(&call->out, options.ptr[i] == '='   ? STR("='")
-                                      : options.ptr[i] == ',' ? STR("', ")
-                                                              : str_make(options.ptr + i, 1));
-    strbuf_append_c(&call->out, options.len ? "')" : "");
+    bool quoted = false;
+
+    if (options.len == 0)
+        return;
+    strbuf_append_c(&call->out, " WITH (");
+    for (const char *c = str_to_c(call->scope, options); *c; c++) {
+        if (*c == '=')
+            quoted = c[1] < 'a' || !strncmp(c + 1, "on", 2) || c[1] == 't' ||
+                     c[1] == 'f'; /* a number or a reserved word */
+        if (*c == ',')
+            strbuf_append_c(&call->out, quoted ? "', " : ", ");
+        else
+            strbuf_printf(&call->out, "%c%s", *c, *c == '=' && quoted ? "'" : "");
+    }
+    strbuf_append_c(&call->out, quoted ? "')" : ")");
 }
 
 /* With `index`, also the operator class and the order. */

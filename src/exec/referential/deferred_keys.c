@@ -5,6 +5,7 @@
 // transaction. See referential.h.
 #include "exec/index/exclusion.h"
 #include "exec/referential/referential.h"
+#include "txn/frame.h"
 
 typedef struct Mode {
     Oid key;
@@ -15,7 +16,7 @@ typedef struct Mode {
 typedef struct DeferredEvent {
     Oid table;
     Oid key;
-    bool added;
+    bool added, checked;
     RowStore keys;
 } DeferredEvent;
 
@@ -23,6 +24,7 @@ typedef struct DeferredClaims {
     Oid index;
     RelationId relation;
     StrBuf claims;
+    bool checked;
 } DeferredClaims;
 
 struct DeferredKeys {
@@ -81,7 +83,8 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
 
     if (self == NULL || !is_deferred(self, &mode))
         return false;
-    while (at < self->claims.count && self->claims.data[at]->relation != index->relation_id)
+    while (at < self->claims.count && (self->claims.data[at]->checked ||
+                                       self->claims.data[at]->relation != index->relation_id))
         at++;
     if (at == self->claims.count) {
         DeferredClaims *added = scope_new(self->scope, DeferredClaims);
@@ -95,15 +98,25 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
 
 bool deferred_keys_pending(const DeferredKeys *self)
 {
-    for (uint32_t i = 0; i < self->claims.count; i++) {
-        if (self->claims.data[i]->claims.len)
-            return true;
-    }
-    for (uint32_t i = 0; i < self->events.count; i++) {
-        if (self->events.data[i]->keys.rows_count)
-            return true;
-    }
-    return false;
+    return self->claims.count || self->events.count;
+}
+
+/* A rollback to a savepoint may bring back the violation that a check found repaired. */
+static void uncheck(void *checked, Timestamp commit_ts UNUSED)
+{
+    *(bool *)checked = false;
+}
+
+static void mark_checked(const ExecEnv *env, bool *checked)
+{
+    *checked = true;
+    txn_on_end(env->txn, uncheck, checked);
+}
+
+void deferred_keys_finish(DeferredKeys *self, Txn *txn)
+{
+    txn_forget_hooks(txn, uncheck);
+    self->claims.count = self->events.count = 0;
 }
 
 /* Only checks wait: an action is done at once, as in PostgreSQL. */
@@ -123,7 +136,7 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, const ReferentialEvent *
         return OK;
     for (uint32_t i = 0; i < self->events.count && to == NULL; i++) {
         DeferredEvent *kept = self->events.data[i];
-        if (kept->key == event->key->oid && kept->added == event->added)
+        if (kept->key == event->key->oid && kept->added == event->added && !kept->checked)
             to = kept;
     }
     if (to == NULL) {
@@ -168,20 +181,20 @@ Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
     for (uint32_t i = 0; i < self->claims.count; i++) {
         DeferredClaims *pending = self->claims.data[i];
         const Index *index = (const Index *)catalog_by_oid(env->catalog, pending->index);
-        if (index && key && index->constraint_oid != key)
+        if (pending->checked || (index && key && index->constraint_oid != key))
             continue;
         if (index && index->relation_id == pending->relation) /* a rebuild has checked all rows */
             TRY(exclusion_check(ctx, scope, env, index, strbuf_str(&pending->claims), false));
-        strbuf_clear(&pending->claims);
+        mark_checked(env, &pending->checked);
     }
     for (uint32_t i = 0; i < self->events.count; i++) {
         DeferredEvent *deferred = self->events.data[i];
         ReferentialEvent event;
-        if (deferred->keys.rows_count == 0 || (key && deferred->key != key))
+        if (deferred->checked || deferred->keys.rows_count == 0 || (key && deferred->key != key))
             continue;
         if (find_objects(env->catalog, deferred, &event))
             TRY(referential_run(ctx, scope, env, &event));
-        row_store_clear(&deferred->keys);
+        mark_checked(env, &deferred->checked);
     }
 done:
     return st;

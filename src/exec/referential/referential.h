@@ -55,6 +55,9 @@ bool deferred_keys_pending(const DeferredKeys *deferred);
 /* Checks what the named constraint (0: all) has deferred; it is done with then. */
 Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key);
 
+/* After the last check, before the commit. */
+void deferred_keys_finish(DeferredKeys *deferred, Txn *txn);
+
 /* Keeps the claims (exec/index/exclusion.h) if the index's constraint is deferred now. */
 bool deferred_keys_take_claims(DeferredKeys *deferred, const Index *index, Str claims);
 

@@ -120,6 +120,8 @@ static Status fire(const Triggers *self, const Trigger *trigger, const TriggerTa
     const SessionInfo *session = self->env.session;
 
     firing->trigger = trigger;
+    if (trigger->function < OID_USER_MIN)
+        return trigger_fire_built_in(&self->env, firing);
     for (int side = 0; target && side < 2; side++)
         firing->tables[side] = &target->rows[side];
     return session->routines->fire(session->session, self->env.scope, firing);

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_EXEC_TRIGGER_TRIGGER_H
 #define DBASPOT_EXEC_TRIGGER_TRIGGER_H
 
+#include "exec/eval/scalar.h"
 #include "exec/exec.h"
 #include "sql/plan/routine_call.h"
 
@@ -29,5 +30,8 @@ Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Bat
 Status triggers_after_rows(Triggers *triggers, uint32_t event, const Batch *rows);
 /* Fires the AFTER ROW events in order, then the AFTER STATEMENT triggers. */
 Status trigger_queue_run(TriggerQueue *queue);
+
+/* Runs a trigger function of pg_catalog. The result is in env->scope. */
+Status trigger_fire_built_in(const ScalarEnv *env, TriggerFiring *firing);
 
 #endif

@@ -77,3 +77,11 @@ DATUM_KERNEL(func_pg_sleep_until)
 done:
     return st;
 }
+
+/* See exec/trigger/built_in.c. */
+DATUM_KERNEL(func_only_as_trigger)
+{
+    out->is_null = true;
+    return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                       "trigger functions can only be called as triggers");
+}

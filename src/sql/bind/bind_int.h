@@ -192,14 +192,11 @@ typedef struct Binder {
     uint32_t stored_depth;           /* stored texts entered from the tree that was given */
     struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
-<<<<<<< HEAD
-    bool collated; /* an ICU collation has been seen */
-=======
     bool runs_routines;
     bool keeps_calls;   /* no inlining */
     bool is_expression; /* for sql_bind_expr */
     const struct RoutineCall *procedure;
->>>>>>> dev
+    bool collated; /* an ICU collation has been seen */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     Oid role; /* whose privileges are asked for */

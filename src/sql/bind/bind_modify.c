@@ -5,11 +5,8 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
-<<<<<<< HEAD
-#include "sql/bind/types/bind_collation.h"
-=======
 #include "sql/bind/routine/routine_int.h"
->>>>>>> dev
+#include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
 
 // --- target ------------------------------------------------------------------------------------

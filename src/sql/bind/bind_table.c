@@ -8,11 +8,8 @@
 #include "catalog/acl.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
-<<<<<<< HEAD
-#include "sql/bind/types/bind_collation.h"
-=======
 #include "sql/bind/routine/routine_int.h"
->>>>>>> dev
+#include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)

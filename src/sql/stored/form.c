@@ -157,16 +157,13 @@ static bool visit_reference(void *arg, AstNode **node)
 {
     const Search *search = arg;
 
-<<<<<<< HEAD
+    if (stored_routine_name(*node))
+        stored_add_reference(search->scope, search->found,
+                             stored_routine_oid(stored_routine_name(*node)));
     stored_add_reference(search->scope, search->found, stored_extension_oid(*node));
     if ((*node)->kind == AST_COLLATE)
         stored_add_reference(search->scope, search->found,
                              stored_type_oid(&((const AstCollate *)*node)->collation));
-=======
-    if (stored_routine_name(*node))
-        stored_add_reference(search->scope, search->found,
-                             stored_routine_oid(stored_routine_name(*node)));
->>>>>>> dev
     if ((*node)->kind != AST_CAST)
         return true;
     const AstCast *cast = (const AstCast *)*node;

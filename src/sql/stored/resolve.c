@@ -147,7 +147,6 @@ static void resolve_join(Resolver *r, AstJoin *join)
     }
 }
 
-<<<<<<< HEAD
 static void resolve_collation(Resolver *r, AstName *name)
 {
     Oid oid;
@@ -155,7 +154,8 @@ static void resolve_collation(Resolver *r, AstName *name)
     r->status = sql_bind_collation(r->ctx, r->scope, &r->env, name, OID_TEXT, &oid);
     if (r->status == OK && catalog_by_oid(r->env.catalog, oid))
         *name = (AstName){.name = str_from(scope_printf(r->scope, "#%u", oid))};
-=======
+}
+
 static void resolve_routine(Resolver *r, AstNode *node)
 {
     const Object *object = u64map_get(r->trace.routines, trace_key(node->location));
@@ -164,7 +164,6 @@ static void resolve_routine(Resolver *r, AstNode *node)
     if (object && str_equal(object->name, name->name))
         *name = (AstName){.schema = str_from(scope_printf(r->scope, "#%u", object->oid)),
                           .name = name->name};
->>>>>>> dev
 }
 
 static bool visit(void *arg, AstNode **node);
@@ -196,13 +195,10 @@ static bool visit(void *arg, AstNode **node)
         if (type)
             *node = typed_literal(r, *node, type);
         return false;
-<<<<<<< HEAD
-    case AST_COLLATE: resolve_collation(r, &((AstCollate *)*node)->collation); break;
-=======
     case AST_FUNC_CALL:
     case AST_OP_ANY:
     case AST_OP: resolve_routine(r, *node); break;
->>>>>>> dev
+    case AST_COLLATE: resolve_collation(r, &((AstCollate *)*node)->collation); break;
     case AST_CAST: return resolve_cast(r, node);
     case AST_TARGET: resolve_target(r, (AstTarget *)*node); return false;
     case AST_SELECT: expand_stars(r, &((AstSelect *)*node)->targets); break;

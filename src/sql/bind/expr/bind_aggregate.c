@@ -4,11 +4,8 @@
 // level keeps them, the expression gets the column that will hold the result. An aggregate whose
 // arguments are all of an enclosing query belongs to that query.
 #include "sql/bind/query_int.h"
-<<<<<<< HEAD
-#include "sql/bind/types/bind_collation.h"
-=======
 #include "sql/bind/routine/routine_int.h"
->>>>>>> dev
+#include "sql/bind/types/bind_collation.h"
 
 const char *bind_clause_words(Clause clause)
 {

@@ -5,11 +5,8 @@
 // thread.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
-<<<<<<< HEAD
-#include "sql/bind/types/bind_collation.h"
-=======
 #include "sql/bind/routine/routine_int.h"
->>>>>>> dev
+#include "sql/bind/types/bind_collation.h"
 #include "sql/stored/stored.h"
 
 static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr **out)

@@ -6,11 +6,8 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
-<<<<<<< HEAD
-#include "sql/bind/types/bind_collation.h"
-=======
 #include "sql/bind/routine/routine_int.h"
->>>>>>> dev
+#include "sql/bind/types/bind_collation.h"
 
 #define CALL_ARGS_MAX 100
 

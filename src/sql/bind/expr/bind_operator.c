@@ -5,8 +5,8 @@
 // both sides to one scale.
 #include "catalog/external/external.h"
 #include "sql/bind/expr/expr_int.h"
-<<<<<<< HEAD
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 
 static bool is_of_extension(Binder *b, const AstName *name)
@@ -27,9 +27,6 @@ static bool is_installed(Binder *b, const OperatorInfo *op)
 {
     return op->func->extension == NULL || catalog_extension(b->env->catalog, op->func->extension);
 }
-=======
-#include "sql/bind/routine/routine_int.h"
->>>>>>> dev
 
 Status bind_op_name(Binder *b, const AstName *name, int32_t location, Str *out)
 {

@@ -4,11 +4,8 @@
 // with the number of its window, the expression gets the column that will hold the result. Windows
 // themselves are bound when the clauses before them are (bind_window.c).
 #include "sql/bind/query_int.h"
-<<<<<<< HEAD
-#include "sql/bind/types/bind_collation.h"
-=======
 #include "sql/bind/routine/routine_int.h"
->>>>>>> dev
+#include "sql/bind/types/bind_collation.h"
 
 /* The window that OVER means: a name, or a definition of the call's own. */
 static Status find_window(Binder *b, Level *level, const AstWindowDef *over, uint32_t *out)

@@ -232,7 +232,19 @@ Status bind_collate_aggregate(Binder *b, Expr *agg)
 
     for (uint32_t i = 0; b->collated && agg->kind == EXPR_AGG && i < agg->agg.order_count; i++) {
         TRY(bind_check_collation(b, agg->agg.order[i].expr));
-        agg->agg.order[i].expr = bind_collation_key(b, agg->agg.order[i].expr);
+        Expr *key = bind_collation_key(b, agg->agg.order[i].expr);
+        if (key == agg->agg.order[i].expr)
+            continue;
+        if (agg->agg.distinct && (agg->agg.info->oid >= OID_USER_MIN || picks_by_order(agg)))
+            BIND_FAIL(b, agg->location, E_FEATURE_NOT_SUPPORTED,
+                      "DISTINCT with a collated ORDER BY is not supported for this aggregate");
+        if (agg->agg
+                .distinct) { /* its sort keys must be arguments; the kernel ignores extra ones */
+            Expr **args = scope_new_array(b->scope, Expr *, agg->args_count + 1);
+            agg->args = memcpy(args, agg->args, agg->args_count * sizeof(Expr *));
+            agg->args[agg->args_count++] = key;
+        }
+        agg->agg.order[i].expr = key;
     }
     if (b->collated && picks_by_order(agg)) {
         TRY(bind_check_collation(b, agg));
