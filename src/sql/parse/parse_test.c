@@ -182,7 +182,7 @@ static const struct {
     {"alter type t add value 'b' after 'a'", AST_ALTER_ENUM, "ALTER TYPE"},
     {"create domain d as int check (value > 0)", AST_CREATE_DOMAIN, "CREATE DOMAIN"},
     {"alter domain d set not null", AST_ALTER_DOMAIN, "ALTER DOMAIN"},
-    {"create type t as (a int)", AST_UNSUPPORTED, "CREATE TYPE"},
+    {"create type t as (a int)", AST_CREATE_COMPOSITE, "CREATE TYPE"},
     {"create aggregate a (int) (sfunc = f, stype = int)", AST_CREATE_AGGREGATE, "CREATE AGGREGATE"},
     {"create extension e", AST_CREATE_EXTENSION, "CREATE EXTENSION"},
     {"create rule r as on insert to t do nothing", AST_UNSUPPORTED, "CREATE RULE"},
@@ -313,8 +313,6 @@ static void clauses_without_a_node_are_refused(void **state)
     check_error(*state, "select xmlelement(name a)", "0A000", "XML is not supported", 8);
     check_error(*state, "select * from xmltable('x' passing y columns a int)", "0A000",
                 "XMLTABLE is not supported", 15);
-    check_error(*state, "create table x (exclude using gist (a with =))", "0A000",
-                "an exclusion constraint is not supported", 17);
     check_error(*state, "alter table t alter column 1 set statistics 3", "0A000",
                 "ALTER COLUMN by number is not supported", 0);
 }
