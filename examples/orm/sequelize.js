@@ -37,7 +37,7 @@ async function main() {
   assert.equal(task.state, 'open')
   await team.destroy()
   assert.equal(await Task.count(), 0)
-  await db.drop()
+  await db.drop({})
   console.log('1 passed, 0 failed')
 }
 
