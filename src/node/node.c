@@ -8,6 +8,7 @@
 #include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
+#include "func/extension/extension.h"
 #include "node/auto_analyze.h"
 #include "node/piece.h"
 #include "node/upgrade.h"
@@ -134,6 +135,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     sql_set_evaluator(exec_evaluate);
+    TRY(plugins_load(ctx, settings_string(node->settings, SETTING_PLUGINS)));
     routine_register_plpgsql(&plpgsql_language);
     if (node->dir && !options->read_only && !options->clustered)
         TRY(refuse_cluster_member(ctx, node->dir));

@@ -132,6 +132,8 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     TRY(settings_set(ctx, session->settings, SETTING_ROLE, STR("none")));
     session_apply_settings(session);
     session_txn_abort(session); /* to the defaults */
+    if (!options->background)
+        session_apply_defaults(session);
     *out = session;
 done:
     if (st != OK)
