@@ -4,6 +4,7 @@
 // Columns in the order of system_views.def. See PostgreSQL 15, chapter 53.
 #include "base/array.h"
 #include "catalog/class/class.h"
+#include "catalog/external/external.h"
 #include "catalog/routine/views.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
@@ -53,6 +54,10 @@ static bool write_namespace(void *arg, const Object *object)
 
 Status view_pg_namespace(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
+    Object own = {.oid = OID_SCHEMA_OWN_VIEWS, .name = STR("dbaspot"), .owner = OID_ROLE_POSTGRES};
+
+    if (catalog_extension(catalog, OWN_VIEWS_EXTENSION))
+        write_namespace(&(ViewWalk){ctx, writer, catalog}, &own);
     return walk(ctx, writer, catalog, OBJECT_SCHEMA, write_namespace);
 }
 
@@ -152,7 +157,7 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_real(w, row->tuples);
     writer_bool(w, row->has_index);
     writer_bool(w, row->shared);
-    writer_c(w, catalog_is_temp(walk->catalog, row->object) ? "t" : "p");
+    writer_c(w, relation_persistence(walk->catalog, row->object));
     writer_text(w, (Str){&row->kind, 1});
     writer_int(w, row->columns);
     writer_int(w, row->checks);
@@ -208,12 +213,18 @@ static bool write_view_class(void *arg, const Object *object)
 {
     static const char *const options[] = {"", "check_option=local", "check_option=cascaded"};
     const View *view = (const View *)object;
+    const char *list = options[view->check_option];
+    Property option;
 
+    for (Str rest = object->properties;
+         !is_foreign_table(object) && property_next(&rest, PROPERTY_OPTION, &option);)
+        list = scope_printf(writer_scope(((ViewWalk *)arg)->writer), "%s%s%s=%s", list,
+                            *list ? "," : "", option.name, option.value);
     write_class_row(arg, &(ClassRow){.object = object,
                                      .tuples = -1,
-                                     .kind = 'v',
+                                     .kind = is_foreign_table(object) ? 'f' : 'v',
                                      .columns = view->columns_count,
-                                     .options = str_from(options[view->check_option])});
+                                     .options = str_from(list)});
     return true;
 }
 
@@ -235,14 +246,19 @@ bool view_is_table(const SystemView *view)
     return view->oid < 12000 || strncmp(view->name, "sql_", 4) == 0; /* sql_features … */
 }
 
-/* Our own views, whose schema is in no catalog, and what an extension brings to PostgreSQL. */
-static bool is_hidden(const SystemView *view)
+/* Views that PostgreSQL lacks always work, but are listed only with their extension: migration
+   tools would take them for the application's. */
+static bool is_hidden(const Catalog *catalog, const SystemView *view)
 {
-    return strcmp(view->schema, "dbaspot") == 0 || strcmp(view->name, "pg_stat_statements") == 0;
+    if (strcmp(view->schema, "dbaspot") == 0)
+        return !catalog_extension(catalog, OWN_VIEWS_EXTENSION);
+    return strcmp(view->name, "pg_stat_statements") == 0 && !catalog_extension(catalog, view->name);
 }
 
 static Oid schema_of(const SystemView *view)
 {
+    if (strcmp(view->schema, "dbaspot") == 0)
+        return OID_SCHEMA_OWN_VIEWS;
     return strcmp(view->schema, "pg_catalog") == 0 ? OID_SCHEMA_PG_CATALOG : OID_SCHEMA_INFORMATION;
 }
 
@@ -254,7 +270,7 @@ Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const ViewWalk self = {ctx, writer, catalog};
 
     for (uint32_t i = 0; i < count; i++) {
-        if (is_hidden(&views[i]))
+        if (is_hidden(catalog, &views[i]))
             continue;
         Object object = {.oid = views[i].oid,
                          .schema = schema_of(&views[i]),
@@ -438,7 +454,7 @@ Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const SystemView *views = system_view_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        for (uint32_t k = 0; k < views[i].columns_count && !is_hidden(&views[i]); k++)
+        for (uint32_t k = 0; k < views[i].columns_count && !is_hidden(catalog, &views[i]); k++)
             write_attribute_row(writer, &(AttributeRow){.relation = views[i].oid,
                                                         .name = str_from(views[i].columns[k].name),
                                                         .type = sql_type(views[i].columns[k].type),

@@ -5,6 +5,8 @@
 #include "commands/ddl.h"
 
 #include "commands/acl/privilege.h"
+#include "commands/external/external_ddl.h"
+#include "commands/external/properties.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
 #include "commands/routine/routine_ddl.h"
@@ -37,6 +39,9 @@ bool ddl_handles(AstKind kind)
     case AST_CREATE_ROLE:
     case AST_ALTER_ROLE:
     case AST_ALTER_ROLE_SET:
+    case AST_CREATE_EXTENSION:
+    case AST_EXTERNAL:
+    case AST_DEFAULT_PRIVILEGES:
     case AST_DROP_ROLE:
     case AST_DROP:
     case AST_ALTER_TABLE:
@@ -184,10 +189,18 @@ static Status execute_shared(Ddl *d, const AstNode *ast)
     case AST_CREATE_ROLE: return ddl_create_role(d, (const AstCreateRole *)ast);
     case AST_ALTER_ROLE: return ddl_alter_role(d, (const AstAlterRole *)ast);
     case AST_DROP_ROLE: return ddl_drop_role(d, (const AstDropRole *)ast);
-    case AST_ALTER_DATABASE_SET:
-    case AST_ALTER_ROLE_SET:
-        return ddl_unsupported(d, -1, "settings of a role or database are",
-                               "Use SET in the session, or a setting of the server.");
+    case AST_ALTER_DATABASE_SET: {
+        const AstAlterDatabaseSet *alter = (const AstAlterDatabaseSet *)ast;
+        return ddl_alter_defaults(d, NULL, alter->name, alter->set);
+    }
+    case AST_ALTER_ROLE_SET: {
+        const AstAlterRoleSet *alter = (const AstAlterRoleSet *)ast;
+        return ddl_alter_defaults(d, alter->role, alter->database, alter->set);
+    }
+    case AST_CREATE_EXTENSION: return ddl_create_extension(d, (const AstCreateExtension *)ast);
+    case AST_EXTERNAL: return ddl_external(d, (const AstExternal *)ast);
+    case AST_DEFAULT_PRIVILEGES:
+        return ddl_alter_default_privileges(d, (const AstDefaultPrivileges *)ast);
     case AST_GRANT: return ddl_grant(d, (const AstGrant *)ast);
     case AST_GRANT_ROLE: return ddl_grant_role(d, (const AstGrantRole *)ast);
     case AST_REINDEX: return ddl_reindex(d, (const AstReindex *)ast);

@@ -442,26 +442,6 @@ static Status checkpoint(Session *session)
     return storage_checkpoint(&session->ctx, session->node->storage);
 }
 
-/* Migrations ask for plpgsql, which every database of PostgreSQL has. */
-static Status create_extension(Session *session, const AstCreateExtension *ast)
-{
-    Status st = OK;
-
-    TRY(session_txn_ensure(session));
-    if (txn_read_only(session->txn))
-        FAIL(&session->ctx, E_READ_ONLY_TRANSACTION,
-             "cannot execute CREATE EXTENSION in a read-only transaction");
-    if (!str_is(ast->name, "plpgsql"))
-        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "extension \"%.*s\" is not available",
-             (int)ast->name.len, ast->name.ptr);
-    if (!ast->if_not_exists)
-        FAIL(&session->ctx, E_DUPLICATE_OBJECT, "extension \"plpgsql\" already exists");
-    session_notice(session, NOTICE_NOTICE, "42710",
-                   "extension \"plpgsql\" already exists, skipping");
-done:
-    return st;
-}
-
 static Status utility(Session *session, Run *run)
 {
     const AstNode *ast = run->ast;
@@ -475,7 +455,6 @@ static Status utility(Session *session, Run *run)
     case AST_DEALLOCATE: return deallocate(session, (const AstDeallocate *)ast);
     case AST_DISCARD: return discard(session, (const AstDiscard *)ast);
     case AST_NOTIFY: return notify_command(session, (const AstNotify *)ast);
-    case AST_CREATE_EXTENSION: return create_extension(session, (const AstCreateExtension *)ast);
     case AST_LOCK: return lock_statement(session, (const AstLock *)ast);
     case AST_SET_CONSTRAINTS:
         return session_set_constraints(session, (const AstSetConstraints *)ast);

@@ -20,6 +20,15 @@ ALTER TABLE "Odd Name" DROP COLUMN gone;
 CREATE TABLE shop.sale (id int PRIMARY KEY, item int REFERENCES shop.item ON DELETE CASCADE,
     after int, CONSTRAINT sale_after FOREIGN KEY (after) REFERENCES shop.sale DEFERRABLE INITIALLY DEFERRED);
 CREATE TABLE keyless (a int, b int NOT NULL);
+CREATE EXTENSION "uuid-ossp" SCHEMA shop;
+CREATE UNLOGGED TABLE scratch (id uuid DEFAULT shop.uuid_generate_v4(), n serial);
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw OPTIONS (dbname 'far');
+GRANT USAGE ON FOREIGN SERVER far TO pg_monitor;
+CREATE USER MAPPING FOR PUBLIC SERVER far OPTIONS (password 'a=b,c');
+CREATE FOREIGN TABLE remote (a int NOT NULL) SERVER far OPTIONS (table_name 't');
+CREATE VIEW guarded WITH (security_barrier) AS SELECT a FROM remote;
+ALTER DEFAULT PRIVILEGES IN SCHEMA shop GRANT SELECT ON TABLES TO pg_monitor;
 CREATE TABLE empty ();
 CREATE TYPE shop.mood AS ENUM ('low', 'high');
 CREATE DOMAIN amount AS int DEFAULT 1 CHECK (VALUE > 0);

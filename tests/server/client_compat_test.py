@@ -140,7 +140,21 @@ def passwords_are_prepared_as_libpq_does(server):
             same(subprocess.check_output(["psql", "-XwAt", url, "-c", "SELECT 1"]), b"1\n")
 
 
-wire.main([encoding_names_ignore_punctuation, messages_are_converted, copy_converts_before_it_splits,
+def sessions_start_with_the_defaults_of_role_and_database(server):
+    show = "SELECT current_setting('app.a'), current_setting('app.b'), current_setting('app.c'), current_setting('TimeZone')"
+    with Client(server) as c:
+        c.rows("CREATE DATABASE tuned")
+        c.rows("""CREATE ROLE tuned LOGIN; ALTER DATABASE tuned SET app.a = 1; ALTER DATABASE tuned SET app.b = 1;
+            ALTER ROLE tuned IN DATABASE tuned SET app.c = 3; ALTER ROLE tuned SET app.b = 2;
+            ALTER ROLE tuned SET app.c = 2; ALTER ROLE tuned SET timezone = 'Asia/Tokyo'""")
+    for parameters, zone in [({}, "Asia/Tokyo"), ({"timezone": "UTC"}, "UTC")]:
+        with Client(server, user="tuned", database="tuned", **parameters) as c:
+            for before in ["", "SET app.c = 9; RESET ALL; "]:
+                expect(c.rows(before + show) == [["1", "2", "3", zone]], str(c.rows(show)))
+
+
+wire.main([sessions_start_with_the_defaults_of_role_and_database,
+      encoding_names_ignore_punctuation, messages_are_converted, copy_converts_before_it_splits,
            copy_reads_every_line_end, copy_uses_pipes_and_devices, settings_that_go_back_are_reported,
            an_answer_does_not_wait_for_the_next_statement, an_exported_snapshot_outlives_later_changes,
            passwords_are_prepared_as_libpq_does], Server)

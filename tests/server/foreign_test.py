@@ -126,6 +126,21 @@ def remote_tables_get_conditions_and_columns(server):
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "08006")
 
 
+def foreign_tables_take_their_columns_from_the_data(server):
+    parquet = f"'{server.directory}/p.parquet'"
+    with Client(server) as c:
+        c.rows(f"""CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw; CREATE SCHEMA there;
+            CREATE FOREIGN TABLE there.c () SERVER files OPTIONS (filename {write(server, GERMAN)}, format 'csv');
+            COPY (TABLE there.c) TO {parquet} (FORMAT parquet);
+            CREATE FOREIGN TABLE there.p (day date, id int) SERVER files OPTIONS (filename {parquet}, format 'parquet');
+            CREATE EXTENSION postgres_fdw; CREATE ROLE guest;
+            CREATE SERVER self FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{server.port}');
+            CREATE USER MAPPING FOR PUBLIC SERVER self OPTIONS (user 'postgres', password 'it''s')""")
+        c.rows("IMPORT FOREIGN SCHEMA there EXCEPT (c) FROM SERVER self INTO public; GRANT SELECT ON p TO guest")
+        gives(c, "SELECT day + id, to_regclass('c') FROM p WHERE id = 1", ["2024-02-02", None])
+        fails(c, "SET LOCAL ROLE guest; TABLE p", "asks for no password")
+
+
 def outside_data_needs_a_privilege(server):
     with Client(server) as c:
         c.rows("CREATE ROLE plain; SET ROLE plain")
@@ -138,4 +153,5 @@ def outside_data_needs_a_privilege(server):
 
 main([spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
       columns_are_detected_or_declared, records_and_characters_span_blocks, json_objects_are_rows,
-      remote_tables_get_conditions_and_columns, outside_data_needs_a_privilege], Server)
+      remote_tables_get_conditions_and_columns, foreign_tables_take_their_columns_from_the_data,
+      outside_data_needs_a_privilege], Server)

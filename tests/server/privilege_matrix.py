@@ -16,6 +16,12 @@ SETUP = [
     GRANT CREATE ON DATABASE matrix TO owner, grantee; GRANT ALL ON DATABASE db TO grantee;
     CREATE SCHEMA s AUTHORIZATION owner; CREATE SCHEMA closed; CREATE SCHEMA open;
     GRANT ALL ON SCHEMA open TO PUBLIC;
+    CREATE EXTENSION file_fdw; CREATE EXTENSION postgres_fdw; GRANT USAGE ON FOREIGN DATA WRAPPER postgres_fdw TO owner;
+    CREATE SERVER files FOREIGN DATA WRAPPER file_fdw; CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw;
+    ALTER SERVER far OWNER TO owner; GRANT USAGE ON FOREIGN SERVER far, files TO grantee;
+    CREATE USER MAPPING FOR PUBLIC SERVER far OPTIONS (password 'p');
+    CREATE FOREIGN TABLE open.file (a int) SERVER files OPTIONS (filename '/dev/null', format 'csv');
+    ALTER FOREIGN TABLE open.file OWNER TO owner; GRANT SELECT ON open.file TO reader;
     CREATE TYPE open.owned AS ENUM (); ALTER TYPE open.owned OWNER TO typist;
     SET ROLE owner;
     CREATE TABLE s.t (id int PRIMARY KEY, n int, x int CONSTRAINT c CHECK (x > 0));
@@ -155,16 +161,26 @@ STATEMENTS = {
     "FETCH": ["DECLARE c CURSOR FOR TABLE s.v; FETCH c"],
     "CLOSE": ["CLOSE ALL"],
     "NOTIFY": ["NOTIFY channel"],
-    "CREATE_EXTENSION": ["CREATE EXTENSION IF NOT EXISTS plpgsql"],
+    "CREATE_EXTENSION": [*each("CREATE EXTENSION {}", "IF NOT EXISTS plpgsql", "pgcrypto", "pg_stat_statements"),
+                         "DROP EXTENSION file_fdw CASCADE"],
+    "EXTERNAL": [
+        "ALTER EXTENSION file_fdw UPDATE", "CREATE SERVER new FOREIGN DATA WRAPPER postgres_fdw",
+        "ALTER SERVER far OPTIONS (dbname 'x')", "DROP SERVER far CASCADE", "GRANT USAGE ON FOREIGN SERVER far TO spare",
+        *each("CREATE USER MAPPING FOR {}", "CURRENT_USER SERVER far", "spare SERVER far",
+              "CURRENT_USER SERVER far OPTIONS (password_required 'false')"),
+        "ALTER USER MAPPING FOR PUBLIC SERVER far OPTIONS (user 'x')", "DROP USER MAPPING FOR PUBLIC SERVER far",
+        "SELECT umoptions FROM pg_user_mappings", "SELECT count(*) FROM pg_user_mapping",
+        *each("CREATE FOREIGN TABLE open.new (a int) SERVER {}", "far", "files OPTIONS (filename 'x', format 'csv')"),
+        "TABLE open.file", "ALTER FOREIGN TABLE open.file OPTIONS (SET filename 'x')",
+    ],
+    "DEFAULT_PRIVILEGES": each("ALTER DEFAULT PRIVILEGES {} GRANT SELECT ON TABLES TO spare", "IN SCHEMA s", "FOR ROLE owner"),
+    "ALTER_DATABASE_SET": ["ALTER DATABASE db SET work_mem = '8MB'"],
+    "ALTER_ROLE_SET": each("ALTER ROLE {}", "owner SET work_mem = '8MB'", "boss RESET ALL", "owner SET app.x = 1"),
     "SET_CONSTRAINTS": ["SET CONSTRAINTS ALL DEFERRED"],
 }
 
 # These must be refused for every role. Implementing one means moving it to STATEMENTS.
 UNSUPPORTED = {
-    "EXTERNAL": ["ALTER EXTENSION plpgsql UPDATE"],
-    "DEFAULT_PRIVILEGES": ["ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO spare"],
-    "ALTER_DATABASE_SET": ["ALTER DATABASE db SET work_mem = '8MB'"],
-    "ALTER_ROLE_SET": ["ALTER ROLE owner SET work_mem = '8MB'"],
     "NOTIFY": ["LISTEN channel"],
     "DO": ["DO 'BEGIN DELETE FROM s.t; END'"],
     "CALL": ["CALL s.p()"],

@@ -25,7 +25,8 @@ static void close_rules(void *rules)
 /* NULL if ICU fails. */
 static const char *replacement(FuncCall *call, UChar32 code)
 {
-    static const UChar id[] = u"[[[:Greek:]&[:L:]]\u0401\u0451] NFD; Latin-ASCII; "
+    /* A filter at the very start would apply to all steps. */
+    static const UChar id[] = u"Null; [[[:Greek:]&[:L:]]\u0401\u0451] NFD; Latin-ASCII; "
                               u"[\u0300-\u0362\u20dd-\u20e0\u20e2-\u20e4] Remove";
     Unaccent *self = call->state;
     UErrorCode error = U_ZERO_ERROR;

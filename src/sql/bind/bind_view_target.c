@@ -303,8 +303,16 @@ Status bind_view_rows(Binder *b, const ViewTarget *t, Level *level, const AstTab
     base->rel_visible = base->cols_visible = false;
     TRY(bind_view_columns(b, t, level, base, t->view->object.name, &where, &item));
     TRY(bind_apply_alias(b, item, ref->alias, ref->node.location));
-    for (uint32_t i = 0; plan && i < where.count; i++)
+    bool has_barrier = false;
+    for (const ViewTarget *at = t; at; at = at->inner)
+        has_barrier |= property_is_true(&at->view->object, PROPERTY_OPTION "security_barrier");
+    for (uint32_t i = 0; plan && i < where.count; i++) {
         *plan = bind_filter(b, *plan, where.data[i].expr);
+        if (!has_barrier)
+            continue;
+        *plan = bind_over(b, PLAN_LIMIT, *plan); /* no condition moves below OFFSET 0 */
+        (*plan)->limit.offset = expr_const(b->scope, &(Datum){.type = sql_type(OID_INT8)});
+    }
 done:
     return st;
 }
