@@ -216,7 +216,7 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
     }
     catalog_each(session->catalog, OBJECT_TRIGGER, find_trigger, &search);
     if (search.trigger) {
-        deferred_keys_set(session->deferred, search.trigger->constraint, is_deferred);
+        deferred_keys_set(session->deferred, session->txn, search.trigger->constraint, is_deferred);
         return routine_fire_deferred(session, false);
     }
     catalog_each(session->catalog, OBJECT_TABLE, find_key, &search);
@@ -226,7 +226,7 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
     if (!search.found->deferrable)
         FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "constraint \"%.*s\" is not deferrable",
              (int)search.name.len, search.name.ptr);
-    deferred_keys_set(session->deferred, search.found->oid, is_deferred);
+    deferred_keys_set(session->deferred, session->txn, search.found->oid, is_deferred);
     if (!is_deferred)
         TRY(check(session, search.found->oid));
 done:
@@ -244,7 +244,7 @@ Status session_set_constraints(Session *session, const AstSetConstraints *ast)
     }
     TRY(session_txn_ensure(session));
     if (ast->constraints.count == 0) {
-        deferred_keys_set(session->deferred, 0, ast->deferred);
+        deferred_keys_set(session->deferred, session->txn, 0, ast->deferred);
         TRY(routine_fire_deferred(session, false));
         return ast->deferred ? OK : check(session, 0);
     }

@@ -8,6 +8,7 @@
 #include "exec/eval/value_set.h"
 #include "exec/row_store.h"
 
+#include "func/datum_kernel.h"
 #include "sql/plan/effects.h"
 #include "types/array.h"
 #include "types/cast.h"
@@ -131,6 +132,42 @@ static Status scalar_result(Worker *worker, Eval *eval, const RowStore *rows, Da
     return OK;
 }
 
+/* Arrays of one shape become the rows of an array with one more dimension. */
+static Status stack_arrays(Worker *worker, const Datum *arrays, uint32_t count, Datum *out)
+{
+    Status st = OK;
+    FuncCall call = {
+        .ctx = worker->ctx, .scope = worker->batch, .func = &(FuncInfo){.name = "ARRAY"}};
+    ArrayShape first = {0};
+    DatumList elements = {0};
+    ArrayView view;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (arrays[i].is_null)
+            FAIL(worker->ctx, E_NULL_VALUE_NOT_ALLOWED, "cannot accumulate null arrays");
+        array_view(strview_str(&arrays[i].string), &view);
+        ArrayShape shape = array_shape(&view);
+        if (i == 0)
+            first = shape;
+        if (view.count == 0 || memcmp(&shape, &first, sizeof shape) != 0)
+            FAIL(worker->ctx, E_ARRAY_SUBSCRIPT, "cannot accumulate %s",
+                 i ? "arrays of different dimensionality" : "empty arrays");
+        for (uint32_t k = 0; k < view.count; k++)
+            TRY(kernel_push(&call, &elements, array_get(&view, k)));
+    }
+    if (first.dimensions == ARRAY_COUNT(first.lower))
+        FAIL(worker->ctx, E_PROGRAM_LIMIT_EXCEEDED,
+             "number of array dimensions exceeds the maximum allowed");
+    ArrayShape stacked = {
+        .dimensions = first.dimensions + 1, .lengths = {(int32_t)count}, .lower = {1}};
+    memcpy(stacked.lengths + 1, first.lengths, (size_t)first.dimensions * sizeof *first.lengths);
+    memcpy(stacked.lower + 1, first.lower, (size_t)first.dimensions * sizeof *first.lower);
+    TRY(array_make(worker->ctx, worker->batch, array_element_type(out->type), &stacked,
+                   elements.data, &out->string));
+done:
+    return st;
+}
+
 static Status array_result(Worker *worker, Eval *eval, const RowStore *rows, Datum *out)
 {
     Status st = OK;
@@ -144,6 +181,8 @@ static Status array_result(Worker *worker, Eval *eval, const RowStore *rows, Dat
         for (uint32_t row = 0; row < batch->rows_count; row++)
             elements[count++] = datum_from_vector(&batch->columns[state->slots[0]], row);
     }
+    if (count && elements[0].type.oid == out->type.oid)
+        return stack_arrays(worker, elements, count, out);
     TRY(array_make_1d(worker->ctx, worker->batch, array_element_type(eval->expr->type), elements,
                       count, &out->string));
 done:

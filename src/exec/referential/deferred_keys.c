@@ -8,8 +8,9 @@
 #include "txn/frame.h"
 
 typedef struct Mode {
-    Oid key;
+    Oid key; /* 0: ALL */
     bool is_deferred;
+    bool holds; /* until a rollback to an earlier savepoint */
 } Mode;
 
 /* Objects by oid: they may change before the end. */
@@ -29,8 +30,7 @@ typedef struct DeferredClaims {
 
 struct DeferredKeys {
     Scope *scope;
-    bool all_set, all_deferred; /* SET CONSTRAINTS ALL */
-    ARRAY(Mode) modes;          /* since then, by constraint */
+    ARRAY(Mode *) modes; /* each SET CONSTRAINTS, in order */
     ARRAY(DeferredEvent *) events;
     ARRAY(DeferredClaims *) claims;
 };
@@ -43,30 +43,28 @@ DeferredKeys *deferred_keys_new(Scope *transaction)
     return self;
 }
 
-void deferred_keys_set(DeferredKeys *self, Oid key, bool is_deferred)
+static void uncheck(void *flag, Timestamp commit_ts UNUSED)
 {
-    if (key == 0) {
-        self->all_set = true;
-        self->all_deferred = is_deferred;
-        self->modes.count = 0;
-        return;
-    }
-    for (uint32_t i = 0; i < self->modes.count; i++) {
-        if (self->modes.data[i].key == key) {
-            self->modes.data[i].is_deferred = is_deferred;
-            return;
-        }
-    }
-    array_push(self->scope, &self->modes, (Mode){key, is_deferred});
+    *(bool *)flag = false;
+}
+
+void deferred_keys_set(DeferredKeys *self, Txn *txn, Oid key, bool is_deferred)
+{
+    Mode *mode = scope_new(self->scope, Mode);
+
+    *mode = (Mode){key, is_deferred, true};
+    txn_on_end(txn, uncheck, &mode->holds);
+    array_push(self->scope, &self->modes, mode);
 }
 
 bool deferred_keys_mode(const DeferredKeys *self, Oid constraint, bool initially)
 {
-    for (uint32_t i = 0; i < self->modes.count; i++) {
-        if (self->modes.data[i].key == constraint)
-            return self->modes.data[i].is_deferred;
+    for (uint32_t i = self->modes.count; i > 0; i--) {
+        const Mode *mode = self->modes.data[i - 1];
+        if (mode->holds && (mode->key == 0 || mode->key == constraint))
+            return mode->is_deferred;
     }
-    return self->all_set ? self->all_deferred : initially;
+    return initially;
 }
 
 static bool is_deferred(const DeferredKeys *self, const ForeignKey *key)
@@ -98,15 +96,10 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
 
 bool deferred_keys_pending(const DeferredKeys *self)
 {
-    return self->claims.count || self->events.count;
+    return self->claims.count || self->events.count || self->modes.count;
 }
 
 /* A rollback to a savepoint may bring back the violation that a check found repaired. */
-static void uncheck(void *checked, Timestamp commit_ts UNUSED)
-{
-    *(bool *)checked = false;
-}
-
 static void mark_checked(const ExecEnv *env, bool *checked)
 {
     *checked = true;
@@ -116,7 +109,7 @@ static void mark_checked(const ExecEnv *env, bool *checked)
 void deferred_keys_finish(DeferredKeys *self, Txn *txn)
 {
     txn_forget_hooks(txn, uncheck);
-    self->claims.count = self->events.count = 0;
+    self->claims.count = self->events.count = self->modes.count = 0;
 }
 
 /* Only checks wait: an action is done at once, as in PostgreSQL. */

@@ -48,7 +48,7 @@ typedef struct ReferentialEvent {
 typedef struct DeferredKeys DeferredKeys;
 DeferredKeys *deferred_keys_new(Scope *transaction);
 /* SET CONSTRAINTS: of one constraint (its oid), or of all (0). */
-void deferred_keys_set(DeferredKeys *deferred, Oid key, bool is_deferred);
+void deferred_keys_set(DeferredKeys *deferred, Txn *txn, Oid key, bool is_deferred);
 /* Whether a deferrable constraint of any kind is deferred now. */
 bool deferred_keys_mode(const DeferredKeys *deferred, Oid constraint, bool initially);
 bool deferred_keys_pending(const DeferredKeys *deferred);

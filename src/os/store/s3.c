@@ -236,8 +236,9 @@ static char *unescape_key(Scope *scope, Str text)
 
     for (char *at = key; (at = strchr(at, '&')); at++) {
         for (size_t i = 0; i < ARRAY_COUNT(entities); i++) {
-            size_t length = strlen(entities[i] + 1);
-            if (strncmp(at, entities[i] + 1, length) != 0)
+            const char *entity = entities[i] + 1;
+            size_t length = strlen(entity);
+            if (strncmp(at, entity, length) != 0)
                 continue;
             *at = entities[i][0];
             memmove(at + 1, at + length, strlen(at + length) + 1);

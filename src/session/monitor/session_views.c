@@ -151,6 +151,8 @@ static Status write_cursors(Session *session, RowWriter *writer)
     while (strmap_next(session->portals, &at, &name, &value)) {
         const Portal *portal = value;
         const Cursor *cursor = portal->cursor;
+        if (name.len == 0 && session->request.kind == REQUEST_QUERY)
+            continue; /* left by an earlier Bind; PostgreSQL drops it for a simple query */
         writer_text(writer, name);
         writer_text(writer, cursor ? cursor->statement : portal->prepared->text);
         writer_bool(writer, cursor && cursor->hold);
