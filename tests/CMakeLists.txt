@@ -218,7 +218,7 @@ if(TARGET dbaspot)
   add_test(NAME "clients/libpq" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> $<TARGET_FILE:libpq_test>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("clients/libpq" PROPERTIES LABELS client TIMEOUT 120)
-  foreach(client psycopg psycopg2 sqlalchemy asyncpg node sequelize jdbc pgx dump view_dump psql)
+  foreach(client psycopg psycopg2 sqlalchemy asyncpg node sequelize jdbc pgx dump view_dump code_dump psql)
     add_test(NAME "clients/${client}" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> ${client}
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("clients/${client}" PROPERTIES LABELS client TIMEOUT 180)

@@ -419,7 +419,7 @@ static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind 
         qsort(found.data, found.count, sizeof *found.data, by_name_and_oid);
     for (uint32_t i = 0; i < found.count; i++) {
         const ClassObject *object = found.data[i];
-        if (object->parent == parent && (parent || str_equal(object->object.name, name)) &&
+        if ((parent ? object->parent == parent : str_equal(object->object.name, name)) &&
             (kept == 0 || found.data[kept - 1] != object))
             found.data[kept++] = object;
     }

@@ -618,6 +618,7 @@ static void code_fields(Coder *c, const ClassField *fields, char *base)
         void *member = base + field->offset;
         uint32_t *count = (uint32_t *)(base + field->count_offset);
         switch (field->kind) {
+        case FIELD_OID:
         case FIELD_PLAIN: code_bytes(c, member, field->bytes); break;
         case FIELD_BOOL: code_bool(c, member, 1); break;
         case FIELD_STR: code_str(c, member); break;

@@ -186,6 +186,11 @@ Status view_unsupported(Ctx *ctx, RowWriter *writer, const Catalog *catalog UNUS
                        writer->scan->view->schema, writer->scan->view->name);
 }
 
+const Catalog *writer_catalog(RowWriter *writer)
+{
+    return writer->catalog;
+}
+
 Scope *writer_scope(RowWriter *writer)
 {
     return writer->scope;

@@ -68,5 +68,6 @@ void writer_acl(RowWriter *writer, const Object *object);
 RowWriter *writer_override(RowWriter *writer, const char *column);
 void writer_end(RowWriter *writer);
 Scope *writer_scope(RowWriter *writer);
+const Catalog *writer_catalog(RowWriter *writer);
 
 #endif

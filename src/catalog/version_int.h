@@ -130,6 +130,15 @@ static inline CatalogVersion *version_new(uint64_t id)
     return version;
 }
 
+static inline void group_add(CatalogVersion *version, const Object *object, Oid parent)
+{
+    uint64_t key = group_key(object->kind, parent, object->name);
+    GroupMember *member = scope_new(version->scope, GroupMember);
+
+    *member = (GroupMember){object->oid, u64map_get(version->groups, key)};
+    u64map_put(version->groups, key, member);
+}
+
 /* Takes over the caller's reference. */
 static inline void version_add(CatalogVersion *version, Entry *entry)
 {
@@ -137,10 +146,9 @@ static inline void version_add(CatalogVersion *version, Entry *entry)
     strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
     if (entry->object->kind > OBJECT_ANY_CLASS) {
         const ClassObject *object = (const ClassObject *)entry->object;
-        uint64_t key = group_key(object->object.kind, object->parent, object->object.name);
-        GroupMember *member = scope_new(version->scope, GroupMember);
-        *member = (GroupMember){object->object.oid, u64map_get(version->groups, key)};
-        u64map_put(version->groups, key, member);
+        group_add(version, entry->object, 0);
+        if (object->parent)
+            group_add(version, entry->object, object->parent);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
+#include "catalog/partition/views.h"
 #include "catalog/routine/views.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
@@ -171,6 +172,7 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_acl(w, row->object);
     write_options(w, row->object->kind == OBJECT_TABLE ? (const Table *)row->object : NULL,
                   row->options);
+    view_partition_class(w, row->object);
     writer_end(w);
 }
 
@@ -326,6 +328,7 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     writer_c(w, row->generated ? "s" : "");
     writer_bool(w, row->dropped);
     writer_int(w, row->collation ? row->collation : info ? view_type_collation(info) : 0);
+    view_partition_attribute(w, row->relation);
     writer_end(w);
 }
 
@@ -626,6 +629,7 @@ static void write_constraint_row(RowWriter *w, const ConstraintRow *row)
         writer_text(w, row->expr);
     else
         writer_null(w);
+    view_partition_constraint(w, row->table, row->name, row->type == 'c');
     writer_end(w);
 }
 

@@ -3,6 +3,7 @@
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/template/template.h"
 #include "types/encoding.h"
 
 // --- schemas ------------------------------------------------------------------------------------
@@ -52,9 +53,9 @@ static bool is_c_locale(Str name)
            str_equal_nocase(name, STR("C.utf8"));
 }
 
-/* Every database is UTF-8 in C order and made from template1, which is empty: options that ask for
+/* Every database is UTF-8 in C order: options that ask for
    this are fine. */
-static Status database_option(Ddl *d, const AstOption *option, Database *database)
+static Status database_option(Ddl *d, const AstOption *option, Database *database, Str *template)
 {
     Status st = OK;
     int64_t limit;
@@ -74,9 +75,7 @@ static Status database_option(Ddl *d, const AstOption *option, Database *databas
         if (catalog_database(d->catalog, value) == NULL)
             FAIL(d->ctx, E_INVALID_CATALOG_NAME, "template database \"%.*s\" does not exist",
                  STR_ARGS(value));
-        if (!str_is(value, "template0") && !str_is(value, "template1"))
-            TRY(ddl_unsupported(d, option->node.location,
-                                "copying a database other than template0 and template1 is", NULL));
+        *template = value;
     } else if (str_is(name, "encoding")) {
         if (!is_utf8(value))
             TRY(ddl_unsupported(d, option->node.location, "an encoding other than UTF8 is", NULL));
@@ -116,16 +115,23 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
     const Role *self = ddl_current_role(d);
     Database database = {.object = ddl_new_object(d, OBJECT_DATABASE, 0, ast->name),
                          .connection_limit = -1};
+    Str template = STR("template1");
+    bool copied = false;
 
     if (!self->superuser && !self->create_db)
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to create database");
     for (uint32_t i = 0; i < ast->options.count; i++)
-        TRY(database_option(d, (const AstOption *)ast->options.items[i], &database));
+        TRY(database_option(d, (const AstOption *)ast->options.items[i], &database, &template));
     if (catalog_database(d->catalog, ast->name))
         FAIL(d->ctx, E_DUPLICATE_DATABASE, "database \"%.*s\" already exists", STR_ARGS(ast->name));
     database.object.database = 0;
     ddl_permit(d, database.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &database.object));
+    const Database *source = catalog_database(d->catalog, template);
+    if (source && source->object.oid != database.object.oid)
+        TRY(ddl_copy_database(d, &source->object, &database.object, &copied));
+    if (copied)
+        return OK;
     Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, STR("public"))};
     schema.object.database = database.object.oid;
     schema.object.owner = database.object.owner;
@@ -156,7 +162,7 @@ Status ddl_alter_database(Ddl *d, const AstAlterDatabase *ast)
             TRY(ddl_unsupported(d, option->node.location, "this option of a database is", NULL));
         if (!str_is(option->name, "connection_limit") && !str_is(option->name, "tablespace"))
             FAIL(d->ctx, E_SYNTAX, "option \"%.*s\" not recognized", STR_ARGS(option->name));
-        TRY(database_option(d, option, &database));
+        TRY(database_option(d, option, &database, &(Str){0}));
     }
     TRY(catalog_put(d->ctx, d->catalog, &database.object));
 done:

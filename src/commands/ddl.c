@@ -9,6 +9,7 @@
 #include "commands/external/properties.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/sharding.h"
@@ -283,6 +284,19 @@ static bool add_table(void *arg, const Object *object)
     return true;
 }
 
+static Status analyze_hierarchy(Ddl *d, const Table *table)
+{
+    Status st = OK;
+    OidList partitions = {0};
+
+    TRY(ddl_open_partitions(d, table->object.oid, TABLE_ACCESS_SHARE, &partitions));
+    TRY(ddl_analyze_table(d, table));
+    for (uint32_t i = 0; i < partitions.count; i++)
+        TRY(analyze_hierarchy(d, (const Table *)catalog_by_oid(d->catalog, partitions.data[i])));
+done:
+    return st;
+}
+
 Status ddl_analyze(Ctx *ctx, Scope *scope, DdlEnv *env, const Table *table)
 {
     Status st = OK;
@@ -291,7 +305,7 @@ Status ddl_analyze(Ctx *ctx, Scope *scope, DdlEnv *env, const Table *table)
 
     ddl_init(&d, ctx, scope, env);
     if (table)
-        return ddl_analyze_table(&d, table);
+        return analyze_hierarchy(&d, table);
     catalog_pin(d.catalog, scope);
     catalog_each(d.catalog, OBJECT_TABLE, add_table, &walk);
     for (uint32_t i = 0; i < walk.tables.count; i++)

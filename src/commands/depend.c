@@ -7,6 +7,7 @@
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "commands/types/composite.h"
@@ -291,13 +292,33 @@ done:
     return st;
 }
 
+/* The table's partitions or, with `index`, their indexes that correspond to it. */
+static Status add_partitions(DropSet *set, Oid table, const Index *index)
+{
+    Status st = OK;
+    const Catalog *catalog = set->d->catalog;
+    OidList partitions = {0};
+
+    TRY(ddl_open_partitions(set->d, table, TABLE_ACCESS_EXCLUSIVE, &partitions));
+    for (uint32_t i = 0; i < partitions.count; i++) {
+        const Object *part = catalog_by_oid(catalog, partitions.data[i]);
+        if (index)
+            part = (const Object *)partition_matching_index(
+                (const Table *)catalog_by_oid(catalog, table), index, (const Table *)part);
+        if (part)
+            add_unasked(set, part);
+    }
+done:
+    return st;
+}
+
 static Status add_table_parts(DropSet *set, const Table *table)
 {
     for (uint32_t i = 0; i < set->sequences.count; i++) {
         if (set->sequences.data[i]->owned_by_table == table->object.oid)
             add_unasked(set, &set->sequences.data[i]->object);
     }
-    return OK;
+    return add_partitions(set, table->object.oid, NULL);
 }
 
 static Status add_default(DropSet *set, const Table *table, const Column *column, const char *on)
@@ -455,6 +476,18 @@ static Status check_owner(DropSet *set, const DropItem *item)
         if (!contains(set, table->oid))
             owner = scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(item->object->name),
                                  ddl_describe(d, table));
+    } else if (item->object->kind == OBJECT_INDEX) {
+        const Index *index = (const Index *)item->object,
+                    *above = partition_matching_index(
+                        (const Table *)catalog_by_oid(d->catalog, index->table), index,
+                        catalog_partition_parent(d->catalog, d->scope, index->table));
+        if (above && !contains(set, above->object.oid))
+            owner = ddl_describe(d, &above->object);
+    } else if (item->object->kind == OBJECT_TRIGGER) {
+        const Trigger *trigger = (const Trigger *)item->object;
+        if (trigger->inherited_from &&
+            catalog_partition(d->catalog, d->scope, trigger->head.parent))
+            owner = ddl_describe(d, catalog_by_oid(d->catalog, trigger->inherited_from));
     } else if (item->object->kind == OBJECT_SEQUENCE) {
         const Sequence *sequence = (const Sequence *)item->object;
         const Table *table =
@@ -488,6 +521,12 @@ static Status add_dependents(DropSet *set, const Object *object)
     switch (object->kind) {
     case OBJECT_SCHEMA: return add_schema_content(set, object);
     case OBJECT_TABLE: return add_table_parts(set, (const Table *)object);
+    case OBJECT_INDEX:
+        return add_partitions(set, ((const Index *)object)->table, (const Index *)object);
+    case OBJECT_PARTITION_KEY:
+        return add_dependent(set,
+                             catalog_by_oid(set->d->catalog, ((const ClassObject *)object)->parent),
+                             "its partition key");
     default: return OK;
     }
 }

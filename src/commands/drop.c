@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
@@ -331,14 +332,20 @@ Status ddl_truncate(Ddl *d, const AstTruncate *ast)
             FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
                  "permission denied: \"%.*s\" is a system catalog", STR_ARGS(ref->name.name));
         TRY(ddl_open(d, &ref->name, spec, &object));
+        if (ref->only && catalog_partition_key(d->catalog, d->scope, object->oid))
+            FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot truncate only a partitioned table");
         array_push(d->scope, &tables, object->oid);
     }
+    for (uint32_t i = 0; i < tables.count; i++)
+        TRY(ddl_open_partitions(d, tables.data[i], TABLE_ACCESS_EXCLUSIVE, &tables));
+    uint32_t checked = tables.count;
     TRY(add_referrers(d, &tables, ast->cascade));
     for (uint32_t i = 0; i < tables.count; i++) {
         const Table *table = (const Table *)catalog_by_oid(d->catalog, tables.data[i]);
         if (table->definition)
             return ddl_wrong_kind(d, &table->object, OBJECT_TABLE);
-        TRY(ddl_check_privilege(d, &table->object, ACL_TRUNCATE));
+        if (i >= checked)
+            TRY(ddl_check_privilege(d, &table->object, ACL_TRUNCATE));
         ddl_permit(d, table->object.oid);
     }
     TRY(ddl_with_truncate_triggers(d, &tables, empty_tables, ast->restart_identity));

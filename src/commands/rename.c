@@ -4,6 +4,7 @@
 // column's new name; views do not care (ViewSource). One thread.
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
@@ -341,8 +342,8 @@ Status ddl_rename(Ddl *d, const AstRename *ast)
     switch (ast->type) {
     case AST_OBJ_TYPE:
     case AST_OBJ_DOMAIN: return rename_type(d, ast);
-    case AST_OBJ_COLUMN: return rename_column(d, ast);
-    case AST_OBJ_TABLE_CONSTRAINT: return rename_constraint(d, ast);
+    case AST_OBJ_COLUMN: return ddl_rename_hierarchy(d, ast, rename_column);
+    case AST_OBJ_TABLE_CONSTRAINT: return ddl_rename_hierarchy(d, ast, rename_constraint);
     case AST_OBJ_MATVIEW:
     case AST_OBJ_TABLE:
     case AST_OBJ_INDEX:

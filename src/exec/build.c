@@ -41,10 +41,23 @@ static Stage *count_stage_new(Query *query, ExecCounter *counter, Stage *to)
     return stage_init(query, &self->stage, &count_ops, to, false);
 }
 
+/* A partition that the parameters rule out is not opened. */
+static Status build_guarded_scan(Query *query, const Plan *plan, Stage *to)
+{
+    Status st = OK;
+    Vector wanted;
+
+    TRY(exec_eval(query->ctx, query->scope, plan->scan.guard, query->env, NULL, &wanted));
+    if (!vector_is_null(&wanted, 0) && vector_at(&wanted, uint8_t, 0))
+        TRY(build_scan(query, plan, to));
+done:
+    return st;
+}
+
 static Status build_node(Query *query, const Plan *plan, Stage *to)
 {
     switch (plan->kind) {
-    case PLAN_SCAN: return build_scan(query, plan, to);
+    case PLAN_SCAN: return (plan->scan.guard ? build_guarded_scan : build_scan)(query, plan, to);
     case PLAN_VIRTUAL:
         if (plan->virtual_table.foreign)
             return build_foreign(query, plan, to);

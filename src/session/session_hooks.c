@@ -10,6 +10,7 @@
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "commands/introspect/describe.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
 #include "session/monitor/replication.h"
 #include "session/notify/notify.h"
@@ -282,6 +283,11 @@ static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *wh
         return session_lock_rows(arg, scope, out, count);
     if (strcmp(what, "pg_listening_channels") == 0) {
         *out = notify_channels(arg, scope, count);
+        return OK;
+    }
+    if (strcmp(what, "pg_partition_tree") == 0 || strcmp(what, "pg_partition_ancestors") == 0) {
+        *out = partition_tree_rows(((Session *)arg)->catalog, scope, (Oid)args[0].int64,
+                                   strcmp(what, "pg_partition_ancestors") == 0, count);
         return OK;
     }
     if (strcmp(what, "pg_prepared_xact") == 0)

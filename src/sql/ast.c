@@ -4,6 +4,7 @@
 // names of unnamed columns. Callable from any thread; trees are only read.
 #include "sql/ast.h"
 
+#include "sql/ast_partition.h"
 #include "sql/ast_routine.h"
 #include "sql/deparse.h"
 #include "types/datetime.h"

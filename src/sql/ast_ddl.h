@@ -87,8 +87,8 @@ typedef struct AstCreateTable {
     bool if_not_exists;
     AstList elements; /* AstColumnDef, AstConstraint, AstTableLike, as written */
     AstList inherits; /* AstTableRef; with partition_of it is the parent */
-    bool partition_of;
-    bool partition_by;
+    struct AstPartitionBound *partition_of;
+    struct AstPartitionKey *partition_by;
     AstTypeName *of_type;
     AstList options; /* AstOption: WITH (...) */
     AstOnCommit on_commit;

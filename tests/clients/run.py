@@ -34,6 +34,7 @@ CLIENTS = {
     "sequelize": ["node", os.path.join(HERE, "node", "sequelize_test.js")],
     "dump": [sys.executable, os.path.join(HERE, "dump_test.py")],
     "view_dump": [sys.executable, os.path.join(HERE, "view_dump_test.py")],
+    "code_dump": [sys.executable, os.path.join(HERE, "code_dump_test.py")],
     "psql": [sys.executable, os.path.join(HERE, "psql_test.py")],
     "node": ["node", os.path.join(HERE, "node", "pg_test.js")],
     "jdbc": ["java", "-XX:TieredStopAtLevel=1", "-cp", DRIVER, os.path.join(HERE, "jdbc", "JdbcTest.java")],

@@ -143,6 +143,26 @@ def libpq_chooses_by_role(leader, follower):
         same(subprocess.check_output(["psql", "-X", url, "-c", r"\echo :HOST"], text=True).strip(), wanted.host)
 
 
+def routines_and_notifications(leader, follower, replica):
+    leader.rows(f"""CREATE TABLE calls (n int);
+        CREATE FUNCTION writes() RETURNS text LANGUAGE sql AS 'INSERT INTO calls VALUES (1); {WHERE}';
+        CREATE FUNCTION reads() RETURNS text LANGUAGE sql STABLE AS '{WHERE}';
+        CREATE VIEW hidden AS SELECT writes()""")
+    for text, role in (("SELECT reads()", "learner"), ("SELECT writes()", "leader"),
+                       ("TABLE hidden", "leader")):
+        with replica.connect() as client:
+            client.rows("SET dbaspot.consistency = linearizable")
+            same(client.value(text), role)
+    replica.rows("DO 'BEGIN PERFORM writes(); COMMIT; PERFORM writes(); ROLLBACK; END'")
+    same(leader.rows("SELECT count(*) FROM calls"), [["3"]])
+    for listening, sending in ((follower, replica), (replica, leader), (leader, follower)):
+        with listening.connect() as client:
+            client.rows("LISTEN jobs")
+            client.rows("SELECT 1")
+            sending.rows("SELECT pg_notify('jobs', 'x')")
+            same(client.receive().body[4:], b"jobs\0x\0")
+
+
 def every_node_serves(program):
     with Cluster(program, flags=STEADY) as cluster:
         leader, follower, _ = cluster.roles()
@@ -154,6 +174,7 @@ def every_node_serves(program):
         privileges_follow_the_session(follower)
         protocol_is_relayed(leader, follower)
         state_moves_along(leader, follower, replica)
+        routines_and_notifications(leader, follower, replica)
         libpq_chooses_by_role(leader, follower)
 
 

@@ -37,11 +37,21 @@ SETUP = [
     GRANT UPDATE ON s.t TO team WITH GRANT OPTION;
     CREATE TABLE s.blind (id int PRIMARY KEY, n int);
     GRANT INSERT, UPDATE, DELETE ON s.blind TO grantee; GRANT INSERT ON s.blind TO reader;
+    CREATE FUNCTION s.f(int, int) RETURNS int LANGUAGE sql AS 'SELECT $1 + $2';
+    CREATE FUNCTION s.definer() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT n FROM s.t';
+    CREATE FUNCTION s.invoker() RETURNS int LANGUAGE sql AS 'SELECT n FROM s.t';
+    CREATE FUNCTION s.fire() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+    CREATE PROCEDURE s.p() LANGUAGE sql AS 'SELECT 1';
+    REVOKE ALL ON ROUTINE s.f, s.p FROM PUBLIC; GRANT ALL ON ROUTINE s.f, s.p TO grantee, outsider;
+    CREATE TABLE s.whole (id int) PARTITION BY LIST (id); GRANT ALL ON s.whole TO grantee;
+    CREATE TABLE s.part PARTITION OF s.whole FOR VALUES IN (2);
+    CREATE TRIGGER g BEFORE INSERT ON s.whole FOR EACH ROW EXECUTE FUNCTION s.fire();
     RESET ROLE""",
 ]
 
-RELATIONS = ["s.t", "s.v", "s.m", "s.vm", "s.blind"]
-MOVABLE = ["TABLE s.t", "VIEW s.v", "MATERIALIZED VIEW s.m", "SEQUENCE s.q", "TYPE s.e", "DOMAIN s.d"]
+RELATIONS = ["s.t", "s.v", "s.m", "s.vm", "s.blind", "s.whole", "s.part"]
+MOVABLE = ["FUNCTION s.f", "PROCEDURE s.p",
+           "TABLE s.t", "VIEW s.v", "MATERIALIZED VIEW s.m", "SEQUENCE s.q", "TYPE s.e", "DOMAIN s.d"]
 OBJECTS = [*MOVABLE, "INDEX s.i", "SCHEMA s"]
 GRANTABLE = ["s.t", "s.v", "s.m", "SEQUENCE s.q", "SCHEMA s", "DATABASE db"]
 
@@ -70,6 +80,18 @@ STATEMENTS = {
               "tables", "columns"),
         "WITH d AS (DELETE FROM s.t) SELECT 1",
     ],
+    "NOTIFY": ["LISTEN channel", "NOTIFY channel"],
+    "DO": ["DO 'BEGIN DELETE FROM s.t; END'", "DO 'BEGIN IF s.f(1, 2) = 3 THEN END IF; END'"],
+    "CALL": ["CALL s.p()", *each("SELECT s.{}", "f(1, 2)", "definer()", "invoker()")],
+    "CREATE_ROUTINE": each("CREATE OR REPLACE FUNCTION s.{}(int, int) RETURNS int RETURN 1", "f", "new"),
+    "ALTER_ROUTINE": each("ALTER FUNCTION s.f {}", "SECURITY DEFINER", "LEAKPROOF",
+                          "SET session_replication_role = replica"),
+    "CREATE_AGGREGATE": each("CREATE AGGREGATE {}.new(int) (sfunc = s.f, stype = int)", "s", "open"),
+    "CREATE_OPERATOR": each("CREATE OPERATOR {}.<+> (leftarg = int, rightarg = int, function = s.f)",
+                            "s", "open"),
+    "CREATE_CAST": each("CREATE CAST ({} AS date) WITH INOUT", "s.e", "int"),
+    "CREATE_TRIGGER": ["CREATE TRIGGER new AFTER INSERT ON s.t EXECUTE FUNCTION s.fire()",
+                       "DROP TRIGGER g ON s.whole", "ALTER TABLE s.whole DISABLE TRIGGER g"],
     "INSERT": [
         *each("INSERT INTO {} VALUES (2)", *RELATIONS),
         *each("INSERT INTO {} DEFAULT VALUES", "s.serial", "s.identity"),
@@ -84,7 +106,11 @@ STATEMENTS = {
                   "b.id = t.id WHEN MATCHED THEN UPDATE SET n = 1",
                   "false WHEN NOT MATCHED THEN INSERT VALUES (1)"),
     "TRUNCATE": each("TRUNCATE {}", "s.t", "s.blind", "s.serial RESTART IDENTITY"),
-    "CREATE_TABLE": each("CREATE TABLE {}", "s.new ()", "public.new ()", "pg_catalog.new ()",
+    "CREATE_TABLE": [
+        "CREATE TABLE open.new PARTITION OF s.whole DEFAULT",
+        "CREATE TABLE open.new (id int) PARTITION BY LIST (id);"
+        " ALTER TABLE open.new ATTACH PARTITION s.serial DEFAULT",
+    ] + each("CREATE TABLE {}", "s.new ()", "public.new ()", "pg_catalog.new ()",
                          "pg_temp.new ()", "open.new (LIKE s.t)", "open.new (a s.e)",
                          "open.new (a int REFERENCES s.t)"),
     "CREATE_TABLE_AS": [sql for kind in ("TABLE", "MATERIALIZED VIEW") for sql in each(
@@ -160,7 +186,6 @@ STATEMENTS = {
     "DECLARE_CURSOR": each("DECLARE c CURSOR {} FOR TABLE s.t", "", "WITH HOLD"),
     "FETCH": ["DECLARE c CURSOR FOR TABLE s.v; FETCH c"],
     "CLOSE": ["CLOSE ALL"],
-    "NOTIFY": ["NOTIFY channel"],
     "CREATE_EXTENSION": [*each("CREATE EXTENSION {}", "IF NOT EXISTS plpgsql", "pgcrypto", "pg_stat_statements"),
                          "DROP EXTENSION file_fdw CASCADE"],
     "EXTERNAL": [
@@ -181,9 +206,7 @@ STATEMENTS = {
 
 # These must be refused for every role. Implementing one means moving it to STATEMENTS.
 UNSUPPORTED = {
-    "NOTIFY": ["LISTEN channel"],
-    "DO": ["DO 'BEGIN DELETE FROM s.t; END'"],
-    "CALL": ["CALL s.p()"],
+    "CREATE_TABLE": ["CREATE TABLE open.new () INHERITS (s.t)"],
 }
 
 # Known differences, as statement: (dbaspot's error, the roles that get it). An entry can only

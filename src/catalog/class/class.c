@@ -5,7 +5,7 @@
 #include "catalog/class/class.h"
 
 const ClassField class_str_element[] = {{.kind = FIELD_STR, .bytes = sizeof(Str)}, {0}};
-const ClassField class_uint32_element[] = {{.kind = FIELD_PLAIN, .bytes = sizeof(uint32_t)}, {0}};
+const ClassField class_uint32_element[] = {{.kind = FIELD_OID, .bytes = sizeof(uint32_t)}, {0}};
 
 static const ClassField dependency_fields[] = {
     CLASS_FIELD(Dependency, oid),

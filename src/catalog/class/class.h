@@ -27,7 +27,9 @@ typedef struct ClassObject {
     const Dependency *depends;
 } ClassObject;
 
-typedef enum FieldKind { FIELD_PLAIN, FIELD_BOOL, FIELD_STR, FIELD_ARRAY } FieldKind;
+/* FIELD_OID is renumbered when a database is copied. C cannot tell an Oid from a uint32_t, so a
+ * number that may exceed 2,000 needs another type or CLASS_NUMBER. */
+typedef enum FieldKind { FIELD_PLAIN, FIELD_OID, FIELD_BOOL, FIELD_STR, FIELD_ARRAY } FieldKind;
 
 /* A stored member of a struct. Field lists end with {0}. Fields may be appended to a released list:
  * older rows read them as zero. */
@@ -41,8 +43,10 @@ typedef struct ClassField {
 
 // clang-format off
 #define CLASS_FIELD(T, member)                                                                   \
-    {_Generic(((T *)0)->member, bool: FIELD_BOOL, Str: FIELD_STR, default: FIELD_PLAIN),         \
+    {_Generic(((T *)0)->member, bool: FIELD_BOOL, Str: FIELD_STR, Oid: FIELD_OID,       \
+              SqlType: FIELD_OID, default: FIELD_PLAIN),                                \
      offsetof(T, member), sizeof(((T *)0)->member), 0, NULL}
+#define CLASS_NUMBER(T, member) {FIELD_PLAIN, offsetof(T, member), sizeof(uint32_t), 0, NULL}
 /* A pointer `member` with a uint32_t `member_count`. */
 #define CLASS_ARRAY(T, member, element)                                                          \
     {FIELD_ARRAY, offsetof(T, member), sizeof(*((T *)0)->member), offsetof(T, member##_count),   \
@@ -72,7 +76,7 @@ void class_depend(Scope *scope, ClassObject *object, Dependency on);
 
 typedef ARRAY(const ClassObject *) ClassObjects;
 
-/* The objects of that name, in any schema, that have no parent. A hash look-up. */
+/* The objects of that name, in any schema or parent. A hash look-up. */
 ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name);
 /* The parts of `parent`, ordered by name. A hash look-up. */
 ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent);

@@ -10,6 +10,7 @@
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "commands/ddl_int.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
@@ -268,7 +269,9 @@ static Status describe_index(Describe *call)
     }
     strbuf_printf(&call->out, "CREATE %sINDEX ", index_is_unique(index) ? "UNIQUE " : "");
     sql_quote_identifier(&call->out, object->name);
-    strbuf_append_c(&call->out, " ON ");
+    strbuf_append_c(&call->out, catalog_partition_key(call->catalog, call->scope, index->table)
+                                    ? " ON ONLY "
+                                    : " ON ");
     if (arg_pretty(call))
         ddl_append_name(&call->out, call->env, &table->object);
     else
@@ -722,6 +725,7 @@ Status describe_text(Ctx *ctx, Scope *scope, const BindEnv *env, const char *wha
                                  .args_count = args_count,
                                  .out = &call.out};
     TRY(definition_describe(&request));
+    partition_describe(&request);
     if (request.handled) {
         *is_null = request.is_null;
         *out = str_copy(scope, strbuf_str(&call.out));

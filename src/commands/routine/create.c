@@ -278,8 +278,10 @@ static Status validate_sql(Ddl *d, Routine *routine)
             class_depend(d->scope, &routine->head, (Dependency){.oid = bound.tables[k]});
     }
     TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
-    if (routine->body_path_count)
-        TRY(ddl_class_put(d, &routine->head));
+    if (routine->body_path_count == 0)
+        return OK;
+    ddl_depend_on_calls(d, routine);
+    TRY(ddl_class_put(d, &routine->head));
 done:
     return st;
 }

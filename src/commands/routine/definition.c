@@ -178,7 +178,7 @@ static Status append_routine(DefinitionRequest *r, const Routine *routine)
     while (routine->body.len && strstr(routine->body.ptr, tag))
         tag = scope_printf(r->scope, "%sx", tag);
     if (routine->body_path_count)
-        strbuf_printf(r->out, "%.*s\n", STR_ARGS(routine->body));
+        strbuf_printf(r->out, "%s\n", ddl_display_body(r->env, r->scope, routine).ptr);
     else
         strbuf_printf(r->out, "AS %s$%.*s%s$\n", tag, STR_ARGS(routine->body), tag);
     return OK;
@@ -195,7 +195,7 @@ static Status describe_routine(DefinitionRequest *r, const Routine *routine)
         append_result(r, routine);
     } else if (strcmp(what, "_sqlbody") == 0) {
         r->is_null = routine->body_path_count == 0;
-        strbuf_append_str(r->out, routine->body);
+        strbuf_append_str(r->out, ddl_display_body(r->env, r->scope, routine));
     } else if (strcmp(what, "_arg_default") == 0) {
         uint32_t at = (uint32_t)r->args[1].int32 - 1;
         r->is_null = at >= routine->params_count || routine->params[at].default_sql.len == 0;

@@ -46,5 +46,9 @@ typedef struct SupportFunction {
  * EXECUTE, and `user` comes to depend on it. */
 Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, ClassObject *user,
                         SupportFunction *out);
+/* The text of a body in the standard's syntax, as it must be written with env's search path. */
+Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine);
+/* Makes such a body depend on the routines that it calls, unless their name is overloaded. */
+void ddl_depend_on_calls(Ddl *d, Routine *routine);
 
 #endif

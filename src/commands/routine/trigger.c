@@ -4,6 +4,7 @@
 // invalidates the plans that modify that relation.
 #include "exec/trigger/trigger.h"
 #include "commands/acl/privilege.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "sql/stored/stored.h"
 
@@ -136,6 +137,8 @@ static Status put_trigger(Ddl *d, const Object *relation, const AstCreateTrigger
     class_depend(d->scope, &trigger.head, (Dependency){.oid = trigger.function});
     class_depend(d->scope, &trigger.head,
                  (Dependency){.oid = trigger.referenced, .automatic = true});
+    class_depend(d->scope, &trigger.head,
+                 (Dependency){.oid = trigger.inherited_from, .automatic = true});
     TRY(set_columns(d, relation, &ast->columns, &trigger));
     if (ast->when)
         TRY(set_condition(d, relation, ast->when, &trigger));
@@ -146,6 +149,31 @@ static Status put_trigger(Ddl *d, const Object *relation, const AstCreateTrigger
         ddl_permit(d, old->head.object.oid);
     }
     TRY(ddl_class_put(d, &trigger.head));
+    OidList partitions = {0};
+    if (trigger.type & TRIGGER_ROW)
+        TRY(ddl_open_partitions(d, relation->oid, TABLE_SHARE_ROW_EXCLUSIVE, &partitions));
+    trigger.inherited_from = trigger.head.object.oid;
+    for (uint32_t i = 0; i < partitions.count; i++)
+        TRY(put_trigger(d, catalog_by_oid(d->catalog, partitions.data[i]), ast, trigger));
+done:
+    return st;
+}
+
+Status ddl_inherit_triggers(Ddl *d, Oid parent, Oid partition)
+{
+    Status st = OK;
+    ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, parent);
+    AstNode *ast;
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        Trigger trigger = *(const Trigger *)all.data[i];
+        if (!(trigger.type & TRIGGER_ROW))
+            continue;
+        trigger.inherited_from = trigger.head.object.oid;
+        TRY(ddl_parse_definition(d, "pg_get_triggerdef", trigger.inherited_from, "", &ast));
+        TRY(put_trigger(d, catalog_by_oid(d->catalog, partition), (const AstCreateTrigger *)ast,
+                        trigger));
+    }
 done:
     return st;
 }
@@ -168,6 +196,10 @@ Status ddl_create_trigger(Ddl *d, const AstCreateTrigger *ast)
     TRY(ddl_open(d, &ast->table->name, spec, &relation));
     TRY(check_relation(d, relation, ast));
     TRY(check_clauses(d, ast));
+    if ((ast->type & TRIGGER_ROW) && (ast->old_table.ptr || ast->new_table.ptr) &&
+        catalog_partition_key(d->catalog, d->scope, relation->oid))
+        return ddl_unsupported(
+            d, -1, "row triggers with transition tables on a partitioned table are", NULL);
     if (ast->referenced)
         TRY(ddl_open(d, &ast->referenced->name, spec, &referenced));
     TRY(ddl_find_support(d, &ast->function, &(OidList){0}, &trigger.head, &function));
@@ -208,7 +240,7 @@ Status ddl_enable_triggers(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
     ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, table);
-    bool found = command->name.ptr == NULL;
+    bool found = command->name.ptr == NULL || command->if_exists;
 
     if (command->kind == AST_ALTER_ALL_TRIGGERS)
         TRY(bypass_foreign_keys(d, (const Table *)catalog_by_oid(d->catalog, table),

@@ -4,6 +4,7 @@
 // first, then types, columns, constraints), each as a step of its own. One thread.
 #include "commands/acl/privilege.h"
 #include "commands/options.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/sharding.h"
@@ -215,11 +216,26 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
         return alter_add_constraint(d, oid, command->constraint, (Str){0});
     case AST_ALTER_DROP_CONSTRAINT: return alter_drop_constraint(d, oid, command);
     case AST_ALTER_VALIDATE_CONSTRAINT: return alter_validate_constraint(d, oid, command);
+    case AST_ALTER_ATTACH:
+        return ddl_attach_partition(d, oid, (const AstPartitionBound *)command->expr);
+    case AST_ALTER_DETACH:
+        return ddl_detach_partition(d, oid, (const AstPartitionBound *)command->expr);
     case AST_ALTER_OWNER: return alter_owner(d, catalog_by_oid(d->catalog, oid), command->role);
     case AST_ALTER_SET_OPTIONS:
     case AST_ALTER_RESET_OPTIONS: return alter_options(d, oid, command);
     default: return run_setting(d, oid, command);
     }
+}
+
+static Status alter_one(Ddl *d, Oid oid, const AstAlterCommand *command)
+{
+    Status st = OK;
+    RowChange change = ddl_row_change_begin(d, oid);
+
+    TRY(run_action(d, oid, command));
+    TRY(ddl_row_change_end(d, &change));
+done:
+    return st;
 }
 
 static const char *action_words(AstAlterKind kind)
@@ -247,7 +263,8 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
         [OBJECT_INDEX] = "indexes", [OBJECT_SEQUENCE] = "sequences", [OBJECT_VIEW] = "views"};
     const char *words = action_words(command->kind);
 
-    if (object->kind == OBJECT_TABLE || command->kind == AST_ALTER_OWNER)
+    if (object->kind == OBJECT_TABLE || command->kind == AST_ALTER_OWNER ||
+        (object->kind == OBJECT_INDEX && command->kind == AST_ALTER_ATTACH))
         return OK;
     if (words == NULL || object->kind == OBJECT_INDEX)
         return unsupported_action(d, command);
@@ -283,9 +300,7 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
             const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[i];
             if ((int)pass_of(command->kind) != pass)
                 continue;
-            RowChange change = ddl_row_change_begin(d, object->oid);
-            TRY(run_action(d, object->oid, command));
-            TRY(ddl_row_change_end(d, &change));
+            TRY(ddl_alter_hierarchy(d, object->oid, command, ast->table->only, alter_one));
         }
     }
 done:

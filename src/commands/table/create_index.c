@@ -4,6 +4,7 @@
 // The table's SHARE lock keeps writers out while it is filled. One thread.
 #include "commands/ddl_int.h"
 #include "commands/options.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/table/index_method.h"
 
 static Status check_supported(Ddl *d, const AstCreateIndex *ast)
@@ -172,6 +173,7 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     TRY(catalog_put(d->ctx, d->catalog, &index->object));
     table = (const Table *)catalog_by_oid(d->catalog, object->oid);
     TRY(ddl_build_index(d, table, index));
+    TRY(ddl_propagate(d, table->object.oid, ast->table->only));
 done:
     return st;
 }

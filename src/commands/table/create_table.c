@@ -4,6 +4,7 @@
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
 #include "commands/external/properties.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"
 #include "sql/parse/parse.h"
@@ -41,9 +42,7 @@ static Status check_supported(Ddl *d, const AstCreateTable *ast)
 {
     Status st = OK;
 
-    if (ast->partition_by || ast->partition_of)
-        return ddl_unsupported(d, -1, "partitioned tables are", "Leave PARTITION out.");
-    if (ast->inherits.count)
+    if (ast->inherits.count && !ast->partition_of)
         return ddl_unsupported(d, -1, "table inheritance is", NULL);
     if (ast->of_type)
         return ddl_unsupported(d, -1, "CREATE TABLE OF is", NULL);
@@ -59,6 +58,23 @@ done:
 
 // --- columns ------------------------------------------------------------------------------------
 
+/* Options for a column that a partition has from its parent. */
+static Status amend_column(CreateTable *t, const AstColumnDef *ast, const ColumnParts *parts)
+{
+    uint32_t at = ddl_column_at(t->draft.columns.data, t->draft.columns.count, ast->name);
+
+    if (at == UINT32_MAX)
+        return error_raise(t->d->ctx, E_UNDEFINED_COLUMN, "column \"%s\" does not exist",
+                           ast->name.ptr);
+    Column *column = &t->draft.columns.data[at];
+    if (parts->identity || parts->computed || (parts->default_ && column->generated))
+        return ddl_unsupported(t->d, -1, "a partition's own generation of a column is", NULL);
+    column->not_null |= parts->not_null;
+    return parts->default_
+               ? ddl_store_default(t->d, column, parts->default_->expr, &column->default_sql)
+               : OK;
+}
+
 static Status add_column(CreateTable *t, const AstColumnDef *ast)
 {
     Status st = OK;
@@ -67,10 +83,15 @@ static Status add_column(CreateTable *t, const AstColumnDef *ast)
     Column column = {.name = ast->name};
     ColumnParts parts = {0};
 
-    TRY(ddl_column_type(d, ast, &column, &parts.serial));
+    if (ast->type)
+        TRY(ddl_column_type(d, ast, &column, &parts.serial));
     TRY(ddl_column_parts(d, draft->table.object.name, ast, &parts));
-    TRY(ddl_draft_add_column(d, draft, &column, ast->node.location));
-    TRY(ddl_column_finish(d, &draft->table.object, &parts, &array_last(&draft->columns)));
+    if (ast->type) {
+        TRY(ddl_draft_add_column(d, draft, &column, ast->node.location));
+        TRY(ddl_column_finish(d, &draft->table.object, &parts, &array_last(&draft->columns)));
+    } else {
+        TRY(amend_column(t, ast, &parts));
+    }
     if (parts.computed)
         array_push(d->scope, &t->computed,
                    (ComputedItem){draft->columns.count - 1, parts.computed});
@@ -88,7 +109,8 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
 {
     Status st = OK;
     Ddl *d = t->d;
-    Column column = {.name = from->name, .type = from->type, .not_null = from->not_null};
+    Column column = {
+        .name = from->name, .type = from->type, .not_null = from->not_null, .domain = from->domain};
 
     if (options & AST_LIKE_COMMENTS)
         column.comment = from->comment;
@@ -325,6 +347,10 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         return OK;
     }
     ddl_draft_new(d, schema, name, &t.draft);
+    if (ast->partition_of)
+        TRY(add_like(&t, &(AstTableLike){.table = (AstTableRef *)ast->inherits.items[0],
+                                         .options = AST_LIKE_DEFAULTS | AST_LIKE_GENERATED |
+                                                    AST_LIKE_CONSTRAINTS | AST_LIKE_INDEXES}));
     TRY(add_elements(&t, &ast->elements));
     for (uint32_t i = 0; i < t.computed.count; i++)
         t.draft.columns.data[t.computed.data[i].at].generated = GENERATED_STORED;
@@ -338,6 +364,7 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     for (uint32_t i = 0; i < t.draft.checks.count; i++)
         t.draft.checks.data[i].not_valid = false; /* there are no rows */
     TRY(put_table(&t));
+    TRY(ddl_create_partitioning(d, t.draft.table.object.oid, ast));
     ddl_set_on_commit(d, &t.draft.table, ast->on_commit);
 done:
     return st;

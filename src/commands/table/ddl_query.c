@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/sharding.h"
+#include "commands/template/template.h"
 #include "exec/insert.h"
 #include "exec/row_store.h"
 #include "sql/deparse.h"
@@ -578,6 +579,22 @@ Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values)
         return rewrite_error(d, from, st);
     TRY(put_rewritten(d, &to->table));
     TRY(ddl_drop_table_relations(d, from));
+done:
+    return st;
+}
+
+Status ddl_copy_rows(Ddl *d, const Table *from, const Table *to, AstNode **values)
+{
+    Status st = OK;
+    PlannedStatement query;
+    ExecSink sink;
+
+    catalog_look_at(d->catalog, from->object.database);
+    TRY(bind_stored_query(d, &ast_select(d, &from->object, values, to->columns_count)->node,
+                          &query));
+    catalog_look_at(d->catalog, 0);
+    TRY(ddl_copy_sink(d, to, &sink));
+    TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
 done:
     return st;
 }

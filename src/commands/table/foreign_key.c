@@ -5,6 +5,7 @@
 // references; the referenced one lists that table among its referrers. What keeps them when rows
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
+#include "catalog/partition/partition.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/alter_int.h"
 #include "exec/referential/foreign_key_sql.h"
@@ -446,6 +447,8 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
     if (ast->match == 'p')
         return ddl_unsupported(d, ast->node.location, "MATCH PARTIAL is", NULL);
     TRY(open_referenced(d, ast, table, &k.referenced));
+    if (catalog_partition_key(d->catalog, d->scope, k.referenced->object.oid))
+        return ddl_unsupported(d, -1, "foreign keys that reference a partitioned table are", NULL);
     k.table = alter_table_now(d, table);
     k.key.references = k.referenced->object.oid;
     TRY(check_persistence(&k));

@@ -178,6 +178,7 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
     for (uint32_t i = columns; i < excluded->columns_count; i++)
         update[i] = excluded->columns[i];
     row.columns_count = excluded->columns_count;
+    rows_set_system_column(worker->batch, &row, columns, OID_XID, 1);
     TRY(returning_add(worker, self->returning, &row));
 done:
     return st;

@@ -6,12 +6,14 @@
 #include "exec/limit.h"
 #include "exec/modify/row_writer.h"
 #include "exec/row_store.h"
+#include "sql/plan/partition.h"
 
 typedef struct LockStage {
     Stage stage;
     const Plan *plan;
-    uint32_t *slots; /* of the keys in the child's columns */
-    bool one_by_one; /* a LIMIT may have enough at any row: those behind it are left alone */
+    uint32_t *slots;   /* of the keys in the child's columns */
+    bool one_by_one;   /* a LIMIT may have enough at any row: those behind it are left alone */
+    bool *partitioned; /* by table: its keys name the partition */
 } LockStage;
 
 /* Locks one row of the batch in all tables; *kept false: skipped. */
@@ -29,8 +31,9 @@ static Status lock_row(Worker *worker, const LockStage *self, const Batch *in, u
         if (vector_is_null(v, row))
             continue;
         Str key = strview_str(&vector_at(v, StrView, row));
-        TRY(txn_lock_row(worker->ctx, worker->query->env->txn,
-                         plan->lock_rows.tables[i]->relation_id, key, plan->lock_rows.mode,
+        RelationId relation = self->partitioned[i] ? partition_split_key(&key)
+                                                   : plan->lock_rows.tables[i]->relation_id;
+        TRY(txn_lock_row(worker->ctx, worker->query->env->txn, relation, key, plan->lock_rows.mode,
                          plan->lock_rows.nowait, plan->lock_rows.skip_locked, &skipped, &verdict));
         TRY(verdict_status(verdict));
         *kept = !skipped;
@@ -114,6 +117,7 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
     self->plan = plan;
     self->one_by_one = query->below_limit;
     self->slots = scope_new_array(query->scope, uint32_t, plan->lock_rows.count + 1);
+    self->partitioned = scope_new_array(query->scope, bool, plan->lock_rows.count + 1);
     if (query->env->txn == NULL)
         FAIL(query->ctx, E_INTERNAL, "locking rows needs a transaction");
     for (uint32_t i = 0; i < plan->lock_rows.count; i++) {
@@ -123,6 +127,9 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
         if (at == child->columns_count)
             FAIL(query->ctx, E_INTERNAL, "no key column of a table to be locked");
         self->slots[i] = at;
+        self->partitioned[i] =
+            query->env->catalog && catalog_partition_key(query->env->catalog, query->scope,
+                                                         plan->lock_rows.tables[i]->object.oid);
     }
     if (plan->lock_rows.all_first)
         return build_all_first(query, self, to);

@@ -33,6 +33,13 @@ Status returning_add(Worker *worker, Returning *returning, const Batch *rows)
 {
     Status st = OK;
     const Vector *v;
+    Batch reordered;
+
+    if (returning->positions) {
+        reordered =
+            rows_reorder(worker->batch, rows, returning->positions, returning->positions_count, 1);
+        rows = &reordered;
+    }
 
     for (uint32_t i = 0; i < returning->count; i++) {
         TRY(eval_run(worker, returning->evals[i], rows, &v));
@@ -82,7 +89,7 @@ static Status modify_open(Worker *worker, Stage *stage, void **out)
     TRY(row_writer_new(worker, plan, &state->writer));
     if (self->returned)
         TRY(returning_new(worker, self, &state->returning));
-    if (plan->conflict)
+    if (plan->conflict && !plan->routing)
         TRY(conflict_new(state->writer, state->returning, &state->conflict));
     if (self->joins)
         state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
@@ -91,9 +98,11 @@ done:
     return st;
 }
 
-/* Rows that another part of the statement has written since the snapshot are left as they are. */
-static Status drop_rewritten(Worker *worker, const ModifyPlan *plan, uint32_t key_at, Batch *rows)
+Status rows_drop_rewritten(Worker *worker, const ModifyPlan *plan, Batch *rows)
 {
+    if (!worker->query->env->has_parts || plan->kind == MODIFY_INSERT || plan->routing)
+        return OK;
+    uint32_t key_at = plan->table->columns_count * (plan->kind == MODIFY_UPDATE ? 2 : 1);
     uint32_t *kept = scope_new_array(worker->batch, uint32_t, rows->rows_count + 1), count = 0;
     bool *rewritten = scope_new_array(worker->batch, bool, rows->rows_count + 1);
     Status st = row_shards_rewritten(worker, plan->table->relation_id, &rows->columns[key_at],
@@ -143,8 +152,7 @@ static Status modify_push(Worker *worker, Stage *stage UNUSED, void *arg, const 
         if (count < in->rows_count)
             batch_slice(&rows, worker->batch, in, fresh, count);
     }
-    if (worker->query->env->has_parts && plan->kind != MODIFY_INSERT)
-        TRY(drop_rewritten(worker, plan, at, &rows));
+    TRY(rows_drop_rewritten(worker, plan, &rows));
     if (rows.rows_count)
         TRY(write_rows(worker, state, &rows));
 done:
@@ -247,7 +255,7 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     if (query_runs_routines(query))
         buffered = false;
     if (buffered && modify->kind == MODIFY_INSERT && child->rows_estimate > BUFFER_ROWS_MAX &&
-        !reads_table(child, modify->table)) {
+        !modify->routing && !reads_table(child, modify->table)) {
         buffered = false;
         query->workers_max = 1;
     }

@@ -14,6 +14,8 @@ typedef struct Returning {
     uint32_t count;
     Vector *columns;
     RowStore *rows;
+    const uint32_t *positions; /* for a partition's rows: where the parent's columns are */
+    uint32_t positions_count;
 } Returning;
 
 /* Keeps the RETURNING values of a batch of rows as they now are; NULL: there is none. */
@@ -29,6 +31,18 @@ Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied);
 /* The triggers alone, for ON CONFLICT. The first may change the row, or skip it (no rows left). */
 Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row);
 Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows);
+
+/* Drops the rows that another part of the statement has written since the snapshot. */
+Status rows_drop_rewritten(Worker *worker, const ModifyPlan *plan, Batch *rows);
+
+/* row_writer_apply and row_writer_finish for a partitioned table. */
+Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied);
+Status row_route_finish(RowWriter *root);
+/* Permutes the first `copies` groups of `count` columns. */
+Batch rows_reorder(Scope *scope, const Batch *rows, const uint32_t *positions, uint32_t count,
+                   uint32_t copies);
+/* Sets xmax or tableoid, which an INSERT's rows may have from column `first` on. */
+void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type, int64_t value);
 
 /* MERGE: its rows go to `buffer` before the first is written. */
 Status build_merge(Query *query, const Plan *plan, RowStore *buffer);

@@ -108,7 +108,17 @@ done:
 
 Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows)
 {
-    return writer->triggers ? triggers_after_rows(writer->triggers, event_of(kind), rows) : OK;
+    Status st = OK;
+
+    if (writer->triggers)
+        TRY(triggers_after_rows(writer->triggers, event_of(kind), rows));
+    if (writer->root && writer->root->triggers) {
+        Batch reordered = rows_reorder(writer->worker->batch, rows, writer->to_root,
+                                       writer->table->columns_count, kind == MODIFY_UPDATE ? 2 : 1);
+        TRY(row_writer_after(writer->root, kind, &reordered));
+    }
+done:
+    return st;
 }
 
 static Status store_rows(RowWriter *writer, const Batch *rows)
@@ -149,6 +159,8 @@ Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
     Status st = OK;
     Batch row;
 
+    if (writer->plan->routing)
+        return row_route_apply(writer, rows, applied);
     if (!has_before_row(writer, writer->plan->kind))
         return write_rows(writer, rows, applied);
     for (uint32_t i = 0; i < rows->rows_count; i++) {

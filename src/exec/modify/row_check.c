@@ -156,9 +156,13 @@ static Status raise_check(RowWriter *writer, const CheckExpr *check, const Batch
         add_row_detail(writer, rows, row);
         return st;
     }
-    st = error_raise(ctx, E_CHECK_VIOLATION,
-                     "new row for relation \"%s\" violates check constraint \"%s\"", relation,
-                     check->name);
+    if (check->of_partition)
+        st = error_raise(ctx, E_CHECK_VIOLATION,
+                         "new row for relation \"%s\" violates partition constraint", relation);
+    else
+        st = error_raise(ctx, E_CHECK_VIOLATION,
+                         "new row for relation \"%s\" violates check constraint \"%s\"", relation,
+                         check->name);
     row_writer_error_object(writer, NULL, check->name);
     add_row_detail(writer, rows, row);
     return st;

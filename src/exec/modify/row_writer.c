@@ -5,6 +5,7 @@
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
 #include "exec/index/exclusion.h"
+#include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
 
@@ -127,11 +128,13 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     TRY(referential_new(worker, table, plan->kind == MODIFY_UPDATE ? plan->updated : NULL,
                         &writer->referential));
     if (plan->triggers)
-        TRY(triggers_open(worker->ctx, worker->query->env, plan->triggers, false,
+        TRY(triggers_open(worker->ctx, worker->query->env, plan->triggers, plan->is_leaf,
                           &writer->triggers));
     /* Nested statements could not read the rows of an open bulk load. */
     writer->load.tried =
         plan->triggers ? plan->triggers->before_row != 0 : query_runs_routines(worker->query);
+    writer->load.tried |= plan->is_leaf; /* a load for each partition would take too much memory */
+
     *out = writer;
 done:
     return st;
@@ -141,6 +144,7 @@ Status row_writer_finish(RowWriter *writer)
 {
     Status st = OK;
 
+    TRY(row_route_finish(writer));
     TRY(row_load_finish(writer));
     for (uint32_t i = 0; i < writer->indexes_count; i++)
         TRY(exclusion_finish(writer, &writer->indexes[i]));

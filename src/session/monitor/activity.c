@@ -372,7 +372,7 @@ static void list_sessions(Session *asks, Oid database, PidList *out)
     out->count = 0;
     mutex_lock(&list->mutex);
     for (const Activity *at = list->first; at; at = at->next) {
-        if (at->session->database == database)
+        if (at->session->database == database && at->session != asks)
             array_push(asks->request.scope, out, at->session->info.backend_pid);
     }
     mutex_unlock(&list->mutex);

@@ -247,6 +247,7 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, Confli
     Str name = ast->table->alias ? ast->table->alias->name : table->object.name;
 
     level_init(level, NULL);
+    plan->statement = ast;
     plan->do_update = clause->update;
     plan->existing = new_ids(b, level, table->columns_count);
     plan->excluded = new_ids(b, level, table->columns_count);

@@ -2,6 +2,7 @@
 //
 // INSERT: each row is made whole (values cast to their columns, defaults for the others) and given
 // to PLAN_MODIFY. VALUES lists become PLAN_VALUES at once, a query is projected.
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/view_target.h"
 #include "sql/parse/parse.h"
@@ -394,7 +395,9 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
         TRY(bind_view_checks(b, insert->view, &plan->modify));
     level_init(returning, NULL);
     returning->ctes = insert->level->ctes;
-    bind_row_item(b, returning, table, target_name(ast->table, table), insert->ids);
+    RangeItem *row =
+        bind_row_item(b, returning, table, target_name(ast->table, table), insert->ids);
+    bind_insert_identity(b, returning, row, plan);
     if (insert->view)
         TRY(bind_view_rows(b, insert->view, returning, ast->table, NULL));
     TRY(bind_returning(b, returning, &ast->returning, plan, out));

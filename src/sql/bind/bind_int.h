@@ -81,7 +81,8 @@ typedef struct RangeItem {
     bool nullable;      /* on the nullable side of an outer join */
     const Table *table; /* a plain table, else NULL */
     Plan *scan;         /* its scan */
-    Expr *tableoid;     /* of a system view, else NULL */
+    Expr *tableoid;     /* of a system view or partitioned table, else NULL */
+    Expr *xmax;         /* in RETURNING of an upsert, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
     struct InheritedLock *lock; /* of a subquery or view under a locking clause */
     Oid row_type;               /* of a view or a function that returns a composite type, else 0 */

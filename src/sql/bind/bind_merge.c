@@ -5,6 +5,7 @@
 // clause, where it is the one. What is then left to do is writing. One thread.
 #include "catalog/acl.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/query_int.h"
 
 typedef struct Merge {
@@ -87,6 +88,7 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
     level->want_keys = true;
     m->target = bind_scan_table(b, level, m->table, ref->alias ? ref->alias->name : ref->name.name);
     level->want_keys = false;
+    TRY(bind_partitions(b, level, m->target, ref->only));
     TRY(bind_apply_alias(b, m->target, ref->alias, ref->node.location));
     m->target->lateral_ok = false;
     TRY(bind_from_item(b, level, m->ast->source, &source));
@@ -100,7 +102,7 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
         goto done;
     }
     m->target->lateral_ok = true;
-    m->key = m->target->scan->columns[m->target->scan->columns_count - 1];
+    m->key = m->target->scan->columns[m->table->columns_count];
     *out = bind_join_plan(b, level, has_unmatched(m) ? JOIN_LEFT : JOIN_INNER, source,
                           m->target->scan);
     TRY(bind_condition(b, level, CLAUSE_JOIN_ON, m->ast->condition, "JOIN/ON", &condition));

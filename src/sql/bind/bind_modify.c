@@ -5,6 +5,7 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
@@ -228,9 +229,13 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
         TRY(bind_coerce_bool(b, check.expr, "CHECK", &check.expr));
         array_push(b->scope, &checks, check);
     }
+    TRY(bind_triggers(b, modify));
+    /* Routing has checked the bound, unless the row can change afterwards. */
+    if (checked && (!modify->is_leaf || modify->triggers || modify->conflict))
+        TRY(bind_partition_check(b, level, table, &checks));
     modify->checks_count = checks.count;
     modify->checks = checks.data;
-    TRY(bind_triggers(b, modify));
+    TRY(bind_routing(b, modify));
 done:
     return st;
 }

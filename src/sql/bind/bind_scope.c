@@ -5,6 +5,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/deparse.h"
 
 void level_init(Level *level, Level *up)
@@ -360,13 +361,15 @@ static Status check_column_clause(Binder *b, const Level *level, int32_t locatio
                                "cannot use column reference in DEFAULT expression"));
 }
 
-/* tableoid is the one system column we have. */
 static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t location)
 {
     if ((item->table == NULL && item->tableoid == NULL) || !str_is(name, "tableoid"))
-        return NULL;
+        return bind_row_identity(b, item, name);
     if (item->tableoid)
-        return item->tableoid;
+        return expr_copy(b->scope, item->tableoid);
+    if (!item->scan && catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
+        return NULL; /* the row has not been routed yet */
+
     Datum oid = {.type = sql_type(OID_OID), .int64 = item->table->object.oid};
     Expr *expr = expr_const(b->scope, &oid);
     expr->location = location;

@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
@@ -155,7 +156,8 @@ done:
 RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alias)
 {
     uint32_t count = table->columns_count;
-    Plan *plan = plan_new(b->scope, PLAN_SCAN, count + level->want_keys);
+    bool with_key = level->want_keys || bind_may_use_ctid(b);
+    Plan *plan = plan_new(b->scope, PLAN_SCAN, count + with_key);
     RangeItem *item = bind_add_item(b, level, alias, count);
     uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
 
@@ -173,7 +175,7 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
             expr_column(b->scope, id, column->type, bind_qualified_name(b, alias, column->name));
         item->columns[i].expr->column.declared = true;
     }
-    if (level->want_keys) {
+    if (with_key) {
         item->key = bind_new_column(b, level);
         plan->columns[count] = (PlanColumn){item->key, sql_type(OID_BYTEA), "ctid"};
         plan->scan.with_key = true;
@@ -194,6 +196,8 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     Str name = ast->alias ? ast->alias->name : ast->name.name;
     RangeItem *item = bind_scan_table(b, level, table, name);
 
+    if (bind_partitions(b, level, item, ast->only) != OK)
+        return b->ctx->error.status;
     *out = item->scan;
     if (ast->alias == NULL) {
         const Object *schema = catalog_by_oid(b->env->catalog, table->object.schema);

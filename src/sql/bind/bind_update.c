@@ -2,6 +2,7 @@
 //
 // UPDATE and DELETE: the target's rows with their keys, joined with FROM or USING and filtered; an
 // UPDATE's rows are projected to new row, old row, key and what RETURNING needs of the others.
+#include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/view_target.h"
 
@@ -23,7 +24,7 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     if (table->object.kind == OBJECT_VIEW)
         TRY(bind_instead_rows(b, level, ref, table, out));
     else
-        bind_scan_table(b, level, table, name);
+        TRY(bind_partitions(b, level, bind_scan_table(b, level, table, name), ref->only));
     RangeItem *item = array_last(&level->items);
     level->want_keys = false;
     *out = item->scan;

@@ -288,5 +288,7 @@ void join_choose_keys(Optimiser *o, Plan *join);
 
 /* Takes away what is not needed. `exact`: the plan's columns stay as they are. */
 Plan *prune(Optimiser *o, Plan *plan, const IdSet *need, bool exact);
+/* The node without the partitions that its filters rule out. */
+Plan *prune_partitions(Optimiser *o, Plan *plan);
 
 #endif

@@ -284,6 +284,7 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
         plan = plan->children[0];
     else
         estimate_node(o, plan);
+    plan = prune_partitions(o, plan);
     *slot = is_emptied(plan) ? plan_empty(o->scope, plan) : plan_filter(o->scope, plan, &p.above);
     if (p.above.count)
         estimate_node(o, *slot);

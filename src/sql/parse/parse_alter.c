@@ -212,8 +212,8 @@ static const struct {
     {AT_ForceRowSecurity, AST_ALTER_UNSUPPORTED, "FORCE ROW LEVEL SECURITY"},
     {AT_NoForceRowSecurity, AST_ALTER_UNSUPPORTED, "NO FORCE ROW LEVEL SECURITY"},
     {AT_GenericOptions, AST_ALTER_UNSUPPORTED, "OPTIONS"},
-    {AT_AttachPartition, AST_ALTER_UNSUPPORTED, "ATTACH PARTITION"},
-    {AT_DetachPartition, AST_ALTER_UNSUPPORTED, "DETACH PARTITION"},
+    {AT_AttachPartition, AST_ALTER_ATTACH, "ATTACH PARTITION"},
+    {AT_DetachPartition, AST_ALTER_DETACH, "DETACH PARTITION"},
     {AT_DetachPartitionFinalize, AST_ALTER_UNSUPPORTED, "DETACH PARTITION"},
 };
 
@@ -252,6 +252,12 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
     case AST_ALTER_RESET_COLUMN_OPTIONS:
     case AST_ALTER_SET_OPTIONS:
     case AST_ALTER_RESET_OPTIONS: out->options = parse_options(p, (const List *)def); break;
+    case AST_ALTER_ATTACH:
+    case AST_ALTER_DETACH:
+        out->expr = &parse_partition_bound(p, ((const PartitionCmd *)def)->name,
+                                           ((const PartitionCmd *)def)->bound)
+                         ->node;
+        break;
     case AST_ALTER_SET_STATISTICS: out->number = intVal(def); break;
     case AST_ALTER_SET_STORAGE:
     case AST_ALTER_SET_COMPRESSION: out->value = parse_str(p, strVal(def)); break;

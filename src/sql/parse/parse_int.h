@@ -14,6 +14,7 @@
 #include "nodes/parsenodes.h"
 #include "nodes/pg_list.h"
 
+#include "sql/ast_partition.h"
 #include "sql/parse/parse.h"
 
 typedef struct Parse {
@@ -122,5 +123,8 @@ const char *parse_statement_name(const Node *node);
 /* False for kinds of objects that the tree has no word for (casts, operator classes ...). */
 bool parse_object_type(ObjectType type, AstObjectType *out);
 AstNode *parse_unsupported_statement(Parse *p, const char *feature);
+AstPartitionKey *parse_partition_key(Parse *p, const PartitionSpec *spec);
+AstPartitionBound *parse_partition_bound(Parse *p, const RangeVar *table,
+                                         const PartitionBoundSpec *spec);
 
 #endif

@@ -236,8 +236,9 @@ AstNode *parse_create_table(Parse *p, const CreateStmt *create)
     out->if_not_exists = create->if_not_exists;
     out->elements = parse_list(p, create->tableElts, convert_table_element);
     out->inherits = parse_list(p, create->inhRelations, parse_from_item);
-    out->partition_of = create->partbound != NULL;
-    out->partition_by = create->partspec != NULL;
+    out->partition_of =
+        create->partbound ? parse_partition_bound(p, NULL, create->partbound) : NULL;
+    out->partition_by = parse_partition_key(p, create->partspec);
     out->of_type = parse_type_name(p, create->ofTypename);
     out->options = parse_options(p, create->options);
     out->on_commit = on_commit(create->oncommit);

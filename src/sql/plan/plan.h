@@ -44,7 +44,9 @@ typedef struct ScanPlan {
     bool descending;    /* order asked of the scan */
     bool unique_match;  /* at most one row: the point path */
     double rows_read;   /* estimate: within the bounds, whether they pass the filters or not */
-    const struct TermPlan *terms; /* of a scan without bounds (term_plan.h); may be NULL */
+    const struct TermPlan *terms;          /* of a scan without bounds (term_plan.h); may be NULL */
+    const struct ScanPartition *partition; /* set when reached through a partitioned table */
+    Expr *guard; /* without columns; unless it is true, the scan is skipped */
 } ScanPlan;
 
 typedef struct JoinPlan {
@@ -78,7 +80,8 @@ typedef struct ConflictPlan {
     ColumnId *existing, *excluded; /* one a table column */
     ExprList new_row;              /* the whole new row */
     Expr *where;
-    const bool *updated; /* by table column: SET names it */
+    const bool *updated;               /* by table column: SET names it */
+    const struct AstInsert *statement; /* for binding it again for partitions */
 } ConflictPlan;
 
 typedef struct CheckExpr {
@@ -86,6 +89,7 @@ typedef struct CheckExpr {
     const char *name;   /* NULL: the domain's NOT NULL */
     const char *domain; /* whose condition it is; NULL: the table's */
     Expr *expr;         /* over ModifyPlan.new_columns */
+    bool of_partition;  /* the bound of a partition */
 } CheckExpr;
 typedef ARRAY(CheckExpr) CheckList;
 
@@ -116,6 +120,7 @@ typedef struct ModifyPlan {
     uint32_t actions_count;
     const struct TriggerSet *triggers;      /* NULL: none can fire */
     const struct PartitionRouting *routing; /* of a partitioned table, else NULL */
+    bool is_leaf;                           /* part of another plan's routing */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */
@@ -191,6 +196,7 @@ struct Plan {
         } limit;
         struct {
             SetOp op;
+            bool of_partitions;
         } setop; /* columns match by position */
         struct {
             uint32_t id;

@@ -2,6 +2,7 @@
 //
 // Attaches triggers to a modification. A stored WHEN condition names columns by id, as in new."#3",
 // so that renaming a column does not change it.
+#include "catalog/partition/partition.h"
 #include "sql/ast_walk.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
@@ -142,6 +143,11 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
         if (!updates_listed_column(modify, trigger))
             bound.events &= ~(uint32_t)TRIGGER_UPDATE;
         if (bound.events == 0 || trigger->mode == TRIGGER_DISABLED)
+            continue;
+        /* Of a partitioned table the statement triggers fire; of its leaves, the row triggers. */
+        if (trigger->type & TRIGGER_ROW
+                ? catalog_partition_key(b->env->catalog, b->scope, table->object.oid) != NULL
+                : modify->is_leaf)
             continue;
         if (trigger->when_sql.len)
             TRY(trigger_bind_condition(b->ctx, b->scope, b->env, &bound, NULL));

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Shows partition hierarchies in the system views, including the parents of indexes and
+// constraints, which are derived. See views.h.
+#include "catalog/partition/views.h"
+
+#include "catalog/partition/partition.h"
+#include "func/index/opclass.h"
+
+static const Object *parent_of(RowWriter *w, const Object *relation)
+{
+    const Catalog *catalog = writer_catalog(w);
+    const Index *index = (const Index *)relation;
+
+    if (relation->kind != OBJECT_INDEX)
+        return (const Object *)catalog_partition_parent(catalog, writer_scope(w), relation->oid);
+    const Table *parent = catalog_partition_parent(catalog, writer_scope(w), index->table);
+    return parent ? (const Object *)partition_matching_index(
+                        (const Table *)catalog_by_oid(catalog, index->table), index, parent)
+                  : NULL;
+}
+
+void view_partition_class(RowWriter *writer, const Object *relation)
+{
+    const Catalog *catalog = writer_catalog(writer);
+    bool is_index = relation->kind == OBJECT_INDEX;
+    Oid table = is_index ? ((const Index *)relation)->table : relation->oid;
+
+    if (catalog_partition_key(catalog, writer_scope(writer), table)) {
+        writer_c(writer_override(writer, "relkind"), is_index ? "I" : "p");
+        writer_bool(writer_override(writer, "relhassubclass"),
+                    catalog_parts(catalog, writer_scope(writer), OBJECT_PARTITION, table).count >
+                        0);
+        if (!is_index)
+            writer_int(writer_override(writer, "relam"), 0);
+    }
+    if (parent_of(writer, relation) == NULL)
+        return;
+    writer_bool(writer_override(writer, "relispartition"), true);
+    if (!is_index)
+        writer_c(writer_override(writer, "relpartbound"), PARTITION_BOUND_NODE);
+}
+
+void view_partition_attribute(RowWriter *writer, Oid relation)
+{
+    if (relation < OID_USER_MIN ||
+        !catalog_partition(writer_catalog(writer), writer_scope(writer), relation))
+        return;
+    writer_bool(writer_override(writer, "attislocal"), false);
+    writer_int(writer_override(writer, "attinhcount"), 1);
+}
+
+void view_partition_constraint(RowWriter *writer, const Table *table, Str name, bool is_check)
+{
+    Oid parent =
+        partition_inherited_constraint(writer_catalog(writer), writer_scope(writer), table, name);
+
+    if (parent == 0)
+        return;
+    writer_int(writer_override(writer, "conparentid"), is_check ? 0 : parent);
+    writer_bool(writer_override(writer, "conislocal"), false);
+    writer_int(writer_override(writer, "coninhcount"), 1);
+}
+
+static bool write_inherits(void *w, const Object *relation)
+{
+    const Object *parent = parent_of(w, relation);
+
+    if (parent == NULL)
+        return true;
+    writer_int(w, relation->oid);
+    writer_int(w, parent->oid);
+    writer_int(w, 1);
+    writer_bool(w, false);
+    writer_end(w);
+    return true;
+}
+
+Status view_pg_inherits(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    catalog_each(catalog, OBJECT_TABLE, write_inherits, writer);
+    catalog_each(catalog, OBJECT_INDEX, write_inherits, writer);
+    return ctx->error.status;
+}
+
+static bool write_key(void *w, const Object *object)
+{
+    const PartitionKey *key = (const PartitionKey *)object;
+    ClassObjects all = catalog_partitions(writer_catalog(w), writer_scope(w), key->head.parent);
+    const Partition *last = all.count ? (const Partition *)array_last(&all) : NULL;
+    int64_t attnums[PARTITION_KEYS_MAX], classes[PARTITION_KEYS_MAX],
+        collations[PARTITION_KEYS_MAX];
+    const char *exprs = NULL;
+
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        const PartitionColumn *column = &key->columns[i];
+        attnums[i] = column->attnum;
+        const OpClass *opclass = opclass_of(0, 0, column->type.oid);
+        classes[i] = opclass ? opclass->oid : 0;
+        collations[i] = view_type_collation(type_info(column->type.oid));
+        if (column->attnum == 0)
+            exprs = exprs ? scope_printf(writer_scope(w), "%s, %s", exprs, column->sql.ptr)
+                          : column->sql.ptr;
+    }
+    writer_int(w, key->head.parent);
+    writer_text(w, (Str){&(char){(char)key->strategy}, 1});
+    writer_int(w, key->columns_count);
+    writer_int(w, last && last->is_default ? last->table : 0);
+    writer_oids(w, OID_INT2, attnums, key->columns_count);
+    writer_oids(w, OID_OID, classes, key->columns_count);
+    writer_oids(w, OID_OID, collations, key->columns_count);
+    if (exprs)
+        writer_c(w, exprs);
+    else
+        writer_null(w);
+    writer_end(w);
+    return true;
+}
+
+Status view_pg_partitioned_table(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    catalog_each(catalog, OBJECT_PARTITION_KEY, write_key, writer);
+    return ctx->error.status;
+}

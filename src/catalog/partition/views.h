@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What partitioning changes in the rows of pg_class, pg_attribute and pg_constraint. Each function
+// amends the row that is being written. Private to the catalog layer.
+#ifndef DBASPOT_CATALOG_PARTITION_VIEWS_H
+#define DBASPOT_CATALOG_PARTITION_VIEWS_H
+
+#include "catalog/view_int.h"
+
+void view_partition_class(RowWriter *writer, const Object *relation);
+void view_partition_attribute(RowWriter *writer, Oid relation);
+void view_partition_constraint(RowWriter *writer, const Table *table, Str name, bool is_check);
+
+#endif

@@ -1,0 +1,383 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Defines partition keys and attaches partitions: bounds are evaluated once, must not overlap, and
+// are checked against the rows of the new and the default partition.
+#include "commands/acl/privilege.h"
+#include "commands/partition/partition_ddl.h"
+#include "func/hash/partition_hash.h"
+#include "sql/deparse.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
+
+const ClassCommands partition_commands = {0};
+
+static const Table *table_of(const Ddl *d, Oid oid)
+{
+    return (const Table *)catalog_by_oid(d->catalog, oid);
+}
+
+static Status key_column(Ddl *d, const Table *table, const AstNode *ast, PartitionKey *key,
+                         PartitionColumn *out)
+{
+    Status st = OK;
+    PositionList used = {0};
+    Expr *bound;
+
+    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, ast, table, (SqlType){0}, &bound));
+    ddl_expr_columns(d, bound, &used);
+    if (!expr_is_immutable(bound))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "functions in partition key expression must be marked IMMUTABLE");
+    if (used.count == 0)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "cannot use constant expression as partition key");
+    for (uint32_t i = 0; i < used.count; i++) {
+        const Column *column = &table->columns[used.data[i]];
+        if (column->generated == GENERATED_STORED)
+            FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+                 "cannot use generated column in partition key");
+        if (column->collation && key->strategy == PARTITION_RANGE)
+            return ddl_unsupported(d, -1, "range partitioning by a column with a collation is",
+                                   NULL);
+        class_depend(d->scope, &key->head,
+                     (Dependency){.oid = table->object.oid, .attnum = column->id + 1});
+        out->attnum = bound->kind == EXPR_COLUMN ? column->id + 1 : 0;
+    }
+    out->type = out->attnum ? bound->type : sql_type(bound->type.oid);
+    TRY(ddl_check_key_type(d, out->type));
+    if (type_is_row(out->type.oid) ||
+        (key->strategy == PARTITION_HASH && !partition_hash_supports(out->type.oid)))
+        return ddl_unsupported(
+            d, -1,
+            scope_printf(d->scope, "this partitioning by type %s is", ddl_type_name(d, out->type)),
+            NULL);
+    TRY(ddl_store_expr(d, ast, table, (SqlType){0}, &out->sql));
+    ddl_depend_on_text(d, &key->head, out->sql);
+done:
+    return st;
+}
+
+static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
+{
+    Status st = OK;
+    PartitionColumn *columns = scope_new_array(d->scope, PartitionColumn, ast->columns.count);
+    PartitionKey key = {
+        .head = ddl_class_new_part(d, OBJECT_PARTITION_KEY, &table->object, table->object.name),
+        .strategy = (PartitionStrategy)ast->strategy.ptr[0],
+        .columns = columns,
+        .columns_count = ast->columns.count};
+
+    if (!str_is(ast->strategy, "range") && !str_is(ast->strategy, "list") &&
+        !str_is(ast->strategy, "hash"))
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "unrecognized partitioning strategy \"%s\"",
+             ast->strategy.ptr);
+    if (key.strategy == PARTITION_LIST && key.columns_count > 1)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "cannot use \"list\" partition strategy with more than one column");
+    if (key.columns_count > PARTITION_KEYS_MAX)
+        FAIL(d->ctx, E_TOO_MANY_COLUMNS, "cannot partition using more than %d columns",
+             PARTITION_KEYS_MAX);
+    if (table->referrers_count)
+        return ddl_unsupported(d, -1, "foreign keys that reference a partitioned table are", NULL);
+    for (uint32_t i = 0; i < key.columns_count; i++)
+        TRY(key_column(d, table, ast->columns.items[i], &key, &columns[i]));
+    TRY(ddl_class_put(d, &key.head));
+done:
+    return st;
+}
+
+static bool is_word(const AstNode *node, const char *word)
+{
+    const AstColumnRef *ref = (const AstColumnRef *)node;
+
+    return ast_is(node, AST_COLUMN_REF) && ref->path.count == 1 && str_is(ref->path.items[0], word);
+}
+
+static Status bound_value(Ddl *d, const PartitionKey *key, SqlType type, const AstNode *ast,
+                          BoundValue *out)
+{
+    Status st = OK;
+    TypeIoContext io = stored_io(d->catalog);
+    StrBuf text = {0}, sql = {0};
+    Vector result;
+    Expr *expr;
+
+    out->kind = is_word(ast, "minvalue")   ? BOUND_MINVALUE
+                : is_word(ast, "maxvalue") ? BOUND_MAXVALUE
+                                           : BOUND_VALUE;
+    if (out->kind != BOUND_VALUE && key->strategy == PARTITION_RANGE)
+        return OK;
+    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, ast, NULL, type, &expr));
+    TRY(exec_eval(d->ctx, d->scope, expr, &d->env->exec, NULL, &result));
+    Datum value = datum_from_vector(&result, 0);
+    if (value.is_null && key->strategy == PARTITION_RANGE)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound");
+    if (value.is_null) {
+        out->kind = BOUND_NULL;
+        return OK;
+    }
+    type_output_datum(&text, &value, &io);
+    sql_quote_literal(&sql, strbuf_str(&text));
+    if (type_is_user(type.oid))
+        strbuf_printf(&sql, "::\"#%u=\"", type.oid);
+    else
+        strbuf_printf(&sql, "::%s", type_format(d->scope, type));
+    out->bytes = str_copy(d->scope, datum_flat_bytes(&value));
+    out->sql =
+        str_copy(d->scope, strbuf_str(type.oid == OID_INT4 && value.int32 >= 0 ? &text : &sql));
+done:
+    strbuf_free(&text);
+    strbuf_free(&sql);
+    return st;
+}
+
+static Status make_bound(Ddl *d, const PartitionKey *key, const AstPartitionBound *ast,
+                         Partition *out)
+{
+    Status st = OK;
+    uint32_t count = ast->values.count + ast->upper.count;
+    BoundValue *values = scope_new_array(d->scope, BoundValue, count + 1);
+    bool is_hash = key->strategy == PARTITION_HASH;
+
+    if (ast->is_default ? is_hash : ast->strategy != (char)key->strategy)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "invalid bound specification for a %s partition",
+             is_hash                           ? "hash"
+             : key->strategy == PARTITION_LIST ? "list"
+                                               : "range");
+    if (is_hash && ast->remainder >= ast->modulus)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+             "remainder for hash partition must be less than modulus");
+    if (ast->upper.count &&
+        (ast->values.count != key->columns_count || ast->upper.count != key->columns_count))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+             "FROM and TO must specify exactly one value per partitioning column");
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t column = i % key->columns_count;
+        TRY(bound_value(d, key, key->columns[column].type,
+                        i < ast->values.count ? ast->values.items[i] : ast->upper.items[column],
+                        &values[i]));
+        if (column && values[i - 1].kind != BOUND_VALUE && values[i].kind != values[i - 1].kind)
+            FAIL(d->ctx, E_DATATYPE_MISMATCH,
+                 "every bound following MINVALUE or MAXVALUE must be the same");
+    }
+    out->is_default = ast->is_default;
+    out->values = values;
+    out->values_count = count;
+    out->modulus = is_hash ? (uint32_t)ast->modulus : 0;
+    out->remainder = is_hash ? (uint32_t)ast->remainder : 0;
+done:
+    return st;
+}
+
+static Status check_overlap(Ddl *d, const PartitionKey *key, const Partition *added)
+{
+    Status st = OK;
+    ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_PARTITION, key->head.parent);
+    const char *name = table_of(d, added->table)->object.name.ptr;
+    const Partition *conflict = NULL;
+    PartitionSpans spans = {0};
+
+    partition_add_spans(d->scope, key, added, &spans);
+    if (spans.count && str_compare(spans.data[0].low, spans.data[0].high) >= 0)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "empty range bound specified for partition \"%s\"", name);
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Partition *other = (const Partition *)all.data[i];
+        uint32_t modulus = MIN(added->modulus, other->modulus);
+        if (modulus && MAX(added->modulus, other->modulus) % modulus)
+            FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+                 "every hash partition modulus must be a factor of the next larger modulus");
+        if (modulus ? added->remainder % modulus == other->remainder % modulus
+                    : added->is_default && other->is_default)
+            conflict = other;
+        partition_add_spans(d->scope, key, other, &spans);
+    }
+    partition_sort_spans(&spans);
+    for (uint32_t i = 1; !conflict && i < spans.count; i++) {
+        const PartitionSpan *a = &spans.data[i - 1], *b = &spans.data[i];
+        if (a->partition != b->partition && str_compare(b->low, a->high) < 0)
+            conflict = a->partition == added ? b->partition : a->partition;
+    }
+    if (conflict)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "partition \"%s\" %s partition \"%s\"", name,
+             added->is_default ? "conflicts with existing default" : "would overlap",
+             table_of(d, conflict->table)->object.name.ptr);
+done:
+    return st;
+}
+
+static Status check_rows(Ddl *d, Oid table, const char *subject)
+{
+    Status st = OK;
+    Str constraint = partition_constraint(d->catalog, d->scope, table);
+    OidList tables = {0};
+    AstNode *violation;
+    bool found;
+
+    TRY(sql_parse_expr(d->ctx, d->scope,
+                       str_from(scope_printf(d->scope, "NOT %.*s", STR_ARGS(constraint))),
+                       &violation));
+    array_push(d->scope, &tables, table);
+    for (uint32_t i = 0; i < tables.count; i++) {
+        TRY(ddl_open_partitions(d, tables.data[i], TABLE_ACCESS_EXCLUSIVE, &tables));
+        TRY(ddl_any_row(d, table_of(d, tables.data[i]), violation, &found));
+        if (found)
+            FAIL(d->ctx, E_CHECK_VIOLATION,
+                 "partition constraint of %s \"%s\" is violated by some row", subject,
+                 table_of(d, tables.data[i])->object.name.ptr);
+    }
+done:
+    return st;
+}
+#define LEVELS_MAX 32
+
+static uint32_t levels_below(Ddl *d, Oid table)
+{
+    ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_PARTITION, table);
+    uint32_t most = 0;
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        uint32_t levels = 1 + levels_below(d, ((const Partition *)all.data[i])->table);
+        most = MAX(most, levels);
+    }
+    return most;
+}
+
+static Status check_attachable(Ddl *d, const Table *parent, const Table *table)
+{
+    Status st = OK;
+    const char *name = table->object.name.ptr;
+    uint32_t levels = levels_below(d, table->object.oid);
+
+    if (catalog_partition(d->catalog, d->scope, table->object.oid))
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", name);
+    if (table->definition ||
+        catalog_is_temp(d->catalog, &table->object) != catalog_is_temp(d->catalog, &parent->object))
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is not a table of the same persistence as \"%s\"",
+             name, parent->object.name.ptr);
+    for (const Table *above = parent; above;
+         above = catalog_partition_parent(d->catalog, d->scope, above->object.oid)) {
+        if (above->object.oid == table->object.oid)
+            FAIL(d->ctx, E_DUPLICATE_TABLE, "circular inheritance not allowed");
+        if (++levels > LEVELS_MAX)
+            FAIL(d->ctx, E_PROGRAM_LIMIT_EXCEEDED, "partitions can be nested at most %d deep",
+                 LEVELS_MAX);
+    }
+    for (uint32_t i = 0; i < parent->columns_count; i++) {
+        const Column *wanted = &parent->columns[i];
+        uint32_t at = ddl_column_at(table->columns, table->columns_count, wanted->name);
+        if (at == UINT32_MAX)
+            FAIL(d->ctx, E_DATATYPE_MISMATCH, "child table is missing column \"%s\"",
+                 wanted->name.ptr);
+        const Column *column = &table->columns[at];
+        if (!type_equal(column->type, wanted->type) || column->domain != wanted->domain ||
+            column->collation != wanted->collation ||
+            (column->generated == GENERATED_STORED) != (wanted->generated == GENERATED_STORED))
+            FAIL(d->ctx, E_DATATYPE_MISMATCH,
+                 "child table \"%s\" has different type for column \"%s\"", name, wanted->name.ptr);
+        if (wanted->not_null && !column->not_null)
+            FAIL(d->ctx, E_DATATYPE_MISMATCH,
+                 "column \"%s\" in child table must be marked NOT NULL", wanted->name.ptr);
+    }
+    if (table->columns_count != parent->columns_count)
+        FAIL(d->ctx, E_DATATYPE_MISMATCH,
+             "table \"%s\" contains a column not found in parent \"%s\"", name,
+             parent->object.name.ptr);
+done:
+    return st;
+}
+
+static Status attach(Ddl *d, const Table *parent, const Table *table, const AstPartitionBound *ast)
+{
+    Status st = OK;
+    Oid oid = table->object.oid;
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, parent->object.oid);
+    Partition partition = {.head = ddl_class_new_part(d, OBJECT_PARTITION, &parent->object,
+                                                      partition_object_name(d->scope, oid)),
+                           .table = oid};
+    ClassObjects siblings =
+        catalog_parts(d->catalog, d->scope, OBJECT_PARTITION, parent->object.oid);
+
+    if (key == NULL)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "\"%s\" is not partitioned",
+             parent->object.name.ptr);
+    TRY(check_attachable(d, parent, table));
+    TRY(make_bound(d, key, ast, &partition));
+    TRY(check_overlap(d, key, &partition));
+    class_depend(d->scope, &partition.head, (Dependency){.oid = oid, .automatic = true});
+    TRY(ddl_class_put(d, &partition.head));
+    TRY(check_rows(d, oid, "relation"));
+    for (uint32_t i = 0; i < siblings.count; i++) {
+        const Partition *other = (const Partition *)siblings.data[i];
+        if (!other->is_default)
+            continue;
+        TRY(ddl_lock(d, other->table, TABLE_ACCESS_EXCLUSIVE));
+        TRY(check_rows(d, other->table, "default partition"));
+    }
+    TRY(ddl_inherit(d, parent->object.oid, oid));
+    TRY(ddl_inherit_triggers(d, parent->object.oid, oid));
+done:
+    return st;
+}
+
+Status ddl_create_partitioning(Ddl *d, Oid table, const AstCreateTable *ast)
+{
+    Status st = OK;
+    const Object *parent;
+
+    if (ast->partition_by)
+        TRY(create_key(d, table_of(d, table), ast->partition_by));
+    TRY(ddl_propagate(d, table, true));
+    if (ast->partition_of == NULL)
+        return OK;
+    TRY(ddl_open(d, &((const AstTableRef *)ast->inherits.items[0])->name,
+                 (OpenSpec){.kind = OBJECT_TABLE, .lock = TABLE_ACCESS_EXCLUSIVE}, &parent));
+    TRY(attach(d, (const Table *)parent, table_of(d, table), ast->partition_of));
+done:
+    return st;
+}
+
+Status ddl_attach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast)
+{
+    Status st = OK;
+    const Object *object = catalog_by_oid(d->catalog, parent), *added;
+
+    TRY(ddl_open(d, &ast->table->name,
+                 (OpenSpec){.kind = object->kind, .lock = TABLE_ACCESS_EXCLUSIVE}, &added));
+    if (object->kind == OBJECT_TABLE)
+        return attach(d, (const Table *)object, (const Table *)added, ast);
+    /* An index with the right definition is attached already. */
+    const Index *index = (const Index *)added,
+                *above = partition_matching_index(
+                    table_of(d, index->table), index,
+                    catalog_partition_parent(d->catalog, d->scope, index->table));
+    if (above == NULL || above->table != ((const Index *)object)->table)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "cannot attach index \"%s\" as a partition of index \"%s\"", added->name.ptr,
+             object->name.ptr);
+done:
+    return st;
+}
+
+Status ddl_detach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast)
+{
+    Status st = OK;
+    DropSet *set = ddl_drop_new(d, false);
+    const Object *table;
+
+    TRY(ddl_open(d, &ast->table->name,
+                 (OpenSpec){.kind = OBJECT_TABLE, .lock = TABLE_ACCESS_EXCLUSIVE}, &table));
+    const Partition *partition = catalog_partition(d->catalog, d->scope, table->oid);
+    ClassObjects triggers = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, table->oid);
+    if (partition == NULL || partition->head.parent != parent)
+        FAIL(d->ctx, E_UNDEFINED_TABLE, "relation \"%s\" is not a partition of relation \"%s\"",
+             table->name.ptr, table_of(d, parent)->object.name.ptr);
+    TRY(ddl_remove(d, &partition->head.object));
+    for (uint32_t i = 0; i < triggers.count; i++) {
+        if (((const Trigger *)triggers.data[i])->inherited_from)
+            ddl_drop_add(set, &triggers.data[i]->object);
+    }
+    TRY(ddl_drop_run(set));
+done:
+    return st;
+}

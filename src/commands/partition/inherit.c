@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps partitions in step with their parent. Column changes are repeated on each partition; a
+// missing index or constraint is created from the text of the parent's.
+#include "commands/acl/privilege.h"
+#include "commands/introspect/describe.h"
+#include "commands/partition/partition_ddl.h"
+#include "commands/table/alter_int.h"
+#include "sql/parse/parse.h"
+
+Status ddl_open_partitions(Ddl *d, Oid table, TableLock lock, OidList *out)
+{
+    Status st = OK;
+    ClassObjects all = catalog_partitions(d->catalog, d->scope, table);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        Oid partition = ((const Partition *)all.data[i])->table;
+        TRY(ddl_lock(d, partition, lock));
+        ddl_permit(d, partition);
+        array_push(d->scope, out, partition);
+    }
+done:
+    return st;
+}
+
+Status ddl_parse_definition(Ddl *d, const char *function, Oid object, const char *prefix,
+                            AstNode **out)
+{
+    Status st = OK;
+    AstList parsed;
+    bool is_null;
+    Str text;
+
+    TRY(describe_text(d->ctx, d->scope, d->bind, function,
+                      &(Datum){.type = sql_type(OID_OID), .int64 = object}, 1, &text, &is_null));
+    TRY(sql_parse(d->ctx, d->scope,
+                  str_from(scope_printf(d->scope, "%s%.*s", prefix, STR_ARGS(text))), &parsed));
+    *out = ((AstStatement *)parsed.items[0])->body;
+done:
+    return st;
+}
+
+static Status copy_constraint(Ddl *d, Oid constraint, Str name, Oid partition)
+{
+    Status st = OK;
+    StrList taken = {0};
+    AstNode *ast;
+
+    ddl_constraint_names(d, alter_table_now(d, partition), &taken);
+    for (uint32_t i = 0; i < taken.count; i++) {
+        if (str_equal(taken.data[i], name))
+            return OK;
+    }
+    TRY(ddl_parse_definition(d, "pg_get_constraintdef", constraint, "ALTER TABLE t ADD ", &ast));
+    AstConstraint *copy =
+        ((AstAlterCommand *)((AstAlterTable *)ast)->commands.items[0])->constraint;
+    copy->name = name;
+    TRY(alter_add_constraint(d, partition, copy, (Str){0}));
+done:
+    return st;
+}
+
+static Status copy_index(Ddl *d, const Index *index, Oid partition)
+{
+    Status st = OK;
+    AstNode *ast;
+
+    if (index->constraint)
+        return copy_constraint(d, index->constraint_oid, (Str){0}, partition);
+    TRY(ddl_parse_definition(d, "pg_get_indexdef", index->object.oid, "", &ast));
+    AstCreateIndex *create = (AstCreateIndex *)ast;
+    create->name = (Str){0};
+    create->table = (AstTableRef *)ddl_ast_table(d, catalog_by_oid(d->catalog, partition));
+    TRY(ddl_create_index(d, create));
+done:
+    return st;
+}
+
+Status ddl_inherit(Ddl *d, Oid parent, Oid partition)
+{
+    Status st = OK;
+    const Table *from = alter_table_now(d, parent);
+
+    for (uint32_t i = 0; i < from->indexes_count; i++) {
+        if (!partition_matching_index(from, from->indexes[i], alter_table_now(d, partition)))
+            TRY(copy_index(d, from->indexes[i], partition));
+    }
+    for (uint32_t i = 0; i < from->checks_count; i++)
+        TRY(copy_constraint(d, from->checks[i].oid, from->checks[i].name, partition));
+    for (uint32_t i = 0; i < from->foreign_keys_count; i++)
+        TRY(copy_constraint(d, from->foreign_keys[i].oid, from->foreign_keys[i].name, partition));
+    TRY(ddl_propagate(d, partition, false));
+done:
+    return st;
+}
+
+/* Each partition enforces a key by itself, so equal keys must fall into the same partition. */
+static bool covers_key(const Index *index, const PartitionKey *key)
+{
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        bool found = false;
+        for (uint32_t k = 0; key->columns[i].attnum && k < index->columns_count; k++)
+            found |= index->columns[k].column == key->columns[i].attnum - 1;
+        if (!found)
+            return false;
+    }
+    return !index->exclusion;
+}
+
+Status ddl_propagate(Ddl *d, Oid table, bool only)
+{
+    Status st = OK;
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, table);
+    OidList partitions = {0};
+
+    if (key == NULL)
+        return OK;
+    const Table *now = alter_table_now(d, table);
+    for (uint32_t i = 0; i < now->indexes_count; i++) {
+        if ((now->indexes[i]->unique || now->indexes[i]->constraint) &&
+            !covers_key(now->indexes[i], key))
+            FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                 now->indexes[i]->exclusion
+                     ? "exclusion constraints are not supported on partitioned tables"
+                     : "unique constraint on partitioned table must include all partitioning "
+                       "columns");
+    }
+    if (!only)
+        TRY(ddl_open_partitions(d, table, TABLE_SHARE_ROW_EXCLUSIVE, &partitions));
+    for (uint32_t i = 0; i < partitions.count; i++)
+        TRY(ddl_inherit(d, table, partitions.data[i]));
+done:
+    return st;
+}
+
+static bool changes_columns(AstAlterKind kind)
+{
+    return kind == AST_ALTER_ADD_COLUMN || kind == AST_ALTER_DROP_COLUMN ||
+           kind == AST_ALTER_COLUMN_TYPE;
+}
+
+static bool is_repeated(AstAlterKind kind)
+{
+    return changes_columns(kind) || kind == AST_ALTER_SET_DEFAULT ||
+           kind == AST_ALTER_DROP_DEFAULT || kind == AST_ALTER_SET_NOT_NULL ||
+           kind == AST_ALTER_DROP_NOT_NULL || kind == AST_ALTER_DROP_EXPRESSION ||
+           kind == AST_ALTER_DROP_CONSTRAINT || kind == AST_ALTER_VALIDATE_CONSTRAINT ||
+           kind == AST_ALTER_ALTER_CONSTRAINT || kind == AST_ALTER_TRIGGER_MODE ||
+           kind == AST_ALTER_ALL_TRIGGERS;
+}
+
+/* The parent's keys and checks reach a partition through ddl_inherit. */
+static Status plain_column(Ddl *d, Oid parent, AstAlterCommand *command)
+{
+    const Table *table = alter_table_now(d, parent);
+    const AstList *all = &command->column->constraints;
+    AstColumnDef *column = scope_new(d->scope, AstColumnDef);
+    ARRAY(AstNode *) kept = {0};
+
+    if (table->columns[ddl_column_at(table->columns, table->columns_count, command->column->name)]
+            .sequence)
+        return ddl_unsupported(
+            d, -1, "adding a serial or identity column to a table with partitions is", NULL);
+    for (uint32_t i = 0; i < all->count; i++) {
+        AstConstraintKind kind = ((const AstConstraint *)all->items[i])->kind;
+        if (kind != AST_CONSTR_CHECK && kind != AST_CONSTR_FOREIGN_KEY)
+            array_push(d->scope, &kept, all->items[i]);
+    }
+    *column = *command->column;
+    column->constraints = (AstList){kept.data, kept.count};
+    command->column = column;
+    return OK;
+}
+
+static Status alter_with_partitions(Ddl *d, Oid oid, const AstAlterCommand *command, bool only,
+                                    AlterAction action)
+{
+    Status st = OK;
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, oid);
+    const Table *table = alter_table_now(d, oid);
+    uint32_t at = ddl_column_at(table->columns, table->columns_count, command->name);
+    OidList partitions = {0};
+
+    for (uint32_t i = 0;
+         key && changes_columns(command->kind) && at != UINT32_MAX && i < key->head.depends_count;
+         i++) {
+        if (key->head.depends[i].attnum == table->columns[at].id + 1)
+            FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+                 "cannot %s column \"%s\" because it is part of the partition key of relation "
+                 "\"%s\"",
+                 command->kind == AST_ALTER_DROP_COLUMN ? "drop" : "alter", command->name.ptr,
+                 table->object.name.ptr);
+    }
+    bool is_optional =
+        command->kind == AST_ALTER_SET_DEFAULT || command->kind == AST_ALTER_DROP_DEFAULT ||
+        command->kind == AST_ALTER_TRIGGER_MODE || command->kind == AST_ALTER_ALL_TRIGGERS;
+    if (is_repeated(command->kind) && !(only && is_optional))
+        TRY(ddl_open_partitions(d, oid, TABLE_ACCESS_EXCLUSIVE, &partitions));
+    if (only && partitions.count && changes_columns(command->kind))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "the columns of partitions must be changed too");
+    TRY(action(d, oid, command));
+    for (uint32_t i = 0; i < partitions.count; i++) {
+        AstAlterCommand copy = *command;
+        copy.if_exists = true;
+        if (copy.kind == AST_ALTER_ADD_COLUMN)
+            TRY(plain_column(d, oid, &copy));
+        for (uint32_t k = 0; copy.kind == AST_ALTER_DROP_CONSTRAINT && k < table->indexes_count;
+             k++) {
+            const Index *index = partition_matching_index(table, table->indexes[k],
+                                                          alter_table_now(d, partitions.data[i]));
+            if (index && str_equal(table->indexes[k]->object.name, command->name))
+                copy.name = index->object.name;
+        }
+        TRY(alter_with_partitions(d, partitions.data[i], &copy, false, action));
+    }
+done:
+    return st;
+}
+
+Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bool only,
+                           AlterAction action)
+{
+    Status st = OK;
+    const Table *parent =
+        d->cascading ? NULL : catalog_partition_parent(d->catalog, d->scope, table);
+    AstAlterKind kind = command->kind;
+    uint32_t at =
+        parent ? ddl_column_at(parent->columns, parent->columns_count, command->name) : UINT32_MAX;
+
+    if (parent && kind == AST_ALTER_ADD_COLUMN)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot add column to a partition");
+    if (at != UINT32_MAX && (changes_columns(kind) || kind == AST_ALTER_DROP_EXPRESSION ||
+                             (kind == AST_ALTER_DROP_NOT_NULL && parent->columns[at].not_null)))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot %s inherited column \"%s\"",
+             kind == AST_ALTER_DROP_COLUMN ? "drop" : "alter", command->name.ptr);
+    if (parent && kind == AST_ALTER_DROP_CONSTRAINT &&
+        partition_inherited_constraint(d->catalog, d->scope, alter_table_now(d, table),
+                                       command->name))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot drop inherited constraint \"%s\"",
+             command->name.ptr);
+    if (!catalog_partition_key(d->catalog, d->scope, table))
+        return action(d, table, command);
+    TRY(alter_with_partitions(d, table, command, only, action));
+    /* As in PostgreSQL, only a key can be added to the parent alone. */
+    if (kind == AST_ALTER_ADD_COLUMN || kind == AST_ALTER_ADD_CONSTRAINT)
+        TRY(ddl_propagate(d, table,
+                          only && command->constraint &&
+                              command->constraint->kind != AST_CONSTR_CHECK &&
+                              command->constraint->kind != AST_CONSTR_FOREIGN_KEY));
+done:
+    return st;
+}
+
+static Status rename_in_key(Ddl *d, const PartitionKey *old, Str from, Str to)
+{
+    Status st = OK;
+    PartitionColumn *columns = scope_new_array(d->scope, PartitionColumn, old->columns_count);
+    PartitionKey key = *old;
+
+    for (uint32_t i = 0; i < key.columns_count; i++) {
+        columns[i] = old->columns[i];
+        TRY(ddl_rename_in_expr(d, columns[i].sql, from, to, &columns[i].sql));
+    }
+    key.columns = columns;
+    TRY(ddl_class_put(d, &key.head));
+done:
+    return st;
+}
+
+Status ddl_rename_hierarchy(Ddl *d, const AstRename *ast,
+                            Status (*rename_one)(Ddl *d, const AstRename *ast))
+{
+    Status st = OK;
+    bool is_column = ast->type == AST_OBJ_COLUMN;
+    Str from = ast->object->member;
+    OidList tables = {0};
+
+    TRY(rename_one(d, ast));
+    const Object *table = ddl_find(d, &ast->object->name);
+    if (table == NULL || table->kind != OBJECT_TABLE ||
+        (!is_column && catalog_relation(d->catalog, table->schema, ast->new_name)))
+        return OK; /* the name of a key is each partition's own */
+    if (is_column
+            ? catalog_partition(d->catalog, d->scope, table->oid) != NULL
+            : partition_inherited_constraint(d->catalog, d->scope, (const Table *)table, from) != 0)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot rename inherited %s \"%s\"",
+             is_column ? "column" : "constraint", from.ptr);
+    array_push(d->scope, &tables, table->oid);
+    for (uint32_t i = 0; i < tables.count; i++) {
+        const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, tables.data[i]);
+        AstObject object = *ast->object;
+        AstRename copy = *ast;
+        object.name =
+            ((AstTableRef *)ddl_ast_table(d, catalog_by_oid(d->catalog, tables.data[i])))->name;
+        copy.object = &object;
+        if (i > 0)
+            TRY(rename_one(d, &copy));
+        if (key && is_column)
+            TRY(rename_in_key(d, key, from, ast->new_name));
+        TRY(ddl_open_partitions(d, tables.data[i], TABLE_ACCESS_EXCLUSIVE, &tables));
+    }
+done:
+    return st;
+}

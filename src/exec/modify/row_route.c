@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sends each row of a partitioned table to a leaf's writer: a new row by its key values, an old one
+// by the prefix of its row key. An UPDATE that changes the leaf is a DELETE and an INSERT.
+#include "catalog/acl.h"
+#include "exec/eval/scalar.h"
+#include "exec/modify/modify_int.h"
+#include "func/hash/partition_hash.h"
+#include "sql/plan/partition.h"
+
+#include <stdlib.h>
+
+typedef struct LeafWriters {
+    RowWriter *writers[MODIFY_MERGE];
+    Conflict *conflict;
+    Returning returning;
+} LeafWriters;
+
+typedef struct Router {
+    LeafWriters **leaves; /* opened at their first row */
+    U64Map *compiled;     /* key expression -> Scalar */
+    StrBuf key;
+    Datum *values;
+    const Datum **params;
+} Router;
+
+static Router *router_of(RowWriter *root)
+{
+    Scope *scope = root->worker->scope;
+    uint32_t count = root->table->columns_count;
+
+    if (root->router)
+        return root->router;
+    Router *router = root->router = scope_new(scope, Router);
+    *router = (Router){
+        .leaves = scope_new_array(scope, LeafWriters *, root->plan->routing->leaves.count + 1),
+        .compiled = u64map_new(scope),
+        .values = scope_new_array(scope, Datum, count),
+        .params = scope_new_array(scope, const Datum *, count)};
+    strbuf_init_in(&router->key, scope);
+    for (uint32_t i = 0; i < count; i++)
+        router->params[i] = &router->values[i];
+    return router;
+}
+
+static Status key_value(RowWriter *root, const Expr *key, const Batch *rows, uint32_t row,
+                        Datum *out)
+{
+    Worker *worker = root->worker;
+    Router *router = root->router;
+
+    if (key->kind == EXPR_PARAM) {
+        *out = datum_from_vector(&rows->columns[key->param.at], row);
+        return OK;
+    }
+    ScalarEnv env = {worker->ctx,
+                     worker->batch,
+                     worker->query->env->io,
+                     worker->query->env->session,
+                     router->params,
+                     root->table->columns_count};
+    if (u64map_get(router->compiled, (uintptr_t)key) == NULL)
+        u64map_put(router->compiled, (uintptr_t)key, scalar_compile(worker->scope, key));
+    for (uint32_t i = 0; i < env.params_count; i++)
+        router->values[i] = datum_from_vector(&rows->columns[i], row);
+    return scalar_run(&env, u64map_get(router->compiled, (uintptr_t)key), out);
+}
+
+static const RoutingNode *child_for(StrBuf *key, const RoutingNode *node, const Datum *values)
+{
+    const PartitionSpan *spans = node->spans.data;
+    uint32_t low = 0, high = node->spans.count;
+    uint64_t hash = 0;
+
+    strbuf_clear(key);
+    for (uint32_t i = 0; i < node->key->columns_count; i++) {
+        if (node->key->strategy == PARTITION_HASH)
+            hash = partition_hash_add(hash, &values[i]);
+        else if (node->key->strategy == PARTITION_RANGE && values[i].is_null)
+            return node->otherwise;
+        else
+            partition_append_key(key, values[i].is_null ? BOUND_NULL : BOUND_VALUE, &values[i]);
+    }
+    for (; node->key->strategy == PARTITION_HASH && high > 0; high--) {
+        if (hash % spans[high - 1].partition->modulus == spans[high - 1].partition->remainder)
+            return spans[high - 1].target;
+    }
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (str_compare(spans[middle].low, strbuf_str(key)) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low > 0 && str_compare(strbuf_str(key), spans[low - 1].high) < 0 ? spans[low - 1].target
+                                                                            : node->otherwise;
+}
+
+static Status no_partition(RowWriter *root, const RoutingNode *node, const Datum *values)
+{
+    const ExecEnv *env = root->worker->query->env;
+    StrBuf *text = &root->router->key;
+
+    error_raise(root->worker->ctx, E_CHECK_VIOLATION,
+                "no partition of relation \"%s\" found for row", node->table->object.name.ptr);
+    strbuf_clear(text);
+    for (uint32_t i = 0; i < node->key->columns_count; i++)
+        strbuf_printf(text, "%s%s", i ? ", " : "(", node->key->columns[i].sql.ptr);
+    for (uint32_t i = 0; i < node->key->columns_count; i++) {
+        strbuf_append_c(text, i ? ", " : ") = (");
+        if (values[i].is_null)
+            strbuf_append_c(text, "null");
+        else
+            type_output_datum(text, &values[i], env->io);
+    }
+    if (acl_session_may_read(env->catalog, &root->table->object))
+        error_detail(root->worker->ctx, "Partition key of the failing row contains %s).",
+                     strbuf_c(text));
+    return E_CHECK_VIOLATION;
+}
+
+static Status find_leaf(RowWriter *root, const Batch *rows, uint32_t row, uint32_t *out)
+{
+    Status st = OK;
+    const RoutingNode *node = root->plan->routing->root;
+    Datum values[PARTITION_KEYS_MAX];
+
+    while (node->key) {
+        for (uint32_t i = 0; i < node->key->columns_count; i++)
+            TRY(key_value(root, node->keys[i], rows, row, &values[i]));
+        const RoutingNode *child = child_for(&root->router->key, node, values);
+        if (child == NULL)
+            return no_partition(root, node, values);
+        node = child;
+    }
+    *out = node->leaf;
+done:
+    return st;
+}
+
+Batch rows_reorder(Scope *scope, const Batch *rows, const uint32_t *positions, uint32_t count,
+                   uint32_t copies)
+{
+    Batch out = {rows->rows_count, rows->columns_count,
+                 scope_new_array(scope, Vector, rows->columns_count + 1)};
+
+    for (uint32_t i = 0; i < rows->columns_count; i++)
+        out.columns[i] =
+            rows->columns[i < count * copies ? i - i % count + positions[i % count] : i];
+    return out;
+}
+
+void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type, int64_t value)
+{
+    for (uint32_t i = first; i < rows->columns_count; i++) {
+        if (rows->columns[i].type.oid == type)
+            datum_to_vector(&(Datum){.type = sql_type(type), .int64 = value}, scope,
+                            &rows->columns[i]);
+    }
+}
+
+static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const Batch *rows,
+                            Applied *applied)
+{
+    Status st = OK;
+    const PartitionLeaf *leaf = &root->plan->routing->leaves.data[at];
+    Worker *worker = root->worker;
+    uint32_t count = root->table->columns_count;
+
+    if (root->router->leaves[at] == NULL)
+        root->router->leaves[at] = scope_new(worker->scope, LeafWriters);
+    LeafWriters *open = root->router->leaves[at];
+    Applied own = {.returning = applied->returning ? &open->returning : NULL};
+    if (own.returning) {
+        open->returning = *applied->returning;
+        open->returning.positions = leaf->to_root;
+        open->returning.positions_count = count;
+    }
+    if (open->writers[kind] == NULL) {
+        TRY(row_writer_new(worker, leaf->plans[kind], &open->writers[kind]));
+        open->writers[kind]->root = kind == root->plan->kind ? root : NULL;
+        open->writers[kind]->to_root = leaf->to_root;
+        if (root->plan->conflict)
+            TRY(conflict_new(open->writers[kind], own.returning, &open->conflict));
+    }
+    Batch mapped =
+        rows_reorder(worker->batch, rows, leaf->from_root, count, kind == MODIFY_UPDATE ? 2 : 1);
+    if (root->plan->kind == MODIFY_INSERT)
+        rows_set_system_column(worker->batch, &mapped, count, OID_OID, leaf->table->object.oid);
+    TRY(rows_drop_rewritten(worker, leaf->plans[kind], &mapped));
+    TRY(open->conflict ? conflict_insert(open->conflict, &mapped, &own.count)
+                       : row_writer_apply(open->writers[kind], &mapped, &own));
+    applied->count += own.count;
+done:
+    return st;
+}
+
+typedef struct Route {
+    uint32_t from, to, row;
+} Route;
+
+static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *applied)
+{
+    Status st = OK;
+    uint32_t count = root->table->columns_count;
+    Applied deleted = {0};
+
+    TRY(write_to_leaf(root, route.from, MODIFY_DELETE,
+                      &(Batch){1, row->columns_count - count, row->columns + count}, &deleted));
+    if (deleted.count == 0)
+        return OK;
+    TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, applied));
+    TRY(row_writer_after(root, MODIFY_UPDATE, row));
+done:
+    return st;
+}
+
+/* Also removes the prefixes of the row keys. */
+static Status find_routes(RowWriter *root, Batch *rows, Route *routes)
+{
+    Status st = OK;
+    const ModifyPlan *plan = root->plan;
+    Scope *scope = root->worker->batch;
+    uint32_t key_at = root->table->columns_count * (plan->kind == MODIFY_UPDATE ? 2 : 1);
+    Vector keys;
+
+    vector_init_flat(&keys, scope, sql_type(OID_BYTEA), rows->rows_count);
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
+        Route *route = &routes[row];
+        route->row = row;
+        if (plan->kind == MODIFY_INSERT) {
+            TRY(find_leaf(root, rows, row, &route->to));
+            route->from = route->to;
+            continue;
+        }
+        Str key = strview_str(&vector_at(&rows->columns[key_at], StrView, row));
+        route->from = route->to =
+            ((const RoutingNode *)u64map_get(plan->routing->by_relation, partition_split_key(&key)))
+                ->leaf;
+        vector_flat(&keys, StrView)[row] = strview_make(key.ptr, key.len);
+        if (plan->routing->moves_rows)
+            TRY(find_leaf(root, rows, row, &route->to));
+    }
+    if (plan->kind != MODIFY_INSERT) {
+        *rows = rows_reorder(scope, rows, NULL, 0, 0);
+        rows->columns[key_at] = keys;
+    }
+done:
+    return st;
+}
+
+static int by_leaf(const void *a, const void *b)
+{
+    const Route *x = a, *y = b;
+
+    return x->to != y->to ? (int)x->to - (int)y->to : (int)x->row - (int)y->row;
+}
+
+Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
+{
+    Status st = OK;
+    Scope *scope = root->worker->batch;
+    const ModifyPlan *plan = root->plan;
+    uint32_t count = rows->rows_count, *order = scope_new_array(scope, uint32_t, count + 1);
+    Route *routes = scope_new_array(scope, Route, count + 1);
+    Batch all = *rows, run;
+
+    router_of(root);
+    const CheckExpr *last = plan->checks_count ? &plan->checks[plan->checks_count - 1] : NULL;
+    if (last && (last->of_view || last->of_partition)) /* the leaves have all other checks */
+
+        TRY(row_writer_check(root, rows));
+    TRY(find_routes(root, &all, routes));
+    /* Longer runs, where nothing can observe the order. */
+    if (plan->kind == MODIFY_INSERT && !applied->returning && !plan->routing->has_triggers)
+        qsort(routes, count, sizeof *routes, by_leaf);
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        Route route = routes[first];
+        do
+            order[end] = routes[end].row;
+        while (++end < count && route.from == route.to && routes[end].from == route.to &&
+               routes[end].to == route.to);
+        batch_slice(&run, scope, &all, order + first, end - first);
+        TRY(route.from == route.to ? write_to_leaf(root, route.to, plan->kind, &run, applied)
+                                   : move_row(root, route, &run, applied));
+    }
+done:
+    return st;
+}
+
+Status row_route_finish(RowWriter *root)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; root->router && i < root->plan->routing->leaves.count; i++) {
+        for (int kind = 0; root->router->leaves[i] && kind < MODIFY_MERGE; kind++) {
+            if (root->router->leaves[i]->writers[kind])
+                TRY(row_writer_finish(root->router->leaves[i]->writers[kind]));
+        }
+    }
+done:
+    return st;
+}

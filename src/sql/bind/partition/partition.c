@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Expands a partitioned table into its leaves. Privileges are those on the table that the statement
+// names. See sql/plan/partition.h.
+#include "sql/bind/partition/partition.h"
+
+static Status bind_keys(Binder *b, const PartitionKey *key, const Table *layout, Expr ***out)
+{
+    Status st = OK;
+    Level *level = scope_new(b->scope, Level);
+    RangeItem *item = bind_add_item(b, level, layout->object.name, layout->columns_count);
+
+    for (uint32_t i = 0; i < layout->columns_count; i++)
+        item->columns[i] = (RangeColumn){.name = layout->columns[i].name,
+                                         .expr = bind_param_at(b, i, layout->columns[i].type)};
+    *out = scope_new_array(b->scope, Expr *, key->columns_count);
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        TRY(bind_stored_expr(b, level, CLAUSE_INDEX, key->columns[i].sql, &(*out)[i]));
+        TRY(bind_assign(b, &(Column){.type = key->columns[i].type}, (*out)[i], &(*out)[i]));
+    }
+done:
+    return st;
+}
+
+/* Code that ALTER TABLE calls could see a hierarchy of which only a part has changed yet. */
+static Status check_layout(Binder *b, const Table *root, const Table *leaf)
+{
+    RowShape shape = row_shape_of_relation(&leaf->object);
+    bool same = root->columns_count == shape.count;
+
+    for (uint32_t i = 0; same && i < shape.count; i++) {
+        uint32_t at = row_shape_find(&shape, root->columns[i].name);
+        same = at < shape.count && type_equal(shape.columns[at].type, root->columns[i].type);
+    }
+    return same ? OK
+                : error_raise(b->ctx, E_OBJECT_IN_USE, "table \"%s\" is being altered",
+                              root->object.name.ptr);
+}
+
+/* For each column of `table`, the position of its namesake in `other`. */
+static uint32_t *positions_in(Binder *b, const Table *table, const Table *other)
+{
+    uint32_t *positions = scope_new_array(b->scope, uint32_t, table->columns_count + 1);
+    RowShape shape = row_shape_of_relation(&other->object);
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        positions[i] = str_equal(table->columns[i].name, other->columns[i].name)
+                           ? i
+                           : row_shape_find(&shape, table->columns[i].name);
+        ASSERT(positions[i] < shape.count);
+    }
+    return positions;
+}
+
+typedef struct Expansion {
+    Binder *b;
+    Level *level;
+    const RangeItem *item;
+    PlanColumn *columns;
+    uint32_t columns_count;
+    ARRAY(Plan *) arms;
+} Expansion;
+
+static Plan *new_node(Expansion *e, PlanKind kind)
+{
+    Plan *plan = plan_new(e->b->scope, kind, e->columns_count);
+
+    for (uint32_t i = 0; i < e->columns_count; i++) {
+        plan->columns[i] = e->columns[i];
+        plan->columns[i].id = bind_new_column(e->b, e->level);
+    }
+    return plan;
+}
+
+static Status add_leaf_scan(Expansion *e, const Table *leaf, const ScanPartition *path)
+{
+    Status st = OK;
+    Binder *b = e->b;
+    Level *own = scope_new(b->scope, Level);
+    const uint32_t *positions = positions_in(b, e->item->table, leaf);
+    Plan *arm = new_node(e, PLAN_PROJECT);
+
+    own->want_keys = e->item->key != 0;
+    const RangeItem *item = bind_scan_table(b, own, leaf, leaf->object.name);
+    for (; path; path = path->above) {
+        ScanPartition *step = scope_new(b->scope, ScanPartition);
+        *step = *path;
+        step->above = item->scan->scan.partition;
+        item->scan->scan.partition = step;
+        TRY(bind_keys(b, step->key, leaf, &step->keys));
+    }
+    for (uint32_t i = 0; i < leaf->columns_count; i++)
+        array_push(b->scope, &arm->project.exprs, item->columns[positions[i]].expr);
+    if (item->key) {
+        Datum prefix = datum_string(
+            OID_BYTEA, (Str){(const char *)&leaf->relation_id, sizeof leaf->relation_id});
+        Expr *key = expr_column(b->scope, item->key, prefix.type, "ctid");
+        TRY(bind_apply_op(b, STR("||"), expr_const(b->scope, &prefix), key, -1, &key));
+        array_push(b->scope, &arm->project.exprs, key);
+    }
+    array_push(
+        b->scope, &arm->project.exprs,
+        expr_const(b->scope, &(Datum){.type = sql_type(OID_OID), .int64 = leaf->object.oid}));
+    arm->children[0] = item->scan;
+    array_push(b->scope, &e->arms, arm);
+done:
+    return st;
+}
+
+static Status add_scans(Expansion *e, Oid table, const ScanPartition *above)
+{
+    Status st = OK;
+    Binder *b = e->b;
+    ScanPartition step = {.above = above,
+                          .key = catalog_partition_key(b->env->catalog, b->scope, table)};
+
+    TRY(check_layout(b, e->item->table, (const Table *)catalog_by_oid(b->env->catalog, table)));
+    if (step.key == NULL)
+        return add_leaf_scan(e, (const Table *)catalog_by_oid(b->env->catalog, table), above);
+    bind_use_table(b, table, TABLE_ACCESS_SHARE);
+    step.siblings = catalog_partitions(b->env->catalog, b->scope, table);
+    for (uint32_t i = 0; i < step.siblings.count; i++) {
+        step.partition = (const Partition *)step.siblings.data[i];
+        TRY(add_scans(e, step.partition->table, &step));
+    }
+done:
+    return st;
+}
+
+/* Balanced, so that the depth stays small. */
+static Plan *union_of(Expansion *e, Plan **arms, uint32_t count)
+{
+    if (count == 1)
+        return arms[0];
+    Plan *plan = new_node(e, PLAN_SETOP);
+    plan->setop.op = SETOP_UNION_ALL;
+    plan->setop.of_partitions = true;
+    plan->children[0] = union_of(e, arms, count / 2);
+    plan->children[1] = union_of(e, arms + count / 2, count - count / 2);
+    return plan;
+}
+
+Status bind_partitions(Binder *b, Level *level, RangeItem *item, bool only)
+{
+    Status st = OK;
+    uint32_t count = item->scan->columns_count;
+    Oid table = item->table->object.oid;
+
+    if (only || b->env->defines || !catalog_partition_key(b->env->catalog, b->scope, table))
+        return OK;
+    Expansion e = {.b = b,
+                   .level = level,
+                   .item = item,
+                   .columns = scope_new_array(b->scope, PlanColumn, count + 1),
+                   .columns_count = count + 1};
+    for (uint32_t i = 0; i < count; i++)
+        e.columns[i] = item->scan->columns[i];
+    e.columns[count] = (PlanColumn){bind_new_column(b, level), sql_type(OID_OID), "tableoid"};
+    TRY(add_scans(&e, table, NULL));
+    if (e.arms.count == 0)
+        return OK;
+    item->scan = union_of(&e, e.arms.data, e.arms.count);
+    item->scan->columns = e.columns;
+    item->tableoid = expr_column(b->scope, e.columns[count].id, sql_type(OID_OID), "tableoid");
+done:
+    return st;
+}
+
+Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckList *checks)
+{
+    Status st = OK;
+    Str sql = partition_constraint(b->env->catalog, b->scope, table->object.oid);
+    CheckExpr check = {.of_partition = true};
+
+    if (sql.len == 0)
+        return OK;
+    TRY(bind_stored_expr(b, level, CLAUSE_CHECK, sql, &check.expr));
+    array_push(b->scope, checks, check);
+done:
+    return st;
+}
+
+typedef struct Routing {
+    Binder *b;
+    const ModifyPlan *root;
+    PartitionRouting *routing;
+} Routing;
+
+static bool note_key_column(void *arg, Expr *expr)
+{
+    Routing *r = arg;
+
+    r->routing->moves_rows |=
+        expr->kind == EXPR_PARAM && r->root->updated && r->root->updated[expr->param.at];
+    return true;
+}
+
+static Status add_node(Routing *r, Oid table, RoutingNode **out)
+{
+    Status st = OK;
+    Binder *b = r->b;
+    RoutingNode *node = *out = scope_new(b->scope, RoutingNode), *child;
+    ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_PARTITION, table);
+
+    node->table = (const Table *)catalog_by_oid(b->env->catalog, table);
+    node->key = catalog_partition_key(b->env->catalog, b->scope, table);
+    bind_use_table(b, table, TABLE_ROW_EXCLUSIVE);
+    TRY(check_layout(b, r->root->table, node->table));
+    if (node->key == NULL) {
+        node->leaf = r->routing->leaves.count;
+        u64map_put(r->routing->by_relation, node->table->relation_id, node);
+        array_push(b->scope, &r->routing->leaves,
+                   (PartitionLeaf){.table = node->table,
+                                   .from_root = positions_in(b, node->table, r->root->table),
+                                   .to_root = positions_in(b, r->root->table, node->table)});
+        return OK;
+    }
+    TRY(bind_keys(b, node->key, r->root->table, &node->keys));
+    for (uint32_t i = 0; i < node->key->columns_count; i++)
+        expr_walk(node->keys[i], note_key_column, r);
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Partition *partition = (const Partition *)all.data[i];
+        uint32_t first = node->spans.count;
+        TRY(add_node(r, partition->table, &child));
+        if (partition->is_default)
+            node->otherwise = child;
+        else if (partition->modulus)
+            array_push(b->scope, &node->spans, (PartitionSpan){.partition = partition});
+        else
+            partition_add_spans(b->scope, node->key, partition, &node->spans);
+        while (first < node->spans.count)
+            node->spans.data[first++].target = child;
+    }
+    partition_sort_spans(&node->spans);
+done:
+    return st;
+}
+
+static void find_subquery(void *found, Expr **expr)
+{
+    *(bool *)found |= *expr && expr_has_subquery(*expr);
+}
+
+static Status bind_leaf_conflict(Binder *b, const ModifyPlan *root, ModifyPlan *leaf)
+{
+    AstInsert ast = *root->conflict->statement;
+    AstTableRef table = *ast.table;
+    AstOnConflict clause = *ast.on_conflict;
+    AstAlias alias = {.name = root->table->object.name};
+    const Index *arbiter =
+        root->conflict->arbiter
+            ? partition_matching_index(root->table, root->conflict->arbiter, leaf->table)
+            : NULL;
+
+    table.alias = table.alias ? table.alias : &alias;
+    if (clause.constraint.ptr && arbiter)
+        clause.constraint = arbiter->object.name;
+    ast.table = &table;
+    ast.on_conflict = &clause;
+    return bind_conflict(b, &ast, leaf->table, &leaf->conflict);
+}
+
+/* The optimiser does not see a leaf's plan, so its slots are resolved here. */
+static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, ModifyKind kind)
+{
+    Status st = OK;
+    const Table *table = leaf->table;
+    Plan *plan = plan_new(b->scope, PLAN_MODIFY, 0),
+         *rows = plan_new(b->scope, PLAN_VALUES, table->columns_count);
+    ModifyPlan *modify = leaf->plans[kind] = &plan->modify;
+    bool has_subquery = false;
+
+    *modify = (ModifyPlan){
+        .kind = kind,
+        .table = table,
+        .is_leaf = true,
+        .new_columns = scope_new_array(b->scope, ColumnId, table->columns_count + 1),
+        .updated = kind == MODIFY_UPDATE ? scope_new_array(b->scope, bool, table->columns_count + 1)
+                                         : NULL};
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        modify->new_columns[i] = bind_new_column(b, NULL);
+        rows->columns[i] = (PlanColumn){modify->new_columns[i], table->columns[i].type, ""};
+        if (modify->updated)
+            modify->updated[i] = root->updated[leaf->from_root[i]] ||
+                                 table->columns[i].generated == GENERATED_STORED;
+    }
+    if (root->conflict)
+        TRY(bind_leaf_conflict(b, root, modify));
+    TRY(bind_row_checks(b, modify));
+    plan_each_expr(plan, find_subquery, &has_subquery);
+    if (has_subquery)
+        return bind_unsupported(b, -1, "subqueries in ON CONFLICT of a partitioned table are");
+    plan->children[0] = rows;
+    TRY(plan_resolve(b->ctx, b->scope, plan, NULL));
+done:
+    return st;
+}
+
+Status bind_routing(Binder *b, ModifyPlan *modify)
+{
+    Status st = OK;
+    uint32_t accesses = b->accesses.count;
+
+    if (!catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid))
+        return OK;
+    PartitionRouting *routing = scope_new(b->scope, PartitionRouting);
+    routing->by_relation = u64map_new(b->scope);
+    TRY(add_node(&(Routing){b, modify, routing}, modify->table->object.oid, &routing->root));
+    for (uint32_t i = 0; i < routing->leaves.count; i++) {
+        for (ModifyKind kind = MODIFY_INSERT; kind < MODIFY_MERGE; kind++) {
+            if (kind == modify->kind || routing->moves_rows)
+                TRY(bind_leaf(b, modify, &routing->leaves.data[i], kind));
+        }
+    }
+    b->accesses.count = accesses;
+    routing->has_triggers = b->runs_routines;
+    modify->routing = routing;
+done:
+    return st;
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binding of partitioned tables and of the system columns that identify rows. Private to the
+// binder; one thread.
+#ifndef DBASPOT_SQL_BIND_PARTITION_PARTITION_H
+#define DBASPOT_SQL_BIND_PARTITION_PARTITION_H
+
+#include "sql/bind/routine/routine_int.h"
+#include "sql/plan/partition.h"
+
+/* Replaces the item's scan of a partitioned table by the scans of its leaves, followed by a
+ * tableoid column. */
+Status bind_partitions(Binder *b, Level *level, RangeItem *item, bool only);
+/* Adds a partition's bound to the checks of a new row, which `level` shows. */
+Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckList *checks);
+Status bind_routing(Binder *b, ModifyPlan *modify);
+
+/* Whether the statement may name ctid, for which scans must give their keys. */
+bool bind_may_use_ctid(const Binder *b);
+/* ctid, xmin or xmax of a table's row; NULL for other names. */
+Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name);
+/* Gives the rows of an INSERT the xmax and tableoid columns that the executor fills in for
+ * RETURNING, whose row is `item`. */
+void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert);
+
+#endif

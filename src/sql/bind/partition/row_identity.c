@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The system columns that applications use to identify rows and detect changes. Rows have no
+// physical address or transaction ids here: ctid is the row's key, and xmin a hash of its values.
+#include <ctype.h>
+
+#include "base/hash.h"
+#include "catalog/acl.h"
+#include "sql/bind/partition/partition.h"
+
+static bool mentions(const Binder *b, Str word)
+{
+    Str text = b->view ? b->view->query_sql : b->env->text;
+
+    for (size_t i = 0; i + word.len <= text.len; i++) {
+        if ((text.ptr[i] | 0x20) == word.ptr[0] &&
+            str_equal_nocase((Str){text.ptr + i, word.len}, word) &&
+            (i == 0 || !isalpha((unsigned char)text.ptr[i - 1])))
+            return true;
+    }
+    return false;
+}
+
+bool bind_may_use_ctid(const Binder *b)
+{
+    return mentions(b, STR("ctid"));
+}
+
+static Expr *add_column(Binder *b, Level *level, Plan *insert, Oid type, const char *name)
+{
+    Plan *rows = insert->children[0],
+         *wider = plan_new(b->scope, PLAN_PROJECT, rows->columns_count + 1);
+
+    for (uint32_t i = 0; i < rows->columns_count; i++) {
+        wider->columns[i] = rows->columns[i];
+        array_push(b->scope, &wider->project.exprs,
+                   expr_column(b->scope, rows->columns[i].id, rows->columns[i].type,
+                               rows->columns[i].name));
+    }
+    ColumnId id = bind_new_column(b, level);
+    wider->columns[rows->columns_count] = (PlanColumn){id, sql_type(type), name};
+    array_push(b->scope, &wider->project.exprs,
+               expr_const(b->scope, &(Datum){.type = sql_type(type)}));
+    wider->children[0] = rows;
+    insert->children[0] = wider;
+    return expr_column(b->scope, id, sql_type(type), name);
+}
+
+void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert)
+{
+    if (insert->modify.conflict && mentions(b, STR("xmax")))
+        item->xmax = add_column(b, level, insert, OID_XID, "xmax");
+    if (insert->modify.routing && mentions(b, STR("tableoid")))
+        item->tableoid = add_column(b, level, insert, OID_OID, "tableoid");
+}
+
+static Status row_version(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    for (uint32_t row = 0; row < rows; row++) {
+        uint64_t hash = 0;
+        for (uint32_t i = 0; i < call->args_count; i++) {
+            Datum value = datum_from_vector(args[i], row);
+            Str bytes = datum_flat_bytes(&value);
+            hash = hash * 31 + (value.is_null ? 1 : hash_xxh64(bytes.ptr, bytes.len));
+        }
+        vector_flat(out, int64_t)[row] = (uint32_t)(hash >> 32 ^ hash);
+    }
+    return OK;
+}
+
+static Expr *bind_xmin(Binder *b, const RangeItem *item)
+{
+    static const FuncInfo info = {
+        .name = "row_version", .result = OID_XID, .kernel = row_version, .cost = 10};
+    Expr *call = expr_new(b->scope, EXPR_FUNC, sql_type(OID_XID), item->columns_count);
+
+    call->func.info = &info;
+    for (uint32_t i = 0; i < item->columns_count; i++)
+        call->args[i] = bind_range_ref(b, &item->columns[i], 0);
+    return call;
+}
+
+Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
+{
+    Expr *ctid = NULL;
+
+    if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
+        return NULL;
+    if (str_is(name, "xmax"))
+        return item->xmax ? expr_copy(b->scope, item->xmax)
+                          : expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)});
+    if (str_is(name, "xmin"))
+        return bind_xmin(b, item);
+    if (!str_is(name, "ctid") || item->key == 0)
+        return NULL;
+    Expr *args[] = {expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"),
+                    bind_unknown_literal(b, STR("hex"), -1)};
+    bind_need(b, item->table->object.oid, ACL_SELECT);
+    return bind_call(b, STR("encode"), args, 2, -1, &ctid) == OK ? ctid : NULL;
+}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Derives from a partition's filters a guard: a condition without columns that must hold if the
+// partition has a matching row. A constant false guard removes the scan; others are tested when it
+// starts.
+#include "sql/optimise/optimise_int.h"
+#include "sql/plan/partition.h"
+
+typedef struct Pruning {
+    Optimiser *o;
+    const Plan *scan;
+    const ScanPartition *level;
+    Expr *key; /* its first column, over the scan's */
+} Pruning;
+
+static Expr *to_scan_column(void *arg, Expr *expr)
+{
+    const Pruning *p = arg;
+    const Plan *scan = p->scan;
+
+    for (uint32_t i = 0; expr->kind == EXPR_PARAM && i + scan->scan.with_key < scan->columns_count;
+         i++) {
+        if (scan->scan.column_at[i] == expr->param.at)
+            return plan_column_expr(p->o->scope, &scan->columns[i]);
+    }
+    return expr->kind == EXPR_PARAM ? expr_column(p->o->scope, 0, expr->type, "") : expr;
+}
+
+static bool find_varying(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_COLUMN || expr->kind == EXPR_SUBQUERY;
+    return true;
+}
+
+static bool is_fixed(const Expr *expr)
+{
+    bool varies = expr_is_volatile(expr);
+
+    expr_walk((Expr *)expr, find_varying, &varies);
+    return !varies;
+}
+
+/* NULL stands for true, also in the result. */
+static Expr *junction(Scope *scope, ExprKind kind, const ExprList *list)
+{
+    Expr *all = expr_new(scope, kind, sql_type(OID_BOOL), list->count);
+
+    all->args_count = 0;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (list->data[i])
+            all->args[all->args_count++] = list->data[i];
+        else if (kind == EXPR_OR)
+            return NULL;
+    }
+    return all->args_count > 1 ? all
+           : all->args_count   ? all->args[0]
+           : kind == EXPR_OR   ? expr_bool(scope, false)
+                               : NULL;
+}
+
+/* `test` with a bound's value in the key's place and another operator. */
+static Expr *test_bound(const Pruning *p, const Expr *test, const Partition *partition, uint32_t at,
+                        const char *name)
+{
+    const OperatorInfo *op = operator_exact(name, test->func.op->left, test->func.op->right);
+    Datum value = partition_bound_datum(p->level->key, partition, at);
+
+    if (op == NULL || (value.is_null && partition->values[at].kind != BOUND_NULL))
+        return NULL;
+    Expr *copy = expr_copy(p->o->scope, test);
+    copy->func.op = op;
+    copy->func.info = op->func;
+    copy->args[0] = expr_const(p->o->scope, &value);
+    return copy;
+}
+
+static bool is_integer(Oid type)
+{
+    return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
+}
+
+static Expr *test_hash(const Pruning *p, Expr *value, const Partition *partition)
+{
+    Oid wanted = p->key->type.oid, given = value->type.oid;
+    Expr *call = expr_new(p->o->scope, EXPR_FUNC, sql_type(OID_BOOL), 4);
+
+    if (wanted != given && !(is_integer(wanted) && is_integer(given)) &&
+        !(wanted == OID_VARCHAR && given == OID_TEXT))
+        return NULL;
+    call->func.info = func_by_oid(SATISFIES_HASH_FUNC_OID);
+    call->args[0] = expr_const(
+        p->o->scope, &(Datum){.type = sql_type(OID_OID), .int64 = partition->head.parent});
+    call->args[1] = expr_const(
+        p->o->scope, &(Datum){.type = sql_type(OID_INT4), .int32 = (int32_t)partition->modulus});
+    call->args[2] = expr_const(
+        p->o->scope, &(Datum){.type = sql_type(OID_INT4), .int32 = (int32_t)partition->remainder});
+    call->args[3] = value;
+    return call;
+}
+
+/* `test` is "key op value" or "key op ANY (array)". The guard of a point test is exact. */
+static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partition *partition)
+{
+    const PartitionKey *key = p->level->key;
+    const char *op = test->func.op->name;
+    Scope *scope = p->o->scope;
+    bool is_point = strcmp(op, "=") == 0 && test->kind == EXPR_FUNC && key->columns_count == 1;
+    ExprList parts = {0};
+
+    if (key->strategy == PARTITION_HASH)
+        return is_point ? test_hash(p, test->args[1], partition) : NULL;
+    if (partition->is_default) {
+        for (uint32_t i = 0; is_point && i + 1 < p->level->siblings.count; i++)
+            array_push(scope, &parts,
+                       guard_comparison(p, test, (const Partition *)p->level->siblings.data[i]));
+        Expr *none = expr_new(scope, EXPR_IS_BOOL, sql_type(OID_BOOL), 1);
+        none->test.test = IS_TRUE;
+        none->test.negated = true;
+        none->args[0] = junction(scope, EXPR_OR, &parts);
+        return none->args[0] ? none : NULL;
+    }
+    for (uint32_t i = 0; key->strategy == PARTITION_LIST && i < partition->values_count; i++)
+        array_push(scope, &parts, test_bound(p, test, partition, i, op));
+    if (key->strategy == PARTITION_LIST)
+        return junction(scope, EXPR_OR, &parts);
+    if (strcmp(op, "=") == 0 || strcmp(op, "<") == 0 || strcmp(op, "<=") == 0)
+        array_push(scope, &parts, test_bound(p, test, partition, 0, op[0] == '=' ? "<=" : op));
+    if (strcmp(op, "=") == 0 || strcmp(op, ">") == 0 || strcmp(op, ">=") == 0)
+        array_push(scope, &parts,
+                   test_bound(p, test, partition, key->columns_count,
+                              key->columns_count == 1 ? ">" : ">="));
+    return junction(scope, EXPR_AND, &parts);
+}
+
+static Expr *guard_operator(const Pruning *p, ExprKind kind, const OperatorInfo *op, Expr *left,
+                            Expr *right)
+{
+    Expr test = {.kind = kind,
+                 .type = sql_type(OID_BOOL),
+                 .location = -1,
+                 .args_count = 2,
+                 .args = (Expr *[]){left, right}};
+
+    if (op == NULL || !expr_equal(left, p->key) || !is_fixed(right))
+        return NULL;
+    test.func.op = op;
+    test.func.info = op->func;
+    return guard_comparison(p, &test, p->level->partition);
+}
+
+static Expr *guard_of(const Pruning *p, const Expr *filter)
+{
+    Expr **args = filter->args;
+    ExprList parts = {0};
+
+    if (filter->kind == EXPR_AND || filter->kind == EXPR_OR) {
+        for (uint32_t i = 0; i < filter->args_count; i++)
+            array_push(p->o->scope, &parts, guard_of(p, args[i]));
+        return junction(p->o->scope, filter->kind, &parts);
+    }
+    if (filter->kind == EXPR_IN && !filter->test.negated) {
+        Oid type = args[0]->type.oid == OID_VARCHAR ? OID_TEXT : args[0]->type.oid;
+        for (uint32_t i = 1; i < filter->args_count; i++)
+            array_push(p->o->scope, &parts,
+                       type == OID_NUMERIC && !type_equal(args[0]->type, args[i]->type)
+                           ? NULL
+                           : guard_operator(p, EXPR_FUNC, operator_exact("=", type, type), args[0],
+                                            args[i]));
+        return junction(p->o->scope, EXPR_OR, &parts);
+    }
+    if ((filter->kind != EXPR_FUNC && filter->kind != EXPR_ANY) || filter->args_count != 2 ||
+        !filter->func.op || filter->func.all)
+        return NULL;
+    const OperatorInfo *op = filter->func.op;
+    if (filter->kind == EXPR_FUNC && op->commutator && is_fixed(args[0]))
+        return guard_operator(p, EXPR_FUNC, operator_exact(op->commutator, op->right, op->left),
+                              args[1], args[0]);
+    return guard_operator(p, filter->kind, op, args[0], args[1]);
+}
+
+static Plan *prune_scan(Optimiser *o, Plan *scan)
+{
+    Pruning p = {.o = o, .scan = scan};
+    ExprList guards = {0};
+
+    for (p.level = scan->scan.partition; p.level; p.level = p.level->above) {
+        p.key = expr_rewrite(o->scope, p.level->keys[0], to_scan_column, &p);
+        for (uint32_t i = 0; i < scan->scan.filters.count; i++) {
+            Expr *guard = guard_of(&p, scan->scan.filters.data[i]);
+            guard = guard ? sql_fold(o->scope, o->env, guard) : NULL;
+            if (guard && guard->kind != EXPR_CONST)
+                array_push(o->scope, &guards, guard);
+            else if (guard && (guard->constant.is_null || !guard->constant.boolean))
+                return plan_empty(o->scope, scan);
+        }
+    }
+    scan->scan.guard = junction(o->scope, EXPR_AND, &guards);
+    return scan;
+}
+
+Plan *prune_partitions(Optimiser *o, Plan *plan)
+{
+    if (plan->kind == PLAN_SCAN && plan->scan.partition)
+        return prune_scan(o, plan);
+    for (int side = 0; plan->kind == PLAN_SETOP && plan->setop.of_partitions && side < 2; side++) {
+        const Plan *gone = plan->children[side];
+        Plan *rest = plan->children[!side];
+        while (gone->kind == PLAN_PROJECT)
+            gone = gone->children[0];
+        if (!plan_is_empty(gone))
+            continue;
+        Plan *renamed = plan_new(o->scope, PLAN_PROJECT, plan->columns_count);
+        renamed->children[0] = rest;
+        renamed->rows_estimate = rest->rows_estimate;
+        renamed->cost = rest->cost;
+        for (uint32_t i = 0; i < plan->columns_count; i++) {
+            renamed->columns[i] = plan->columns[i];
+            array_push(o->scope, &renamed->project.exprs,
+                       plan_column_expr(o->scope, &rest->columns[i]));
+        }
+        return renamed;
+    }
+    return plan;
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What plans hold about partitioned tables. A scan is a UNION ALL of the leaf partitions, whose row
+// keys are prefixed with their relation ids. A modification routes each row to a leaf's own plan.
+#ifndef DBASPOT_SQL_PLAN_PARTITION_H
+#define DBASPOT_SQL_PLAN_PARTITION_H
+
+#include "base/map.h"
+#include "catalog/partition/partition.h"
+#include "sql/plan/plan.h"
+
+#define SATISFIES_HASH_FUNC_OID 5028
+
+/* One level above a scanned leaf, for pruning. */
+typedef struct ScanPartition {
+    const struct ScanPartition *above;
+    const PartitionKey *key;
+    const Partition *partition;
+    ClassObjects siblings;
+    Expr **keys; /* over the leaf's columns as parameters, by position */
+} ScanPartition;
+
+typedef struct PartitionLeaf {
+    const Table *table;
+    uint32_t *from_root, *to_root;   /* by leaf column, its position in the root; and the reverse */
+    ModifyPlan *plans[MODIFY_MERGE]; /* by ModifyKind; NULL where the statement needs none */
+} PartitionLeaf;
+
+typedef struct RoutingNode {
+    const Table *table;
+    const PartitionKey *key; /* NULL: a leaf */
+    uint32_t leaf;
+    Expr **keys;
+    PartitionSpans spans; /* the targets are RoutingNodes; with hashing, one per partition */
+    const struct RoutingNode *otherwise;
+} RoutingNode;
+
+typedef struct PartitionRouting {
+    RoutingNode *root; /* its keys and those below are over the root's columns as parameters */
+    ARRAY(PartitionLeaf) leaves;
+    U64Map *by_relation; /* RoutingNode */
+    bool moves_rows;     /* an UPDATE that may change a key column */
+    bool has_triggers;
+} PartitionRouting;
+
+/* Removes the prefix from the key of a partitioned table's row. */
+static inline RelationId partition_split_key(Str *key)
+{
+    RelationId relation;
+
+    memcpy(&relation, key->ptr, sizeof relation);
+    *key = (Str){key->ptr + sizeof relation, key->len - sizeof relation};
+    return relation;
+}
+
+#endif

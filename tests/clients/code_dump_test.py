@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Routines, triggers and partitions look in psql as they do in PostgreSQL, and work after a dump
+from either system is restored into either, or the database is used as a template."""
+
+import difflib
+import os
+import re
+import subprocess
+
+from cases import expect, main
+from postgres import Postgres
+
+SCHEMA = """
+CREATE TABLE account (id int PRIMARY KEY, balance int);
+CREATE TABLE audit (what text);
+CREATE FUNCTION twice(n int, plus int DEFAULT 0) RETURNS int LANGUAGE sql IMMUTABLE STRICT
+  AS 'SELECT 2 * n + plus';
+COMMENT ON FUNCTION twice IS 'doubles';
+REVOKE ALL ON FUNCTION twice FROM PUBLIC;
+CREATE FUNCTION rich(VARIADIC ids int[]) RETURNS SETOF account LANGUAGE sql STABLE SECURITY DEFINER
+  SET search_path = public, pg_temp ROWS 5 AS 'SELECT * FROM account WHERE id = ANY (ids)';
+CREATE FUNCTION pairs(x anyelement) RETURNS TABLE (n int, v anyelement) LANGUAGE sql AS 'SELECT 1, x';
+CREATE PROCEDURE pay(who int, INOUT amount int) LANGUAGE plpgsql AS $$BEGIN
+  UPDATE account SET balance = balance + amount WHERE id = who RETURNING balance INTO amount; END$$;
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+  INSERT INTO audit VALUES (concat(TG_NAME, TG_TABLE_NAME, TG_ARGV[0])); RETURN NEW; END$$;
+CREATE TRIGGER a BEFORE UPDATE OF balance ON account FOR EACH ROW WHEN (NEW.balance > OLD.balance)
+  EXECUTE FUNCTION note('it''s');
+CREATE TRIGGER b AFTER UPDATE ON account REFERENCING NEW TABLE AS rows EXECUTE FUNCTION note();
+CREATE CONSTRAINT TRIGGER c AFTER INSERT OR UPDATE ON account INITIALLY DEFERRED FOR EACH ROW
+  EXECUTE FUNCTION note();
+ALTER TABLE account DISABLE TRIGGER b;
+CREATE AGGREGATE bits(int) (sfunc = twice, stype = int, initcond = '0');
+CREATE OPERATOR <+> (leftarg = int, rightarg = int, function = twice);
+CREATE FUNCTION worth(account) RETURNS int LANGUAGE sql AS 'SELECT $1.balance';
+CREATE CAST (account AS int) WITH FUNCTION worth(account);
+CREATE VIEW summary AS SELECT bits(twice(id) <+> balance) FROM account;
+CREATE INDEX ON audit (twice(length(what)));
+INSERT INTO account VALUES (1, 10);
+
+CREATE TABLE event (id int REFERENCES account, day date, tag text CHECK (length(tag) > 0),
+  PRIMARY KEY (day, tag)) PARTITION BY RANGE (day);
+CREATE TABLE early PARTITION OF event FOR VALUES FROM (MINVALUE) TO ('2020-01-01');
+CREATE TABLE late PARTITION OF event DEFAULT PARTITION BY HASH (tag);
+CREATE TABLE late0 PARTITION OF late FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE late1 PARTITION OF late FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+CREATE INDEX ON event (id);
+CREATE TRIGGER d AFTER DELETE ON event FOR EACH ROW EXECUTE FUNCTION note();
+INSERT INTO event SELECT 1, date '2019-12-29' + i, repeat('x', i) FROM generate_series(1, 30) i;
+"""
+MORE = """
+CREATE TYPE mood AS ENUM ('sad', 'glad');
+CREATE DOMAIN good AS mood CHECK (VALUE > 'sad');
+CREATE TABLE typed (id serial, m good DEFAULT 'glad', moods mood[] UNIQUE, a account);
+INSERT INTO typed (moods, a) VALUES ('{sad}', (1, 2));
+CREATE MATERIALIZED VIEW kept AS SELECT m FROM typed;
+ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO PUBLIC;
+CREATE FUNCTION total(extra int) RETURNS bigint
+  BEGIN ATOMIC SELECT sum(twice(balance)) + extra FROM account; END;
+"""
+DESCRIBE = "".join(f"\\{command}\n" for command in (
+    "df", "df+ twice", "sf twice", "sf rich", "sf pay", "da", "do", "dC account", "d account", "dt",
+    "di", "dP", "d event", "d early", "d late"))
+USE = """
+CALL pay(1, 5); SELECT r::int, total(1) FROM rich(1, 2) r; SELECT * FROM pairs(true); TABLE summary;
+DELETE FROM event WHERE length(tag) < 5; SELECT tableoid::regclass, day FROM event ORDER BY day;
+TABLE audit ORDER BY 1; INSERT INTO typed (moods) VALUES ('{sad}'), ('{glad}') ON CONFLICT DO NOTHING;
+TABLE typed ORDER BY id; REFRESH MATERIALIZED VIEW kept; TABLE kept;
+CREATE TABLE fresh (); SELECT has_table_privilege('public', 'fresh', 'SELECT');
+"""
+
+
+def run(command, where, text=None):
+    env = os.environ | ({"PGHOST": where[0], "PGPORT": str(where[1])} if where else {})
+    done = subprocess.run(command, env=env, input=text, capture_output=True, text=True, check=False)
+    expect((done.returncode, done.stderr), (0, ""), f"{command} at {where}")
+    return done.stdout
+
+
+def psql(where, database, text):
+    return run(["psql", "-XqA", "-d", database, "-f", "-"], where, text)
+
+
+def same_lines(got, wanted):
+    expect(list(difflib.unified_diff(wanted.split("\n"), got.split("\n"), n=0)), [], "differences")
+
+
+def code_survives_a_dump():
+    with Postgres() as peer:
+        systems, dumps, described = (peer.where, None), [], []
+        for where in systems:
+            psql(where, "postgres", "CREATE DATABASE code")
+            described.append(psql(where, "code", SCHEMA + DESCRIBE + MORE))
+            dumps.append(run(["pg_dump", "--no-owner", "code"], where))
+        expected = psql(peer.where, "code", USE)
+        psql(None, "postgres", "CREATE DATABASE copied TEMPLATE code; DROP DATABASE code;")
+        same_lines(*(re.sub(r"restrict \w+", "", dump) for dump in (
+            run(["pg_dump", "--no-owner", "copied"], None), dumps[1])))
+        same_lines(psql(None, "copied", USE), expected)
+        same_lines(described[1], described[0])
+        for i, dump in enumerate(dumps):
+            for where in systems:
+                psql(where, "postgres", f"CREATE DATABASE restored{i}")
+                psql(where, f"restored{i}", dump)
+                same_lines(psql(where, f"restored{i}", USE), expected)
+
+
+main([code_survives_a_dump])
