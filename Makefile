@@ -47,7 +47,7 @@ check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev bu
 	@tools/run_tests.py build/dev --label unit --label sql --label tidy
 
 .PHONY: integration
-integration: | build  ## tests against real services on loopback (SeaweedFS); needs micromamba
+integration: | build  ## tests with ORMs, and with real services on loopback (SeaweedFS); needs micromamba
 	@tools/setup integration
 	@$(call build_preset,asan,--target dbaspot)
 	@tools/run_tests.py build/asan --label integration

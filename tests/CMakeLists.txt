@@ -143,6 +143,11 @@ if(TARGET dbaspot)
   add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)
+  foreach(orm alembic django hibernate sequelize typeorm)
+    add_test(NAME "integration/${orm}" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> tests/orm/run ${orm}
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("integration/${orm}" PROPERTIES LABELS integration TIMEOUT 600)
+  endforeach()
 endif()
 
 # The shell, beside psql, through pipes and at a terminal.

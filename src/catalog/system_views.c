@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/map.h"
 #include "catalog/acl.h"
+#include "catalog/external/column_acl.h"
 #include "catalog/view_int.h"
 #include "os/thread.h"
 #include "types/io.h"
@@ -403,6 +404,13 @@ void writer_acl(RowWriter *writer, const Object *object)
     }
     strbuf_free(&text);
     writer_array(writer, OID_ACLITEM, items, object->acl_count);
+}
+
+void writer_column_acl(RowWriter *writer, Oid table, int attnum)
+{
+    const Object *list = column_acl_find(writer->catalog, writer->scope, table, attnum);
+
+    writer_acl(writer, list ? list : &(Object){0});
 }
 
 void writer_end(RowWriter *writer)

@@ -66,6 +66,7 @@ void writer_array(RowWriter *writer, Oid element, const Datum *items, uint32_t c
 void writer_acl(RowWriter *writer, const Object *object);
 /* After a row's first value: the next value goes to this fixed column instead. Returns `writer`. */
 RowWriter *writer_override(RowWriter *writer, const char *column);
+void writer_column_acl(RowWriter *writer, Oid table, int attnum);
 void writer_end(RowWriter *writer);
 Scope *writer_scope(RowWriter *writer);
 const Catalog *writer_catalog(RowWriter *writer);

@@ -68,5 +68,7 @@ Oid view_default_oid(const Table *table, const Column *column);
 int view_attnum(uint32_t column_id);
 /* NULLs for the next `count` columns. */
 void view_nulls(RowWriter *writer, uint32_t count);
+/* The rows that large objects add to pg_description. */
+Status view_pg_largeobject_comments(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 
 #endif

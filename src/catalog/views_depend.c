@@ -447,6 +447,7 @@ Status view_pg_description(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < ARRAY_COUNT(kinds); i++)
         TRY(walk(ctx, writer, catalog, kinds[i], write_object_descriptions));
+    TRY(view_pg_largeobject_comments(ctx, writer, catalog));
 done:
     return st;
 }

@@ -329,6 +329,7 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     writer_bool(w, row->dropped);
     writer_int(w, row->collation ? row->collation : info ? view_type_collation(info) : 0);
     view_partition_attribute(w, row->relation);
+    writer_column_acl(w, row->relation, row->number);
     writer_end(w);
 }
 

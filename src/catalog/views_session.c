@@ -13,6 +13,21 @@ static Status ask(Ctx *ctx, RowWriter *writer, const Catalog *catalog, const cha
     return session->hooks->write_view(session->session, ctx, name, writer);
 }
 
+Status view_pg_largeobject(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "pg_largeobject");
+}
+
+Status view_pg_largeobject_metadata(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "pg_largeobject_metadata");
+}
+
+Status view_pg_largeobject_comments(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "pg_largeobject_comments");
+}
+
 Status view_pg_settings(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "pg_settings");

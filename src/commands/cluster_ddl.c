@@ -3,6 +3,7 @@
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/external/large_ddl.h"
 #include "commands/template/template.h"
 #include "types/encoding.h"
 
@@ -131,7 +132,7 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
     if (source && source->object.oid != database.object.oid)
         TRY(ddl_copy_database(d, &source->object, &database.object, &copied));
     if (copied)
-        return OK;
+        return ddl_copy_large_objects(d, source->object.oid, database.object.oid);
     Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, STR("public"))};
     schema.object.database = database.object.oid;
     schema.object.owner = database.object.owner;
@@ -220,6 +221,7 @@ Status ddl_drop_database(Ddl *d, const AstDropDatabase *ast)
     TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
     TRY(d->env->hooks->vacate_database(d->bind->session->session, &database->object,
                                        ast_option_find(&ast->options, "force") != NULL));
+    TRY(ddl_drop_large_objects(d, oid));
     d->cascading = true;
     Oid own = catalog_look_at(d->catalog, 0);
     st = remove_content(d, oid);

@@ -2,6 +2,7 @@
 //
 // DROP of relations and schemas, with PostgreSQL's words for what is missing or of another kind,
 // and TRUNCATE. Dependencies are depend.c's. One thread.
+#include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
@@ -19,6 +20,7 @@ static ObjectKind kind_of(AstObjectType type)
     case AST_OBJ_TABLE: return OBJECT_TABLE;
     case AST_OBJ_INDEX: return OBJECT_INDEX;
     case AST_OBJ_SEQUENCE: return OBJECT_SEQUENCE;
+    case AST_OBJ_FOREIGN_TABLE:
     case AST_OBJ_VIEW: return OBJECT_VIEW;
     case AST_OBJ_SCHEMA: return OBJECT_SCHEMA;
     case AST_OBJ_TYPE:
@@ -117,6 +119,9 @@ static Status add_relation(Ddl *d, const AstDrop *ast, const AstName *name, Drop
 
     TRY(ddl_check_usage(d, name));
     for (object = ddl_find(d, name); object; object = again) {
+        if (is_foreign_table(object) != (ast->type == AST_OBJ_FOREIGN_TABLE))
+            FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is %sa foreign table",
+                 STR_ARGS(object->name), is_foreign_table(object) ? "" : "not ");
         if (object->kind != kind)
             return wrong_kind(d, object, kind);
         TRY(check_materialized(d, ast, object));

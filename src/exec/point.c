@@ -95,7 +95,8 @@ PointQuery *point_query_new(Scope *scope, const PlannedStatement *statement)
     uint32_t count = statement->result_columns_count;
     uint32_t *positions;
 
-    if (!plan_allows_fast_path(statement) || !statement->reads_only || statement->tables_count != 1)
+    if (!plan_allows_fast_path(statement) || !statement->reads_only ||
+        statement->cursor_keys.count || statement->tables_count != 1)
         return NULL;
     positions = scope_new_array(scope, uint32_t, count + 1);
     const Plan *plan = find_scan(statement->plan, positions, count);

@@ -71,6 +71,7 @@ typedef struct FuncInfo {
         *column_names;     /* of a set function with several columns: "a,b"; types in `columns` */
     const char *example;   /* "expression => text result", run as a test */
     const Oid *columns;    /* types of column_names */
+    bool in_session;       /* must run on the session's thread, as a routine does */
     const char *extension; /* that must be installed to call it; NULL for a core function */
 } FuncInfo;
 
@@ -126,6 +127,8 @@ typedef struct SessionHooks {
     /* The calling thread begins or ends a long wait (pg_sleep). */
     void (*waits)(void *session, bool begins);
     Status (*notify)(void *session, Str channel, Str payload);
+    /* One row of a function of server/server.def, as in datum_kernel.h. */
+    Status (*call)(FuncCall *call, const Datum *arg, Datum *out);
 } SessionHooks;
 
 struct FuncCall {
@@ -237,6 +240,8 @@ const AggInfo *const *agg_overloads(Str name, uint32_t *count);
 const OperatorInfo *const *operator_overloads(Str name, uint32_t *count);
 const WindowInfo *const *window_overloads(Str name, uint32_t *count);
 const FuncInfo *func_by_oid(Oid oid);
+/* (cursor name, table oid, n): column n of the current row's key, or the whole key for -1. */
+extern const FuncInfo cursor_key_func;
 const AggInfo *agg_by_oid(Oid oid);
 const OperatorInfo *operator_by_oid(Oid oid);
 /* The operator with exactly these operand types, NULL if none. */

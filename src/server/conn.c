@@ -431,6 +431,11 @@ static void note_client(Conn *conn)
         return;
     uv_ip_name((const struct sockaddr *)&address, conn->client, sizeof conn->client);
     conn->client_port = ntohs(((const struct sockaddr_in *)&address)->sin_port);
+    length = sizeof address;
+    if (uv_tcp_getsockname(&conn->tcp, (struct sockaddr *)&address, &length) != 0)
+        return;
+    uv_ip_name((const struct sockaddr *)&address, conn->local, sizeof conn->local);
+    conn->local_port = ntohs(((const struct sockaddr_in *)&address)->sin_port);
 }
 
 static int open_stream(Conn *conn, int fd)

@@ -57,8 +57,12 @@ struct Conn {
     };
     uv_timer_t timer;
     Config *config;
+    bool is_call; /* the running query stands for a FunctionCall message */
+    int16_t call_format;
     char client[ADDRESS_BYTES_MAX]; /* its address; empty: a Unix socket */
     uint16_t client_port;
+    char local[ADDRESS_BYTES_MAX]; /* the address that it connected to */
+    uint16_t local_port;
     Tls *tls;          /* NULL: not encrypted */
     StrBuf sealed;     /* encrypted, to be sent before anything else */
     Auth *auth;        /* while start-up lasts, and */

@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "server/conn.h"
 #include "server/conn_encoding.h"
+#include "server/fastpath/fastpath.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
 
@@ -163,6 +164,7 @@ static void end_request(Conn *conn)
 
     conn->phase = CONN_IDLE;
     conn->current = NULL;
+    conn->is_call = false;
     if (failed)
         send_error(conn);
     else if (conn->request == CONN_PARSE)
@@ -427,12 +429,23 @@ static void handle_sync(Conn *conn)
     step_request(conn, CONN_SYNC);
 }
 
-/* The fast path interface is not there. */
-static void handle_function_call(Conn *conn)
+static void handle_function_call(Conn *conn, WireReader *reader)
 {
+    StrBuf query = {0};
+
     conn->request = CONN_QUERY;
-    refuse(conn, E_FEATURE_NOT_SUPPORTED, "function calls by message are not supported");
-    send_ready(conn);
+    conn->current = NULL;
+    conn->is_call = fastpath_query(conn, reader, &query) == OK;
+    if (conn->is_call) {
+        begin_statement(conn, strbuf_str(&query));
+        session_start_query(conn->session, strbuf_str(&query));
+        step_request(conn, CONN_QUERY);
+    } else {
+        session_fail(conn->session);
+        send_error(conn);
+        send_ready(conn);
+    }
+    strbuf_free(&query);
 }
 
 static void handle_message(Conn *conn, char type, WireReader *reader)
@@ -450,7 +463,7 @@ static void handle_message(Conn *conn, char type, WireReader *reader)
     case 'E': handle_execute(conn, reader); break;
     case 'C': handle_close(conn, reader); break;
     case 'S': handle_sync(conn); break;
-    case 'F': handle_function_call(conn); break;
+    case 'F': handle_function_call(conn, reader); break;
     case 'H': conn_flush(conn); break;
     case 'X': conn->wants_close = true; break;
     case 'd':

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "server/conn.h"
 #include "server/conn_encoding.h"
+#include "server/fastpath/fastpath.h"
 #include "session/notify/notify.h"
 
 /* A pool thread hands results over when it has this much. */
@@ -62,6 +63,8 @@ static Status sink_columns(void *arg, Ctx *ctx, const PlannedStatement *statemen
     Conn *conn = arg;
 
     (void)ctx;
+    if (conn->is_call)
+        return OK;
     size_t start = conn->out.len;
     wire_columns(&conn->out, statement, NULL, 0);
     conn_encode_message(conn, start);
@@ -75,6 +78,8 @@ static Status sink_batch(void *arg, Ctx *ctx, const Batch *batch, uint32_t colum
     uint32_t count;
     const int16_t *formats = current_formats(conn, &count);
 
+    if (conn->is_call)
+        return fastpath_respond(ctx, conn, batch);
     size_t start = conn->out.len;
     TRY(wire_rows(ctx, &conn->out, batch, columns_count, formats, count,
                   session_io(conn->session)));
@@ -89,7 +94,8 @@ static Status sink_complete(void *arg, Ctx *ctx, const char *tag)
     Conn *conn = arg;
 
     (void)ctx;
-    wire_complete(&conn->out, tag);
+    if (!conn->is_call)
+        wire_complete(&conn->out, tag);
     return OK;
 }
 

@@ -258,8 +258,10 @@ static Status run_tail(Session *session, Scope *scope, Portal *portal, const Sna
     Status st = OK;
     LazyPortal *lazy = portal->lazy;
     Batch *input = &lazy->input->batch;
-    Keeper keeper = {
-        .into = portal->rows, .columns_count = lazy->tail.result_columns_count, .scope = scope};
+    Keeper keeper = {.into = portal->rows,
+                     .columns_count =
+                         lazy->tail.result_columns_count + lazy->tail.cursor_keys.count,
+                     .scope = scope};
     bool changed;
 
     if (lazy->rows_used == result_store_rows(lazy->rows))

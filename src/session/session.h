@@ -93,6 +93,8 @@ typedef struct SessionOptions {
     Str application_name;
     Str client_address;
     uint16_t client_port;
+    Str server_address; /* where the client connected; it outlives the session */
+    uint16_t server_port;
     int32_t backend_pid;
     const char *tls_version, *tls_cipher; /* static; NULL without TLS */
     bool background;                      /* maintenance by the node itself */

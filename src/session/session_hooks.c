@@ -7,11 +7,13 @@
 #include "session/session_types.h"
 
 #include "catalog/acl.h"
+#include "catalog/external/column_acl.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "commands/introspect/describe.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
+#include "session/functions/functions.h"
 #include "session/monitor/replication.h"
 #include "session/notify/notify.h"
 #include "session/session_snapshot.h"
@@ -44,7 +46,9 @@ static Status check_sequence(const Session *session, Ctx *ctx, const Sequence *s
     if (acl_privileges(catalog, session->role, &sequence->object) & privileges)
         return OK;
     if (table && table->kind == OBJECT_TABLE && (privileges & ACL_USAGE) &&
-        (acl_privileges(catalog, session->role, table) & ACL_INSERT)) {
+        ((acl_privileges(catalog, session->role, table) |
+          column_acl_held(catalog, session->role, table->oid, 0, false)) &
+         ACL_INSERT)) {
         const Table *owner = (const Table *)table;
         for (uint32_t i = 0; i < owner->columns_count; i++) {
             if (owner->columns[i].sequence == sequence->object.oid &&
@@ -185,6 +189,9 @@ static Status hook_catalog_text(void *arg, Ctx *ctx, Scope *scope, const char *w
     Session *session = arg;
     BindEnv env;
 
+    if (strcmp(what, "obj_description") == 0 && args_count == 2 &&
+        str_is(strview_str(&args[1].string), "pg_largeobject"))
+        return large_comment(session, ctx, scope, (Oid)args[0].int64, out, is_null);
     if (strcmp(what, "pg_export_snapshot") == 0)
         return session_export_snapshot(session, ctx, scope, out);
     session_bind_env(session, &env, NULL, 0);
@@ -319,6 +326,7 @@ const SessionHooks session_hooks = {
     .last_value = hook_last_value,
     .setting_get = hook_setting_get,
     .setting_set = hook_setting_set,
+    .call = session_call_function,
     .catalog_text = hook_catalog_text,
     .catalog_number = hook_catalog_number,
     .blocking_pids = hook_blocking_pids,

@@ -201,6 +201,7 @@ struct Session {
     StrBuf slow_plan;
     Routing routing;
     NestedState nested;
+    struct LargeDescriptors *large;
     struct NotifyState *notify; /* NULL until LISTEN or NOTIFY */
 };
 

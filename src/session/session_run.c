@@ -261,7 +261,8 @@ static Status keep_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
     RunSink *sink = arg;
 
-    return result_store_add(ctx, sink->run->portal->rows, batch, sink->plan->result_columns_count);
+    return result_store_add(ctx, sink->run->portal->rows, batch,
+                            sink->plan->result_columns_count + sink->plan->cursor_keys.count);
 }
 
 /* Sends up to rows_max kept rows; *suspended if more may be left. */

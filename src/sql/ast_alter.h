@@ -39,6 +39,7 @@
     AST_OBJ(AST_OBJ_POLICY, "POLICY")                              \
     AST_OBJ(AST_OBJ_PUBLICATION, "PUBLICATION")                    \
     AST_OBJ(AST_OBJ_SUBSCRIPTION, "SUBSCRIPTION")                  \
+    AST_OBJ(AST_OBJ_LARGE_OBJECT, "LARGE OBJECT")                  \
     AST_OBJ(AST_OBJ_FOREIGN_SERVER, "SERVER")                      \
     AST_OBJ(AST_OBJ_FOREIGN_DATA_WRAPPER, "FOREIGN DATA WRAPPER")  \
     AST_OBJ(AST_OBJ_ACCESS_METHOD, "ACCESS METHOD")                \

@@ -229,6 +229,7 @@ typedef struct AstSelect {
     AstNode *offset;
     bool with_ties;
     AstList locking;
+    bool for_cursor; /* its rows carry their keys, for WHERE CURRENT OF */
 } AstSelect;
 
 typedef enum AstOverriding {

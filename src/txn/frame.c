@@ -51,3 +51,8 @@ void txn_forget_hooks(Txn *txn, TxnHook hook)
     }
     txn->hooks_count = kept;
 }
+
+const Snapshot *txn_statement_snapshot(const Txn *txn)
+{
+    return txn && txn->snapshot.view ? &txn->snapshot : NULL;
+}

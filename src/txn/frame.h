@@ -20,6 +20,8 @@ void txn_frame_push(Txn *txn, TxnFrame *frame);
 void txn_frame_pop(Txn *txn, const TxnFrame *frame);
 /* The suspended statement's snapshot without its own writes. REQUIRES: frame->suspends. */
 Snapshot txn_frame_snapshot(const TxnFrame *frame);
+/* The snapshot of the open statement; NULL if there is none, or if `txn` is NULL. */
+const Snapshot *txn_statement_snapshot(const Txn *txn);
 /* Removes the end hooks with this function, just before the transaction ends. */
 void txn_forget_hooks(Txn *txn, TxnHook hook);
 

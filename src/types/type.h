@@ -121,6 +121,7 @@ typedef enum TypeOid {
     OID_POINT = 600,
     OID_CIDR = 650,
     OID_MACADDR8 = 774,
+    OID_PG_LSN = 3220,
     OID_MONEY = 790,
     OID_MACADDR = 829,
     OID_TIMETZ = 1266,

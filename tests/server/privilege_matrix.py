@@ -196,7 +196,7 @@ STATEMENTS = {
         "ALTER USER MAPPING FOR PUBLIC SERVER far OPTIONS (user 'x')", "DROP USER MAPPING FOR PUBLIC SERVER far",
         "SELECT umoptions FROM pg_user_mappings", "SELECT count(*) FROM pg_user_mapping",
         *each("CREATE FOREIGN TABLE open.new (a int) SERVER {}", "far", "files OPTIONS (filename 'x', format 'csv')"),
-        "TABLE open.file", "ALTER FOREIGN TABLE open.file OPTIONS (SET filename 'x')",
+        "TABLE open.file", "ALTER FOREIGN TABLE open.file OPTIONS (SET filename 'x')", "DROP FOREIGN TABLE open.file",
     ],
     "DEFAULT_PRIVILEGES": each("ALTER DEFAULT PRIVILEGES {} GRANT SELECT ON TABLES TO spare", "IN SCHEMA s", "FOR ROLE owner"),
     "ALTER_DATABASE_SET": ["ALTER DATABASE db SET work_mem = '8MB'"],

@@ -32,7 +32,10 @@ public class Library {
         flyway.validate();
 
         var configuration = new Configuration().addAnnotatedClass(Author.class).addAnnotatedClass(Book.class)
-            .setJdbcUrl(url).setCredentials(env.get("PGUSER"), password).setProperty("hibernate.hbm2ddl.auto", "update");
+            .setProperty("jakarta.persistence.jdbc.url", url)
+            .setProperty("jakarta.persistence.jdbc.user", env.get("PGUSER"))
+            .setProperty("jakarta.persistence.jdbc.password", password)
+            .setProperty("hibernate.hbm2ddl.auto", "update");
         Thread.currentThread().setContextClassLoader(Library.class.getClassLoader()); // run from source
         try (var db = configuration.buildSessionFactory()) {
             db.getSchemaManager().validateMappedObjects();

@@ -3,6 +3,7 @@
 // GRANT and REVOKE on tables, views, sequences, schemas and databases: edits an object's list of
 // privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer give on
 // is revoked from those he gave it to, with CASCADE, or refused. One thread.
+#include "catalog/external/column_acl.h"
 #include "catalog/system_views.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -97,6 +98,8 @@ static Status put_list(Edit *edit)
         if (edit->items.data[i].privileges)
             edit->items.data[kept++] = edit->items.data[i];
     }
+    if (kept == 0 && head.kind == OBJECT_COLUMN_ACL)
+        return catalog_remove(edit->d->ctx, edit->d->catalog, head.oid);
     head.acl_count = kept;
     head.acl = edit->items.data;
     return ddl_put_head(edit->d, edit->object, &head);
@@ -124,7 +127,7 @@ ObjectKind ddl_grant_kind(AstObjectType type)
                                       : OBJECT_TABLE;
 }
 
-/* Those named in the statement; 0 for ALL. */
+/* Those named in the statement without columns; 0 for ALL. */
 static Status read_privileges(Ddl *d, const AstGrant *ast, uint32_t *out)
 {
     Status st = OK;
@@ -135,9 +138,12 @@ static Status read_privileges(Ddl *d, const AstGrant *ast, uint32_t *out)
     *out = 0;
     for (uint32_t i = 0; i < ast->privileges.count; i++) {
         const AstPrivilege *privilege = (const AstPrivilege *)ast->privileges.items[i];
-        if (privilege->columns.count)
-            return ddl_unsupported(d, -1, "privileges on columns are",
-                                   "Grant on the table, or on a view of the columns.");
+        if (privilege->columns.count &&
+            (ast->type != AST_OBJ_TABLE || ast->all_in_schema || ast->objects.count == 0))
+            FAIL(d->ctx, E_INVALID_GRANT_OPERATION,
+                 "column privileges are only valid for relations");
+        if (privilege->name.ptr == NULL) /* ALL (columns) */
+            continue;
         uint32_t bit = acl_by_name(privilege->name);
         if (bit == 0)
             FAIL(d->ctx, E_SYNTAX, "unrecognized privilege type \"%.*s\"",
@@ -145,7 +151,7 @@ static Status read_privileges(Ddl *d, const AstGrant *ast, uint32_t *out)
         if (!(bit & all))
             FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "invalid privilege type %s for %s",
                  acl_name(bit), kind_name(ast->type));
-        *out |= bit;
+        *out |= privilege->columns.count ? 0 : bit;
     }
 done:
     return st;
@@ -235,6 +241,70 @@ done:
     return st;
 }
 
+// --- columns ------------------------------------------------------------------------------------
+
+static const char *describe_column(Ddl *d, const Object *list)
+{
+    return scope_printf(
+        d->scope, "column %s of %s", list->name.ptr,
+        ddl_describe(d, catalog_by_oid(d->catalog, ((const ClassObject *)list)->parent)));
+}
+
+const ClassCommands column_acl_commands = {.describe = describe_column};
+
+static Status edit_column(Ddl *d, const AstGrant *ast, const Table *table, Str name,
+                          uint32_t privileges)
+{
+    static const AclItem none[1];
+    uint32_t at = 0;
+
+    while (at < table->columns_count && !str_equal(table->columns[at].name, name))
+        at++;
+    if (at == table->columns_count)
+        return error_raise(d->ctx, E_UNDEFINED_COLUMN,
+                           "column \"%.*s\" of relation \"%s\" does not exist", STR_ARGS(name),
+                           table->object.name.ptr);
+    uint32_t attnum = table->columns[at].id + 1;
+    const Object *list = column_acl_find(d->catalog, d->scope, table->object.oid, (int)attnum);
+    if (list || !ast->grant)
+        return list ? edit_object(d, ast, list, privileges) : OK;
+    ClassObject part = ddl_class_new_part(d, OBJECT_COLUMN_ACL, &table->object,
+                                          str_from(scope_printf(d->scope, "%u", attnum)));
+    part.object.owner = table->object.owner;
+    part.object.acl = none;
+    class_depend(d->scope, &part, (Dependency){table->object.oid, attnum, true});
+    return edit_object(d, ast, &part.object, privileges);
+}
+
+/* What is revoked on a table is also revoked on its columns. */
+static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *object,
+                                uint32_t privileges)
+{
+    Status st = OK;
+    uint32_t whole = ast->privileges.count ? privileges : acl_all(object->kind);
+    ClassObjects lists = catalog_parts(d->catalog, d->scope, OBJECT_COLUMN_ACL, object->oid);
+
+    if (whole)
+        TRY(edit_object(d, ast, object, whole));
+    for (uint32_t i = 0; i < lists.count && !ast->grant; i++) {
+        const Object *list = &lists.data[i]->object;
+        uint32_t revoked = whole & acl_grantable(d->catalog, d->bind->role, list);
+        if (revoked)
+            TRY(edit_object(d, ast, list, revoked));
+    }
+    for (uint32_t i = 0; i < ast->privileges.count; i++) {
+        const AstPrivilege *privilege = (const AstPrivilege *)ast->privileges.items[i];
+        if (privilege->columns.count && object->kind != OBJECT_TABLE)
+            return ddl_unsupported(d, -1, "privileges on columns of anything but a table are",
+                                   NULL);
+        for (uint32_t k = 0; k < privilege->columns.count; k++)
+            TRY(edit_column(d, ast, (const Table *)object, privilege->columns.items[k],
+                            privilege->name.ptr ? acl_by_name(privilege->name) : 0));
+    }
+done:
+    return st;
+}
+
 // --- objects ------------------------------------------------------------------------------------
 
 static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, uint32_t privileges)
@@ -254,7 +324,7 @@ static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, ui
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is an index", STR_ARGS(object->name));
     if (ast->type == AST_OBJ_SEQUENCE && object->kind != OBJECT_SEQUENCE)
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%.*s\" is not a sequence", STR_ARGS(object->name));
-    TRY(edit_object(d, ast, object, privileges));
+    TRY(edit_with_columns(d, ast, object, privileges));
 done:
     return st;
 }
@@ -291,7 +361,7 @@ static Status edit_all_in_schema(Ddl *d, const AstGrant *ast, Str name, uint32_t
         const Object *object = catalog_by_oid(d->catalog, walk.oids.data[i]);
         const ClassCommands *commands = ddl_class_commands(ddl_grant_kind(ast->type));
         if (object && (!commands || !commands->is_type || commands->is_type(object, ast->type)))
-            TRY(edit_object(d, ast, object, privileges));
+            TRY(edit_with_columns(d, ast, object, privileges));
     }
 done:
     return st;

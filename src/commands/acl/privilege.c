@@ -68,6 +68,13 @@ Status ddl_put_owner(Ddl *d, const Object *object, Oid owner)
         if (items[i].grantor == object->owner)
             items[i].grantor = owner;
     }
+    ClassObjects lists = catalog_parts(d->catalog, d->scope, OBJECT_COLUMN_ACL, object->oid);
+    for (uint32_t i = 0; object->kind == OBJECT_TABLE && i < lists.count; i++) {
+        ddl_permit(d, lists.data[i]->object.oid);
+        Status st = ddl_put_owner(d, &lists.data[i]->object, owner);
+        if (st != OK)
+            return st;
+    }
     head.owner = owner;
     if (object->acl)
         head.acl = items;

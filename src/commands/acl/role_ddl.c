@@ -5,6 +5,7 @@
 // all that concerns no superuser, anybody his own password. One thread.
 #include "catalog/password.h"
 #include "commands/acl/privilege.h"
+#include "commands/external/large_ddl.h"
 
 // --- memberships --------------------------------------------------------------------------------
 
@@ -379,7 +380,7 @@ static Status check_unused(Ddl *d, const Role *role)
         error_detail(d->ctx, "%s", strbuf_c(&uses.detail));
     }
     strbuf_free(&uses.detail);
-    return st;
+    return st == OK ? ddl_check_large_objects(d, role) : st;
 }
 
 typedef struct Members {

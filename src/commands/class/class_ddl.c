@@ -95,6 +95,8 @@ Status ddl_class_lock(Ddl *d, const Object **object)
     Status st = OK;
     Oid oid = (*object)->oid, parent = ((const ClassObject *)*object)->parent;
 
+    if (ddl_class_commands((*object)->kind)->put)
+        return OK;
     if (parent)
         TRY(ddl_lock(d, parent, TABLE_ACCESS_EXCLUSIVE));
     TRY(lock_existing(d, oid, TABLE_ACCESS_EXCLUSIVE));
@@ -140,6 +142,8 @@ Status ddl_class_put(Ddl *d, const ClassObject *object)
     const ClassCommands *commands = ddl_class_commands(object->object.kind);
     const ClassObject *other = catalog_same_identity(d->catalog, d->scope, object);
 
+    if (commands->put)
+        return commands->put(d, object);
     if (other && other->object.oid != object->object.oid && commands->duplicate)
         return commands->duplicate(d, &other->object);
     for (uint32_t i = 0; i < object->depends_count; i++) {

@@ -22,6 +22,8 @@ typedef struct ClassCommands {
     Status (*duplicate)(Ddl *d, const Object *existing);
     /* Runs before the object is removed. May be NULL. */
     Status (*on_drop)(Ddl *d, const Object *object);
+    /* Locks and stores an object that is kept outside the catalog. NULL for all others. */
+    Status (*put)(Ddl *d, const ClassObject *object);
 } ClassCommands;
 #define OBJECT_CLASS(kind, number, descriptor, commands) extern const ClassCommands commands;
 #include "catalog/class/classes.def"

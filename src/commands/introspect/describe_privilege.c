@@ -4,6 +4,8 @@
 // objects and columns are names or numbers; see describe.h. PostgreSQL 15, table 9.72. Any thread
 // that may read the catalog handle.
 #include "catalog/acl.h"
+#include "catalog/external/column_acl.h"
+#include "catalog/external/external.h"
 #include "catalog/routine/routine.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
@@ -18,6 +20,7 @@ typedef struct Question {
     Oid role;
     const Datum *object;
     const Datum *column;
+    int attnum; /* of that column */
     Str privileges;
     uint32_t valid; /* the privileges that the kind of object has */
 } Question;
@@ -57,6 +60,11 @@ static Status find_by_name(Question *q, Str text, ObjectKind kind, const Object 
         *out = (const Object *)catalog_database(catalog, text);
         if (*out == NULL)
             FAIL(q->ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
+                 STR_ARGS(text));
+    } else if (object_class(kind)) {
+        *out = catalog_global(catalog, kind, text);
+        if (*out == NULL)
+            FAIL(q->ctx, E_UNDEFINED_OBJECT, "%s \"%.*s\" does not exist", object_class(kind)->noun,
                  STR_ARGS(text));
     } else if (kind == OBJECT_SCHEMA) {
         *out = (const Object *)catalog_schema(catalog, text);
@@ -110,6 +118,8 @@ static ObjectKind kind_asked(const char *what)
 {
     return strstr(what, "_database_")   ? OBJECT_DATABASE
            : strstr(what, "_schema_")   ? OBJECT_SCHEMA
+           : strstr(what, "_server_")   ? OBJECT_SERVER
+           : strstr(what, "_wrapper_")  ? OBJECT_WRAPPER
            : strstr(what, "_sequence_") ? OBJECT_SEQUENCE
                                         : OBJECT_TABLE;
 }
@@ -128,6 +138,7 @@ static Status check_column(Question *q, const Object *object, bool *found)
         count = ((const View *)object)->columns_count;
     }
     for (uint32_t i = 0; i < count; i++) {
+        q->attnum = (int)columns[i].id + 1;
         if (is_text(q->column) ? str_equal(columns[i].name, strview_str(&q->column->string))
                                : columns[i].id + 1 == (uint32_t)q->column->int16)
             return OK;
@@ -162,9 +173,15 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
                        acl_is_superuser(catalog, q->role) ? ACL_SELECT : 0, out);
     if (object && q->column)
         TRY(check_column(q, object, found));
-    if (*found)
-        TRY(has_any(q, acl_privileges(catalog, q->role, object),
-                    acl_grantable(catalog, q->role, object), out));
+    if (!*found)
+        return OK;
+    uint32_t held = acl_privileges(catalog, q->role, object);
+    uint32_t grantable = acl_grantable(catalog, q->role, object);
+    if (strstr(q->what, "_column_")) {
+        held |= column_acl_held(catalog, q->role, object->oid, q->attnum, false);
+        grantable |= column_acl_held(catalog, q->role, object->oid, q->attnum, true);
+    }
+    TRY(has_any(q, held, grantable, out));
 done:
     return st;
 }

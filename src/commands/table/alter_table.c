@@ -3,6 +3,7 @@
 // ALTER TABLE, VIEW, INDEX, SEQUENCE: the list of actions is run in PostgreSQL's order (what drops
 // first, then types, columns, constraints), each as a step of its own. One thread.
 #include "commands/acl/privilege.h"
+#include "commands/external/properties.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
@@ -184,8 +185,6 @@ static Status run_setting(Ddl *d, Oid oid, const AstAlterCommand *command)
         break;
     case AST_ALTER_SET_TABLESPACE:
     case AST_ALTER_SET_ACCESS_METHOD:
-    case AST_ALTER_SET_LOGGED:
-    case AST_ALTER_SET_UNLOGGED:
     case AST_ALTER_SET_WITHOUT_CLUSTER:
     case AST_ALTER_SET_WITHOUT_OIDS: TRY(alter_nothing(d, command)); break;
     default: TRY(unsupported_action(d, command)); break;
@@ -196,6 +195,8 @@ done:
 
 static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
 {
+    if (ddl_alters_property(catalog_by_oid(d->catalog, oid), command))
+        return ddl_alter_property(d, catalog_by_oid(d->catalog, oid), command);
     switch (command->kind) {
     case AST_ALTER_ADD_COLUMN: return alter_add_column(d, oid, command);
     case AST_ALTER_DROP_COLUMN: return alter_drop_column(d, oid, command);
@@ -264,6 +265,7 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
     const char *words = action_words(command->kind);
 
     if (object->kind == OBJECT_TABLE || command->kind == AST_ALTER_OWNER ||
+        ddl_alters_property(object, command) ||
         (object->kind == OBJECT_INDEX && command->kind == AST_ALTER_ATTACH))
         return OK;
     if (words == NULL || object->kind == OBJECT_INDEX)

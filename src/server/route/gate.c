@@ -276,6 +276,8 @@ static Gate pass(Conn *conn, Str message)
     route->covered_before = route->covered;
     route->covered -= MIN(route->covered, message.len);
     route->last_type = message.ptr[0];
+    if (route->last_type == 'F') /* it runs as a simple query */
+        route->last_type = 'Q';
     if (route->last_type == 'Q') {
         strbuf_clear(&route->query);
         strbuf_append_str(&route->query, message);

@@ -12,6 +12,8 @@ void twin_put_client(Conn *conn, StrBuf *out)
     bytes_put_str(out, session_database(conn->session));
     bytes_put_str(out, str_from(conn->client));
     bytes_put_u32(out, conn->client_port);
+    bytes_put_str(out, str_from(conn->local));
+    bytes_put_u32(out, conn->local_port);
     bytes_put_u32(out, (uint32_t)conn->pid);
     bytes_put_u32(out, (uint32_t)conn->secret);
 }
@@ -26,6 +28,8 @@ static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
         FAIL(ctx, E_PROTOCOL_VIOLATION, "the relayed session is already open");
     bytes_take_text(reader, conn->client, sizeof conn->client);
     conn->client_port = (uint16_t)bytes_take_u32(reader);
+    bytes_take_text(reader, conn->local, sizeof conn->local);
+    conn->local_port = (uint16_t)bytes_take_u32(reader);
     conn->pid = (int32_t)bytes_take_u32(reader);
     conn->secret = (int32_t)bytes_take_u32(reader);
     TRY(conn_open_session(ctx, conn, user, database));

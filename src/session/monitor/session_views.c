@@ -5,6 +5,7 @@
 #include "session/session_int.h"
 
 #include "catalog/system_views.h"
+#include "session/functions/functions.h"
 #include "session/monitor/replication.h"
 
 /* --- pg_settings --- */
@@ -180,6 +181,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return session_usage_write(arg, writer);
     if (strcmp(name, "running") == 0)
         return activity_write_running(arg, writer);
+    if (strncmp(name, "pg_largeobject", strlen("pg_largeobject")) == 0)
+        return large_write_view(arg, ctx, name, writer);
     if (replication_write_view(arg, name, writer))
         return OK;
     ASSERT(strcmp(name, "pg_cursors") == 0);

@@ -68,6 +68,7 @@ typedef struct NestedResult {
     Datum *first;                 /* NULL: no row, or KEEP_ALL */
     ResultStore *rows;            /* KEEP_ALL */
     const RoutineCall *procedure; /* of CALL */
+    CursorKeys cursor_keys;
 } NestedResult;
 
 Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result);

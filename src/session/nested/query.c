@@ -186,7 +186,7 @@ Status nested_keep_rows(void *result, Ctx *ctx, const Batch *batch)
     if (to->keep == KEEP_NONE || batch->rows_count == 0 || to->first)
         return OK;
     if (to->keep == KEEP_ALL)
-        return result_store_add(ctx, to->rows, batch, to->shape->count);
+        return result_store_add(ctx, to->rows, batch, to->shape->count + to->cursor_keys.count);
     to->first = scope_new_array(to->scope, Datum, to->shape->count + 1);
     for (uint32_t i = 0; i < to->shape->count; i++) {
         Datum value = datum_from_vector(&batch->columns[i], 0);
@@ -297,6 +297,7 @@ static Status attempt(Execution *e, NestedResult *result)
     scope_defer(e->scope, release_plan, plan);
     nested_reset_result(session, result);
     result->procedure = plan->statement.procedure;
+    result->cursor_keys = plan->statement.cursor_keys;
     result->shape = plan->shape.count || result->procedure || ast_is(e->query->ast, AST_SELECT)
                         ? &plan->shape
                         : NULL;

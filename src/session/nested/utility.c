@@ -176,6 +176,8 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     NestedResult result = {.scope = portal->scope, .keep = KEEP_ALL};
 
     session_prepared_unref(prepared);
+    if (ast_is(query->ast, AST_SELECT))
+        ((AstSelect *)query->ast)->for_cursor = true;
     TRY(nested_run(session, query, variables, &result));
     if (result.shape == NULL)
         FAIL(&session->ctx, E_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
@@ -183,6 +185,7 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     if (strmap_get(session->portals, name))
         FAIL(&session->ctx, E_DUPLICATE_CURSOR, "cursor \"%.*s\" already in use", STR_ARGS(name));
     nested_describe(prepared->scope, result.shape, &prepared->plan);
+    prepared->plan.cursor_keys = result.cursor_keys;
     prepared->plan.scope = scope_open(session->scope, "plan");
     portal->rows = result.rows;
     portal->complete = true;

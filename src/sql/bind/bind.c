@@ -205,6 +205,7 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
         memcpy(out->params, env->params, env->params_count * sizeof *env->params);
     }
     out->reads_only = !b.writes;
+    out->cursor_keys = b.cursor_keys;
     out->runs_routines = b.runs_routines;
     out->procedure = b.procedure;
     out->catalog_version = catalog_version(env->catalog);

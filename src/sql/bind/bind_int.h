@@ -58,6 +58,7 @@ typedef struct ColumnInfo {
     bool computed; /* an aggregate's or set-returning function's result: not subject to grouping */
     const Expr *source; /* what computes it, for bind_row_shape; may be NULL */
     Oid collation;
+    const struct Access *read; /* what any reference to it needs; may be NULL */
 } ColumnInfo;
 
 typedef struct RangeColumn {
@@ -173,6 +174,7 @@ typedef struct Access {
     Oid relation;
     Oid role;
     uint32_t privileges; /* catalog/acl.h */
+    int attnum;          /* 0: any column; -1: the whole relation */
 } Access;
 
 typedef struct Binder {
@@ -194,6 +196,7 @@ typedef struct Binder {
     struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
     bool runs_routines;
+    CursorKeys cursor_keys;
     bool keeps_calls;   /* no inlining */
     bool is_expression; /* for sql_bind_expr */
     const struct RoutineCall *procedure;

@@ -157,6 +157,23 @@ done:
     return st;
 }
 
+/* A cursor can update the only table that it reads, or those that it locks. */
+static void keep_cursor_keys(Binder *b, const Level *level, const AstSelect *ast,
+                             TargetList *targets)
+{
+    b->cursor_keys.count = 0;
+    for (uint32_t i = 0; i < level->items.count; i++) {
+        const RangeItem *item = level->items.data[i];
+        bool updatable = level->items.count == 1;
+        for (uint32_t k = 0; k < ast->locking.count; k++)
+            updatable |= is_named((const AstLocking *)ast->locking.items[k], item);
+        if (!updatable || item->table == NULL || item->key == 0)
+            continue;
+        keep_key(b, item->key, targets);
+        array_push(b->scope, &b->cursor_keys, item->table->relation_id);
+    }
+}
+
 Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *targets)
 {
     Status st = OK;
@@ -175,6 +192,8 @@ Status bind_locking(Binder *b, Level *level, const AstSelect *ast, TargetList *t
                 TRY(lock_item(b, locking, level->items.data[j], targets));
         }
     }
+    if (ast->for_cursor && !obstacle(level, ast))
+        keep_cursor_keys(b, level, ast, targets);
     if (level->inherited)
         list_tables(b, level, &level->inherited->clause, level->inherited);
 done:

@@ -5,6 +5,7 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/access.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -66,10 +67,10 @@ Status bind_target_table(Binder *b, const AstTableRef *ast, const char *verb,
     b->writes = true;
     if (*view == NULL)
         bind_use_table(b, object->oid, TABLE_ROW_EXCLUSIVE);
-    bind_need(b, object->oid,
-              verb[0] == 'i'   ? ACL_INSERT
-              : verb[0] == 'u' ? ACL_UPDATE
-                               : ACL_DELETE);
+    bind_need_targets(b, object, columns,
+                      verb[0] == 'i'   ? ACL_INSERT
+                      : verb[0] == 'u' ? ACL_UPDATE
+                                       : ACL_DELETE);
 done:
     return st;
 }

@@ -3,8 +3,10 @@
 // Functions in FROM: set-returning ones as PLAN_FUNCTION, others as one row of one value, several
 // side by side as a subselect. They may always look at the items before them (LATERAL need not be
 // written). One thread.
+#include "sql/ast_walk.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/parse/parse.h"
 
 /* The column definition list, if there is one. A function with a `template_arg` receives it as a
  * record of NULLs. */
@@ -207,7 +209,8 @@ static AstList side_by_side(Binder *b, const AstRangeFunction *ast)
     const AstRowsFromItem *first = (const AstRowsFromItem *)ast->functions.items[0];
     const AstFuncCall *wide = is_wide_unnest(ast) ? (const AstFuncCall *)first->function : NULL;
     uint32_t count = wide ? wide->args.count : ast->functions.count;
-    AstList targets = {scope_new_array(b->scope, AstNode *, count + 1), count + ast->ordinality};
+    AstList targets = {scope_new_array(b->scope, AstNode *, count + 1),
+                       count + (ast->ordinality && wide)};
 
     for (uint32_t i = 0; i < targets.count; i++) {
         AstTarget *target = ast_new(b->scope, AST_TARGET, AstTarget, ast->node.location);
@@ -225,6 +228,29 @@ static AstList side_by_side(Binder *b, const AstRangeFunction *ast)
     return targets;
 }
 
+static bool forget_location(void *arg UNUSED, AstNode **node)
+{
+    (*node)->location = -1;
+    return true;
+}
+
+/* Adds the ordinality column to a subselect. */
+static Status number_rows(Binder *b, AstSubselect *item)
+{
+    AstList parsed;
+    Status st = sql_parse(
+        b->ctx, b->scope,
+        STR("SELECT *, pg_catalog.row_number() OVER () AS ordinality FROM (SELECT) sets"), &parsed);
+
+    if (st != OK)
+        return st;
+    AstNode *outer = ((AstStatement *)parsed.items[0])->body;
+    ast_walk(&outer, forget_location, NULL);
+    ((AstSubselect *)((AstSelect *)outer)->from.items[0])->query = item->query;
+    item->query = outer;
+    return OK;
+}
+
 /* Sets that run side by side, the shorter ones filled up with NULLs: what a target list of them
    gives. */
 static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
@@ -232,8 +258,6 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
     AstSelect *select = ast_new(b->scope, AST_SELECT, AstSelect, ast->node.location);
     AstSubselect *item = ast_new(b->scope, AST_SUBSELECT, AstSubselect, ast->node.location);
 
-    if (ast->ordinality && !is_wide_unnest(ast))
-        return bind_unsupported(b, ast->node.location, "ROWS FROM … WITH ORDINALITY is");
     select->targets = side_by_side(b, ast);
     for (uint32_t i = 0; i < select->targets.count; i++) {
         if (!is_set_call(((const AstTarget *)select->targets.items[i])->value))
@@ -246,7 +270,8 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
         item->alias->name = ast_target_name((const AstTarget *)select->targets.items[0]);
     }
     item->lateral = true;
-    return bind_subselect_item(b, level, item, out);
+    Status st = ast->ordinality && !is_wide_unnest(ast) ? number_rows(b, item) : OK;
+    return st == OK ? bind_subselect_item(b, level, item, out) : st;
 }
 
 /* A function that returns rows of a table gives that table's columns. */

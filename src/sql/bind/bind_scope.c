@@ -5,6 +5,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/access.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/deparse.h"
 
@@ -107,13 +108,7 @@ Expr *bind_range_ref(Binder *b, const RangeColumn *column, int32_t location)
     Expr *expr = expr_copy(b->scope, column->expr);
 
     expr->location = location;
-    if (location >= 0 && !b->stored) {
-        Oid relation = column->view;
-        if (relation == 0 && expr->kind == EXPR_COLUMN)
-            relation = bind_column_info(b, expr->column.id)->table;
-        if (relation)
-            bind_need(b, relation, ACL_SELECT);
-    }
+    bind_need_column(b, column, location >= 0 && !b->stored);
     return expr;
 }
 

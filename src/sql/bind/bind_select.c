@@ -31,7 +31,8 @@ static Status bind_clauses(Binder *b, Select *select)
     Level *level = select->level;
 
     TRY(bind_window_clause(b, level, &ast->windows));
-    level->want_keys = ast->locking.count > 0 || level->inherited;
+    level->want_keys =
+        ast->locking.count > 0 || level->inherited || (ast->for_cursor && ast->from.count == 1);
     level->locking = ast->locking;
     TRY(bind_from_list(b, level, &ast->from, &select->from));
     TRY(bind_targets(b, level, &ast->targets, CLAUSE_TARGETS, &select->tail.targets));

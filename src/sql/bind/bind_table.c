@@ -6,6 +6,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/partition/partition.h"
@@ -204,7 +205,7 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
         item->schema = schema ? schema->name : (Str){0};
     }
     bind_apply_source(b, &ast->name, table->columns, item);
-    bind_need(b, table->object.oid, ACL_SELECT);
+    bind_need_scan(b, item);
     if (table->definition && !table->definition->populated && !b->env->defines) {
         Status st = error_raise(b->ctx, E_NOT_IN_PREREQUISITE_STATE,
                                 "materialized view \"%.*s\" has not been populated",

@@ -108,12 +108,14 @@ static Plan *drop_junk(Binder *b, const Tail *tail, const ColumnId *ids, uint32_
 {
     if (count == tail->targets.count)
         return plan;
-    Plan *project = plan_new(b->scope, PLAN_PROJECT, count);
+    uint32_t kept = count + (tail->ast->for_cursor ? b->cursor_keys.count : 0); /* the last junk */
+    Plan *project = plan_new(b->scope, PLAN_PROJECT, kept);
     project->children[0] = plan;
-    for (uint32_t i = 0; i < count; i++) {
-        Expr *expr = column_of(b, tail, ids, i);
+    for (uint32_t i = 0; i < kept; i++) {
+        uint32_t target = i < count ? i : tail->targets.count - kept + i;
+        Expr *expr = column_of(b, tail, ids, target);
         array_push(b->scope, &project->project.exprs, expr);
-        project->columns[i] = (PlanColumn){ids[i], expr->type, expr->column.name};
+        project->columns[i] = (PlanColumn){ids[target], expr->type, expr->column.name};
     }
     return project;
 }

@@ -27,6 +27,8 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
 
     switch (nodeTag(node)) {
     case T_String: out->name.name = parse_str(p, strVal(node)); break;
+    case T_Integer: out->name.name = str_from(scope_printf(p->scope, "%d", intVal(node))); break;
+    case T_Float: out->name.name = parse_str(p, ((const Float *)node)->fval); break;
     case T_List:
         if (type == OBJECT_CAST)
             out->args = parse_list(p, (const List *)node, convert_arg_type);

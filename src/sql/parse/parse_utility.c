@@ -202,6 +202,8 @@ static AstNode *convert_declare(Parse *p, const DeclareCursorStmt *declare)
     out->asensitive = (declare->options & CURSOR_OPT_ASENSITIVE) != 0;
     out->hold = (declare->options & CURSOR_OPT_HOLD) != 0;
     out->query = parse_select(p, castNode(SelectStmt, declare->query));
+    if (ast_is(out->query, AST_SELECT))
+        ((AstSelect *)out->query)->for_cursor = true;
     return &out->node;
 }
 

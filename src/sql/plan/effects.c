@@ -60,7 +60,8 @@ static bool note_sequence(void *arg, Expr *expr)
     SequenceUse *use = arg;
 
     /* A volatile routine may use any sequence, and sees the effects of earlier rows. */
-    use->shared |= expr->kind == EXPR_FUNC && expr->func.info->is_routine &&
+    use->shared |= expr->kind == EXPR_FUNC &&
+                   (expr->func.info->is_routine || expr->func.info->in_session) &&
                    expr->func.info->volatility == VOLATILE;
     if (expr->kind != EXPR_FUNC || !expr->func.info->uses_sequence)
         return true;

@@ -221,6 +221,8 @@ struct Plan {
 };
 
 /* A finished statement: what a plan cache keeps. Lives in its own scope. */
+typedef ARRAY(RelationId) CursorKeys;
+
 typedef struct PlannedStatement {
     Scope *scope;
     Plan *plan;
@@ -231,10 +233,11 @@ typedef struct PlannedStatement {
     int16_t *result_attnums;
     uint32_t params_count;
     SqlType *params;
-    bool reads_only;    /* no MODIFY, no locking, no volatile function that writes */
-    bool is_short;      /* point or small range access: may run on the loop thread */
-    bool authorized;    /* privileges were checked; the executor refuses the plan otherwise */
-    bool runs_routines; /* calls user-defined code or fires triggers */
+    CursorKeys cursor_keys; /* the tables whose row keys follow the client's columns */
+    bool reads_only;        /* no MODIFY, no locking, no volatile function that writes */
+    bool is_short;          /* point or small range access: may run on the loop thread */
+    bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */
+    bool runs_routines;     /* calls user-defined code or fires triggers */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
     uint64_t catalog_version;            /* stale when the catalog's differs */
     uint64_t joins_tried;                /* while it was planned */

@@ -16,6 +16,8 @@ void bind_query_values(Binder *b, const BoundQuery *query, TargetList *out);
 /* Replaces the query's columns by expressions over them. */
 void bind_reproject(Binder *b, Level *level, const TargetList *targets, BoundQuery *query);
 
+/* The condition for the first item of the level. */
+Status bind_current_of(Binder *b, const Level *level, const AstCurrentOf *ast, Expr **out);
 /* rank(...) WITHIN GROUP (...) and its three siblings; 42809 for another function. */
 Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
 /* Turns (a, b) op ANY (SELECT x, y) into true = ANY (SELECT (a, b) op (x, y)); ALL likewise. */

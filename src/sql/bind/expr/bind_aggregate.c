@@ -3,8 +3,10 @@
 // Aggregate calls and set-returning calls. Both are taken out of the expression they stand in: the
 // level keeps them, the expression gets the column that will hold the result. An aggregate whose
 // arguments are all of an enclosing query belongs to that query.
+#include "func/adapt/adapt.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 
 const char *bind_clause_words(Clause clause)
@@ -505,6 +507,24 @@ bool bind_uses_set(const Level *level, Expr *expr)
     return search.found;
 }
 
+/* Makes a function with several columns return records of the shape *out. */
+static Status return_records(Binder *b, Expr *call, Expr **out)
+{
+    const FuncInfo *info = call->func.info;
+    TargetList fields = {0};
+    ARRAY(Str) names = {0};
+
+    for (const char *at = info->column_names; *at; at += *at == ',') {
+        Target field = {.name = {at, strcspn(at, ",")},
+                        .expr = expr_null(b->scope, sql_type(info->columns[fields.count]))};
+        array_push(b->scope, &fields, field);
+        array_push(b->scope, &names, field.name);
+        at += field.name.len;
+    }
+    call->func.info = func_as_record_set(b->scope, info, names.count, names.data);
+    return bind_named_row(b, &fields, -1, out);
+}
+
 Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr **out)
 {
     Status st = OK;
@@ -514,8 +534,9 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
         goto done;
     }
     TRY(check_sets_allowed(b, level, location));
-    if (call->func.info->columns)
-        TRY(bind_unsupported(b, location, "functions returning several columns in SELECT are"));
+    Expr *shape = call;
+    if (call->func.info->columns && call->type.oid == OID_RECORD)
+        TRY(return_records(b, call, &shape));
     for (uint32_t i = 0; i < level->sets.count; i++) {
         const SetEntry *entry = &level->sets.data[i];
         if (!expr_equal(entry->call, call))
@@ -524,7 +545,7 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
         goto done;
     }
     SetEntry entry = {.call = call, .id = bind_new_column(b, level)};
-    bind_column_info(b, entry.id)->source = entry.call;
+    bind_column_info(b, entry.id)->source = shape;
     bind_column_info(b, entry.id)->computed = true;
     array_push(b->scope, &level->sets, entry);
     *out = expr_column(b->scope, entry.id, call->type, call->func.info->name);

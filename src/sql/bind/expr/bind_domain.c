@@ -3,6 +3,7 @@
 // Domains: a value of one is a value of the type below it, for which conditions were checked. A
 // cast checks them at once; columns have them among the table's (bind_row_checks). One thread.
 #include "sql/bind/query_int.h"
+#include "sql/plan/effects.h"
 
 /* The function that raises what a failed condition means; its row in func/enum.def. */
 #define DOMAIN_FUNC_OID 9006
@@ -65,8 +66,12 @@ Status bind_domain_value(Binder *b, const UserType *domain, Expr *value, Expr **
     int32_t location = value->location;
 
     TRY(bind_domain_checks(b, domain->object.oid, value, &checks));
-    if (checks.count && expr_is_volatile(value))
-        TRY(bind_unsupported(b, location, "casts of volatile expressions to a domain are"));
+    Expr *once = checks.count && expr_is_volatile(value) ? value : NULL;
+    if (once) {
+        value = expr_operand(b->scope, once);
+        checks.count = 0;
+        TRY(bind_domain_checks(b, domain->object.oid, value, &checks));
+    }
     for (uint32_t i = 0; i < checks.count; i++) {
         Expr *call = expr_new(b->scope, EXPR_FUNC, value->type, 4);
         call->args[0] = value;
@@ -77,7 +82,7 @@ Status bind_domain_value(Binder *b, const UserType *domain, Expr *value, Expr **
         call->location = location;
         value = call;
     }
-    *out = value;
+    *out = once ? expr_with_operand(b->scope, once, value) : value;
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // other file here binds one family of nodes and comes back through bind_expr for its operands. One
 // thread.
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -89,7 +90,7 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
     case AST_SQL_VALUE: return bind_sql_value(b, (const AstSqlValue *)node, out);
     case AST_ROW: return bind_row_value(b, level, (const AstRow *)node, out);
     case AST_GROUPING: return bind_grouping(b, level, (const AstGrouping *)node, out);
-    case AST_CURRENT_OF: return bind_unsupported(b, node->location, "WHERE CURRENT OF is");
+    case AST_CURRENT_OF: return bind_current_of(b, level, (const AstCurrentOf *)node, out);
     case AST_ASSIGN_PART: return bind_variable_part(b, level, (const AstAssignPart *)node, out);
     case AST_NAMED_ARG: return bind_unsupported(b, node->location, "named arguments are");
     case AST_DEFAULT:

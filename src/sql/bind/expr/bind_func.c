@@ -3,10 +3,12 @@
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
 #include "catalog/acl.h"
+#include "func/adapt/adapt.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 
 #define CALL_ARGS_MAX 100
@@ -254,8 +256,12 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
     Status st = OK;
     PolyTypes poly;
 
-    if (call->variadic && info->variadic == OID_ANY)
-        TRY(bind_unsupported(b, call->location, "VARIADIC arrays of any type are"));
+    if (call->variadic && info->variadic == OID_ANY) {
+        if (!type_info(call->args[call->args_count - 1]->type.oid)->element ||
+            info->kernel == NULL || info->oid >= ROW_FUNC_OID)
+            BIND_FAIL(b, call->location, E_DATATYPE_MISMATCH, "VARIADIC argument must be an array");
+        info = func_with_spread_array(b->scope, info);
+    }
     /* Calls without a location are the binder's own. */
     if (info->restricted && call->location >= 0 && !b->env->defines &&
         !acl_is_superuser(b->env->catalog,
@@ -276,6 +282,7 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
     expr->location = call->location;
     bind_trace_extension(b, info->extension, call->location);
     TRY(bind_collate_call(b, &expr));
+    b->runs_routines |= info->in_session;
     if (!only_reads(info))
         b->writes = true;
     if (info->set)

@@ -63,6 +63,8 @@ static Status bind_array_query(Binder *b, Level *level, BoundQuery *query, int32
         TRY(bind_retype_query(b, level, query, &element, CAST_IMPLICIT));
     }
     Oid array = type_info(element.oid)->array;
+    if (array == OID_INVALID && type_info(element.oid)->element)
+        array = element.oid; /* with one more dimension */
     if (array == OID_INVALID)
         BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
                   bind_type_name(b, element.oid));

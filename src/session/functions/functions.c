@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Dispatches the functions of the session. A log position is a commit timestamp, which a standby
+// shares with its primary. See functions.h.
+#include "session/functions/functions.h"
+
+#include "func/datum_kernel.h"
+#include "session/monitor/replication.h"
+#include "session/session_cursor.h"
+#include "types/scalar/lsn.h"
+
+static Status log_position(const Node *node, FuncCall *call, Datum *out)
+{
+    int variant = call->func->variant;
+    bool is_standby = node->replication->is_standby;
+    Timestamp ts = variant == SESSION_WAL_INSERT ? storage_installed_ts(node->storage)
+                                                 : storage_durable_ts(node->storage);
+
+    if (variant == SESSION_WAL_REPLAY)
+        out->is_null = !is_standby;
+    else if (is_standby != (variant == SESSION_WAL_PAUSED))
+        return error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "recovery is %sin progress",
+                           is_standby ? "" : "not ");
+    if (out->type.oid == OID_TIMESTAMPTZ)
+        out->int64 = (int64_t)(ts >> TIMESTAMP_COUNTER_BITS) - EPOCH_2000_US;
+    else if (out->type.oid == OID_PG_LSN)
+        out->string = lsn_value(ts);
+    else if (out->type.oid == OID_TEXT) /* replay cannot be paused */
+        return kernel_return(STR("not paused"), out);
+    return OK;
+}
+
+static Status server_address(const SessionOptions *options, FuncCall *call, Datum *out)
+{
+    if (options->server_address.len == 0)
+        return kernel_return_null(out);
+    if (out->type.oid == OID_INET)
+        return type_input(call->ctx, call->scope, out->type, options->server_address, call->io,
+                          out);
+    out->int32 = options->server_port;
+    return OK;
+}
+
+/* The key of the table's row on which the cursor stands. */
+static Status current_key(Session *session, FuncCall *call, Str name, const Table *table, Str *out)
+{
+    Status st = OK;
+    const Portal *portal = strmap_get(session->portals, name);
+    uint32_t column = 0, matches = 0;
+    Batch batch;
+
+    if (portal == NULL)
+        FAIL(call->ctx, E_INVALID_CURSOR_NAME, "cursor \"%.*s\" does not exist", STR_ARGS(name));
+    const PlannedStatement *plan = &portal->prepared->plan;
+    for (uint32_t i = 0; i < plan->cursor_keys.count; i++) {
+        if (plan->cursor_keys.data[i] == table->relation_id) {
+            column = plan->result_columns_count + i;
+            matches++;
+        }
+    }
+    if (matches != 1 || portal->cursor == NULL)
+        FAIL(call->ctx, E_INVALID_CURSOR_STATE,
+             "cursor \"%.*s\" is not a simply updatable scan of table \"%s\"", STR_ARGS(name),
+             table->object.name.ptr);
+    if (portal->cursor->hold && portal->cursor->kept)
+        FAIL(call->ctx, E_INVALID_CURSOR_STATE,
+             "cursor \"%.*s\" is held from a previous transaction", STR_ARGS(name));
+    if (portal->row_at == 0 || portal->row_at > result_store_rows(portal->rows))
+        FAIL(call->ctx, E_INVALID_CURSOR_STATE, "cursor \"%.*s\" is not positioned on a row",
+             STR_ARGS(name));
+    uint64_t row = portal->row_at - 1;
+    TRY(result_store_row(call->ctx, portal->rows, &row, &batch));
+    *out = vector_str(&batch.columns[column], (uint32_t)row);
+done:
+    return st;
+}
+
+static Status cursor_key(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    const Table *table = (const Table *)catalog_by_oid(session->catalog, (Oid)arg[1].int64);
+    Str key = STR("");
+
+    if (arg[0].is_null)
+        FAIL(call->ctx, E_UNDEFINED_OBJECT, "the cursor variable is null");
+    TRY(current_key(session, call, strview_str(&arg[0].string), table, &key));
+    out->string = kernel_string(key);
+    for (int32_t i = 0; i <= arg[2].int32; i++)
+        TRY(key_decode(call->ctx, call->scope, &table->key_columns[i], &key, out));
+done:
+    return st;
+}
+
+Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
+{
+    Session *session = call->session->session;
+
+    switch (call->func->variant) {
+    case SESSION_WAL_INSERT:
+    case SESSION_WAL_FLUSH:
+    case SESSION_WAL_REPLAY:
+    case SESSION_WAL_PAUSED: return log_position(session->node, call, out);
+    case SESSION_SERVER_ADDRESS: return server_address(&session->options, call, out);
+    case SESSION_QUERY: return kernel_return(session->request.run.text, out);
+    case SESSION_CURSOR_KEY: return cursor_key(session, call, arg, out);
+    default: return large_call(session, call, arg, out);
+    }
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The privileges that a statement needs. A need for single columns is also met by a grant on their
+// table. Implemented in bind_access.c. One thread.
+#ifndef DBASPOT_SQL_BIND_ACCESS_H
+#define DBASPOT_SQL_BIND_ACCESS_H
+
+#include "sql/bind/query_int.h"
+
+/* A table in FROM needs SELECT on any column, and on each that is referred to. */
+void bind_need_scan(Binder *b, const RangeItem *item);
+/* `is_written`: the reference is in the client's text. */
+void bind_need_column(Binder *b, const RangeColumn *column, bool is_written);
+/* For the assigned columns; without a list, for the whole relation. */
+void bind_need_targets(Binder *b, const Object *relation, const AstList *targets,
+                       uint32_t privilege);
+
+#endif

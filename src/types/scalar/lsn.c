@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Input and output of pg_lsn.
+// See lsn.h.
+#include "types/scalar/lsn.h"
+
+#include <endian.h>
+#include <stdlib.h>
+
+uint64_t lsn_number(Str value)
+{
+    uint64_t number = 0;
+
+    memcpy(&number, value.ptr, MIN(value.len, sizeof number));
+    return be64toh(number);
+}
+
+StrView lsn_value(uint64_t number)
+{
+    static_assert(sizeof number <= STRVIEW_INLINE_MAX, "the view holds the bytes");
+    number = htobe64(number);
+    return strview_make((const char *)&number, sizeof number);
+}
+
+static Status input(TYPE_READ_PARAMS)
+{
+    static const char digits[] = "0123456789abcdefABCDEF";
+    const char *high = str_to_c(scope, text);
+    size_t high_length = strspn(high, digits);
+    const char *low = high[high_length] == '/' ? high + high_length + 1 : "";
+    size_t low_length = strspn(low, digits);
+
+    if (high_length < 1 || high_length > 8 || low_length < 1 || low_length > 8 || low[low_length])
+        return error_raise(ctx, E_INVALID_TEXT, "invalid input syntax for type pg_lsn: \"%s\"",
+                           high);
+    out->string = lsn_value(strtoull(high, NULL, 16) << 32 | strtoull(low, NULL, 16));
+    return OK;
+}
+
+static void output(TYPE_WRITE_PARAMS)
+{
+    uint64_t number = lsn_number(vector_str(v, row));
+
+    strbuf_printf(out, "%X/%X", (uint32_t)(number >> 32), (uint32_t)number);
+}
+
+static Status receive(TYPE_READ_PARAMS)
+{
+    if (text.len != sizeof(uint64_t))
+        return error_raise(ctx, E_INVALID_BINARY, "incorrect binary data format");
+    return type_keep_bytes(ctx, scope, text, out);
+}
+
+const TypeOps lsn_ops = {.io = {input, output, receive, type_write_bytes}};

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// pg_lsn: a position in the log. A value is its 8 bytes, most significant first, so values sort as
+// bytes.
+#ifndef DBASPOT_TYPES_SCALAR_LSN_H
+#define DBASPOT_TYPES_SCALAR_LSN_H
+
+#include "types/ops.h"
+
+uint64_t lsn_number(Str value);
+StrView lsn_value(uint64_t number);
+
+#endif
