@@ -58,7 +58,7 @@ static bool visit(void *arg, AstNode **node)
     const Object *extension = catalog_by_oid(display->env.catalog, stored_extension_oid(*node));
     if (extension && extension->kind == OBJECT_EXTENSION) {
         AstName *name = (*node)->kind == AST_CAST ? &((AstCast *)*node)->type->name
-                                                  : &((AstFuncCall *)*node)->name;
+                                                  : stored_routine_name(*node);
         name->schema = ddl_display_name(&display->env, extension).schema;
         display->changed = true;
     }

@@ -39,9 +39,8 @@ Oid stored_extension_oid(const AstNode *node)
 {
     if (node->kind == AST_CAST)
         return stored_type_oid(&(AstName){.name = ((const AstCast *)node)->type->name.schema});
-    if (node->kind != AST_FUNC_CALL)
-        return 0;
-    return stored_type_oid(&(AstName){.name = ((const AstFuncCall *)node)->name.schema});
+    const AstName *name = stored_routine_name((AstNode *)node);
+    return name ? stored_routine_oid(name) : OID_INVALID;
 }
 
 Oid stored_routine_oid(const AstName *name)

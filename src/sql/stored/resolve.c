@@ -166,6 +166,19 @@ static void resolve_routine(Resolver *r, AstNode *node)
                           .name = name->name};
 }
 
+/* Only an operator can be qualified with a schema. */
+static AstNode *like_as_operator(Resolver *r, AstLike *like)
+{
+    if (like->escape || like->kind == AST_LIKE_SIMILAR)
+        return &like->node;
+    AstOp *op = scope_new(r->scope, AstOp);
+    *op = (AstOp){.node = like->node, .left = like->arg, .right = like->pattern};
+    op->node.kind = AST_OP;
+    op->op.name = str_from(scope_printf(r->scope, "%s~~%s", like->negated ? "!" : "",
+                                        like->kind == AST_LIKE_ILIKE ? "*" : ""));
+    return &op->node;
+}
+
 static bool visit(void *arg, AstNode **node);
 
 /* A cast can give a target its name, which must not change. */
@@ -186,8 +199,10 @@ static bool visit(void *arg, AstNode **node)
     if (r->status != OK)
         return false;
     const Object *extension = u64map_get(r->trace.extensions, trace_key((*node)->location));
-    if (extension && (*node)->kind == AST_FUNC_CALL)
-        ((AstFuncCall *)*node)->name.schema =
+    if (extension && (*node)->kind == AST_LIKE)
+        *node = like_as_operator(r, (AstLike *)*node);
+    if (extension && stored_routine_name(*node))
+        stored_routine_name(*node)->schema =
             str_from(scope_printf(r->scope, "#%u", extension->oid));
     switch ((*node)->kind) {
     case AST_CONST:

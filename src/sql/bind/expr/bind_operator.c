@@ -101,6 +101,8 @@ Status bind_find_operator(Binder *b, Str name, const Expr *left, const Expr *rig
         TRY(no_operator(b, name, left, right, location, fitting > 1));
     *out = candidates[0].ref;
 done:
+    if (st == OK)
+        bind_trace_extension(b, (*out)->func->extension, location);
     return st;
 }
 
