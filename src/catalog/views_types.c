@@ -198,6 +198,12 @@ static void write_proc(RowWriter *w, const ProcRow *p)
     writer_end(w);
 }
 
+/* False for a type of an extension that is not installed. */
+static bool is_listed(const Catalog *catalog, Oid type)
+{
+    return type_info(type)->extension == NULL || view_type_extension(catalog, type_info(type));
+}
+
 Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     uint32_t count;
@@ -205,7 +211,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = &funcs[i];
-        if (f->extension && !catalog_extension(catalog, f->extension))
+        if ((f->extension && !catalog_extension(catalog, f->extension)) ||
+            (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
         write_proc(writer, &(ProcRow){.oid = f->oid,
                                       .name = f->name,
@@ -221,15 +228,17 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                                       .cost = f->cost});
     }
     const AggInfo *aggs = agg_rows(&count);
-    for (uint32_t i = 0; i < count; i++)
-        write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
-                                      .name = aggs[i].name,
-                                      .kind = 'a',
-                                      .volatility = 'i',
-                                      .args_count = aggs[i].args_count,
-                                      .args = aggs[i].args,
-                                      .result = aggs[i].result,
-                                      .cost = 1});
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_listed(catalog, aggs[i].result))
+            write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
+                                          .name = aggs[i].name,
+                                          .kind = 'a',
+                                          .volatility = 'i',
+                                          .args_count = aggs[i].args_count,
+                                          .args = aggs[i].args,
+                                          .result = aggs[i].result,
+                                          .cost = 1});
+    }
     const WindowInfo *windows = window_rows(&count);
     for (uint32_t i = 0; i < count; i++)
         write_proc(writer, &(ProcRow){.oid = windows[i].oid,
@@ -279,6 +288,8 @@ Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const AggInfo *aggs = agg_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
+        if (!is_listed(catalog, aggs[i].result))
+            continue;
         writer_int(writer, aggs[i].oid);
         writer_c(writer, aggs[i].ordered_set ? "o" : "n");
         writer_int(writer, aggs[i].ordered_set ? aggs[i].args_count - 1 : 0);
@@ -295,6 +306,8 @@ Status view_pg_cast(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < count; i++) {
         const CastInfo *cast = &casts[i];
+        if (!is_listed(catalog, cast->from) || !is_listed(catalog, cast->to))
+            continue;
         writer_int(writer, 10000 + i);
         writer_int(writer, cast->from);
         writer_int(writer, cast->to);

@@ -10,11 +10,12 @@ NOT_COMPARED = {
     "depends on the catalog, the session or the server (tests/sql/catalog)": (
         r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"
         r"session_user|getpgusername|version|inet_(client|server)|txid_|set_config|format_type|lastval|"
-        r"::reg|.*[(,]_?(reg\w+|aclitem|pg_node_tree|citext|hstore)[,)]|::(citext|hstore)"
+        r"::reg|.*[(,]_?(reg\w+|aclitem|pg_node_tree)[,)]"
     ),
     "VARIADIC in PostgreSQL; compared as the operator -": r"jsonb_delete\(jsonb,_text",
     "the order is arbitrary, and not PostgreSQL's": r"(ts\w+_[lg][te]|[<>]=?)\(ts(vector|query)",
     "operands come out in another order (tests/sql/types/text_search.slt)": r"ts_rewrite",
+    "only runs as a trigger (tests/sql/routine)": r"\w+_trigger(_column)?\(",
     "differs from call to call": r"random|setseed|gen_random_uuid|now|timeofday|\w+_timestamp\(\)",
     "type I/O, which SQL cannot call (src/types/io_test.c)": r".*[(,](cstring|internal)|\w+(out|send)\(",
 }
