@@ -62,6 +62,8 @@ Status ddl_store_default(Ddl *d, const Column *column, const AstNode *expr, Str 
         *out = literal_text(d, (const AstConst *)expr, column->type);
     else
         TRY(ddl_store_expr(d, expr, NULL, column->type, out));
+    if (ast_is_string(expr) && type_info(column->type.oid)->extension) /* qualifies the type */
+        TRY(stored_resolve_expr(d->ctx, d->scope, d->bind, NULL, column->type, out));
 done:
     return st;
 }

@@ -266,7 +266,7 @@ static Str type_text(const FuncCall *call, Oid oid, bool with_typmod, int32_t ty
 {
     if (oid == 0)
         return STR("-");
-    if (type_is_user(oid) || type_info(oid) == NULL)
+    if (type_is_user(oid) || type_info(oid) == NULL || type_info(oid)->extension)
         return user_type_text(call, oid);
     if (with_typmod && typmod < 0 && oid == OID_BPCHAR)
         return STR("bpchar");

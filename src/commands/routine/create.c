@@ -45,7 +45,7 @@ static Status store_default(Ddl *d, const AstNode *value, RoutineParam *param)
     TRY(ddl_store_default(d, &column, value, &param->default_sql));
     if (param->default_sql.len == 0)
         param->default_sql =
-            type_is_user(column.type.oid)
+            type_is_user(column.type.oid) || type_info(column.type.oid)->extension
                 ? STR("NULL")
                 : str_from(scope_printf(d->scope, "NULL::%s", type_format(d->scope, column.type)));
 done:

@@ -66,3 +66,48 @@ AGG_FINISH(money_sum, MoneySum, !s->any, {
     if (st != OK)
         return st;
 })
+
+/* A number from 1 to 999. */
+static void append_words(StrBuf *out, unsigned number)
+{
+    static const char *const units[] = {"",        "one",     "two",       "three",    "four",
+                                        "five",    "six",     "seven",     "eight",    "nine",
+                                        "ten",     "eleven",  "twelve",    "thirteen", "fourteen",
+                                        "fifteen", "sixteen", "seventeen", "eighteen", "nineteen"};
+    static const char *const tens[] = {"",      "",      "twenty",  "thirty", "forty",
+                                       "fifty", "sixty", "seventy", "eighty", "ninety"};
+    unsigned rest = number % 100;
+
+    if (number >= 100)
+        strbuf_printf(out, "%s hundred%s", units[number / 100],
+                      rest == 0   ? ""
+                      : rest < 20 ? " and "
+                                  : " ");
+    if (rest < 20)
+        strbuf_append_c(out, units[rest]);
+    else
+        strbuf_printf(out, "%s%s%s", tens[rest / 10], rest % 10 ? " " : "", units[rest % 10]);
+}
+
+DATUM_KERNEL(func_cash_words)
+{
+    static const char *const groups[] = {" quadrillion ", " trillion ", " billion ",
+                                         " million ",     " thousand ", ""};
+    uint64_t cents = arg->int64 < 0 ? -(uint64_t)arg->int64 : (uint64_t)arg->int64,
+             unit = UINT64_C(100000000000000000);
+    StrBuf *text = kernel_buffer(call);
+
+    strbuf_append_c(text, arg->int64 < 0 ? "minus " : "");
+    for (size_t i = 0; i < ARRAY_COUNT(groups); i++, unit /= 1000) {
+        if (cents / unit % 1000 == 0)
+            continue;
+        append_words(text, (unsigned)(cents / unit % 1000));
+        strbuf_append_c(text, groups[i]);
+    }
+    strbuf_printf(text, "%s dollar%s and %s", cents < 100 ? "zero" : "",
+                  cents / 100 == 1 ? "" : "s", cents % 100 ? "" : "zero");
+    append_words(text, (unsigned)(cents % 100));
+    strbuf_append_c(text, cents % 100 == 1 ? " cent" : " cents");
+    text->ptr[0] = (char)(text->ptr[0] - 'a' + 'A');
+    return kernel_return(strbuf_str(text), out);
+}

@@ -52,6 +52,15 @@ static Oid resolve_text(Resolver *r, AstNode *node)
     return value->type.oid;
 }
 
+static void qualify_extension_type(Resolver *r, AstCast *cast, Oid type)
+{
+    const char *extension = type_info(type)->extension;
+    const Object *installed = extension ? catalog_extension(r->env.catalog, extension) : NULL;
+
+    if (installed && r->status == OK)
+        cast->type->name.schema = str_from(scope_printf(r->scope, "#%u", installed->oid));
+}
+
 static AstNode *typed_literal(Resolver *r, AstNode *literal, Oid type)
 {
     AstCast *cast = ast_new(r->scope, AST_CAST, AstCast, -1);
@@ -64,6 +73,7 @@ static AstNode *typed_literal(Resolver *r, AstNode *literal, Oid type)
 
     cast->arg = literal;
     r->status = sql_parse_type(r->ctx, r->scope, str_from(name), &cast->type);
+    qualify_extension_type(r, cast, type);
     return &cast->node;
 }
 
@@ -86,10 +96,8 @@ static bool resolve_cast(Resolver *r, AstNode **node)
             cast->type->bounds.count == 0) /* written as _name */
             cast->type->bounds = ((AstCast *)typed_literal(r, NULL, type.oid))->type->bounds;
     }
-    if (domain == NULL && type_info(type.oid)->extension)
-        cast->type->name.schema = str_from(
-            scope_printf(r->scope, "#%u",
-                         catalog_extension(r->env.catalog, type_info(type.oid)->extension)->oid));
+    if (domain == NULL)
+        qualify_extension_type(r, cast, type.oid);
     if (domain || !resolve_text(r, cast->arg))
         return true;
     if (type_is_user(type.oid))

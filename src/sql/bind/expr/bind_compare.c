@@ -4,6 +4,7 @@
 // IS NULL, IS TRUE, IS DISTINCT FROM.
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 // --- ANY, ALL ----------------------------------------------------------------------------------
 
@@ -46,6 +47,8 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
                     .type = sql_type(type_info(array->type.oid)->element),
                     .location = location};
     TRY(bind_find_operator(b, name, left, &element, location, &op));
+    TRY(bind_check_quantified(b, name, left));
+    TRY(bind_check_quantified(b, name, array));
     if (op->result != OID_BOOL)
         BIND_FAIL(b, location, E_WRONG_OBJECT_TYPE,
                   "op ANY/ALL (array) requires operator to yield boolean");

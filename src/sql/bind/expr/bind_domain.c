@@ -2,10 +2,13 @@
 //
 // Domains: a value of one is a value of the type below it, for which conditions were checked. A
 // cast checks them at once; columns have them among the table's (bind_row_checks). One thread.
+#include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 
 /* The function that raises what a failed condition means; its row in func/enum.def. */
 #define DOMAIN_FUNC_OID 9006
+#define FIELDS_MAX      65536
 
 /* VALUE in a condition is a column of this one item. */
 static void value_level(Binder *b, Level *level, const Expr *value)
@@ -44,9 +47,43 @@ done:
     return st;
 }
 
+/* The domains of a composite value's attributes. They do not apply if the value is NULL. */
+static Status add_field_checks(Binder *b, Expr *row, uint32_t *visited, CheckList *out)
+{
+    RowType type = catalog_row_type(b->env->catalog, row->type.oid);
+    uint32_t first = out->count;
+    Status st = bind_enter(b, -1);
+
+    if (st != OK)
+        return st;
+    *visited += type.count;
+    if (*visited > FIELDS_MAX)
+        FAIL(b->ctx, E_PROGRAM_LIMIT_EXCEEDED, "composite type has more than %d nested attributes",
+             FIELDS_MAX);
+    for (uint32_t i = 0; i < type.count; i++) {
+        Expr *field = bind_field_at(b, row, i, type.columns[i].type);
+        TRY(add_checks(b, type.columns[i].domain, NULL, field, out));
+        TRY(add_field_checks(b, field, visited, out));
+    }
+    for (uint32_t i = first; i < out->count; i++) {
+        Expr *either = expr_new(b->scope, EXPR_OR, sql_type(OID_BOOL), 2);
+        either->args[0] = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
+        either->args[0]->args[0] = expr_copy(b->scope, row);
+        either->args[1] = out->data[i].expr;
+        out->data[i].expr = either;
+    }
+done:
+    bind_leave(b);
+    return st;
+}
+
 Status bind_domain_checks(Binder *b, Oid domain, const Expr *value, CheckList *out)
 {
-    return add_checks(b, domain, NULL, value, out);
+    Status st = type_is_composite(value->type.oid)
+                    ? add_field_checks(b, (Expr *)value, &(uint32_t){0}, out)
+                    : OK;
+
+    return st == OK ? add_checks(b, domain, NULL, value, out) : st;
 }
 
 static Expr *text_const(Binder *b, const char *text)

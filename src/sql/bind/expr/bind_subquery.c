@@ -4,6 +4,7 @@
 // what it takes from outside is noted for the optimiser, which unnests it.
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 static Status check_subquery_clause(Binder *b, const Level *level, int32_t location)
 {
@@ -96,6 +97,7 @@ static Status match_column(Binder *b, Str op, Expr **left, SqlType *right, int32
     Expr column = {.kind = EXPR_COLUMN, .type = *right, .location = location};
 
     TRY(bind_find_operator(b, op, *left, &column, location, out));
+    TRY(bind_check_quantified(b, op, *left));
     if ((*out)->result != OID_BOOL)
         BIND_FAIL(b, location, E_DATATYPE_MISMATCH,
                   "row comparison operator must yield type boolean, not type %s",
@@ -142,6 +144,8 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     const OperatorInfo **compare = scope_new_array(b->scope, const OperatorInfo *, left.count);
     for (uint32_t i = 0; i < left.count; i++) {
         types[i] = query->columns[i].type;
+        TRY(bind_check_quantified(b, op,
+                                  expr_column(b->scope, query->columns[i].id, types[i], NULL)));
         TRY(match_column(b, op, &left.data[i], &types[i], location, &compare[i]));
     }
     TRY(bind_retype_query(b, level, query, types, CAST_IMPLICIT));

@@ -260,3 +260,13 @@ Expr *bind_collated_result(Binder *b, const Expr *agg, Expr *column)
                ? call_of(b, "dbaspot_collation_text", column->type, column, NULL)
                : column;
 }
+
+Status bind_check_quantified(Binder *b, Str op, const Expr *operand)
+{
+    bool orders = str_is(op, "<") || str_is(op, "<=") || str_is(op, ">") || str_is(op, ">=");
+
+    if (b->collated && orders && locale_of(b, bind_collation_of(b, operand)).len)
+        return bind_unsupported(b, operand->location,
+                                "inequalities with ANY or ALL on collated text are");
+    return OK;
+}

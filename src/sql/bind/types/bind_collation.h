@@ -19,6 +19,8 @@ Oid bind_merge_collations(Oid a, Oid b);
 
 /* 42P21 or 42P22 if the expression has no one collation. */
 Status bind_check_collation(Binder *b, const Expr *expr);
+/* 0A000 for an inequality under ANY or ALL with an operand that has an ICU collation. */
+Status bind_check_quantified(Binder *b, Str op, const Expr *operand);
 /* What to sort the expression by. */
 Expr *bind_collation_key(Binder *b, Expr *expr);
 /* Applies its arguments' collation to a comparison, GREATEST, LEAST, lower, upper or

@@ -1,0 +1,137 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Structured types and their indexes: binary formats and dumps against PostgreSQL, plans, and races."""
+
+import random
+import re
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from wire import Client, Server, bind, error_of, execute, expect, main, message, parse
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tools"))
+from postgres import Postgres  # noqa: E402
+
+VALUES = {
+    "pair": '(1,"a b")',
+    "jsonb": '{"a": [1, null]}',
+    "jsonpath": "strict $.a[*] ? (@ > 1)",
+    "tsvector": "a:1A,3 b",
+    "tsquery": "a:*B & !(b <2> c)",
+    "numrange": "(1.50,)",
+    "datemultirange": "{[2020-01-01,2020-02-01),[2021-01-01,)}",
+    "inet": "::1/64",
+    "cidr": "10.1.0.0/16",
+    "macaddr": "08:00:2b:01:02:03",
+    "macaddr8": "08:00:2b:01:02:03:04:05",
+    "timetz": "10:00:01.5-03:30",
+    "money": "-1234.5",
+    "point": "(1.5,-2)",
+    "citext": "MiXed",
+    "hstore": "bb=>NULL, a=>1",
+}
+EXTENSIONS = "".join(
+    f"CREATE EXTENSION IF NOT EXISTS {name};" for name in ("citext", "hstore", "pg_trgm", "btree_gist")
+)
+SCHEMA = f"""{EXTENSIONS}
+CREATE COLLATION digits (provider = icu, locale = 'en-u-kn');
+CREATE TYPE pair AS (a int, b text COLLATE "de-x-icu");
+CREATE DOMAIN label AS text COLLATE digits;
+CREATE TABLE every ({", ".join(f"a_{t} {t} DEFAULT '{v}', many_{t} {t}[]" for t, v in VALUES.items())});
+INSERT INTO every DEFAULT VALUES;
+UPDATE every SET {", ".join(f"many_{t} = ARRAY[[a_{t}], [NULL::{t}]]" for t in VALUES)};
+CREATE TABLE stay (id int PRIMARY KEY DEFERRABLE, room int, during tsrange, name text COLLATE digits, tag label,
+    EXCLUDE USING gist (room WITH =, during WITH &&) WHERE (id > 0) INITIALLY DEFERRED);
+CREATE INDEX ON stay USING gin (name gin_trgm_ops, to_tsvector('english', name)) WITH (fastupdate = off);
+CREATE INDEX ON stay (name COLLATE "C" text_pattern_ops DESC);
+CREATE INDEX ON every USING gin (a_jsonb jsonb_path_ops, a_hstore);
+CREATE INDEX ON every ((a_hstore -> 'a'));
+CREATE VIEW probe AS SELECT a_citext = 'MIXED' AS same, a_hstore -> 'a' AS a, (a_pair).b COLLATE digits AS b,
+    a_citext LIKE 'm%' AS alike, a_citext = ANY ('{{mixed}}') AS among FROM every;
+"""
+
+
+def ask(client, text, values=(), results=()):
+    client.send(parse(text), bind(values, formats=[1], results=results), execute(), message("S"))
+    answer = client.until_ready()
+    expect(error_of(answer) is None, f"{text}: {answer}")
+    return next(m.columns() for m in answer if m.kind == "D")
+
+
+def tool(where, *command, text=None):
+    options = ["-h", where[0], "-p", str(where[1]), "-U", "postgres"]
+    done = subprocess.run([*command, *options], input=text, capture_output=True, text=True, check=False)
+    expect(done.returncode == 0 and not done.stderr, f"{command}: {done.stderr}")
+    return re.sub(r"(?m)^\\(un)?restrict .*\n", "", done.stdout)
+
+
+def test_dumps_and_binary_formats(server):
+    """Our dump gives PostgreSQL the database that the original script gives it, and its dump loads here."""
+    here = ("127.0.0.1", server.port)
+    with Postgres() as peer, Client(server) as ours, Client(peer) as theirs:
+        for client in (ours, theirs):
+            answer = client.run(SCHEMA)
+            expect(error_of(answer) is None, f"{answer[-2].body}")
+            client.rows("CREATE DATABASE copy")
+            client.rows("VACUUM every")
+        for name in VALUES:
+            binary = ask(theirs, f"SELECT a_{name} FROM every", results=[1])
+            expect(ask(ours, f"SELECT a_{name} FROM every", results=[1]) == binary, f"sending {name}")
+            text = f"SELECT $1::{name}"
+            expect(ask(ours, text, binary) == ask(theirs, text, binary), f"receiving {name}")
+        dump = tool(peer.where, "pg_dump")
+        tool(peer.where, "psql", "-X", "copy", text=tool(here, "pg_dump"))
+        differences = set(tool(peer.where, "pg_dump", "copy").split("\n")) ^ set(dump.split("\n"))
+        expect(not differences, f"{sorted(differences)}")
+        tool(here, "psql", "-X", "copy", text=dump)
+        with Client(server, database="copy") as copy:
+            text = "SELECT * FROM every, probe"
+            expect(copy.rows(text) == theirs.rows(text), f"{copy.rows(text)}")
+
+
+def test_conditions_use_their_indexes(server):
+    cases = {
+        "gin (j)": ["j @> '[1]'", "j ? 'a'", "j ?| '{a}'"],
+        "gin (j jsonb_path_ops)": ["j @> '[1]'"],
+        "gin (a)": ["a @> '{1}' OR a && '{2}'"],
+        "gin (h)": ["h @> 'a=>1'", "h ? 'a'"],
+        "gin (to_tsvector('english', t))": ["to_tsvector('english', t) @@ plainto_tsquery('cats')"],
+        "gin (t gin_trgm_ops)": ["t ILIKE '%cat%'", "t % 'cat'"],
+        "gist (r)": ["r && '[1,2)'", "r @> 1"],
+        "gist (n inet_ops)": ["n << '10.0.0.0/8'"],
+        "hash (t)": ["t = 'a'"],
+        "btree (lower(t)) WHERE j IS NULL": ["lower(t) = 'a' AND j IS NULL"],
+    }
+    with Client(server) as client:
+        client.rows(f"{EXTENSIONS} CREATE TABLE d (j jsonb, a int[], t varchar, r int4range, n inet, h hstore)")
+        for index, conditions in cases.items():
+            client.rows(f"DROP INDEX IF EXISTS wanted; CREATE INDEX wanted ON d USING {index}")
+            for condition in conditions:
+                plan = str(client.rows(f"EXPLAIN SELECT * FROM d WHERE {condition}"))
+                expect("wanted" in plan, f"{condition}: {plan}")
+
+
+def test_racing_writers_never_overlap(server):
+    def write(seed):
+        rng = random.Random(seed)
+        with Client(server) as client:
+            for step in range(40):
+                level = rng.choice(["READ COMMITTED", "REPEATABLE READ"])
+                low = rng.randrange(4)
+                client.rows(f"BEGIN ISOLATION LEVEL {level}; SELECT count(*) FROM race")
+                answer = client.run(f"INSERT INTO race VALUES ({step}, '[{low},5)')") + client.run("COMMIT")
+                expect(error_of(answer) in (None, "23P01", "23505"), f"{answer}")
+
+    exclude = "EXCLUDE USING gist (k WITH =, r WITH &&)"
+    for rule in (exclude, f"{exclude} INITIALLY DEFERRED", "UNIQUE (k) INITIALLY DEFERRED"):
+        with Client(server) as client, ThreadPoolExecutor(4) as pool:
+            client.rows(f"{EXTENSIONS} DROP TABLE IF EXISTS race; CREATE TABLE race (k int, r int4range, {rule})")
+            list(pool.map(write, range(4)))
+            counts = client.value("SELECT count(*) || '/' || count(DISTINCT k) FROM race")
+            expect(counts == "40/40", f"{rule}: {counts}")
+
+
+if __name__ == "__main__":
+    main([value for name, value in list(globals().items()) if name.startswith("test_")], Server)
