@@ -64,7 +64,7 @@ def tool(where, *command, text=None):
     options = ["-h", where[0], "-p", str(where[1]), "-U", "postgres"]
     done = subprocess.run([*command, *options], input=text, capture_output=True, text=True, check=False)
     expect(done.returncode == 0 and not done.stderr, f"{command}: {done.stderr}")
-    return re.sub(r"(?m)^\\(un)?restrict .*\n", "", done.stdout)
+    return re.sub(r"(?m)^(\\(un)?restrict |--|ALTER SCHEMA public OWNER).*\n", "", done.stdout)
 
 
 def test_dumps_and_binary_formats(server):
