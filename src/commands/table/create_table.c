@@ -109,8 +109,11 @@ static Status like_column(CreateTable *t, const Column *from, uint32_t options)
 {
     Status st = OK;
     Ddl *d = t->d;
-    Column column = {
-        .name = from->name, .type = from->type, .not_null = from->not_null, .domain = from->domain};
+    Column column = {.name = from->name,
+                     .type = from->type,
+                     .not_null = from->not_null,
+                     .domain = from->domain,
+                     .collation = from->collation};
 
     if (options & AST_LIKE_COMMENTS)
         column.comment = from->comment;
