@@ -52,6 +52,15 @@ static Oid resolve_text(Resolver *r, AstNode *node)
     return value->type.oid;
 }
 
+static void qualify_extension_type(Resolver *r, AstCast *cast, Oid type)
+{
+    const char *extension = type_info(type)->extension;
+    const Object *installed = extension ? catalog_extension(r->env.catalog, extension) : NULL;
+
+    if (installed && r->status == OK)
+        cast->type->name.schema = str_from(scope_printf(r->scope, "#%u", installed->oid));
+}
+
 static AstNode *typed_literal(Resolver *r, AstNode *literal, Oid type)
 {
     AstCast *cast = ast_new(r->scope, AST_CAST, AstCast, -1);
@@ -64,6 +73,7 @@ static AstNode *typed_literal(Resolver *r, AstNode *literal, Oid type)
 
     cast->arg = literal;
     r->status = sql_parse_type(r->ctx, r->scope, str_from(name), &cast->type);
+    qualify_extension_type(r, cast, type);
     return &cast->node;
 }
 
@@ -86,10 +96,8 @@ static bool resolve_cast(Resolver *r, AstNode **node)
             cast->type->bounds.count == 0) /* written as _name */
             cast->type->bounds = ((AstCast *)typed_literal(r, NULL, type.oid))->type->bounds;
     }
-    if (domain == NULL && type_info(type.oid)->extension)
-        cast->type->name.schema = str_from(
-            scope_printf(r->scope, "#%u",
-                         catalog_extension(r->env.catalog, type_info(type.oid)->extension)->oid));
+    if (domain == NULL)
+        qualify_extension_type(r, cast, type.oid);
     if (domain || !resolve_text(r, cast->arg))
         return true;
     if (type_is_user(type.oid))
@@ -166,6 +174,19 @@ static void resolve_routine(Resolver *r, AstNode *node)
                           .name = name->name};
 }
 
+/* Only an operator can be qualified with a schema. */
+static AstNode *like_as_operator(Resolver *r, AstLike *like)
+{
+    if (like->escape || like->kind == AST_LIKE_SIMILAR)
+        return &like->node;
+    AstOp *op = scope_new(r->scope, AstOp);
+    *op = (AstOp){.node = like->node, .left = like->arg, .right = like->pattern};
+    op->node.kind = AST_OP;
+    op->op.name = str_from(scope_printf(r->scope, "%s~~%s", like->negated ? "!" : "",
+                                        like->kind == AST_LIKE_ILIKE ? "*" : ""));
+    return &op->node;
+}
+
 static bool visit(void *arg, AstNode **node);
 
 /* A cast can give a target its name, which must not change. */
@@ -186,8 +207,10 @@ static bool visit(void *arg, AstNode **node)
     if (r->status != OK)
         return false;
     const Object *extension = u64map_get(r->trace.extensions, trace_key((*node)->location));
-    if (extension && (*node)->kind == AST_FUNC_CALL)
-        ((AstFuncCall *)*node)->name.schema =
+    if (extension && (*node)->kind == AST_LIKE)
+        *node = like_as_operator(r, (AstLike *)*node);
+    if (extension && stored_routine_name(*node))
+        stored_routine_name(*node)->schema =
             str_from(scope_printf(r->scope, "#%u", extension->oid));
     switch ((*node)->kind) {
     case AST_CONST:
