@@ -47,6 +47,7 @@ enum {
     SESSION_WAL_PAUSED,
     SESSION_SERVER_ADDRESS,
     SESSION_QUERY,
+    SESSION_CALL_DATA,
     SESSION_CURSOR_KEY
 };
 /* pg_trgm: bits. */

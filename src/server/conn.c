@@ -36,6 +36,7 @@ static void after_close(uv_handle_t *handle)
     strbuf_free(&conn->outbox);
     strbuf_free(&conn->sealed);
     strbuf_free(&conn->startup);
+    strbuf_free(&conn->call_data);
     strbuf_free(&conn->statement);
     if (conn->route)
         route_free(conn);

@@ -59,6 +59,7 @@ struct Conn {
     Config *config;
     bool is_call; /* the running query stands for a FunctionCall message */
     int16_t call_format;
+    StrBuf call_data; /* its bytea argument, which would be slow to parse as a literal */
     char client[ADDRESS_BYTES_MAX]; /* its address; empty: a Unix socket */
     uint16_t client_port;
     char local[ADDRESS_BYTES_MAX]; /* the address that it connected to */

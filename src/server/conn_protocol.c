@@ -164,6 +164,8 @@ static void end_request(Conn *conn)
 
     conn->phase = CONN_IDLE;
     conn->current = NULL;
+    if (conn->is_call)
+        strbuf_free(&conn->call_data);
     conn->is_call = false;
     if (failed)
         send_error(conn);

@@ -170,6 +170,7 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database)
         .client_port = conn->client_port,
         .server_address = str_from(conn->local),
         .server_port = conn->local_port,
+        .call_data = &conn->call_data,
         .backend_pid = conn->pid,
         .tls_version = conn->tls ? tls_version(conn->tls) : NULL,
         .tls_cipher = conn->tls ? tls_cipher(conn->tls) : NULL,

@@ -95,6 +95,7 @@ typedef struct SessionOptions {
     uint16_t client_port;
     Str server_address; /* where the client connected; it outlives the session */
     uint16_t server_port;
+    const StrBuf *call_data; /* what dbaspot_call_data() returns; may be NULL */
     int32_t backend_pid;
     const char *tls_version, *tls_cipher; /* static; NULL without TLS */
     bool background;                      /* maintenance by the node itself */

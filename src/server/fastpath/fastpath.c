@@ -28,6 +28,11 @@ static Status append_argument(Conn *conn, const TypeInfo *type, bool binary, Str
     StrBuf text = {0};
     Datum value;
 
+    if (binary && type->oid == OID_BYTEA && bytes.len && conn->call_data.len == 0) {
+        strbuf_append_str(&conn->call_data, bytes);
+        strbuf_append_c(out, "pg_catalog.dbaspot_call_data()");
+        goto done;
+    }
     if (binary && type->category != 'S') {
         TRY(type_receive(session_ctx(conn->session), scope, sql_type(type->oid), bytes, io,
                          &value));
@@ -55,6 +60,7 @@ Status fastpath_query(Conn *conn, WireReader *reader, StrBuf *out)
     uint16_t format = 0;
 
     error_clear(ctx);
+    strbuf_clear(&conn->call_data);
     if (!reader->bad && (func == NULL || func->set || func->extension))
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "function with OID %u cannot be called by message", oid);
     if (reader->bad || count != func->args_count || (formats_count > 1 && formats_count != count))

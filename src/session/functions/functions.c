@@ -102,6 +102,10 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
     case SESSION_WAL_PAUSED: return log_position(session->node, call, out);
     case SESSION_SERVER_ADDRESS: return server_address(&session->options, call, out);
     case SESSION_QUERY: return kernel_return(session->request.run.text, out);
+    case SESSION_CALL_DATA:
+        return session->options.call_data && session->options.call_data->len
+                   ? kernel_return(strbuf_str(session->options.call_data), out)
+                   : kernel_return_null(out);
     case SESSION_CURSOR_KEY: return cursor_key(session, call, arg, out);
     default: return large_call(session, call, arg, out);
     }
