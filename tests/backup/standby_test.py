@@ -151,6 +151,19 @@ def test_password_and_lost_slot(site):
         expect(rows == [["failing", None, None]], rows)
 
 
+@case
+def test_log_positions_and_large_objects(site):
+    primary = site.start("a")
+    sql(primary, "select lo_from_bytea(1, 'a')")
+    standby = site.start("b", "--standby-of", url(primary))
+    sql(primary, "select lo_put(1, 1, 'b')")
+    position = value(primary, "select pg_current_wal_lsn()")
+    wait_for(lambda: value(standby, f"select pg_last_wal_replay_lsn() >= '{position}'") == "t", "the standby")
+    rows = sql(standby, "select lo_get(1), now() - pg_last_xact_replay_timestamp() < '5 min', pg_is_wal_replay_paused()")
+    expect(rows == [["\\x6162", "t", "f"]], rows)
+
+
 if __name__ == "__main__":
     wire.main([test_follows_through_crashes, test_failover_continues_the_archive,
-               test_divergence_is_refused, test_switchover_and_back, test_password_and_lost_slot])
+               test_divergence_is_refused, test_switchover_and_back, test_password_and_lost_slot,
+               test_log_positions_and_large_objects])

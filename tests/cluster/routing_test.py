@@ -36,7 +36,22 @@ def call(client, statement, *values):
     return wire.error_of(answer) or next((m.columns()[0].decode() for m in answer if m.kind == "D"), None)
 
 
+def function_calls_are_relayed(node):
+    lo_from_bytea = wire.message("F", wire.int32(3457), *map(wire.int16, (1, 1, 2)), wire.int32(4), wire.int32(0),
+                                 wire.int32(1), b"a", wire.int16(0))
+    with node.connect() as client:
+        for before in ("", "BEGIN"):
+            client.run(before)
+            client.send(lo_from_bytea)
+            answer = client.until_ready()
+            same(wire.kinds(answer), "VZ")
+            same(client.rows(f"SELECT lo_get({answer[0].body[4:].decode()}), inet_server_port()"),
+                 [["\\x61", str(CLIENT_PORT)]])
+
+
 def where_statements_run(follower, replica):
+    function_calls_are_relayed(follower)
+    function_calls_are_relayed(replica)
     eventual = "SET LOCAL dbaspot.consistency = eventual"
     for node, steps, role in (
             (follower, [], "leader"),

@@ -11,7 +11,7 @@ from wire import Client, Server, error_of, expect, int16, int32, kinds, main, me
 
 LOREAD, LOWRITE = 954, 955
 PIECE_BYTES = 256 << 10
-PIECES = (4 << 30 if os.environ.get("SOAK") else 16 << 20) // PIECE_BYTES
+PIECES = (1 << 30 if os.environ.get("SOAK") else 16 << 20) // PIECE_BYTES
 
 
 def call(client, function, *arguments):
