@@ -5,9 +5,55 @@
 #include "commands/acl/privilege.h"
 #include "commands/external/large_ddl.h"
 #include "commands/template/template.h"
+#include "sql/ast_routine.h"
 #include "types/encoding.h"
 
 // --- schemas ------------------------------------------------------------------------------------
+
+/* The relation that an element of CREATE SCHEMA creates or extends; NULL for GRANT. */
+static const AstTableRef *element_relation(const AstNode *element)
+{
+    switch (element->kind) {
+    case AST_CREATE_SEQUENCE: return ((const AstCreateSequence *)element)->sequence;
+    case AST_CREATE_TABLE: return ((const AstCreateTable *)element)->table;
+    case AST_CREATE_VIEW: return ((const AstCreateView *)element)->view;
+    case AST_CREATE_INDEX: return ((const AstCreateIndex *)element)->table;
+    case AST_CREATE_TRIGGER: return ((const AstCreateTrigger *)element)->table;
+    default: return NULL;
+    }
+}
+
+/* They run as the schema's owner, with the schema first in the search path. */
+static Status create_elements(Ddl *d, const AstList *elements, const Object *schema)
+{
+    static const AstKind order[] = {AST_UNSUPPORTED, AST_CREATE_SEQUENCE, AST_CREATE_TABLE,
+                                    AST_CREATE_VIEW, AST_CREATE_INDEX,    AST_CREATE_TRIGGER,
+                                    AST_GRANT};
+    Status st = OK;
+    BindEnv bind = *d->bind;
+    DdlEnv env = *d->env;
+    Oid *path = scope_new_array(d->scope, Oid, ++bind.search_path_count);
+
+    for (uint32_t i = 0; i < bind.search_path_count; i++)
+        path[i] = i ? bind.search_path[i - 1] : schema->oid;
+    bind.search_path = path;
+    bind.role = schema->owner;
+    env.bind = &bind;
+    for (size_t k = 0; k < ARRAY_COUNT(order); k++) {
+        for (uint32_t i = 0; i < elements->count; i++) {
+            const AstTableRef *ref = element_relation(elements->items[i]);
+            if (ref && ref->name.schema.ptr && !str_equal(ref->name.schema, schema->name))
+                FAIL(d->ctx, E_INVALID_SCHEMA_DEFINITION,
+                     "CREATE specifies a schema (%.*s) different from the one being created (%.*s)",
+                     STR_ARGS(ref->name.schema), STR_ARGS(schema->name));
+            if (elements->items[i]->kind == order[k])
+                TRY(k ? ddl_execute(d->ctx, d->scope, &env, elements->items[i])
+                      : ddl_unsupported(d, -1, "this schema element is", NULL));
+        }
+    }
+done:
+    return st;
+}
 
 Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
 {
@@ -29,14 +75,12 @@ Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
         ddl_notice(d, "42P06", "schema \"%.*s\" already exists, skipping", STR_ARGS(name));
         return OK;
     }
-    if (ast->elements.count)
-        TRY(ddl_unsupported(d, -1, "CREATE SCHEMA with schema elements is",
-                            "Create the objects in statements of their own."));
     Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, name)};
     if (owner)
         schema.object.owner = owner->object.oid;
     ddl_apply_default_acl(d, &schema.object);
     TRY(catalog_put(d->ctx, d->catalog, &schema.object));
+    TRY(create_elements(d, &ast->elements, &schema.object));
 done:
     return st;
 }

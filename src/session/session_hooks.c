@@ -286,6 +286,8 @@ static uint32_t hook_blocking_pids(void *arg, int32_t pid, int32_t *out, uint32_
 static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *what,
                                const Datum *args, Datum **out, uint32_t *count)
 {
+    if (strcmp(what, "pg_ls_waldir") == 0)
+        return session_log_files(arg, ctx, scope, out, count);
     if (strcmp(what, "pg_lock_status") == 0)
         return session_lock_rows(arg, scope, out, count);
     if (strcmp(what, "pg_listening_channels") == 0) {

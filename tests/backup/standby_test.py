@@ -157,6 +157,7 @@ def test_log_positions_and_large_objects(site):
     sql(primary, "select lo_from_bytea(1, 'a')")
     standby = site.start("b", "--standby-of", url(primary))
     sql(primary, "select lo_put(1, 1, 'b')")
+    expect(value(primary, "select sum(size) > 0 from pg_ls_waldir()") == "t", "no log files")
     position = value(primary, "select pg_current_wal_lsn()")
     wait_for(lambda: value(standby, f"select pg_last_wal_replay_lsn() >= '{position}'") == "t", "the standby")
     rows = sql(standby, "select lo_get(1), now() - pg_last_xact_replay_timestamp() < '5 min', pg_is_wal_replay_paused()")

@@ -6,6 +6,8 @@ import re
 
 # Patterns that match the start of "name(argument types)".
 NOT_COMPARED = {
+    "depends on earlier calls (tests/sql/types/large_objects.slt)": r"lo_|loread|lowrite",
+    "transaction IDs do not age": r"(mxid_)?age\(xid",
     "PostgreSQL does not have it": r"dbaspot_|row\(|row_is_",
     "depends on the catalog, the session or the server (tests/sql/catalog)": (
         r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"

@@ -4,9 +4,12 @@
 // shares with its primary. See functions.h.
 #include "session/functions/functions.h"
 
+#include "catalog/acl.h"
 #include "func/datum_kernel.h"
+#include "os/file.h"
 #include "session/monitor/replication.h"
 #include "session/session_cursor.h"
+#include "storage/export/retention.h"
 #include "types/scalar/lsn.h"
 
 static Status log_position(const Node *node, FuncCall *call, Datum *out)
@@ -28,6 +31,39 @@ static Status log_position(const Node *node, FuncCall *call, Datum *out)
     else if (out->type.oid == OID_TEXT) /* replay cannot be paused */
         return kernel_return(STR("not paused"), out);
     return OK;
+}
+
+Status session_log_files(Session *session, Ctx *ctx, Scope *scope, Datum **out, uint32_t *count)
+{
+    Status st = OK;
+    const char *dir = retention_log_dir(scope, session->node->storage);
+    uint32_t names_count = 0;
+    char **names = NULL;
+
+    if (!acl_has_role(session->catalog, session->role, ROLE_MONITOR))
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function pg_ls_waldir");
+    if (dir)
+        TRY(files_list(ctx, scope, files_os(), dir, &names, &names_count));
+    Datum *value = *out = scope_new_array(scope, Datum, 3 * names_count + 1);
+    *count = 0;
+    for (uint32_t i = 0; i < names_count; i++) {
+        File *file = NULL;
+        FileStamp stamp;
+        if (file_open(ctx, files_os(), scope_printf(scope, "%s/%s", dir, names[i]), FILE_READ,
+                      &file) != OK) {
+            error_clear(ctx); /* removed since it was listed */
+        } else if (file_stamp(file, &stamp)) {
+            *value++ =
+                (Datum){.type = sql_type(OID_TEXT), .string = kernel_string(str_from(names[i]))};
+            *value++ = (Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)stamp.bytes};
+            *value++ = (Datum){.type = sql_type(OID_TIMESTAMPTZ),
+                               .int64 = stamp.modified_ns / 1000 - EPOCH_2000_US};
+            ++*count;
+        }
+        file_close(file);
+    }
+done:
+    return st;
 }
 
 static Status server_address(const SessionOptions *options, FuncCall *call, Datum *out)

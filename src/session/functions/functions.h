@@ -10,6 +10,8 @@
 
 /* SessionHooks.call */
 Status session_call_function(FuncCall *call, const Datum *arg, Datum *out);
+/* The rows of pg_ls_waldir(). */
+Status session_log_files(Session *session, Ctx *ctx, Scope *scope, Datum **out, uint32_t *count);
 
 /* The lo_* functions. The session's thread. */
 Status large_call(Session *session, FuncCall *call, const Datum *arg, Datum *out);

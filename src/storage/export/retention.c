@@ -546,3 +546,8 @@ const char *retention_loaded_file(Scope *scope, Storage *storage, Timestamp comm
     mutex_unlock(&retention->mutex);
     return path;
 }
+
+const char *retention_log_dir(Scope *scope, const Storage *storage)
+{
+    return storage->dir ? scope_printf(scope, "%s/log", storage->dir) : NULL;
+}

@@ -63,4 +63,7 @@ Status retention_seek(Ctx *ctx, Storage *storage, Timestamp ts, LogPosition *out
 const char *retention_loaded_file(Scope *scope, Storage *storage, Timestamp commit_ts,
                                   uint32_t index, uint64_t *id);
 
+/* The directory of the log; NULL for a database in memory. */
+const char *retention_log_dir(Scope *scope, const Storage *storage);
+
 #endif
