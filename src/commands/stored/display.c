@@ -104,9 +104,7 @@ Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (sql.len > 0 &&
-        ((memmem(sql.ptr, sql.len, "::", 2) || memchr(sql.ptr, '#', sql.len)) ||
-         memchr(sql.ptr, '#', sql.len)) &&
+    if (sql.len > 0 && (memmem(sql.ptr, sql.len, "::", 2) || memchr(sql.ptr, '#', sql.len)) &&
         sql_parse_expr(&ctx, scope, sql, &ast) == OK)
         ast_walk(&ast, visit, &display);
     ctx_free(&ctx);
