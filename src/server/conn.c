@@ -36,6 +36,7 @@ static void after_close(uv_handle_t *handle)
     strbuf_free(&conn->outbox);
     strbuf_free(&conn->sealed);
     strbuf_free(&conn->startup);
+    strbuf_free(&conn->call_data);
     strbuf_free(&conn->statement);
     if (conn->route)
         route_free(conn);
@@ -431,6 +432,11 @@ static void note_client(Conn *conn)
         return;
     uv_ip_name((const struct sockaddr *)&address, conn->client, sizeof conn->client);
     conn->client_port = ntohs(((const struct sockaddr_in *)&address)->sin_port);
+    length = sizeof address;
+    if (uv_tcp_getsockname(&conn->tcp, (struct sockaddr *)&address, &length) != 0)
+        return;
+    uv_ip_name((const struct sockaddr *)&address, conn->local, sizeof conn->local);
+    conn->local_port = ntohs(((const struct sockaddr_in *)&address)->sin_port);
 }
 
 static int open_stream(Conn *conn, int fd)

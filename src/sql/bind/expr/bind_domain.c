@@ -4,6 +4,7 @@
 // cast checks them at once; columns have them among the table's (bind_row_checks). One thread.
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
+#include "sql/plan/effects.h"
 #include "sql/bind/row_shape.h"
 
 /* The function that raises what a failed condition means; its row in func/enum.def. */
@@ -102,8 +103,12 @@ Status bind_domain_value(Binder *b, const UserType *domain, Expr *value, Expr **
     int32_t location = value->location;
 
     TRY(bind_domain_checks(b, domain->object.oid, value, &checks));
-    if (checks.count && expr_is_volatile(value))
-        TRY(bind_unsupported(b, location, "casts of volatile expressions to a domain are"));
+    Expr *once = checks.count && expr_is_volatile(value) ? value : NULL;
+    if (once) {
+        value = expr_operand(b->scope, once);
+        checks.count = 0;
+        TRY(bind_domain_checks(b, domain->object.oid, value, &checks));
+    }
     for (uint32_t i = 0; i < checks.count; i++) {
         Expr *call = expr_new(b->scope, EXPR_FUNC, value->type, 4);
         call->args[0] = value;
@@ -114,7 +119,7 @@ Status bind_domain_value(Binder *b, const UserType *domain, Expr *value, Expr **
         call->location = location;
         value = call;
     }
-    *out = value;
+    *out = once ? expr_with_operand(b->scope, once, value) : value;
 done:
     return st;
 }
