@@ -172,6 +172,7 @@ static Status view_columns(Ddl *d, const AstCreateView *ast, const PlannedStatem
             (Column){.id = i,
                      .name = i < ast->columns.count ? ast->columns.items[i] : str_from(from->name),
                      .type = type,
+                     .collation = query->result_collations ? query->result_collations[i] : 0,
                      .missing = datum_null(type)};
         if (ddl_column_at(columns, i, columns[i].name) != UINT32_MAX)
             FAIL(d->ctx, E_DUPLICATE_COLUMN, "column \"%.*s\" specified more than once",

@@ -106,6 +106,7 @@ KERNEL_BUILD_ROWS(func_jsonb_delete_keys, {
     TRY(check_container(call->ctx, value, "delete from"));
     jsonb_put_open(b, is_object(value));
     for (uint32_t k = 0; k < jsonb_count(value); k++) {
+        TRY(ctx_charge(call->ctx, names.count));
         if (!is_listed(value, k, &names))
             put_pair(b, value, k);
     }

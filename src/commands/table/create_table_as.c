@@ -27,6 +27,7 @@ static Status add_columns(Ddl *d, const AstCreateTableAs *ast, const PlannedStat
         Column column = {.name =
                              i < ast->columns.count ? ast->columns.items[i] : str_from(from->name),
                          .type = type,
+                         .collation = query->result_collations ? query->result_collations[i] : 0,
                          .missing = datum_null(type)};
         if (type_info(type.oid)->category == 'P')
             FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",

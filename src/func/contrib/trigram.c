@@ -21,6 +21,7 @@ Status trigrams_add(FuncCall *call, Str text, bool open_start, bool open_end, Tr
     uint32_t code = 1;
 
     for (size_t at = 0; st == OK && code && !(open_end && at == text.len);) {
+        st = ctx_charge(call->ctx, 16);
         code = unicode_next(text, &at);
         bool in_word = unicode_is_letter(code) || code - '0' < 10;
         Trigram next =

@@ -4,6 +4,9 @@
 // As in PostgreSQL, only empty and one-dimensional arrays grow. See datum_kernel.h.
 #include "func/datum_kernel.h"
 
+/* Keeps one stray subscript from taking gigabytes. */
+#define GAP_ELEMENTS_MAX (1 << 22)
+
 /* Inclusive bounds; INT32_MIN and INT32_MAX stand for the omitted bounds of a slice. */
 typedef struct Box {
     int dimensions;
@@ -92,6 +95,9 @@ static Status assign(FuncCall *call, const Datum *arg, bool slice, const DatumLi
         array_view(datum_str(arg), &old);
     TRY(read_box(call, arg, slice, &old, &box));
     TRY(grown_shape(call->ctx, &old, &box, &shape, &count));
+    if (count - old.count - source->count > GAP_ELEMENTS_MAX)
+        FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED,
+             "array assignment would add more than %d NULL elements", GAP_ELEMENTS_MAX);
     TRY(ctx_charge(call->ctx, (uint64_t)count * sizeof(Datum)));
     TRY(scope_alloc_data(call->ctx, call->scope, (size_t)count * sizeof(Datum), &memory));
     Datum *elements = memory;

@@ -3,6 +3,7 @@
 // The binder's doors: statements and stored expressions. It makes the Binder, hands over to the
 // statement's file, and fills in what a finished statement tells besides its plan.
 #include "catalog/external/external.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -172,6 +173,7 @@ static void fill_results(Binder *b, const BoundQuery *query, PlannedStatement *o
     out->result_columns = scope_new_array(b->scope, PlanColumn, count);
     out->result_tables = scope_new_array(b->scope, Oid, count);
     out->result_attnums = scope_new_array(b->scope, int16_t, count);
+    out->result_collations = b->collated ? scope_new_array(b->scope, Oid, count) : NULL;
     for (uint32_t i = 0; i < count; i++) {
         const BoundColumn *column = &query->columns[i];
         const ColumnInfo *info = bind_column_info(b, column->id);
@@ -182,6 +184,8 @@ static void fill_results(Binder *b, const BoundQuery *query, PlannedStatement *o
             (PlanColumn){.id = column->id, .type = type, .name = bind_c(b, column->name)};
         out->result_tables[i] = info->table;
         out->result_attnums[i] = info->attnum;
+        if (b->collated && catalog_collation(b->env->catalog, info->collation))
+            out->result_collations[i] = info->collation;
     }
 }
 

@@ -17,6 +17,7 @@ Plan *bind_join_plan(Binder *b, Level *level, JoinType type, Plan *left, Plan *r
     plan->children[0] = left;
     plan->children[1] = right;
     plan->join.type = type;
+    array_push(b->scope, &level->joins, plan);
     if (!level->lateral_used)
         return plan;
     plan_outer_columns(b->scope, right, &outer);

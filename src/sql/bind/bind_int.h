@@ -144,7 +144,9 @@ struct Level {
     ARRAY(GroupingEntry) groupings;
     ARRAY(WindowEntry) window_calls;
     ARRAY(Window) windows;
-    Cte *ctes; /* newest first */
+    Cte *ctes;           /* newest first */
+    ARRAY(Plan *) joins; /* of FROM, children first */
+    bool joins_open;     /* nothing is built on them yet, so they can get more columns */
 };
 
 /* A common table expression in sight. */

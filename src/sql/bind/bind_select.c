@@ -104,7 +104,9 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
         .ast = ast, .level = level, .tail = {.ast = ast, .keep_unknown = keep_unknown}};
     Level early = {0};
 
+    level->joins_open = true;
     TRY(bind_clauses(b, &select));
+    level->joins_open = false;
     take_grouped_sets(b, &select, &early);
     TRY(regroup_all(b, &select));
     Plan *plan = select.from ? select.from : one_row(b);

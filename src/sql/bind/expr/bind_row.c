@@ -68,12 +68,82 @@ done:
     return st;
 }
 
+static bool gives(const Plan *plan, ColumnId id)
+{
+    for (uint32_t i = 0; i < plan->columns_count; i++) {
+        if (plan->columns[i].id == id)
+            return true;
+    }
+    return false;
+}
+
+static const char marker_name[] = "present";
+
+/* The constant column that with_marker added; NULL for other plans. */
+static const PlanColumn *marker_of(const Plan *plan)
+{
+    const PlanColumn *last = plan->columns_count ? &plan->columns[plan->columns_count - 1] : NULL;
+
+    return plan->kind == PLAN_PROJECT && last && last->name == marker_name ? last : NULL;
+}
+
+static Plan *with_marker(Binder *b, Plan *child, ColumnId id)
+{
+    uint32_t count = child->columns_count;
+    Plan *project = plan_new(b->scope, PLAN_PROJECT, count + 1);
+    project->children[0] = child;
+    for (uint32_t i = 0; i < count; i++) {
+        PlanColumn column = project->columns[i] = child->columns[i];
+        array_push(b->scope, &project->project.exprs,
+                   expr_column(b->scope, column.id, column.type, column.name));
+    }
+    project->columns[count] = (PlanColumn){id, sql_type(OID_BOOL), marker_name};
+    array_push(b->scope, &project->project.exprs, expr_bool(b->scope, true));
+    return project;
+}
+
+/* Adds a marker to one side of a join, once, and passes it up through the level's joins. */
+static Expr *mark_side(Binder *b, Level *level, Plan **side)
+{
+    bool added = marker_of(*side) == NULL;
+
+    if (added)
+        *side = with_marker(b, *side, bind_new_column(b, level));
+    for (uint32_t i = 0; added && i < level->joins.count; i++) {
+        Plan *join = level->joins.data[i];
+        for (Plan **child = join->children; child < join->children + 2; child++) {
+            if (marker_of(*child))
+                *child = with_marker(b, (*child)->children[0], marker_of(*child)->id);
+        }
+        const Plan *left = join->children[0], *right = join->children[1];
+        join->columns_count = left->columns_count + right->columns_count;
+        join->columns = scope_new_array(b->scope, PlanColumn, join->columns_count + 1);
+        for (uint32_t k = 0; k < join->columns_count; k++)
+            join->columns[k] = k < left->columns_count ? left->columns[k]
+                                                       : right->columns[k - left->columns_count];
+    }
+    return expr_column(b->scope, marker_of(*side)->id, sql_type(OID_BOOL), marker_name);
+}
+
 /* A column that is NULL only where an outer join found no row. */
-static const RangeColumn *never_null(const RangeItem *item)
+static Expr *never_null(Binder *b, const RangeItem *item, int32_t location)
 {
     for (uint32_t i = 0; item->table && i < item->columns_count; i++) {
         if (item->table->columns[i].not_null)
-            return &item->columns[i];
+            return bind_range_ref(b, &item->columns[i], location);
+    }
+    if (item->is_join || item->columns_count == 0 || item->columns[0].expr->kind != EXPR_COLUMN)
+        return NULL;
+    ColumnId id = item->columns[0].expr->column.id;
+    Level *level = bind_column_info(b, id)->level;
+    for (uint32_t i = 0; level && level->joins_open && i < level->joins.count; i++) {
+        Plan *join = level->joins.data[i];
+        for (int side = 0; side < 2; side++) {
+            if ((join->join.type == JOIN_FULL ||
+                 join->join.type == (side ? JOIN_LEFT : JOIN_RIGHT)) &&
+                gives(join->children[side], id))
+                return mark_side(b, level, &join->children[side]);
+        }
     }
     return NULL;
 }
@@ -113,14 +183,14 @@ Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr *
     (*out)->type = type;
     if (!item->nullable)
         goto done;
-    const RangeColumn *marker = never_null(item);
+    Expr *marker = never_null(b, item, location);
     if (marker == NULL)
         TRY(bind_unsupported(b, location,
                              "whole rows of an outer join's optional side without a column that is "
                              "NOT NULL are"));
     Expr *choice = expr_new(b->scope, EXPR_CASE, type, 3);
     Expr *missing = expr_new(b->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
-    missing->args[0] = bind_range_ref(b, marker, location);
+    missing->args[0] = marker;
     choice->args[0] = missing;
     choice->args[1] = expr_null(b->scope, type);
     choice->args[2] = *out;
