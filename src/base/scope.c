@@ -116,6 +116,9 @@ void scope_close(Scope *scope)
 
 void scope_reset(Scope *scope)
 {
+    if (scope->block == first_block(scope) && !scope->block->used && !scope->block->next &&
+        !scope->first_child && !scope->cleanups && !scope->own_data_bytes)
+        return; /* unused, as in most steps of a PL/pgSQL loop */
     run_cleanups(scope);
     scope->next_block_bytes = MIN(scope->next_block_bytes, BLOCK_BYTES_MAX);
     Block *keep = scope->block;

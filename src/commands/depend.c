@@ -426,7 +426,10 @@ static Status add_foreign_keys(DropSet *set, const Table *table, KeyFilter filte
         const Table *referrer = (const Table *)catalog_by_oid(d->catalog, table->referrers[i]);
         for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
             const ForeignKey *key = &referrer->foreign_keys[k];
-            if (!key_matches(key, table, &filter))
+            bool listed = false;
+            for (uint32_t n = 0; n < set->foreign_keys.count; n++)
+                listed |= set->foreign_keys.data[n].key == key->oid;
+            if (listed || !key_matches(key, table, &filter))
                 continue;
             report(set,
                    scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(key->name),
@@ -449,6 +452,11 @@ static Status add_all_foreign_keys(DropSet *set)
         if (object->kind == OBJECT_TABLE)
             TRY(add_foreign_keys(set, (const Table *)object, all_keys,
                                  ddl_describe(set->d, object)));
+        for (const Table *above =
+                 catalog_partition_parent(set->d->catalog, set->d->scope, object->oid);
+             above && !contains(set, above->object.oid);
+             above = catalog_partition_parent(set->d->catalog, set->d->scope, above->object.oid))
+            TRY(add_foreign_keys(set, above, all_keys, ddl_describe(set->d, object)));
         if (object->kind == OBJECT_INDEX) {
             const Index *index = (const Index *)object;
             const Object *table = catalog_by_oid(set->d->catalog, index->table);

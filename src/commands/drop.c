@@ -284,8 +284,14 @@ static Status add_referrers(Ddl *d, OidList *tables, bool cascade)
 
     for (uint32_t i = 0; i < tables->count; i++) {
         const Table *table = (const Table *)catalog_by_oid(d->catalog, tables->data[i]);
-        for (uint32_t k = 0; k < table->referrers_count; k++) {
-            Oid oid = table->referrers[k];
+        OidList referrers = {0};
+        for (const Table *target = table; target;
+             target = catalog_partition_parent(d->catalog, d->scope, target->object.oid)) {
+            for (uint32_t k = 0; k < target->referrers_count; k++)
+                array_push(d->scope, &referrers, target->referrers[k]);
+        }
+        for (uint32_t k = 0; k < referrers.count; k++) {
+            Oid oid = referrers.data[k];
             if (is_listed(tables, oid))
                 continue;
             if (cascade)

@@ -5,6 +5,7 @@
 // CONSTRAINTS. One thread at a time.
 #include "session/session_constraints.h"
 
+#include "catalog/partition/partition.h"
 #include "exec/referential/referential.h"
 
 typedef struct InternalPlan {
@@ -163,8 +164,10 @@ typedef struct KeySearch {
     Str name;
     Oid schema; /* 0: any */
     const ForeignKey *found;
+    const Table *table;
     const Catalog *catalog;
-    const Trigger *trigger;
+    Session *session;
+    bool is_deferred, found_trigger;
     ForeignKey of_index; /* only its oid and whether it is deferrable */
 } KeySearch;
 
@@ -175,6 +178,8 @@ static bool find_key(void *arg, const Object *object)
 
     for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
         if (str_equal(table->foreign_keys[i].name, search->name) &&
+            !partition_inherited_constraint(search->catalog, search->session->request.scope, table,
+                                            search->name) &&
             (search->schema == 0 || search->schema == object->schema))
             search->found = &table->foreign_keys[i];
     }
@@ -187,25 +192,62 @@ static bool find_key(void *arg, const Object *object)
             search->found = &search->of_index;
         }
     }
+    search->table = table;
     return search->found == NULL;
 }
 
-static bool find_trigger(void *arg, const Object *object)
+static bool set_trigger(void *arg, const Object *object)
 {
     KeySearch *search = arg;
     const Trigger *trigger = (const Trigger *)object;
 
     if (trigger->deferrable && str_equal(object->name, search->name) &&
         (search->schema == 0 ||
-         search->schema == catalog_by_oid(search->catalog, trigger->head.parent)->schema))
-        search->trigger = trigger;
-    return search->trigger == NULL;
+         search->schema == catalog_by_oid(search->catalog, trigger->head.parent)->schema)) {
+        deferred_keys_set(search->session->deferred, search->session->txn, trigger->constraint,
+                          search->is_deferred);
+        search->found_trigger = true;
+    }
+    return true;
+}
+
+/* Also sets the copies of the constraint in the table's partitions. */
+static Status set_key(Session *session, const Table *table, Oid key, bool is_deferred)
+{
+    Status st = OK;
+    Scope *scope = session->request.scope;
+    const Catalog *catalog = session->catalog;
+    ClassObjects all = catalog_parts(catalog, scope, OBJECT_PARTITION, table->object.oid);
+
+    catalog_pin(catalog, scope);
+    deferred_keys_set(session->deferred, session->txn, key, is_deferred);
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Table *part =
+            (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
+        for (uint32_t k = 0; part && k < part->foreign_keys_count; k++) {
+            if (partition_inherited_constraint(catalog, scope, part, part->foreign_keys[k].name) ==
+                key)
+                TRY(set_key(session, part, part->foreign_keys[k].oid, is_deferred));
+        }
+        for (uint32_t k = 0; part && k < part->indexes_count; k++) {
+            if (partition_inherited_constraint(catalog, scope, part,
+                                               part->indexes[k]->object.name) == key)
+                TRY(set_key(session, part, part->indexes[k]->constraint_oid, is_deferred));
+        }
+    }
+    if (!is_deferred)
+        TRY(check(session, key));
+done:
+    return st;
 }
 
 static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred)
 {
     Status st = OK;
-    KeySearch search = {.name = ref->name.name, .catalog = session->catalog};
+    KeySearch search = {.name = ref->name.name,
+                        .catalog = session->catalog,
+                        .session = session,
+                        .is_deferred = is_deferred};
 
     if (ref->name.schema.ptr) {
         const Schema *schema = catalog_schema(session->catalog, ref->name.schema);
@@ -214,11 +256,9 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
                  (int)ref->name.schema.len, ref->name.schema.ptr);
         search.schema = schema->object.oid;
     }
-    catalog_each(session->catalog, OBJECT_TRIGGER, find_trigger, &search);
-    if (search.trigger) {
-        deferred_keys_set(session->deferred, session->txn, search.trigger->constraint, is_deferred);
+    catalog_each(session->catalog, OBJECT_TRIGGER, set_trigger, &search);
+    if (search.found_trigger)
         return routine_fire_deferred(session, false);
-    }
     catalog_each(session->catalog, OBJECT_TABLE, find_key, &search);
     if (search.found == NULL)
         FAIL(&session->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" does not exist",
@@ -226,9 +266,7 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
     if (!search.found->deferrable)
         FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "constraint \"%.*s\" is not deferrable",
              (int)search.name.len, search.name.ptr);
-    deferred_keys_set(session->deferred, session->txn, search.found->oid, is_deferred);
-    if (!is_deferred)
-        TRY(check(session, search.found->oid));
+    TRY(set_key(session, search.table, search.found->oid, is_deferred));
 done:
     return st;
 }

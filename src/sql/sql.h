@@ -45,6 +45,7 @@ typedef struct BindEnv {
     struct VariableRefs *variable_refs;
     const struct TriggerFiring *trigger; /* whose transition tables are visible */
     uint32_t inline_depth;
+    bool reads_rows; /* with `defines`: the query will run, so partitions are expanded */
 } BindEnv;
 
 /* SELECT, VALUES, INSERT, UPDATE, DELETE, and the queries inside EXPLAIN, COPY (…), CREATE TABLE

@@ -26,14 +26,16 @@ enum {
 
 const TypeInfo *type_info(Oid oid)
 {
-    switch (oid) {
-#define TYPE_DEF(oid, ...) \
-    case oid:              \
-        return &rows[ROW_##oid];
+    /* The row's position plus one; 0: none. */
+    static const uint16_t positions[] = {
+#define TYPE_DEF(oid, ...) [oid] = ROW_##oid + 1,
 #include "types/types.def"
 #undef TYPE_DEF
-    default: return oid >= OID_USER_TYPE_MIN ? user_type_info(oid) : NULL;
-    }
+    };
+
+    if (oid < ARRAY_COUNT(positions))
+        return positions[oid] ? &rows[positions[oid] - 1] : NULL;
+    return oid >= OID_USER_TYPE_MIN ? user_type_info(oid) : NULL;
 }
 
 const TypeInfo *type_rows(uint32_t *count)

@@ -3,6 +3,7 @@
 // Stores partition keys and bounds, orders bounds by memcmp-comparable keys, and writes them as SQL
 // conditions. See partition.h.
 #include "catalog/partition/partition.h"
+#include "types/numeric.h"
 
 #include <stdlib.h>
 
@@ -61,8 +62,9 @@ Str partition_object_name(Scope *scope, Oid table)
 
 const Partition *catalog_partition(const Catalog *catalog, Scope *scope, Oid table)
 {
-    ClassObjects found =
-        catalog_named(catalog, scope, OBJECT_PARTITION, partition_object_name(scope, table));
+    char digits[20];
+    ClassObjects found = catalog_named(catalog, scope, OBJECT_PARTITION,
+                                       str_make(digits, int64_format(digits, table)));
 
     return found.count ? (const Partition *)found.data[0] : NULL;
 }
@@ -188,8 +190,10 @@ static void append_range(StrBuf *out, const PartitionKey *key, const Partition *
     strbuf_append_char(out, ')');
 }
 
-static void append_list(StrBuf *out, const char *column, const Partition *partition)
+static void append_list(StrBuf *out, const PartitionColumn *key, const Partition *partition)
 {
+    const char *column = key->sql.ptr;
+    bool is_array = type_info(key->type.oid)->element;
     uint32_t values = 0, written = 0;
 
     for (uint32_t i = 0; i < partition->values_count; i++)
@@ -197,13 +201,15 @@ static void append_list(StrBuf *out, const char *column, const Partition *partit
     bool has_null = values < partition->values_count;
     strbuf_printf(out, "((%s IS %sNULL)", column, has_null ? "" : "NOT ");
     if (values)
-        strbuf_printf(out, " %s (%s = %s", has_null ? "OR" : "AND", column,
-                      values > 1 ? "ANY (ARRAY[" : "");
+        strbuf_printf(out, " %s (%s %s", has_null ? "OR" : "AND", column,
+                      values == 1 ? "= "
+                      : is_array  ? "IN ("
+                                  : "= ANY (ARRAY[");
     for (uint32_t i = 0; i < partition->values_count; i++) {
         if (partition->values[i].kind == BOUND_VALUE)
             strbuf_printf(out, "%s%s", written++ ? ", " : "", partition->values[i].sql.ptr);
     }
-    strbuf_append_c(out, values > 1 ? "])))" : values ? "))" : ")");
+    strbuf_append_c(out, values > 1 ? (is_array ? ")))" : "])))") : values ? "))" : ")");
 }
 
 static void append_condition(StrBuf *out, const PartitionKey *key, const Partition *partition)
@@ -211,7 +217,7 @@ static void append_condition(StrBuf *out, const PartitionKey *key, const Partiti
     if (key->strategy == PARTITION_RANGE) {
         append_range(out, key, partition);
     } else if (key->strategy == PARTITION_LIST) {
-        append_list(out, key->columns[0].sql.ptr, partition);
+        append_list(out, key->columns, partition);
     } else {
         strbuf_printf(out, "satisfies_hash_partition('%u'::oid, %u, %u", key->head.parent,
                       partition->modulus, partition->remainder);
@@ -316,4 +322,11 @@ Oid partition_inherited_constraint(const Catalog *catalog, Scope *scope, const T
             return parent->foreign_keys[i].oid;
     }
     return 0;
+}
+
+bool partition_is_referenced(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    while (table && table->referrers_count == 0)
+        table = catalog_partition_parent(catalog, scope, table->object.oid);
+    return table != NULL;
 }

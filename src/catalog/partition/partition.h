@@ -87,5 +87,7 @@ const Index *partition_matching_index(const Table *from, const Index *index, con
 /* The oid of the parent's constraint from which the named one is inherited; else 0. */
 Oid partition_inherited_constraint(const Catalog *catalog, Scope *scope, const Table *table,
                                    Str name);
+/* Whether a foreign key references the table or one that it is a partition of. */
+bool partition_is_referenced(const Catalog *catalog, Scope *scope, const Table *table);
 
 #endif

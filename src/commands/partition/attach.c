@@ -4,6 +4,7 @@
 // are checked against the rows of the new and the default partition.
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/table/foreign_key.h"
 #include "func/hash/partition_hash.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -77,8 +78,6 @@ static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
     if (key.columns_count > PARTITION_KEYS_MAX)
         FAIL(d->ctx, E_TOO_MANY_COLUMNS, "cannot partition using more than %d columns",
              PARTITION_KEYS_MAX);
-    if (table->referrers_count)
-        return ddl_unsupported(d, -1, "foreign keys that reference a partitioned table are", NULL);
     for (uint32_t i = 0; i < key.columns_count; i++)
         TRY(key_column(d, table, ast->columns.items[i], &key, &columns[i]));
     TRY(ddl_class_put(d, &key.head));
@@ -359,6 +358,24 @@ done:
     return st;
 }
 
+/* No row may still reference a partition that has left the table. */
+static Status check_referrers(Ddl *d, const Table *table)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < table->referrers_count; i++) {
+        TRY(ddl_lock(d, table->referrers[i], TABLE_SHARE_ROW_EXCLUSIVE));
+        ddl_permit(d, table->referrers[i]);
+        const Table *referrer = table_of(d, table->referrers[i]);
+        for (uint32_t k = 0; referrer && k < referrer->foreign_keys_count; k++) {
+            if (referrer->foreign_keys[k].references == table->object.oid)
+                TRY(ddl_validate_foreign_key(d, referrer, &referrer->foreign_keys[k]));
+        }
+    }
+done:
+    return st;
+}
+
 Status ddl_detach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast)
 {
     Status st = OK;
@@ -378,6 +395,9 @@ Status ddl_detach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast)
             ddl_drop_add(set, &triggers.data[i]->object);
     }
     TRY(ddl_drop_run(set));
+    for (const Table *above = table_of(d, parent); above;
+         above = catalog_partition_parent(d->catalog, d->scope, above->object.oid))
+        TRY(check_referrers(d, above));
 done:
     return st;
 }

@@ -6,6 +6,7 @@
 #include "commands/introspect/describe.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/foreign_key.h"
 #include "sql/parse/parse.h"
 
 Status ddl_open_partitions(Ddl *d, Oid table, TableLock lock, OidList *out)
@@ -40,16 +41,44 @@ done:
     return st;
 }
 
+/* Without NOT VALID. */
+static Str constraint_text(Ddl *d, Oid constraint)
+{
+    Str text = {0}, suffix = STR(" NOT VALID");
+    bool is_null;
+
+    if (describe_text(d->ctx, d->scope, d->bind, "pg_get_constraintdef",
+                      &(Datum){.type = sql_type(OID_OID), .int64 = constraint}, 1, &text,
+                      &is_null) != OK)
+        error_clear(d->ctx);
+    if (text.len > suffix.len &&
+        str_equal(str_make(text.ptr + text.len - suffix.len, suffix.len), suffix))
+        text.len -= suffix.len;
+    return text;
+}
+
+/* Nothing is done if the partition has it under that name. An equal foreign key with another name
+ * is replaced, or its actions would run twice. */
 static Status copy_constraint(Ddl *d, Oid constraint, Str name, Oid partition)
 {
     Status st = OK;
-    StrList taken = {0};
+    const Table *table = alter_table_now(d, partition);
+    Str wanted = constraint_text(d, constraint);
     AstNode *ast;
 
-    ddl_constraint_names(d, alter_table_now(d, partition), &taken);
-    for (uint32_t i = 0; i < taken.count; i++) {
-        if (str_equal(taken.data[i], name))
+    for (uint32_t i = 0; i < table->checks_count; i++) {
+        if (str_equal(table->checks[i].name, name) &&
+            str_equal(constraint_text(d, table->checks[i].oid), wanted))
             return OK;
+    }
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
+        const ForeignKey *key = &table->foreign_keys[i];
+        if (!str_equal(constraint_text(d, key->oid), wanted))
+            continue;
+        if (str_equal(key->name, name))
+            return OK;
+        if (!partition_inherited_constraint(d->catalog, d->scope, table, key->name))
+            TRY(ddl_drop_foreign_key(d, partition, key->oid));
     }
     TRY(ddl_parse_definition(d, "pg_get_constraintdef", constraint, "ALTER TABLE t ADD ", &ast));
     AstConstraint *copy =

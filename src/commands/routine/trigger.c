@@ -144,7 +144,8 @@ static Status put_trigger(Ddl *d, const Object *relation, const AstCreateTrigger
         TRY(set_condition(d, relation, ast->when, &trigger));
     const Trigger *old =
         (const Trigger *)catalog_same_identity(d->catalog, d->scope, &trigger.head);
-    if (old && ast->replace && !old->constraint && old->inherited_from == trigger.inherited_from) {
+    if (old && ast->replace && !old->constraint &&
+        (trigger.inherited_from || !old->inherited_from)) {
         trigger.head.object = old->head.object;
         ddl_permit(d, old->head.object.oid);
     }
@@ -220,7 +221,8 @@ static Status bypass_foreign_keys(Ddl *d, const Table *table, bool bypass)
 {
     ClassObjects markers =
         catalog_parts(d->catalog, d->scope, OBJECT_KEY_BYPASS, table->object.oid);
-    bool has_keys = table->foreign_keys_count + table->referrers_count > 0;
+    bool has_keys =
+        table->foreign_keys_count || partition_is_referenced(d->catalog, d->scope, table);
 
     if (has_keys && !ddl_current_role(d)->superuser)
         return error_raise(

@@ -71,6 +71,7 @@ static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *
     BindEnv bind = *d->bind;
 
     bind.defines = true; /* the statement's own work: its privileges are checked by itself */
+    bind.reads_rows = true;
     bind.text = (Str){0};
     bind.params_count = 0;
     Status st = sql_bind(d->ctx, d->scope, &bind, query, out);

@@ -5,8 +5,8 @@
 // references; the referenced one lists that table among its referrers. What keeps them when rows
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
-#include "catalog/partition/partition.h"
 #include "commands/acl/privilege.h"
+#include "commands/partition/partition_ddl.h"
 #include "commands/table/alter_int.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/parse/parse.h"
@@ -382,6 +382,10 @@ static Status check_rows(KeyDraft *k, bool has_rows)
         return incompatible(k);
     TRY(st);
     ddl_permit(d, k->referenced->object.oid);
+    OidList read = {0};
+    array_push(d->scope, &read, k->referenced->object.oid);
+    for (uint32_t i = 0; i < read.count; i++)
+        TRY(ddl_open_partitions(d, read.data[i], TABLE_SHARE_ROW_EXCLUSIVE, &read));
     if (has_rows)
         TRY(ddl_run_query(d, query, ddl_fresh_snapshot(d), &sink));
 done:
@@ -447,8 +451,6 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
     if (ast->match == 'p')
         return ddl_unsupported(d, ast->node.location, "MATCH PARTIAL is", NULL);
     TRY(open_referenced(d, ast, table, &k.referenced));
-    if (catalog_partition_key(d->catalog, d->scope, k.referenced->object.oid))
-        return ddl_unsupported(d, -1, "foreign keys that reference a partitioned table are", NULL);
     k.table = alter_table_now(d, table);
     k.key.references = k.referenced->object.oid;
     TRY(check_persistence(&k));

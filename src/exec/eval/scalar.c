@@ -322,6 +322,60 @@ Status scalar_run(const ScalarEnv *env, Scalar *scalar, Datum *out)
     return scalar->run(env, scalar, out);
 }
 
+struct IntegerExpr {
+    IntegerOp op;
+    Oid type;
+    const IntegerExpr *args[2]; /* NULL: a constant or parameter */
+    bool is_param;
+    int64_t value; /* the constant, or the parameter's offset */
+};
+
+const IntegerExpr *scalar_as_integer(Scope *scope, const Scalar *scalar, const size_t *offsets)
+{
+    const Expr *expr = scalar->expr;
+    IntegerExpr *self = scope_new(scope, IntegerExpr);
+
+    *self = (IntegerExpr){
+        .op = scalar->op, .type = expr->type.oid, .is_param = expr->kind == EXPR_PARAM};
+    if (scalar->run == run_integer) {
+        for (int i = 0; i < 2; i++)
+            self->args[i] = scalar_as_integer(scope, scalar->args[i], offsets);
+        return self->args[0] && self->args[1] ? self : NULL;
+    }
+    if (!is_integer(self->type) ||
+        (!self->is_param && (expr->kind != EXPR_CONST || expr->constant.is_null)))
+        return NULL;
+    self->value = self->is_param           ? (int64_t)offsets[expr->param.at]
+                  : self->type == OID_INT4 ? expr->constant.int32
+                                           : expr->constant.int64;
+    return self;
+}
+
+static inline int64_t integer_leaf(const IntegerExpr *leaf, const char *values)
+{
+    if (!leaf->is_param)
+        return leaf->value;
+    const Datum *value = (const void *)(values + leaf->value);
+    if (value->is_null || value->type.oid != leaf->type)
+        return INTEGER_UNDECIDED;
+    return leaf->type == OID_INT4 ? value->int32 : value->int64;
+}
+
+int64_t integer_expr_run(const IntegerExpr *expr, const char *values)
+{
+    const IntegerExpr *left = expr->args[0], *right = expr->args[1];
+
+    if (left == NULL)
+        return integer_leaf(expr, values);
+    int64_t a = left->args[0] ? integer_expr_run(left, values) : integer_leaf(left, values);
+    int64_t b = right->args[0] ? integer_expr_run(right, values) : integer_leaf(right, values);
+    int64_t result;
+    if (a == INTEGER_UNDECIDED || b == INTEGER_UNDECIDED || !compute(expr->op, a, b, &result) ||
+        (expr->type == OID_INT4 && result != (int32_t)result))
+        return INTEGER_UNDECIDED;
+    return result;
+}
+
 void scalar_store(Scope *scope, const Datum *value, uint32_t row, uint32_t capacity, Vector *out)
 {
     size_t bytes = phys_size[out->phys];

@@ -34,4 +34,13 @@ typedef struct ScalarCell {
 
 Status scalar_cell_set(Ctx *ctx, Scope *scope, ScalarCell *cell, const Datum *value);
 
+/* An expression of integer arithmetic and comparisons alone, which runs in registers. */
+typedef struct IntegerExpr IntegerExpr;
+/* Instead of a result: scalar_run must decide, because of a NULL, an error or a changed type. */
+#define INTEGER_UNDECIDED INT64_MIN
+
+/* Parameter i will be the Datum at offsets[i] from `values`. NULL for other expressions. */
+const IntegerExpr *scalar_as_integer(Scope *scope, const Scalar *scalar, const size_t *offsets);
+int64_t integer_expr_run(const IntegerExpr *expr, const char *values);
+
 #endif

@@ -28,6 +28,8 @@ typedef struct Applied {
 
 /* Inserts, updates or deletes rows, as the writer's plan says, with checks and row triggers. */
 Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied);
+/* The same for rows whose BEFORE triggers have run. */
+Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied);
 /* The triggers alone, for ON CONFLICT. The first may change the row, or skip it (no rows left). */
 Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row);
 Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows);

@@ -139,7 +139,7 @@ done:
     return st;
 }
 
-static Status write_rows(RowWriter *writer, const Batch *rows, Applied *applied)
+Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied)
 {
     Status st = OK;
 
@@ -162,11 +162,11 @@ Status row_writer_apply(RowWriter *writer, const Batch *rows, Applied *applied)
     if (writer->plan->routing)
         return row_route_apply(writer, rows, applied);
     if (!has_before_row(writer, writer->plan->kind))
-        return write_rows(writer, rows, applied);
+        return row_writer_write(writer, rows, applied);
     for (uint32_t i = 0; i < rows->rows_count; i++) {
         batch_range(&row, writer->worker->batch, rows, i, 1);
         TRY(row_writer_before(writer, writer->plan->kind, &row));
-        TRY(write_rows(writer, &row, applied));
+        TRY(row_writer_write(writer, &row, applied));
     }
 done:
     return st;

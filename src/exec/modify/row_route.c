@@ -159,6 +159,33 @@ void rows_set_system_column(Scope *scope, Batch *rows, uint32_t first, Oid type,
     }
 }
 
+static Status open_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const Returning *returning)
+{
+    Status st = OK;
+    const PartitionLeaf *leaf = &root->plan->routing->leaves.data[at];
+
+    if (root->router->leaves[at] == NULL)
+        root->router->leaves[at] = scope_new(root->worker->scope, LeafWriters);
+    LeafWriters *open = root->router->leaves[at];
+    if (returning) {
+        open->returning = *returning;
+        open->returning.positions = leaf->to_root;
+        open->returning.positions_count = root->table->columns_count;
+    }
+    if (open->writers[kind])
+        return OK;
+    TRY(row_writer_new(root->worker, leaf->plans[kind], &open->writers[kind]));
+    open->writers[kind]->root = kind == root->plan->kind ? root : NULL;
+    open->writers[kind]->to_root = leaf->to_root;
+    if (kind != root->plan->kind && root->referential && open->writers[kind]->referential)
+        referential_leave_to(open->writers[kind]->referential, root->referential);
+    if (root->plan->conflict)
+        TRY(conflict_new(open->writers[kind], returning ? &open->returning : NULL,
+                         &open->conflict));
+done:
+    return st;
+}
+
 static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const Batch *rows,
                             Applied *applied)
 {
@@ -167,29 +194,17 @@ static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const
     Worker *worker = root->worker;
     uint32_t count = root->table->columns_count;
 
-    if (root->router->leaves[at] == NULL)
-        root->router->leaves[at] = scope_new(worker->scope, LeafWriters);
+    TRY(open_leaf(root, at, kind, applied->returning));
     LeafWriters *open = root->router->leaves[at];
     Applied own = {.returning = applied->returning ? &open->returning : NULL};
-    if (own.returning) {
-        open->returning = *applied->returning;
-        open->returning.positions = leaf->to_root;
-        open->returning.positions_count = count;
-    }
-    if (open->writers[kind] == NULL) {
-        TRY(row_writer_new(worker, leaf->plans[kind], &open->writers[kind]));
-        open->writers[kind]->root = kind == root->plan->kind ? root : NULL;
-        open->writers[kind]->to_root = leaf->to_root;
-        if (root->plan->conflict)
-            TRY(conflict_new(open->writers[kind], own.returning, &open->conflict));
-    }
     Batch mapped =
         rows_reorder(worker->batch, rows, leaf->from_root, count, kind == MODIFY_UPDATE ? 2 : 1);
     if (root->plan->kind == MODIFY_INSERT)
         rows_set_system_column(worker->batch, &mapped, count, OID_OID, leaf->table->object.oid);
     TRY(rows_drop_rewritten(worker, leaf->plans[kind], &mapped));
     TRY(open->conflict ? conflict_insert(open->conflict, &mapped, &own.count)
-                       : row_writer_apply(open->writers[kind], &mapped, &own));
+                       : (kind == MODIFY_UPDATE ? row_writer_write : row_writer_apply)(
+                             open->writers[kind], &mapped, &own));
     applied->count += own.count;
 done:
     return st;
@@ -210,9 +225,20 @@ static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *
     if (deleted.count == 0)
         return OK;
     TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, applied));
+    if (root->referential)
+        TRY(referential_removed(root->referential, &(Batch){1, count, row->columns + count}, row));
     TRY(row_writer_after(root, MODIFY_UPDATE, row));
 done:
     return st;
+}
+
+/* A view's CHECK OPTION and the root's own bound; the leaves have all other checks. */
+static Status check_root(RowWriter *root, const Batch *rows)
+{
+    const ModifyPlan *plan = root->plan;
+    const CheckExpr *last = plan->checks_count ? &plan->checks[plan->checks_count - 1] : NULL;
+
+    return last && (last->of_view || last->of_partition) ? row_writer_check(root, rows) : OK;
 }
 
 /* Also removes the prefixes of the row keys. */
@@ -238,13 +264,39 @@ static Status find_routes(RowWriter *root, Batch *rows, Route *routes)
             ((const RoutingNode *)u64map_get(plan->routing->by_relation, partition_split_key(&key)))
                 ->leaf;
         vector_flat(&keys, StrView)[row] = strview_make(key.ptr, key.len);
-        if (plan->routing->moves_rows)
+        if (plan->routing->moves_rows && !plan->routing->has_before_row)
             TRY(find_leaf(root, rows, row, &route->to));
     }
     if (plan->kind != MODIFY_INSERT) {
         *rows = rows_reorder(scope, rows, NULL, 0, 0);
         rows->columns[key_at] = keys;
     }
+done:
+    return st;
+}
+
+/* The BEFORE triggers of the row's present leaf run first, because they may change its key. */
+static Status update_with_triggers(RowWriter *root, Route route, const Batch *rows,
+                                   Applied *applied)
+{
+    Status st = OK;
+    const PartitionLeaf *leaf = &root->plan->routing->leaves.data[route.from];
+    Scope *scope = root->worker->batch;
+    uint32_t count = root->table->columns_count;
+    Batch row;
+
+    batch_range(&row, scope, rows, route.row, 1);
+    row = rows_reorder(scope, &row, leaf->from_root, count, 2);
+    TRY(open_leaf(root, route.from, MODIFY_UPDATE, NULL));
+    TRY(row_writer_before(root->router->leaves[route.from]->writers[MODIFY_UPDATE], MODIFY_UPDATE,
+                          &row));
+    if (row.rows_count == 0)
+        return OK;
+    row = rows_reorder(scope, &row, leaf->to_root, count, 2);
+    TRY(check_root(root, &row));
+    TRY(find_leaf(root, &row, 0, &route.to));
+    TRY(route.from == route.to ? write_to_leaf(root, route.to, MODIFY_UPDATE, &row, applied)
+                               : move_row(root, route, &row, applied));
 done:
     return st;
 }
@@ -266,10 +318,13 @@ Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
     Batch all = *rows, run;
 
     router_of(root);
-    const CheckExpr *last = plan->checks_count ? &plan->checks[plan->checks_count - 1] : NULL;
-    if (last && (last->of_view || last->of_partition)) /* the leaves have all other checks */
-
-        TRY(row_writer_check(root, rows));
+    if (plan->kind == MODIFY_UPDATE && plan->routing->has_before_row) {
+        TRY(find_routes(root, &all, routes));
+        for (uint32_t i = 0; i < count; i++)
+            TRY(update_with_triggers(root, routes[i], &all, applied));
+        return OK;
+    }
+    TRY(check_root(root, rows));
     TRY(find_routes(root, &all, routes));
     /* Longer runs, where nothing can observe the order. */
     if (plan->kind == MODIFY_INSERT && !applied->returning && !plan->routing->has_triggers)

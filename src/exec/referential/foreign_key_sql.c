@@ -37,7 +37,6 @@ static void add_table(Writer *w, const Table *table, const char *alias)
 {
     const Object *schema = catalog_by_oid(w->tables->catalog, table->object.schema);
 
-    strbuf_append_c(&w->out, "ONLY ");
     sql_quote_name(&w->out, &(AstName){.schema = schema->name, .name = table->object.name});
     strbuf_printf(&w->out, " %s", alias);
 }
@@ -89,7 +88,8 @@ static void add_validate(Writer *w)
         strbuf_append_c(&w->out, i ? ", " : "");
         add_own(w, i);
     }
-    strbuf_append_c(&w->out, " FROM ");
+    strbuf_append_c(&w->out, " FROM ONLY "); /* each partition validates its own copy */
+
     add_table(w, w->tables->table, "fk");
     strbuf_append_c(&w->out, " LEFT JOIN ");
     add_table(w, w->tables->referenced, "pk");

@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "catalog/class/class.h"
+#include "catalog/partition/partition.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "types/cast.h"
 #include "types/compare.h"
@@ -20,10 +21,12 @@ struct ReferentialQueue {
 /* A foreign key of the table. */
 typedef struct Reference {
     const ForeignKey *key;
-    const Index *index;     /* that its columns are looked up in */
-    uint32_t *column_at;    /* positions in the table, in the key's order */
-    uint32_t *index_at;     /* by index column: which column of the key */
-    const SqlType *targets; /* by index column */
+    const Index *index;          /* that its columns are looked up in */
+    uint32_t *column_at;         /* positions in the table, in the key's order */
+    uint32_t *index_at;          /* by index column: which column of the key */
+    const SqlType *targets;      /* by index column */
+    ARRAY(RelationId) relations; /* of the index, or of its counterparts in the partitions */
+    uint32_t recent;             /* which of them had the last key */
     RowStore missing;
     StrBuf entry, last; /* the index entry looked for, and the last one found */
 } Reference;
@@ -86,6 +89,23 @@ static void init_store(Referential *self, RowStore *store, const uint32_t *colum
     row_store_init(store, scope, types, count);
 }
 
+static void add_relations(Worker *worker, Reference *reference, const Table *table,
+                          const Index *index)
+{
+    const Catalog *catalog = worker->query->env->catalog;
+    ClassObjects all = catalog_parts(catalog, worker->scope, OBJECT_PARTITION, table->object.oid);
+
+    if (all.count == 0)
+        array_push(worker->scope, &reference->relations, index->relation_id);
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Table *part =
+            (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
+        const Index *own = partition_matching_index(table, index, part);
+        if (own)
+            add_relations(worker, reference, part, own);
+    }
+}
+
 static Status add_reference(Referential *self, const ForeignKey *key, const bool *updated)
 {
     Status st = OK;
@@ -108,21 +128,43 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
             reference.index_at[i]++;
     }
     reference.targets = targets;
+    add_relations(worker, &reference, referenced, reference.index);
     init_store(self, &reference.missing, reference.column_at, count);
     array_push(worker->scope, &self->references, reference);
 done:
     return st;
 }
 
-static void add_referrers(Referential *self, const Table *table, const bool *updated)
+/* The ids that the referenced columns of `target` have in the writer's table, which is or
+ * partitions it. */
+static const uint32_t *own_columns(Referential *self, const Table *target, const ForeignKey *key)
+{
+    uint32_t *ids = scope_new_array(self->worker->scope, uint32_t, key->columns_count);
+
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        Str name = foreign_key_column(target, key->referenced_columns[i])->name;
+        for (uint32_t k = 0; k < self->table->columns_count; k++) {
+            if (str_equal(self->table->columns[k].name, name))
+                ids[i] = self->table->columns[k].id;
+        }
+    }
+    return ids;
+}
+
+static void add_referrers(Referential *self, const Table *target, const Table *table,
+                          const bool *updated)
 {
     for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
         const ForeignKey *key = &table->foreign_keys[i];
         Referrer referrer = {.table = table, .key = key};
         uint32_t count = key->columns_count;
-        if (key->references != self->table->object.oid ||
-            !find_columns(self, key->referenced_columns, count, updated, &referrer.column_at))
+        if (key->references != target->object.oid ||
+            !find_columns(self, own_columns(self, target, key), count, updated,
+                          &referrer.column_at))
             continue;
+        if (partition_inherited_constraint(self->worker->query->env->catalog, self->worker->scope,
+                                           table, key->name))
+            continue; /* the action runs on the parent, so that rows can move */
         init_store(self, &referrer.gone, referrer.column_at, count);
         referrer.gone.columns_count = updated ? 2 * count : count;
         array_push(self->worker->scope, &self->referrers, referrer);
@@ -145,7 +187,9 @@ Status referential_new(Worker *worker, const Table *table, const bool *updated, 
     const Catalog *catalog = worker->query->env->catalog;
 
     *out = NULL;
-    if (table->foreign_keys_count + table->referrers_count == 0 ||
+    if (!catalog ||
+        (table->foreign_keys_count == 0 &&
+         !partition_is_referenced(catalog, worker->scope, table)) ||
         worker->query->env->skips_foreign_keys ||
         catalog_parts(catalog, worker->scope, OBJECT_KEY_BYPASS, table->object.oid).count)
         return OK;
@@ -154,8 +198,12 @@ Status referential_new(Worker *worker, const Table *table, const bool *updated, 
     self->table = table;
     for (uint32_t i = 0; i < table->foreign_keys_count; i++)
         TRY(add_reference(self, &table->foreign_keys[i], updated));
-    for (uint32_t i = 0; i < table->referrers_count; i++)
-        add_referrers(self, (const Table *)catalog_by_oid(catalog, table->referrers[i]), updated);
+    for (const Table *target = table; target;
+         target = catalog_partition_parent(catalog, worker->scope, target->object.oid)) {
+        for (uint32_t i = 0; i < target->referrers_count; i++)
+            add_referrers(self, target,
+                          (const Table *)catalog_by_oid(catalog, target->referrers[i]), updated);
+    }
     if (self->references.count + self->referrers.count == 0)
         return OK;
     if (self->referrers.count) /* who refers to a key that goes must meet its lock */
@@ -225,10 +273,15 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
     if (reference->last.len &&
         str_equal(strbuf_str(&reference->entry), strbuf_str(&reference->last)))
         goto done;
-    TRY(txn_reference(worker->ctx, worker->query->env->txn, reference->index->relation_id,
-                      strbuf_str(&reference->entry), found, &verdict));
-    if (verdict != TXN_GRANTED)
-        return verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;
+    *found = false;
+    for (uint32_t i = 0; !*found && i < reference->relations.count; i++) {
+        reference->recent = (reference->recent + (i > 0)) % reference->relations.count;
+        TRY(txn_reference(worker->ctx, worker->query->env->txn,
+                          reference->relations.data[reference->recent],
+                          strbuf_str(&reference->entry), found, &verdict));
+        if (verdict != TXN_GRANTED)
+            return verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;
+    }
     if (*found) {
         strbuf_clear(&reference->last);
         strbuf_append_str(&reference->last, strbuf_str(&reference->entry));
@@ -302,6 +355,20 @@ static uint32_t gone_rows(const Referrer *referrer, const Batch *old, const Batc
             rows[count++] = row;
     }
     return count;
+}
+
+void referential_leave_to(Referential *self, const Referential *root)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < self->referrers.count; i++) {
+        bool shared = false;
+        for (uint32_t k = 0; k < root->referrers.count; k++)
+            shared |= root->referrers.data[k].key->oid == self->referrers.data[i].key->oid;
+        if (!shared)
+            self->referrers.data[kept++] = self->referrers.data[i];
+    }
+    self->referrers.count = kept;
 }
 
 Status referential_removed(Referential *self, const Batch *old, const Batch *now)

@@ -66,5 +66,8 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *deferred, const ReferentialEve
                           bool *taken);
 /* Works off one event; what follows from it goes to env->referential. */
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event);
+/* For a partition that rows move out of: ignores the foreign keys for which `root` reports the move
+ * as an update. */
+void referential_leave_to(Referential *self, const Referential *root);
 
 #endif

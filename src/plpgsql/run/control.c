@@ -32,12 +32,13 @@ static Status initialize(PlRun *r, uint32_t slot)
     const PlVariable *variable = r->initializing = r->program->variables.data[slot];
 
     TRY(pl_reset(r, slot));
-    Datum value = variable->cursor_query ? datum_string(OID_REFCURSOR, variable->name)
-                                         : r->slots[slot].cell.value;
-    if (variable->initial)
-        TRY(pl_eval(r, variable->initial, &value));
-    if (variable->initial || variable->cursor_query || r->slots[slot].type.domain)
+    if (variable->initial) {
+        TRY(pl_assign_expr(r, &(PlTarget){.slot = slot}, variable->initial));
+    } else if (variable->cursor_query || r->slots[slot].type.domain) {
+        Datum value = variable->cursor_query ? datum_string(OID_REFCURSOR, variable->name)
+                                             : r->slots[slot].cell.value;
         TRY(pl_assign(r, (PlTarget){.slot = slot}, &value));
+    }
     r->initializing = NULL;
 done:
     return st;

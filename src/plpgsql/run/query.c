@@ -322,7 +322,7 @@ Status pl_run_for_cursor(PlRun *r, const PlStatement *s)
     Scope *scope = scope_open(r->invocation->scope, "loop");
     NestedCursor cursor = {.pinned = true};
     NestedResult result;
-    bool found = false;
+    bool found = false, was_unnamed = r->slots[s->slot].cell.value.is_null;
 
     TRY(pl_reset(r, s->targets.data[0].slot));
     TRY(open_cursor(r, s, &cursor));
@@ -335,6 +335,7 @@ Status pl_run_for_cursor(PlRun *r, const PlStatement *s)
         TRY(pl_iterate(r, s, &more));
     }
     pl_set_found(r, found);
+    r->slots[s->slot].cell.value.is_null |= was_unnamed;
 done:
     if (fetch.cursor.ptr)
         session_close_portal(r->session, fetch.cursor);

@@ -45,7 +45,8 @@ static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const
 
 Variables pl_variables(const PlProgram *program)
 {
-    return (Variables){.find = find, .fetch = fetch, .conflict = program->conflict};
+    return (Variables){
+        .find = find, .fetch = fetch, .conflict = program->conflict, .stride = sizeof(PlSlot)};
 }
 
 Datum *pl_read_fields(Scope *scope, const PlSlot *slot)
@@ -180,6 +181,20 @@ done:
     return st;
 }
 
+/* For a variable whose type is a domain over a composite type. */
+static Status check_domain(PlRun *r, uint32_t slot)
+{
+    Status st = OK;
+    Datum row;
+
+    if (r->slots[slot].type.domain == 0)
+        return OK;
+    TRY(pl_read(r, r->scratch, slot, &row));
+    TRY(nested_cast(r->session, r->scratch, r->slots[slot].type, &row));
+done:
+    return st;
+}
+
 static Status assign_field(PlRun *r, PlTarget target, const Datum *value)
 {
     Status st = OK;
@@ -195,6 +210,7 @@ static Status assign_field(PlRun *r, PlTarget target, const Datum *value)
         FAIL(r->ctx, E_UNDEFINED_COLUMN, "record \"%s\" has no field \"%s\"", name,
              target.field.ptr);
     TRY(store_field(r, slot, at, *value));
+    TRY(check_domain(r, target.slot));
 done:
     return st;
 }
@@ -240,8 +256,10 @@ Status pl_assign_row(PlRun *r, const PlTargets *targets, const RowShape *shape, 
     PlTarget first = targets->data[0];
 
     if (targets->count == 1 && first.field.len == 0 &&
-        type_is_row(r->slots[first.slot].type.base.oid))
-        return store_row(r, first.slot, shape, fields);
+        type_is_row(r->slots[first.slot].type.base.oid)) {
+        TRY(store_row(r, first.slot, shape, fields));
+        return check_domain(r, first.slot);
+    }
     for (uint32_t i = 0; i < targets->count; i++) {
         Datum value = field_or_null(shape, fields, i);
         TRY(pl_assign(r, targets->data[i], &value));
@@ -250,21 +268,57 @@ done:
     return st;
 }
 
-Status pl_run_assign(PlRun *r, const PlStatement *s)
+static inline int64_t eval_integer(const PlRun *r, const PlExpr *expr)
 {
+    return nested_integer(r->session, &expr->query, &r->slots->cell.value);
+}
+
+/* False if the general path must compute the value. */
+static inline bool set_integer(const PlRun *r, const PlExpr *expr, Oid type, Datum *out)
+{
+    Oid given = expr->query.integer_type;
+
+    if (!(given == OID_INT4 && type == OID_INT4) &&
+        !((given == OID_INT4 || given == OID_INT8) && type == OID_INT8))
+        return false;
+    int64_t value = eval_integer(r, expr);
+    if (value == INTEGER_UNDECIDED)
+        return false;
+    out->type = sql_type(type);
+    out->is_null = false;
+    if (type == OID_INT4)
+        out->int32 = (int32_t)value;
+    else
+        out->int64 = value;
+    return true;
+}
+
+Status pl_assign_expr(PlRun *r, const PlTarget *target, PlExpr *expr)
+{
+    PlSlot *slot = &r->slots[target->slot];
     Status st = OK;
     Datum value;
 
-    TRY(pl_eval(r, s->expr, &value));
-    TRY(pl_assign(r, s->targets.data[0], &value));
+    if (!target->field.len && !slot->type.domain &&
+        set_integer(r, expr, slot->type.base.oid, &slot->cell.value))
+        return OK;
+    TRY(pl_eval(r, expr, &value));
+    TRY(pl_assign(r, *target, &value));
 done:
     return st;
+}
+
+Status pl_run_assign(PlRun *r, const PlStatement *s)
+{
+    return pl_assign_expr(r, s->targets.data, s->expr);
 }
 
 Status pl_eval_as(PlRun *r, PlExpr *expr, Oid type, Datum *out)
 {
     Status st = OK;
 
+    if (set_integer(r, expr, type, out))
+        return OK;
     TRY(pl_eval(r, expr, out));
     if (out->type.oid != type)
         TRY(nested_cast(r->session, r->scratch, (DeclaredType){.base = sql_type(type)}, out));
@@ -275,8 +329,13 @@ done:
 Status pl_eval_condition(PlRun *r, PlExpr *expr, bool *out)
 {
     Status st = OK;
+    int64_t known =
+        expr->query.integer_type == OID_BOOL ? eval_integer(r, expr) : INTEGER_UNDECIDED;
     Datum value;
 
+    *out = known == 1;
+    if (known != INTEGER_UNDECIDED)
+        return OK;
     TRY(pl_eval_as(r, expr, OID_BOOL, &value));
     *out = !value.is_null && value.boolean;
 done:

@@ -47,6 +47,7 @@ typedef struct NestedQuery {
     Str text;
     const AstNode *ast;
     struct NestedPlan *plan;
+    Oid integer_type; /* of its value, if nested_integer applies; else 0 */
 } NestedQuery;
 
 /* The plan is released when `scope` ends. */
@@ -96,5 +97,8 @@ void nested_savepoint(Session *session, Savepoint *savepoint);
 void nested_release(Session *session, Savepoint *savepoint, bool roll_back);
 /* Ends the transaction and starts the next; 2D000 where that is not allowed. */
 Status nested_end_transaction(Session *session, bool commit, bool chain);
+/* A shortcut for nested_value that may return INTEGER_UNDECIDED. `values` is the first variable.
+ * REQUIRES: query->integer_type. */
+int64_t nested_integer(const Session *session, const NestedQuery *query, const Datum *values);
 
 #endif

@@ -19,6 +19,7 @@ typedef struct NestedPlan {
     VariableRefs variables;
     RowShape shape;
     Scalar **scalars; /* by column; NULL: the executor runs it */
+    const IntegerExpr *integer;
     PointQuery *point;
     uint64_t locked_txn, locked_at;
 } NestedPlan;
@@ -84,6 +85,19 @@ static void compile_scalars(NestedPlan *plan, const BindEnv *env)
         plan->scalars[i] = scalar_compile(scope, sql_fold(scope, env, exprs->data[i]));
 }
 
+static const IntegerExpr *compile_integer(const NestedPlan *plan, size_t stride)
+{
+    const VariableRefs *refs = &plan->variables;
+    size_t *offsets = scope_new_array(plan->statement.scope, size_t, refs->count + 1);
+    bool applies = stride && plan->scalars && plan->shape.count == 1;
+
+    for (uint32_t i = 0; i < refs->count; i++) {
+        applies &= refs->data[i].field.len == 0;
+        offsets[i] = refs->data[i].slot * stride;
+    }
+    return applies ? scalar_as_integer(plan->statement.scope, plan->scalars[0], offsets) : NULL;
+}
+
 static Status make_plan(Execution *e)
 {
     Status st = OK;
@@ -109,6 +123,8 @@ static Status make_plan(Execution *e)
         TRY(sql_optimise(&session->ctx, scope, &env, session->node->storage, statement));
         plan->point = point_query_new(scope, statement);
     }
+    plan->integer = compile_integer(plan, e->variables->stride);
+    e->query->integer_type = plan->integer ? plan->shape.columns[0].type.oid : 0;
     plan->refs = 1;
     plan->epoch = session->plan_epoch;
     release_plan(e->query->plan);
@@ -136,6 +152,19 @@ done:
     return st;
 }
 
+static inline bool is_current(const Session *session, const NestedPlan *plan)
+{
+    return plan->epoch == session->plan_epoch &&
+           plan->statement.catalog_version == catalog_version(session->catalog);
+}
+
+int64_t nested_integer(const Session *session, const NestedQuery *query, const Datum *values)
+{
+    return !session->search_path_stale && is_current(session, query->plan)
+               ? integer_expr_run(query->plan->integer, (const char *)values)
+               : INTEGER_UNDECIDED;
+}
+
 static inline Status prepare(Execution *e)
 {
     Status st = OK;
@@ -145,8 +174,7 @@ static inline Status prepare(Execution *e)
 
     if (session->search_path_stale)
         session_check_names(session);
-    if (plan && plan->epoch == session->plan_epoch &&
-        plan->statement.catalog_version == catalog_version(session->catalog))
+    if (plan && is_current(session, plan))
         TRY(fetch_params(e, &fit));
     if (fit)
         return OK;

@@ -40,7 +40,7 @@ typedef struct PartitionRouting {
     ARRAY(PartitionLeaf) leaves;
     U64Map *by_relation; /* RoutingNode */
     bool moves_rows;     /* an UPDATE that may change a key column */
-    bool has_triggers;
+    bool has_triggers, has_before_row;
 } PartitionRouting;
 
 /* Removes the prefix from the key of a partitioned table's row. */

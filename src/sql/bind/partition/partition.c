@@ -146,7 +146,8 @@ Status bind_partitions(Binder *b, Level *level, RangeItem *item, bool only)
     uint32_t count = item->scan->columns_count;
     Oid table = item->table->object.oid;
 
-    if (only || b->env->defines || !catalog_partition_key(b->env->catalog, b->scope, table))
+    if (only || (b->env->defines && !b->env->reads_rows) ||
+        !catalog_partition_key(b->env->catalog, b->scope, table))
         return OK;
     Expansion e = {.b = b,
                    .level = level,
@@ -307,11 +308,18 @@ Status bind_routing(Binder *b, ModifyPlan *modify)
     routing->by_relation = u64map_new(b->scope);
     TRY(add_node(&(Routing){b, modify, routing}, modify->table->object.oid, &routing->root));
     for (uint32_t i = 0; i < routing->leaves.count; i++) {
-        for (ModifyKind kind = MODIFY_INSERT; kind < MODIFY_MERGE; kind++) {
-            if (kind == modify->kind || routing->moves_rows)
-                TRY(bind_leaf(b, modify, &routing->leaves.data[i], kind));
-        }
+        TRY(bind_leaf(b, modify, &routing->leaves.data[i], modify->kind));
+        const TriggerSet *triggers = routing->leaves.data[i].plans[modify->kind]->triggers;
+        routing->has_before_row |= triggers && triggers->before_row;
     }
+    routing->moves_rows |= modify->kind == MODIFY_UPDATE && routing->has_before_row;
+    for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {
+        TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_DELETE));
+        TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_INSERT));
+    }
+    for (uint32_t i = 0;
+         modify->updated && routing->has_before_row && i < modify->table->columns_count; i++)
+        modify->updated[i] = true;
     b->accesses.count = accesses;
     routing->has_triggers = b->runs_routines;
     modify->routing = routing;

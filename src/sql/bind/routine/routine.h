@@ -31,6 +31,8 @@ struct Variables {
     /* The current value; NULL if the field no longer exists. */
     Status (*fetch)(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out);
     VariableConflict conflict;
+    size_t stride; /* if not 0, the scalar variables are Datums this many bytes apart */
+
     const Routine *routine; /* whose body_path applies; may be NULL */
 };
 

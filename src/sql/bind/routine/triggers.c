@@ -6,6 +6,7 @@
 #include "sql/ast_walk.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
+#include "sql/plan/partition.h"
 #include "sql/stored/stored.h"
 
 typedef struct TriggerRows {
@@ -255,7 +256,8 @@ done:
 Plan *bind_lock_first(Binder *b, const ModifyPlan *modify, Expr *const *new_row, Plan *rows)
 {
     const Table *table = modify->table;
-    bool has_effects = modify->triggers && modify->triggers->before_row;
+    bool has_effects = modify->routing ? modify->routing->has_before_row
+                                       : modify->triggers && modify->triggers->before_row;
 
     for (uint32_t i = 0; new_row && i < table->columns_count; i++)
         has_effects |= expr_is_volatile(new_row[i]);

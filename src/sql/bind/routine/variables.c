@@ -40,7 +40,7 @@ static Status fetch_argument(Variables *self, Scope *scope UNUSED, const Variabl
 Arguments routine_arguments(const Routine *routine, const Datum *values, uint32_t count)
 {
     return (Arguments){
-        {find_argument, fetch_argument, CONFLICT_USE_COLUMN, routine}, values, count};
+        {find_argument, fetch_argument, CONFLICT_USE_COLUMN, 0, routine}, values, count};
 }
 
 Arguments routine_null_arguments(Scope *scope, const RoutineCall *call)
