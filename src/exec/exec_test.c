@@ -583,7 +583,7 @@ static void make_table(Fixture *f)
                          .columns = &keys[1]};
     list[0] = &indexes[0];
     list[1] = &indexes[1];
-    *t = (Table){.object = {.name = STR("t")},
+    *t = (Table){.object = {.kind = OBJECT_TABLE, .name = STR("t")},
                  .relation_id = 1000,
                  .columns_count = 3,
                  .columns = columns,

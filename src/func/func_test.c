@@ -49,6 +49,7 @@ static void functions_are_consistent(void **state UNUSED)
 static bool same_arguments(const FuncInfo *a, const FuncInfo *b)
 {
     return a->args_count == b->args_count && a->variadic == b->variadic &&
+           !a->extension == !b->extension && /* an extension has its own schema */
            memcmp(a->args, b->args, a->args_count * sizeof(Oid)) == 0;
 }
 

@@ -175,7 +175,7 @@ static const struct {
     {"call f()", AST_CALL, "CALL"},
     {"merge into t using u on true when matched then delete", AST_MERGE, "MERGE"},
     {"create function f() returns int as ''", AST_CREATE_ROUTINE, "CREATE FUNCTION"},
-    {"create procedure f() as ''", AST_UNSUPPORTED, "CREATE PROCEDURE"},
+    {"create procedure f() as ''", AST_CREATE_ROUTINE, "CREATE PROCEDURE"},
     {"create trigger x before insert on t execute function f()", AST_CREATE_TRIGGER,
      "CREATE TRIGGER"},
     {"create type t as enum ('a')", AST_CREATE_ENUM, "CREATE TYPE"},
