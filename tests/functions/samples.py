@@ -31,6 +31,7 @@ EDGES = {
     "int4": SMALL + words("256|65536|2147483647|-2147483648"),
     "int8": SMALL + words("4294967296|9007199254740993|9223372036854775807|-9223372036854775808"),
     "oid": words("0|1|23|2147483648|4294967295"),
+    "pg_lsn": words("0/0|0/FFFFFFFF|1/0|FFFFFFFF/FFFFFFFF"),
     "xid": words("0|3|4294967295"),
     "oidvector": words("|1|1 2|2"),
     "float4": FLOATS + words("3.4e38|1e-38|16777217"),

@@ -17,6 +17,7 @@
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
 #include "types/array.h"
 
 #include <ctype.h>
@@ -129,12 +130,39 @@ static Str inside_parentheses(Str text)
     return (Str){text.ptr + 1, text.len - 2};
 }
 
+/* AND, OR and NOT with the parentheses that precedence needs. AST_OR is the weakest `parent`. */
+static void append_pretty(Describe *call, const AstNode *node, AstBoolOp parent)
+{
+    const AstBoolExpr *expr = (const AstBoolExpr *)node;
+
+    if (!ast_is(node, AST_BOOL_EXPR)) {
+        strbuf_append_str(&call->out, inside_parentheses(stored_text(call->scope, node)));
+        return;
+    }
+    bool wraps = parent == AST_NOT || (parent == AST_AND && expr->op == AST_OR);
+    strbuf_printf(&call->out, "%s%s", wraps ? "(" : "", expr->op == AST_NOT ? "NOT " : "");
+    for (uint32_t i = 0; i < expr->args.count; i++) {
+        if (i > 0)
+            strbuf_append_c(&call->out, expr->op == AST_AND ? " AND " : " OR ");
+        append_pretty(call, expr->args.items[i], expr->op);
+    }
+    strbuf_append_c(&call->out, wraps ? ")" : "");
+}
+
 /* Pretty texts do without the outer parentheses. */
 static void append_expr(Describe *call, Str sql)
 {
     Str text = ddl_display_expr(call->env, call->scope, sql);
 
-    strbuf_append_str(&call->out, arg_pretty(call) ? inside_parentheses(text) : text);
+    AstNode *ast;
+    Ctx ctx;
+    ctx_init(&ctx);
+    if (arg_pretty(call) && sql_parse_expr(&ctx, call->scope, text, &ast) == OK &&
+        ast_is(ast, AST_BOOL_EXPR))
+        append_pretty(call, ast, AST_OR);
+    else
+        strbuf_append_str(&call->out, arg_pretty(call) ? inside_parentheses(text) : text);
+    ctx_free(&ctx);
 }
 
 static bool is_call(Str sql)
@@ -328,10 +356,13 @@ static bool find_constraint(void *arg, const Object *object)
 /* A domain's condition has VALUE in capitals. */
 static void append_domain_check(Describe *call, Str sql)
 {
-    Str text = ddl_display_expr(call->env, call->scope, sql);
-    char *copy = scope_strndup(call->scope, text.ptr, text.len), quote = 0;
+    size_t start = call->out.len;
     bool in_word = false;
 
+    append_expr(call, sql);
+    char *copy = scope_strndup(call->scope, call->out.ptr + start, call->out.len - start),
+         quote = 0;
+    call->out.len = start;
     for (char *p = copy; *p; p++) {
         if (*p == '\'' || *p == '"')
             quote = quote == *p ? 0 : quote ? quote : *p;
