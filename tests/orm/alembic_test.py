@@ -57,7 +57,8 @@ def upgrade_and_downgrade():
 
 def rolled_back_migration():
     with engine.connect() as connection:
-        migrate(connection, sa.MetaData())
+        migrate(connection, schema(2))
+        schema(2).drop_all(connection)
         connection.rollback()
         expect(connection.scalar(sa.text("SELECT count(*) FROM task")), 1)
 
