@@ -18,12 +18,14 @@ NOT_COMPARED = {
     "the order is arbitrary, and not PostgreSQL's": r"(ts\w+_[lg][te]|[<>]=?)\(ts(vector|query)",
     "operands come out in another order (tests/sql/types/text_search.slt)": r"ts_rewrite",
     "only runs as a trigger (tests/sql/routine)": r"\w+_trigger(_column)?\(",
+    "needs a partitioned table (tests/sql/partition)": r"satisfies_hash_partition",
     "differs from call to call": r"random|setseed|gen_random_uuid|now|timeofday|\w+_timestamp\(\)",
     "type I/O, which SQL cannot call (src/types/io_test.c)": r".*[(,](cstring|internal)|\w+(out|send)\(",
 }
 
 # (reason, pattern in the statement, pattern of "our outcome, PostgreSQL's outcome")
 KNOWN_DIFFERENCES = [
+    ("a negative integer equals no xid", r""""xid".*'-\d+'::"int4""", "value value"),
     ("PostgreSQL ignores weights and prefix marks", r'(=|<>|tsquery_(eq|ne)).*"tsquery"', "value value"),
     ("IPv6 networks are abbreviated as they are printed", r'"abbrev".*:.*\'::"cidr"', "value value"),
     ("PostgreSQL reports an internal error", r"_to_tsvector", "22023 XX000"),
