@@ -126,6 +126,15 @@ if(TARGET dbaspot)
   set_tests_properties(cluster/faults PROPERTIES RUN_SERIAL ON) # it keeps two cores busy
 endif()
 
+# Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
+if(TARGET dbaspot)
+  foreach(test backup balance crash model suite tables)
+    add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
+  endforeach()
+endif()
+
 # Everything at once, for a few seconds.
 if(TARGET dbaspot)
   add_test(NAME "chaos" COMMAND tests/chaos/chaos_test.py $<TARGET_FILE:dbaspot>

@@ -6,6 +6,7 @@
 #include "backup/archiver.h"
 
 #include "backup/commit_time.h"
+#include "backup/parts.h"
 #include "backup/repository.h"
 #include "os/clock.h"
 #include "session/monitor/replication.h"
@@ -31,6 +32,7 @@ struct Archiver {
     /* The thread's own. */
     Scope *scope, *scratch;
     Repository *repository;
+    Repository *outer; /* of the cluster, if the node is a set */
     uint64_t timeline;
     LogCursor *cursor;      /* NULL: the position must be read from the archive */
     ArchiveSegment segment; /* being written */
@@ -102,6 +104,8 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     Timestamp end_ts = 0, start_ts = 0;
     uint64_t database_id;
 
+    if (archiver->outer) /* which the home group creates */
+        TRY(repository_identify(ctx, archiver->outer, &database_id));
     if (archiver->timeline) /* a repository that has vanished is down, not new */
         TRY(repository_identify(ctx, archiver->repository, &database_id));
     TRY(timeline_read(ctx, archiver->scratch, archiver->storage, &history));
@@ -115,7 +119,9 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     replication_link_advance(archiver->link, end_ts, 0);
     if (!uploads)
         goto done;
-    if (start_ts > end_ts || end_ts == 0)
+    if (archiver->outer)
+        TRY(parts_ensure_base(ctx, archiver->outer, archiver->repository, archiver->storage));
+    if (end_ts ? start_ts > end_ts : !archiver->outer)
         warn_of_start(archiver, end_ts, start_ts);
     archiver->timeline = timeline_current(&history)->id;
     archiver->cursor = log_cursor_new(archiver->storage, start_ts);
@@ -234,8 +240,8 @@ static void run(void *arg)
     event_set(&archiver->stopped);
 }
 
-Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWarn warn, void *arg,
-                      Archiver **out)
+Status archiver_start(Ctx *ctx, Node *node, uint64_t set_id, const Settings *settings,
+                      ArchiverWarn warn, void *arg, Archiver **out)
 {
     Status st = OK;
     Str location = settings_string(settings, SETTING_ARCHIVE);
@@ -260,6 +266,9 @@ Status archiver_start(Ctx *ctx, Node *node, const Settings *settings, ArchiverWa
     event_init(&archiver->stopped);
     strbuf_init_in(&archiver->frame, scope);
     TRY(repository_open(ctx, scope, location.ptr, &archiver->repository));
+    archiver->outer = set_id ? archiver->repository : NULL;
+    if (set_id)
+        TRY(parts_open(ctx, archiver->outer, set_id, &archiver->repository));
     archiver->repository->log->key = storage_data_key(archiver->storage);
     TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts));
     replication_link_set_peer(archiver->link, location.ptr);

@@ -8,6 +8,7 @@
 #include "backup/source.h"
 #include "backup/transfer.h"
 #include "base/settings.h"
+#include "node/node.h"
 
 /* Stores the chunks that the repository lacks, or with `full` all of them, then the manifest. */
 Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
@@ -19,6 +20,9 @@ typedef struct RestoreOptions {
     Timestamp at_ts;       /* the last commit wanted; 0: all */
     uint64_t timeline;     /* 0: the newest one that existed at at_ts */
     const Settings *settings; /* of the node that applies the log; names the key file */
+    /* Called with the restored replica, which is the database at `ts`. May be NULL. */
+    Status (*finish)(Ctx *ctx, void *arg, Node *node, Timestamp ts);
+    void *finish_arg;
 } RestoreOptions;
 
 typedef struct RestoreResult {
@@ -31,6 +35,9 @@ typedef struct RestoreResult {
 /* After an error the directory is as it was. */
 Status backup_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
                       RestoreResult *out);
+
+/* The newest timestamp that can be restored. */
+Status backup_reach(Ctx *ctx, Repository *repository, Timestamp *out);
 
 typedef struct BackupCounts {
     uint32_t backups, chunks, segments;

@@ -5,6 +5,7 @@
 #include "backup/backup.h"
 
 #include "backup/archive.h"
+#include "backup/parts.h"
 #include "base/map.h"
 
 typedef struct Prune {
@@ -119,6 +120,8 @@ Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_ru
     }
     if (ids.count)
         TRY(sweep_log(ctx, &prune, &removed->segments));
+    if (ids.count)
+        TRY(parts_prune(ctx, repository, prune.oldest_ts, dry_run, removed));
 done:
     return st;
 }

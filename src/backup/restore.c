@@ -185,6 +185,9 @@ static Status apply_log(Ctx *ctx, Restore *restore, const char *dir)
                                  apply_record, restore));
     }
     TRY(checkpoint_sync_log(ctx, node_storage(restore->node)));
+    Timestamp ts = restore->options->at_ts ? restore->options->at_ts : restore->result->end_ts;
+    if (restore->options->finish)
+        TRY(restore->options->finish(ctx, restore->options->finish_arg, restore->node, ts));
 done:
     node_close_fast(restore->node);
     return st;
@@ -210,5 +213,22 @@ Status backup_restore(Ctx *ctx, Repository *repository, const RestoreOptions *op
     TRY(staging_commit(ctx, staging));
 done:
     scope_close(scope);
+    return st;
+}
+
+Status backup_reach(Ctx *ctx, Repository *repository, Timestamp *out)
+{
+    Status st = OK;
+    Restore restore = {.repository = repository,
+                       .options = &(RestoreOptions){0},
+                       .result = &(RestoreResult){0},
+                       .target_ts = TIMESTAMP_MAX};
+
+    TRY(archive_list(ctx, repository, &restore.archive));
+    TRY(choose_backup(ctx, &restore));
+    TRY(choose_segments(ctx, &restore));
+    *out = restore.chain.count ? archive_segment_end(restore.history, &array_last(&restore.chain))
+                               : restore.manifest.checkpoint.end_ts;
+done:
     return st;
 }

@@ -74,3 +74,13 @@ Status backup_source_check(Ctx *ctx, const BackupChunk *chunk, Str contents)
         return OK;
     return error_raise(ctx, E_DATA_CORRUPTED, "file \"%s\" was damaged in transit", chunk->path);
 }
+
+Status backup_source_extend(Ctx *ctx, Scope *scope, BackupSource *source, Timestamp ts)
+{
+    LocalSource *local = (LocalSource *)source;
+    Status st = checkpoint_extend(ctx, local->checkpoint, ts);
+
+    source->manifest.checkpoint = *local->checkpoint;
+    backup_manifest_cut(scope, &source->manifest);
+    return st;
+}

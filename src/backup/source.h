@@ -22,4 +22,7 @@ Status backup_source_open(Ctx *ctx, Scope *scope, Storage *storage, BackupSource
 /* E_DATA_CORRUPTED if what was fetched does not have the chunk's hash. */
 Status backup_source_check(Ctx *ctx, const BackupChunk *chunk, Str contents);
 
+/* checkpoint_extend, for a source from backup_source_open of which nothing was read. */
+Status backup_source_extend(Ctx *ctx, Scope *scope, BackupSource *source, Timestamp ts);
+
 #endif

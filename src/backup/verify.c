@@ -5,6 +5,7 @@
 #include "backup/backup.h"
 
 #include "backup/archive.h"
+#include "backup/parts.h"
 #include "base/map.h"
 
 typedef struct Verification {
@@ -134,6 +135,7 @@ Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *repo
     TRY(verify_log(ctx, &verification));
     *checked =
         (BackupCounts){ids.count, verification.chunks.count, verification.archive.segments.count};
+    TRY(parts_verify(ctx, repository, report, meter, checked));
 done:
     return st;
 }

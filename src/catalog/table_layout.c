@@ -54,9 +54,16 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
     if (str_is(name, "replicas") &&
         (!read_number(value, &layout->replicas) || layout->replicas > SHARD_REPLICAS_MAX))
         hint = "It is a number from 1 to 9.";
+    if (str_is(name, "regions") && (value.len == 0 || value.len >= SHARD_REGIONS_BYTES))
+        hint = "It is a list of regions, of at most 127 bytes.";
+    else if (str_is(name, "regions"))
+        layout->regions = value;
+    if (str_is(name, "reference"))
+        layout->is_reference = str_is(value, "true");
     if (hint) /* the first release stored any option unchecked */
         layout->shards = layout->replicas = 0;
-    layout->is_sharded = layout->shard_key.len || layout->shards || layout->replicas;
+    layout->is_sharded =
+        layout->shard_key.len || layout->shards || layout->replicas || layout->regions.len;
     if (hint == NULL)
         goto done;
     st = error_raise(ctx, E_INVALID_PARAMETER_VALUE,

@@ -6,6 +6,8 @@
 
 #include "catalog/codec.h"
 #include "catalog/table_layout.h"
+#include "catalog/types/index_method.h"
+#include "txn/remote.h"
 
 ShardColumns table_shard_columns(const Table *table)
 {
@@ -64,4 +66,162 @@ bool table_reaches_shards(const Catalog *catalog, Oid oid, bool is_written)
     for (uint32_t i = 0; is_written && !reaches && i < table->referrers_count; i++)
         reaches = table_reaches_shards(catalog, table->referrers[i], false);
     return reaches;
+}
+
+static ShardPolicy policy_of(const TableLayout *layout)
+{
+    ShardPolicy policy = {.replicas = layout->replicas ? layout->replicas : TABLE_REPLICAS_DEFAULT};
+
+    if (layout->regions.len)
+        memcpy(policy.regions, layout->regions.ptr, layout->regions.len);
+    return policy;
+}
+
+bool table_shards_match(const Table *a, const Table *b)
+{
+    TableLayout x = table_layout(a->options), y = table_layout(b->options);
+    ShardPolicy first = policy_of(&x), second = policy_of(&y);
+
+    return x.shards == y.shards && shard_policy_equal(&first, &second);
+}
+
+bool table_index_is_local(const Table *table, const Index *index)
+{
+    ShardColumns columns = table_shard_columns(table);
+    uint32_t found = 0;
+
+    for (uint32_t i = 0; i < columns.count; i++) {
+        for (uint32_t k = 0; k < index->columns_count && found == i; k++)
+            found += index->columns[k].column == table->columns[columns.at[i]].id;
+    }
+    return !index->unique || (found && found == columns.count);
+}
+
+// --- the keys of its relations ------------------------------------------------------------------
+
+static const KeyColumn row_id_column = {.type = {OID_INT8, -1}};
+
+static uint32_t column_at(const Table *table, uint32_t id)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].id == id)
+            return i;
+    }
+    return UINT32_MAX;
+}
+
+/* A key's columns so far, and their positions in the table. */
+typedef struct KeyDraft {
+    ShardKey *key;
+    uint32_t count;
+    uint32_t at[SHARD_KEY_COLUMNS_MAX];
+} KeyDraft;
+
+static void add_column(KeyDraft *draft, KeyColumn column, uint32_t at)
+{
+    draft->key->columns[draft->count] = column;
+    draft->at[draft->count++] = at;
+}
+
+/* True if the key so far has the whole shard key, which is then what is hashed. */
+static bool hash_shard_key(const KeyDraft *draft, const Table *table)
+{
+    ShardColumns wanted = table_shard_columns(table);
+    uint32_t used = 0;
+
+    for (uint32_t i = 0; i < wanted.count; i++) {
+        uint32_t found = 0;
+        while (found < draft->count && draft->at[found] != wanted.at[i])
+            found++;
+        if (found == draft->count)
+            return false;
+        draft->key->hashed[i] = (uint8_t)found;
+        used = MAX(used, found + 1);
+    }
+    draft->key->columns_count = used;
+    draft->key->hashed_count = wanted.count;
+    return used > 0;
+}
+
+/* Index entries lie with their rows, but for those of a unique index without the shard key. */
+static void describe_key(const Table *table, const Index *index, ShardKey *key)
+{
+    KeyDraft draft = {.key = key};
+
+    if (index && index_is_inverted(index)) /* the term */
+        add_column(&draft, (KeyColumn){.type = sql_type(OID_BYTEA)}, UINT32_MAX);
+    for (uint32_t i = 0; index && !index_is_inverted(index) && i < index->columns_count; i++)
+        add_column(&draft, index->columns[i].key, column_at(table, index->columns[i].column));
+    if (hash_shard_key(&draft, table))
+        return;
+    if (index && index->unique) {
+        for (key->columns_count = draft.count; key->hashed_count < draft.count; key->hashed_count++)
+            key->hashed[key->hashed_count] = (uint8_t)key->hashed_count;
+        return;
+    }
+    for (uint32_t i = 0; i < table->key_columns_count; i++)
+        add_column(&draft, table->key_columns[i], table->key_column_at[i]);
+    if (!hash_shard_key(&draft, table)) {
+        add_column(&draft, row_id_column, UINT32_MAX);
+        key->columns_count = draft.count;
+    }
+}
+
+void table_shard_spec(const Table *table, const Index *index, ShardSpec *out)
+{
+    TableLayout layout = table_layout(table->options);
+
+    *out = (ShardSpec){.shards = layout.shards, .policy = policy_of(&layout)};
+    describe_key(table, index, &out->key);
+}
+
+bool table_keys_suit_shards(const Table *table)
+{
+    ShardKey key = {0};
+
+    describe_key(table, NULL, &key);
+    return key.hashed_count == table_shard_columns(table).count;
+}
+
+Status table_place_shards(Ctx *ctx, Txn *txn, const Table *table, const Index *index,
+                          RelationId relation)
+{
+    StrBuf definition = {0};
+    ShardSpec spec;
+
+    table_shard_spec(table, index, &spec);
+    if (!index)
+        table_encode_storage(&definition, table);
+    Status st = txn_shard_command(
+        ctx, txn, &(ShardCommand){SHARD_PLACE, relation, &spec, strbuf_str(&definition)});
+    strbuf_free(&definition);
+    return st;
+}
+
+uint32_t table_relations(Scope *scope, const Table *table, RelationId **out)
+{
+    uint32_t count = 0;
+
+    *out = scope_new_array(scope, RelationId, table->indexes_count + 1);
+    (*out)[count++] = table->relation_id;
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (!table->indexes[i]->clustered)
+            (*out)[count++] = table->indexes[i]->relation_id;
+    }
+    return count;
+}
+
+Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
+                           const RelationId *relations)
+{
+    Table moved = *table;
+
+    moved.relation_id = moved.relation.id = relations[0];
+    Status st = catalog_put(ctx, catalog, &moved.object);
+    for (uint32_t i = 0, at = 1; st == OK && i < table->indexes_count; i++) {
+        Index index = *table->indexes[i];
+        index.relation_id = relations[index.clustered ? 0 : at++];
+        st = catalog_put(ctx, catalog, &index.object);
+    }
+    return st;
 }

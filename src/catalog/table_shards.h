@@ -9,6 +9,7 @@
 #include "storage/sharded/shard_key.h"
 
 #define TABLE_SHARD_COLUMNS_MAX 32u
+#define TABLE_REPLICAS_DEFAULT  3u
 
 typedef struct ShardColumns {
     uint32_t count;                       /* 0: rows are spread at random */
@@ -24,5 +25,22 @@ void table_encode_storage(StrBuf *out, const Table *table);
 /* Whether using the table can reach a shard; when it `is_written`, also through its foreign keys.
  */
 bool table_reaches_shards(const Catalog *catalog, Oid oid, bool is_written);
+
+/* Whether the two ask for the same shards, so that equal shard keys end up in the same set. */
+bool table_shards_match(const Table *a, const Table *b);
+/* Whether each entry is in the shard with the same number as its row's. */
+bool table_index_is_local(const Table *table, const Index *index);
+
+/* Of an index, or with NULL of the rows. */
+void table_shard_spec(const Table *table, const Index *index, ShardSpec *out);
+Status table_place_shards(Ctx *ctx, Txn *txn, const Table *table, const Index *index,
+                          RelationId relation);
+/* Whether an unsharded table can be sharded without new keys for its rows. */
+bool table_keys_suit_shards(const Table *table);
+/* That of its rows, then those of its indexes that have one; returns their number. */
+uint32_t table_relations(Scope *scope, const Table *table, RelationId **out);
+/* Gives it other relations with the same contents, in that order. */
+Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
+                           const RelationId *relations);
 
 #endif

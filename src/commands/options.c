@@ -32,6 +32,8 @@ static const OptionInfo known_options[] = {
     {"shards", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"replicas", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"colocate_with", OPTION_TABLE, VALUE_TEXT, 0, 0},
+    {"regions", OPTION_TABLE, VALUE_TEXT, 0, 0},
+    {"reference", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},
     {"deduplicate_items", OPTION_INDEX, VALUE_BOOL, 0, 0},
     {"fastupdate", OPTION_INDEX, VALUE_BOOL, 0, 0},

@@ -6,6 +6,7 @@
 
 #include "exec/file_scan.h"
 #include "exec/node_time.h"
+#include "exec/fragment/fragment_int.h"
 
 #define COST_MAX 1e12 /* beyond it estimates are wild, and progress has no use for them */
 
@@ -80,6 +81,7 @@ static Status build_node(Query *query, const Plan *plan, Stage *to)
     case PLAN_PROJECT_SET: return build_project_set(query, plan, to);
     case PLAN_MODIFY: return build_modify(query, plan, to);
     case PLAN_LOCK_ROWS: return build_lock_rows(query, plan, to);
+    case PLAN_EXCHANGE: return build_exchange(query, plan, to);
     case PLAN_WINDOW: return build_window(query, plan, to);
     }
     return error_raise(query->ctx, E_INTERNAL, "plan node %d is unknown", plan->kind);

@@ -40,7 +40,7 @@ void node_time_finish(ExecCounters *counters, int64_t elapsed_ns)
     /* A node's number is smaller than those below it. */
     for (uint32_t i = counters->count; i-- > 0;) {
         ExecCounter *node = &counters->nodes[i];
-        node->ns += (uint64_t)((double)node->own_ns * scale);
+        node->ns += (uint64_t)((double)node->own_ns * scale) + node->remote_ns;
         if (node->above)
             node->above->ns += node->ns;
     }

@@ -276,7 +276,8 @@ static Status run_tail(Session *session, Scope *scope, Portal *portal, const Sna
     }
     Snapshot opened = *snapshot;
     if (lazy->has_subquery) {
-        opened.read_ts = lazy->opened_ts;
+        opened.read_ts = MIN(opened.read_ts, lazy->opened_ts);
+        opened.cluster_ts = lazy->opened_ts;
         opened.own_mark = lazy->opened_mark;
         opened.manifest = lazy->had_loads ? opened.manifest : NULL;
     }

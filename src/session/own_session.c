@@ -61,6 +61,12 @@ static void wait_for_wake(OwnSession *own)
 Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
                        const Object *object)
 {
+    return own_session_run_with(own, verb, schema, object, "");
+}
+
+Status own_session_run_with(OwnSession *own, const char *verb, const Object *schema,
+                            const Object *object, const char *rest)
+{
     SessionStep step;
     StrBuf sql;
 
@@ -69,6 +75,7 @@ Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
     sql_quote_identifier(&sql, schema->name);
     strbuf_append_char(&sql, '.');
     sql_quote_identifier(&sql, object->name);
+    strbuf_append_c(&sql, rest);
     session_start_query(own->session, strbuf_str(&sql));
     do {
         event_init(&own->woken);

@@ -22,4 +22,8 @@ Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
 Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
                        const Object *object);
 
+/* The same with more text after the name. */
+Status own_session_run_with(OwnSession *own, const char *verb, const Object *schema,
+                            const Object *object, const char *rest);
+
 #endif

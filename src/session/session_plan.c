@@ -80,22 +80,23 @@ static PlannerSettings planner_settings(const Session *session)
 {
     const Settings *settings = session->settings;
 
-    return (PlannerSettings){.join_collapse_limit =
-                                 (uint32_t)settings_int(settings, SETTING_JOIN_COLLAPSE_LIMIT),
-                             .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
+    return (PlannerSettings){
+        .join_collapse_limit = (uint32_t)settings_int(settings, SETTING_JOIN_COLLAPSE_LIMIT),
+        .fragment_rows = (int32_t)settings_int(settings, SETTING_FRAGMENT_ROWS),
+        .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
 
 void session_check_names(Session *session)
 {
     PlannerSettings settings = planner_settings(session);
-    uint32_t words[3 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
-                                           settings.as_written};
+    uint32_t words[4 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
+                                           settings.as_written, (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 
     resolve_search_path(session);
-    memcpy(words + 3, session->search_path, session->search_path_count * sizeof(Oid));
+    memcpy(words + 4, session->search_path, session->search_path_count * sizeof(Oid));
     /* Numbered, not counted up: plans stay valid across a call that switches the role and back. */
-    Str key = {(const char *)words, (3 + session->search_path_count) * sizeof *words};
+    Str key = {(const char *)words, (4 + session->search_path_count) * sizeof *words};
     uint64_t *epoch = strmap_get(epochs, key);
     if (epoch == NULL) {
         epoch = scope_new(session->scope, uint64_t);

@@ -51,11 +51,35 @@ Status rows_commit(Ctx *ctx, Storage *storage, WriteSet *set)
     return st;
 }
 
-Status rows_put(Ctx *ctx, Storage *storage, const KeyPlace *at, Str row)
+static const KeyPlace sets_place = {RELATION_SHARD_STATE, {"sets", 4}};
+
+Status rows_read_sets(Ctx *ctx, Storage *storage, SetTable *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "set table");
+    ByteReader row = {0};
+    bool found;
+
+    memset(out, 0, sizeof *out);
+    TRY(rows_get(ctx, scope, storage, &sets_place, &row.rest, &found));
+    if (found)
+        set_table_decode(&row, out);
+    if (row.bad)
+        FAIL(ctx, E_DATA_CORRUPTED, "the table of the cluster's sets cannot be read");
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table)
 {
     WriteSet *set = writeset_new();
-    Status st = writeset_put(ctx, set, at->relation, at->key, row, TIMESTAMP_MAX);
+    StrBuf row = {0};
 
+    set_table_encode(&row, table);
+    Status st = writeset_put(ctx, set, sets_place.relation, sets_place.key, strbuf_str(&row),
+                             TIMESTAMP_MAX);
+    strbuf_free(&row);
     if (st == OK)
         return rows_commit(ctx, storage, set);
     writeset_free(set);

@@ -66,7 +66,8 @@ Status rows_each(Ctx *ctx, Storage *storage, const KeyPlace *from,
                  Status (*visit)(Ctx *ctx, void *arg, Str key, Str row), void *arg);
 /* Commits the set, frees it, and waits until it is durable. For the home group. */
 Status rows_commit(Ctx *ctx, Storage *storage, WriteSet *set);
-Status rows_put(Ctx *ctx, Storage *storage, const KeyPlace *at, Str row);
+Status rows_read_sets(Ctx *ctx, Storage *storage, SetTable *out);
+Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table);
 
 static inline Str relation_key(const RelationId *relation)
 {

@@ -13,6 +13,7 @@
 typedef struct PlannerSettings {
     uint32_t join_collapse_limit; /* JOINs of more relations keep their order; 0: none do */
     bool as_written;              /* not optimised */
+    int32_t fragment_rows;        /* dbaspot.fragment_rows */
 } PlannerSettings;
 
 typedef struct BindEnv {

@@ -873,6 +873,8 @@ static Status run_commit_hooks(Ctx *ctx, void *arg, Timestamp commit_ts)
         TRY(serial_commit(ctx, txn->serial, commit_ts));
     else if (txn->writes_rows)
         serial_note_other(txn->manager->serial, commit_ts);
+    if (UNLIKELY(txn->manager->watch.count))
+        key_watch_note(&txn->manager->watch, txn->writes);
     for (uint32_t i = 0; i < txn->hooks_count; i++)
         txn->hooks[i].fn(txn->hooks[i].arg, commit_ts);
     txn->hooks_count = 0;

@@ -46,6 +46,14 @@ typedef struct RemoteState {
     enum { BATCH_NONE, BATCH_QUEUES, BATCH_REPEATS } batch;
 } RemoteState;
 
+typedef struct KeyWatch {
+    _Atomic uint32_t count;
+    Mutex mutex;
+    const RelationId *relations;
+    StrBuf keys;
+    bool is_incomplete;
+} KeyWatch;
+
 struct TxnManager {
     Storage *storage;
     LockTable *locks;
@@ -53,6 +61,7 @@ struct TxnManager {
     RowIds *row_ids;
     SerialRing *serial;
     RemoteManager remote;
+    KeyWatch watch;
     Mutex prepared_mutex;
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
@@ -143,5 +152,8 @@ Status txn_lock_writes(Ctx *ctx, Txn *txn);
 Status prepared_restore(Ctx *ctx, TxnManager *manager);
 /* They stay on disk. */
 void prepared_forget(TxnManager *manager);
+
+/* key_watch.c: inside the commit's critical section. */
+void key_watch_note(KeyWatch *watch, const WriteSet *writes);
 
 #endif

@@ -16,12 +16,13 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), folder) for folder in ("server", "tools")]
+sys.path[:0] = [os.path.join(os.path.dirname(HERE), folder) for folder in ("server", "shard", "tools")]
 sys.dont_write_bytecode = True
 
 from choices import Choices, shrink  # noqa: E402
 from postgres import Postgres, is_installed  # noqa: E402
 from queries import Query, Schema  # noqa: E402
+from sharded import ShardedServer  # noqa: E402
 from wire import Client, Server, error_of  # noqa: E402
 
 ROWS_MAX = 40
@@ -71,9 +72,9 @@ def differ(text, ours, theirs):
 class Case:
     """A schema, rows, some changes, and then queries, on both systems."""
 
-    def __init__(self, program, postgres, columns):
+    def __init__(self, program, postgres, columns, sharded):
         """Without `postgres` the other system is ours, too, but for its optimiser."""
-        self.program, self.columns = program, columns
+        self.program, self.columns, self.sharded = program, columns, sharded
         self.flags = ["--row-group-rows", "3"] if columns else []
         self.server = self.ours = None
         self.start()
@@ -83,7 +84,8 @@ class Case:
 
     def start(self):
         """A server of ours, new if the last one has died."""
-        self.server = Server(self.program, *self.flags)
+        self.server = (ShardedServer(self.program, "--dbaspot-fragment-rows", "0", *self.flags) if self.sharded else
+                       Server(self.program, *self.flags))
         self.ours = Client(self.server)
 
     def close(self):
@@ -193,6 +195,7 @@ def main():
     parser.add_argument("--schemas", type=int, default=1250 if os.environ.get("SOAK") else 15)
     parser.add_argument("--queries", type=int, default=40, help="for each schema")
     parser.add_argument("--columns", action="store_true")
+    parser.add_argument("--sharded", action="store_true", help="three nodes, and fragments wherever possible")
     parser.add_argument("--written", action="store_true")
     parser.add_argument("--first", action="store_true")
     options = parser.parse_args()
@@ -200,7 +203,7 @@ def main():
         print("skipped: no PostgreSQL 15 server is installed")
         sys.exit(77)
     with contextlib.nullcontext() if options.written else Postgres() as postgres:
-        case = Case(os.path.abspath(options.program), postgres, options.columns)
+        case = Case(os.path.abspath(options.program), postgres, options.columns, options.sharded)
         try:
             count, differences = run(case, options)
         finally:

@@ -3,6 +3,7 @@
 // `dbaspot backup` and its subcommands. Results go to standard output; progress and errors go to
 // standard error. One thread, apart from the workers of a transfer.
 #include "backup/commit_time.h"
+#include "backup/parts.h"
 #include "cli/backup/command.h"
 #include "cli/cli.h"
 #include "server/replication/client.h"
@@ -27,6 +28,30 @@ static const char usage[] =
     "  --progress       Report progress even if standard error is not a terminal.\n\n"
     "Exit status: 0 on success, 1 on failure or damage, 2 for wrong usage.\n";
 
+/* The sets of a sharded cluster come first, since the last manifest makes the backup count. */
+static Status create_parts(Ctx *ctx, BackupCommand *command, Upstream *upstream,
+                           BackupSource *source, BackupManifest *total)
+{
+    Status st = OK;
+    TimelineHistory history = source->manifest.history;
+    bool found = false;
+
+    TRY(upstream_select_part(ctx, upstream, 1, &found));
+    if (!found)
+        return OK;
+    TRY(command->repository->store->ops->lock(ctx, command->repository->store, false));
+    TRY(repository_claim(ctx, command->repository, &history));
+    for (uint32_t next = 2; found; next++) {
+        TRY(parts_create(ctx, command->repository, source, command->full, &command->meter));
+        total->checkpoint.bytes += source->manifest.checkpoint.bytes;
+        total->written_bytes += source->manifest.written_bytes;
+        TRY(upstream_select_part(ctx, upstream, next, &found));
+    }
+    TRY(upstream_select_part(ctx, upstream, 0, &found));
+done:
+    return st;
+}
+
 static Status create(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
@@ -36,13 +61,16 @@ static Status create(Ctx *ctx, BackupCommand *command)
 
     TRY(upstream_connect(ctx, command->scope, command->url, NULL, &upstream));
     TRY(upstream_open_source(ctx, upstream, 0, &source));
+    BackupManifest sets = {0};
+    TRY(create_parts(ctx, command, upstream, source, &sets));
     TRY(backup_create(ctx, command->repository, source, command->full, &command->meter, &id));
     backup_command_clear_bar(command);
     const Checkpoint *checkpoint = &source->manifest.checkpoint;
     if (!command->quiet)
         printf("backup %s: last commit %s, size %s, written %s\n", id,
-               commit_time_text(checkpoint->end_ts).text, size_text(checkpoint->bytes).text,
-               size_text(source->manifest.written_bytes).text);
+               commit_time_text(checkpoint->end_ts).text,
+               size_text(checkpoint->bytes + sets.checkpoint.bytes).text,
+               size_text(source->manifest.written_bytes + sets.written_bytes).text);
 done:
     return st;
 }

@@ -6,6 +6,7 @@
 #include "cli/backup/command.h"
 #include "cli/cli.h"
 #include "server/replication/client.h"
+#include "shard/backup/cluster_backup.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -49,7 +50,7 @@ static Status restore(Ctx *ctx, BackupCommand *command)
         if (*end || !options.timeline)
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid timeline \"%s\"", command->timeline);
     }
-    TRY(backup_restore(ctx, command->repository, &options, &command->meter, &result));
+    TRY(shard_restore(ctx, command->repository, &options, &command->meter, &result));
     backup_command_clear_bar(command);
     if (!command->quiet)
         printf("restored backup %s and %" PRIu64 " commits of timeline %016" PRIx64

@@ -8,6 +8,7 @@
 #include "commands/ddl_int.h"
 
 #include "base/hash.h"
+#include "catalog/table_layout.h"
 #include "txn/remote.h"
 
 #include <math.h>
@@ -210,6 +211,9 @@ static Status put_statistics(Sampler *sampler, double rows, bool complete)
         totals.unique = is_unique(table, column->column_id);
         column_sample_finish(&sampler->columns[i], sampler->scope, &totals, column);
     }
+    if (table_layout(table->options)
+            .regions.len) /* they hold values, and the catalog is everywhere */
+        statistics->columns_count = statistics->sample_rows = 0;
     return catalog_put_statistics(d->ctx, d->catalog, table, statistics);
 }
 

@@ -63,8 +63,9 @@ static void keep_options(StrBuf *out, Str stored, const AstList *options)
         Str item = {stored.ptr, length};
         const char *equals = memchr(item.ptr, '=', item.len);
         Str name = {item.ptr, equals ? (size_t)(equals - item.ptr) : item.len};
-        bool named = (str_is(name, "shards") || str_is(name, "replicas")) &&
-                     ast_option_find(options, "colocate_with");
+        bool named =
+            (str_is(name, "shards") || str_is(name, "replicas") || str_is(name, "regions")) &&
+            ast_option_find(options, "colocate_with");
         for (uint32_t i = 0; i < options->count; i++)
             named = named || str_equal(((const AstOption *)options->items[i])->name, name);
         if (!named) {

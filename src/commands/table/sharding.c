@@ -14,9 +14,10 @@
 #include "sql/parse/parse.h"
 #include "txn/remote.h"
 
-#define REPLICAS_DEFAULT 3u
+/* A larger table is sharded in the background (shard/balance/convert.c). */
+#define REWRITTEN_ROWS_MAX 100000u
 
-static const KeyColumn row_id_column = {.type = {OID_INT8, -1}};
+static_assert(SHARD_KEY_COLUMNS_MAX >= 2 * KEY_COLUMNS_MAX, "an index's and its table's");
 
 const Index *table_primary_key(const Table *table)
 {
@@ -34,7 +35,7 @@ RelationId sharding_index_relation(Ddl *d, const Table *table)
 
 // --- options ------------------------------------------------------------------------------------
 
-Status sharding_key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
+static Status key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
 {
     Status st = OK;
     uint32_t count = 0, positions[TABLE_SHARD_COLUMNS_MAX];
@@ -60,6 +61,30 @@ Status sharding_key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
     }
     *out = str_from(ids);
 done:
+    return st;
+}
+
+Status sharding_stored_value(Ddl *d, const TableDraft *draft, const AstOption *option, Str *value)
+{
+    Status st = OK;
+    bool is_on = false;
+
+    if (str_is(option->name, "shard_key"))
+        return key_ids(d, draft, *value, value);
+    if (str_is(option->name, "reference")) {
+        st = ast_option_bool(d->ctx, option, &is_on);
+        *value = is_on ? STR("true") : STR("false");
+    } else if (str_is(option->name, "regions")) {
+        char *list = str_to_c(d->scope, *value);
+        size_t length = 0;
+        for (size_t i = 0; i < value->len; i++) {
+            if (list[i] != ',' && list[i] != ' ')
+                list[length++] = list[i];
+            else if (length && list[length - 1] != ' ')
+                list[length++] = ' ';
+        }
+        *value = str_trim(str_make(list, length));
+    }
     return st;
 }
 
@@ -113,7 +138,7 @@ Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *opti
 
     TRY(find_table(d, name, &other));
     TableLayout layout = table_layout(other->options);
-    uint32_t replicas = layout.replicas ? layout.replicas : REPLICAS_DEFAULT;
+    uint32_t replicas = layout.replicas ? layout.replicas : TABLE_REPLICAS_DEFAULT;
     ShardColumns ours = table_shard_columns(&own), theirs = table_shard_columns(other);
     const char *problem = ours.count && ours.count == theirs.count
                               ? NULL
@@ -125,6 +150,8 @@ Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *opti
     if ((given.shards && given.shards != layout.shards) ||
         (given.replicas && given.replicas != replicas))
         problem = "their numbers of shards or replicas differ";
+    if (given.regions.len && !str_equal(given.regions, layout.regions))
+        problem = "their regions differ";
     if (!layout.is_sharded && !relation_is_sharded(other->relation_id))
         problem = "that table is not sharded";
     if (problem)
@@ -134,6 +161,8 @@ Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *opti
         strbuf_printf(options, "%sshards=%u", options->len ? "," : "", layout.shards);
     if (!given.replicas)
         strbuf_printf(options, "%sreplicas=%u", options->len ? "," : "", replicas);
+    if (layout.regions.len && !given.regions.len)
+        strbuf_printf(options, ",regions=%.*s", STR_ARGS(layout.regions));
 done:
     return st;
 }
@@ -148,7 +177,8 @@ void sharding_choose(Ddl *d, TableDraft *draft)
                   (is_new && d->env->shards_new_tables);
     uint32_t id;
 
-    shards = shards && txn_can_shard(d->txn) && !catalog_is_temp(d->catalog, &table->object);
+    shards = shards && !layout.is_reference && txn_can_shard(d->txn) &&
+             !catalog_is_temp(d->catalog, &table->object);
     table->relation_id =
         (table->relation_id & ~RELATION_SHARDED_BIT) | (shards ? RELATION_SHARDED_BIT : 0);
     table->relation.id = table->relation_id;
@@ -169,7 +199,13 @@ bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
     TableLayout before = table_layout(from->options), after = table_layout(draft->table.options);
     ShardColumns old_key = table_shard_columns(from), new_key = table_shard_columns(&draft->table);
     bool was_sharded = relation_is_sharded(from->relation_id);
-    bool is_sharded = after.is_sharded || (was_sharded && !before.is_sharded);
+    bool is_sharded =
+        after.is_sharded || (was_sharded && !before.is_sharded && !after.is_reference);
+    uint64_t rows, bytes;
+
+    storage_relation_size(d->env->storage, from->relation_id, &rows, &bytes);
+    if (!was_sharded && rows > REWRITTEN_ROWS_MAX && table_keys_suit_shards(&draft->table))
+        return false;
 
     if (!txn_can_shard(d->txn) ||
         (is_sharded == was_sharded &&
@@ -182,81 +218,10 @@ bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
 
 // --- shards -------------------------------------------------------------------------------------
 
-/* A key's columns so far, and their positions in the table. */
-typedef struct KeyDraft {
-    ShardKey *key;
-    uint32_t count;
-    uint32_t at[SHARD_KEY_COLUMNS_MAX];
-} KeyDraft;
-
-static void add_column(KeyDraft *draft, KeyColumn column, uint32_t at)
-{
-    static_assert(SHARD_KEY_COLUMNS_MAX >= 2 * KEY_COLUMNS_MAX, "an index's and its table's");
-    draft->key->columns[draft->count] = column;
-    draft->at[draft->count++] = at;
-}
-
-/* True if the key so far has the whole shard key, which is then what is hashed. */
-static bool hash_shard_key(const KeyDraft *draft, const Table *table)
-{
-    ShardColumns wanted = table_shard_columns(table);
-    uint32_t used = 0;
-
-    for (uint32_t i = 0; i < wanted.count; i++) {
-        uint32_t found = 0;
-        while (found < draft->count && draft->at[found] != wanted.at[i])
-            found++;
-        if (found == draft->count)
-            return false;
-        draft->key->hashed[i] = (uint8_t)found;
-        used = MAX(used, found + 1);
-    }
-    draft->key->columns_count = used;
-    draft->key->hashed_count = wanted.count;
-    return used > 0;
-}
-
-/* Index entries lie with their rows, but for those of a unique index without the shard key. */
-static void describe_key(const Table *table, const Index *index, ShardKey *key)
-{
-    KeyDraft draft = {.key = key};
-
-    if (index && index_is_inverted(index)) /* the term */
-        add_column(&draft, (KeyColumn){.type = sql_type(OID_BYTEA)}, UINT32_MAX);
-    for (uint32_t i = 0; index && !index_is_inverted(index) && i < index->columns_count; i++)
-        add_column(&draft, index->columns[i].key,
-                   ddl_column_by_id(table, index->columns[i].column));
-    if (hash_shard_key(&draft, table))
-        return;
-    if (index && index->unique) {
-        for (key->columns_count = draft.count; key->hashed_count < draft.count; key->hashed_count++)
-            key->hashed[key->hashed_count] = (uint8_t)key->hashed_count;
-        return;
-    }
-    for (uint32_t i = 0; i < table->key_columns_count; i++)
-        add_column(&draft, table->key_columns[i], table->key_column_at[i]);
-    if (!hash_shard_key(&draft, table)) {
-        add_column(&draft, row_id_column, UINT32_MAX);
-        key->columns_count = draft.count;
-    }
-}
-
 static Status place(Ddl *d, const Table *table, const Index *index)
 {
-    TableLayout layout = table_layout(table->options);
-    ShardSpec spec = {.shards = layout.shards,
-                      .replicas = layout.replicas ? layout.replicas : REPLICAS_DEFAULT};
-    StrBuf definition = {0};
-
-    describe_key(table, index, &spec.key);
-    if (!index)
-        table_encode_storage(&definition, table);
-    Status st = txn_shard_command(d->ctx, d->txn,
-                                  &(ShardCommand){SHARD_PLACE,
-                                                  index ? index->relation_id : table->relation_id,
-                                                  &spec, strbuf_str(&definition)});
-    strbuf_free(&definition);
-    return st;
+    return table_place_shards(d->ctx, d->txn, table, index,
+                              index ? index->relation_id : table->relation_id);
 }
 
 static Status check_shard_key(Ddl *d, const Table *table)
@@ -288,7 +253,10 @@ Status sharding_place(Ddl *d, const Object *object)
     if (object->kind != OBJECT_TABLE)
         return OK;
     TRY(check_shard_key(d, table));
-    if (table_layout(table->options).is_sharded && catalog_is_temp(d->catalog, object))
+    TableLayout layout = table_layout(table->options);
+    if (layout.is_sharded && layout.is_reference)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "a reference table cannot have sharding options");
+    if (layout.is_sharded && catalog_is_temp(d->catalog, object))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "temporary tables cannot be sharded");
     if (!relation_is_sharded(table->relation_id))
         return OK;

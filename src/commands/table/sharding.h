@@ -7,9 +7,9 @@
 
 #include "commands/ddl_int.h"
 
-/* "a, b" as column ids, the form in which shard_key is stored. */
-Status sharding_key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out);
-/* Adds to `options` the numbers of shards and replicas of the table `name`. */
+/* Turns the value of a sharding option into its stored form, which has no commas. */
+Status sharding_stored_value(Ddl *d, const TableDraft *draft, const AstOption *option, Str *value);
+/* Adds to `options` the shards, replicas and regions of the table `name`. */
 Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *options);
 
 /* Before a draft with a new relation is sealed: whether it is sharded, and its clustering key. */

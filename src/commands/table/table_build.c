@@ -643,8 +643,7 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
             continue; /* WITH (oids = false): what old dumps say; there is no TOAST table */
         if (str_is(option->name, "bloom"))
             TRY(bloom_ids(d, draft, value, &value));
-        if (str_is(option->name, "shard_key"))
-            TRY(sharding_key_ids(d, draft, value, &value));
+        TRY(sharding_stored_value(d, draft, option, &value));
         if (str_is(option->name, "colocate_with")) {
             colocated = value;
             continue;

@@ -110,6 +110,10 @@ static void search_scans(const FilterSearch *search, const Plan *plan, const Col
             add_filter(search, plan, ids);
         break;
     case PLAN_FILTER: search_scans(search, plan->children[0], ids); break;
+    case PLAN_EXCHANGE:
+        if (plan->children[0])
+            search_scans(search, plan->children[0], ids);
+        break;
     case PLAN_SORT:
         if (plan->sort.limit == NULL && plan->sort.offset == NULL)
             search_scans(search, plan->children[0], ids);

@@ -248,3 +248,18 @@ done:
     PQfinish(conn);
     return st;
 }
+
+Status upstream_select_part(Ctx *ctx, Upstream *upstream, uint32_t part, bool *found)
+{
+    Status st = OK;
+    Collector collector = {&upstream->response, INT32_MAX};
+
+    strbuf_clear(collector.out);
+    TRY(upstream_request(ctx, upstream, collect, &collector, COMMAND_PART " %u", part));
+    *found = collector.out->len > 0;
+    if (*found && !backup_manifest_decode(upstream->scope, strbuf_str(collector.out),
+                                          &upstream->source.manifest))
+        st = fail_response(ctx);
+done:
+    return st;
+}

@@ -17,6 +17,9 @@
    retains the log after it, until the connection ends or KEEP makes it permanent. */
 #define COMMAND_CHECKPOINT "CHECKPOINT"
 #define COMMAND_KEEP       "KEEP"
+/* PART. Turns to another checkpoint of a sharded cluster, 0 being the first; answers with its
+   manifest, or with nothing if there are fewer. */
+#define COMMAND_PART       "PART"
 /* CHUNK. Answers with its hash. */
 #define COMMAND_HASH       "HASH"
 /* CHUNK OFFSET BYTES. Answers with those bytes. */

@@ -11,7 +11,9 @@
 #include "node/node.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "server/route/route.h"
 #include "session/monitor/replication.h"
+#include "shard/backup/cluster_backup.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
 
@@ -34,6 +36,7 @@ typedef struct Sender {
     Thread thread;
     char command[COMMAND_SIZE];
     BackupSource *source;
+    BackupSources parts;
     uint64_t provisional_slot;
     LogCursor *cursor;
     StrBuf records;
@@ -54,22 +57,36 @@ static Status fail_command(Ctx *ctx)
 
 /* --- checkpoints ---------------------------------------------------------------------------- */
 
+static Status run_part(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args)
+{
+    StrBuf *out = &sender->conn->out;
+
+    if (!sender->source || args[0] >= sender->parts.count)
+        return OK;
+    sender->source = sender->parts.data[args[0]];
+    size_t start = wire_begin(out, 'd');
+    backup_manifest_encode(out, &sender->source->manifest);
+    wire_end(out, start);
+    return OK;
+}
+
 static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
 {
     Status st = OK;
-    StrBuf *out = &sender->conn->out;
+    ShardService *shards = args[0] ? NULL : server_shards(sender->conn->loop->server);
     Timestamp held_ts;
 
     if (sender->checkpoint)
         return fail_command(ctx);
     sender->checkpoint = scope_open(sender->scope, "checkpoint");
+    if (args[0])
+        TRY(shard_refuse_standby(ctx, sender->storage));
     sender->provisional_slot = args[0];
     if (args[0])
         TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[0]), 0, &held_ts));
-    TRY(backup_source_open(ctx, sender->checkpoint, sender->storage, &sender->source));
-    size_t start = wire_begin(out, 'd');
-    backup_manifest_encode(out, &sender->source->manifest);
-    wire_end(out, start);
+    TRY(shard_backup_open(ctx, sender->checkpoint, shards, sender->storage, &sender->parts));
+    sender->source = sender->parts.data[0];
+    TRY(run_part(ctx, sender, &(uint64_t){0}));
 done:
     return st;
 }
@@ -194,6 +211,7 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
     bool found = false;
 
     TRY(run_verify(ctx, sender, args));
+    TRY(shard_refuse_standby(ctx, sender->storage));
     if (!sender->cursor || log_cursor_ts(sender->cursor) != after_ts) {
         log_cursor_free(sender->cursor);
         sender->cursor = log_cursor_new(sender->storage, after_ts);
@@ -240,10 +258,10 @@ static const struct {
     uint32_t args_count;
     Status (*run)(Ctx *ctx, Sender *sender, const uint64_t *args);
 } commands[] = {
-    {COMMAND_VERIFY, 3, run_verify},   {COMMAND_CHECKPOINT, 1, run_checkpoint},
-    {COMMAND_KEEP, 0, run_keep},       {COMMAND_HASH, 1, run_hash},
-    {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
-    {COMMAND_RELEASE, 1, run_release},
+    {COMMAND_VERIFY, 3, run_verify}, {COMMAND_CHECKPOINT, 1, run_checkpoint},
+    {COMMAND_KEEP, 0, run_keep},     {COMMAND_HASH, 1, run_hash},
+    {COMMAND_FETCH, 3, run_fetch},   {COMMAND_STREAM, 4, run_stream},
+    {COMMAND_PART, 1, run_part},     {COMMAND_RELEASE, 1, run_release},
 };
 
 static Status dispatch(Ctx *ctx, Sender *sender)

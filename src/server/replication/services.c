@@ -45,7 +45,7 @@ Status replication_start(Ctx *ctx, Server *server)
     int64_t limit = settings_int(server->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE);
 
     retention_set_limit(node_storage(server->node), (uint64_t)limit);
-    Status st = archiver_start(ctx, server->node, server->settings, warn_of_archive, server,
+    Status st = archiver_start(ctx, server->node, 0, server->settings, warn_of_archive, server,
                                &server->archiver);
     return st == OK && is_standby(server) ? standby_start(ctx, server, &server->standby) : st;
 }

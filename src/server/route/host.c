@@ -271,3 +271,8 @@ Status server_cluster_close(Ctx *ctx, Server *server)
     mem_free(host);
     return st;
 }
+
+ShardService *server_shards(const Server *server)
+{
+    return server->cluster ? server->cluster->shards : NULL;
+}

@@ -48,4 +48,7 @@ bool route_is_timeless(const Conn *conn);
 int64_t route_deadline_ns(const Conn *conn);
 void route_timeout(Conn *conn);
 
+/* NULL outside a cluster. */
+struct ShardService *server_shards(const Server *server);
+
 #endif

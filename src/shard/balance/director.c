@@ -3,7 +3,6 @@
 // The thread that keeps the set table. Each round it sends the table and the horizon to all live
 // nodes, takes in the reports of the sets' leaders, and logs the planner's changes. Until the first
 // table is sharded it does nothing.
-#include "base/hash.h"
 #include "shard/balance/planner.h"
 #include "shard/coord/coordinator.h"
 
@@ -11,8 +10,6 @@
 #define UPKEEP_ROUNDS     10u
 /* In units of cluster_timeout. */
 #define FOUNDING_PATIENCE 12
-
-static const KeyPlace table_place = {RELATION_SHARD_STATE, {"sets", 4}};
 
 typedef struct Director {
     Coordinator *coordinator;
@@ -24,13 +21,23 @@ typedef struct Director {
     Timestamp newest_ts; /* of all sets */
 } Director;
 
+static void want_locked(Coordinator *self, const ShardPolicy *policy)
+{
+    for (uint32_t i = 0; i < self->policies_count; i++) {
+        if (shard_policy_equal(&self->policies[i], policy))
+            return;
+    }
+    if (self->policies_count < SETS_MAX)
+        self->policies[self->policies_count++] = *policy;
+}
+
 static void install_table(Coordinator *self, const SetTable *table)
 {
     mutex_lock(&self->mutex);
     self->table = *table;
     for (SetId id = 1; id <= table->last; id++) {
         self->founded_ts[id] = table->sets[id].founded_ts;
-        self->wanted_replicas |= 1u << table->sets[id].replicas;
+        want_locked(self, &table->sets[id].policy);
         self->reports[id].is_settled = false;
     }
     self->may_need_moves = true;
@@ -42,14 +49,8 @@ Status director_load(Ctx *ctx, Coordinator *self)
     Status st = OK;
     Scope *scope = scope_open(NULL, "set table");
     SetTable *table = scope_new(scope, SetTable);
-    ByteReader row = {0};
-    bool found;
 
-    TRY(rows_get(ctx, scope, self->node->storage, &table_place, &row.rest, &found));
-    if (found)
-        set_table_decode(&row, table);
-    if (row.bad)
-        FAIL(ctx, E_DATA_CORRUPTED, "the table of the cluster's sets cannot be read");
+    TRY(rows_read_sets(ctx, self->node->storage, table));
     self->wants_pause = table->moves_paused;
     install_table(self, table);
 done:
@@ -105,12 +106,11 @@ static void poll_nodes(Ctx *ctx, Director *director)
         bool is_live = call_receive(ctx, &calls[i]) == CALL_OK;
         bool stores =
             is_live ? bytes_take_u8(&calls[i].reply) : has_replica(director->table, member->id);
-        uint64_t zone = hash_combine(hash_str(str_from(member->profile.region)),
-                                     hash_u64(hash_str(str_from(member->profile.zone))));
         if (is_live)
             take_reports(director, member->id, &calls[i].reply);
         if (stores && placement_is_eligible(member) && director->health[i] != HEALTH_LOST)
-            director->nodes.nodes[director->nodes.count++] = (DataNode){member->id, zone, is_live};
+            director->nodes.nodes[director->nodes.count++] =
+                (DataNode){member->id, member->profile.region, member->profile.zone, is_live};
         call_close(&calls[i]);
         error_clear(ctx);
     }
@@ -125,6 +125,7 @@ static bool update_set(const Director *director, SetId id)
     if (!director->is_reported[id])
         return false;
     set->founded_ts = set->founded_ts ? set->founded_ts : report->durable_ts;
+    set->database_id = report->database_id;
     set->is_ready |= report->is_settled;
     for (uint32_t i = 0; i < set->members.count; i++) {
         if (members_find(&director->members, set->members.ids[i]))
@@ -141,7 +142,7 @@ static bool plan(Director *director)
     SetTable *table = director->table;
 
     mutex_lock(&self->mutex);
-    uint32_t wanted = self->wanted_replicas;
+    uint32_t wanted = self->policies_count;
     bool changed = table->moves_paused != self->wants_pause;
     table->moves_paused = self->wants_pause;
     mutex_unlock(&self->mutex);
@@ -150,12 +151,30 @@ static bool plan(Director *director)
         changed |= update_set(director, id);
         is_quiet &= !director->is_reported[id] || self->reports[id].is_settled;
     }
-    for (uint32_t replicas = 1; replicas <= SHARD_REPLICAS_MAX; replicas++) {
-        while ((wanted >> replicas & 1) &&
-               planner_step(table, replicas, &director->nodes, is_quiet && !changed))
+    for (uint32_t i = 0; i < wanted; i++) {
+        while (planner_step(table, &self->policies[i], &director->nodes, is_quiet && !changed))
             changed = true;
     }
     return changed;
+}
+
+/* A restore needs every set's archive to reach its target. */
+static void tick_sets(Ctx *ctx, const Director *director)
+{
+    Coordinator *self = director->coordinator;
+    Timestamp ts = storage_durable_ts(self->node->storage);
+    Scope *scope = scope_open(NULL, "ticks");
+
+    for (SetId id = 1; id <= director->table->last; id++) {
+        if (!director->is_reported[id] || self->reports[id].durable_ts >= ts)
+            continue;
+        SetCall *call = set_call_new(scope, self, id);
+        set_call_begin(call, CALL_TICK, (SetHeader){.read_ts = ts});
+        set_call_send(call);
+        call_receive(ctx, &call->call);
+        error_clear(ctx);
+    }
+    scope_close(scope);
 }
 
 static Status run_round(Ctx *ctx, Director *director)
@@ -163,20 +182,19 @@ static Status run_round(Ctx *ctx, Director *director)
     Status st = OK;
     Coordinator *self = director->coordinator;
     Storage *storage = self->node->storage;
-    StrBuf row = {0};
 
     poll_nodes(ctx, director);
     Timestamp cluster_ts = txn_manager_cluster_ts(self->node->txns);
     if (MAX(cluster_ts, director->newest_ts) > storage_installed_ts(storage))
         TRY(coordinator_tick(ctx, self, director->newest_ts));
+    if (settings_string(self->service->settings, SETTING_ARCHIVE).len)
+        tick_sets(ctx, director);
     if (!plan(director))
         goto done;
     director->table->version++;
-    set_table_encode(&row, director->table);
-    TRY(rows_put(ctx, storage, &table_place, strbuf_str(&row)));
+    TRY(rows_write_sets(ctx, storage, director->table));
     install_table(self, director->table);
 done:
-    strbuf_free(&row);
     return st;
 }
 
@@ -185,7 +203,7 @@ static bool has_work(Coordinator *self)
     ClusterView view = shard_home_view(self->service);
 
     mutex_lock(&self->mutex);
-    bool has = self->wanted_replicas || self->wants_pause != self->table.moves_paused;
+    bool has = self->policies_count || self->wants_pause != self->table.moves_paused;
     mutex_unlock(&self->mutex);
     return has && view.role == CLUSTER_LEADING &&
            shard_confirm_leadership(self->service, *self->service->home);
@@ -215,22 +233,47 @@ void director_main(void *coordinator)
 
 // --- requests of sessions -----------------------------------------------------------------------
 
-Status director_provide_sets(Ctx *ctx, Coordinator *self, uint32_t replicas)
+SetsState director_request_sets(Coordinator *self, const ShardPolicy *policy)
+{
+    uint32_t ready = 0, coming = 0;
+
+    mutex_lock(&self->mutex);
+    want_locked(self, policy);
+    for (SetId id = 1; id <= self->table.last; id++) {
+        const SetInfo *set = &self->table.sets[id];
+        if (!shard_policy_equal(&set->policy, policy))
+            continue;
+        ready += set->is_ready;
+        coming += !set->is_ready && cluster_is_live(*self->service->home, set->founder);
+    }
+    mutex_unlock(&self->mutex);
+    return ready == 0 ? SETS_NONE_READY : coming ? SETS_SOME_READY : SETS_ALL_READY;
+}
+
+static Status check_regions(Ctx *ctx, const Coordinator *self, const ShardPolicy *policy)
+{
+    Health health[MEMBERS_MAX];
+    MemberTable table;
+
+    cluster_members(*self->service->home, &table, health);
+    for (uint32_t i = 0; i < table.count; i++) {
+        if (planner_region_rank(policy, table.members[i].profile.region) >= 0)
+            return OK;
+    }
+    return error_raise(ctx, E_INVALID_PARAMETER_VALUE, "no node is in the regions \"%s\"",
+                       policy->regions);
+}
+
+Status director_provide_sets(Ctx *ctx, Coordinator *self, const ShardPolicy *policy)
 {
     Status st = OK;
     int64_t deadline_ns = clock_mono_ns() + FOUNDING_PATIENCE * self->service->timeout_ns;
 
+    TRY(check_regions(ctx, self, policy));
     for (bool is_first = true;; is_first = false) {
-        uint32_t ready = 0, all = 0;
-        mutex_lock(&self->mutex);
-        self->wanted_replicas |= 1u << replicas;
-        for (SetId id = 1; id <= self->table.last; id++) {
-            all += self->table.sets[id].replicas == replicas;
-            ready += self->table.sets[id].replicas == replicas && self->table.sets[id].is_ready;
-        }
-        mutex_unlock(&self->mutex);
+        SetsState state = director_request_sets(self, policy);
         bool is_late = clock_mono_ns() > deadline_ns;
-        if (ready && (is_first || is_late || ready == all))
+        if (state == SETS_ALL_READY || (state == SETS_SOME_READY && (is_first || is_late)))
             return OK;
         if (is_late)
             FAIL(ctx, E_CANNOT_CONNECT_NOW, "no data nodes are ready to store shards");

@@ -9,79 +9,17 @@
 
 #include "txn/lock.h"
 
-#define FORMAT          1u
-#define STEP_BYTES      ((size_t)200 << 10)
-#define STEP_KEYS       256u
-/* Writers queue behind the switch, so it waits only briefly for them, and then tries again. */
-#define LOCK_NS         (200 * SHARD_MS_NS)
-#define LOCK_RETRY_NS   (1000 * SHARD_MS_NS)
-#define SWITCH_KEYS_MAX 2000u
+#define FORMAT 1u
 
 static const KeyPlace move_place = {RELATION_SHARD_STATE, {"move", 4}};
 
 typedef struct Move {
-    Coordinator *coordinator;
+    MoveStep step; /* first */
     const MovePlan *plan;
     const Shard *sources;
     ShardMap next; /* the map after the switch */
     SetCall **watches;
-
-    Scope *scope; /* of the step, as is the rest */
-    Txn *txn;
-    RemoteTxn *remote;
-    const Snapshot *snapshot;
-    uint64_t rows, bytes;
 } Move;
-
-static Status begin_step(Ctx *ctx, Move *move)
-{
-    Status st = OK;
-
-    TRY(txn_begin(ctx, move->coordinator->node->txns, &(TxnOptions){0}, &move->txn));
-    TRY(txn_statement_begin(ctx, move->txn, false, &move->snapshot));
-    move->remote = txn_remote(move->txn);
-    move->rows = move->bytes = 0;
-done:
-    return st;
-}
-
-static Status commit_step(Ctx *ctx, Move *move)
-{
-    Timestamp ts = 0;
-    Status st = txn_commit(ctx, move->txn, &ts);
-
-    move->txn = NULL;
-    scope_reset(move->scope);
-    return st == OK ? storage_wait_durable(ctx, move->coordinator->node->storage, ts) : st;
-}
-
-static Status reach(Ctx *ctx, const Move *move, const char *failpoint)
-{
-    shard_failpoint(move->coordinator->service, failpoint, &move->coordinator->is_leading);
-    return coordinator_check(ctx, move->coordinator);
-}
-
-/* Counts the step's rows, and waits as shard_move_rate and a pause ask. */
-static Status throttle(Ctx *ctx, Move *move)
-{
-    Coordinator *self = move->coordinator;
-    uint64_t owed = move->bytes;
-
-    for (bool is_paused = true; (owed || is_paused) && self->is_leading; move->rows = 0) {
-        mutex_lock(&self->node->settings_mutex);
-        uint64_t rate = (uint64_t)settings_int(self->node->settings, SETTING_SHARD_MOVE_RATE);
-        mutex_unlock(&self->node->settings_mutex);
-        mutex_lock(&self->mutex);
-        self->move.copied_rows += move->rows;
-        is_paused = self->table.moves_paused;
-        mutex_unlock(&self->mutex);
-        uint64_t paid = MIN(owed, rate / 10);
-        coordinator_rest(self, is_paused ? 100 * SHARD_MS_NS
-                                         : (int64_t)(1e9 * (double)paid / (double)rate));
-        owed -= paid;
-    }
-    return coordinator_check(ctx, self);
-}
 
 /* A change of the table makes the rows of the new pieces out of date, or drops the sources. */
 static Status check_unchanged(Ctx *ctx, Move *move)
@@ -89,7 +27,8 @@ static Status check_unchanged(Ctx *ctx, Move *move)
     KeyPlace at = {RELATION_SHARD_MAP, relation_key(&move->plan->relation)};
     bool found = false;
     Str row = {0};
-    Status st = rows_get(ctx, move->scope, move->coordinator->node->storage, &at, &row, &found);
+    Status st =
+        rows_get(ctx, move->step.scope, move->step.coordinator->node->storage, &at, &row, &found);
 
     return st != OK || (found && str_equal(row, move->plan->map->encoded)) ? st : STATUS_RETRY;
 }
@@ -98,11 +37,11 @@ static Status check_unchanged(Ctx *ctx, Move *move)
 
 static void copy_row(Move *move, Str key, const Str *row)
 {
-    const Shard *target = shard_map_at_key(move->scope, &move->next, key);
+    const Shard *target = shard_map_at_key(move->step.scope, &move->next, key);
 
-    remote_put(move->remote, target->set, target->piece, key, row);
-    move->rows++;
-    move->bytes += key.len + (row ? row->len : 0);
+    remote_put(move->step.remote, target->set, target->piece, key, row);
+    move->step.rows++;
+    move->step.bytes += key.len + (row ? row->len : 0);
 }
 
 /* Each step reads at a snapshot of its own: what changes in between is among the collected keys. */
@@ -113,12 +52,13 @@ static Status copy_shard(Ctx *ctx, Move *move, const Shard *source)
     StrBuf from = {0};
 
     for (uint32_t count = 1; count;) {
-        TRY(begin_step(ctx, move));
+        TRY(step_begin(ctx, &move->step));
         TRY(check_unchanged(ctx, move));
-        RemoteRead request = {
-            .scope = move->scope, .snapshot = move->snapshot, .range.low = strbuf_str(&from)};
+        RemoteRead request = {.scope = move->step.scope,
+                              .snapshot = move->step.snapshot,
+                              .range.low = strbuf_str(&from)};
         RemoteScan *scan = remote_scan_of(&request, source, 1);
-        while (count && move->bytes < STEP_BYTES) {
+        while (count && move->step.bytes < STEP_BYTES) {
             TRY(scan->next(ctx, scan, keys, rows, STEP_KEYS, &count));
             for (uint32_t i = 0; i < count; i++)
                 copy_row(move, keys[i], &rows[i]);
@@ -126,8 +66,8 @@ static Status copy_shard(Ctx *ctx, Move *move, const Shard *source)
         strbuf_clear(&from);
         strbuf_append_str(&from, count ? keys[count - 1] : STR(""));
         strbuf_append_char(&from, '\0');
-        TRY(commit_step(ctx, move));
-        TRY(throttle(ctx, move));
+        TRY(step_commit(ctx, &move->step));
+        TRY(step_throttle(ctx, &move->step));
     }
 done:
     strbuf_free(&from);
@@ -137,7 +77,7 @@ done:
 /* Leaves the keys in the call's reply. Later snapshots see their writes. */
 static Status drain_watch(Ctx *ctx, Move *move, uint32_t at)
 {
-    TxnManager *txns = move->coordinator->node->txns;
+    TxnManager *txns = move->step.coordinator->node->txns;
     SetCall *call = move->watches[at];
 
     bytes_put_u32(
@@ -154,12 +94,12 @@ static Status copy_keys(Ctx *ctx, Move *move, ByteReader *list)
     Status st = OK;
     Str keys[STEP_KEYS], rows[STEP_KEYS];
     bool found[STEP_KEYS];
-    RemoteRead request = {.scope = move->scope, .keys = keys};
+    RemoteRead request = {.scope = move->step.scope, .keys = keys};
 
     while (list->rest.len && request.keys_count < STEP_KEYS)
         keys[request.keys_count++] = bytes_take_str(list);
     TRY(call_check(ctx, list));
-    TRY(txn_statement_begin(ctx, move->txn, false, &request.snapshot));
+    TRY(txn_statement_begin(ctx, move->step.txn, false, &request.snapshot));
     TRY(check_unchanged(ctx, move));
     TRY(remote_get_from(ctx, &request, move->plan->map, rows, found));
     for (uint32_t i = 0; i < request.keys_count; i++)
@@ -168,24 +108,19 @@ done:
     return st;
 }
 
-/* Within the open step, which is replaced when it grows unless it `is_switch`. */
-static Status catch_up(Ctx *ctx, Move *move, bool is_switch, uint64_t *keys)
+static Status catch_up(Ctx *ctx, MoveStep *step, bool is_switch, uint64_t *keys)
 {
     Status st = OK;
+    Move *move = (Move *)step;
 
-    *keys = 0;
     for (uint32_t i = 0; i < move->plan->count; i++) {
         TRY(drain_watch(ctx, move, i));
         for (ByteReader *list = &move->watches[i]->call.reply; list->rest.len;) {
             TRY(copy_keys(ctx, move, list));
-            if (is_switch || move->bytes < STEP_BYTES)
-                continue;
-            *keys += move->rows;
-            TRY(commit_step(ctx, move));
-            TRY(begin_step(ctx, move));
+            if (!is_switch)
+                TRY(step_renew(ctx, step, keys));
         }
     }
-    *keys += move->rows;
 done:
     return st;
 }
@@ -202,78 +137,54 @@ static Status record_targets(Ctx *ctx, Move *move)
     StrBuf row = {0};
     bool found;
 
-    TRY(begin_step(ctx, move));
+    TRY(step_begin(ctx, &move->step));
     TRY(check_unchanged(ctx, move));
-    TRY(remote_get_from(
-        ctx,
-        &(RemoteRead){
-            .scope = move->scope, .snapshot = move->snapshot, .keys = &key, .keys_count = 1},
-        &(ShardMap){.count = 1, .shards = &pieces}, &piece_row, &found));
+    TRY(remote_get_from(ctx,
+                        &(RemoteRead){.scope = move->step.scope,
+                                      .snapshot = move->step.snapshot,
+                                      .keys = &key,
+                                      .keys_count = 1},
+                        &(ShardMap){.count = 1, .shards = &pieces}, &piece_row, &found));
     if (!found)
         TRY(STATUS_RETRY);
-    remote_new_pieces(move->remote, targets, plan->targets_count);
+    remote_new_pieces(move->step.remote, targets, plan->targets_count);
     for (uint32_t i = 0; i < plan->targets_count; i++)
-        remote_put(move->remote, targets[i].set, RELATION_SHARD_PIECES,
+        remote_put(move->step.remote, targets[i].set, RELATION_SHARD_PIECES,
                    relation_key(&targets[i].piece), &piece_row);
     bytes_put_u8(&row, FORMAT);
     strbuf_append(&row, targets, plan->targets_count * sizeof *targets);
-    TRY(txn_put_unlocked(ctx, move->txn, move_place.relation, move_place.key, strbuf_str(&row)));
-    TRY(commit_step(ctx, move));
+    TRY(txn_put_unlocked(ctx, move->step.txn, move_place.relation, move_place.key,
+                         strbuf_str(&row)));
+    TRY(step_commit(ctx, &move->step));
 done:
     strbuf_free(&row);
-    return st;
-}
-
-/* Returns with a step open that holds the lock. */
-static Status lock_writers(Ctx *ctx, Move *move)
-{
-    Status st = OK;
-    LockTag tag = {.kind = LOCK_BULK, .object = move->plan->relation};
-    uint64_t keys;
-    bool is_granted;
-
-    TRY(begin_step(ctx, move));
-    for (;;) {
-        TRY(catch_up(ctx, move, false, &keys));
-        TRY(commit_step(ctx, move));
-        TRY(throttle(ctx, move));
-        TRY(begin_step(ctx, move));
-        if (keys > SWITCH_KEYS_MAX)
-            continue;
-        if (txn_lock_here(ctx, move->txn, &tag, BULK_ESCALATED, clock_mono_ns() + LOCK_NS,
-                          &is_granted) == OK)
-            return OK;
-        error_clear(ctx);
-        TRY(commit_step(ctx, move));
-        coordinator_rest(move->coordinator, LOCK_RETRY_NS);
-        TRY(begin_step(ctx, move));
-    }
-done:
     return st;
 }
 
 static Status run_steps(Ctx *ctx, Move *move)
 {
     Status st = OK;
-    uint64_t keys;
+    uint64_t keys = 0;
 
     TRY(record_targets(ctx, move));
-    TRY(reach(ctx, move, "move-recorded"));
+    TRY(step_reach(ctx, &move->step, "move-recorded"));
     for (uint32_t i = 0; i < move->plan->count; i++) {
         TRY(drain_watch(ctx, move, i));
         TRY(copy_shard(ctx, move, &move->sources[i]));
     }
-    TRY(reach(ctx, move, "move-copied"));
-    TRY(lock_writers(ctx, move));
-    TRY(reach(ctx, move, "move-locked"));
+    TRY(step_reach(ctx, &move->step, "move-copied"));
+    TRY(step_lock_writers(ctx, &move->step,
+                          &(LockTag){.kind = LOCK_BULK, .object = move->plan->relation},
+                          BULK_ESCALATED, catch_up));
+    TRY(step_reach(ctx, &move->step, "move-locked"));
     TRY(check_unchanged(ctx, move));
-    TRY(catch_up(ctx, move, true, &keys));
-    TRY(reach(ctx, move, "move-drained"));
-    TRY(maps_put(ctx, move->remote, move->plan->relation, &move->next));
-    TRY(txn_delete_unlocked(ctx, move->txn, move_place.relation, move_place.key));
-    remote_drop_pieces(move->remote, move->sources, move->plan->count);
-    TRY(commit_step(ctx, move));
-    TRY(reach(ctx, move, "move-switched"));
+    TRY(catch_up(ctx, &move->step, true, &keys));
+    TRY(step_reach(ctx, &move->step, "move-drained"));
+    TRY(maps_put(ctx, move->step.remote, move->plan->relation, &move->next));
+    TRY(txn_delete_unlocked(ctx, move->step.txn, move_place.relation, move_place.key));
+    remote_drop_pieces(move->step.remote, move->sources, move->plan->count);
+    TRY(step_commit(ctx, &move->step));
+    TRY(step_reach(ctx, &move->step, "move-switched"));
 done:
     return st;
 }
@@ -289,12 +200,12 @@ Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan
 {
     const ShardMap *map = plan->map;
     uint32_t end = plan->first + plan->count;
-    Move move = {.coordinator = coordinator,
+    Move move = {.step.coordinator = coordinator,
                  .plan = plan,
                  .sources = &map->shards[plan->first],
                  .next = *map,
                  .watches = scope_new_array(scope, SetCall *, plan->count),
-                 .scope = scope_open(scope, "step")};
+                 .step.scope = scope_open(scope, "step")};
 
     move.next.version++;
     move.next.count = map->count - plan->count + plan->targets_count;
@@ -309,8 +220,7 @@ Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan
                   (MoveProgress){plan->relation, shard_map_first_slot(map, plan->first),
                                  shard_map_first_slot(map, end), 0});
     Status st = run_steps(ctx, &move);
-    if (move.txn)
-        txn_abort(move.txn);
+    step_abort(&move.step);
     show_progress(coordinator, (MoveProgress){0});
     return st;
 }
@@ -318,7 +228,7 @@ Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan
 Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator)
 {
     Status st = OK;
-    Move move = {.coordinator = coordinator, .scope = scope_open(scope, "step")};
+    Move move = {.step.coordinator = coordinator, .step.scope = scope_open(scope, "step")};
     ByteReader row = {0};
     Shard target;
     bool found;
@@ -326,17 +236,16 @@ Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator)
     TRY(rows_get(ctx, scope, coordinator->node->storage, &move_place, &row.rest, &found));
     if (!found)
         goto done;
-    TRY(begin_step(ctx, &move));
+    TRY(step_begin(ctx, &move.step));
     for (uint8_t format = bytes_take_u8(&row); row.rest.len >= sizeof target;) {
         memcpy(&target, bytes_take(&row, sizeof target).ptr, sizeof target);
         if (format != FORMAT || !set_id_is_valid(target.set))
             FAIL(ctx, E_DATA_CORRUPTED, "the record of a shard move cannot be read");
-        remote_drop_pieces(move.remote, &target, 1);
+        remote_drop_pieces(move.step.remote, &target, 1);
     }
-    TRY(txn_delete_unlocked(ctx, move.txn, move_place.relation, move_place.key));
-    TRY(commit_step(ctx, &move));
+    TRY(txn_delete_unlocked(ctx, move.step.txn, move_place.relation, move_place.key));
+    TRY(step_commit(ctx, &move.step));
 done:
-    if (move.txn)
-        txn_abort(move.txn);
+    step_abort(&move.step);
     return st;
 }

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SHARD_BALANCE_MOVE_H
 #define DBASPOT_SHARD_BALANCE_MOVE_H
 
-#include "shard/coord/remote_txn.h"
+#include "shard/balance/step.h"
 
 typedef struct MovePlan {
     RelationId relation;
@@ -18,5 +18,10 @@ typedef struct MovePlan {
 Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan *plan);
 /* Drops the copies of a move that failed, under this leader or an earlier one. */
 Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator);
+
+/* convert.c: shards one table of the home group, if any needs it. */
+Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator);
+/* Drops a relation that a failed conversion was filling. */
+Status convert_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator, RelationId relation);
 
 #endif

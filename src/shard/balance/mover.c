@@ -5,13 +5,16 @@
 // first in all relations, so colocated tables are apart for one shard at most.
 #include "shard/balance/move.h"
 
-#define ROUND_NS (100 * SHARD_MS_NS)
-#define RETRY_NS (1000 * SHARD_MS_NS)
+#define ROUND_NS     (100 * SHARD_MS_NS)
+#define RETRY_NS     (1000 * SHARD_MS_NS)
+/* Between two looks for tables to be sharded. */
+#define TABLE_ROUNDS 20u
 
 typedef struct Search {
     const SetTable *table;
-    Scope *trial, *kept; /* of the map at hand, and of `best` */
-    MovePlan best;       /* map NULL: none */
+    Scope *trial, *kept;  /* of the map at hand, and of `best` */
+    MovePlan best;        /* map NULL: none */
+    RelationId abandoned; /* by a conversion */
 } Search;
 
 /* The shortest run from `first` whose end is a wanted boundary. Its start is one already. */
@@ -44,6 +47,8 @@ static Status examine(Ctx *ctx, void *arg, Str key, Str row)
 
     scope_reset(scope);
     TRY(shard_map_decode(ctx, scope, row, &map));
+    if (map->origin == MAP_FILLING)
+        search->abandoned = bytes_take_u32(&(ByteReader){.rest = key});
     const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec);
     while (first < map->count && shard_map_is_placed(map, first, wanted))
         first++;
@@ -59,7 +64,7 @@ done:
     return st;
 }
 
-static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
+static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self, bool checks_maps)
 {
     Status st = OK;
     Search search = {.table = coordinator_table(self, scope),
@@ -67,11 +72,16 @@ static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
                      .kept = scope_open(scope, "shard map")};
 
     TRY(move_clean_up(ctx, scope, self));
-    if (!search.table->moves_paused)
+    if (search.table->moves_paused)
+        goto done;
+    if (checks_maps)
         TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP},
                       examine, &search));
-    if (search.best.map)
-        TRY(move_run(ctx, scope, self, &search.best));
+    if (search.abandoned)
+        TRY(convert_clean_up(ctx, scope, self, search.abandoned));
+    else
+        TRY(search.best.map ? move_run(ctx, scope, self, &search.best)
+                            : convert_next(ctx, scope, self));
 done:
     return st;
 }
@@ -80,6 +90,7 @@ void mover_main(void *coordinator)
 {
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "mover");
+    uint64_t idle_rounds = 0;
     Ctx ctx;
 
     ctx_init(&ctx);
@@ -87,10 +98,10 @@ void mover_main(void *coordinator)
     for (int64_t rest_ns = ROUND_NS; coordinator_rest(self, rest_ns); error_clear(&ctx)) {
         rest_ns = ROUND_NS;
         self->is_moving = self->may_need_moves;
-        if (!self->is_moving || shard_home_view(self->service).role != CLUSTER_LEADING)
+        if ((!self->is_moving && ++idle_rounds % TABLE_ROUNDS) ||
+            shard_home_view(self->service).role != CLUSTER_LEADING)
             continue;
-        self->may_need_moves = false;
-        Status st = move_next(&ctx, scope, self);
+        Status st = move_next(&ctx, scope, self, atomic_exchange(&self->may_need_moves, false));
         scope_reset(scope);
         if (st != OK)
             self->may_need_moves = true;

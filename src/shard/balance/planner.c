@@ -10,9 +10,28 @@
 
 typedef struct Planner {
     SetTable *table;
-    uint32_t replicas;
-    const DataNodes *nodes;
+    const ShardPolicy *policy;
+    const DataNodes *nodes; /* that it allows */
+    int leader_rank;        /* of the first of its regions that has any */
 } Planner;
+
+int planner_region_rank(const ShardPolicy *policy, const char *region)
+{
+    int rank = 0;
+
+    for (const char *at = policy->regions; *at; rank++) {
+        size_t length = strcspn(at, " ");
+        if (str_is(str_make(at, length), region))
+            return rank;
+        at += length + (at[length] == ' ');
+    }
+    return rank ? -1 : 0;
+}
+
+static bool may_lead(const Planner *planner, const DataNode *node)
+{
+    return node && planner_region_rank(planner->policy, node->region) == planner->leader_rank;
+}
 
 static const DataNode *find_node(const Planner *planner, NodeId id)
 {
@@ -26,7 +45,7 @@ static const DataNode *find_node(const Planner *planner, NodeId id)
 /* A set whose founder went away before it was ready is abandoned (SHARD-5). */
 static bool counts(const Planner *planner, const SetInfo *set)
 {
-    return set->replicas == planner->replicas &&
+    return shard_policy_equal(&set->policy, planner->policy) &&
            (set->is_ready || find_node(planner, set->founder));
 }
 
@@ -50,7 +69,8 @@ static uint32_t cost_of(const Planner *planner, const SetInfo *set, uint32_t pla
 
     for (uint32_t i = 0; i < set->members.count; i++) {
         const DataNode *other = find_node(planner, set->members.ids[i]);
-        crowding += i != place && other && other->zone == node->zone;
+        if (i != place && other && strcmp(other->region, node->region) == 0)
+            crowding += 1 + (strcmp(other->zone, node->zone) == 0);
     }
     return crowding * SETS_MAX + load_of(planner, node->id, false) -
            node_list_has(&set->members, node->id);
@@ -98,7 +118,7 @@ static bool repair(const Planner *planner, SetInfo *set)
             return true;
         }
     }
-    return members->count < set->replicas && improve(planner, set, members->count);
+    return members->count < set->policy.replicas && improve(planner, set, members->count);
 }
 
 static const DataNode *idlest_leader(const Planner *planner)
@@ -107,7 +127,7 @@ static const DataNode *idlest_leader(const Planner *planner)
 
     for (uint32_t i = 0; i < planner->nodes->count; i++) {
         const DataNode *node = &planner->nodes->nodes[i];
-        if (node->is_live &&
+        if (node->is_live && may_lead(planner, node) &&
             (!best || load_of(planner, node->id, true) < load_of(planner, best->id, true)))
             best = node;
     }
@@ -116,7 +136,8 @@ static const DataNode *idlest_leader(const Planner *planner)
 
 static bool even_out(const Planner *planner, SetInfo *set, NodeId idlest)
 {
-    if (load_of(planner, set->members.ids[0], true) > load_of(planner, idlest, true) + 1) {
+    if (!may_lead(planner, find_node(planner, set->members.ids[0])) ||
+        load_of(planner, set->members.ids[0], true) > load_of(planner, idlest, true) + 1) {
         make_leader(set, idlest);
         return true;
     }
@@ -127,20 +148,29 @@ static bool even_out(const Planner *planner, SetInfo *set, NodeId idlest)
     return false;
 }
 
-bool planner_step(SetTable *table, uint32_t replicas, const DataNodes *nodes, bool evens_out)
+bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes,
+                  bool evens_out)
 {
-    Planner planner = {table, replicas, nodes};
-    const DataNode *idlest = idlest_leader(&planner);
-    uint32_t count = 0;
+    DataNodes allowed = {0};
+    Planner planner = {table, policy, &allowed, INT32_MAX};
+    uint32_t count = 0, leaders = 0;
 
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        int rank = planner_region_rank(policy, nodes->nodes[i].region);
+        if (rank < 0)
+            continue;
+        allowed.nodes[allowed.count++] = nodes->nodes[i];
+        leaders = rank < planner.leader_rank ? 1 : leaders + (rank == planner.leader_rank);
+        planner.leader_rank = MIN(planner.leader_rank, rank);
+    }
+    const DataNode *idlest = idlest_leader(&planner);
     if (!idlest)
         return false;
     for (SetId id = 1; id <= table->last; id++)
         count += counts(&planner, &table->sets[id]);
-    if (count < nodes->count && load_of(&planner, idlest->id, true) == 0 &&
-        table->last + 1 < SETS_MAX) {
+    if (count < leaders && load_of(&planner, idlest->id, true) == 0 && table->last + 1 < SETS_MAX) {
         table->sets[++table->last] =
-            (SetInfo){.replicas = replicas, .founder = idlest->id, .members = {1, {idlest->id}}};
+            (SetInfo){.policy = *policy, .founder = idlest->id, .members = {1, {idlest->id}}};
         return true;
     }
     for (SetId id = 1; id <= table->last; id++) {
@@ -179,7 +209,8 @@ uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[
     SetId ready[SETS_MAX];
 
     for (SetId id = 1; id <= table->last; id++) {
-        if (table->sets[id].replicas != spec->replicas || !table->sets[id].is_ready)
+        if (!shard_policy_equal(&table->sets[id].policy, &spec->policy) ||
+            !table->sets[id].is_ready)
             continue;
         ready[count++] = id;
         while (!spec->shards && shards % count && shards < count * SHARDS_PER_SET_EVEN)

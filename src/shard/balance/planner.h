@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where sets and shards belong. For each number of replicas in use there are as many sets as data
-// nodes, and each node leads one. Pure functions.
+// Where sets and shards belong. Each policy in use has as many sets as there are nodes that may
+// lead them, and each of those leads one. Pure functions.
 #ifndef DBASPOT_SHARD_BALANCE_PLANNER_H
 #define DBASPOT_SHARD_BALANCE_PLANNER_H
 
@@ -10,7 +10,7 @@
 /* A node that should keep its replicas: it stores shards, and is neither lost nor draining. */
 typedef struct DataNode {
     NodeId id;
-    uint64_t zone; /* a hash of its region and zone */
+    const char *region, *zone;
     bool is_live;
 } DataNode;
 
@@ -19,13 +19,17 @@ typedef struct DataNodes {
     DataNode nodes[MEMBERS_MAX];
 } DataNodes;
 
-/* Makes one change to the sets with so many replicas; false: none is needed. Repairs and new sets
+/* Makes one change to the sets of the policy; false: none is needed. Repairs and new sets
    come first, and changes that only even out the load are made only if `evens_out`. */
-bool planner_step(SetTable *table, uint32_t replicas, const DataNodes *nodes, bool evens_out);
+bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes,
+                  bool evens_out);
 
 /* The set of each shard of a relation; returns the number of shards, or 0 if no set is ready. The
    result depends on nothing but the arguments, so relations with equal numbers are colocated.
    Sets differ by at most one shard, and a new set changes only the shards that it gets. */
 uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[SHARDS_MAX]);
+
+/* The place of the region among those of the policy, from 0; -1: it is not allowed. */
+int planner_region_rank(const ShardPolicy *policy, const char *region);
 
 #endif

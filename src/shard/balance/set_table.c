@@ -40,7 +40,8 @@ void set_table_encode(StrBuf *out, const SetTable *table)
     bytes_put_u32(out, table->last);
     for (SetId id = 1; id <= table->last; id++) {
         const SetInfo *set = &table->sets[id];
-        bytes_put_u8(out, (uint8_t)set->replicas);
+        shard_policy_encode(out, &set->policy);
+        bytes_put_u64(out, set->database_id);
         bytes_put_u32(out, set->founder);
         bytes_put_u64(out, set->founded_ts);
         bytes_put_u8(out, set->is_ready);
@@ -58,18 +59,20 @@ void set_table_decode(ByteReader *reader, SetTable *out)
     reader->bad |= format != FORMAT || out->last >= SETS_MAX;
     for (SetId id = 1; !reader->bad && id <= out->last; id++) {
         SetInfo *set = &out->sets[id];
-        set->replicas = bytes_take_u8(reader);
+        shard_policy_decode(reader, &set->policy);
+        set->database_id = bytes_take_u64(reader);
         set->founder = bytes_take_u32(reader);
         set->founded_ts = bytes_take_u64(reader);
         set->is_ready = bytes_take_u8(reader);
         set->members = take_nodes(reader);
-        reader->bad |= set->replicas > SHARD_REPLICAS_MAX || set->members.count > set->replicas;
+        reader->bad |= set->members.count > set->policy.replicas;
     }
 }
 
 void set_report_encode(StrBuf *out, const SetReport *report)
 {
     bytes_put_u64(out, report->durable_ts);
+    bytes_put_u64(out, report->database_id);
     bytes_put_u8(out, report->is_settled);
     put_nodes(out, &report->voters);
 }
@@ -77,6 +80,7 @@ void set_report_encode(StrBuf *out, const SetReport *report)
 void set_report_decode(ByteReader *reader, SetReport *out)
 {
     out->durable_ts = bytes_take_u64(reader);
+    out->database_id = bytes_take_u64(reader);
     out->is_settled = bytes_take_u8(reader);
     out->voters = take_nodes(reader);
 }

@@ -20,7 +20,8 @@ typedef struct NodeList {
 } NodeList;
 
 typedef struct SetInfo {
-    uint32_t replicas; /* it stores the tables that ask for so many copies */
+    ShardPolicy policy;   /* of the tables that it stores */
+    uint64_t database_id; /* under which it is backed up */
     NodeId founder;
     Timestamp founded_ts; /* 0: its founder has not reported it yet */
     bool is_ready;        /* it has had all its members, and takes shards */
@@ -37,6 +38,7 @@ typedef struct SetTable {
 /* From a set's leader. */
 typedef struct SetReport {
     Timestamp durable_ts;
+    uint64_t database_id;
     bool is_settled; /* its members and leader are the wanted ones */
     NodeList voters;
 } SetReport;

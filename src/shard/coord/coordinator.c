@@ -99,3 +99,11 @@ SetTable *coordinator_table(Coordinator *self, Scope *scope)
     mutex_unlock(&self->mutex);
     return table;
 }
+
+int64_t coordinator_setting(const Coordinator *self, SettingId id)
+{
+    mutex_lock(&self->node->settings_mutex);
+    int64_t value = settings_int(self->node->settings, id);
+    mutex_unlock(&self->node->settings_mutex);
+    return value;
+}

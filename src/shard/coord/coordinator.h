@@ -22,6 +22,7 @@ typedef struct OpenCommit {
 typedef struct RemoteWait {
     struct RemoteWait *next;
     int32_t pid;
+    SetId set;
     int64_t since_ns, asked_ns; /* since_ns 0: not listed; `blockers` are newer than asked_ns */
     int64_t suspected_ns;       /* when it was first seen in a cycle; 0: it is in none */
     RowsResult blockers;
@@ -47,7 +48,8 @@ struct Coordinator {
     Condition changed;
     SetTable table; /* durable */
     SetReport reports[SETS_MAX];
-    uint32_t wanted_replicas; /* a bit for each number that sets were asked for */
+    uint32_t policies_count; /* that sets were asked for; the list only grows */
+    ShardPolicy policies[SETS_MAX];
     bool wants_pause;
     uint64_t commits_count;
     OpenCommit *commits;
@@ -69,6 +71,8 @@ Status coordinator_check(Ctx *ctx, const Coordinator *self);
 Status coordinator_tick(Ctx *ctx, Coordinator *self, Timestamp ts);
 /* Sleeps; false: it has stopped. */
 bool coordinator_rest(Coordinator *self, int64_t ns);
+/* Its value after the last reload. */
+int64_t coordinator_setting(const Coordinator *self, SettingId id);
 SetTable *coordinator_table(Coordinator *self, Scope *scope);
 
 /* set_call.c: a call to whichever node leads a set. */
@@ -115,8 +119,10 @@ void status_size(void *coordinator, RelationId relation, StorageTiers *out);
 /* balance/director.c */
 Status director_load(Ctx *ctx, Coordinator *self);
 void director_main(void *coordinator);
-/* Waits until there are sets for tables with so many replicas. */
-Status director_provide_sets(Ctx *ctx, Coordinator *self, uint32_t replicas);
+typedef enum SetsState { SETS_NONE_READY, SETS_SOME_READY, SETS_ALL_READY } SetsState;
+/* Asks for sets with the policy; the second function waits for them. */
+SetsState director_request_sets(Coordinator *self, const ShardPolicy *policy);
+Status director_provide_sets(Ctx *ctx, Coordinator *self, const ShardPolicy *policy);
 Status director_pause_moves(void *coordinator, Ctx *ctx, bool pauses);
 
 /* balance/mover.c */

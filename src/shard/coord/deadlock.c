@@ -37,7 +37,20 @@ uint32_t deadlock_blockers(void *coordinator, int32_t pid, int32_t *out, uint32_
     mutex_lock(&self->mutex);
     const RemoteWait *wait = find_wait_locked(self, pid);
     uint32_t count = wait ? copy_blockers(wait, out, max) : 0;
+    SetId set = wait ? wait->set : 0;
     mutex_unlock(&self->mutex);
+    if (!set || shard_on_event_loop())
+        return count;
+    /* The last poll may be out of date. */
+    Scope *scope = scope_open(NULL, "blockers");
+    SetCall *call = set_call_new(scope, self, set);
+    Ctx ctx = {0};
+    set_call_begin(call, CALL_BLOCKERS, (SetHeader){.pid = pid});
+    bool is_answered = set_call_run(&ctx, call) == OK;
+    for (count = 0; is_answered && call->call.reply.rest.len && count < max; count++)
+        out[count] = (int32_t)bytes_take_u32(&call->call.reply);
+    ctx_free(&ctx);
+    scope_close(scope);
     return count;
 }
 
@@ -83,7 +96,8 @@ Status deadlock_note_wait(Ctx *ctx, Coordinator *self, RemoteWait *wait, const R
 
     mutex_lock(&self->mutex);
     if (!wait->since_ns) {
-        *wait = (RemoteWait){.next = self->waits, .pid = wait->pid, .since_ns = asked_ns};
+        *wait = (RemoteWait){
+            .next = self->waits, .pid = wait->pid, .set = wait->set, .since_ns = asked_ns};
         self->waits = wait;
     }
     wait->blockers = *result;

@@ -59,10 +59,14 @@ Status maps_at_snapshot(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, Rel
 
     if (entry->seen_ts != snapshot->read_ts)
         TRY(load(ctx, self, relation, snapshot->read_ts, &entry->seen));
-    if (!entry->seen) /* the table is younger than the snapshot */
+    bool is_younger = !entry->seen; /* than the snapshot */
+    entry->seen_ts = 0;
+    if (is_younger)
         TRY(load(ctx, self, relation, TIMESTAMP_MAX, &entry->seen));
     if (!entry->seen)
         return remote_table_unreachable(ctx);
+    if (!self->is_mover && entry->seen->origin == (is_younger ? MAP_FILLED : MAP_FILLING))
+        return maps_moved(ctx, self);
     entry->seen_ts = snapshot->read_ts;
     *out = entry->seen;
 done:

@@ -29,7 +29,7 @@ static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, cons
     ShardMap map;
 
     remote_block(self);
-    TRY(director_provide_sets(ctx, self->coordinator, command->spec->replicas));
+    TRY(director_provide_sets(ctx, self->coordinator, &command->spec->policy));
     if (old) { /* from here on the transaction reads through the map that it writes */
         TRY(maps_at_snapshot(ctx, self, txn_profile(self->txn).snapshot, command->relation, &seen));
         if (seen->count != old->count ||
@@ -43,7 +43,7 @@ static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, cons
     }
     map.version++;
     map.spec.shards = command->spec->shards;
-    map.spec.replicas = command->spec->replicas;
+    map.spec.policy = command->spec->policy;
     TRY(maps_put(ctx, self, command->relation, &map));
     piece_row_encode(&row, command->relation, command->table);
     for (uint32_t i = 0; i < map.count && (!old || command->table.len); i++)

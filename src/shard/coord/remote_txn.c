@@ -28,7 +28,10 @@ static void end(RemoteTxn *self)
 }
 
 const RemoteOps remote_txn_ops = {
-    .reads = {.get = remote_get, .scan = remote_scan, .split = remote_split},
+    .reads = {.get = remote_get,
+              .scan = remote_scan,
+              .split = remote_split,
+              .fragments = &remote_fragment_ops},
     .start = start,
     .end = end,
     .row = remote_row,

@@ -32,7 +32,7 @@ struct RemoteTxn {
     SetId last_set;
     RemoteBranch *branches[SETS_MAX];
     bool has_lost_branch; /* it can only be rolled back as a whole */
-    bool has_changed_maps, is_waiting;
+    bool has_changed_maps, is_waiting, is_mover;
 
     RelationId batch_relation; /* of the queued operations that can be refused; 0: none */
     bool batch_failed;
@@ -42,6 +42,7 @@ struct RemoteTxn {
 };
 
 extern const RemoteOps remote_txn_ops;
+extern const struct FragmentOps remote_fragment_ops;
 
 /* remote_txn.c. Every operation runs between these two; leave also if entering fails. */
 Status remote_enter(Ctx *ctx, RemoteTxn *self);

@@ -65,7 +65,7 @@ static Status send_queue(Ctx *ctx, RemoteTxn *self, SetId set, RowsStop *stop)
     Status st = OK;
     RemoteBranch *branch = self->branches[set];
     TxnProfile profile = txn_profile(self->txn);
-    RemoteWait wait = {.pid = profile.pid};
+    RemoteWait wait = {.pid = profile.pid, .set = set};
     RowsResult result;
 
     for (;;) {

@@ -13,6 +13,7 @@ void shard_map_encode(StrBuf *out, const ShardMap *map)
 {
     bytes_put_u8(out, FORMAT);
     bytes_put_u64(out, map->version);
+    bytes_put_u8(out, (uint8_t)map->origin);
     shard_spec_encode(out, &map->spec);
     bytes_put_u32(out, map->count);
     strbuf_append(out, map->shards, map->count * sizeof *map->shards);
@@ -26,6 +27,7 @@ Status shard_map_decode(Ctx *ctx, Scope *scope, Str encoded, ShardMap **out)
 
     map->encoded = str_copy(scope, encoded);
     map->version = bytes_take_u64(&reader);
+    map->origin = (MapOrigin)bytes_take_u8(&reader);
     shard_spec_decode(&reader, &map->spec);
     map->count = bytes_take_count(&reader, sizeof(Shard));
     map->shards = scope_new_array(scope, Shard, map->count + 1);

@@ -13,10 +13,14 @@ typedef struct Shard {
     RelationId piece;
 } Shard;
 
+/* How the relation got its first rows. Snapshots from before it was filled cannot read it. */
+typedef enum MapOrigin { MAP_CREATED = 0, MAP_FILLING = 1, MAP_FILLED = 2 } MapOrigin;
+
 typedef struct ShardMap {
     Str encoded;
     uint64_t version; /* changes with the table's definition too */
     ShardSpec spec;
+    MapOrigin origin;
     uint32_t count;
     Shard *shards;
 } ShardMap;

@@ -21,6 +21,10 @@ Branch *branch_new(void)
 
 void branch_reset(Branch *branch)
 {
+    scope_close(branch->backup_scope);
+    branch->backup_scope = NULL;
+    branch->backup = NULL;
+    fragment_run_end(branch);
     if (branch->txn)
         txn_abort(branch->txn);
     branch->txn = NULL;
@@ -57,7 +61,8 @@ void branch_leave(Served *call, bool aborts)
 {
     Participant *self = call->participant;
     Branch *branch = call->branch;
-    bool ends = aborts || !(branch->has_operated || branch->watch || branch->fragment);
+    bool ends =
+        aborts || !(branch->has_operated || branch->watch || branch->fragment || branch->backup);
 
     scope_reset(branch->scope);
     if (ends)
@@ -270,6 +275,16 @@ Status branch_serve_rows(Ctx *ctx, Served *call)
     result.met_ts = call->participant->met_ts;
     rows_result_encode(call->reply, &result);
     return st;
+}
+
+Status branch_serve_blockers(Ctx *ctx UNUSED, Served *call)
+{
+    int32_t pids[BLOCKERS_MAX];
+    uint32_t count = lock_blockers(txn_manager_locks(call->participant->node->txns),
+                                   call->header.pid, pids, BLOCKERS_MAX);
+
+    strbuf_append(call->reply, pids, count * sizeof *pids);
+    return OK;
 }
 
 // --- ending -------------------------------------------------------------------------------------

@@ -55,6 +55,8 @@ struct Branch {
     bool is_granted;
     struct Watch *watch;
     struct FragmentRun *fragment;
+    Scope *backup_scope;
+    struct BackupSource *backup;
 };
 
 /* participant.c */

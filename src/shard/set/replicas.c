@@ -4,7 +4,10 @@
 // See replicas.h.
 #include "shard/set/replicas.h"
 
+#include "backup/archiver.h"
 #include "shard/set/participant.h"
+#include "storage/export/retention.h"
+#include "storage/export/timeline.h"
 
 #define ROUND_NS         (100 * SHARD_MS_NS)
 #define REOPEN_NS        (2000 * SHARD_MS_NS)
@@ -18,6 +21,8 @@ typedef struct Replica {
     Settings *settings;
     Cluster *group; /* NULL: not open */
     Node *node;
+    Archiver *archiver;
+    _Atomic uint64_t database_id;
     bool is_on_disk;
     _Atomic bool has_stopped;
     int64_t reopen_ns;
@@ -46,13 +51,31 @@ static void on_log(void *arg, const char *message)
     shard_log(replica->participant.service, "set %u: %s", replica->id, message);
 }
 
-static Status on_attach(void *arg, Ctx *ctx UNUSED, Node *node)
+static void on_archive_problem(void *arg, const Error *error)
 {
+    const Replica *replica = arg;
+
+    shard_log(replica->participant.service, "set %u: archiver: %s", replica->id, error->message);
+}
+
+static Status on_attach(void *arg, Ctx *ctx, Node *node)
+{
+    Status st = OK;
     Replica *replica = arg;
+    Scope *scope = scope_open(NULL, "timeline");
+    TimelineHistory history;
 
     replica->node = node;
     txn_manager_follow_horizon(node->txns, &replica->participant.service->horizon);
-    return OK;
+    retention_set_limit(node->storage,
+                        (uint64_t)settings_int(replica->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE));
+    TRY(timeline_read(ctx, scope, node->storage, &history));
+    replica->database_id = timeline_database_id(&history);
+    TRY(archiver_start(ctx, node, replica->database_id, replica->settings, on_archive_problem,
+                       replica, &replica->archiver));
+done:
+    scope_close(scope);
+    return st;
 }
 
 static Status on_lead(void *arg, Ctx *ctx)
@@ -64,7 +87,11 @@ static Status on_lead(void *arg, Ctx *ctx)
 
 static void on_detach(void *arg)
 {
-    participant_stop(&((Replica *)arg)->participant);
+    Replica *replica = arg;
+
+    participant_stop(&replica->participant);
+    archiver_stop(replica->archiver, replica->participant.service->retiring);
+    replica->archiver = NULL;
 }
 
 static void on_event(void *arg UNUSED)
@@ -128,7 +155,7 @@ static Status open_replica(Ctx *ctx, Replicas *self, Replica *replica, const Set
     } changes[] = {
         {SETTING_DATA_DIRECTORY, dir_of(self, replica->id)},
         {SETTING_JOIN, founds ? "" : seeds_of(self, wanted)},
-        {SETTING_REPLICATION_FACTOR, scope_printf(self->scratch, "%u", wanted->replicas)},
+        {SETTING_REPLICATION_FACTOR, scope_printf(self->scratch, "%u", wanted->policy.replicas)},
         {SETTING_MEMORY_LIMIT, scope_printf(self->scratch, "%zukB", memory >> 10)},
     };
 
@@ -236,6 +263,7 @@ static void put_report(Served *call, Replica *replica, SetReport report)
 
     mutex_lock(&participant->mutex);
     if (participant->is_serving && cluster_view(participant->group).has_lease) {
+        report.database_id = replica->database_id;
         report.durable_ts = storage_durable_ts(participant->node->storage);
         bytes_put_u32(call->reply, replica->id);
         set_report_encode(call->reply, &report);

@@ -4,6 +4,7 @@
 // plan.
 #include "catalog/table_shards.h"
 #include "sql/optimise/cte_filter.h"
+#include "sql/optimise/distribute/distribute.h"
 #include "sql/plan/effects.h"
 
 #include <math.h>
@@ -296,11 +297,16 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
         TRY(cte_filter(&o, &statement->plan));
     origins_note(&o, statement->plan);
     TRY(plan_query(&o, &statement->plan, &none, true));
+    for (uint32_t i = 0; !o.distributed && i < statement->tables_count; i++) {
+        if (table_reaches_shards(env->catalog, statement->tables[i],
+                                 statement->table_modes[i] > TABLE_ROW_SHARE))
+            o.distributed = u64map_new(scope);
+    }
+    if (o.distributed && env->planner.fragment_rows >= 0)
+        distribute(&o, &statement->plan);
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
-    statement->is_short = !statement->runs_routines && is_short_plan(statement->plan);
-    for (uint32_t i = 0; statement->is_short && i < statement->tables_count; i++)
-        statement->is_short = !table_reaches_shards(env->catalog, statement->tables[i],
-                                                    statement->table_modes[i] > TABLE_ROW_SHARE);
+    statement->is_short =
+        !o.distributed && !statement->runs_routines && is_short_plan(statement->plan);
     statement->columns_next = o.column_next;
 done:
     return st;

@@ -46,11 +46,12 @@ typedef struct Optimiser {
     PlannedStatement *statement;
     ColumnId column_next; /* ids below are in use */
     uint32_t cte_next;
-    U64Map *origins; /* ColumnId -> ColumnOrigin *: columns that are a table's */
-    U64Map *tables;  /* oid -> TableSize * */
-    U64Map *ctes;    /* id -> Plan * that is materialised */
-    U64Map *done;    /* plans of subqueries that are planned already */
-    U64Map *tried;   /* Expr * -> SampleShare * */
+    U64Map *origins;     /* ColumnId -> ColumnOrigin *: columns that are a table's */
+    U64Map *tables;      /* oid -> TableSize * */
+    U64Map *ctes;        /* id -> Plan * that is materialised */
+    U64Map *done;        /* plans of subqueries that are planned already */
+    U64Map *tried;       /* Expr * -> SampleShare * */
+    U64Map *distributed; /* as `done`; NULL: the statement reaches no shard */
 } Optimiser;
 
 /* --- expressions (predicate.c) -----------------------------------------------------------------
@@ -218,6 +219,8 @@ double sample_selectivity(Optimiser *o, const ExprList *conditions, double other
 #define COST_GROUP_ROW       0.06
 #define COST_SORT_ROW        0.02 /* times log2(rows) */
 #define COST_NESTED_PAIR     0.01
+#define COST_FRAGMENT        20.0 /* of starting one */
+#define COST_REMOTE_FACTOR   50.0 /* of reading whole rows from shards */
 
 /* Rows and cost of the node, from its children's. */
 void estimate_node(Optimiser *o, Plan *plan);

@@ -95,6 +95,7 @@ static void use_path(Optimiser *o, Plan *scan, const AccessPath *path, bool back
     if (scan->scan.method == SCAN_FULL)
         scan->scan.method = SCAN_KEY_RANGE;
     scan->scan.descending = backward;
+    scan->scan.is_ordered = true;
 }
 
 bool order_from_scan(Optimiser *o, Plan **slot, double limit)
@@ -117,6 +118,10 @@ bool order_from_scan(Optimiser *o, Plan **slot, double limit)
     access_choose(o, scan, &scan->scan.filters, &plain);
     double rows = MAX(scan->rows_estimate, 1);
     double share = limit > 0 ? MIN(limit / rows, 1) : 1;
+    /* The coordinator merges the shards itself, so it fetches rows before they are filtered. */
+    if (relation_is_sharded(scan->scan.table->relation_id) && o->env->planner.fragment_rows >= 0 &&
+        ordered.cost * share > COST_FRAGMENT)
+        share *= COST_REMOTE_FACTOR;
     if (ordered.cost * share > plain.cost + rows * COST_SORT_ROW * log2(rows + 2))
         return false;
     use_path(o, scan, &ordered, backward);

@@ -314,6 +314,7 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
     IdSet below = {0};
 
     switch (plan->kind) {
+    case PLAN_EXCHANGE: break; /* made after this pass */
     case PLAN_SCAN:
         if (!exact)
             prune_scan(o, plan, need);

@@ -119,6 +119,7 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
         each_one(&plan->limit.limit, visit, arg);
         each_one(&plan->limit.offset, visit, arg);
         break;
+    case PLAN_EXCHANGE: each_in_list(&plan->exchange.keys, visit, arg); break;
     case PLAN_WINDOW: each_of_window(&plan->window, visit, arg); break;
     case PLAN_MODIFY: each_of_modify(&plan->modify, visit, arg); break;
     case PLAN_ROWS:

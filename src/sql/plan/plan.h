@@ -9,6 +9,7 @@
 
 #include "catalog/catalog.h"
 #include "sql/ast_query.h"
+#include "sql/plan/exchange.h"
 #include "sql/plan/expr.h"
 #include "sql/plan/plan_kinds.h"
 
@@ -46,7 +47,8 @@ typedef struct ScanPlan {
     double rows_read;   /* estimate: within the bounds, whether they pass the filters or not */
     const struct TermPlan *terms;          /* of a scan without bounds (term_plan.h); may be NULL */
     const struct ScanPartition *partition; /* set when reached through a partitioned table */
-    Expr *guard; /* without columns; unless it is true, the scan is skipped */
+    Expr *guard;     /* without columns; unless it is true, the scan is skipped */
+    bool is_ordered; /* a node above relies on the order of its rows */
 } ScanPlan;
 
 typedef struct JoinPlan {
@@ -71,6 +73,7 @@ typedef struct AggregatePlan {
     uint64_t *sets;      /* bits by group */
     AggMethod method;
     double groups_estimate;
+    bool is_partial; /* in a fragment: a group may also be on other shards */
 } AggregatePlan;
 
 typedef struct ConflictPlan {
@@ -205,6 +208,7 @@ struct Plan {
             bool unread;      /* a modification that nobody refers to: done after the user's own */
         } cte;                /* CTE, CTE_REF, RECURSIVE; a ref's columns match by position */
         WindowPlan window;
+        ExchangePlan exchange;
         struct {
             ExprList exprs;
         } project_set;

@@ -26,6 +26,7 @@ typedef enum PlanKind {
     PLAN_PROJECT_SET, /* set-returning functions in a target list */
     PLAN_MODIFY,      /* INSERT, UPDATE, DELETE */
     PLAN_LOCK_ROWS,   /* SELECT FOR UPDATE … */
+    PLAN_EXCHANGE,    /* rows cross between nodes (exchange.h) */
 } PlanKind;
 
 typedef enum JoinType {

@@ -458,6 +458,27 @@ static void print_simple(PlanPrinter *p, const Plan *plan, int indent, const cha
     print_children(p, plan, inner);
 }
 
+static void print_exchange(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+{
+    static const char *const titles[] = {"Gather Shards", "Broadcast", "Shuffle"};
+    const ExecCounter *counter = p->counters ? &p->counters->nodes[plan->node_id] : NULL;
+    int inner = print_head(p, plan, indent, titles[plan->exchange.kind], above);
+
+    if (plan->exchange.keys.count)
+        print_exprs(p, inner, "Shard Key: ", &plan->exchange.keys);
+    if (counter && plan->exchange.kind == EXCHANGE_GATHER) {
+        const char *labels[] = {"Nodes", "Shards", "Bytes Sent", "Bytes Received"};
+        uint64_t values[] = {counter->nodes, counter->shards, counter->sent_bytes,
+                             counter->received_bytes};
+        for (size_t i = 0; i < ARRAY_COUNT(labels); i++) {
+            append_indent(p, inner);
+            strbuf_printf(p->out, "%s: %llu\n", labels[i], (unsigned long long)values[i]);
+        }
+    }
+    print_filter(p, inner, NULL, above);
+    print_children(p, plan, inner);
+}
+
 static void print_groups(PlanPrinter *p, const AggregatePlan *aggregate, int indent)
 {
     for (uint32_t i = 0; i < aggregate->sets_count; i++) {
@@ -481,7 +502,9 @@ static void print_aggregate(PlanPrinter *p, const Plan *plan, int indent, const 
 {
     bool hash = plan->aggregate.groups.count > 0;
     const char *title = plan->aggregate.sets_count ? "MixedAggregate" : "HashAggregate";
-    int inner = print_head(p, plan, indent, hash ? title : "Aggregate", above);
+    title = scope_printf(p->scope, "%s%s", plan->aggregate.is_partial ? "Partial " : "",
+                         hash ? title : "Aggregate");
+    int inner = print_head(p, plan, indent, title, above);
 
     print_groups(p, &plan->aggregate, inner);
     print_filter(p, inner, NULL, above);
@@ -633,6 +656,7 @@ static void print_node(PlanPrinter *p, const Plan *plan, int indent, Above above
         break;
     case PLAN_CTE_REF: print_simple(p, plan, indent, ref_title(p, plan), &above); break;
     case PLAN_RECURSIVE: print_simple(p, plan, indent, "Recursive Union", &above); break;
+    case PLAN_EXCHANGE: print_exchange(p, plan, indent, &above); break;
     case PLAN_WINDOW: print_window(p, plan, indent, &above); break;
     case PLAN_PROJECT_SET: print_simple(p, plan, indent, "ProjectSet", &above); break;
     case PLAN_MODIFY: print_modify(p, plan, indent, &above); break;

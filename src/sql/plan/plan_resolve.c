@@ -253,6 +253,7 @@ static void resolve_exprs(Resolver *r, Plan *plan, const Visible *index)
         resolve_one(r, &plan->limit.limit, (Visible){0});
         resolve_one(r, &plan->limit.offset, (Visible){0});
         break;
+    case PLAN_EXCHANGE: resolve_list(r, &plan->exchange.keys, child); break;
     case PLAN_WINDOW: resolve_window(r, &plan->window, child); break;
     default: break;
     }

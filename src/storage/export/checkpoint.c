@@ -9,6 +9,8 @@
 #include "base/map.h"
 #include "storage/export/retention.h"
 #include "storage/storage_core.h"
+#include "storage/storage_key.h"
+#include "storage/wal/reader.h"
 #include "storage/wal/record.h"
 
 typedef struct OpenCheckpoint {
@@ -100,6 +102,11 @@ static Status add_log(Ctx *ctx, OpenCheckpoint *open)
         if (number > first)
             open->files.data[index - 1].bytes = log_offset(header.previous_end);
     }
+    open->public.bytes = 0;
+    open->public.files = open->files.data;
+    open->public.files_count = open->files.count;
+    for (uint32_t i = 0; i < open->files.count; i++)
+        open->public.bytes += open->files.data[i].bytes;
 done:
     return st;
 }
@@ -143,14 +150,34 @@ Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out)
     TRY(add_row_store(ctx, open));
     TRY(add_column_store(ctx, open));
     TRY(add_log(ctx, open));
-    open->public.files = open->files.data;
-    open->public.files_count = open->files.count;
-    for (uint32_t i = 0; i < open->files.count; i++)
-        open->public.bytes += open->files.data[i].bytes;
     *out = &open->public;
 done:
     if (st != OK)
         checkpoint_close(&open->public);
+    return st;
+}
+
+Status checkpoint_extend(Ctx *ctx, Checkpoint *checkpoint, Timestamp ts)
+{
+    Status st = OK;
+    OpenCheckpoint *open = (OpenCheckpoint *)checkpoint;
+    Storage *storage = open->storage;
+    WalReader *reader = wal_reader_new(storage->raw_files, storage_data_key(storage),
+                                       scope_printf(open->scope, "%s/log", storage->dir));
+    WalRecord record = {.end = open->end};
+
+    ASSERT(ts >= checkpoint->end_ts);
+    TRY(checkpoint_sync_log(ctx, storage));
+    LogPosition limit = wal_durable_position(storage->wal);
+    for (bool found = true; found && (record.kind != WAL_COMMIT || record.commit_ts <= ts);) {
+        open->end = record.end;
+        TRY(wal_read(ctx, reader, open->end, limit, &record, &found));
+    }
+    checkpoint->end_ts = ts;
+    open->files.count = open->sources.count = open->first_segment;
+    TRY(add_log(ctx, open));
+done:
+    wal_reader_free(reader);
     return st;
 }
 

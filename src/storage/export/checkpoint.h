@@ -30,6 +30,9 @@ typedef struct Checkpoint {
 Status checkpoint_sync_log(Ctx *ctx, Storage *storage);
 /* Blocks for a few syncs. Close it before the storage. Any thread. */
 Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out);
+/* Moves its end on to `ts`. REQUIRES: all commits up to there are durable, and none since it was
+ * opened has a bulk load. */
+Status checkpoint_extend(Ctx *ctx, Checkpoint *checkpoint, Timestamp ts);
 /* Exactly `bytes` of files[index]. REQUIRES: they are within its size. Thread-safe. */
 Status checkpoint_read(Ctx *ctx, const Checkpoint *checkpoint, uint32_t index, uint64_t offset,
                        void *out, size_t bytes);

@@ -95,7 +95,7 @@ void shard_spec_encode(StrBuf *out, const ShardSpec *spec)
     const ShardKey *key = &spec->key;
 
     bytes_put_u32(out, spec->shards);
-    bytes_put_u8(out, (uint8_t)spec->replicas);
+    shard_policy_encode(out, &spec->policy);
     bytes_put_u8(out, (uint8_t)key->columns_count);
     bytes_put_u8(out, (uint8_t)key->hashed_count);
     for (uint32_t i = 0; i < key->columns_count; i++) {
@@ -112,11 +112,10 @@ void shard_spec_decode(ByteReader *reader, ShardSpec *out)
     ShardKey *key = &out->key;
 
     out->shards = bytes_take_u32(reader);
-    out->replicas = bytes_take_u8(reader);
+    shard_policy_decode(reader, &out->policy);
     key->columns_count = bytes_take_u8(reader);
     key->hashed_count = bytes_take_u8(reader);
-    reader->bad |= out->shards > SHARDS_MAX || out->replicas - 1 >= SHARD_REPLICAS_MAX ||
-                   key->columns_count > SHARD_KEY_COLUMNS_MAX ||
+    reader->bad |= out->shards > SHARDS_MAX || key->columns_count > SHARD_KEY_COLUMNS_MAX ||
                    key->hashed_count > key->columns_count;
     for (uint32_t i = 0; i < key->columns_count && !reader->bad; i++) {
         key->columns[i] = (KeyColumn){.type.oid = bytes_take_u32(reader)};
@@ -128,4 +127,17 @@ void shard_spec_decode(ByteReader *reader, ShardSpec *out)
         key->hashed[i] = bytes_take_u8(reader);
         reader->bad |= key->hashed[i] >= key->columns_count;
     }
+}
+
+void shard_policy_encode(StrBuf *out, const ShardPolicy *policy)
+{
+    bytes_put_u8(out, (uint8_t)policy->replicas);
+    bytes_put_str(out, str_from(policy->regions));
+}
+
+void shard_policy_decode(ByteReader *reader, ShardPolicy *out)
+{
+    out->replicas = bytes_take_u8(reader);
+    bytes_take_text(reader, out->regions, sizeof out->regions);
+    reader->bad |= out->replicas == 0 || out->replicas > SHARD_REPLICAS_MAX;
 }

@@ -24,11 +24,25 @@ typedef struct ShardKey {
     uint8_t hashed[SHARD_KEY_COLUMNS_MAX]; /* positions in `columns` */
 } ShardKey;
 
+#define SHARD_REGIONS_BYTES 128u
+
+/* Where the copies of a shard may be. Unused bytes are zeros, so that memcmp compares. */
+typedef struct ShardPolicy {
+    uint32_t replicas;
+    /* Separated by blanks; leaders belong in the first. Empty: anywhere. */
+    char regions[SHARD_REGIONS_BYTES];
+} ShardPolicy;
+
+static inline bool shard_policy_equal(const ShardPolicy *a, const ShardPolicy *b)
+{
+    return memcmp(a, b, sizeof *a) == 0;
+}
+
 /* How a relation should be distributed. */
 typedef struct ShardSpec {
     ShardKey key;
     uint32_t shards; /* 0: as many as the cluster's size asks for */
-    uint32_t replicas;
+    ShardPolicy policy;
 } ShardSpec;
 
 uint32_t shard_key_slot(Scope *scratch, const ShardKey *spec, Str key);
@@ -39,5 +53,8 @@ bool shard_key_types_match(SqlType a, SqlType b);
 
 void shard_spec_encode(StrBuf *out, const ShardSpec *spec);
 void shard_spec_decode(ByteReader *reader, ShardSpec *out);
+
+void shard_policy_encode(StrBuf *out, const ShardPolicy *policy);
+void shard_policy_decode(ByteReader *reader, ShardPolicy *out);
 
 #endif

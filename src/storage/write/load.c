@@ -490,3 +490,12 @@ const TableLoad *load_next(const TableLoad *load)
 {
     return load->next;
 }
+
+bool writeset_has_load(const WriteSet *set, RelationId relation)
+{
+    for (const TableLoad *load = set->loads; load; load = load_next(load)) {
+        if (load_table(load) && load_table(load)->relation == relation)
+            return true;
+    }
+    return false;
+}

@@ -42,6 +42,7 @@ void snapshot_drop_loads(Snapshot *snapshot);
 /* True if the transaction has loaded a row with this key. */
 Status writeset_has_loaded(Ctx *ctx, const WriteSet *set, RelationId relation, Str key,
                            bool *found);
+bool writeset_has_load(const WriteSet *set, RelationId relation);
 /* Its loads become writes as if they had never been loaded. */
 Status writeset_unload(Ctx *ctx, WriteSet *set);
 

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The parts of a sharded cluster's repository. Each set is a database of its own, with a nested
+// repository. A marker in the outer one says that a set has a backup that ends at some timestamp;
+// those of one cluster backup all end where the home group's does.
+#ifndef DBASPOT_BACKUP_PARTS_H
+#define DBASPOT_BACKUP_PARTS_H
+
+#include "backup/backup.h"
+
+typedef struct PartMarker {
+    uint64_t database_id;
+    Timestamp end_ts; /* 0: the set archives its log */
+} PartMarker;
+
+Status parts_open(Ctx *ctx, const Repository *outer, uint64_t database_id, Repository **out);
+Status parts_mark(Ctx *ctx, Repository *outer, PartMarker marker);
+/* Backs a set up, before the home group. */
+Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full, Meter *meter);
+/* For a set's archiver: makes sure that its log has a backup to be applied to. */
+Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage);
+
+/* These add to the counts of the outer repository. */
+Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Meter *meter,
+                    BackupCounts *checked);
+/* Keeps what restores to `oldest_ts` and later need. */
+Status parts_prune(Ctx *ctx, Repository *outer, Timestamp oldest_ts, bool dry_run,
+                   BackupCounts *removed);
+
+#endif

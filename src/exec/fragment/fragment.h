@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Query fragments between the executor and the shard layer, which only carries their bytes: the
+// coordinator's gather calls FragmentOps, and a data node calls fragment_run.
+#ifndef DBASPOT_EXEC_FRAGMENT_FRAGMENT_H
+#define DBASPOT_EXEC_FRAGMENT_FRAGMENT_H
+
+#include "base/bytes.h"
+#include "exec/exec.h"
+
+/* The common shards of a fragment's relations. */
+typedef struct FragmentShards {
+    uint32_t count; /* 0: the fragment must run on the coordinator */
+    uint32_t *end_slots, *sets;
+    RelationId *pieces; /* by shard, then by relation */
+} FragmentShards;
+
+/* The work of one set. */
+typedef struct FragmentTask {
+    uint32_t set;
+    StrBuf pieces; /* their ids, by shard, then by relation */
+    StrBuf request;
+    uint32_t node; /* set by `start`, as is the rest */
+    void *call;
+} FragmentTask;
+
+typedef struct FragmentOps {
+    Status (*locate)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const RelationId *relations,
+                     uint32_t count, FragmentShards *out);
+    /* They run until they are done or the scope ends, and pause while their output is not fetched.
+     */
+    Status (*start)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
+                    uint32_t count);
+    /* Whole outputs, perhaps none, valid until the next call. One thread for each task at a time.
+     */
+    Status (*fetch)(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last);
+} FragmentOps;
+
+typedef struct FragmentSink {
+    Status (*put)(void *arg, Ctx *ctx, Str output);
+    void *arg;
+} FragmentSink;
+
+/* `env` needs a snapshot and the resources of a query, but no session, catalog or transaction. */
+Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str request,
+                    const FragmentSink *sink);
+
+#endif

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The gather on the coordinator. When its turn comes it computes the fragment's constants and
+// inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
+// itself, on fetched rows, if its tables are not colocated at the snapshot or were written by the
+// transaction, if an input is too large, or if a constant fails that might never be needed.
+#include "exec/eval/eval.h"
+#include "exec/fragment/fragment_int.h"
+#include "exec/scan.h"
+#include "sql/plan/counters.h"
+#include "storage/sharded/remote_table.h"
+
+typedef struct Gather {
+    Source source;
+    const Plan *plan;
+    Stage *to;
+    const FragmentOps *ops;
+    ExecCounter *counter; /* NULL: not counted */
+    FragmentParts parts;
+    FragmentShards shards;
+    uint32_t first_shard, end_shard;
+    StrBuf common; /* the start of every request */
+    InputRows *inputs;
+    FragmentTask *tasks;
+    uint32_t tasks_count;
+} Gather;
+
+typedef struct GatherState {
+    FragmentTask *task;
+    ByteReader unread;
+    bool is_last;
+} GatherState;
+
+// --- reading ------------------------------------------------------------------------------------
+
+static Status gather_prepare(Query *query UNUSED, Source *source, uint32_t *morsels)
+{
+    *morsels = ((Gather *)source)->tasks_count;
+    return OK;
+}
+
+static Status gather_begin(Worker *worker, Source *source, uint32_t morsel, void **state)
+{
+    GatherState *own = *state = scope_new(worker->scope, GatherState);
+
+    own->task = &((Gather *)source)->tasks[morsel];
+    return OK;
+}
+
+static void take_counter(const ExecCounters *counters, ByteReader *reader)
+{
+    uint32_t id = bytes_take_u32(reader);
+
+    reader->bad |= !counters || id >= counters->count;
+    if (reader->bad)
+        return;
+    ExecCounter *counter = &counters->nodes[id];
+    counter->loops = 1;
+    counter->rows += bytes_take_u64(reader);
+    uint64_t ns = bytes_take_u64(reader), slowest = counter->remote_ns;
+    counter->remote_ns = MAX(slowest, ns);
+    for (int i = 0; i < TIER_COUNTS; i++)
+        counter->tiers[i] += bytes_take_u64(reader);
+}
+
+static Status gather_next(Worker *worker, Source *source, void *arg, Batch *out)
+{
+    Status st = OK;
+    Gather *self = (Gather *)source;
+    GatherState *state = arg;
+
+    out->rows_count = 0;
+    while (out->rows_count == 0 && (state->unread.rest.len || !state->is_last) &&
+           !pipeline_stops(worker->pipeline)) {
+        TRY(fragment_check(worker->ctx, &state->unread));
+        if (state->unread.rest.len == 0) {
+            TRY(ctx_check_cancel(worker->ctx));
+            TRY(self->ops->fetch(worker->ctx, state->task, &state->unread.rest, &state->is_last));
+            if (self->counter)
+                self->counter->received_bytes += state->unread.rest.len;
+        } else if (bytes_take_u8(&state->unread) == OUTPUT_BATCH) {
+            TRY(batch_decode(worker->ctx, worker->batch, &state->unread, out));
+        } else {
+            take_counter(worker->query->env->counters, &state->unread);
+        }
+    }
+done:
+    return st;
+}
+
+// --- starting -----------------------------------------------------------------------------------
+
+/* Runs the steps that were added since the last call. */
+static Status run_added(Query *query)
+{
+    Status st = query_execute(query);
+
+    query->steps = NULL;
+    query->steps_end = &query->steps;
+    return st;
+}
+
+static Status prune(Query *query, Gather *self)
+{
+    Status st = OK;
+    const ExprList *exprs = &self->plan->exchange.keys;
+    Batch keys = {1, exprs->count, scope_new_array(query->scope, Vector, exprs->count + 1)};
+    Datum value;
+    Eval *eval;
+
+    self->end_shard = self->shards.count;
+    if (exprs->count == 0)
+        goto done;
+    for (uint32_t i = 0; i < exprs->count; i++) {
+        TRY(eval_compile(query->caller, exprs->data[i], NULL, &eval));
+        TRY(eval_datum(query->caller, eval, &value));
+        datum_to_vector(&value, query->scope, &keys.columns[i]);
+    }
+    input_find_shards(query->scope, &self->shards, &keys, &self->first_shard);
+    self->end_shard = self->first_shard + 1;
+done:
+    return st;
+}
+
+static Status encode_common(Query *query, Gather *self)
+{
+    const ExecEnv *env = query->env;
+
+    strbuf_init_in(&self->common, query->scope);
+    bytes_put_u8(&self->common, FRAGMENT_FORMAT);
+    bytes_put_u64(&self->common, env->work_mem);
+    bytes_put_u32(&self->common, env->counters ? env->counters->count : 0);
+    Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
+    filters_encode(query, &self->parts, &self->common);
+    return st == OK ? prune(query, self) : st;
+}
+
+static Status prepare(Query *query, Gather *self, bool *is_remote)
+{
+    Status st = OK;
+    const FragmentParts *parts = &self->parts;
+
+    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
+                          parts->relations.count, &self->shards));
+    if (self->shards.count == 0)
+        goto done;
+    st = encode_common(query, self);
+    if (st != OK && (st == E_CARDINALITY_VIOLATION || strncmp(error_sqlstate(st), "22", 2) == 0)) {
+        error_clear(query->ctx);
+        return OK;
+    }
+    self->inputs = scope_new_array(query->scope, InputRows, parts->inputs.count + 1);
+    *is_remote = st == OK;
+    for (uint32_t i = 0; *is_remote && i < parts->inputs.count; i++) {
+        TRY(input_build(query, parts->inputs.data[i], &self->shards, &self->inputs[i]));
+        TRY(run_added(query));
+        *is_remote = !self->inputs[i].is_too_large;
+    }
+done:
+    return st;
+}
+
+static void put_inputs(const Gather *self, ExchangeKind kind, uint32_t list, StrBuf *out)
+{
+    for (uint32_t i = 0; i < self->parts.inputs.count; i++) {
+        if (self->parts.inputs.data[i]->exchange.kind == kind)
+            bytes_put_str(out, strbuf_str(&self->inputs[i].lists[list]));
+    }
+}
+
+static void add_shard(Scope *scope, Gather *self, uint32_t shard)
+{
+    size_t relations = self->parts.relations.count;
+    FragmentTask *task = self->tasks;
+
+    while (task->set && task->set != self->shards.sets[shard])
+        task++;
+    if (!task->set) {
+        self->tasks_count++;
+        task->set = self->shards.sets[shard];
+        strbuf_init_in(&task->pieces, scope);
+        strbuf_init_in(&task->request, scope);
+        strbuf_append_str(&task->request, strbuf_str(&self->common));
+        put_inputs(self, EXCHANGE_BROADCAST, 0, &task->request);
+    }
+    strbuf_append(&task->pieces, &self->shards.pieces[shard * relations],
+                  relations * sizeof(RelationId));
+    put_inputs(self, EXCHANGE_SHUFFLE, shard, &task->request);
+}
+
+static void count_tasks(const Gather *self)
+{
+    self->counter->shards = self->end_shard - self->first_shard;
+    self->counter->nodes = 0;
+    for (uint32_t i = 0; i < self->tasks_count; i++) {
+        uint32_t first = 0;
+        while (self->tasks[first].node != self->tasks[i].node)
+            first++;
+        self->counter->nodes += first == i;
+        self->counter->sent_bytes += self->tasks[i].request.len;
+    }
+}
+
+static Status start(Query *query, Scope *scope, Gather *self)
+{
+    Status st = OK;
+
+    self->tasks = scope_new_array(scope, FragmentTask, self->shards.count);
+    for (uint32_t shard = self->first_shard; shard < self->end_shard; shard++)
+        add_shard(scope, self, shard);
+    TRY(self->ops->start(query->ctx, scope, query->env->snapshot, self->tasks, self->tasks_count));
+    if (self->counter)
+        count_tasks(self);
+    for (uint32_t i = 0; i < self->parts.scans.count; i++)
+        scan_count_usage(query, &self->parts.scans.data[i]->scan, 1, 0);
+    pipeline_add(query, &self->source, self->to);
+done:
+    return st;
+}
+
+/* The query's list of steps is lent to those that are built now. */
+static Status gather_run(Query *query, void *arg)
+{
+    Status st = OK;
+    Gather *self = arg;
+    Scope *scope = scope_open(query->scope, "fragment");
+    Step *steps = query->steps, **steps_end = query->steps_end;
+    ExecCounter *counted = query->counted;
+    bool is_remote = false;
+
+    query->steps = NULL;
+    query->steps_end = &query->steps;
+    query->counted = self->counter;
+    TRY(prepare(query, self, &is_remote));
+    TRY(is_remote ? start(query, scope, self)
+                  : build_plan(query, self->plan->children[0], self->to));
+    TRY(run_added(query));
+done:
+    query->steps = steps;
+    query->steps_end = steps_end;
+    query->counted = counted;
+    scope_close(scope);
+    return st;
+}
+
+Status build_exchange(Query *query, const Plan *plan, Stage *to)
+{
+    static const SourceOps ops = {
+        .name = "gather", .prepare = gather_prepare, .begin = gather_begin, .next = gather_next};
+    const RemoteReader *remote = query->env->snapshot->remote;
+
+    if (!plan->children[0])
+        return input_build_received(query, plan, to);
+    if (plan->exchange.kind != EXCHANGE_GATHER || !remote)
+        return build_plan(query, plan->children[0], to);
+    Gather *self = scope_new(query->scope, Gather);
+    *self = (Gather){.source = {.ops = &ops, .cheap = true},
+                     .plan = plan,
+                     .to = to,
+                     .ops = remote->ops->fragments,
+                     .counter = query->counted};
+    fragment_find_parts(query->scope, plan->children[0], &self->parts);
+    query_add_step(query, gather_run, self);
+    return OK;
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Backup and restore of a sharded cluster. Every log is in timestamp order, so cutting all of them
+// at one timestamp gives a consistent state.
+#ifndef DBASPOT_SHARD_BACKUP_CLUSTER_BACKUP_H
+#define DBASPOT_SHARD_BACKUP_CLUSTER_BACKUP_H
+
+#include "backup/backup.h"
+#include "shard/shard.h"
+
+typedef ARRAY(BackupSource *) BackupSources;
+
+/* Checkpoints that end at the same timestamp: the home group's, which is `home`, and then each
+   set's. They stay open until the scope ends. Any node; `service` is NULL outside a cluster. */
+Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
+                         BackupSources *out);
+/* Raises 0A000 if the database has a sharded table, which a standby would lack. */
+Status shard_refuse_standby(Ctx *ctx, Storage *home);
+
+/* As backup_restore. The rows of sharded tables are merged into the one directory, which then
+   serves alone or founds a cluster of any size. */
+Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
+                     RestoreResult *out);
+
+#endif

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A query fragment at a set's leader. It runs on a thread of its own and the set's worker pool, and
+// pauses while its output waits to be fetched. It ends with its branch.
+#include "exec/fragment/fragment.h"
+#include "shard/set/participant.h"
+
+#define QUEUED_BYTES_MAX ((size_t)4 << 20)
+#define FETCH_BYTES_MIN  ((size_t)256 << 10)
+/* A fetch returns this often, so that the coordinator notices a cancel. */
+#define FETCH_NS         (20 * SHARD_MS_NS)
+
+typedef struct FragmentRun {
+    Scope *scope;
+    Ctx ctx;
+    ExecEnv env;
+    Str pieces, request;
+    Thread thread;
+    _Atomic bool is_cancelled;
+
+    Mutex mutex; /* guards the rest */
+    Condition changed;
+    StrBuf queued;
+    bool is_done;
+} FragmentRun;
+
+static Status put_output(void *arg, Ctx *ctx, Str output)
+{
+    FragmentRun *run = arg;
+
+    mutex_lock(&run->mutex);
+    while (run->queued.len >= QUEUED_BYTES_MAX && !run->is_cancelled)
+        condition_wait(&run->changed, &run->mutex);
+    strbuf_append_str(&run->queued, output);
+    if (run->queued.len >= FETCH_BYTES_MIN)
+        condition_broadcast(&run->changed);
+    mutex_unlock(&run->mutex);
+    return ctx_check_cancel(ctx);
+}
+
+static void run_main(void *arg)
+{
+    FragmentRun *run = arg;
+
+    thread_lower_priority();
+    Status st = fragment_run(&run->ctx, run->scope, &run->env, run->pieces, run->request,
+                             &(FragmentSink){put_output, run});
+    if (st != OK) /* keeps the error that it has raised */
+        error_raise(&run->ctx, E_INTERNAL, "a query fragment failed");
+    mutex_lock(&run->mutex);
+    run->is_done = true;
+    condition_broadcast(&run->changed);
+    mutex_unlock(&run->mutex);
+}
+
+void fragment_run_end(Branch *branch)
+{
+    FragmentRun *run = branch->fragment;
+
+    if (!run)
+        return;
+    mutex_lock(&run->mutex);
+    run->is_cancelled = true;
+    condition_broadcast(&run->changed);
+    mutex_unlock(&run->mutex);
+    thread_join(&run->thread);
+    branch->fragment = NULL;
+    ctx_free(&run->ctx);
+    strbuf_free(&run->queued);
+    condition_free(&run->changed);
+    mutex_free(&run->mutex);
+    scope_close(run->scope);
+}
+
+static FragmentRun *run_new(Node *node, const Snapshot *snapshot, Str pieces, Str request)
+{
+    Scope *scope = scope_open(NULL, "fragment");
+    MemoryPool *memory = storage_pool(node->storage);
+
+    scope_set_pool(scope, memory);
+    FragmentRun *run = scope_new(scope, FragmentRun);
+    run->scope = scope;
+    run->pieces = str_copy(scope, pieces);
+    run->request = str_copy(scope, request);
+    run->env = (ExecEnv){.snapshot = snapshot,
+                         .pool = node->pool,
+                         .threads = node->threads,
+                         .work_mem = memory_pool_share(memory),
+                         .memory = memory,
+                         .temp_dir = node->temp_dir,
+                         .temp_files = storage_files(node->storage)};
+    ctx_init(&run->ctx);
+    run->ctx.cancel = &run->is_cancelled;
+    mutex_init(&run->mutex);
+    condition_init(&run->changed);
+    return run;
+}
+
+Status fragment_serve_start(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Str pieces = bytes_take_str(&call->body);
+    uint32_t count = (uint32_t)(pieces.len / sizeof(RelationId));
+    KeyPlace *places = scope_new_array(call->scope, KeyPlace, count + 1);
+    ByteReader ids = {.rest = pieces};
+    const Snapshot *snapshot;
+
+    call->body.bad |= call->branch->txn != NULL;
+    TRY(call_check(ctx, &call->body));
+    for (uint32_t i = 0; i < count; i++)
+        places[i].relation = bytes_take_u32(&ids);
+    TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, places, count));
+    TRY(branch_snapshot(ctx, call, 0, &snapshot));
+    FragmentRun *run = call->branch->fragment =
+        run_new(call->participant->node, snapshot, pieces, call->body.rest);
+    TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
+done:
+    return st;
+}
+
+Status fragment_serve_fetch(Ctx *ctx, Served *call)
+{
+    FragmentRun *run = call->branch->fragment;
+    int64_t deadline_ns = clock_mono_ns() + FETCH_NS;
+
+    if (!run)
+        return storage_leader_changed(ctx);
+    mutex_lock(&run->mutex);
+    while (!run->is_done && run->queued.len < FETCH_BYTES_MIN &&
+           condition_wait_until(&run->changed, &run->mutex, deadline_ns)) {
+    }
+    /* An error comes after the rows before it, which a LIMIT may be content with. */
+    bool is_last = run->is_done && (run->ctx.error.status == OK || run->queued.len == 0);
+    bytes_put_u8(call->reply, is_last);
+    strbuf_append_str(call->reply, strbuf_str(&run->queued));
+    strbuf_clear(&run->queued);
+    condition_broadcast(&run->changed);
+    mutex_unlock(&run->mutex);
+    if (is_last) {
+        error_adopt(ctx, &run->ctx);
+        fragment_run_end(call->branch);
+    }
+    return ctx->error.status;
+}

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Scans, and the nodes with one input. Correlated subqueries and recursion steps run too often for
+// a fragment each, and stay on the coordinator. See distribute.h.
+#include "sql/optimise/distribute/distribute.h"
+
+#define TOP_ROWS_MAX 1e6
+
+static void check_expr(void *arg, Expr **expr)
+{
+    *(bool *)arg &= expr_is_shippable(*expr);
+}
+
+bool distribute_can_ship(Plan *plan)
+{
+    bool can = true;
+
+    plan_each_expr(plan, check_expr, &can);
+    return can;
+}
+
+ColumnId distribute_column(const Expr *expr)
+{
+    if (expr->kind == EXPR_CAST && expr->type.typmod < 0 &&
+        shard_key_types_match(expr->type, expr->args[0]->type))
+        expr = expr->args[0];
+    return expr->kind == EXPR_COLUMN ? expr->column.id : 0;
+}
+
+void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread)
+{
+    if (!spread->table)
+        return;
+    *slot = plan_over(o->scope, PLAN_EXCHANGE, *slot);
+    (*slot)->exchange = (ExchangePlan){.kind = EXCHANGE_GATHER, .keys = spread->pinned};
+}
+
+// --- scans --------------------------------------------------------------------------------------
+
+ExprList distribute_bound_key(Optimiser *o, const ScanPlan *scan)
+{
+    const Table *table = scan->table;
+    ShardColumns columns = table_shard_columns(table);
+    ExprList key = {0};
+
+    for (uint32_t i = 0; i < columns.count && key.count == i && scan->method != SCAN_FULL; i++) {
+        const Column *column = &table->columns[columns.at[i]];
+        for (uint32_t k = 0; k < scan->bounds.equal_count && key.count == i; k++) {
+            bool is_column =
+                scan->method == SCAN_INDEX
+                    ? scan->index->columns[k].column == column->id
+                    : k < table->key_columns_count && table->key_column_at[k] == columns.at[i];
+            if (is_column && shard_key_types_match(scan->bounds.equal[k]->type, column->type))
+                array_push(o->scope, &key, scan->bounds.equal[k]);
+        }
+    }
+    return key.count == columns.count ? key : (ExprList){0};
+}
+
+/* What a filter says that the column equals; NULL: nothing. */
+static Expr *filtered_value(const ScanPlan *scan, ColumnId id)
+{
+    for (uint32_t i = 0; id && i < scan->filters.count; i++) {
+        const Expr *filter = scan->filters.data[i];
+        if (filter->kind != EXPR_FUNC || !filter->func.op ||
+            strcmp(filter->func.op->name, "=") != 0 ||
+            !shard_key_types_match(filter->args[0]->type, filter->args[1]->type))
+            continue;
+        for (int side = 0; side < 2; side++) {
+            if (distribute_column(filter->args[side]) == id &&
+                expr_is_invariant(filter->args[!side]))
+                return filter->args[!side];
+        }
+    }
+    return NULL;
+}
+
+Spread distribute_scan(Optimiser *o, Plan *scan)
+{
+    const ScanPlan *plan = &scan->scan;
+
+    if (!relation_is_sharded(plan->table->relation_id) || plan->is_ordered || plan->terms ||
+        plan->guard || plan->method > SCAN_INDEX ||
+        (plan->method == SCAN_INDEX && !table_index_is_local(plan->table, plan->index)) ||
+        !distribute_can_ship(scan))
+        return (Spread){0};
+    ShardColumns columns = table_shard_columns(plan->table);
+    ColumnId *key = scope_new_array(o->scope, ColumnId, columns.count + 1);
+    Spread spread = {.table = plan->table, .key_length = columns.count};
+    for (uint32_t i = 0; i < columns.count; i++) {
+        for (uint32_t k = 0; k < scan->columns_count - plan->with_key; k++)
+            key[i] = plan->column_at[k] == columns.at[i] ? scan->columns[k].id : key[i];
+        Expr *value = filtered_value(plan, key[i]);
+        if (value)
+            array_push(o->scope, &spread.pinned, value);
+    }
+    if (spread.pinned.count < columns.count)
+        spread.pinned = distribute_bound_key(o, plan);
+    if (columns.count)
+        array_push(o->scope, &spread.keys, key);
+    return spread;
+}
+
+/* Filters that need the session go above the scan, with all that follow them. */
+static void lift_filters(Optimiser *o, Plan **slot)
+{
+    ExprList *filters = &(*slot)->scan.filters;
+    uint32_t kept = 0;
+
+    while (kept < filters->count && expr_is_shippable(filters->data[kept]))
+        kept++;
+    if (kept == filters->count)
+        return;
+    *slot = plan_over(o->scope, PLAN_FILTER, *slot);
+    for (uint32_t i = kept; i < filters->count; i++)
+        array_push(o->scope, &(*slot)->filter.conditions, filters->data[i]);
+    filters->count = kept;
+}
+
+static bool is_large_scan(const Optimiser *o, const Plan *plan)
+{
+    return plan->kind == PLAN_SCAN && relation_is_sharded(plan->scan.table->relation_id) &&
+           !(plan->scan.unique_match && plan->scan.bounds.in_count == 0) &&
+           plan->scan.rows_read >= o->env->planner.fragment_rows;
+}
+
+// --- nodes with one input -----------------------------------------------------------------------
+
+/* The keys that the plan's first outputs, which are `exprs`, carry on. */
+static Spread renamed(Optimiser *o, const Spread *below, const Plan *plan, const ExprList *exprs)
+{
+    Spread spread = {
+        .table = below->table, .key_length = below->key_length, .pinned = below->pinned};
+
+    for (uint32_t k = 0; k < below->keys.count; k++) {
+        ColumnId *key = scope_new_array(o->scope, ColumnId, below->key_length);
+        uint32_t found = 0;
+        for (uint32_t i = 0; i < below->key_length && below->keys.data[k][i];
+             found += key[i++] != 0) {
+            for (uint32_t at = 0; at < exprs->count; at++)
+                key[i] = distribute_column(exprs->data[at]) == below->keys.data[k][i]
+                             ? plan->columns[at].id
+                             : key[i];
+        }
+        if (found == below->key_length)
+            array_push(o->scope, &spread.keys, key);
+    }
+    return spread;
+}
+
+/* How many rows a LIMIT and its OFFSET need; NULL: unknown, or too many. */
+static Expr *top_rows(Optimiser *o, Expr *limit, const Expr *offset)
+{
+    if (!limit || !offset)
+        return limit && expr_is_invariant(limit) && !expr_has_subquery(limit) ? limit : NULL;
+    for (const Expr *part = limit; part; part = part == offset ? NULL : offset) {
+        if (part->kind != EXPR_CONST || part->constant.is_null || part->type.oid != OID_INT8)
+            return NULL;
+    }
+    double rows = wanted_rows(limit, offset);
+    return rows > TOP_ROWS_MAX
+               ? NULL
+               : expr_const(o->scope, &(Datum){.type = limit->type, .int64 = (int64_t)rows});
+}
+
+/* Repeats a top-N, LIMIT or DISTINCT on the data nodes, where it drops most rows. */
+static void reduce_below(Optimiser *o, Plan *plan)
+{
+    Plan *copy = plan_over(o->scope, plan->kind, plan->children[0]);
+    bool reduces = plan->kind == PLAN_DISTINCT && plan->distinct.on.count == 0;
+
+    if (plan->kind == PLAN_SORT) {
+        copy->sort = plan->sort;
+        copy->sort.offset = NULL;
+        copy->sort.limit = top_rows(o, plan->sort.limit, plan->sort.offset);
+        reduces = copy->sort.limit != NULL;
+    } else if (plan->kind == PLAN_LIMIT && !plan->limit.with_ties) {
+        copy->limit.limit = top_rows(o, plan->limit.limit, plan->limit.offset);
+        reduces = copy->limit.limit != NULL;
+    }
+    copy->rows_estimate = plan->rows_estimate;
+    if (reduces)
+        plan->children[0] = copy;
+}
+
+static Spread distribute_above(Optimiser *o, Plan **slot)
+{
+    Plan *plan = *slot;
+    Spread below = distribute_plan(o, &plan->children[0]);
+
+    if (below.table && distribute_can_ship(plan)) {
+        if (plan->kind == PLAN_FILTER)
+            return below;
+        if (plan->kind == PLAN_PROJECT)
+            return renamed(o, &below, plan, &plan->project.exprs);
+        if (plan->kind == PLAN_AGGREGATE && plan->aggregate.sets_count == 0) {
+            Spread grouped = renamed(o, &below, plan, &plan->aggregate.groups);
+            if (grouped.keys.count) /* no group spans shards */
+                return grouped;
+            if (distribute_split_aggregate(o, slot, &below))
+                return (Spread){0};
+        }
+        reduce_below(o, plan);
+    }
+    distribute_gather(o, &plan->children[0], &below);
+    return (Spread){0};
+}
+
+// --- the walk -----------------------------------------------------------------------------------
+
+/* In place, since copies of the expression share the plan. */
+static bool distribute_subquery(void *arg, Expr *expr)
+{
+    Optimiser *o = arg;
+    ColumnList outer = {0};
+
+    if (expr->kind != EXPR_SUBQUERY || u64map_get(o->distributed, (uintptr_t)expr->subquery.plan))
+        return true;
+    u64map_put(o->distributed, (uintptr_t)expr->subquery.plan, expr);
+    plan_outer_columns(o->scope, expr->subquery.plan, &outer);
+    if (outer.count == 0) {
+        Plan *moved = scope_new(o->scope, Plan);
+        *moved = *expr->subquery.plan;
+        distribute(o, &moved);
+        *expr->subquery.plan = *moved;
+    }
+    return true;
+}
+
+static void distribute_subqueries(void *arg, Expr **expr)
+{
+    expr_walk(*expr, distribute_subquery, arg);
+}
+
+Spread distribute_plan(Optimiser *o, Plan **slot)
+{
+    if (is_large_scan(o, *slot))
+        lift_filters(o, slot);
+    Plan *plan = *slot;
+    plan_each_expr(plan, distribute_subqueries, o);
+    if (is_large_scan(o, plan))
+        return distribute_scan(o, plan);
+    if (plan->kind == PLAN_JOIN && !plan->join.dependent)
+        return distribute_join(o, plan);
+    if (plan->children[0] && !plan->children[1])
+        return distribute_above(o, slot);
+    if (plan->children[0])
+        distribute(o, &plan->children[0]);
+    if (plan->children[1] && plan->kind != PLAN_JOIN && plan->kind != PLAN_RECURSIVE)
+        distribute(o, &plan->children[1]);
+    return (Spread){0};
+}
+
+void distribute(Optimiser *o, Plan **slot)
+{
+    Spread spread = distribute_plan(o, slot);
+
+    distribute_gather(o, slot, &spread);
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The last rewrite of a plan that reads sharded tables: bottom-up, as much of it as possible is
+// left on the shards, and exchanges (sql/plan/exchange.h) are put in. Private to the optimiser.
+#ifndef DBASPOT_SQL_OPTIMISE_DISTRIBUTE_DISTRIBUTE_H
+#define DBASPOT_SQL_OPTIMISE_DISTRIBUTE_DISTRIBUTE_H
+
+#include "catalog/table_shards.h"
+#include "sql/optimise/optimise_int.h"
+
+/* Where the rows of a plan are. */
+typedef struct Spread {
+    const Table *table; /* on its shards; NULL: on the coordinator */
+    /* Lists of columns, each of which has the value of the row's shard key. */
+    ARRAY(const ColumnId *) keys;
+    uint32_t key_length;
+    ExprList pinned; /* the one shard key that all rows have; empty: any */
+} Spread;
+
+void distribute(Optimiser *o, Plan **slot);
+
+Spread distribute_plan(Optimiser *o, Plan **slot);
+void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread);
+/* Whether the node's own expressions can run on a data node. */
+bool distribute_can_ship(Plan *plan);
+/* The spread of a scan that can run on the shards, whatever its size. */
+Spread distribute_scan(Optimiser *o, Plan *scan);
+/* The values that the scan's bounds give the shard key; empty unless they fix all of it. */
+ExprList distribute_bound_key(Optimiser *o, const ScanPlan *scan);
+/* The column, also behind a cast that keeps its slot; 0: another expression. */
+ColumnId distribute_column(const Expr *expr);
+
+Spread distribute_join(Optimiser *o, Plan *join);
+/* Replaces the aggregate by a partial one, a gather and a final one; false: it cannot be split. */
+bool distribute_split_aggregate(Optimiser *o, Plan **slot, const Spread *below);
+
+#endif

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where a join runs. Colocated sides are joined in place. Otherwise one side stays on its shards
+// and the other is shuffled or broadcast to it, or both are gathered: whichever moves the fewest
+// values over the network.
+#include <math.h>
+
+#include "sql/optimise/distribute/distribute.h"
+
+/* The copies of a broadcast; a plan outlives changes of the cluster's size. */
+#define BROADCAST_COPIES 3.0
+/* An input is held in memory, on both sides. */
+#define INPUT_VALUES_MAX 2e7
+/* A range that the coordinator looks up costs a round trip, as much as this many rows. */
+#define ROUND_TRIP_ROWS  100.0
+
+typedef struct Placement {
+    double cost;
+    int stays;     /* the side; -1: neither */
+    ExprList keys; /* by which the other is shuffled; empty: it is broadcast */
+} Placement;
+
+static double values_of(const Plan *plan)
+{
+    return plan->rows_estimate * MAX(plan->columns_count, 1);
+}
+
+/* Whether a row of the side can be in the result without a match. */
+static bool is_preserved(JoinType type, int side)
+{
+    return type == JOIN_FULL ||
+           (side ? type == JOIN_RIGHT : type != JOIN_INNER && type != JOIN_RIGHT);
+}
+
+static const ExprList *keys_of(const JoinPlan *join, int side)
+{
+    return side ? &join->right_keys : &join->left_keys;
+}
+
+/* What the other side has where this one has the shard key; empty: it is not among the join keys.
+ */
+static ExprList partners(Optimiser *o, const JoinPlan *join, int side, const ColumnId *key,
+                         uint32_t length)
+{
+    const ExprList *own = keys_of(join, side), *other = keys_of(join, !side);
+    ExprList found = {0};
+
+    if (join->type == JOIN_ANTI_NULL || join->type == JOIN_MARK) /* a NULL anywhere matters */
+        return found;
+    for (uint32_t i = 0; i < length && found.count == i && key[i]; i++) {
+        for (uint32_t k = 0; k < own->count && found.count == i; k++) {
+            if (distribute_column(own->data[k]) == key[i] &&
+                shard_key_types_match(own->data[k]->type, other->data[k]->type))
+                array_push(o->scope, &found, other->data[k]);
+        }
+    }
+    return found.count == length ? found : (ExprList){0};
+}
+
+/* True if each row of the spread is on the shard of `table` that these values belong to. */
+static bool lies_by(const Spread *spread, const Table *table, const ExprList *values)
+{
+    if (!spread->table || !table_shards_match(spread->table, table) ||
+        values->count != spread->key_length)
+        return false;
+    for (uint32_t k = 0; k < spread->keys.count; k++) {
+        uint32_t same = 0;
+        for (uint32_t i = 0; i < values->count; i++)
+            same += spread->keys.data[k][i] &&
+                    distribute_column(values->data[i]) == spread->keys.data[k][i];
+        if (same == values->count)
+            return true;
+    }
+    return false;
+}
+
+/* Brings a side to the shards of `table`; returns its spread there. */
+static Spread bring(Optimiser *o, Plan **slot, const Spread *from, const Table *table,
+                    ExprList keys)
+{
+    ColumnId *key = scope_new_array(o->scope, ColumnId, keys.count + 1);
+    Spread spread = {.table = table, .key_length = keys.count};
+
+    if (lies_by(from, table, &keys))
+        return *from;
+    distribute_gather(o, slot, from);
+    *slot = plan_over(o->scope, PLAN_EXCHANGE, *slot);
+    (*slot)->exchange =
+        (ExchangePlan){.kind = keys.count ? EXCHANGE_SHUFFLE : EXCHANGE_BROADCAST, .keys = keys};
+    for (uint32_t i = 0; i < keys.count; i++)
+        key[i] = distribute_column(keys.data[i]);
+    if (keys.count)
+        array_push(o->scope, &spread.keys, key);
+    return spread;
+}
+
+/* A side that is filled up with NULLs says nothing about the rows of the result. */
+static Spread joined(Optimiser *o, JoinType type, const Spread sides[2], int stays)
+{
+    Spread spread = {.table = sides[stays].table, .key_length = sides[stays].key_length};
+
+    for (int side = 0; side < 2; side++) {
+        if (is_preserved(type, !side))
+            continue;
+        for (uint32_t k = 0; k < sides[side].keys.count; k++)
+            array_push(o->scope, &spread.keys, sides[side].keys.data[k]);
+        if (sides[side].pinned.count)
+            spread.pinned = sides[side].pinned;
+    }
+    return spread;
+}
+
+static void offer(Placement *best, const Plan *join, const Spread sides[2], int stays,
+                  ExprList keys)
+{
+    const Plan *moved = join->children[!stays];
+    double cost =
+        values_of(moved) * ((sides[!stays].table != NULL) + (keys.count ? 1 : BROADCAST_COPIES));
+
+    if (lies_by(&sides[!stays], sides[stays].table, &keys))
+        cost = -1;
+    else if (values_of(moved) > INPUT_VALUES_MAX || plan_is_volatile(moved) ||
+             (keys.count == 0 && is_preserved(join->join.type, !stays)))
+        return;
+    if (cost < best->cost)
+        *best = (Placement){cost, stays, keys};
+}
+
+static Placement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
+{
+    const ScanPlan *scan = &join->children[1]->scan;
+    double rows = join->children[0]->rows_estimate * (scan->unique_match ? 1 : ROUND_TRIP_ROWS);
+    Placement best = {HUGE_VAL, -1, {0}};
+
+    sides[1] = distribute_scan(o, join->children[1]);
+    sides[1].pinned = (ExprList){0}; /* its bounds are the other side's columns */
+    if (sides[1].table && (sides[0].table || rows >= o->env->planner.fragment_rows))
+        offer(&best, join, sides, 1, distribute_bound_key(o, scan));
+    return best;
+}
+
+static Placement place_join(Optimiser *o, Plan *join, Spread sides[2])
+{
+    Placement best = {.stays = -1};
+
+    sides[1] = distribute_plan(o, &join->children[1]);
+    for (int side = 0; side < 2; side++)
+        best.cost += sides[side].table ? values_of(join->children[side]) : 0;
+    if (o->env->planner.fragment_rows == 0)
+        best.cost = HUGE_VAL;
+    for (int side = 0; side < 2; side++) {
+        if (sides[side].table)
+            offer(&best, join, sides, side, (ExprList){0});
+        for (uint32_t k = 0; k < sides[side].keys.count; k++)
+            offer(&best, join, sides, side,
+                  partners(o, &join->join, side, sides[side].keys.data[k], sides[side].key_length));
+    }
+    return best;
+}
+
+Spread distribute_join(Optimiser *o, Plan *join)
+{
+    bool looks_up = join->join.method == JOIN_INDEX;
+    Spread sides[2] = {distribute_plan(o, &join->children[0])};
+    Placement best = looks_up ? place_lookups(o, join, sides) : place_join(o, join, sides);
+
+    if (best.stays < 0 || !distribute_can_ship(join)) {
+        for (int side = 0; side < 2 - looks_up; side++)
+            distribute_gather(o, &join->children[side], &sides[side]);
+        return (Spread){0};
+    }
+    int moves = !best.stays;
+    sides[moves] =
+        bring(o, &join->children[moves], &sides[moves], sides[best.stays].table, best.keys);
+    return joined(o, join->join.type, sides, best.stays);
+}

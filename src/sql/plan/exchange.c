@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which expressions a fragment may have.
+// See exchange.h.
+#include "sql/plan/plan.h"
+
+static bool find_variable(void *arg, Expr *expr)
+{
+    bool *found = arg;
+
+    *found |= expr->kind == EXPR_COLUMN || expr->kind == EXPR_AGG || expr->kind == EXPR_WINDOW ||
+              (expr->kind == EXPR_SUBQUERY &&
+               (expr->subquery.outer_count || plan_is_volatile(expr->subquery.plan)));
+    return !*found;
+}
+
+bool expr_is_invariant(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_variable, &found);
+    return !found && !expr_is_volatile(expr);
+}
+
+static bool needs_catalog(SqlType type)
+{
+    return type_is_user(type.oid) || type.oid == OID_RECORD;
+}
+
+/* Of the node alone: its arguments are replaced by constants of their types. */
+static bool is_immutable_call(const Expr *expr)
+{
+    Scope *scope = scope_open(NULL, "call");
+    bool is_plain = !needs_catalog(expr->type);
+    bool compares = expr->kind != EXPR_CAST && expr->func.op && expr->type.oid == OID_BOOL;
+    Expr alone = *expr;
+
+    alone.args = scope_new_array(scope, Expr *, expr->args_count + 1);
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        alone.args[i] = expr->args[i]->kind == EXPR_CONST ? expr->args[i]
+                                                          : expr_null(scope, expr->args[i]->type);
+        is_plain &= compares || !needs_catalog(expr->args[i]->type);
+    }
+    is_plain = is_plain && expr_is_immutable(&alone);
+    scope_close(scope);
+    return is_plain;
+}
+
+static bool is_shippable_node(const Expr *expr)
+{
+    switch (expr->kind) {
+    case EXPR_FUNC:
+    case EXPR_NULLIF:
+    case EXPR_ANY:
+        return expr->func.info && func_by_oid(expr->func.info->oid) == expr->func.info &&
+               (!expr->func.op || operator_by_oid(expr->func.op->oid) == expr->func.op) &&
+               is_immutable_call(expr);
+    case EXPR_CAST: return is_immutable_call(expr);
+    case EXPR_AGG:
+        return agg_by_oid(expr->agg.info->oid) == expr->agg.info && !expr->agg.info->ordered &&
+               !expr->agg.order_count;
+    case EXPR_SUBQUERY:
+    case EXPR_WINDOW: return false;
+    default: return true;
+    }
+}
+
+static bool find_local(void *arg, Expr *expr)
+{
+    bool *found = arg;
+
+    if (*found || expr_is_invariant(expr))
+        return false;
+    *found = !is_shippable_node(expr);
+    return !*found;
+}
+
+bool expr_is_shippable(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_local, &found);
+    return !found;
+}

@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Backup and point-in-time restore of an encrypted, sharded cluster, while transfers span its sets.
+
+    tests/shard/backup_test.py PROGRAM"""
+
+import random
+import threading
+
+from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+
+# Each transfer is logged in an unsharded table, so a cut that is not consistent breaks one of these.
+STATE = ("SELECT count(*), sum(balance), sum(changes) - 2 * (SELECT count(*) FROM journal), "
+         "(SELECT count(*) FROM marks) FROM bank")
+
+
+def transfer(node, stop):
+    chance = random.Random(1)
+    with node.connect() as client:
+        while not stop.is_set():
+            client.rows("".join(f"UPDATE bank SET balance = balance + {amount}, changes = changes + 1 "
+                                f"WHERE k = {chance.randrange(1, 101)};" for amount in (7, -7)) +
+                        "INSERT INTO journal DEFAULT VALUES")
+
+
+def restores_are_consistent(program):
+    with ShardedCluster(program, size=0, flags=STEADY) as cluster:
+        archive, key = cluster.directory / "archive", ("--encryption-key-file", cluster.secret("key"))
+
+        def succeed(*arguments):
+            result = cluster.run(*arguments)
+            expect(result.returncode == 0, f"{arguments}: {result.stdout}{result.stderr}")
+            return result.stdout
+
+        def restore(marks, *flags):
+            node = cluster.new(*key, member=False)
+            succeed("restore", "--from", archive, "--data", node.data, *key, *flags)
+            succeed("check", node.data, *key)
+            expect_equal(node.launch(*key).ready().rows(STATE), [["100", "0", "0", str(marks)]])
+            node.stop()
+            return node
+
+        leader, follower, _ = (cluster.add("--archive", archive, "--archive-timeout", "200ms", *key) for _ in range(3))
+        cluster.settle()
+        leader.rows("CREATE TABLE bank (k int PRIMARY KEY, balance int, changes int) WITH (shards = 6);"
+                    "INSERT INTO bank SELECT g, 0, 0 FROM generate_series(1, 100) g; CREATE TABLE journal ();"
+                    "CREATE TABLE marks (k int PRIMARY KEY, v int) WITH (shard_key = 'v', shards = 2)")
+        stop = threading.Event()
+        worker = BACKGROUND.submit(transfer, leader, stop)
+        try:
+            succeed("backup", leader.url, "--to", archive)
+            leader.rows("INSERT INTO marks VALUES (1, 1)")
+            backup = succeed("backup", follower.url, "--to", archive).split()[1].rstrip(":")
+            leader.rows("ALTER TABLE bank SET (replicas = 1)")  # to sets that no backup has
+            cluster.await_shards()
+            leader.rows("INSERT INTO marks VALUES (2, 2)")
+            moment = leader.rows("SELECT pg_sleep(0.1); SELECT clock_timestamp()")[-1][0]
+            leader.rows("SELECT pg_sleep(0.1); TRUNCATE marks; INSERT INTO marks VALUES (3, 3), (4, 4), (5, 5)")
+            later = leader.rows("SELECT clock_timestamp()")[0][0]
+            wait_for(lambda: cluster.run("restore", "--from", archive, "--data", cluster.directory / "trial", *key,
+                                         "--at", later).returncode == 0, "the archive")
+        finally:
+            stop.set()
+        worker.result()
+        standby = cluster.new(member=False).launch("--standby-of", leader.url, *key)
+        expect(standby.exit_code() == 1 and "sharded tables" in standby.text(), "a standby without the shards")
+        for node in cluster.nodes:
+            node.kill()
+
+        succeed("backup", "prune", archive, "--keep", "1")
+        succeed("backup", "verify", archive)
+        restore(1, "--backup", backup)
+        restore(2, "--at", moment)
+        cluster.nodes = [restore(3)]
+        cluster.nodes[0].start().ready()
+        cluster.add(*key)
+        cluster.await_shards("count(*) = 8 AND count(DISTINCT leader) = 2")
+        expect_equal(cluster.rows(STATE), [["100", "0", "0", "3"]])
+        with cluster.leader().connect() as client:
+            expect_error(client, "INSERT INTO marks VALUES (3, 9)", "23505")
+        next(archive.glob("set-*/data/*")).unlink()
+        expect_equal(cluster.run("backup", "verify", archive).returncode, 1)
+
+
+if __name__ == "__main__":
+    wire.main([restores_are_consistent])

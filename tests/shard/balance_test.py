@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Shards follow nodes that join, drain and die, and tables are sharded as they grow, all beside
+writers that must never fail.
+
+    tests/shard/balance_test.py PROGRAM [TEST...]"""
+
+import contextlib
+import random
+import threading
+
+from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
+
+ROWS = 2000
+FILL = f"INSERT INTO t SELECT g, 0, g FROM generate_series(1, {ROWS}) g"
+
+
+@contextlib.contextmanager
+def writing(cluster):
+    """Increments rows of t meanwhile; in the end the table and its index must have every increment."""
+    stop = threading.Event()
+
+    def work(seed):
+        chance, count = random.Random(seed), 0
+        with cluster.nodes[0].connect() as client:
+            while not stop.wait(0.005):
+                client.rows(f"UPDATE t SET v = v + 1, u = u + {ROWS} WHERE k = {chance.randrange(1, 200)}")
+                count += 1
+        return count
+
+    before = int(cluster.value("SELECT sum(v) FROM t"))
+    workers = [BACKGROUND.submit(work, seed) for seed in range(2)]
+    try:
+        yield
+    finally:
+        stop.set()
+    total = before + sum(worker.result() for worker in workers)
+    expect_equal(cluster.rows("SELECT count(*), sum(v) FROM t"), [[str(ROWS), str(total)]])
+    cluster.leader().rows("REINDEX TABLE t")
+
+
+def shards_follow_the_nodes(program):
+    with ShardedCluster(program, flags=("--cluster-election-timeout", "3s", "--cluster-replace-after", "3s")) as cluster:
+        cluster.rows(f"CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (replicas = 3); {FILL}")
+        places = "SELECT shard, set_id FROM dbaspot.shards"
+        before = cluster.rows(places)
+        with cluster.leader().connect() as old, writing(cluster):
+            old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            seen = old.rows("SELECT count(*), sum(v) FROM t")
+            cluster.rows("SELECT dbaspot_rebalance_pause()")
+            fourth = cluster.add()
+            wait_for(lambda: cluster.value("SELECT count(*) FROM dbaspot.shards WHERE state = 'paused'") == "3", "the plan")
+            expect_equal(cluster.rows(places), before)
+            cluster.rows("SELECT dbaspot_rebalance_resume()")
+            cluster.await_shards("count(DISTINCT leader) = 4 AND count(*) FILTER (WHERE 4 = ANY (replicas)) = 9")
+            expect_equal(sum(row not in before for row in cluster.rows(places)), 3)
+            expect_equal(old.rows("SELECT count(*), sum(v) FROM t"), seen)
+            expect_error(old, "UPDATE t SET v = v WHERE k > 200", "40001")
+        fourth.kill()
+        cluster.await_shards("bool_and(replicas <@ '{1,2,3}' AND cardinality(replicas) = 3)")
+        expect_equal(cluster.value("SELECT count(*) FROM t"), str(ROWS))
+
+
+def single_copies_leave_a_draining_node(program):
+    with ShardedCluster(program, size=0, flags=STEADY) as cluster:
+        nodes = [cluster.add(*flags) for flags in (("--node-role", "coordinator"), ("--region", "eu"), ("--region", "us"))]
+        cluster.settle()
+        cluster.rows(f"CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (replicas = 1); {FILL};"
+                     "CREATE TABLE pinned (name text UNIQUE) WITH (regions = 'eu', compression = 'none');"
+                     "INSERT INTO pinned SELECT 'stays in the ' || 'union ' || g FROM generate_series(1, 99) g; ANALYZE")
+        with nodes[0].connect() as client, writing(cluster):
+            expect_error(client, "SELECT dbaspot_cluster_remove(3)", "55000")
+            client.rows("SELECT dbaspot_cluster_drain(3)")
+            cluster.await_shards("bool_and(replicas = '{2}')")
+        wait_for(lambda: not any((nodes[2].data / "sets").iterdir()), "the deletion of the replica")
+        expect(not (nodes[0].data / "sets").exists(), "a coordinator stores shards")
+        cluster.stop()
+        expect_equal([any(b"stays in the union" in path.read_bytes() for path in node.data.rglob("*") if path.is_file())
+                      for node in nodes], [False, True, False])
+
+
+def a_growing_table_is_sharded(program):
+    with ShardedCluster(program, flags=(*STEADY, "--auto-shard-size", "50kB")) as cluster:
+        leader = cluster.leader()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE); CREATE TABLE small AS SELECT 1;"
+                    "CREATE TABLE kept WITH (reference) AS SELECT generate_series(1, 9000);"
+                    "CREATE TABLE child (k int REFERENCES t)")
+        with cluster.stopped_at(leader, "table-copied", lambda: leader.rows(FILL)):
+            leader.rows("UPDATE t SET v = 1 WHERE k > 1000; INSERT INTO child VALUES (5)")
+            old = leader.connect()
+            old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        with old, writing(cluster):
+            cluster.await_shards("count(*) = 12 AND bool_and(table_name = 't')")
+            expect_error(old, "SELECT sum(v) FROM t", "40001")
+            expect_error(old, "ROLLBACK; DELETE FROM t WHERE k = 5", "23503")
+        expect_equal(cluster.value("SELECT sum(v) FROM t WHERE k > 1000"), "1000")
+
+
+if __name__ == "__main__":
+    wire.main([shards_follow_the_nodes, single_copies_leave_a_draining_node, a_growing_table_is_sharded])

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the sharding tests share: clusters with small engines, failpoints, and waiting for shards."""
+
+import concurrent.futures
+import contextlib
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
+sys.dont_write_bytecode = True
+
+from nodes import TESTS, UNREACHABLE, Cluster, Failed, expect, wait_for, wire
+
+__all__ = ["TESTS", "Failed", "expect", "wait_for", "wire"]
+
+SMALL = ("--log-segment-size", "2MB", "--delta-generation-size", "4MB", "--cluster-timeout", "30s")
+STEADY = ("--cluster-election-timeout", "5s")
+BACKGROUND = concurrent.futures.ThreadPoolExecutor(8)
+
+
+class ShardedCluster(Cluster):
+    def __init__(self, program, size=3, flags=()):
+        super().__init__(program, size, (*SMALL, *flags))
+
+    def new(self, *flags, member=True):
+        node = super().new(*flags, member=member)
+        node.flags += ("--failpoint-directory", node.disk)
+        return node
+
+    def rows(self, text):
+        """Repeated until it succeeds, so it must be idempotent."""
+        answers = []
+
+        def ask():
+            with contextlib.suppress(*UNREACHABLE):
+                answers.append(self.leader().rows(text))
+            return answers
+        wait_for(ask, text)
+        return answers[0]
+
+    def value(self, text):
+        return self.rows(text)[0][0]
+
+    def await_shards(self, condition="true"):
+        """Until all shards are in place, and the aggregate `condition` on those of the tables holds."""
+        text = (f"SELECT bool_and(state = 'ready') AND {condition} AND NOT EXISTS "
+                "(SELECT FROM dbaspot.index_shards WHERE state <> 'ready') FROM dbaspot.shards")
+        try:
+            wait_for(lambda: self.value(text) == "t", f"shards with {condition}", 120)
+        except Failed:
+            print(*self.rows("TABLE dbaspot.shards"), sep="\n")
+            raise
+
+    def restart(self, node):
+        node.kill()
+        node.start().ready()
+
+    @contextlib.contextmanager
+    def stopped_at(self, node, failpoint, action):
+        """Runs `action` in the background, and enters with its future once the node waits at the failpoint."""
+        line = f"waiting at failpoint {failpoint}"
+        seen = node.text().count(line)
+        (node.disk / failpoint).touch()
+        try:
+            future = BACKGROUND.submit(action)
+            wait_for(lambda: node.text().count(line) > seen, line)
+            yield future
+        finally:
+            (node.disk / failpoint).unlink()
+
+
+class ShardedServer:
+    """Three nodes that shard every new table, in place of a wire.Server."""
+
+    poll_seconds = 0.01
+
+    def __init__(self, program, *flags):
+        self.cluster = ShardedCluster(program, flags=(*STEADY, "--dbaspot-shard-new-tables=on", *flags)).__enter__()
+        leader = self.cluster.leader()
+        self.address, self.url, self.process, self.text = leader.address, leader.url, leader.process, leader.text
+
+    def clean(self):
+        self.cluster.close(failed=False)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *failure):
+        self.cluster.__exit__(*failure)
+
+
+def expect_equal(actual, wanted):
+    expect(actual == wanted, f"{actual}, not {wanted}")
+
+
+def expect_error(client, text, sqlstate):
+    answer = client.run(text)
+    expect(wire.error_of(answer) == sqlstate, f"{text}: {answer}, not {sqlstate}")
+
+
+def keys_by_leader(client, table, count=40):
+    """Inserts the keys 1 to `count` into an empty table, and finds out where each goes."""
+    text = f"SELECT leader, sum(rows) FROM dbaspot.shards WHERE table_name = '{table}' GROUP BY 1"
+    found, before = {}, client.rows(text)
+    for key in range(1, count + 1):
+        client.rows(f"INSERT INTO {table} VALUES ({key})")
+        after = client.rows(text)
+        found.setdefault(next(row[0] for row in after if row not in before), []).append(key)
+        before = after
+    return found

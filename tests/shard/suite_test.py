@@ -1,0 +1,28 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The SQL suite with every table sharded over three nodes. Without SOAK=1, every sixth file runs.
+
+    tests/shard/suite_test.py PROGRAM"""
+
+import os
+import pathlib
+import subprocess
+import sys
+
+from sharded import TESTS, ShardedServer
+
+# These look at dbaspot.files and dbaspot.tiers, which describe the home group's storage.
+ABOUT_LOCAL_FILES = {"storage/bloom.slt", "storage/tiers.slt"}
+
+
+def main():
+    program = pathlib.Path(sys.argv[1]).resolve()
+    files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
+             if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES]
+    with ShardedServer(str(program)) as server:
+        return subprocess.run([program.parent / "tests" / "slt", "--url", server.url,
+                               *files[::1 if os.environ.get("SOAK") else 6]], check=False).returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main())

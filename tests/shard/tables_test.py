@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Sharded tables through SQL, on one cluster: options, keys, locks, plans and privileges.
+
+    tests/shard/tables_test.py PROGRAM [TEST...]"""
+
+from sharded import BACKGROUND, ShardedServer, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
+
+
+def connect(server, **parameters):
+    """Through a follower."""
+    return server.cluster.roles()[1].connect(options="-c dbaspot.shard_new_tables=off", **parameters)
+
+
+def options_are_checked_and_shown(server):
+    with connect(server) as client:
+        client.rows("CREATE TABLE a (k int PRIMARY KEY, \"V v\" text) WITH (shard_key = '\"V v\", k', shards = 6);"
+                    "CREATE TABLE b (t varchar, n bigint) WITH (shard_key = 't, n', colocate_with = 'a');"
+                    "CREATE TABLE plain (k int)")
+        expect_equal(client.rows("SELECT unnest(reloptions) FROM pg_class WHERE relname = 'b'"),
+                     [["shard_key=t, n"], ["shards=6"], ["replicas=3"]])
+        for options, sqlstate in (("shards = 0", "22023"), ("shards = 1025", "22023"), ("replicas = 10", "22023"),
+                                  ("shard_key = ''", "22023"), ("shard_key = 'k, k'", "22023"),
+                                  ("shard_key = 'x'", "42703"), ("shard_key = 'j'", "42704"),
+                                  ("colocate_with = 'none'", "42P01"), ("colocate_with = 'a'", "42P16"),
+                                  ("colocate_with = 'plain'", "42P16"), ("reference, shards = 2", "42P16"),
+                                  ("regions = 'nowhere'", "22023")):
+            expect_error(client, f"CREATE TABLE bad (k int PRIMARY KEY, j point) WITH ({options})", sqlstate)
+        expect_error(client, "CREATE TEMP TABLE bad (k int) WITH (shards = 2)", "0A000")
+        expect_error(client, "ALTER TABLE b DROP COLUMN t", "42P16")
+        expect_error(client, "ALTER TABLE a ADD PRIMARY KEY (k)", "42P16")
+        expect_error(client, "ALTER TABLE a ALTER k DROP NOT NULL", "42P16")
+        expect_error(client, "BEGIN; INSERT INTO b VALUES ('', 1); PREPARE TRANSACTION 'p'", "0A000")
+
+
+def keys_hold_off_the_shard_key(server):
+    with connect(server) as client:
+        client.rows("CREATE TABLE parent (id int PRIMARY KEY, tenant int, name text UNIQUE) WITH (shard_key = 'tenant');"
+                    "CREATE TABLE child (id serial PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);"
+                    "INSERT INTO parent SELECT g, g % 7, 'n' || g FROM generate_series(1, 100) g")
+        for number, change in enumerate(("SET (shards = 3)", "SET (shard_key = 'id')", "RESET (shard_key, shards)",
+                                         "SET (shard_key = 'name')"), 1):
+            client.rows(f"ALTER TABLE parent {change}")
+            expect_error(client, "INSERT INTO parent VALUES (200, 1, 'x'), (50, 99, 'y')", "23505")
+            expect_error(client, "UPDATE parent SET name = 'n50' WHERE id = 51", "23505")
+            expect_error(client, "INSERT INTO child VALUES (0, 200)", "23503")
+            expect_equal(client.value(f"INSERT INTO child (parent) VALUES ({number}) RETURNING id"), str(number))
+            client.rows(f"UPDATE parent SET tenant = tenant + 1; DELETE FROM parent WHERE id = {number}")
+            expect_equal(client.rows(f"SELECT count(*), (SELECT count(*) FROM child) FROM parent "
+                                     f"WHERE tenant = id % 7 + {number}"), [[str(100 - number), "0"]])
+
+
+def lock_waits_span_the_sets(server):
+    with connect(server) as first, connect(server) as second, connect(server) as third:
+        first.rows("CREATE TABLE locked (k int PRIMARY KEY, v int) WITH (shards = 3)")
+        one, other, *_ = (f"UPDATE locked SET v = 1 WHERE k = {keys[0]}"
+                          for keys in keys_by_leader(first, "locked").values())
+
+        def block(text):
+            waiting = BACKGROUND.submit(first.run, text)
+            wait_for(lambda: third.value(f"SELECT pg_blocking_pids({first.pid})") == f"{{{second.pid}}}", "the wait")
+            return waiting
+
+        for held in (other, "SELECT pg_advisory_xact_lock(1)"):
+            first.rows(f"BEGIN; {one}")
+            second.rows(f"BEGIN; {held}")
+            waiting = block(held)
+            expect_error(second, one, "40P01")
+            expect_equal(wire.error_of(waiting.result()), None)
+            first.rows("ROLLBACK")
+            second.rows("ROLLBACK")
+        second.rows(f"BEGIN; SAVEPOINT s; {other}")
+        first.rows(f"BEGIN; {one}; SAVEPOINT s; SET LOCAL lock_timeout = 50")
+        expect_error(first, other, "55P03")
+        waiting = block(f"ROLLBACK TO s; {other}")
+        third.rows(f"SELECT pg_cancel_backend({first.pid})")
+        expect_equal(wire.error_of(waiting.result()), "57014")
+        waiting = block(f"ROLLBACK TO s; {other}; COMMIT")
+        second.rows("ROLLBACK TO s")
+        expect_equal(wire.error_of(waiting.result()), None)
+        expect_equal(third.value("SELECT sum(v) FROM locked"), "2")
+
+
+QUERIES = {  # with what the plan has, and what it must not have
+    "SELECT count(*), avg(price), min(part) FROM items": (["Partial Aggregate", "Nodes: 3"], []),
+    "SELECT sum(price) FROM items WHERE o = 77": (["Shards: 1\n"], []),
+    "SELECT o, sum(price) FROM items GROUP BY o ORDER BY 2 DESC, 1 LIMIT 3": (["Nodes: 3"], ["Partial"]),
+    "SELECT sum(price * c) FROM orders JOIN items ON o = id": (["Partial"], ["Broadcast", "Shuffle"]),
+    "SELECT sum(price) FROM items JOIN small ON part = k": (["Broadcast"], []),
+    "SELECT count(*), sum(b.c) FROM orders a LEFT JOIN orders b ON a.c = b.id WHERE a.id < 99": (["Shuffle"], []),
+    "SELECT count(*) FROM items WHERE price > (SELECT avg(price) FROM items)": (["Nodes: 3"], ["Nodes: 0"]),
+    "SELECT count(*) FROM items WHERE CASE WHEN o < 0 THEN 1 / (now() < '2000-01-01')::int = 1 END": (["Nodes: 0"], []),
+}
+
+
+def fragments_give_the_rows_of_unsharded_tables(server):
+    with connect(server) as client:
+        answers = []
+        for schema, first, second in (("whole", "", ""), ("parted", "WITH (shards = 6)",
+                                                          "WITH (shard_key = 'o', colocate_with = 'orders')")):
+            client.rows(f"CREATE SCHEMA {schema}; SET search_path = {schema}; SET dbaspot.fragment_rows = 1;"
+                        f"CREATE TABLE orders (id bigint PRIMARY KEY, c int) {first};"
+                        f"CREATE TABLE items (o int, part int, price numeric(9, 2)) {second};"
+                        "CREATE TABLE small AS SELECT generate_series(1, 5) k;"
+                        "INSERT INTO orders SELECT g, g * 37 % 4000 FROM generate_series(1, 3000) g;"
+                        "INSERT INTO items SELECT g / 3, g % 11, g % 997 / 7.0 FROM generate_series(1, 9000) g;"
+                        "ANALYZE orders, items, small")
+            answers.append([client.rows(text) for text in QUERIES])
+        expect_equal(answers[1], answers[0])
+        for text, (wanted, unwanted) in QUERIES.items():
+            plan = "\n".join(row[0] for row in client.rows(f"EXPLAIN ANALYZE {text}"))
+            expect(all(word in plan for word in wanted) and not any(word in plan for word in unwanted), plan)
+        expect_error(client, "SELECT sum(1 / (o - 500)) FROM items", "22012")
+        expect_equal(client.rows("BEGIN; DELETE FROM items WHERE o > 0; SELECT count(*) FROM items; ROLLBACK"), [["2"]])
+        client.rows("SET statement_timeout = 300")
+        expect_error(client, "SELECT sum(length(md5(repeat(o::text, 1000000)))) FROM items", "57014")
+
+
+def shards_need_privileges(server):
+    with connect(server) as client:
+        client.rows("CREATE ROLE low LOGIN; CREATE TABLE hidden (k int) WITH (shards = 2);"
+                    "CREATE TABLE shown (k int) WITH (shards = 2); GRANT SELECT ON shown TO low")
+    with connect(server, user="low", database="postgres") as client:
+        expect_equal(client.rows("SELECT table_name, shard FROM dbaspot.shards"), [["shown", "0"], ["shown", "1"]])
+        for text in ("SELECT count(*) FROM hidden", "ALTER TABLE shown SET (shards = 3)",
+                     "SELECT dbaspot_rebalance_pause()", "SELECT dbaspot_rebalance_resume()"):
+            expect_error(client, text, "42501")
+
+
+if __name__ == "__main__":
+    wire.main([options_are_checked_and_shown, keys_hold_off_the_shard_key, lock_waits_span_the_sets,
+               fragments_give_the_rows_of_unsharded_tables, shards_need_privileges], ShardedServer)
