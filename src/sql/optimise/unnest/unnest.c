@@ -324,6 +324,24 @@ static void split_join_conditions(Optimiser *o, Plan *plan, ExprList *above)
     plan->join.conditions = rest;
 }
 
+/* A select list with volatile or set-returning calls stands above its ORDER BY. A join there would
+   lose the order. */
+static bool follows_its_sort(const Plan *project)
+{
+    const Plan *below = project->children[0];
+    bool is_postponed = false;
+
+    for (; below->kind == PLAN_PROJECT_SET || below->kind == PLAN_DISTINCT ||
+           (is_postponed && below->kind == PLAN_PROJECT);
+         below = below->children[0])
+        is_postponed |= below->kind == PLAN_PROJECT_SET;
+    if (below->kind != PLAN_SORT)
+        return false;
+    for (uint32_t i = 0; i < project->project.exprs.count; i++)
+        is_postponed |= expr_is_volatile(project->project.exprs.data[i]);
+    return is_postponed;
+}
+
 static void unnest_exprs(Optimiser *o, Plan **slot)
 {
     Plan *plan = *slot;
@@ -332,7 +350,10 @@ static void unnest_exprs(Optimiser *o, Plan **slot)
 
     switch (plan->kind) {
     case PLAN_FILTER: unnest_filter(&u, slot); return;
-    case PLAN_PROJECT: lift_list(&u, &plan->project.exprs); break;
+    case PLAN_PROJECT:
+        if (!follows_its_sort(plan))
+            lift_list(&u, &plan->project.exprs);
+        break;
     case PLAN_AGGREGATE:
         lift_list(&u, &plan->aggregate.groups);
         lift_list(&u, &plan->aggregate.aggs);
