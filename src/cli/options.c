@@ -190,6 +190,8 @@ static Status read_flags(Ctx *ctx, Settings *settings, const char *const *aliase
         if (id == SETTINGS_COUNT && !is_config)
             FAIL(ctx, E_CONFIG_FILE, "there is no flag --%.*s", (int)flag.len, flag.ptr);
         TRY(take_value(ctx, *argc, argv, &i, id, &value));
+        if (id == SETTING_ROLE && str_is(value, "coordinator"))
+            name = STR("node_role");
         if (!is_config)
             TRY(set(ctx, settings, name, value));
     }

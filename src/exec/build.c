@@ -5,8 +5,8 @@
 #include "exec/exec_int.h"
 
 #include "exec/file_scan.h"
-#include "exec/node_time.h"
 #include "exec/fragment/fragment_int.h"
+#include "exec/node_time.h"
 
 #define COST_MAX 1e12 /* beyond it estimates are wild, and progress has no use for them */
 

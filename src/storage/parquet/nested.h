@@ -26,8 +26,8 @@ typedef struct NestedColumn {
 } NestedColumn;
 
 /* NULL, with a reason, if the column is unsupported. REQUIRES: the whole subtree follows `node`. */
-const NestedColumn *nested_describe(Scope *scope, const SchemaNode *node, uint32_t first_chunk,
-                                    const char **reason);
+const NestedColumn *nested_schema_describe(Scope *scope, const SchemaNode *node,
+                                           uint32_t first_chunk, const char **reason);
 
 typedef struct NestedReader NestedReader;
 

@@ -110,8 +110,8 @@ static NestedField *read_field(SchemaWalk *walk, Levels levels)
     return list;
 }
 
-const NestedColumn *nested_describe(Scope *scope, const SchemaNode *node, uint32_t first_chunk,
-                                    const char **reason)
+const NestedColumn *nested_schema_describe(Scope *scope, const SchemaNode *node,
+                                           uint32_t first_chunk, const char **reason)
 {
     SchemaWalk walk = {scope, node, scope_new(scope, NestedColumn), first_chunk, NULL};
 

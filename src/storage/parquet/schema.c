@@ -291,7 +291,7 @@ static Leaf read_column(Scope *scope, uint32_t chunk, const Walk *walk, const Sc
         const SchemaNode *element =
             leaf.logical == LOGICAL_LIST ? list_element(walk, node, &levels) : NULL;
         if (element == NULL) {
-            leaf.nested = nested_describe(scope, node, chunk, &leaf.reason);
+            leaf.nested = nested_schema_describe(scope, node, chunk, &leaf.reason);
             accept(&leaf, leaf.nested ? OID_JSONB : OID_INVALID, FORM_TEXT);
             return leaf;
         }

@@ -4,8 +4,8 @@
 // cast checks them at once; columns have them among the table's (bind_row_checks). One thread.
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
-#include "sql/plan/effects.h"
 #include "sql/bind/row_shape.h"
+#include "sql/plan/effects.h"
 
 /* The function that raises what a failed condition means; its row in func/enum.def. */
 #define DOMAIN_FUNC_OID 9006
