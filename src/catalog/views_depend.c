@@ -128,6 +128,30 @@ Oid view_default_oid(const Table *table, const Column *column)
     return table->object.oid << 11 | (column->id & 0x7ff);
 }
 
+static void write_edge(const ViewWalk *walk, Part self, Dependency edge);
+
+/* On the routines, operators, types and extensions that a stored expression names as "#oid". */
+static void write_text_depends(const ViewWalk *walk, Part self, Str sql)
+{
+    while (sql.len) {
+        Str token = next_token(&sql);
+        if (token.len > 3 && token.ptr[0] == '"' && token.ptr[1] == '#' &&
+            token.ptr[token.len - 1] == '"')
+            write_edge(walk, self, (Dependency){.oid = (Oid)strtoul(token.ptr + 2, NULL, 10)});
+    }
+}
+
+static void write_expression_depends(const ViewWalk *walk, const Table *table)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        write_text_depends(walk,
+                           (Part){CLASS_DEFAULT, view_default_oid(table, &table->columns[i]), 0},
+                           table->columns[i].default_sql);
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        write_text_depends(walk, (Part){CLASS_CONSTRAINT, table->checks[i].oid, 0},
+                           table->checks[i].expr_sql);
+}
+
 static void write_default_depends(RowWriter *w, const Table *table, const Column *column)
 {
     Part self = {CLASS_DEFAULT, view_default_oid(table, column), 0};
@@ -174,6 +198,7 @@ static bool write_table_depends(void *arg, const Object *object)
     int64_t *columns = scope_new_array(writer_scope(w), int64_t, table->columns_count + 1);
 
     write_in_schema(w, object);
+    write_expression_depends(arg, table);
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (table->columns[i].default_sql.len && table->columns[i].generated == GENERATED_NONE)
             write_default_depends(w, table, &table->columns[i]);
@@ -308,6 +333,10 @@ static bool write_type_depends(void *arg, const Object *object)
         write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
     else if (base >= OID_USER_MIN)
         write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
+    write_text_depends(arg, self, type->default_sql);
+    for (uint32_t i = 0; i < type->checks_count; i++)
+        write_text_depends(arg, (Part){CLASS_CONSTRAINT, type->checks[i].oid, 0},
+                           type->checks[i].expr_sql);
     Str sql = type->default_sql;
     for (Oid sequence; sql.len > 0 && (sequence = next_sequence(&sql)) != 0;)
         write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");

@@ -66,7 +66,8 @@ static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, u
     text = str_copy(plans->scope, text);
     TRY(sql_parse(&session->ctx, plans->scope, text, &parsed));
     const AstNode *body = ((const AstStatement *)parsed.items[0])->body;
-    session->role = OID_ROLE_POSTGRES; /* constraints see what the user may not */
+    if (body->kind == AST_SELECT)          /* actions are planned as the table's owner */
+        session->role = OID_ROLE_POSTGRES; /* constraints see what the user may not */
     TRY(session_plan(session, body, text, &types, &count, &made->plan));
     scope_defer(plans->scope, free_plan, &made->plan);
     strmap_put(plans->by_text, text, made);

@@ -49,6 +49,11 @@ CREATE TRIGGER d AFTER DELETE ON event FOR EACH ROW EXECUTE FUNCTION note();
 INSERT INTO event SELECT 1, date '2019-12-29' + i, repeat('x', i) FROM generate_series(1, 30) i;
 """
 MORE = """
+CREATE DOMAIN checked AS int CHECK (twice(VALUE) > 0);
+CREATE DOMAIN filled AS int DEFAULT twice(1);
+CREATE FUNCTION zero() RETURNS int LANGUAGE sql AS 'SELECT 0';
+CREATE TABLE needed (a checked, b filled, c int DEFAULT zero() CHECK (c >= zero()));
+CREATE FUNCTION a_needs(needed) RETURNS int LANGUAGE sql AS 'SELECT 1';
 CREATE TYPE mood AS ENUM ('sad', 'glad');
 CREATE DOMAIN good AS mood CHECK (VALUE > 'sad');
 CREATE TABLE typed (id serial, m good DEFAULT 'glad', moods mood[] UNIQUE, a account);

@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three voters and a read-only replica under faults, checked by workloads.py.
 
-    tests/cluster/faults_test.py PROGRAM [--seed N] [--faults N] [--only FAULT,...]
+    tests/cluster/faults_test.py PROGRAM [--seed N] [--faults N] [--only FAULT,...] [--sharded]
 
 It runs in user, network and mount namespaces of its own: partitions are packet filter rules on a
 private loopback, and each disk is a small tmpfs. The first round strikes the leader with every
-fault; SOAK=1 goes on to 200 faults, at any node. The seed fixes the faults, not their timing."""
+fault; SOAK=1 goes on to 200 faults, at any node. The seed fixes the faults, not their timing.
+--sharded shards every table, and starts moving the shards of one before each fault."""
 
 import argparse
 import os
@@ -24,6 +25,7 @@ from workloads import Workloads
 
 FLAGS = ("--cluster-election-timeout", "600ms", "--cluster-log-retention", "256kB", "--autovacuum=off",
          "--log-segment-size", "1MB", "--delta-generation-size", "1MB", "--row-group-rows", "500")
+SHARDED = ("--dbaspot-shard-new-tables=on", "--cluster-election-timeout", "1500ms")
 
 
 def command(*words):
@@ -161,6 +163,8 @@ def run(cluster, arguments):
         place = 0 if first else nemesis.random.choice((0, 0, 0, 1, 2, 3))
         work.await_writes()
         victim = cluster.roles()[place]
+        if arguments.sharded:
+            victim.local(f"ALTER TABLE bank SET (shards = {2 + number % 3})")
         print(f"{time.strftime('%X')} {number + 1}: {name}, {victim}", flush=True)
         for _ in getattr(nemesis, name)(victim):
             if first or nemesis.random.random() < 0.6:
@@ -185,6 +189,7 @@ def main():
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30) if soak else 1)
     parser.add_argument("--faults", type=int, default=200 if soak else len(FAULTS))
     parser.add_argument("--only")
+    parser.add_argument("--sharded", action="store_true")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if not arguments.inside:
@@ -192,7 +197,7 @@ def main():
         os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--mount", *sys.argv, "--inside"])
     command("ip", "link", "set", "lo", "up")
     print(f"seed {arguments.seed}", flush=True)
-    cluster = Cluster(arguments.program, size=0, flags=FLAGS)
+    cluster = Cluster(arguments.program, size=0, flags=FLAGS + (SHARDED if arguments.sharded else ()))
     try:
         with cluster:
             run(cluster, arguments)

@@ -72,7 +72,7 @@ static Status table_is_visible(Measure *m)
 
     if (object == NULL) /* a composite type's row of pg_class */
         object = catalog_by_oid(m->catalog, type_of_relation(arg_oid(m, 0)));
-    if (object)
+    if (object && object->schema)
         give(m, ddl_is_visible(m->env, object));
     else if (view)
         give(m, strcmp(view->schema, "pg_catalog") == 0);

@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/codec.h"
+#include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "catalog/types/index_method.h"
@@ -241,12 +242,29 @@ static Status check_shard_key(Ddl *d, const Table *table)
     return OK;
 }
 
+/* A partitioned table stores no rows. `object` is a table, or one's partition key. */
+static Status check_not_partitioned(Ddl *d, const Object *object)
+{
+    bool is_key = object->kind == OBJECT_PARTITION_KEY;
+    const Object *table =
+        is_key ? catalog_by_oid(d->catalog, ((const ClassObject *)object)->parent) : object;
+
+    if (!table || table->kind != OBJECT_TABLE ||
+        !table_layout(((const Table *)table)->options).is_sharded ||
+        !(is_key || catalog_partition_key(d->catalog, d->scope, table->oid)))
+        return OK;
+    error_raise(d->ctx, E_WRONG_OBJECT_TYPE, "a partitioned table cannot have sharding options");
+    error_hint(d->ctx, "Set them on its partitions.");
+    return E_WRONG_OBJECT_TYPE;
+}
+
 Status sharding_place(Ddl *d, const Object *object)
 {
     Status st = OK;
     const Table *table = (const Table *)object;
     const Index *index = (const Index *)object;
 
+    TRY(check_not_partitioned(d, object));
     if (object->kind == OBJECT_INDEX && relation_is_sharded(index->relation_id) &&
         !index->clustered)
         return place(d, (const Table *)catalog_by_oid(d->catalog, index->table), index);

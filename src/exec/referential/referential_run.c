@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "exec/referential/referential.h"
+#include "sql/plan/routine_call.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -165,6 +166,13 @@ static ForeignKeyStatement statement_of(const ReferentialEvent *event)
     return FOREIGN_KEY_ORPHANS;
 }
 
+static Status run_action(void *arg)
+{
+    Run *run = arg;
+
+    return run_statement(run, statement_of(run->event));
+}
+
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event)
 {
     Status st = OK;
@@ -174,7 +182,12 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
     run.referenced = (const Table *)catalog_by_oid(env->catalog, event->key->references);
     ASSERT(run.referenced != NULL);
     TRY(make_params(&run));
-    TRY(run_statement(&run, statement_of(event)));
+    ForeignKeyStatement kind = statement_of(event);
+    if (kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS)
+        TRY(run_statement(&run, kind));
+    else /* it evaluates the defaults, checks and BEFORE triggers that the owner wrote */
+        TRY(env->session->routines->as_role(env->session->session, event->table->object.owner,
+                                            run_action, &run));
     run.newest = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
     if (run.newest)
         TRY(run_statement(&run, FOREIGN_KEY_ORPHANS));

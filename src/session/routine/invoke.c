@@ -228,6 +228,21 @@ static void leave(void *arg)
     session->nested.waiter.in_place -= !session->request.on_loop;
 }
 
+static Status as_role(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg)
+{
+    Session *session = arg;
+    Oid caller = session->role;
+    bool restricted = session->role_state.restricted;
+
+    if (role == caller)
+        return fn(fn_arg);
+    session_switch_role(session, role, true);
+    Status st = fn(fn_arg);
+    session_switch_role(session, caller, restricted);
+    session_check_names(session);
+    return st;
+}
+
 const RoutineHooks routine_hooks = {
     .call = call_scalar,
     .call_set = call_set,
@@ -238,4 +253,5 @@ const RoutineHooks routine_hooks = {
     .validate = validate,
     .enter = enter,
     .leave = leave,
+    .as_role = as_role,
 };

@@ -100,6 +100,8 @@ typedef struct RoutineHooks {
     /* Around the execution of a plan that has runs_routines. */
     void (*enter)(void *session, ActiveStatement *active);
     void (*leave)(void *session);
+    /* Calls `fn` with the role's privileges, as a SECURITY DEFINER routine would. */
+    Status (*as_role)(void *session, Oid role, Status (*fn)(void *arg), void *arg);
 } RoutineHooks;
 
 #endif
