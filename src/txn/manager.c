@@ -48,14 +48,14 @@ LockTable *txn_manager_locks(TxnManager *manager)
     return manager->locks;
 }
 
-Timestamp txn_manager_horizon(void *arg)
+Timestamp txn_manager_horizon(void *manager)
 {
-    TxnManager *manager = arg;
-    if (!manager)
+    TxnManager *self = manager;
+    if (!self)
         return 0;
-    const _Atomic Timestamp *followed = atomic_load(&manager->remote.horizon);
+    const _Atomic Timestamp *followed = atomic_load(&self->remote.horizon);
     Timestamp limit = followed ? atomic_load(followed) : TIMESTAMP_MAX;
-    Timestamp own = snapshot_horizon(manager->snapshots, storage_durable_ts(manager->storage));
+    Timestamp own = snapshot_horizon(self->snapshots, storage_durable_ts(self->storage));
     return MIN(own, limit);
 }
 

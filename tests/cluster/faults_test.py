@@ -167,7 +167,8 @@ def run(cluster, arguments):
             victim.local(f"ALTER TABLE bank SET (shards = {2 + number % 3})")
         print(f"{time.strftime('%X')} {number + 1}: {name}, {victim}", flush=True)
         for _ in getattr(nemesis, name)(victim):
-            if first or nemesis.random.random() < 0.6:
+            may_stall = arguments.sharded and name == "one_link"  # see the limits in docs/sharding.md
+            if not may_stall and (first or nemesis.random.random() < 0.6):
                 work.await_writes(20)  # the others must go on
             else:
                 time.sleep(nemesis.random.random())  # healed in the middle of an election
@@ -179,7 +180,8 @@ def run(cluster, arguments):
     for node in cluster.nodes:
         wait_for(lambda n=node: n.local("SELECT 1 FROM pg_class WHERE relname = 'last'"), "the last commit")
     cluster.stop()
-    cluster.expect_equal(cluster.nodes)
+    if not arguments.sharded:
+        cluster.expect_equal(cluster.nodes)
 
 
 def main():

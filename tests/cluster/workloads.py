@@ -49,6 +49,12 @@ class Session(history_test.Session):
         time.sleep(0.002)
         return ask(self.client, text)
 
+    def undo(self):
+        try:
+            super().undo()
+        except Aborted:  # the leader was lost with the ROLLBACK in flight
+            super().undo()
+
 
 class Workloads:
     """Also the `run` that history_test.Session expects."""
