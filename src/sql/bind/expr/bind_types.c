@@ -81,10 +81,39 @@ static const TypeInfo *find_enum_array(Binder *b, AstName name)
     return type_is_user(element) ? type_info(type_info(element)->array) : NULL;
 }
 
+/* Release 0.1.0 lacked these types, so its users' domains and enums of the same names keep their
+   precedence. In resolved text those have become oids, and the name means the built-in type. */
+static bool yields_to_user_type(Binder *b, const AstName *name)
+{
+    static const char *const added[] = {
+        "cidr",           "datemultirange", "daterange", "int4multirange", "int4range",
+        "int8multirange", "int8range",      "jsonpath",  "macaddr",        "macaddr8",
+        "money",          "nummultirange",  "numrange",  "point",          "refcursor",
+        "regconfig",      "regdictionary",  "timetz",    "tsmultirange",   "tsquery",
+        "tsrange",        "tstzmultirange", "tstzrange", "tsvector"};
+    const Object *user = NULL;
+    bool is_added = false;
+
+    const ViewSource *source = bind_view_source(b, name);
+    if (source)
+        user = catalog_by_oid(b->env->catalog, source->oid);
+    if (name->schema.ptr ||
+        !(user || b->env->trace || (b->env->text.ptr && !b->stored && !b->view)))
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(added); i++)
+        is_added |= str_is(name->name, added[i]);
+    for (uint32_t i = 0; is_added && !user && i < b->env->search_path_count; i++)
+        user = catalog_find_type(b->env->catalog, b->env->search_path[i], name->name);
+    return is_added && user && user->kind == OBJECT_TYPE &&
+           !type_is_composite(catalog_object_type(user));
+}
+
 static const TypeInfo *find_built_in(Binder *b, const AstName *name)
 {
     const TypeInfo *info = type_by_name(name->name);
 
+    if (info && yields_to_user_type(b, name))
+        return NULL;
     if (info && info->extension)
         return bind_sees_extension(b, info->extension, name->schema) ? info : NULL;
     return name->schema.ptr == NULL || str_is(name->schema, "pg_catalog") ? info : NULL;
