@@ -133,6 +133,9 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  add_test(NAME "shard/random" COMMAND tests/random/run.py $<TARGET_FILE:dbaspot> --sharded --schemas 5
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
 # Everything at once, for a few seconds.

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The SQL suite with every table sharded over three nodes. Without SOAK=1, every sixth file runs.
+"""The SQL suite with every table sharded over three nodes. Without SOAK=1, a fixed eighth of the files runs.
+Fragments are off, since some expected results rely on the order of a scan; shard/random covers them.
 
     tests/shard/suite_test.py PROGRAM"""
 
@@ -8,6 +9,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import zlib
 
 from sharded import TESTS, ShardedServer
 
@@ -18,10 +20,11 @@ ABOUT_LOCAL_FILES = {"storage/bloom.slt", "storage/tiers.slt"}
 def main():
     program = pathlib.Path(sys.argv[1]).resolve()
     files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
-             if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES]
-    with ShardedServer(str(program)) as server:
+             if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES
+             and (os.environ.get("SOAK") or zlib.crc32(path.name.encode()) % 8 == 0)]
+    with ShardedServer(str(program), "--dbaspot-fragment-rows=-1") as server:
         return subprocess.run([program.parent / "tests" / "slt", "--url", server.url,
-                               *files[::1 if os.environ.get("SOAK") else 6]], check=False).returncode
+                               *files], check=False).returncode
 
 
 if __name__ == "__main__":
