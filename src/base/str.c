@@ -85,11 +85,32 @@ static size_t utf8_char(const unsigned char *p, size_t left)
     return bytes;
 }
 
+/* At least 16 bytes, all from 1 to 127. The last block overlaps the one before. */
+static bool is_long_ascii(Str text)
+{
+    typedef int8_t Block __attribute__((vector_size(16)));
+    Block block, bad;
+    uint64_t halves[2];
+
+    if (text.len < sizeof block)
+        return false;
+    memcpy(&block, text.ptr + text.len - sizeof block, sizeof block);
+    bad = block <= 0;
+    for (size_t at = 0; at + sizeof block < text.len; at += sizeof block) {
+        memcpy(&block, text.ptr + at, sizeof block);
+        bad |= block <= 0;
+    }
+    memcpy(halves, &bad, sizeof halves);
+    return (halves[0] | halves[1]) == 0;
+}
+
 bool str_utf8_valid(Str text, size_t *bad_at)
 {
     const unsigned char *bytes = (const unsigned char *)text.ptr;
     size_t i = 0;
 
+    if (is_long_ascii(text))
+        return true;
     while (i < text.len) {
         uint64_t word;
         if (text.len - i >= sizeof word) {

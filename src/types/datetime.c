@@ -26,6 +26,12 @@ static int64_t floor_div(int64_t a, int64_t b)
 
 int32_t date_from_ymd(int32_t year, int32_t month, int32_t day)
 {
+    if (LIKELY(year > 0 && year < 10000 && month >= 1 && month <= 12)) { /* no negative quotients */
+        uint32_t years = (uint32_t)year - (month < 3), from_march = ((uint32_t)month + 9) % 12;
+        int64_t days =
+            years * 365 + years / 4 - years / 100 + years / 400 + (153 * from_march + 2) / 5;
+        return (int32_t)(days + day - 1 - 719468 - EPOCH_DAYS_1970);
+    }
     int64_t months = (int64_t)year * 12 + month - 3; /* March is the first */
     int64_t y = floor_div(months, 12);
     int64_t m = months - y * 12;

@@ -114,19 +114,21 @@ void bits_unpack(const uint8_t *packed, uint32_t width, uint32_t first, uint32_t
 void bits_pack(StrBuf *out, const uint64_t *values, uint32_t count, uint32_t width)
 {
     uint32_t bytes = (count * width + 7) / 8;
-    uint8_t *to = (uint8_t *)strbuf_reserve(out, bytes);
-    uint128_t held = 0;
+    char *to = strbuf_reserve(out, bytes + sizeof(uint64_t));
+    uint64_t held = 0;
     uint32_t held_bits = 0;
 
     ASSERT((uint64_t)count * width % 8 == 0);
     for (uint32_t i = 0; i < count; i++) {
-        held |= (uint128_t)values[i] << held_bits;
-        held_bits += width;
-        for (; held_bits >= 8; held_bits -= 8) {
-            *to++ = (uint8_t)held;
-            held >>= 8;
+        held |= values[i] << held_bits;
+        if (held_bits + width >= 64) {
+            memcpy(to, &held, sizeof held);
+            to += sizeof held;
+            held = values[i] >> 1 >> (63 - held_bits);
         }
+        held_bits = (held_bits + width) % 64;
     }
+    memcpy(to, &held, sizeof held);
     out->len += bytes;
 }
 
@@ -228,11 +230,15 @@ static void write_packed(StrBuf *out, const uint32_t *values, uint32_t count, ui
     if (count == 0)
         return;
     varint_write(out, groups << 1 | 1);
-    for (uint32_t group = 0; group < groups; group++) {
-        uint64_t eight[8] = {0};
-        for (uint32_t i = group * 8; i < MIN(group * 8 + 8, count); i++)
-            eight[i % 8] = values[i];
-        bits_pack(out, eight, 8, width);
+    uint64_t wide[256];
+    for (uint32_t taken; count; values += taken, count -= taken) {
+        taken = MIN(count, (uint32_t)ARRAY_COUNT(wide));
+        for (uint32_t i = 0; i < taken; i++)
+            wide[i] = values[i];
+        uint32_t padded = taken;
+        for (; padded % 8; padded++)
+            wide[padded] = 0;
+        bits_pack(out, wide, padded, width);
     }
 }
 
@@ -240,17 +246,18 @@ void rle_write(StrBuf *out, const uint32_t *values, uint32_t count, uint32_t wid
 {
     uint32_t from = 0; /* the first value that is not written yet */
 
-    for (uint32_t at = 0; at < count;) {
-        uint32_t end = at + 1;
-        while (end < count && values[end] == values[at])
+    /* A run starts where packed groups are full, so only every eighth value can start one. */
+    for (uint32_t at = 0; at + 8 <= count;) {
+        uint32_t end = at + 8, differing = 0;
+        for (uint32_t i = 1; i < 8; i++)
+            differing |= values[at + i] ^ values[at];
+        while (!differing && end < count && values[end] == values[at])
             end++;
-        /* A run starts where packed groups are full: it may give its first values to them. */
-        uint32_t start = MIN(at + (8 - (at - from) % 8) % 8, end);
-        if (end - start >= 8) {
-            write_packed(out, values + from, start - from, width);
-            varint_write(out, (end - start) << 1);
+        if (!differing) {
+            write_packed(out, values + from, at - from, width);
+            varint_write(out, (end - at) << 1);
             for (uint32_t i = 0; i < (width + 7) / 8; i++)
-                strbuf_append_char(out, (char)(values[start] >> (8 * i)));
+                strbuf_append_char(out, (char)(values[at] >> (8 * i)));
             from = end;
         }
         at = end;

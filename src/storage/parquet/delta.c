@@ -3,6 +3,7 @@
 // The encoding: block size, miniblocks a block, number of values, first value; then blocks of least
 // difference, a bit width a miniblock, packed differences above the least one. See delta.h.
 #include "storage/parquet/delta.h"
+#include "base/vectorize.h"
 
 #define BLOCK_VALUES     128
 #define BLOCK_MINIBLOCKS 4
@@ -139,7 +140,7 @@ const uint8_t *delta_end(const DeltaReader *reader)
     return at;
 }
 
-static void write_block(StrBuf *out, const int64_t *deltas, uint32_t count)
+VECTORIZED static void write_block(StrBuf *out, const int64_t *deltas, uint32_t count)
 {
     const uint32_t each = BLOCK_VALUES / BLOCK_MINIBLOCKS;
     uint64_t above[BLOCK_VALUES] = {0};
@@ -149,9 +150,13 @@ static void write_block(StrBuf *out, const int64_t *deltas, uint32_t count)
         min = MIN(min, deltas[i]);
     zigzag_write(out, min);
     uint8_t widths[BLOCK_MINIBLOCKS] = {0};
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < count; i++)
         above[i] = (uint64_t)deltas[i] - (uint64_t)min;
-        widths[i / each] = (uint8_t)MAX(widths[i / each], bits_width(above[i]));
+    for (uint32_t block = 0; block < BLOCK_MINIBLOCKS; block++) {
+        uint64_t bits = 0;
+        for (uint32_t i = 0; i < each; i++)
+            bits |= above[block * each + i];
+        widths[block] = (uint8_t)bits_width(bits);
     }
     strbuf_append(out, widths, sizeof widths);
     for (uint32_t i = 0; i * each < count; i++)

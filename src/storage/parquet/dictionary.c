@@ -16,7 +16,10 @@ static_assert((SLOTS_MAX & (SLOTS_MAX - 1)) == 0, "slots are chosen by a mask");
 static uint64_t hash_value(const Leaf *leaf, const void *value)
 {
     switch (leaf->physical) {
-    case PHYSICAL_BYTES: return hash_str(strview_str(value));
+    case PHYSICAL_BYTES:
+        if (((const StrView *)value)->len > STRVIEW_INLINE_MAX)
+            return hash_str(strview_str(value));
+        return hash_u64(load_u64(value) * 31 + load_u64((const void *)((const char *)value + 8)));
     case PHYSICAL_INT32:
     case PHYSICAL_FLOAT: return hash_u64(load_u32(value));
     case PHYSICAL_INT64:

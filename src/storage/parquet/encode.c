@@ -82,11 +82,16 @@ static Encoding choose_encoding(const ParquetWriter *writer, uint32_t column, bo
     const Leaf *leaf = &writer->leaves[column];
     const ColumnBuffer *buffer = &writer->columns[column];
     uint64_t plain = 0, delta = 0;
+    uint64_t coded = has_codes ? writer->dictionary.bytes +
+                                     (uint64_t)buffer->count * code_width(&writer->dictionary) / 8
+                               : UINT64_MAX / 8;
     Encoding best = ENCODING_PLAIN;
 
     for (uint32_t i = 0; i < buffer->pages.count; i++) {
         const PageValues *page = &buffer->pages.data[i];
         plain += plain_cost(leaf, page);
+        if (delta > coded)
+            continue; /* it has lost already */
         if (leaf->physical == PHYSICAL_INT32 || leaf->physical == PHYSICAL_INT64)
             delta += delta_cost(leaf, page);
         else if (leaf->physical == PHYSICAL_BYTES)
@@ -95,13 +100,9 @@ static Encoding choose_encoding(const ParquetWriter *writer, uint32_t column, bo
             delta = UINT64_MAX / 4;
     }
     uint64_t least = plain / 100 * GAIN_PERCENT_MAX;
-    if (has_codes) {
-        uint32_t width = code_width(&writer->dictionary);
-        uint64_t coded = writer->dictionary.bytes + (uint64_t)buffer->count * width / 8;
-        if (coded < least) {
-            least = coded;
-            best = ENCODING_RLE_DICTIONARY;
-        }
+    if (coded < least) {
+        least = coded;
+        best = ENCODING_RLE_DICTIONARY;
     }
     if (delta < least)
         best = leaf->physical == PHYSICAL_BYTES ? ENCODING_DELTA_BYTES : ENCODING_DELTA_BINARY;

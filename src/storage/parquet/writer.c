@@ -239,7 +239,12 @@ static Status take_values(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
     uint32_t at[TAKE_VALUES];
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < rows; i++) {
+    if (v->validity == NULL && page->rows % 64 == 0) { /* whole words of validity at once */
+        memset(page->validity + page->rows / 64, 0xff, rows / 64 * sizeof(uint64_t));
+        for (; count < rows / 64 * 64; count++)
+            at[count] = first + count;
+    }
+    for (uint32_t i = count; i < rows; i++) {
         bool valid = !vector_is_null(v, first + i);
         at[count] = first + i;
         count += valid;

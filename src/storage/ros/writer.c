@@ -147,19 +147,32 @@ static Str key_at(const Batch *batch, uint32_t row)
     return strview_str((const StrView *)keys->values + vector_index(keys, row));
 }
 
+static uint64_t string_bytes(const Batch *batch, uint32_t first, uint32_t rows)
+{
+    uint64_t bytes = 0;
+
+    for (const Vector *v = batch->columns; v < batch->columns + batch->columns_count; v++) {
+        for (uint32_t row = first; phys_has_payload(v->phys) && row < first + rows; row++) {
+            if (v->phys == PHYS_STRING && !vector_is_null(v, row))
+                bytes += vector_at(v, StrView, row).len;
+            else if (vector_payload(v, row))
+                bytes += vector_payload(v, row)->len;
+        }
+    }
+    return bytes;
+}
+
 /* How many of the rows from `first` on still fit the group, by the bytes of their strings. */
 static uint32_t fitting_rows(RosWriter *writer, const Batch *batch, uint32_t first, uint32_t rows)
 {
-    for (uint32_t row = 0; row < rows; row++) {
-        for (uint32_t c = 0; c < batch->columns_count; c++) {
-            const Vector *v = &batch->columns[c];
+    uint64_t all = writer->string_bytes + string_bytes(batch, first, rows);
 
-            if (v->phys == PHYS_STRING && !vector_is_null(v, first + row))
-                writer->string_bytes +=
-                    ((const StrView *)v->values)[vector_index(v, first + row)].len;
-            else if (vector_payload(v, first + row))
-                writer->string_bytes += vector_payload(v, first + row)->len;
-        }
+    if (all <= GROUP_STRING_BYTES) {
+        writer->string_bytes = all;
+        return rows;
+    }
+    for (uint32_t row = 0; row < rows; row++) {
+        writer->string_bytes += string_bytes(batch, first + row, 1);
         if (writer->string_bytes > GROUP_STRING_BYTES)
             return row + 1;
     }
