@@ -7,6 +7,8 @@
 #include "exec/file_scan.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/node_time.h"
+#include "exec/set_expand.h"
+#include "exec/window/top_filter.h"
 
 #define COST_MAX 1e12 /* beyond it estimates are wild, and progress has no use for them */
 
@@ -57,6 +59,10 @@ done:
 
 static Status build_node(Query *query, const Plan *plan, Stage *to)
 {
+    Stage *expansion = set_expand_new(query, plan, to);
+
+    if (expansion)
+        return build_plan(query, plan->children[0], expansion);
     switch (plan->kind) {
     case PLAN_SCAN: return (plan->scan.guard ? build_guarded_scan : build_scan)(query, plan, to);
     case PLAN_VIRTUAL:

@@ -8,6 +8,7 @@ struct SetCursor {
     Worker *worker;
     const Expr *expr;
     Eval **args;
+    const Vector **vectors; /* of the arguments, for the whole input batch */
     Datum *values;
     FuncCall call;
     Scope *state_scope;
@@ -39,6 +40,7 @@ Status set_cursor_new(Worker *worker, const Expr *call, const Visible *visible,
         cursor->memory[i] =
             scope_alloc(scope, (size_t)phys_size[type_phys(types[i])] * BATCH_ROWS_MAX);
     cursor->values = scope_new_array(scope, Datum, call->args_count + 1);
+    cursor->vectors = scope_new_array(scope, const Vector *, call->args_count + 1);
     cursor->args = scope_new_array(scope, Eval *, call->args_count + 1);
     for (uint32_t i = 0; i < call->args_count; i++)
         TRY(eval_compile(worker, call->args[i], visible, &cursor->args[i]));
@@ -52,7 +54,6 @@ Status set_cursor_start(SetCursor *cursor, const Batch *in, uint32_t row)
     Status st = OK;
     Worker *worker = cursor->worker;
     const FuncInfo *info = cursor->expr->func.info;
-    const Vector *v;
 
     scope_reset(cursor->state_scope);
     cursor->done = false;
@@ -64,8 +65,9 @@ Status set_cursor_start(SetCursor *cursor, const Batch *in, uint32_t row)
                               .session = worker->query->env->session,
                               .state_scope = cursor->state_scope};
     for (uint32_t i = 0; i < cursor->expr->args_count; i++) {
-        TRY(eval_run(worker, cursor->args[i], in, &v));
-        Datum datum = datum_from_vector(v, row);
+        if (row == 0)
+            TRY(eval_run(worker, cursor->args[i], in, &cursor->vectors[i]));
+        Datum datum = datum_from_vector(cursor->vectors[i], row);
         cursor->values[i] = datum_copy(cursor->state_scope, &datum);
         cursor->done |= info->strict && datum.is_null;
     }

@@ -61,7 +61,10 @@ static inline Status tuple_buffer_take(Ctx *ctx, TupleBuffer *buffer, Tuple *out
     }
     *out = buffer->last->tuples + (size_t)buffer->last->count++ * layout->tuple_bytes;
     buffer->count++;
-    memset(*out + layout->nulls_at, 0, layout->nulls_bytes);
+    if (LIKELY(layout->nulls_bytes == 1))
+        (*out)[layout->nulls_at] = 0;
+    else
+        memset(*out + layout->nulls_at, 0, layout->nulls_bytes);
     return OK;
 }
 

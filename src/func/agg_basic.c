@@ -320,6 +320,22 @@ static Status add_sum(AggCall *call, void *state, NumericSum from)
     return st;
 }
 
+/* The first row from `row` on that is not NULL; at least `rows` if there is none. */
+static inline uint32_t next_valid(const Vector *v, uint32_t row, uint32_t rows)
+{
+    if (v->validity == NULL)
+        return row;
+    while (v->form == VECTOR_FLAT && row < rows) {
+        uint64_t word = v->validity[row / 64] >> row % 64;
+        if (word)
+            return row + (uint32_t)__builtin_ctzll(word);
+        row = (row | 63) + 1;
+    }
+    while (row < rows && vector_is_null(v, row))
+        row++;
+    return row;
+}
+
 static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void *const *states,
                              void *one)
 {
@@ -329,10 +345,10 @@ static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void
 
     if (is_plain_sum(v, one))
         return add_sum(call, one, (NumericSum){rows, NULL, sum_values(v->values, rows), scale});
-    for (uint32_t i = 0; i < rows; i++) {
+    const Vector local = *v; /* stores into the states cannot alias it */
+    v = &local;
+    for (uint32_t i = next_valid(v, 0, rows); i < rows; i = next_valid(v, i + 1, rows)) {
         uint32_t at = vector_index(v, i);
-        if (v->validity && !bitmap_get(v->validity, at))
-            continue;
         void *state = one ? one : states[i];
         SumState *s = state;
         bool aligned = !has_scale || ((NumericSum *)state)->scale == scale;
@@ -340,7 +356,9 @@ static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void
         if (v->phys == PHYS_INT64 && aligned) {
             s->sum += ((const int64_t *)v->values)[at]; /* 2^62 rows before it overflows */
         } else if (v->phys == PHYS_NUMERIC) {
-            TRY(numeric_sum_add(call, state, &((const Numeric *)v->values)[at]));
+            const Numeric *value = &((const Numeric *)v->values)[at];
+            if (!numeric_sum_add_short(state, value))
+                TRY(numeric_sum_add(call, state, value));
         } else {
             int128_t value = v->phys == PHYS_INT64 ? ((const int64_t *)v->values)[at]
                                                    : ((const int128_t *)v->values)[at];

@@ -8,6 +8,8 @@
 
 #include <math.h>
 
+#define PREFETCH_ROWS 24
+
 typedef struct VarState {
     NumericSum sum;
     NumericSum squares;
@@ -29,6 +31,22 @@ static Numeric value_at(const Vector *v, uint32_t row, int scale)
     }
 }
 
+/* Values of 32 bits, whose squares need no overflow check; false for others. */
+static inline bool add_small(VarState *s, const Vector *v, uint32_t row, int scale)
+{
+    int64_t x = v->phys == PHYS_INT32   ? vector_at(v, int32_t, row)
+                : v->phys == PHYS_INT64 ? vector_at(v, int64_t, row)
+                : v->phys == PHYS_INT16 ? vector_at(v, int16_t, row)
+                                        : INT64_MAX;
+
+    if (x != (int32_t)x || s->sum.scale != scale || s->squares.scale != 2 * scale)
+        return false;
+    s->sum.partial += x;
+    s->squares.partial += x * x;
+    s->sum.count++;
+    return true;
+}
+
 static Status update(AggCall *call, const Vector *v, uint32_t rows, void *const *states, void *one)
 {
     Status st = OK;
@@ -38,6 +56,12 @@ static Status update(AggCall *call, const Vector *v, uint32_t rows, void *const 
         if (vector_is_null(v, i))
             continue;
         VarState *s = one ? one : states[i];
+        if (!one && i + PREFETCH_ROWS < rows) {
+            __builtin_prefetch(&((VarState *)states[i + PREFETCH_ROWS])->sum.partial, 1);
+            __builtin_prefetch(&((VarState *)states[i + PREFETCH_ROWS])->squares.scale, 1);
+        }
+        if (add_small(s, v, i, scale))
+            continue;
         Numeric x = value_at(v, i, scale);
         TRY(numeric_sum_add(call, &s->sum, &x));
         TRY(numeric_sum_add_square(call, &s->squares, &x));

@@ -10,6 +10,7 @@
 #include "types/numeric.h"
 
 #define FUNC(oid, name, result, kernel, ...) Status kernel(KERNEL_PARAMS);
+#include "base/vectorize.h"
 #include "func/arith.def"
 #undef FUNC
 
@@ -158,8 +159,8 @@ static bool beyond_38_digits(int128_t value)
 
 /* a +- b on scaled operands: both brought to the result's scale. Results of at most 18 digits
    cannot overflow 64 bits by their derivation. */
-static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out,
-                         int sign)
+VECTORIZED static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t rows,
+                                    Vector *out, int sign)
 {
     int scale = type_numeric_scale(out->type);
     int128_t a_factor = int128_pow10[scale - scale_of(args[0])];
@@ -172,8 +173,16 @@ static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t row
         int64_t fa = (int64_t)a_factor;
         int64_t fb = (int64_t)b_factor;
         /* Meaningless rows may wrap: unsigned arithmetic keeps that defined. */
-        KERNEL2_LOOPS(int64_t, int64_t,
-                      r[i] = (int64_t)((uint64_t)x * (uint64_t)fa + (uint64_t)y * (uint64_t)fb))
+        if (fb == 1) {
+            KERNEL2_LOOPS(int64_t, int64_t,
+                          r[i] = (int64_t)((uint64_t)x * (uint64_t)fa + (uint64_t)y))
+        } else if (fb == -1) {
+            KERNEL2_LOOPS(int64_t, int64_t,
+                          r[i] = (int64_t)((uint64_t)x * (uint64_t)fa - (uint64_t)y))
+        } else {
+            KERNEL2_LOOPS(int64_t, int64_t,
+                          r[i] = (int64_t)((uint64_t)x * (uint64_t)fa + (uint64_t)y * (uint64_t)fb))
+        }
         return OK;
     }
     for (uint32_t i = 0; i < rows; i++) {
@@ -209,12 +218,19 @@ Status func_numeric_sub(KERNEL_PARAMS)
 }
 
 /* False if a product takes more than 64 bits. */
-static bool mul_narrow(const Vector *const *args, uint32_t rows, int64_t *r)
+VECTORIZED static bool mul_narrow(const Vector *const *args, uint32_t rows, int64_t *r)
 {
     const int64_t *a = args[0]->values;
     const int64_t *b = args[1]->values;
+    uint64_t bits = 0;
     bool wide = false;
 
+    /* Small positive factors, the usual case, need no overflow check, so this loop vectorizes. */
+    KERNEL2_LOOPS(
+        int64_t, int64_t,
+        (bits |= (uint64_t)(x | y), r[i] = (int64_t)((uint64_t)(uint32_t)x * (uint32_t)y)))
+    if (bits <= INT32_MAX)
+        return true;
     KERNEL2_LOOPS(int64_t, int64_t, wide |= __builtin_mul_overflow(x, y, &r[i]))
     return !wide;
 }

@@ -4,6 +4,7 @@
 // the same without padding. See format_date.h.
 #include "func/format_date.h"
 
+#include "func/datum_kernel.h"
 #include "func/rows.h"
 #include "types/datetime.h"
 
@@ -176,12 +177,19 @@ static void put_ordinal(Writer *w, size_t start)
 static void put_number(Writer *w, int64_t value, int width)
 {
     size_t start = w->buf->len;
+    uint64_t rest = value < 0 ? -(uint64_t)value : (uint64_t)value;
+    int digits = 1;
 
-    strbuf_printf(w->buf, "%0*lld",
-                  fill_mode(w) ? 0
-                  : value < 0  ? width + 1
-                               : width,
-                  (long long)value);
+    for (uint64_t x = rest; x >= 10; x /= 10)
+        digits++;
+    if (!fill_mode(w))
+        digits = MAX(digits, width);
+    if (value < 0)
+        strbuf_append_char(w->buf, '-');
+    char *text = strbuf_reserve(w->buf, (size_t)digits);
+    w->buf->len += (size_t)digits;
+    for (; digits > 0; rest /= 10)
+        text[--digits] = (char)('0' + rest % 10);
     put_ordinal(w, start);
 }
 
@@ -332,7 +340,8 @@ static void put_day(Writer *w)
     const Shown *s = w->shown;
     int weekday = s->is_interval ? 0 : date_day_of_week(s->date);
     int32_t iso_year = 0;
-    int week = s->is_interval ? 0 : date_iso_week(s->date, &iso_year);
+    int week =
+        s->is_interval || w->node->keyword->id == KEY_DD ? 0 : date_iso_week(s->date, &iso_year);
 
     switch (w->node->keyword->id) {
     case KEY_DAY: put_name(w, format_days[weekday], 0, 9); break;
@@ -445,12 +454,19 @@ static Status put_field(Writer *w)
     return OK;
 }
 
+static Status compile_format(Ctx *ctx UNUSED, Scope *scope, Str format, void **out)
+{
+    *out = format_parse_date(scope, format);
+    return OK;
+}
+
 static Status put_all(FuncCall *call, Str format, const Shown *shown, StrBuf *buf)
 {
     Status st = OK;
-    const FormatNode *nodes = format_parse_date(call->scope, format);
+    void *nodes;
     Writer w = {.ctx = call->ctx, .buf = buf, .shown = shown};
 
+    TRY(kernel_compiled(call, format, compile_format, &nodes));
     for (w.node = nodes; w.node->kind != NODE_END; w.node++) {
         if (w.node->kind == NODE_ACTION)
             TRY(put_field(&w));

@@ -5,6 +5,7 @@
 // signs are what clients see. See format_number.h.
 #include "func/format_number.h"
 
+#include "func/datum_kernel.h"
 #include "func/rows.h"
 #include "types/decimal/digits.h"
 #include "types/float.h"
@@ -153,6 +154,23 @@ Status format_parse_number(Ctx *ctx, Scope *scope, Str format, NumberPattern *ou
     if (out->pre + out->post + out->multiplier > PATTERN_DIGITS_MAX)
         TRY(bad_pattern(ctx, "number pattern is too long"));
 done:
+    return st;
+}
+
+static Status compile_pattern(Ctx *ctx, Scope *scope, Str format, void **out)
+{
+    *out = scope_new(scope, NumberPattern);
+    return format_parse_number(ctx, scope, format, *out);
+}
+
+/* The format is parsed once for all rows that share it. */
+static Status find_pattern(FuncCall *call, Str format, NumberPattern *out)
+{
+    void *pattern;
+    Status st = kernel_compiled(call, format, compile_pattern, &pattern);
+
+    if (st == OK)
+        *out = *(const NumberPattern *)pattern;
     return st;
 }
 
@@ -529,7 +547,7 @@ static Status numeric_to_char(FuncCall *call, Numeric x, Str format, bool intege
     int64_t whole = 0;
 
     strbuf_init(&text);
-    TRY(format_parse_number(call->ctx, call->scope, format, &w.p));
+    TRY(find_pattern(call, format, &w.p));
     if (w.p.roman) {
         if (numeric_is_special(&x))
             FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "cannot convert %s to integer",
@@ -631,7 +649,7 @@ static Status float_to_char(FuncCall *call, double x, int digits_max, Str format
     StrBuf text;
 
     strbuf_init(&text);
-    TRY(format_parse_number(call->ctx, call->scope, format, &w.p));
+    TRY(find_pattern(call, format, &w.p));
     if (w.p.roman) {
         bool fits = x > -1e9 && x < 1e9;
         TRY(write_roman_number(call->ctx, &w, fits ? (int64_t)rint(x) : 0, &text));

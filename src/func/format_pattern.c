@@ -28,7 +28,7 @@ static const FormatKeyword *find_keyword(Str format, size_t at, const FormatKeyw
                                          size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (starts(format, at, keywords[i].name))
+        if (format.ptr[at] == keywords[i].name[0] && starts(format, at, keywords[i].name))
             return &keywords[i];
     }
     return NULL;

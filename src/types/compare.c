@@ -6,6 +6,7 @@
 #include "types/compare.h"
 
 #include "base/hash.h"
+#include "base/vectorize.h"
 #include "types/datetime.h"
 #include "types/numeric.h"
 #include "types/ops.h"
@@ -232,6 +233,11 @@ bool vector_equal(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_r
                 out[row] = hash(values[row]);                                \
             break;                                                           \
         }                                                                    \
+        if (v->validity == NULL && v->form == VECTOR_DICT) {                 \
+            for (uint32_t row = 0; row < rows; row++)                        \
+                out[row] = hash(values[v->indexes[row]]);                    \
+            break;                                                           \
+        }                                                                    \
         for (uint32_t row = 0; row < rows; row++) {                          \
             uint32_t at = vector_index(v, row);                              \
             bool valid = v->validity == NULL || bitmap_get(v->validity, at); \
@@ -251,7 +257,8 @@ static void hash_numbers(const Vector *from, uint32_t rows, uint64_t *out)
     }
 }
 
-static void hash_rows(const Vector *from, uint32_t rows, uint64_t *out)
+/* Vector units without a 64-bit multiplication are slower at this than scalar code. */
+NOT_VECTORIZED static void hash_rows(const Vector *from, uint32_t rows, uint64_t *out)
 {
     const Vector copy = *from, *v = &copy;
 

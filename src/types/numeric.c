@@ -618,6 +618,10 @@ int scaled_compare(int128_t a, int a_scale, int128_t b, int b_scale)
         return scaled_compare(a, a_scale, b * int128_pow10[-b_scale], 0);
     if ((a < 0) != (b < 0) || a == 0 || b == 0 || a_scale == b_scale)
         return (a > b) - (a < b);
+    int128_t wide_a = a, wide_b = b, *coarser = a_scale < b_scale ? &wide_a : &wide_b;
+    int128_t factor = (int128_t)pow10_of(MAX(a_scale, b_scale) - MIN(a_scale, b_scale));
+    if (!__builtin_mul_overflow(a_scale < b_scale ? a : b, factor, coarser))
+        return (wide_a > wide_b) - (wide_a < wide_b);
     Wide x = wide_mul(magnitude(a), pow10_of(MAX(b_scale - a_scale, 0)));
     Wide y = wide_mul(magnitude(b), pow10_of(MAX(a_scale - b_scale, 0)));
     int order = wide_compare(&x, &y);

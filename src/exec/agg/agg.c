@@ -212,7 +212,8 @@ static Status find_groups(AggState *state)
 
     TRY(agg_groups_find(ctx, state->worker->batch, state->few, state->table, &state->keys));
     if (state->few->few.groups_count == 0)
-        TRY(agg_table_find(ctx, state->table, &state->keys, NULL, state->tuples));
+        TRY(agg_table_find_direct(ctx, state->worker->batch, state->table, &state->keys,
+                                  spill_threshold(state->worker->query) / 4, state->tuples));
 done:
     return st;
 }

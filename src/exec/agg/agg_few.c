@@ -3,6 +3,7 @@
 // A row's raw code is a number in mixed radix, a digit a key. Those that occur get groups in turn,
 // and one row of each is looked up in the table. See agg_few.h.
 #include "exec/agg/agg_few.h"
+#include "base/vectorize.h"
 
 #define CODES_MAX  1024 /* raw ones */
 #define ROWS_MIN   256
@@ -55,7 +56,7 @@ static bool find_numeric_limits(const Vector *v, uint32_t rows, Digit *out, uint
 }
 
 /* False if it is not one of few values. */
-static bool find_digit(const Vector *v, uint32_t rows, Digit *out)
+VECTORIZED static bool find_digit(const Vector *v, uint32_t rows, Digit *out)
 {
     uint64_t range = 0;
     uint32_t last = 0;
@@ -100,7 +101,8 @@ static bool find_digit(const Vector *v, uint32_t rows, Digit *out)
         }                                                                            \
     } while (0)
 
-static void add_digits(const Vector *key, uint32_t rows, const Digit *digit, uint16_t *codes)
+VECTORIZED static void add_digits(const Vector *key, uint32_t rows, const Digit *digit,
+                                  uint16_t *codes)
 {
     const Vector v = *key; /* codes might lie in *key, for all that the compiler knows */
     uint32_t radix = digit->radix;

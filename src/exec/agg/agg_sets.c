@@ -42,7 +42,7 @@ typedef struct Deriving {
     VectorBuffer *buffers;
 } Deriving;
 
-/* Adds d->from[0..rows), groups of the widest set, to those of another one. */
+/* Adds d->from[0..rows), groups of a wider set, to those of `set`. */
 static Status add_groups(Deriving *d, uint32_t set, uint32_t rows)
 {
     Status st = OK;
@@ -51,8 +51,11 @@ static Status add_groups(Deriving *d, uint32_t set, uint32_t rows)
     Batch keys = {rows, self->keys_count, d->keys};
     Tuple *pair[2] = {d->into, d->from};
 
-    for (uint32_t i = 0; i + 1 < self->keys_count; i++)
-        tuple_gather(&d->table->layout, i, d->from, rows, &d->buffers[i], &d->all[i]);
+    for (uint32_t i = 0; i + 1 < self->keys_count; i++) {
+        d->all[i].type = self->key_types[i];
+        if (self->plan->aggregate.sets[set] >> i & 1)
+            tuple_gather(&d->table->layout, i, d->from, rows, &d->buffers[i], &d->all[i]);
+    }
     agg_set_keys(self, d->worker->batch, set, d->all, d->keys);
     TRY(agg_table_find(d->worker->ctx, d->table, &keys, NULL, d->into));
     for (uint32_t i = 0; i < rows; i++) {
@@ -64,6 +67,25 @@ static Status add_groups(Deriving *d, uint32_t set, uint32_t rows)
     scope_reset(d->worker->batch);
 done:
     return st;
+}
+
+/* The groups of one set, which follow each other in the table. */
+typedef struct SetGroups {
+    AggScan first;
+    uint64_t count;
+} SetGroups;
+
+/* Of the sets that are there and have all of its columns, the one with the fewest groups. */
+static const SetGroups *smallest_source(const AggStage *self, const SetGroups *groups, uint32_t set)
+{
+    const uint64_t *sets = self->plan->aggregate.sets;
+    const SetGroups *best = &groups[self->widest_set];
+
+    for (uint32_t i = 0; i < set; i++) {
+        if ((sets[set] & ~sets[i]) == 0 && groups[i].count < best->count)
+            best = &groups[i];
+    }
+    return best;
 }
 
 static Status derive(Worker *worker, AggStage *self, AggState *state)
@@ -79,13 +101,20 @@ static Status derive(Worker *worker, AggStage *self, AggState *state)
     d->all = scope_new_array(worker->scope, Vector, self->keys_count);
     d->keys = scope_new_array(worker->scope, Vector, self->keys_count);
     d->buffers = vector_buffers_new(worker->scope, self->keys_count);
-    uint64_t widest = state->table->tuples.count; /* what is added comes behind them */
-    for (uint32_t set = 0; set < self->plan->aggregate.sets_count; set++) {
-        AggScan scan = agg_scan(state->table);
-        for (uint64_t left = set == self->widest_set ? 0 : widest, rows; left; left -= rows) {
-            rows = agg_scan_next(&scan, d->from, (uint32_t)MIN(left, BATCH_ROWS_MAX));
-            TRY(add_groups(d, set, (uint32_t)rows));
+    const TupleBuffer *tuples = &state->table->tuples;
+    SetGroups *groups = scope_new_array(worker->scope, SetGroups, self->plan->aggregate.sets_count);
+    groups[self->widest_set] = (SetGroups){agg_scan(state->table), tuples->count};
+    for (uint32_t set = 0; tuples->count && set < self->plan->aggregate.sets_count; set++) {
+        if (set == self->widest_set)
+            continue;
+        SetGroups from = *smallest_source(self, groups, set);
+        AggScan end = {.table = state->table, .chunk = tuples->last, .at = tuples->last->count};
+        uint64_t before = tuples->count;
+        for (uint32_t rows; from.count; from.count -= rows) {
+            rows = agg_scan_next(&from.first, d->from, (uint32_t)MIN(from.count, BATCH_ROWS_MAX));
+            TRY(add_groups(d, set, rows));
         }
+        groups[set] = (SetGroups){end, tuples->count - before};
     }
 done:
     return st;

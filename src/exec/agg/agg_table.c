@@ -136,8 +136,13 @@ static Status take_new(Ctx *ctx, AggTable *table, uint64_t hash, uint64_t at, Tu
 
     TRY(tuple_buffer_take(ctx, &table->tuples, out));
     memcpy(*out, &hash, sizeof hash);
-    if (table->states_bytes)
-        memset(*out + table->layout.extra_at, 0, table->states_bytes);
+    uint8_t *states = *out + table->layout.extra_at;
+    if (table->states_bytes >= 16 && table->states_bytes <= 32) { /* two stores instead of a call */
+        memset(states, 0, 16);
+        memset(states + table->states_bytes - 16, 0, 16);
+    } else if (table->states_bytes) {
+        memset(states, 0, table->states_bytes);
+    }
     table->parts[agg_part(hash)]++;
     table->slots[at] = (hash & ~ADDRESS_MASK) | (uint64_t)(uintptr_t)*out;
 done:

@@ -28,8 +28,9 @@ typedef struct AggTable {
     uint32_t *rows, *fresh, *rejected;
     uint32_t batch_rows; /* room in these */
     uint32_t fresh_count;
-    Tuple *found;          /* of agg_table_add */
-    VectorBuffer *buffers; /* of agg_table_adopt */
+    Tuple *found;             /* of agg_table_add */
+    VectorBuffer *buffers;    /* of agg_table_adopt */
+    struct AggDirect *direct; /* of agg_table_find_direct */
 } AggTable;
 
 /* Hashes fall into parts by bits that slots do not use. */
@@ -45,6 +46,10 @@ AggTable *agg_table_new(Scope *scope, const SqlType *types, uint32_t keys_count,
    `hashes` NULL: they are computed. */
 Status agg_table_find(Ctx *ctx, AggTable *table, const Batch *keys, const uint64_t *hashes,
                       Tuple *tuples);
+/* The same for a batch of only the keys, faster if they are integers. It may keep `bytes_max` more;
+   `scope` is for the batch. */
+Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batch *keys,
+                             size_t bytes_max, Tuple *tuples);
 /* As agg_table_find, but nothing is added: NULL for a key that is not there. */
 void agg_table_lookup(AggTable *table, const Batch *keys, const uint64_t *hashes, Tuple *tuples);
 /* Adds the keys that are not there. */

@@ -67,10 +67,10 @@ static Status run_when(Worker *worker, Eval *eval, Remaining *r, const Vector *v
 
     for (uint32_t i = 0; i < r->batch.rows_count; i++) {
         uint32_t row = r->at ? r->at[i] : i;
-        if (eval_bool_at(v, i) == 1)
-            taken[taken_count++] = row;
-        else
-            left[left_count++] = row;
+        bool holds = eval_bool_at(v, i) == 1;
+        taken[taken_count] = left[left_count] = row;
+        taken_count += holds;
+        left_count += !holds;
     }
     if (taken_count == 0)
         goto done;
@@ -102,6 +102,51 @@ static Status run_case(Worker *worker, Eval *eval, const Batch *in, const Vector
     if (r.at == NULL)
         r.at = identity(r.all, r.batch.rows_count);
     TRY(take_branch(worker, eval, eval->args[last], &r.batch, r.at));
+    *out = &eval->result;
+done:
+    return st;
+}
+
+static void fill_constant(Eval *eval, const Vector *constant, uint32_t rows)
+{
+    size_t filled = phys_size[eval->result.phys], bytes = filled * rows;
+    char *values = eval->values;
+
+    if (vector_is_null(constant, 0)) {
+        memset(values, 0, bytes);
+        return;
+    }
+    memcpy(values, constant->values, filled);
+    for (; filled < bytes; filled *= 2)
+        memcpy(values + filled, values, MIN(filled, bytes - filled));
+}
+
+/* One WHEN and a constant ELSE, as in conditional sums: only the rows that pass are visited. */
+static Status run_single_when(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = OK;
+    uint32_t rows = in->rows_count;
+    const Vector *v;
+    Remaining r;
+    Batch slice;
+
+    if (rows <= 1)
+        return run_case(worker, eval, in, out);
+    remaining_init(worker, eval, in, &r);
+    eval_result_flat(worker, eval, rows);
+    TRY(eval_run(worker, eval->args[0], in, &v));
+    uint32_t count = eval_select_true(v, rows, r.taken);
+    TRY(eval_run(worker, eval->args[2], in, &v));
+    TRY(eval_coerce(worker, eval, rows, &v));
+    fill_constant(eval, v, rows);
+    if (vector_is_null(v, 0)) {
+        uint64_t *validity = eval_result_validity(worker, eval, rows);
+        memset(validity, 0, bitmap_words(rows) * sizeof *validity);
+        for (uint32_t i = 0; i < count; i++)
+            bitmap_set(validity, r.taken[i]);
+    }
+    batch_slice(&slice, worker->batch, in, r.taken, count);
+    TRY(take_branch(worker, eval, eval->args[1], &slice, r.taken));
     *out = &eval->result;
 done:
     return st;
@@ -148,5 +193,8 @@ Status eval_init_condition(Worker *worker UNUSED, Eval *eval)
 {
     eval->result.phys = (uint8_t)type_phys(eval->expr->type);
     eval->fn = eval->expr->kind == EXPR_CASE ? run_case : run_coalesce;
+    if (eval->fn == run_case && eval->expr->args_count == 3 &&
+        eval->expr->args[2]->kind == EXPR_CONST)
+        eval->fn = run_single_when;
     return OK;
 }

@@ -6,6 +6,9 @@
 // build columns copied out of the tuples.
 #include "exec/join/hash_join.h"
 
+/* The buckets of a smaller table stay in the processor's cache. */
+#define CACHED_TUPLES 16384
+
 typedef struct ProbeState {
     HashJoin *self;
     Worker *worker;
@@ -170,11 +173,16 @@ static Status add_pairs(ProbeState *state, const Batch *in, const uint32_t *rows
 {
     Status st = OK;
 
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t taken; count; rows += taken, count -= taken) {
         if (state->pairs == BATCH_ROWS_MAX)
             TRY(flush_pairs(state, in));
-        state->pair_rows[state->pairs] = rows[i];
-        state->pair_tuples[state->pairs++] = state->current[rows[i]];
+        Tuple *tuples = state->pair_tuples + state->pairs;
+        Tuple const *current = state->current;
+        taken = MIN(count, BATCH_ROWS_MAX - state->pairs);
+        memcpy(state->pair_rows + state->pairs, rows, taken * sizeof *rows);
+        for (uint32_t i = 0; i < taken; i++)
+            tuples[i] = current[rows[i]];
+        state->pairs += taken;
     }
 done:
     return st;
@@ -190,7 +198,7 @@ static uint32_t find_chains(ProbeState *state)
     Tuple *current = state->current;
     uint32_t *active = state->active, count = 0;
 
-    for (uint32_t i = 0; i < keys.count; i++)
+    for (uint32_t i = 0; table.count > CACHED_TUPLES && i < keys.count; i++)
         __builtin_prefetch((const void *)&table.buckets[keys.hashes[keys.rows[i]] & table.mask]);
     for (uint32_t i = 0; i < keys.count; i++) {
         uint32_t row = keys.rows[i];
@@ -198,8 +206,10 @@ static uint32_t find_chains(ProbeState *state)
         current[row] = tuple;
         active[count] = row;
         count += tuple != NULL;
-        __builtin_prefetch(tuple);
     }
+    /* Never of NULL: that costs a page walk each time. */
+    for (uint32_t i = 0; table.count > CACHED_TUPLES && i < count; i++)
+        __builtin_prefetch(current[active[i]]);
     return count;
 }
 
@@ -246,8 +256,9 @@ static uint32_t advance(ProbeState *state, uint32_t active, bool satisfied_leave
         current[row] = next;
         rows[count] = row;
         count += next != NULL && !(satisfied_leave && matched[row]);
-        __builtin_prefetch(next);
     }
+    for (uint32_t i = 0; i < count; i++)
+        __builtin_prefetch(current[rows[i]]);
     return count;
 }
 

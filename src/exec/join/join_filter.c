@@ -6,6 +6,7 @@
 // one that the probe begins with: the 16-bit filter in the bucket of the row's hash.
 #include "exec/join/join_filter.h"
 
+#include "base/vectorize.h"
 #include "exec/agg/agg_table.h"
 #include "exec/join/hash_join.h"
 
@@ -209,8 +210,8 @@ bool join_filter_span(const JoinFilter *filter, SqlType type, Datum *low, Datum 
 }
 
 /* Rows whose distance has its bit set. */
-static uint32_t select_present(const uint64_t *present, const uint64_t *distances, uint32_t rows,
-                               uint32_t *out)
+VECTORIZED static uint32_t select_present(const uint64_t *present, const uint64_t *distances,
+                                          uint32_t rows, uint32_t *out)
 {
     uint32_t kept = 0;
 

@@ -5,6 +5,7 @@
 // outside overflows. Called by the join's build and probe (hash_build.c, hash_table.c), and by
 // scans that feed it.
 #include "exec/join/key_span.h"
+#include "base/vectorize.h"
 
 bool key_span_suits(SqlType type)
 {
@@ -56,7 +57,8 @@ uint64_t key_span_values(const KeySpan *span)
             out[row] = MIN((uint64_t)(int64_t)values[vector_index(v, row)] - low, count); \
     } while (0)
 
-void key_span_distances(const KeySpan *span, const Vector *from, uint32_t rows, uint64_t *out)
+VECTORIZED static void find_distances(const KeySpan *span, const Vector *from, uint32_t rows,
+                                      uint64_t *out)
 {
     const Vector copy = *from, *v = &copy;
     uint64_t low = (uint64_t)span->low, count = key_span_values(span);
@@ -66,6 +68,11 @@ void key_span_distances(const KeySpan *span, const Vector *from, uint32_t rows, 
     case PHYS_INT32: DISTANCES(int32_t); break;
     default: DISTANCES(int64_t); break;
     }
+}
+
+void key_span_distances(const KeySpan *span, const Vector *from, uint32_t rows, uint64_t *out)
+{
+    find_distances(span, from, rows, out);
 }
 
 uint64_t key_span_distance(const KeySpan *span, const TupleField *field, const uint8_t *tuple)

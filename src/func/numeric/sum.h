@@ -35,4 +35,16 @@ static inline bool numeric_sum_try(int128_t *partial, int128_t value)
     return true;
 }
 
+/* Adds a 64-bit value that needs no rescaling; false, with nothing changed, for any other. */
+static inline bool numeric_sum_add_short(NumericSum *sum, const Numeric *value)
+{
+    int64_t low = (int64_t)value->coefficient;
+    bool is_aligned = (value->scale == sum->scale) | ((low == 0) & (value->scale < sum->scale));
+
+    if (!(is_aligned & (value->kind == NUMERIC_FINITE) & (low == value->coefficient)))
+        return false;
+    sum->partial += low;
+    return true;
+}
+
 #endif

@@ -3,6 +3,7 @@
 // Encoding a column chunk, once, and reading vectors out of it, in tight loops over one width each.
 // See chunk.h. Any thread.
 #include "storage/cache/chunk.h"
+#include "base/vectorize.h"
 
 /* Readable bytes before a string: the last 16 that end with a short one are loaded as a whole. */
 #define STRING_MARGIN 16
@@ -301,22 +302,22 @@ typedef struct Pick {
     uint32_t count;
 } Pick;
 
-#define DEFINE_WIDEN(name, T, W)                                      \
-    static void name(const Chunk *chunk, const Pick *pick, void *out) \
-    {                                                                 \
-        const W *from = (const W *)chunk->values + pick->first;       \
-        const uint32_t *rows = pick->rows;                            \
-        uint32_t count = pick->count;                                 \
-        uint64_t base = (uint64_t)chunk->base;                        \
-        T *to = out;                                                  \
-                                                                      \
-        if (rows) {                                                   \
-            for (uint32_t i = 0; i < count; i++)                      \
-                to[i] = (T)(int64_t)(from[rows[i]] + base);           \
-        } else {                                                      \
-            for (uint32_t i = 0; i < count; i++)                      \
-                to[i] = (T)(int64_t)(from[i] + base);                 \
-        }                                                             \
+#define DEFINE_WIDEN(name, T, W)                                                 \
+    VECTORIZED static void name(const Chunk *chunk, const Pick *pick, void *out) \
+    {                                                                            \
+        const W *from = (const W *)chunk->values + pick->first;                  \
+        const uint32_t *rows = pick->rows;                                       \
+        uint32_t count = pick->count;                                            \
+        uint64_t base = (uint64_t)chunk->base;                                   \
+        T *to = out;                                                             \
+                                                                                 \
+        if (rows) {                                                              \
+            for (uint32_t i = 0; i < count; i++)                                 \
+                to[i] = (T)(int64_t)(from[rows[i]] + base);                      \
+        } else {                                                                 \
+            for (uint32_t i = 0; i < count; i++)                                 \
+                to[i] = (T)(int64_t)(from[i] + base);                            \
+        }                                                                        \
     }
 #define DEFINE_WIDEN_FROM(W, bytes)                \
     DEFINE_WIDEN(widen_##bytes##_to_2, int16_t, W) \
