@@ -122,6 +122,9 @@ static void *alloc_in_new_block_locked(DeltaArena *arena, size_t bytes)
     DeltaBlock *block = block_new(arena, large ? large_bytes : arena->next_bytes);
 
     atomic_store_explicit(&block->used, bytes, memory_order_relaxed);
+    /* The pool does not count small blocks: a series of them must lead to larger ones. */
+    if (large && large_bytes < MEMORY_POOL_BLOCK_MIN)
+        arena->next_bytes = MIN(arena->next_bytes * 2, BLOCK_BYTES_MAX);
     if (large && current && !arena->ordered) {
         block->next = current->next;
         current->next = block;
