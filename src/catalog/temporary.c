@@ -27,18 +27,26 @@ static RelationId relation_of(const Object *object)
     return 0;
 }
 
+Status temp_note_relation(Ctx *ctx, Txn *txn, RelationId relation, bool noted)
+{
+    char bytes[4];
+    Str key = note_key(relation, bytes);
+
+    return noted ? txn_put_unlocked(ctx, txn, RELATION_TEMPORARY, key, STR(""))
+                 : txn_delete_unlocked(ctx, txn, RELATION_TEMPORARY, key);
+}
+
 Status temp_note_relations(Ctx *ctx, Txn *txn, const Object *before, const Object *after)
 {
     Status st = OK;
     RelationId old = relation_of(before);
     RelationId new = relation_of(after);
-    char key[4];
 
-    TRY(txn_put_unlocked(ctx, txn, RELATION_TEMPORARY, note_key(TOUCHED, key), STR("")));
+    TRY(temp_note_relation(ctx, txn, TOUCHED, true));
     if (old && old != new)
-        TRY(txn_delete_unlocked(ctx, txn, RELATION_TEMPORARY, note_key(old, key)));
+        TRY(temp_note_relation(ctx, txn, old, false));
     if (new &&old != new)
-        TRY(txn_put_unlocked(ctx, txn, RELATION_TEMPORARY, note_key(new, key), STR("")));
+        TRY(temp_note_relation(ctx, txn, new, true));
 done:
     return st;
 }

@@ -9,6 +9,8 @@
 
 /* What a temporary object's change does to the notes; `before` or `after` may be NULL. */
 Status temp_note_relations(Ctx *ctx, Txn *txn, const Object *before, const Object *after);
+/* Adds or removes the note of any relation that a crash would leave behind. */
+Status temp_note_relation(Ctx *ctx, Txn *txn, RelationId relation, bool noted);
 /* Drops what sessions of an earlier run have left. */
 Status temp_drop_leftovers(Ctx *ctx, CatalogManager *manager);
 

@@ -24,6 +24,8 @@ typedef struct DdlEnv {
     BindEnv *bind;
     const DdlHooks *hooks;
     Storage *storage;
+    TxnManager *txns; /* set if the statement is a transaction by itself, and so may run online */
+    int64_t lock_timeout_ms; /* 0: none */
     bool shards_new_tables;
     Str source; /* the whole text: AST locations point into it */
     /* "relation "t" already exists, skipping": level NOTICE. */

@@ -21,6 +21,7 @@ typedef struct Ddl {
     Txn *txn;
     ARRAY(Oid) permitted; /* see ddl_permit */
     bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
+    bool defers_copy;     /* ddl_rewrite leaves the new relation empty: see table/online.h */
 } Ddl;
 
 typedef ARRAY(Str) StrList;

@@ -45,6 +45,8 @@ typedef struct IndexBuild {
     Expr *predicate; /* NULL: none */
     /* Nothing is written: the entries that are there must be those of the rows (XX002). */
     bool check_only;
+    const struct Backfill
+        *backfill; /* one round of an online build; NULL: writers are locked out */
 } IndexBuild;
 
 /* Writes an entry for each row that the environment's snapshot sees. 23505 "could not create unique

@@ -160,7 +160,9 @@ struct Session {
     uint64_t search_path_version;
     char schema_name[NAME_BYTES_MAX]; /* info.schema */
     bool search_path_stale;           /* or the role: names may mean other things */
-    uint64_t plan_epoch;              /* identifies the role, search path and planner settings */
+    bool avoided_index; /* see BindEnv: plans are made again in the next transaction */
+    uint32_t plan_generation;
+    uint64_t plan_epoch; /* identifies the role, search path and planner settings */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */

@@ -5,8 +5,10 @@
 // One thread a session.
 #include "session/session_past.h"
 
+#include "catalog/external/property.h"
 #include "catalog/statistics.h"
 #include "os/clock.h"
+#include <stdlib.h>
 
 /* Microseconds since 2000. */
 static Status parse(Session *session, Str text, const TypeIoContext *io, int64_t *out)
@@ -70,6 +72,24 @@ static uint64_t version_of(const Object *object)
     return analysed ? table->statistics->since : object->version;
 }
 
+/* An online rewrite commits its rows in batches, of which an older snapshot would see some. */
+static Status check_filled(Session *session, const PlannedStatement *plan)
+{
+    Timestamp snapshot_ts = txn_snapshot_ts(session->txn);
+
+    for (uint32_t i = 0; snapshot_ts && i < plan->tables_count; i++) {
+        const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
+        const char *filled = table ? property_get(table, PROPERTY_FILLED_AT) : NULL;
+
+        if (filled && strtoull(filled, NULL, 10) > snapshot_ts)
+            return error_raise(
+                &session->ctx, E_SERIALIZATION_FAILURE,
+                "could not serialize access due to concurrent rewrite of table \"%.*s\"",
+                (int)table->name.len, table->name.ptr);
+    }
+    return OK;
+}
+
 Status session_past_check(Session *session, const PlannedStatement *plan)
 {
     Timestamp past = txn_past(session->txn);
@@ -85,5 +105,6 @@ Status session_past_check(Session *session, const PlannedStatement *plan)
         error_detail(&session->ctx, "It was made, altered or truncated since.");
         return E_NOT_IN_PREREQUISITE_STATE;
     }
-    return OK;
+    return txn_isolation(session->txn) == ISOLATION_READ_COMMITTED ? OK
+                                                                   : check_filled(session, plan);
 }

@@ -103,7 +103,7 @@ void session_check_names(Session *session)
         *epoch = strmap_count(epochs) + 1;
         strmap_put(epochs, str_copy(session->scope, key), epoch);
     }
-    session->plan_epoch = *epoch;
+    session->plan_epoch = (uint64_t)session->plan_generation << 32 | *epoch;
 }
 
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count)
@@ -126,6 +126,10 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .params_count = params_count,
         .params_cap = params_count,
         .planner = planner_settings(session),
+        .snapshot_ts = session->txn && txn_isolation(session->txn) != ISOLATION_READ_COMMITTED
+                           ? txn_snapshot_ts(session->txn)
+                           : 0,
+        .avoided_index = &session->avoided_index,
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,
     };

@@ -64,6 +64,11 @@ Status session_txn_ensure(Session *session)
     catalog_set_temp(session->catalog, session->temp);
     catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
+    if (session->avoided_index) {
+        session->avoided_index = false;
+        session->plan_generation++;
+        session->search_path_stale = true;
+    }
     TRY(session_past_begin(session));
 done:
     return st;

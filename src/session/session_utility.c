@@ -95,6 +95,9 @@ static Status run_ddl(Session *session, Run *run)
         catalog_refresh(session->catalog);
         session_ddl_env(session, run->text, snapshot, &bind, &env);
         scope_reset(run->scope);
+        if (session->block == BLOCK_NONE && !txn_has_written(session->txn))
+            env.txns = atomic_load(&session->node->txns);
+        env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
         st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
         if (st == OK)
             txn_statement_end(session->txn);

@@ -47,6 +47,9 @@ typedef struct BindEnv {
     const struct TriggerFiring *trigger; /* whose transition tables are visible */
     uint32_t inline_depth;
     bool reads_rows; /* with `defines`: the query will run, so partitions are expanded */
+    /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */
+    Timestamp snapshot_ts;
+    bool *avoided_index; /* set when the optimiser passes over such an index */
 } BindEnv;
 
 /* SELECT, VALUES, INSERT, UPDATE, DELETE, and the queries inside EXPLAIN, COPY (…), CREATE TABLE

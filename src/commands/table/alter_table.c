@@ -8,6 +8,7 @@
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/online.h"
 #include "commands/table/sharding.h"
 #include "commands/types/composite.h"
 
@@ -278,6 +279,25 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
     return st;
 }
 
+/* Validation needs no lock against writers, who already obey the constraint. Sets defers_copy if a
+ * column is widened online. */
+static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object, TableLock *out)
+{
+    Status st = OK;
+    bool validates = true;
+
+    d->defers_copy = false;
+    for (uint32_t i = 0; i < ast->commands.count; i++)
+        validates &= ((const AstAlterCommand *)ast->commands.items[i])->kind ==
+                     AST_ALTER_VALIDATE_CONSTRAINT;
+    if (ast->commands.count == 1 && online_is_possible(d, object))
+        TRY(alter_is_widening(d, (const Table *)object,
+                              (const AstAlterCommand *)ast->commands.items[0], &d->defers_copy));
+    *out = validates || d->defers_copy ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_ACCESS_EXCLUSIVE;
+done:
+    return st;
+}
+
 Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
 {
     Status st = OK;
@@ -293,9 +313,12 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
     if (ddl_is_system_view(d, &ast->table->name))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: \"%.*s\" is a system catalog",
              STR_ARGS(ast->table->name.name));
+    TRY(choose_lock(d, ast, ddl_find(d, &ast->table->name), &spec.lock));
     TRY(ddl_open(d, &ast->table->name, spec, &object));
     if (object == NULL)
         return OK;
+    TRY(choose_lock(d, ast, object, &spec.lock)); /* it may have changed before it was locked */
+    TRY(ddl_lock(d, object->oid, spec.lock));
     for (uint32_t i = 0; i < ast->commands.count; i++)
         TRY(check_action(d, object, (const AstAlterCommand *)ast->commands.items[i]));
     for (int pass = 0; pass < PASS_COUNT; pass++) {
@@ -306,6 +329,8 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
             TRY(ddl_alter_hierarchy(d, object->oid, command, ast->table->only, alter_one));
         }
     }
+    if (d->defers_copy)
+        TRY(online_rewrite(d, (const Table *)object, alter_table_now(d, object->oid)));
 done:
     return st;
 }

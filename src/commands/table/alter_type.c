@@ -6,6 +6,7 @@
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/index_method.h"
+#include "commands/table/online.h"
 #include "sql/parse/parse.h"
 #include "types/cast.h"
 
@@ -40,6 +41,36 @@ static bool keeps_rows(SqlType from, SqlType to)
     case OID_TIMESTAMPTZ: return typmod_widens(from, to);
     default: return false;
     }
+}
+
+static bool widens(SqlType from, SqlType to)
+{
+    if (from.oid == OID_NUMERIC && to.oid == OID_NUMERIC)
+        return from.typmod >= 0 &&
+               (to.typmod < 0 || (type_numeric_scale(from) == type_numeric_scale(to) &&
+                                  type_numeric_precision(from) <= type_numeric_precision(to)));
+    return (from.oid == OID_INT2 && to.oid == OID_INT4) ||
+           ((from.oid == OID_INT2 || from.oid == OID_INT4) && to.oid == OID_INT8);
+}
+
+Status alter_is_widening(Ddl *d, const Table *table, const AstAlterCommand *command, bool *out)
+{
+    Status st = OK;
+    Column typed = {0};
+    char serial;
+
+    *out = false;
+    if (command->kind != AST_ALTER_COLUMN_TYPE || command->expr)
+        return OK;
+    uint32_t at = ddl_column_at(table->columns, table->columns_count, command->name);
+
+    if (at == UINT32_MAX)
+        return OK;
+    TRY(ddl_column_type(d, command->column, &typed, &serial));
+    *out = !typed.domain && widens(table->columns[at].type, typed.type) &&
+           !keeps_rows(table->columns[at].type, typed.type);
+done:
+    return st;
 }
 
 typedef struct ViewSearch {

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CREATE INDEX: columns, expressions and partial indexes, of any access method.
-// The table's SHARE lock keeps writers out while it is filled. One thread.
+// The table's SHARE lock keeps writers out while it is filled, unless the build is online. One
+// thread.
 #include "commands/ddl_int.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/index_method.h"
+#include "commands/table/online.h"
 
 static Status check_supported(Ddl *d, const AstCreateIndex *ast)
 {
@@ -153,7 +155,13 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
 
     TRY(check_supported(d, ast));
     TRY(ddl_index_method(d, ast->method, &ast->options, &spec));
-    TRY(ddl_open(d, &ast->table->name, (OpenSpec){.lock = TABLE_SHARE}, &object));
+    TRY(ddl_open(d, &ast->table->name,
+                 (OpenSpec){.lock = ast->concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE},
+                 &object));
+    bool online = ast->concurrently && online_is_possible(d, object);
+
+    if (!online)
+        TRY(ddl_lock(d, object->oid, TABLE_SHARE));
     if (object->kind != OBJECT_TABLE)
         return wrong_relation(d, object);
     const Table *table = (const Table *)object;
@@ -172,6 +180,8 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     const Index *index = ddl_new_index(d, table, &spec, false);
     TRY(catalog_put(d->ctx, d->catalog, &index->object));
     table = (const Table *)catalog_by_oid(d->catalog, object->oid);
+    if (online)
+        return online_build_index(d, table, index);
     TRY(ddl_build_index(d, table, index));
     TRY(ddl_propagate(d, table->object.oid, ast->table->only));
 done:

@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "commands/acl/privilege.h"
+#include "commands/table/online.h"
 #include "commands/table/sharding.h"
 #include "commands/template/template.h"
 #include "exec/insert.h"
@@ -302,11 +303,21 @@ done:
 
 // --- indexes ------------------------------------------------------------------------------------
 
-static Status run_index_build(Ddl *d, const Table *table, const Index *index, bool check_only)
+typedef struct IndexJob {
+    Ddl *d;
+    IndexBuild build;
+    const Snapshot *snapshot;
+} IndexJob;
+
+static Status run_index_job(void *arg)
 {
     Status st = OK;
+    const IndexJob *job = arg;
+    Ddl *d = job->d;
     ExecEnv exec = d->env->exec;
-    IndexBuild build = {.table = table, .index = index, .check_only = check_only};
+    IndexBuild build = job->build;
+    const Table *table = build.table;
+    const Index *index = build.index;
 
     build.exprs = scope_new_array(d->scope, Expr *, index->columns_count);
     for (uint32_t i = 0; i < index->columns_count; i++) {
@@ -319,42 +330,36 @@ static Status run_index_build(Ddl *d, const Table *table, const Index *index, bo
     }
     if (index->predicate_sql.len)
         TRY(ddl_bind_stored(d, table, index->predicate_sql, sql_type(OID_BOOL), &build.predicate));
-    exec.snapshot = ddl_fresh_snapshot(d);
+    exec.snapshot = job->snapshot;
     exec.counters = NULL;
     TRY(index_build(d->ctx, d->scope, &exec, &build));
 done:
     return st;
 }
 
-typedef struct IndexJob {
-    Ddl *d;
-    const Table *table;
-    const Index *index;
-    bool check_only;
-} IndexJob;
-
-static Status run_index_job(void *arg)
-{
-    const IndexJob *job = arg;
-
-    return run_index_build(job->d, job->table, job->index, job->check_only);
-}
-
 /* The functions in index expressions must not gain the privileges of whoever maintains the table.
  */
-static Status run_as_owner(Ddl *d, const Table *table, const Index *index, bool check_only)
+Status ddl_run_index_build(Ddl *d, const IndexBuild *build, const Snapshot *snapshot)
 {
-    IndexJob job = {d, table, index, check_only};
+    IndexJob job = {d, *build, snapshot};
+    const Table *table = build->table;
 
     if (table->object.owner == d->bind->role)
         return run_index_job(&job);
-    return d->env->hooks->run_as(d->bind->session->session, table->object.owner, run_index_job,
-                                 &job);
+    Oid caller = d->bind->role;
+
+    d->bind->role = table->object.owner;
+    Status st =
+        d->env->hooks->run_as(d->bind->session->session, table->object.owner, run_index_job, &job);
+
+    d->bind->role = caller;
+    return st;
 }
 
 Status ddl_build_index(Ddl *d, const Table *table, const Index *index)
 {
-    return run_as_owner(d, table, index, false);
+    return ddl_run_index_build(d, &(IndexBuild){.table = table, .index = index},
+                               ddl_fresh_snapshot(d));
 }
 
 Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
@@ -362,7 +367,8 @@ Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
     /* The key that orders the rows has no entries. */
     if (index->relation_id == table->relation_id)
         return OK;
-    return run_as_owner(d, table, index, true);
+    return ddl_run_index_build(d, &(IndexBuild){.table = table, .index = index, .check_only = true},
+                               ddl_fresh_snapshot(d));
 }
 
 // --- rewrites -----------------------------------------------------------------------------------
@@ -573,9 +579,11 @@ Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values)
     AstSelect *select = ast_select(d, &from->object, values, to->columns.count);
     if (!same_key(from, to))
         add_order(d, &to->table, select);
-    TRY(ddl_copy_sink(d, &to->table, &sink));
-    TRY(bind_stored_query(d, &select->node, &query));
-    st = ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink);
+    if (!d->defers_copy) {
+        TRY(ddl_copy_sink(d, &to->table, &sink));
+        TRY(bind_stored_query(d, &select->node, &query));
+        st = ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink);
+    }
     if (st != OK)
         return rewrite_error(d, from, st);
     TRY(put_rewritten(d, &to->table));

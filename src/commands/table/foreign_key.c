@@ -400,8 +400,10 @@ Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *ke
                   .columns = (uint32_t *)key->columns,
                   .referenced_columns = (uint32_t *)key->referenced_columns,
                   .key = *key};
+    Status st = ddl_lock(d, key->references, TABLE_ROW_SHARE);
 
-    return check_rows(&k, true);
+    k.referenced = alter_table_now(d, key->references);
+    return st == OK ? check_rows(&k, true) : st;
 }
 
 // --- ADD ----------------------------------------------------------------------------------------

@@ -3,10 +3,11 @@
 // Filling a new index from the rows of its table: its entries are sorted and then written, which
 // touches each piece of memory once. A unique index finds a duplicate when it meets its neighbour;
 // the table is read again for the message. Or checking that an old one has an entry for each row
-// and no other. One thread, under a table lock that keeps writers out.
+// and no other. One thread, under a table lock that keeps writers out or as a round of a backfill.
 #include "catalog/acl.h"
 #include "exec/index/exclusion.h"
 #include "exec/insert.h"
+#include "exec/modify/backfill.h"
 #include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
 #include "txn/remote.h"
@@ -150,15 +151,20 @@ done:
 
 typedef Status (*BuildBatch)(Build *build, const Batch *scanned);
 
+static ScanSpec scan_spec(const Build *build)
+{
+    return (ScanSpec){.relation = &build->spec->table->relation,
+                      .columns = build->columns,
+                      .columns_count = build->columns_count,
+                      .with_key = true};
+}
+
 static Status scan_table(Build *build, BuildBatch each)
 {
     Status st = OK;
     Worker *worker = build->writer.worker;
     Scope *scope = scope_open(worker->scope, "index scan");
-    ScanSpec spec = {.relation = &build->spec->table->relation,
-                     .columns = build->columns,
-                     .columns_count = build->columns_count,
-                     .with_key = true};
+    ScanSpec spec = scan_spec(build);
     TableScan *scan;
     Batch batch;
 
@@ -227,6 +233,9 @@ static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
 {
     Entries entries = {build, tuples, count};
 
+    if (build->spec->backfill)
+        return backfill_write(build->writer.worker->ctx, build->spec->backfill->txns,
+                              &build->writer.txn, put_entries, &entries);
     if (txn_wants_batch(build->writer.txn, build->spec->index->relation_id))
         return txn_run_batched(build->writer.worker->ctx, build->writer.txn, put_entries, &entries);
     return put_entries(&entries);
@@ -259,6 +268,43 @@ static Status write_sorted(Build *build)
         TRY(run_merge_next(worker->ctx, merge, tuples, BATCH_ROWS_MAX, &count));
         TRY(write_entries(build, tuples, count));
     } while (count);
+done:
+    return st;
+}
+
+static Status remove_changed(void *arg, const Batch *rows)
+{
+    Status st = OK;
+    Build *build = arg;
+
+    TRY(make_entries(build, rows));
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
+        if (build->index.present[row])
+            TRY(index_delete(&build->writer, &build->index, byte_list_at(&build->index.keys, row)));
+    }
+done:
+    return st;
+}
+
+static Status add_changed(void *arg, const Batch *rows)
+{
+    Status st = OK;
+    Build *build = arg;
+    bool exists;
+    Str key, value;
+
+    TRY(make_entries(build, rows));
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
+        for (Str rest = byte_list_at(&build->index.keys, row);
+             build->index.present[row] && rest.len;) {
+            index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row), &key,
+                             &value);
+            TRY(index_put(&build->writer, &build->index, key, value, &exists));
+            if (exists)
+                TRY(fail_at(build, row, E_UNIQUE_VIOLATION, "could not create unique index",
+                            "is duplicated"));
+        }
+    }
 done:
     return st;
 }
@@ -350,10 +396,15 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
     if (spec->check_only) {
         TRY(scan_table(build, check_batch));
         TRY(count_entries(build, own));
+    } else if (spec->backfill && spec->backfill->since) {
+        ScanSpec scan = scan_spec(build);
+
+        TRY(backfill_round(spec->backfill, &build->writer, &scan, remove_changed, add_changed,
+                           build));
     } else {
         TRY(scan_table(build, sort_batch));
         TRY(write_sorted(build));
-        if (index_is_checked_later(spec->index))
+        if (index_is_checked_later(spec->index) && !spec->backfill)
             TRY(scan_table(build, check_claims));
     }
 done:

@@ -91,6 +91,14 @@ bool index_covers(Optimiser *o, const Plan *scan, const Index *index, const Expr
 {
     ExprList wanted = {0};
 
+    /* The table's copy of an index has no version. */
+    const Object *own =
+        o->env->snapshot_ts ? catalog_by_oid(o->env->catalog, index->object.oid) : NULL;
+
+    if (own && own->version > o->env->snapshot_ts && own->version != UINT64_MAX) {
+        *o->env->avoided_index = true;
+        return false;
+    }
     if (index->predicate_sql.len == 0)
         return true;
     Expr *predicate = conjuncts->count ? bind_definition(o, scan, index->predicate_sql) : NULL;

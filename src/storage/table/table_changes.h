@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of a relation that were written between two snapshots. Online schema changes use them
+// to catch up with concurrent writers.
+#ifndef DBASPOT_STORAGE_TABLE_TABLE_CHANGES_H
+#define DBASPOT_STORAGE_TABLE_TABLE_CHANGES_H
+
+#include "storage/table/table.h"
+
+typedef Status (*ChangedKeys)(void *arg, const Str *keys, uint32_t count);
+
+/* Calls `each` with batches of the keys inserted, updated or deleted after `since`, ascending.
+ * REQUIRES: the relation is not sharded, and a transaction holds a snapshot at or before `since`.
+ */
+Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, RelationId relation, Timestamp since,
+                          ChangedKeys each, void *arg);
+
+#endif
