@@ -21,5 +21,7 @@ INSERT INTO shop.sale (item) VALUES (500);
 INSERT INTO keyless VALUES (51);
 UPDATE item SET price = price + 0.01, small = -small WHERE id % 5 = 0;
 DELETE FROM item WHERE id = 250;
+INSERT INTO fee DEFAULT VALUES;
+INSERT INTO fee VALUES (-1);
 REFRESH MATERIALIZED VIEW summary;
 VACUUM ANALYZE;

@@ -4,6 +4,13 @@ CREATE ROLE reader LOGIN;
 CREATE SCHEMA shop;
 CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
 CREATE DOMAIN positive AS int DEFAULT 1 CHECK (VALUE > 0);
+-- A name that later became a built-in type. The path makes PostgreSQL choose the domain too.
+CREATE DOMAIN money AS numeric(8,3) CHECK (VALUE >= 0);
+SET search_path = public, pg_catalog;
+CREATE TABLE fee (amount money DEFAULT 1.125::money CHECK (amount < 100::money));
+CREATE VIEW doubled_fee AS SELECT (amount * 2)::money AS amount FROM fee;
+RESET search_path;
+INSERT INTO fee VALUES (2.5);
 CREATE VIEW source AS
 SELECT g AS id, g % 2 = 0 AS flag, g::int2 AS small, g * 10000000000 AS big, (g / 4.0)::real AS f4,
        g / 8::float8 AS f8, (g * 1.25)::numeric(18,2) AS price, (g * 1e20)::numeric(38,6) AS wide,

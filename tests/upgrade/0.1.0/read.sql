@@ -12,4 +12,5 @@ SELECT id FROM item WHERE free = 1;
 SELECT v FROM by_number WHERE k BETWEEN -1 AND 0.5 ORDER BY k;
 SELECT obj_description('item'::regclass), has_table_privilege('reader', 'item', 'SELECT'),
        has_table_privilege('reader', 'late', 'SELECT'), pg_get_viewdef('shop.sad') LIKE '%*%';
+SELECT * FROM doubled_fee ORDER BY 1;
 REINDEX TABLE item;
