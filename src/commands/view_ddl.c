@@ -163,8 +163,7 @@ static Status view_columns(Ddl *d, const AstCreateView *ast, const PlannedStatem
 
     if (ast->columns.count > count)
         FAIL(d->ctx, E_SYNTAX, "CREATE VIEW specifies more column names than columns");
-    if (count == 0)
-        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "view must have at least one column");
+
     for (uint32_t i = 0; i < count; i++) {
         const PlanColumn *from = &query->result_columns[i];
         SqlType type = from->type.oid == OID_UNKNOWN ? sql_type(OID_TEXT) : from->type;

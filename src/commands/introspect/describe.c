@@ -17,6 +17,7 @@
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
+#include "sql/stored/show.h"
 #include "sql/stored/stored.h"
 #include "types/array.h"
 
@@ -30,6 +31,7 @@ typedef struct Describe {
     const Catalog *catalog;
     const Datum *args;
     uint32_t args_count;
+    const Table *table; /* whose columns expressions refer to; may be NULL */
     StrBuf out;
     bool found; /* else the answer is NULL */
 } Describe;
@@ -108,61 +110,12 @@ static void append_qualified(Describe *call, const Object *object)
 
 // --- indexes and constraints --------------------------------------------------------------------
 
-/* The text inside parentheses that enclose all of it; the text itself if none do. */
-static Str inside_parentheses(Str text)
-{
-    uint32_t depth = 0;
-    char quote = 0;
-
-    if (text.len < 2 || text.ptr[0] != '(')
-        return text;
-    for (size_t i = 0; i + 1 < text.len; i++) {
-        char c = text.ptr[i];
-        if (quote)
-            quote = c == quote ? 0 : quote;
-        else if (c == '\'' || c == '"')
-            quote = c;
-        else
-            depth += (c == '(') - (c == ')');
-        if (depth == 0 && !quote)
-            return text;
-    }
-    return (Str){text.ptr + 1, text.len - 2};
-}
-
-/* AND, OR and NOT with the parentheses that precedence needs. AST_OR is the weakest `parent`. */
-static void append_pretty(Describe *call, const AstNode *node, AstBoolOp parent)
-{
-    const AstBoolExpr *expr = (const AstBoolExpr *)node;
-
-    if (!ast_is(node, AST_BOOL_EXPR)) {
-        strbuf_append_str(&call->out, inside_parentheses(stored_text(call->scope, node)));
-        return;
-    }
-    bool wraps = parent == AST_NOT || (parent == AST_AND && expr->op == AST_OR);
-    strbuf_printf(&call->out, "%s%s", wraps ? "(" : "", expr->op == AST_NOT ? "NOT " : "");
-    for (uint32_t i = 0; i < expr->args.count; i++) {
-        if (i > 0)
-            strbuf_append_c(&call->out, expr->op == AST_AND ? " AND " : " OR ");
-        append_pretty(call, expr->args.items[i], expr->op);
-    }
-    strbuf_append_c(&call->out, wraps ? ")" : "");
-}
-
-/* Pretty texts do without the outer parentheses. */
 static void append_expr(Describe *call, Str sql)
 {
     Str text = ddl_display_expr(call->env, call->scope, sql);
 
-    AstNode *ast;
-    Ctx ctx;
-    ctx_init(&ctx);
-    if (arg_pretty(call) && sql_parse_expr(&ctx, call->scope, text, &ast) == OK &&
-        ast_is(ast, AST_BOOL_EXPR))
-        append_pretty(call, ast, AST_OR);
-    else
-        strbuf_append_str(&call->out, arg_pretty(call) ? inside_parentheses(text) : text);
-    ctx_free(&ctx);
+    strbuf_append_str(&call->out,
+                      show_expr(call->scope, call->env, call->table, text, arg_pretty(call)));
 }
 
 static bool is_call(Str sql)
@@ -172,7 +125,9 @@ static bool is_call(Str sql)
     Scope *scope = scope_open(NULL, "is_call");
 
     ctx_init(&ctx);
-    bool call = sql_parse_expr(&ctx, scope, sql, &ast) == OK && ast->kind == AST_FUNC_CALL;
+    bool call = sql_parse_expr(&ctx, scope, sql, &ast) == OK &&
+                (ast->kind == AST_FUNC_CALL || ast->kind == AST_COALESCE ||
+                 ast->kind == AST_NULLIF || ast->kind == AST_MIN_MAX);
     ctx_free(&ctx);
     scope_close(scope);
     return call;
@@ -289,10 +244,17 @@ static Status describe_index(Describe *call)
         return OK;
     const Index *index = (const Index *)object;
     const Table *table = (const Table *)catalog_by_oid(call->catalog, index->table);
+    call->table = table;
     call->found = true;
     if (only > 0) {
         if (only <= index->columns_count)
             append_index_column(call, table, &index->columns[only - 1], NULL);
+        else if (only <= index->columns_count + index->included_count)
+            sql_quote_identifier(&call->out,
+                                 table
+                                     ->columns[ddl_column_by_id(
+                                         table, index->included[only - 1 - index->columns_count])]
+                                     .name);
         return OK;
     }
     strbuf_printf(&call->out, "CREATE %sINDEX ", index_is_unique(index) ? "UNIQUE " : "");
@@ -329,6 +291,7 @@ typedef struct ConstraintSearch {
     const Table *table;
     const Index *index;
     const CheckConstraint *check;
+    const UserType *domain;
     const ForeignKey *key;
 } ConstraintSearch;
 
@@ -354,12 +317,15 @@ static bool find_constraint(void *arg, const Object *object)
 }
 
 /* A domain's condition has VALUE in capitals. */
-static void append_domain_check(Describe *call, Str sql)
+static void append_domain_check(Describe *call, const UserType *domain, Str sql)
 {
     size_t start = call->out.len;
     bool in_word = false;
+    Column value = {.name = STR("value"), .type = domain->base};
 
+    call->table = &(Table){.columns = &value, .columns_count = 1};
     append_expr(call, sql);
+    call->table = NULL;
     char *copy = scope_strndup(call->scope, call->out.ptr + start, call->out.len - start),
          quote = 0;
     call->out.len = start;
@@ -382,6 +348,7 @@ static bool find_domain_check(void *arg, const Object *object)
         if (type->checks[i].oid == search->oid)
             search->check = &type->checks[i];
     }
+    search->domain = type;
     return search->check == NULL;
 }
 
@@ -438,13 +405,14 @@ static Status describe_constraint(Describe *call)
     ConstraintSearch search = {.oid = (Oid)arg_number(call, 0)};
 
     search_constraint(call->catalog, &search);
+    call->table = search.table;
     bool of_domain = search.index == NULL && search.check == NULL && search.key == NULL;
     if (of_domain)
         catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
     if (search.check) {
         strbuf_append_c(&call->out, "CHECK (");
         if (of_domain)
-            append_domain_check(call, search.check->expr_sql);
+            append_domain_check(call, search.domain, search.check->expr_sql);
         else
             append_expr(call, search.check->expr_sql);
         strbuf_printf(&call->out, ")%s", search.check->not_valid ? " NOT VALID" : "");
@@ -471,7 +439,11 @@ static Status describe_view(Describe *call)
     if (object == NULL || object->kind != OBJECT_VIEW)
         return OK;
     TRY(ddl_display_view(call->ctx, call->scope, call->env, (const View *)object, &query));
-    strbuf_printf(&call->out, " %.*s;", STR_ARGS(query));
+    bool wraps = call->args_count > 1 && call->args[1].type.oid == OID_INT4; /* implies pretty */
+
+    strbuf_append_str(&call->out,
+                      show_query(call->scope, call->env, query, wraps || arg_pretty(call)));
+    strbuf_append_char(&call->out, ';');
     call->found = true;
 done:
     return st;
@@ -481,6 +453,9 @@ done:
 
 static Status describe_expr(Describe *call)
 {
+    const Object *relation = catalog_by_oid(call->catalog, (Oid)arg_number(call, 1));
+
+    call->table = relation && relation->kind == OBJECT_TABLE ? (const Table *)relation : NULL;
     append_expr(call, arg_text(call, 0));
     call->found = true;
     return OK;

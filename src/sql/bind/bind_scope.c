@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "sql/bind/access.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/deparse.h"
 
@@ -178,6 +179,7 @@ Status bind_find_column_here(Binder *b, Level *level, Str name, int32_t location
         goto done;
     TRY(check_lateral(b, level, found_in, location));
     note_lateral(level);
+    bind_trace_column(b, level, found_in, found, location);
     *out = bind_range_ref(b, found, location);
 done:
     return st;

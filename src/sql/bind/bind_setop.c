@@ -2,6 +2,7 @@
 //
 // UNION, INTERSECT, EXCEPT and VALUES: rows of several origins brought to common column types; and
 // the coercion of a finished query's columns.
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
 
@@ -49,6 +50,7 @@ static Status retype_unknown(Binder *b, BoundQuery *query, uint32_t at, SqlType 
 
     if (source == NULL)
         goto done;
+    bind_trace_coercion(b, *source, type.oid);
     TRY(bind_coerce(b, *source, type, CAST_ASSIGNMENT, (*source)->location, source));
     if (type.oid == OID_NUMERIC && type.typmod < 0)
         TRY(bind_plain_numeric(b, source));

@@ -206,3 +206,36 @@ void bind_trace_fields(Binder *b, const AstIndirection *star, const Str *names, 
     }
     u64map_put(trace->stars, (uintptr_t)star, list);
 }
+
+void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr)
+{
+    BindTrace *trace = trace_of(b);
+
+    if (trace == NULL || trace->nodes == NULL)
+        return;
+    NodeTrace *entry = scope_new(b->scope, NodeTrace);
+
+    *entry = (NodeTrace){.expr = expr, .type = expr->type.oid};
+    u64map_put(trace->nodes, (uintptr_t)node, entry);
+    u64map_put(trace->nodes, (uintptr_t)expr, entry);
+}
+
+void bind_trace_coercion(Binder *b, const Expr *expr, Oid target)
+{
+    BindTrace *trace = trace_of(b);
+    NodeTrace *entry = trace && trace->nodes ? u64map_get(trace->nodes, (uintptr_t)expr) : NULL;
+
+    if (entry && entry->coerced == OID_INVALID)
+        entry->coerced = target;
+}
+
+void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,
+                       const RangeColumn *column, int32_t location)
+{
+    BindTrace *trace = trace_of(b);
+    AstNode *ref =
+        trace && trace->columns && location >= 0 ? reference_to(b, level, item, column) : NULL;
+
+    if (ref)
+        u64map_put(trace->columns, trace_key(location), ref);
+}

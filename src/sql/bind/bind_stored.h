@@ -15,6 +15,10 @@ Status bind_enum_literal(Binder *b, const AstCast *cast, SqlType type, Expr **ou
 /* `only`: the item of t.*, NULL for a bare star. */
 void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32_t location);
 void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common);
+void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr);
+void bind_trace_coercion(Binder *b, const Expr *expr, Oid target);
+void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,
+                       const RangeColumn *column, int32_t location);
 void bind_trace_primary_key(Binder *b, const Table *table);
 
 /* The alias of a table in a view, without the names of columns that have been dropped since. */

@@ -363,6 +363,8 @@ static Expr *simplify_node(void *arg, Expr *expr)
     case EXPR_FUNC:
         if (expr->func.info->oid == COLLATE_FUNC_OID && type_equal(expr->type, expr->args[0]->type))
             return expr->args[0];
+        for (uint32_t i = 0; i < expr->args_count; i++)
+            expr->args[i] = expr_plain_arg(expr, i);
         expr = simplify_date(o, expr);
         break;
     default: break;

@@ -185,6 +185,22 @@ static bool node_same(const Expr *a, const Expr *b)
     }
 }
 
+Expr *expr_without_text_cast(Expr *expr)
+{
+    return expr->kind == EXPR_CAST && expr->type.oid == OID_TEXT &&
+                   expr->args[0]->type.oid == OID_VARCHAR
+               ? expr->args[0]
+               : expr;
+}
+
+Expr *expr_plain_arg(const Expr *expr, uint32_t at)
+{
+    bool takes_text = expr->kind == EXPR_FUNC && at < expr->func.info->args_count &&
+                      !expr->func.info->is_routine && expr->func.info->args[at] == OID_TEXT;
+
+    return takes_text ? expr_without_text_cast(expr->args[at]) : expr->args[at];
+}
+
 bool expr_equal(const Expr *a, const Expr *b)
 {
     if (a == b)
@@ -193,7 +209,7 @@ bool expr_equal(const Expr *a, const Expr *b)
         !node_same(a, b))
         return false;
     for (uint32_t i = 0; i < a->args_count; i++) {
-        if (!expr_equal(a->args[i], b->args[i]))
+        if (!expr_equal(expr_plain_arg(a, i), expr_plain_arg(b, i)))
             return false;
     }
     return true;

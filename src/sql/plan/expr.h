@@ -121,6 +121,10 @@ Expr *expr_and(Scope *scope, Expr *const *list, uint32_t count);
 void expr_conjuncts(Scope *scope, Expr *condition, ExprList *out);
 Expr *expr_copy(Scope *scope, const Expr *expr); /* deep; subquery plans are shared */
 bool expr_equal(const Expr *a, const Expr *b);
+/* The varchar below a cast to text, else the expression. Functions take either. */
+Expr *expr_without_text_cast(Expr *expr);
+/* An argument without such a cast: lower(v::text), as dumps spell it, equals lower(v). */
+Expr *expr_plain_arg(const Expr *expr, uint32_t at);
 /* Pre-order walk; `visit` false skips the children. Includes agg filter/order and subqueries' args.
  */
 void expr_walk(Expr *expr, bool (*visit)(void *arg, Expr *expr), void *arg);

@@ -16,18 +16,23 @@ typedef struct Resolver {
     Status status;
 } Resolver;
 
+void stored_trace_init(Scope *scope, BindTrace *trace, BindEnv *env)
+{
+    *trace = (BindTrace){.literals = u64map_new(scope),
+                         .extensions = u64map_new(scope),
+                         .stars = u64map_new(scope),
+                         .routines = u64map_new(scope),
+                         .natural_joins = u64map_new(scope)};
+    env->trace = trace;
+    env->text = (Str){0};
+    env->defines = true;
+    env->named = NULL;
+}
+
 static void resolver_init(Resolver *r, Ctx *ctx, Scope *scope, const BindEnv *env)
 {
     *r = (Resolver){.ctx = ctx, .scope = scope, .env = *env};
-    r->trace = (BindTrace){.literals = u64map_new(scope),
-                           .extensions = u64map_new(scope),
-                           .stars = u64map_new(scope),
-                           .routines = u64map_new(scope),
-                           .natural_joins = u64map_new(scope)};
-    r->env.trace = &r->trace;
-    r->env.text = (Str){0};
-    r->env.defines = true;
-    r->env.named = NULL;
+    stored_trace_init(scope, &r->trace, &r->env);
 }
 
 static Oid element_or_self(Oid type)
@@ -174,15 +179,14 @@ static void resolve_routine(Resolver *r, AstNode *node)
                           .name = name->name};
 }
 
-/* Only an operator can be qualified with a schema. */
-static AstNode *like_as_operator(Resolver *r, AstLike *like)
+AstNode *stored_like_as_operator(Scope *scope, AstLike *like)
 {
     if (like->escape || like->kind == AST_LIKE_SIMILAR)
         return &like->node;
-    AstOp *op = scope_new(r->scope, AstOp);
+    AstOp *op = scope_new(scope, AstOp);
     *op = (AstOp){.node = like->node, .left = like->arg, .right = like->pattern};
     op->node.kind = AST_OP;
-    op->op.name = str_from(scope_printf(r->scope, "%s~~%s", like->negated ? "!" : "",
+    op->op.name = str_from(scope_printf(scope, "%s~~%s", like->negated ? "!" : "",
                                         like->kind == AST_LIKE_ILIKE ? "*" : ""));
     return &op->node;
 }
@@ -208,7 +212,8 @@ static bool visit(void *arg, AstNode **node)
         return false;
     const Object *extension = u64map_get(r->trace.extensions, trace_key((*node)->location));
     if (extension && (*node)->kind == AST_LIKE)
-        *node = like_as_operator(r, (AstLike *)*node);
+        /* only an operator can be qualified */
+        *node = stored_like_as_operator(r->scope, (AstLike *)*node);
     if (extension && stored_routine_name(*node))
         stored_routine_name(*node)->schema =
             str_from(scope_printf(r->scope, "#%u", extension->oid));

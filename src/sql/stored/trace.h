@@ -8,6 +8,13 @@
 #include "base/map.h"
 #include "sql/stored/stored.h"
 
+/* How one node of the tree was bound. */
+typedef struct NodeTrace {
+    const Expr *expr;
+    Oid type;
+    Oid coerced; /* the target of its first implicit coercion, else 0 */
+} NodeTrace;
+
 typedef struct BindTrace {
     U64Map *literals;      /* trace_key -> Datum, SQL NULL if the literal was read as two types */
     U64Map *extensions;    /* trace_key of a call -> the Object of its extension */
@@ -15,11 +22,19 @@ typedef struct BindTrace {
     U64Map *natural_joins; /* address of the AstJoin -> AstNames */
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
+    /* Only for display (show.h), else NULL. */
+    U64Map *nodes;   /* address of an AstNode, and of its Expr -> NodeTrace */
+    U64Map *columns; /* trace_key -> the qualified AstColumnRef */
 } BindTrace;
 
 static inline uint64_t trace_key(int32_t location)
 {
     return (uint64_t)location + 2;
 }
+
+/* Makes `env` bind a definition and record into `trace`. */
+void stored_trace_init(Scope *scope, BindTrace *trace, BindEnv *env);
+/* The operator that LIKE stands for; the node itself with ESCAPE or SIMILAR TO. */
+AstNode *stored_like_as_operator(Scope *scope, AstLike *like);
 
 #endif

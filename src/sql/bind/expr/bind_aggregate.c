@@ -302,7 +302,7 @@ static Status coerce_agg_args(Binder *b, const AstFuncCall *ast, Expr *agg, Poly
     for (uint32_t i = 0; i < agg->args_count; i++) {
         Expr **arg = &agg->args[i];
         Oid declared = overload_actual(info->args[i], poly);
-        if (declared != OID_ANY && ((*arg)->type.oid != OID_VARCHAR || declared != OID_TEXT))
+        if (declared != OID_ANY && !bind_passes_as_text(b, *arg, declared))
             TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
     }
 done:

@@ -88,6 +88,8 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
     Status st = OK;
     Oid from = expr->type.oid;
 
+    if (b->env->trace && context == CAST_IMPLICIT)
+        bind_trace_coercion(b, expr, target.oid);
     if (from == OID_UNKNOWN)
         return coerce_unknown(b, expr, target, context, out);
     if (from == target.oid && (target.typmod < 0 || target.typmod == expr->type.typmod)) {
@@ -137,5 +139,14 @@ Status bind_resolve_unknown(Binder *b, Expr **expr)
 {
     if ((*expr)->type.oid != OID_UNKNOWN)
         return OK;
+    bind_trace_coercion(b, *expr, OID_TEXT);
     return coerce_unknown(b, *expr, sql_type(OID_TEXT), CAST_IMPLICIT, expr);
+}
+
+bool bind_passes_as_text(Binder *b, const Expr *operand, Oid declared)
+{
+    if (declared != OID_TEXT || operand->type.oid != OID_VARCHAR)
+        return false;
+    bind_trace_coercion(b, operand, OID_TEXT);
+    return true;
 }

@@ -28,6 +28,43 @@ done:
     return st;
 }
 
+static Status in_of_one_type(Binder *b, Expr *left, Expr *const *items, uint32_t count,
+                             const AstInList *ast, Expr **out);
+
+/* Dumps spell an IN list as = ANY (ARRAY[...]). Both forms must match the same partial index. */
+static Status any_as_in(Binder *b, Level *level, const AstOpAny *ast, Expr *left, Expr **out)
+{
+    Status st = OK;
+    Oid type = left->type.oid;
+    const AstNode *array = ast->right;
+
+    if (ast_is(array, AST_CAST) && type == OID_VARCHAR &&
+        str_is(((const AstCast *)array)->type->name.name, "text"))
+        array = ((const AstCast *)array)->arg;
+    if (!ast_is(array, AST_ARRAY) || ast->op.schema.ptr ||
+        !str_is(ast->op.name, ast->all ? "<>" : "="))
+        return OK;
+    const AstList *elements = &((const AstArray *)array)->elements;
+    Expr **items = scope_new_array(b->scope, Expr *, elements->count + 1);
+
+    for (uint32_t i = 0; i < elements->count; i++) {
+        const AstNode *literal = elements->items[i];
+
+        while (ast_is(literal, AST_CAST))
+            literal = ((const AstCast *)literal)->arg;
+        if (!ast_is(literal, AST_CONST))
+            return OK;
+        TRY(bind_expr(b, level, elements->items[i], &items[i]));
+        if (items[i]->type.oid != (type == OID_INT2 ? OID_INT4 : type))
+            return OK;
+    }
+    if (elements->count > 1)
+        TRY(in_of_one_type(b, left, items, elements->count,
+                           &(AstInList){.node = ast->node, .negated = ast->all}, out));
+done:
+    return st;
+}
+
 Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
 {
     Status st = OK;
@@ -52,9 +89,18 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
     if (op->result != OID_BOOL)
         BIND_FAIL(b, location, E_WRONG_OBJECT_TYPE,
                   "op ANY/ALL (array) requires operator to yield boolean");
-    if (left->type.oid != OID_VARCHAR || op->left != OID_TEXT)
+    if (!bind_passes_as_text(b, left, op->left))
         TRY(bind_coerce(b, left, sql_type(operand_type(op->left, left, element.type.oid)),
                         CAST_IMPLICIT, location, &left));
+    if (b->env->trace == NULL) /* a grouped cast must stay, but conditions come before grouping */
+        TRY(any_as_in(b, level, ast,
+                      b->is_expression || level->clause == CLAUSE_WHERE ||
+                              level->clause == CLAUSE_INDEX_PREDICATE
+                          ? expr_without_text_cast(left)
+                          : left,
+                      out));
+    if (*out)
+        return OK;
     if (op->right != element.type.oid && type_info(op->right)->array != OID_INVALID)
         TRY(bind_coerce(b, array, sql_type(type_info(op->right)->array), CAST_IMPLICIT, location,
                         &array));

@@ -111,6 +111,8 @@ Status bind_expr(Binder *b, Level *level, const AstNode *node, Expr **out)
         return st;
     st = bind_node(b, level, node, out);
     bind_leave(b);
+    if (st == OK && b->env->trace)
+        bind_trace_node(b, node, *out);
     if (st == OK && (*out)->location < 0)
         (*out)->location = node->location;
     return st;

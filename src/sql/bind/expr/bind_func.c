@@ -3,6 +3,7 @@
 // Function calls: found by PostgreSQL's rules (chapter 10.3) with defaults, VARIADIC and
 // polymorphic arguments; a call in the form of a type's name is a cast.
 #include "catalog/acl.h"
+#include "catalog/routine/builtin.h"
 #include "func/adapt/adapt.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
@@ -48,8 +49,13 @@ static const char *signature(Binder *b, const Call *call)
 static Status no_function(Binder *b, const Call *call, bool ambiguous)
 {
     Status st;
+    uint32_t overloads;
 
-    if (ambiguous) {
+    func_overloads(call->name, &overloads);
+    if (overloads == 0 && builtin_is_left_out(call->name)) {
+        st = error_raise(b->ctx, E_FEATURE_NOT_SUPPORTED, "function %s is not supported",
+                         signature(b, call));
+    } else if (ambiguous) {
         st = error_raise(b->ctx, E_AMBIGUOUS_FUNCTION, "function %s is not unique",
                          signature(b, call));
         error_hint(b->ctx, "Could not choose a best candidate function. You might need to add "
@@ -186,11 +192,10 @@ done:
 static Status coerce_arg(Binder *b, const FuncInfo *info, Oid declared, Expr **arg)
 {
     Status st = OK;
-    Oid from = (*arg)->type.oid;
 
     if (declared == OID_ANY || declared == OID_INVALID)
         goto done;
-    if (from == OID_VARCHAR && declared == OID_TEXT)
+    if (bind_passes_as_text(b, *arg, declared))
         goto done;
     TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
     if (declared == OID_NUMERIC && info->derive == NULL)

@@ -108,14 +108,9 @@ done:
 
 // --- application -------------------------------------------------------------------------------
 
-static bool keeps_varchar(Oid from, Oid to)
-{
-    return from == OID_VARCHAR && to == OID_TEXT;
-}
-
 static Status coerce_operand(Binder *b, Expr **operand, Oid declared, int32_t location)
 {
-    if (keeps_varchar((*operand)->type.oid, declared))
+    if (bind_passes_as_text(b, *operand, declared))
         return OK;
     return bind_coerce(b, *operand, sql_type(declared), CAST_IMPLICIT, location, operand);
 }

@@ -26,6 +26,8 @@ Status bind_coerce_bool(Binder *b, Expr *expr, const char *construct, Expr **out
 Status bind_coerce_specific(Binder *b, Expr *expr, Oid type, const char *construct, Expr **out);
 /* An unknown literal or parameter becomes text. */
 Status bind_resolve_unknown(Binder *b, Expr **expr);
+/* True if the operand is a varchar where text is declared, which needs no cast. */
+bool bind_passes_as_text(Binder *b, const Expr *operand, Oid declared);
 /* PostgreSQL's select_common_type; `context` is "CASE", "UNION", …; NULL: no error, *out 0. */
 Status bind_common_type(Binder *b, Expr *const *exprs, uint32_t count, const char *context,
                         Oid *out);

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Definitions as PostgreSQL's pg_get_expr and pg_get_viewdef print them. Schema tools compare these
+// texts, so implicit casts, parentheses and line breaks matter.
+#ifndef DBASPOT_SQL_STORED_SHOW_H
+#define DBASPOT_SQL_STORED_SHOW_H
+
+#include "sql/sql.h"
+
+/* An expression over `table` (may be NULL). Text that is no expression is returned as it is. */
+Str show_expr(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty);
+Str show_query(Scope *scope, const BindEnv *env, Str sql, bool pretty);
+
+/* The rest is private to sql/stored. Printing consumes the tree. */
+typedef struct ShowStyle {
+    Scope *scope;
+    bool pretty; /* only the parentheses that precedence needs */
+    int indent;
+} ShowStyle;
+
+Str show_print_expr(ShowStyle style, AstNode *expr);
+Str show_print_query(ShowStyle style, AstNode *query);
+/* Replaces the expressions below `node` by their printed text, for the plain deparser. */
+void show_print_children(ShowStyle style, AstNode *node);
+StrBuf *show_buffer(ShowStyle style);
+void show_line(StrBuf *out, int indent, const char *words);
+/* Appends text that may start with a line break. */
+void show_append(StrBuf *out, Str text);
+
+#endif

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lays a query out as pg_get_viewdef does: a line for each clause, target and join.
+// Rare clauses are left to the plain deparser. See show.h.
+#include "sql/stored/show.h"
+
+#include "sql/deparse.h"
+
+enum { QUERY_INDENT = 8 };
+
+typedef struct Printer {
+    ShowStyle style; /* of expressions and subqueries */
+    int margin;      /* of clauses */
+    StrBuf *out;
+} Printer;
+
+static void put(const Printer *p, const char *text)
+{
+    strbuf_append_c(p->out, text);
+}
+
+static void print_clause(const Printer *p, const char *words, AstNode *expr)
+{
+    if (expr == NULL)
+        return;
+    show_line(p->out, p->margin, words);
+    show_append(p->out, show_print_expr(p->style, expr));
+}
+
+static void print_item(const Printer *p, AstNode *item)
+{
+    show_print_children(p->style, item);
+    sql_deparse_item(p->out, item);
+}
+
+static void print_name(const Printer *p, Str name, const AstNames *columns)
+{
+    sql_quote_identifier(p->out, name);
+    put(p, columns->count ? "(" : "");
+    sql_deparse_names(p->out, columns);
+    put(p, columns->count ? ")" : "");
+}
+
+static void print_from(const Printer *p, AstNode *node, bool is_right);
+
+static void print_join(const Printer *p, AstJoin *join, bool wraps)
+{
+    static const char *const words[] = {[AST_JOIN_INNER] = "JOIN ",
+                                        [AST_JOIN_LEFT] = "LEFT JOIN ",
+                                        [AST_JOIN_RIGHT] = "RIGHT JOIN ",
+                                        [AST_JOIN_FULL] = "FULL JOIN "};
+
+    put(p, wraps ? "(" : "");
+    print_from(p, join->left, false);
+    show_line(p->out, p->margin, "     ");
+    put(p, join->natural ? "NATURAL " : join->on || join->using_columns.count ? "" : "CROSS ");
+    put(p, words[join->type]);
+    print_from(p, join->right, true);
+    if (join->using_columns.count) {
+        put(p, " USING (");
+        sql_deparse_names(p->out, &join->using_columns);
+        put(p, join->using_alias ? ") AS " : ")");
+        if (join->using_alias)
+            sql_quote_identifier(p->out, join->using_alias->name);
+    } else if (join->on) {
+        put(p, p->style.pretty ? " ON " : " ON (");
+        show_append(p->out, show_print_expr(p->style, join->on));
+        put(p, p->style.pretty ? "" : ")");
+    }
+    put(p, wraps ? ")" : "");
+}
+
+static void print_from(const Printer *p, AstNode *node, bool is_right)
+{
+    const AstAlias *alias = NULL;
+
+    if (node->kind == AST_JOIN) {
+        alias = ((AstJoin *)node)->alias;
+        print_join(p, (AstJoin *)node, alias || is_right || !p->style.pretty);
+    } else if (node->kind == AST_SUBSELECT) {
+        AstSubselect *sub = (AstSubselect *)node;
+
+        alias = sub->alias;
+        put(p, sub->lateral ? "LATERAL (" : "(");
+        strbuf_append_str(p->out, show_print_query(p->style, sub->query));
+        put(p, ")");
+    } else if (node->kind == AST_TABLE_REF) {
+        alias = ((AstTableRef *)node)->alias;
+        ((AstTableRef *)node)->alias = NULL;
+        print_item(p, node);
+    } else if (node->kind == AST_RANGE_FUNCTION && !((AstRangeFunction *)node)->column_defs.count) {
+        alias = ((AstRangeFunction *)node)->alias;
+        ((AstRangeFunction *)node)->alias = NULL;
+        print_item(p, node);
+    } else {
+        print_item(p, node);
+    }
+    if (alias) {
+        put(p, " ");
+        print_name(p, alias->name, &alias->columns);
+    }
+}
+
+static void print_key(const Printer *p, AstNode *node)
+{
+    if (node->kind == AST_GROUPING_SET) {
+        print_item(p, node);
+        return;
+    }
+    bool wraps = node->kind == AST_FUNC_CALL ||
+                 (p->style.pretty && node->kind != AST_COLUMN_REF && node->kind != AST_CONST);
+
+    put(p, wraps ? "(" : "");
+    show_append(p->out, show_print_expr(p->style, node));
+    put(p, wraps ? ")" : "");
+}
+
+static void print_sort_key(const Printer *p, AstNode *node)
+{
+    AstSortKey *key = (AstSortKey *)node;
+
+    if (key->order == AST_SORT_USING) {
+        sql_deparse_sort_keys(p->out, &(AstList){&node, 1});
+        return;
+    }
+    print_key(p, key->expr);
+    if (key->order == AST_SORT_DESC)
+        put(p, key->nulls == AST_NULLS_LAST ? " DESC NULLS LAST" : " DESC");
+    else if (key->nulls == AST_NULLS_FIRST)
+        put(p, " NULLS FIRST");
+}
+
+/* With `words`, the list starts a line. */
+static void print_list(const Printer *p, const char *words, const AstList *list,
+                       void (*print)(const Printer *, AstNode *))
+{
+    if (words && list->count)
+        show_line(p->out, p->margin, words);
+    for (uint32_t i = 0; i < list->count; i++) {
+        put(p, i ? ", " : "");
+        print(p, list->items[i]);
+    }
+}
+
+static void print_targets(const Printer *p, const AstList *targets)
+{
+    for (uint32_t i = 0; i < targets->count; i++) {
+        AstTarget *target = (AstTarget *)targets->items[i];
+        const AstNames *path =
+            ast_is(target->value, AST_COLUMN_REF) ? &((AstColumnRef *)target->value)->path : NULL;
+        bool is_constant = ast_is(target->value, AST_CONST);
+        Str text = show_print_expr(p->style, target->value);
+
+        put(p, i ? ", " : " ");
+        if (i > 0 && text.ptr[0] != '\n')
+            show_line(p->out, p->margin, "    ");
+        show_append(p->out, text);
+        if (target->name.ptr == NULL ||
+            (p->margin > 0 && is_constant && str_is(target->name, "?column?")) ||
+            (path && path->count && str_equal(path->items[path->count - 1], target->name)))
+            continue;
+        put(p, " AS ");
+        sql_quote_identifier(p->out, target->name);
+    }
+}
+
+static void print_select(const Printer *p, const AstSelect *select)
+{
+    put(p, select->distinct ? " SELECT DISTINCT" : " SELECT");
+    put(p, select->distinct_on.count ? " ON (" : "");
+    print_list(p, NULL, &select->distinct_on, print_key);
+    put(p, select->distinct_on.count ? ")" : "");
+    print_targets(p, &select->targets);
+    for (uint32_t i = 0; i < select->from.count; i++) {
+        put(p, i ? "," : "");
+        show_line(p->out, p->margin, i ? "    " : "   FROM ");
+        print_from(p, select->from.items[i], false);
+    }
+    print_clause(p, "  WHERE ", select->where);
+    print_list(p, select->group_distinct ? "  GROUP BY DISTINCT " : "  GROUP BY ", &select->group,
+               print_key);
+    print_clause(p, " HAVING ", select->having);
+    print_list(p, "  WINDOW ", &select->windows, print_item);
+}
+
+static void print_cte(const Printer *p, AstNode *node)
+{
+    AstCte *cte = (AstCte *)node;
+
+    if (cte->search.columns.count || cte->cycle.columns.count) {
+        sql_deparse_item(p->out, node);
+        return;
+    }
+    print_name(p, cte->name, &cte->columns);
+    put(p, cte->materialize == AST_MATERIALIZE_NO ? " AS NOT" : " AS");
+    put(p, cte->materialize == AST_MATERIALIZE_DEFAULT ? " (" : " MATERIALIZED (");
+    show_line(p->out, p->style.indent, "");
+    strbuf_append_str(p->out, show_print_query(p->style, cte->query));
+    show_line(p->out, p->style.indent, ")");
+}
+
+static void print_set_operation(const Printer *p, ShowStyle style, const AstSelect *select)
+{
+    static const char *const words[] = {[AST_SETOP_UNION] = "UNION",
+                                        [AST_SETOP_INTERSECT] = "INTERSECT",
+                                        [AST_SETOP_EXCEPT] = "EXCEPT"};
+
+    for (uint32_t i = 0; i < select->args.count; i++) {
+        AstSelect *arm = (AstSelect *)select->args.items[i];
+        bool wraps = arm->with || arm->setop != AST_SETOP_NONE || arm->order.count || arm->limit ||
+                     arm->offset || arm->locking.count;
+
+        if (i > 0) {
+            show_line(p->out, p->margin, words[select->setop]);
+            put(p, select->setop_all ? " ALL" : "");
+            show_line(p->out, p->margin, "");
+        }
+        put(p, wraps ? "(" : "");
+        strbuf_append_str(p->out, show_print_query(style, &arm->node));
+        put(p, wraps ? ")" : "");
+    }
+}
+
+Str show_print_query(ShowStyle style, AstNode *query)
+{
+    Printer p = {style, style.indent, show_buffer(style)};
+
+    if (query->kind != AST_SELECT) {
+        sql_deparse_query(p.out, query);
+        return strbuf_str(p.out);
+    }
+    const AstSelect *select = (AstSelect *)query;
+
+    p.style.indent += QUERY_INDENT;
+    if (select->with) {
+        put(&p, select->with->recursive ? " WITH RECURSIVE " : " WITH ");
+        print_list(&p, NULL, &select->with->ctes, print_cte);
+        show_line(p.out, p.margin, "");
+    }
+    if (select->setop != AST_SETOP_NONE) {
+        print_set_operation(&p, style, select);
+    } else if (select->values.count) {
+        put(&p, " VALUES ");
+        print_list(&p, NULL, &select->values, print_item);
+    } else {
+        print_select(&p, select);
+    }
+    print_list(&p, "  ORDER BY ", &select->order, print_sort_key);
+    print_clause(&p, " OFFSET ", select->offset);
+    print_clause(&p, select->with_ties ? " FETCH FIRST (" : " LIMIT ", select->limit);
+    put(&p, select->with_ties ? ") ROWS WITH TIES" : "");
+    for (uint32_t i = 0; i < select->locking.count; i++) {
+        show_line(p.out, p.margin, "");
+        print_item(&p, select->locking.items[i]);
+    }
+    return strbuf_str(p.out);
+}
