@@ -14,6 +14,7 @@
 #include "catalog/manager_int.h"
 #include "catalog/predefined_roles.h"
 #include "catalog/replica.h"
+#include "catalog/routine/builtin.h"
 #include "catalog/statistics.h"
 #include "catalog/temporary.h"
 #include "catalog/version_int.h"
@@ -301,7 +302,11 @@ const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
         entry = u64map_get(catalog->local->by_oid, oid);
     if (change == NULL && entry == NULL)
         entry = u64map_get(catalog->base->by_oid, oid);
-    return entry && visible(catalog, entry->object) ? entry->object : predefined_role_by_oid(oid);
+    if (entry && visible(catalog, entry->object))
+        return entry->object;
+    const Object *role = predefined_role_by_oid(oid);
+
+    return role ? role : builtin_routine_by_oid(oid);
 }
 
 static bool has_key(const Object *object, ObjectKind kind, Oid database, Oid schema, Str name)
@@ -429,7 +434,15 @@ static ClassObjects find_group(const Catalog *catalog, Scope *scope, ObjectKind 
 
 ClassObjects catalog_named(const Catalog *catalog, Scope *scope, ObjectKind kind, Str name)
 {
-    return find_group(catalog, scope, kind, 0, name);
+    ClassObjects found = find_group(catalog, scope, kind, 0, name);
+    uint32_t count;
+    const Routine *builtin = builtin_routines(&count);
+
+    for (uint32_t i = 0; kind == OBJECT_ROUTINE && i < count; i++) {
+        if (str_equal(builtin[i].head.object.name, name))
+            array_push(scope, &found, &builtin[i].head);
+    }
+    return found;
 }
 
 ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid parent)

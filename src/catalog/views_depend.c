@@ -5,8 +5,10 @@
 // printed by the deparser, so names stand as they are, or in double quotes.
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
+#include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
+#include "types/search/config.h"
 
 #include <stdlib.h>
 
@@ -467,6 +469,40 @@ static bool write_object_descriptions(void *arg, const Object *object)
     return true;
 }
 
+/* The built-in objects that psql lists by default. */
+static void write_builtin_descriptions(RowWriter *w)
+{
+    enum {
+        PG_LANGUAGE = 2612,
+        PG_TS_DICT = 3600,
+        PG_TS_PARSER,
+        PG_TS_CONFIG,
+        DEFAULT_PARSER = 3722
+    };
+    uint32_t count;
+    const TsConfig *configs = ts_configs(&count);
+
+    write_description(w, (Part){.class = PG_LANGUAGE, .oid = LANGUAGE_PLPGSQL},
+                      STR("PL/pgSQL procedural language"));
+    write_description(w, (Part){.class = PG_TS_PARSER, .oid = DEFAULT_PARSER},
+                      STR("default word parser"));
+    for (uint32_t i = 0; i < count; i++) {
+        const char *config = "simple configuration";
+        const char *dictionary = "simple dictionary: just lower case and check for stopword";
+
+        if (strcmp(configs[i].name, "simple") != 0) {
+            config =
+                scope_printf(writer_scope(w), "configuration for %s language", configs[i].name);
+            dictionary =
+                scope_printf(writer_scope(w), "snowball stemmer for %s language", configs[i].name);
+        }
+        write_description(w, (Part){.class = PG_TS_CONFIG, .oid = configs[i].oid},
+                          str_from(config));
+        write_description(w, (Part){.class = PG_TS_DICT, .oid = configs[i].dictionary_oid},
+                          str_from(dictionary));
+    }
+}
+
 Status view_pg_description(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     static const ObjectKind kinds[] = {OBJECT_SCHEMA,   OBJECT_TABLE, OBJECT_INDEX,
@@ -476,6 +512,7 @@ Status view_pg_description(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
     for (uint32_t i = 0; i < ARRAY_COUNT(kinds); i++)
         TRY(walk(ctx, writer, catalog, kinds[i], write_object_descriptions));
+    write_builtin_descriptions(writer);
     TRY(view_pg_largeobject_comments(ctx, writer, catalog));
 done:
     return st;

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
+#include "catalog/external/property.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/views.h"
 #include "catalog/table_layout.h"
@@ -448,6 +449,15 @@ static bool write_index_attributes(void *arg, const Object *object)
                             .type = index->columns[i].key.type,
                             .number = (int)i + 1});
     }
+    for (uint32_t i = 0; i < index->included_count; i++) {
+        const Column *column = column_by_id(table, index->included[i]);
+
+        write_attribute_row(walk->writer,
+                            &(AttributeRow){.relation = object->oid,
+                                            .name = column->name,
+                                            .type = column->type,
+                                            .number = (int)(index->columns_count + i) + 1});
+    }
     return true;
 }
 
@@ -684,13 +694,12 @@ Status view_pg_constraint(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 static bool write_database(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    bool template0 = object->oid == OID_DATABASE_TEMPLATE0;
 
     writer_int(w, object->oid);
     writer_text(w, object->name);
     writer_int(w, object->owner);
-    writer_bool(w, template0 || object->oid == OID_DATABASE_TEMPLATE1);
-    writer_bool(w, !template0);
+    writer_bool(w, database_is_template(object));
+    writer_bool(w, database_allows_connections(object));
     writer_int(w, ((const Database *)object)->connection_limit);
     writer_acl(w, object);
     writer_end(w);

@@ -3,6 +3,7 @@
 // What ANALYZE knows, as pg_stats shows it: values are printed as arrays of their type. Called for
 // system_views.c; any thread that may read the catalog handle.
 #include "catalog/acl.h"
+#include "catalog/external/column_acl.h"
 #include "catalog/statistics.h"
 #include "catalog/view_int.h"
 #include "types/io.h"
@@ -54,12 +55,15 @@ static bool write_table_stats(void *arg, const Object *object)
     const Table *table = (const Table *)object;
     const Object *schema = catalog_by_oid(walk->catalog, object->schema);
 
-    if (!acl_session_may_read(walk->catalog, object))
-        return true;
+    bool reads_all = acl_session_may_read(walk->catalog, object);
+
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Column *column = &table->columns[i];
         const ColumnStatistics *s = statistics_column(table->statistics, column->id);
-        if (s == NULL)
+        if (s == NULL ||
+            !(reads_all || column_acl_held(walk->catalog, catalog_session(walk->catalog)->role,
+                                           object->oid, view_attnum(column->id), false) &
+                               ACL_SELECT))
             continue;
         writer_text(w, schema ? schema->name : STR(""));
         writer_text(w, object->name);

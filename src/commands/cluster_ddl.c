@@ -2,6 +2,7 @@
 //
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
+#include "catalog/external/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/large_ddl.h"
 #include "commands/template/template.h"
@@ -98,6 +99,29 @@ static bool is_c_locale(Str name)
            str_equal_nocase(name, STR("C.utf8"));
 }
 
+static bool is_flag_option(Str name)
+{
+    return str_is(name, "is_template") || str_is(name, "allow_connections");
+}
+
+static Status set_flag(Ddl *d, const AstOption *option, Object *database)
+{
+    Status st = OK;
+    bool of_template = str_is(option->name, "is_template"), value;
+
+    TRY(ast_option_bool(d->ctx, option, &value));
+    if (!of_template && !value && database->oid == d->bind->database)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "cannot disallow connections for current database");
+    property_set(d->scope, database, "",
+                 (Property){of_template ? PROPERTY_TEMPLATE : PROPERTY_NO_CONNECTIONS,
+                            value == of_template ? "true" : NULL});
+    if (value != (of_template ? database_is_template : database_allows_connections)(database))
+        TRY(ddl_unsupported(d, option->node.location, "changing this for a built-in template is",
+                            NULL));
+done:
+    return st;
+}
+
 /* Every database is UTF-8 in C order: options that ask for
    this are fine. */
 static Status database_option(Ddl *d, const AstOption *option, Database *database, Str *template)
@@ -109,6 +133,8 @@ static Status database_option(Ddl *d, const AstOption *option, Database *databas
 
     if (option->value == NULL) /* DEFAULT */
         return OK;
+    if (is_flag_option(name))
+        return set_flag(d, option, &database->object);
     TRY(ast_option_string(d->ctx, d->scope, option, &value));
     if (str_is(name, "owner")) {
         const Role *role = catalog_role(d->catalog, value);
@@ -203,9 +229,8 @@ Status ddl_alter_database(Ddl *d, const AstAlterDatabase *ast)
     Database database = *found;
     for (uint32_t i = 0; i < ast->options.count; i++) {
         const AstOption *option = (const AstOption *)ast->options.items[i];
-        if (str_is(option->name, "is_template") || str_is(option->name, "allow_connections"))
-            TRY(ddl_unsupported(d, option->node.location, "this option of a database is", NULL));
-        if (!str_is(option->name, "connection_limit") && !str_is(option->name, "tablespace"))
+        if (!is_flag_option(option->name) && !str_is(option->name, "connection_limit") &&
+            !str_is(option->name, "tablespace"))
             FAIL(d->ctx, E_SYNTAX, "option \"%.*s\" not recognized", STR_ARGS(option->name));
         TRY(database_option(d, option, &database, &(Str){0}));
     }
@@ -258,7 +283,7 @@ Status ddl_drop_database(Ddl *d, const AstDropDatabase *ast)
     }
     Oid oid = database->object.oid;
     TRY(ddl_check_owner(d, &database->object));
-    if (oid == OID_DATABASE_TEMPLATE0 || oid == OID_DATABASE_TEMPLATE1)
+    if (database_is_template(&database->object))
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "cannot drop a template database");
     if (oid == d->bind->database)
         FAIL(d->ctx, E_OBJECT_IN_USE, "cannot drop the currently open database");

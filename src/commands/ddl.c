@@ -232,8 +232,8 @@ static Status execute(Ddl *d, const AstNode *statement)
     case AST_ALTER_SEQUENCE: return ddl_alter_sequence(d, (const AstAlterSequence *)statement);
     case AST_DROP: return ddl_drop(d, (const AstDrop *)statement);
     case AST_ALTER_TABLE: return ddl_alter_table(d, (const AstAlterTable *)statement);
-    case AST_RENAME: return ddl_rename(d, (const AstRename *)statement);
-    case AST_SET_SCHEMA: return ddl_set_schema(d, (const AstSetSchema *)statement);
+    case AST_RENAME:
+    case AST_SET_SCHEMA: return ddl_rename_with_bodies(d, statement);
     case AST_SET_OWNER: return ddl_set_owner(d, (const AstSetOwner *)statement);
     case AST_COMMENT: return ddl_comment(d, (const AstComment *)statement);
     case AST_TRUNCATE: return ddl_truncate(d, (const AstTruncate *)statement);

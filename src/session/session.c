@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "catalog/acl.h"
+#include "catalog/external/property.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -65,9 +66,13 @@ static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *op
     if (database == NULL)
         FAIL(ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
              (int)options->database.len, options->database.ptr);
-    if (database->object.oid == OID_DATABASE_TEMPLATE0)
+    /* Embedded and internal sessions, such as those of `dbaspot check`, ignore ALLOW_CONNECTIONS.
+     */
+    if (database->object.oid == OID_DATABASE_TEMPLATE0 ||
+        (options->sink.parameter && !database_allows_connections(&database->object)))
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
-             "database \"template0\" is not currently accepting connections");
+             "database \"%.*s\" is not currently accepting connections", (int)options->database.len,
+             options->database.ptr);
     if (!(acl_privileges(catalog, role->object.oid, &database->object) & ACL_CONNECT)) {
         error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%.*s\"",
                     (int)options->database.len, options->database.ptr);

@@ -161,40 +161,42 @@ Status session_check_deferred(Session *session)
     return st;
 }
 
+typedef struct FoundKey {
+    const Table *table;
+    Oid oid;
+    bool deferrable;
+} FoundKey;
+
 typedef struct KeySearch {
     Str name;
-    Oid schema; /* 0: any */
-    const ForeignKey *found;
-    const Table *table;
+    Oid schema;            /* 0: any */
+    ARRAY(FoundKey) found; /* constraints of different tables can share a name */
     const Catalog *catalog;
     Session *session;
     bool is_deferred, found_trigger;
-    ForeignKey of_index; /* only its oid and whether it is deferrable */
+
 } KeySearch;
 
 static bool find_key(void *arg, const Object *object)
 {
     KeySearch *search = arg;
+    Scope *scope = search->session->request.scope;
     const Table *table = (const Table *)object;
 
+    if (search->schema && search->schema != object->schema)
+        return true;
     for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
-        if (str_equal(table->foreign_keys[i].name, search->name) &&
-            !partition_inherited_constraint(search->catalog, search->session->request.scope, table,
-                                            search->name) &&
-            (search->schema == 0 || search->schema == object->schema))
-            search->found = &table->foreign_keys[i];
+        const ForeignKey *key = &table->foreign_keys[i];
+        if (str_equal(key->name, search->name))
+            array_push(scope, &search->found, (FoundKey){table, key->oid, key->deferrable});
     }
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
-        if (index->constraint_oid && str_equal(index->object.name, search->name) &&
-            (search->schema == 0 || search->schema == object->schema)) {
-            search->of_index =
-                (ForeignKey){.oid = index->constraint_oid, .deferrable = index->deferrable};
-            search->found = &search->of_index;
-        }
+        if (index->constraint_oid && str_equal(index->object.name, search->name))
+            array_push(scope, &search->found,
+                       (FoundKey){table, index->constraint_oid, index->deferrable});
     }
-    search->table = table;
-    return search->found == NULL;
+    return true;
 }
 
 static bool set_trigger(void *arg, const Object *object)
@@ -257,17 +259,31 @@ static Status set_one(Session *session, const AstTableRef *ref, bool is_deferred
                  (int)ref->name.schema.len, ref->name.schema.ptr);
         search.schema = schema->object.oid;
     }
-    catalog_each(session->catalog, OBJECT_TRIGGER, set_trigger, &search);
+    BindEnv env;
+
+    catalog_pin(session->catalog, session->request.scope);
+    session_bind_env(session, &env, NULL, 0);
+    /* The first schema of the path that has the name; as a last resort, any schema. */
+    for (uint32_t i = 0; i <= env.search_path_count && !search.found.count && !search.found_trigger;
+         i++) {
+        if (ref->name.schema.ptr == NULL)
+            search.schema = i < env.search_path_count ? env.search_path[i] : 0;
+        catalog_each(session->catalog, OBJECT_TRIGGER, set_trigger, &search);
+        catalog_each(session->catalog, OBJECT_TABLE, find_key, &search);
+    }
     if (search.found_trigger)
-        return routine_fire_deferred(session, false);
-    catalog_each(session->catalog, OBJECT_TABLE, find_key, &search);
-    if (search.found == NULL)
+        TRY(routine_fire_deferred(session, false));
+    else if (search.found.count == 0)
         FAIL(&session->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" does not exist",
              (int)search.name.len, search.name.ptr);
-    if (!search.found->deferrable)
-        FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "constraint \"%.*s\" is not deferrable",
-             (int)search.name.len, search.name.ptr);
-    TRY(set_key(session, search.table, search.found->oid, is_deferred));
+    for (uint32_t i = 0; i < search.found.count; i++) {
+        const FoundKey *key = &search.found.data[i];
+
+        if (!key->deferrable)
+            FAIL(&session->ctx, E_WRONG_OBJECT_TYPE, "constraint \"%.*s\" is not deferrable",
+                 (int)search.name.len, search.name.ptr);
+        TRY(set_key(session, key->table, key->oid, is_deferred));
+    }
 done:
     return st;
 }

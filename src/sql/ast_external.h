@@ -9,6 +9,8 @@
 
 typedef enum AstExternalAction {
     AST_UPDATE_EXTENSION,
+    AST_DROP_OWNED, /* these two: `items` are the roles, `role` the new owner */
+    AST_REASSIGN_OWNED,
     AST_CREATE_SERVER,
     AST_ALTER_SERVER,
     AST_CREATE_MAPPING,
@@ -28,6 +30,7 @@ typedef struct AstExternal {
     Str server;
     Str type, version; /* of a server */
     bool sets_version;
+    bool cascade;
     AstRole *role;
     AstList items;   /* a table's elements; IMPORT: AstTableRef */
     bool excludes;   /* IMPORT takes the tables that are not listed */

@@ -98,7 +98,9 @@ def code_survives_a_dump():
             described.append(psql(where, "code", SCHEMA + DESCRIBE + MORE))
             dumps.append(run(["pg_dump", "--no-owner", "code"], where))
         expected = psql(peer.where, "code", USE)
-        psql(None, "postgres", "CREATE DATABASE copied TEMPLATE code; DROP DATABASE code;")
+        psql(None, "postgres", """ALTER DATABASE code IS_TEMPLATE true ALLOW_CONNECTIONS false;
+            CREATE ROLE copier CREATEDB; SET ROLE copier; CREATE DATABASE copied TEMPLATE code; RESET ROLE;
+            ALTER DATABASE code IS_TEMPLATE false; DROP DATABASE code;""")
         same_lines(*(re.sub(r"restrict \w+", "", dump) for dump in (
             run(["pg_dump", "--no-owner", "copied"], None), dumps[1])))
         same_lines(psql(None, "copied", USE), expected)

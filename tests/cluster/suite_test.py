@@ -13,7 +13,7 @@ import sys
 
 from nodes import TESTS, Cluster, Failed, expect, wait_for
 
-AREAS = ["*"] if os.environ.get("SOAK") else ["catalog", "ddl", "error", "session", "txn"]
+AREAS = ["*"] if os.environ.get("SOAK") else ["catalog", "ddl", "error", "partition", "routine", "session", "txn"]
 
 
 def succeed(cluster, *arguments):

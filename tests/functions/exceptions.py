@@ -12,6 +12,7 @@ NOT_COMPARED = {
     "depends on the catalog, the session or the server (tests/sql/catalog)": (
         r"_?pg_(?!size_|typeof)|has_\w+_privilege|\w+_description|to_reg|acl|makeaclitem|current_|"
         r"session_user|getpgusername|version|inet_(client|server)|txid_|set_config|format_type|lastval|"
+        r"row_security_active|ts_(stat|parse|token_type)|"
         r"::reg|.*[(,]_?(reg\w+|aclitem|pg_node_tree)[,)]"
     ),
     "VARIADIC in PostgreSQL; compared as the operator -": r"jsonb_delete\(jsonb,_text",

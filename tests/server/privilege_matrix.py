@@ -79,6 +79,7 @@ STATEMENTS = {
         *each("SELECT count(*) FROM information_schema.{} WHERE table_schema = 's'",
               "tables", "columns"),
         "WITH d AS (DELETE FROM s.t) SELECT 1",
+        "SELECT count(*) FROM ts_stat('SELECT to_tsvector(n::text) FROM s.t')",
     ],
     "NOTIFY": ["LISTEN channel", "NOTIFY channel"],
     "DO": ["DO 'BEGIN DELETE FROM s.t; END'", "DO 'BEGIN IF s.f(1, 2) = 3 THEN END IF; END'"],
@@ -94,6 +95,7 @@ STATEMENTS = {
                        "DROP TRIGGER g ON s.whole", "ALTER TABLE s.whole DISABLE TRIGGER g"],
     "INSERT": [
         *each("INSERT INTO {} VALUES (2)", *RELATIONS),
+        *each("INSERT INTO s.v VALUES (2) ON CONFLICT (id) DO {}", "NOTHING", "UPDATE SET n = 1"),
         *each("INSERT INTO {} DEFAULT VALUES", "s.serial", "s.identity"),
         *each("INSERT INTO s.blind VALUES (1) {}", "RETURNING n", "RETURNING 1",
               "ON CONFLICT DO NOTHING", "ON CONFLICT (id) DO NOTHING",
@@ -189,6 +191,7 @@ STATEMENTS = {
     "CREATE_EXTENSION": [*each("CREATE EXTENSION {}", "IF NOT EXISTS plpgsql", "pgcrypto", "pg_stat_statements"),
                          "DROP EXTENSION file_fdw CASCADE"],
     "EXTERNAL": [
+        "DROP OWNED BY typist", "DROP OWNED BY spare, team", "REASSIGN OWNED BY team TO owner",
         "ALTER EXTENSION file_fdw UPDATE", "CREATE SERVER new FOREIGN DATA WRAPPER postgres_fdw",
         "ALTER SERVER far OPTIONS (dbname 'x')", "DROP SERVER far CASCADE", "GRANT USAGE ON FOREIGN SERVER far TO spare",
         *each("CREATE USER MAPPING FOR {}", "CURRENT_USER SERVER far", "spare SERVER far",

@@ -4,6 +4,7 @@
 // built-in objects are overridden by name.
 #include "catalog/routine/views.h"
 
+#include "catalog/routine/builtin.h"
 #include "catalog/routine/shape.h"
 
 static Status walk(ViewWalk state, ObjectKind kind, bool (*visit)(void *, const Object *))
@@ -115,6 +116,11 @@ static bool write_routine(void *arg, const Object *object)
 
 Status view_user_routines(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
+    uint32_t count;
+    const Routine *builtin = builtin_routines(&count);
+
+    for (uint32_t i = 0; i < count; i++)
+        write_routine(&(ViewWalk){ctx, writer, catalog}, &builtin[i].head.object);
     return walk((ViewWalk){ctx, writer, catalog}, OBJECT_ROUTINE, write_routine);
 }
 

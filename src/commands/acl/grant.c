@@ -5,6 +5,7 @@
 // is revoked from those he gave it to, with CASCADE, or refused. One thread.
 #include "catalog/external/column_acl.h"
 #include "catalog/system_views.h"
+#include "commands/acl/owned.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 
@@ -106,6 +107,23 @@ static Status put_list(Edit *edit)
 }
 
 // --- privileges of a statement ------------------------------------------------------------------
+
+Status ddl_revoke_role(Ddl *d, const Object *object, Oid role)
+{
+    Status st = OK;
+    Edit edit = {.d = d, .ast = &(AstGrant){.cascade = true}, .object = object};
+
+    for (uint32_t i = 0; i < object->acl_count; i++)
+        array_push(d->scope, &edit.items, object->acl[i]);
+    for (uint32_t i = 0; i < object->acl_count; i++) {
+        edit.grantor = object->acl[i].grantor;
+        TRY(take(&edit, role, UINT32_MAX, false));
+    }
+    ddl_permit(d, object->oid);
+    TRY(put_list(&edit));
+done:
+    return st;
+}
 
 static const char *kind_name(AstObjectType type)
 {

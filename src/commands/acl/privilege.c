@@ -4,6 +4,7 @@
 // everything. One thread.
 #include "commands/acl/privilege.h"
 #include "catalog/class/class.h"
+#include "catalog/routine/builtin.h"
 
 Status ddl_check_owner(Ddl *d, const Object *object)
 {
@@ -173,6 +174,8 @@ Status ddl_guard_catalog(void *arg, const Object *before, const Object *after)
 
     if (before == NULL)
         return after ? check_creation(d, after) : OK;
+    if (builtin_routine_by_oid(before->oid))
+        return ddl_unsupported(d, -1, "changing a built-in function is", NULL);
     if (predefined_role_by_oid(before->oid))
         return error_raise(d->ctx, E_RESERVED_NAME, "role name \"%.*s\" is reserved",
                            STR_ARGS(before->name));

@@ -50,5 +50,8 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
 Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine);
 /* Makes such a body depend on the routines that it calls, unless their name is overloaded. */
 void ddl_depend_on_calls(Ddl *d, Routine *routine);
+/* Runs a RENAME or SET SCHEMA statement and updates the standard-syntax bodies that use the name.
+ */
+Status ddl_rename_with_bodies(Ddl *d, const AstNode *statement);
 
 #endif

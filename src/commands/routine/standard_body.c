@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A RETURN or BEGIN ATOMIC body is stored as written, with the search path of its creation. For
-// display, names that the reader's search path does not find are qualified.
+// display, names that the reader's search path does not find are qualified. After a rename, the
+// names that no longer bind are replaced.
+#include "commands/acl/privilege.h"
 #include "commands/routine/routine_ddl.h"
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
@@ -97,4 +99,135 @@ void ddl_depend_on_calls(Ddl *d, Routine *routine)
         if (found.count == 1 && found.data[0]->object.oid != routine->head.object.oid)
             class_depend(d->scope, &routine->head, (Dependency){.oid = found.data[0]->object.oid});
     }
+}
+
+typedef struct Renaming {
+    Ddl *d;
+    Str from, to; /* `to` is SQL text */
+    bool moves, of_column;
+    OidList users;
+} Renaming;
+
+static bool is_name(const Renaming *r, Token token)
+{
+    return (token.kind == TOKEN_WORD || token.kind == TOKEN_QUOTED) &&
+           str_equal(token_name(r->d->scope, token), r->from);
+}
+
+static Status own_error(Ddl *d, const Routine *routine, size_t *at)
+{
+    Scope *attempt = scope_open(d->scope, "body");
+    BindEnv env = *d->bind;
+
+    env.role = routine->head.object.owner;
+    env.search_path = routine->body_path;
+    env.search_path_count = routine->body_path_count;
+    Status error = first_error(&env, attempt, routine, at);
+
+    scope_close(attempt);
+    return error;
+}
+
+static uint32_t count_mentions(const Renaming *r, const Routine *routine)
+{
+    Lexer lexer = {.text = routine->body};
+    uint32_t count = 0;
+
+    for (Token token; (token = lexer_next(&lexer)).kind > TOKEN_INVALID;)
+        count += is_name(r, token);
+    return count;
+}
+
+static bool collect_user(void *arg, const Object *object)
+{
+    Renaming *r = arg;
+    const Routine *routine = (const Routine *)object;
+
+    if (routine->body_path_count && count_mentions(r, routine) &&
+        own_error(r->d, routine, &(size_t){0}) == OK)
+        array_push(r->d->scope, &r->users, object->oid);
+    return true;
+}
+
+/* Replaces the old name in the dotted name at `at`; a column is its last part. */
+static bool replace_name(const Renaming *r, Str *body, size_t at)
+{
+    Lexer lexer = {.text = *body, .at = at};
+
+    for (bool more = at < body->len; more;) {
+        size_t start = r->moves ? at : lexer.at;
+        bool found = is_name(r, lexer_next(&lexer));
+        size_t end = lexer.at;
+
+        more = token_is(lexer_next(&lexer), ".");
+        if (found && !(more && r->of_column)) {
+            *body =
+                str_from(scope_printf(r->d->scope, "%.*s%.*s%.*s", (int)start, body->ptr,
+                                      STR_ARGS(r->to), (int)(body->len - end), body->ptr + end));
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A column and a parameter of one name could change places without an error. */
+static bool may_capture(const Renaming *r, const Routine *routine)
+{
+    bool shares_name = false, reads_table = false;
+
+    for (uint32_t i = 0; r->of_column && i < routine->params_count; i++)
+        shares_name |=
+            param_is_input(&routine->params[i]) && (str_equal(routine->params[i].name, r->from) ||
+                                                    str_equal(routine->params[i].name, r->to));
+    for (uint32_t i = 0; i < routine->head.depends_count; i++) {
+        const Object *used = catalog_by_oid(r->d->catalog, routine->head.depends[i].oid);
+
+        reads_table |= used && used->version == UINT64_MAX;
+    }
+    return shares_name && reads_table;
+}
+
+static Status update_body(const Renaming *r, const Routine *before)
+{
+    Ddl *d = r->d;
+    Routine routine = *before;
+    size_t at = 0;
+
+    for (uint32_t left = count_mentions(r, before);
+         may_capture(r, before) || own_error(d, &routine, &at) != OK; left--) {
+        if (left == 0 || !replace_name(r, &routine.body, at))
+            return ddl_unsupported(d, -1,
+                                   scope_printf(d->scope, "changing this name in the body of %s is",
+                                                ddl_describe(d, &before->head.object)),
+                                   "Drop the routine first, and create it again afterwards.");
+    }
+    ddl_permit(d, before->head.object.oid);
+    return routine.body.ptr == before->body.ptr ? OK : ddl_class_put(d, &routine.head);
+}
+
+Status ddl_rename_with_bodies(Ddl *d, const AstNode *statement)
+{
+    Status st = OK;
+    Renaming r = {.d = d, .moves = statement->kind == AST_SET_SCHEMA};
+    const AstRename *rename = (const AstRename *)statement;
+    const AstSetSchema *move = (const AstSetSchema *)statement;
+    const AstObject *object = r.moves ? move->object : rename->object;
+    StrBuf to = {0};
+
+    r.of_column = object->member.ptr != NULL;
+    r.from = r.of_column ? object->member : object->name.name;
+    sql_quote_name(&to, r.moves ? &(AstName){.schema = move->new_schema, .name = r.from}
+                                : &(AstName){.name = rename->new_name});
+    r.to = strbuf_str(&to);
+    catalog_each(d->catalog, OBJECT_ROUTINE, collect_user, &r);
+    TRY(r.moves ? ddl_set_schema(d, move) : ddl_rename(d, rename));
+    for (uint32_t i = 0; i < r.users.count; i++) {
+        const Routine *routine = catalog_routine(d->catalog, r.users.data[i]);
+
+        if (routine)
+            TRY(update_body(&r, routine));
+    }
+done:
+    strbuf_free(&to);
+    return st;
 }

@@ -3,6 +3,7 @@
 // Copies a database in one transaction: all definitions, then the rows, then the index entries,
 // whose expressions may need both.
 #include "catalog/codec.h"
+#include "catalog/external/property.h"
 #include "catalog/sequence.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/sharding.h"
@@ -60,8 +61,10 @@ static Status put_table(Ddl *d, Table *table)
         ((Index *)table->indexes[i])->relation_id =
             table->indexes[i]->clustered ? table->relation_id : sharding_index_relation(d, table);
     TRY(catalog_put(d->ctx, d->catalog, &table->object));
-    for (uint32_t i = 0; i < table->indexes_count; i++)
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        ddl_permit(d, table->indexes[i]->object.oid);
         TRY(catalog_put(d->ctx, d->catalog, &table->indexes[i]->object));
+    }
 done:
     return st;
 }
@@ -104,6 +107,7 @@ static Status copy_definition(DatabaseCopy *c, Copied *object)
     catalog_encode(&bytes, from);
     TRY(catalog_decode(d->ctx, d->scope, str_copy(d->scope, strbuf_str(&bytes)), &object->to));
     renumber_object(&c->numbers, object->to);
+    ddl_permit(d, object->to->oid);
     if (from->kind == OBJECT_SCHEMA && str_is(from->name, "public") &&
         from->owner == c->source->owner)
         hand_over(object->to, c->target->owner);
@@ -149,6 +153,7 @@ static Status copy_all(DatabaseCopy *c)
         if (o->from->kind != OBJECT_TABLE)
             continue;
         TRY(ddl_lock(d, o->from->oid, TABLE_SHARE));
+        ddl_permit(d, o->from->oid);
         const Table *before = (const Table *)o->from,
                     *now = (const Table *)catalog_by_oid(d->catalog, o->from->oid);
         if (!now || now->relation_id != before->relation_id ||
@@ -189,7 +194,7 @@ Status ddl_copy_database(Ddl *d, const Object *source, const Object *target, boo
     *copied = !is_builtin || c.objects.count > 1;
     if (!*copied)
         goto done;
-    if (!is_builtin)
+    if (!database_is_template(source))
         TRY(ddl_check_owner(d, source));
     TRY(ddl_lock(d, source->oid, TABLE_SHARE));
     if (!catalog_by_oid(d->catalog, source->oid))

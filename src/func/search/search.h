@@ -31,6 +31,8 @@ typedef struct Tokenizer {
     bool in_url;
 } Tokenizer;
 bool ts_next_token(Tokenizer *t, Token *out);
+/* Whether all of the text is a host name, perhaps with a port. */
+bool ts_is_host(Str text);
 
 /* analyzer.c: the analyzer for a call's leading regconfig or regdictionary argument, which *arg
  * then skips, or for default_text_search_config. It is kept in call->state. */

@@ -78,6 +78,11 @@ static size_t scan_host(Str text, size_t start)
                : end;
 }
 
+bool ts_is_host(Str text)
+{
+    return scan_host(text, 0) == text.len;
+}
+
 static size_t scan_email(Str text, size_t start)
 {
     size_t at = scan_ascii(text, start, "");

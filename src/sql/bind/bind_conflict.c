@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/types/index_method.h"
+#include "sql/bind/view_target.h"
 
 /* The inference clause: what the index must have, in any order. */
 typedef struct Inference {
@@ -15,6 +16,8 @@ typedef struct Inference {
     uint32_t *columns; /* column ids of the table */
     ExprList exprs;
     Expr *predicate;
+    const ViewTarget *view; /* NULL: the statement names the table */
+    Level *named;           /* the columns as the statement names them */
 } Inference;
 
 static Status infer_column(Binder *b, const Table *table, const AstIndexKey *key, uint32_t *out)
@@ -38,15 +41,16 @@ static Status read_inference(Binder *b, const AstOnConflict *ast, Inference *in)
         uint32_t at;
         Expr *expr;
         if (key->column.ptr) {
-            TRY(infer_column(b, in->table, key, &at));
+            TRY(in->view ? bind_view_column(b, in->view, key->column, key->node.location, &at)
+                         : infer_column(b, in->table, key, &at));
             in->columns[in->columns_count++] = in->table->columns[at].id;
             continue;
         }
-        TRY(bind_expr_in(b, in->level, CLAUSE_INDEX, key->expr, &expr));
+        TRY(bind_expr_in(b, in->named, CLAUSE_INDEX, key->expr, &expr));
         array_push(b->scope, &in->exprs, expr);
     }
     if (ast->infer_where)
-        TRY(bind_condition(b, in->level, CLAUSE_INDEX_PREDICATE, ast->infer_where, "WHERE",
+        TRY(bind_condition(b, in->named, CLAUSE_INDEX_PREDICATE, ast->infer_where, "WHERE",
                            &in->predicate));
 done:
     return st;
@@ -211,15 +215,28 @@ done:
     return st;
 }
 
-static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Table *table, Level *level,
+static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inference *in,
                              ConflictPlan *plan)
 {
     Status st = OK;
+    const Table *table = in->table;
+    Level *level = in->named;
     uint32_t count = table->columns_count;
     const RangeItem *existing = level->items.data[0];
-    SetList set = {.level = level, .table = table};
+    SetList set = {.level = level, .table = table, .view = in->view};
+    RangeItem *excluded = bind_row_item(b, level, table, STR("excluded"), plan->excluded);
+    ViewTarget *updated;
 
-    bind_row_item(b, level, table, STR("excluded"), plan->excluded);
+    if (in->view) {
+        excluded->rel_visible = excluded->cols_visible = false;
+        TRY(bind_view_columns(b, in->view, level, excluded, STR("excluded"), NULL, &excluded));
+        /* Records the privileges that an UPDATE needs at each level of views. */
+        TRY(bind_target_table(b, plan->statement->table, "update", &ast->set, &(const Table *){0},
+                              &updated));
+        if (updated == NULL || updated->table != table)
+            return bind_unsupported(b, ast->node.location,
+                                    "ON CONFLICT for a view with triggers is");
+    }
     set.new_row = scope_new_array(b->scope, Expr *, count + 1);
     plan->updated = set.updated = scope_new_array(b->scope, bool, count + 1);
     for (uint32_t i = 0; i < count; i++)
@@ -237,13 +254,14 @@ done:
     return st;
 }
 
-Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, ConflictPlan **out)
+Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const ViewTarget *view,
+                     ConflictPlan **out)
 {
     Status st = OK;
     const AstOnConflict *clause = ast->on_conflict;
     Level *level = scope_new(b->scope, Level);
     ConflictPlan *plan = scope_new(b->scope, ConflictPlan);
-    Inference in = {.level = level, .table = table};
+    Inference in = {.level = level, .table = table, .view = view, .named = level};
     Str name = ast->table->alias ? ast->table->alias->name : table->object.name;
 
     level_init(level, NULL);
@@ -252,11 +270,18 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, Confli
     plan->existing = new_ids(b, level, table->columns_count);
     plan->excluded = new_ids(b, level, table->columns_count);
     bind_row_item(b, level, table, name, plan->existing);
+    if (view) {
+        in.named = scope_new(b->scope, Level);
+        level_init(in.named, NULL);
+        bind_row_item(b, in.named, table, name, plan->existing);
+        TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
+    }
     TRY(find_arbiter(b, clause, &in, &plan->arbiter));
     if (plan->arbiter) /* its columns are compared with those that are there */
-        bind_need(b, table->object.oid, clause->update ? ACL_SELECT | ACL_UPDATE : ACL_SELECT);
+        bind_need(b, view ? view->view->object.oid : table->object.oid,
+                  clause->update ? ACL_SELECT | ACL_UPDATE : ACL_SELECT);
     if (clause->update)
-        TRY(bind_do_update(b, clause, table, level, plan));
+        TRY(bind_do_update(b, clause, &in, plan));
     *out = plan;
 done:
     return st;

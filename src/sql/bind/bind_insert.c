@@ -2,6 +2,7 @@
 //
 // INSERT: each row is made whole (values cast to their columns, defaults for the others) and given
 // to PLAN_MODIFY. VALUES lists become PLAN_VALUES at once, a query is projected.
+#include "catalog/partition/partition.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/view_target.h"
@@ -386,10 +387,13 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
     plan->modify.kind = MODIFY_INSERT;
     plan->modify.table = table;
     plan->modify.new_columns = insert->ids;
-    if (ast->on_conflict && (insert->view || table->object.kind == OBJECT_VIEW))
-        TRY(bind_unsupported(b, ast->on_conflict->node.location, "ON CONFLICT for a view is"));
+    if (ast->on_conflict &&
+        (table->object.kind == OBJECT_VIEW ||
+         (insert->view && catalog_partition_key(b->env->catalog, b->scope, table->object.oid))))
+        TRY(bind_unsupported(b, ast->on_conflict->node.location,
+                             "ON CONFLICT for a view with triggers or over partitions is"));
     if (ast->on_conflict)
-        TRY(bind_conflict(b, ast, table, &plan->modify.conflict));
+        TRY(bind_conflict(b, ast, table, insert->view, &plan->modify.conflict));
     TRY(bind_row_checks(b, &plan->modify));
     if (insert->view)
         TRY(bind_view_checks(b, insert->view, &plan->modify));

@@ -105,6 +105,11 @@ RangeItem *bind_row_item(Binder *b, Level *level, const Table *table, Str name, 
             expr_column(b->scope, ids[i], column->type, bind_qualified_name(b, name, column->name));
         item->columns[i].expr->column.declared = true;
     }
+    const Object *schema = table->object.schema && str_equal(name, table->object.name)
+                               ? catalog_by_oid(b->env->catalog, table->object.schema)
+                               : NULL;
+
+    item->schema = schema ? schema->name : (Str){0};
     item->table_name = table->object.name;
     item->table = table;
     return item;

@@ -7,6 +7,7 @@
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
 
 /* The column definition list, if there is one. A function with a `template_arg` receives it as a
  * record of NULLs. */
@@ -251,6 +252,62 @@ static Status number_rows(Binder *b, AstSubselect *item)
     return OK;
 }
 
+/* (SELECT * FROM function WITH ORDINALITY) as an item of FROM. */
+static Status numbered_item(Binder *b, const AstRangeFunction *ast, uint32_t at, AstNode **out)
+{
+    Status st = OK;
+    AstSubselect *item = ast_new(b->scope, AST_SUBSELECT, AstSubselect, -1);
+
+    TRY(stored_parse_query(b->ctx, b->scope, STR("SELECT * FROM ROWS FROM (f()) WITH ORDINALITY"),
+                           &item->query));
+    ast_walk(&item->query, forget_location, NULL);
+    ((AstRangeFunction *)((AstSelect *)item->query)->from.items[0])->functions.items[0] =
+        ast->functions.items[at];
+    item->alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+    item->alias->name = str_from(scope_printf(b->scope, "function %u", at));
+    *out = &item->node;
+done:
+    return st;
+}
+
+/* Any functions side by side: a full join on their row numbers. */
+static Status bind_joined_rows(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
+{
+    Status st = OK;
+    AstSubselect *all = ast_new(b->scope, AST_SUBSELECT, AstSubselect, ast->node.location);
+
+    TRY(stored_parse_query(
+        b->ctx, b->scope,
+        STR("SELECT *, ordinality FROM a FULL JOIN b USING (ordinality) ORDER BY 1"), &all->query));
+    ast_walk(&all->query, forget_location, NULL);
+    AstNode **from = &((AstSelect *)all->query)->from.items[0];
+    const AstJoin *pattern = (AstJoin *)*from;
+
+    TRY(numbered_item(b, ast, 0, from));
+    for (uint32_t i = 1; i < ast->functions.count; i++) {
+        AstJoin *join = scope_new(b->scope, AstJoin);
+
+        *join = *pattern;
+        join->left = *from;
+        *from = &join->node;
+        TRY(numbered_item(b, ast, i, &join->right));
+    }
+    all->lateral = true;
+    all->alias = ast_new(b->scope, AST_ALIAS, AstAlias, -1);
+    all->alias->name = ast->alias
+                           ? ast->alias->name
+                           : ast_target_name(&(AstTarget){
+                                 .value = ((AstRowsFromItem *)ast->functions.items[0])->function});
+    TRY(bind_subselect_item(b, level, all, out));
+    RangeItem *item = level->items.data[level->items.count - 1];
+
+    item->columns++; /* the join's column comes first */
+    item->columns_count -= ast->ordinality ? 1 : 2;
+    TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
+done:
+    return st;
+}
+
 /* Sets that run side by side, the shorter ones filled up with NULLs: what a target list of them
    gives. */
 static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
@@ -261,7 +318,7 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
     select->targets = side_by_side(b, ast);
     for (uint32_t i = 0; i < select->targets.count; i++) {
         if (!is_set_call(((const AstTarget *)select->targets.items[i])->value))
-            return bind_unsupported(b, ast->node.location, "such functions in ROWS FROM are");
+            return bind_joined_rows(b, level, ast, out);
     }
     item->query = &select->node;
     item->alias = ast->alias;

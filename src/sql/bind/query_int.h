@@ -239,6 +239,7 @@ typedef struct SetList {
 Status bind_set_list(Binder *b, SetList *set, const AstList *ast);
 
 /* bind_conflict.c */
-Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, ConflictPlan **out);
+Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const ViewTarget *view,
+                     ConflictPlan **out);
 
 #endif

@@ -38,20 +38,40 @@ Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out)
     return check(ctx, code);
 }
 
+/* ICU cannot be interrupted, but its input can end early. */
+typedef struct CancellableText {
+    UCharIterator characters;
+    UCharIteratorNext *next;
+    Ctx *ctx;
+    uint16_t ticks;
+    Status status;
+} CancellableText;
+
+static UChar32 next_unless_cancelled(UCharIterator *characters)
+{
+    CancellableText *text = (CancellableText *)characters;
+
+    if (++text->ticks == 0 && text->status == OK)
+        text->status = ctx_check_cancel(text->ctx);
+    return text->status == OK ? text->next(characters) : U_SENTINEL;
+}
+
 Status collator_sort_key(Ctx *ctx, Collator *collator, Str text, StrBuf *out)
 {
     UErrorCode code = U_ZERO_ERROR;
     int32_t room = (int32_t)text.len + KEY_PART_BYTES, written = room;
     uint32_t state[2] = {0};
-    UCharIterator characters;
+    CancellableText input = {.ctx = ctx};
 
-    uiter_setUTF8(&characters, text.ptr, (int32_t)text.len);
+    uiter_setUTF8(&input.characters, text.ptr, (int32_t)text.len);
+    input.next = input.characters.next;
+    input.characters.next = next_unless_cancelled;
     while (written == room && U_SUCCESS(code)) {
-        written = ucol_nextSortKeyPart(collator->order, &characters, state,
+        written = ucol_nextSortKeyPart(collator->order, &input.characters, state,
                                        (uint8_t *)strbuf_reserve(out, (size_t)room), room, &code);
         out->len += (size_t)written;
     }
-    return check(ctx, code);
+    return input.status == OK ? check(ctx, code) : input.status;
 }
 
 Status collator_map_case(Ctx *ctx, Collator *collator, Str text, bool upper, StrBuf *out)

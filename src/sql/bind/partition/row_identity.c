@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "catalog/acl.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
 
 static bool mentions(const Binder *b, Str word)
@@ -23,7 +24,7 @@ static bool mentions(const Binder *b, Str word)
 
 bool bind_may_use_ctid(const Binder *b)
 {
-    return mentions(b, STR("ctid"));
+    return mentions(b, STR("ctid")) || mentions(b, STR("xmin")) || mentions(b, STR("xmax"));
 }
 
 static Expr *add_column(Binder *b, Level *level, Plan *insert, Oid type, const char *name)
@@ -80,6 +81,20 @@ static Expr *bind_xmin(Binder *b, const RangeItem *item)
     return call;
 }
 
+/* NULL where an outer join found no row. */
+static Expr *if_matched(Binder *b, const RangeItem *item, Expr *value)
+{
+    if (!item->nullable || item->key == 0)
+        return value;
+    Target operands[] = {{.expr = expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid")},
+                         {.expr = value}};
+
+    return bind_over_values(b, "CASE WHEN c0 IS NOT NULL THEN c1 END",
+                            &(TargetList){operands, 2, 2}, &value) == OK
+               ? value
+               : NULL;
+}
+
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
 {
     Expr *ctid = NULL;
@@ -87,10 +102,11 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
     if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
         return NULL;
     if (str_is(name, "xmax"))
-        return item->xmax ? expr_copy(b->scope, item->xmax)
-                          : expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)});
+        return item->xmax
+                   ? expr_copy(b->scope, item->xmax)
+                   : if_matched(b, item, expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)}));
     if (str_is(name, "xmin"))
-        return bind_xmin(b, item);
+        return if_matched(b, item, bind_xmin(b, item));
     if (!str_is(name, "ctid") || item->key == 0)
         return NULL;
     Expr *args[] = {expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"),
