@@ -106,21 +106,25 @@ static double own_cost(const Plan *plan)
 Status build_plan(Query *query, const Plan *plan, Stage *to)
 {
     const ExecCounters *counters = query->env->counters;
-    const Plan *above = query->building;
+    const Plan *above = query->building, *consumer = query->consumer;
     ExecCounter *above_counted = query->counted;
     double above_cost = query->own_cost;
 
     query->own_cost = 0;
+    if (above && above->children[0] == plan)
+        to = top_filter_before(query, above, consumer, to);
     if (counters && plan->node_id < counters->count) {
         ExecCounter *counter = &counters->nodes[plan->node_id];
         to = count_stage_new(query, counter, to);
         query->counted = counter;
     }
     query->building = plan;
+    query->consumer = above;
     if (query->env->progress && query->parent == NULL)
         query->own_cost = own_cost(plan);
     Status st = build_node(query, plan, to);
     query->building = above;
+    query->consumer = consumer;
     query->counted = above_counted;
     query->own_cost = above_cost;
     return st;

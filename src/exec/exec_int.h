@@ -83,7 +83,7 @@ struct Query {
     Step *steps;
     Step **steps_end;
     CteSlot *ctes;
-    const Plan *building;            /* the node whose steps are added now */
+    const Plan *building, *consumer; /* the node whose steps are added now, and its parent */
     double own_cost;                 /* of it, until its first stage or its source takes it */
     struct ExecCounter *counted;     /* its counter; NULL: not counted */
     struct JoinFilter *join_filters; /* for scans yet to be built */

@@ -80,19 +80,41 @@ static Status combine(AggCall *call, void *into, const void *from)
     return st == OK ? numeric_sum_combine(call, &s->squares, &f->squares) : st;
 }
 
-/* (n * squares - sum^2) / (n * (n - sample)); an infinite input makes the difference NaN. */
-static Status finish_one(AggCall *call, const VarState *s, bool sample, bool deviation,
-                         Numeric *out)
+static bool is_short(const NumericSum *sum)
+{
+    return !sum->overflow && sum->partial == (int64_t)sum->partial &&
+           sum->scale <= NUMERIC_PRECISION_MAX;
+}
+
+/* n * squares - sum^2 */
+static Status numerator(AggCall *call, const VarState *s, Numeric *out)
 {
     Status st = OK;
-    Numeric sum, count = numeric_from_int64(s->sum.count);
-    Numeric divisor = numeric_from_scaled((int128_t)s->sum.count * (s->sum.count - sample), 0);
 
+    if (is_short(&s->sum) && is_short(&s->squares) && s->squares.scale == 2 * s->sum.scale &&
+        s->sum.scale >= 0) {
+        *out = numeric_from_scaled(
+            s->squares.partial * s->sum.count - s->sum.partial * s->sum.partial, s->squares.scale);
+        return OK;
+    }
+    Numeric sum, count = numeric_from_int64(s->sum.count);
     TRY(numeric_sum_total(call, &s->sum, &sum));
     TRY(numeric_sum_total(call, &s->squares, out));
     TRY(numeric_mul(call->ctx, call->scope, &sum, &sum, &sum));
     TRY(numeric_mul(call->ctx, call->scope, out, &count, out));
     TRY(numeric_sub(call->ctx, call->scope, out, &sum, out));
+done:
+    return st;
+}
+
+/* (n * squares - sum^2) / (n * (n - sample)); an infinite input makes the difference NaN. */
+static Status finish_one(AggCall *call, const VarState *s, bool sample, bool deviation,
+                         Numeric *out)
+{
+    Status st = OK;
+    Numeric divisor = numeric_from_scaled((int128_t)s->sum.count * (s->sum.count - sample), 0);
+
+    TRY(numerator(call, s, out));
     if (numeric_is_special(out))
         goto done;
     if (numeric_signum(out) <= 0) {

@@ -481,7 +481,7 @@ static void show_moment(int64_t local, Shown *out)
 {
     timestamp_split(local, &out->at);
     out->date = timestamp_to_date(local);
-    out->day_of_year = date_day_of_year(out->date);
+    out->day_of_year = out->date - date_from_ymd(out->at.year, 1, 1) + 1;
 }
 
 KERNEL_TEXT_ROWS(func_to_char_timestamp, {

@@ -47,11 +47,11 @@ void date_to_ymd(int32_t date, int32_t *year, int32_t *month, int32_t *day)
 {
     int64_t z = (int64_t)date + EPOCH_DAYS_1970 + 719468;
     int64_t era = floor_div(z, 146097);
-    int64_t day_of_era = z - era * 146097;
-    int64_t year_of_era =
+    uint32_t day_of_era = (uint32_t)(z - era * 146097);
+    uint32_t year_of_era =
         (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-    int64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    int64_t m = (5 * day_of_year + 2) / 153;
+    uint32_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
+    uint32_t m = (5 * day_of_year + 2) / 153;
 
     *day = (int32_t)(day_of_year - (153 * m + 2) / 5 + 1);
     *month = (int32_t)(m < 10 ? m + 3 : m - 9);
@@ -79,9 +79,10 @@ void timestamp_split(int64_t timestamp, DateTime *out)
     int64_t time = timestamp - date * US_PER_DAY;
 
     date_to_ymd((int32_t)date, &out->year, &out->month, &out->day);
-    out->hour = (int32_t)(time / US_PER_HOUR);
-    out->minute = (int32_t)(time / US_PER_MINUTE % 60);
-    out->second = (int32_t)(time / US_PER_SECOND % 60);
+    uint32_t seconds = (uint32_t)(time / US_PER_SECOND);
+    out->hour = (int32_t)(seconds / 3600);
+    out->minute = (int32_t)(seconds / 60 % 60);
+    out->second = (int32_t)(seconds % 60);
     out->us = (int32_t)(time % US_PER_SECOND);
 }
 

@@ -25,8 +25,11 @@ Wide wide_mul_u128(const Wide *x, uint128_t m)
 
 Wide wide_mul(uint128_t a, uint128_t b)
 {
-    Wide x = wide_from(a);
+    uint128_t product;
 
+    if (!__builtin_mul_overflow(a, b, &product))
+        return wide_from(product);
+    Wide x = wide_from(a);
     return wide_mul_u128(&x, b);
 }
 
@@ -159,6 +162,18 @@ uint128_t wide_sqrt(const Wide *x)
 
     if (wide_fits_128(x) && wide_low(x) == 0)
         return 0;
+    if (wide_fits_128(x) && wide_low(x) >> 124 == 0) { /* a double's root, corrected once */
+        int128_t square = (int128_t)wide_low(x);
+        double near = sqrt((double)x->words[1] * 0x1p64 + (double)x->words[0]);
+        int64_t small = (int64_t)near;
+        small +=
+            (int64_t)((double)(int64_t)((square - (int128_t)small * small) / 65536) * 32768 / near);
+        while ((int128_t)small * small > square)
+            small--;
+        while ((int128_t)(small + 1) * (small + 1) <= square)
+            small++;
+        return (uint128_t)small;
+    }
     for (int i = 3; i >= 0; i--)
         guess = guess * 0x1p64L + (long double)x->words[i];
     guess = sqrtl(guess) * (1 + 8 * LDBL_EPSILON) + 1;

@@ -3,8 +3,10 @@
 // The optimiser's door: the order of the passes, and what a finished statement tells besides its
 // plan.
 #include "catalog/table_shards.h"
+#include "sql/optimise/cte_columns.h"
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
+#include "sql/optimise/duplicates.h"
 #include "sql/plan/effects.h"
 
 #include <math.h>
@@ -295,8 +297,10 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
         TRY(unnest(&o, &statement->plan));
     if (!env->planner.as_written && o.cte_next > 1)
         TRY(cte_filter(&o, &statement->plan));
+    cte_drop_columns(&o, statement->plan);
     origins_note(&o, statement->plan);
     TRY(plan_query(&o, &statement->plan, &none, true));
+    drop_duplicates(&o, statement->plan);
     for (uint32_t i = 0; !o.distributed && i < statement->tables_count; i++) {
         if (table_reaches_shards(env->catalog, statement->tables[i],
                                  statement->table_modes[i] > TABLE_ROW_SHARE))
