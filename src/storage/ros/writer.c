@@ -10,6 +10,8 @@
 #include <limits.h>
 
 #define GROUP_STRING_BYTES ((uint64_t)64 << 20)
+#define WIDE_ROW_BYTES     512
+#define WIDE_PAGE_ROWS     128
 
 struct RosWriter {
     RosWriterSpec spec;
@@ -91,7 +93,7 @@ Status ros_writer_open(Ctx *ctx UNUSED, Scope *scope, const RosWriterSpec *spec,
     return OK;
 }
 
-static Status begin_file(Ctx *ctx, RosWriter *writer)
+static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
 {
     Status st = OK;
     RosStore *store = writer->spec.store;
@@ -99,6 +101,7 @@ static Status begin_file(Ctx *ctx, RosWriter *writer)
                                     .columns_count = writer->spec.schema->columns_count + 1,
                                     .compression = writer->spec.compression,
                                     .group_rows = writer->spec.group_rows,
+                                    .page_rows = page_rows,
                                     .sorted_columns = 1,
                                     .lossless = true};
 
@@ -162,6 +165,14 @@ static uint64_t string_bytes(const Batch *batch, uint32_t first, uint32_t rows)
     return bytes;
 }
 
+/* Reading one row decodes a page of each column, so wide rows get short pages. */
+static uint32_t choose_page_rows(const Batch *batch)
+{
+    bool is_wide = string_bytes(batch, 0, batch->rows_count) / batch->rows_count >= WIDE_ROW_BYTES;
+
+    return is_wide ? WIDE_PAGE_ROWS : PARQUET_PAGE_ROWS;
+}
+
 /* How many of the rows from `first` on still fit the group, by the bytes of their strings. */
 static uint32_t fitting_rows(RosWriter *writer, const Batch *batch, uint32_t first, uint32_t rows)
 {
@@ -188,7 +199,7 @@ static Status add_some(Ctx *ctx, RosWriter *writer, const Batch *batch, uint32_t
     Batch rows;
 
     if (!writer->file)
-        TRY(begin_file(ctx, writer));
+        TRY(begin_file(ctx, writer, choose_page_rows(batch)));
     bool fresh = writer->groups.count == 0 ||
                  array_last(&writer->groups).rows_count == writer->spec.group_rows ||
                  writer->string_bytes > GROUP_STRING_BYTES;
