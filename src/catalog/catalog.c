@@ -928,6 +928,11 @@ Oid catalog_new_type_oid(Catalog *catalog)
     return OID_USER_TYPE_MIN + 2 * catalog_new_oid(catalog);
 }
 
+Storage *catalog_storage(const Catalog *catalog)
+{
+    return catalog->manager->storage;
+}
+
 RelationId catalog_new_relation_id(Catalog *catalog)
 {
     return (RelationId)counter_next(catalog->manager, catalog->txn, COUNTER_RELATION);

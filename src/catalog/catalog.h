@@ -92,6 +92,7 @@ static inline Str catalog_column_default(const Catalog *catalog, const Column *c
     return domain ? ((const UserType *)domain)->default_sql : column->default_sql;
 }
 
+Storage *catalog_storage(const Catalog *catalog);
 Oid catalog_new_oid(Catalog *catalog);
 /* For an enum; the next one is its array type's. */
 Oid catalog_new_type_oid(Catalog *catalog);

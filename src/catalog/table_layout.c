@@ -60,6 +60,8 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
         layout->regions = value;
     if (str_is(name, "reference"))
         layout->is_reference = str_is(value, "true");
+    if (str_is(name, "incremental"))
+        layout->is_incremental = str_is(value, "true");
     if (hint) /* the first release stored any option unchecked */
         layout->shards = layout->replicas = 0;
     layout->is_sharded =

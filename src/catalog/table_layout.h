@@ -25,6 +25,7 @@ typedef struct TableLayout {
     uint32_t shards, replicas; /* 0: the default */
     Str regions;               /* with blanks between them */
     bool is_reference;         /* it is never sharded */
+    bool is_incremental;       /* of a materialized view */
 } TableLayout;
 
 /* Takes one option in; E_INVALID_PARAMETER_VALUE if the value makes no sense. */

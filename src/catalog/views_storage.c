@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/manager_int.h"
 #include "catalog/view_int.h"
+#include "storage/spot/spot.h"
 #include "types/io.h"
 
 static void write_names(const ViewWalk *walk, const Object *table)
@@ -171,4 +172,48 @@ Status view_dbaspot_storage(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *c
         writer_int(writer, (int64_t)figures[i]);
     writer_end(writer);
     return OK;
+}
+
+static void write_ratio(RowWriter *w, uint64_t part, uint64_t whole)
+{
+    if (whole)
+        writer_real(w, (double)part / (double)whole);
+    else
+        writer_null(w);
+}
+
+static bool write_spot(void *arg, const Object *object)
+{
+    const ViewWalk *walk = arg;
+    const Table *table = (const Table *)object;
+    RowWriter *w = walk->writer;
+    SpotStats stats = {0};
+
+    spot_add_stats(catalog_storage(walk->catalog), table->relation_id, &stats);
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (!table->indexes[i]->clustered)
+            spot_add_stats(catalog_storage(walk->catalog), table->indexes[i]->relation_id, &stats);
+    }
+    if (stats.rows + stats.hits + stats.misses == 0 || !acl_session_may_read(walk->catalog, object))
+        return true;
+    write_names(walk, object);
+    writer_int(w, (int64_t)stats.rows);
+    writer_int(w, (int64_t)stats.bytes);
+    writer_int(w, (int64_t)stats.hits);
+    writer_int(w, (int64_t)stats.misses);
+    write_ratio(w, stats.hits, stats.hits + stats.misses);
+    writer_int(w, (int64_t)stats.prefetched);
+    writer_int(w, (int64_t)stats.prefetch_hits);
+    write_ratio(w, stats.prefetch_hits, stats.prefetched);
+    writer_int(w, (int64_t)stats.warmed);
+    writer_end(w);
+    return true;
+}
+
+Status view_dbaspot_spot(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    ViewWalk walk = {ctx, writer, catalog};
+
+    catalog_each(catalog, OBJECT_TABLE, write_spot, &walk);
+    return ctx->error.status;
 }

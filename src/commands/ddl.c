@@ -7,6 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/external/external_ddl.h"
 #include "commands/external/properties.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
@@ -251,6 +252,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
 {
     Status st = ddl_guard_catalog(d, before, after);
 
+    if (st == OK && after)
+        st = incremental_ddl_guard(d, before, after);
     return st == OK && after ? sharding_place(d, after) : st;
 }
 

@@ -7,6 +7,7 @@
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
@@ -612,6 +613,7 @@ Status ddl_remove(Ddl *d, const Object *object)
 
     if (object->kind == OBJECT_TABLE)
         TRY(ddl_forget_references(d, (const Table *)object));
+    TRY(incremental_ddl_drop(d, object));
     const ClassCommands *commands = ddl_class_commands(object->kind);
     if (commands && commands->on_drop)
         TRY(commands->on_drop(d, object));

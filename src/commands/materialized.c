@@ -4,14 +4,19 @@
 // relations, which take the place of the old ones when the transaction commits. One thread asks;
 // the query may use workers.
 #include "commands/materialized.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "sql/parse/parse.h"
 
 static Status open_view(Ddl *d, const AstRefresh *ast, const Table **out)
 {
     Status st = OK;
-    const Object *object;
+    const Object *object = NULL;
 
-    TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE}, &object));
+    if (ast->concurrently)
+        TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = TABLE_SHARE_UPDATE_EXCLUSIVE},
+                     &object));
+    if (!incremental_state_relation(object))
+        TRY(ddl_open(d, &ast->view->name, (OpenSpec){.lock = TABLE_ACCESS_EXCLUSIVE}, &object));
     *out = (const Table *)object;
     if (object->kind != OBJECT_TABLE || (*out)->definition == NULL)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "\"%.*s\" is not a materialized view",
@@ -32,6 +37,8 @@ static Status check_concurrent(Ddl *d, const AstRefresh *ast, const Table *table
     if (!table->definition->populated)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "CONCURRENTLY cannot be used when the materialized view is not populated");
+    if (incremental_state_relation(&table->object))
+        return OK;
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (table->indexes[i]->unique && table->indexes[i]->predicate_sql.len == 0)
             return OK;
@@ -85,6 +92,14 @@ done:
     return st;
 }
 
+static Status check_readable(void *arg)
+{
+    const Refresh *refresh = arg;
+    PlannedStatement unused;
+
+    return bind_definition(refresh->d, refresh->table->definition, &unused);
+}
+
 Status ddl_refresh(Ddl *d, const AstRefresh *ast)
 {
     Status st = OK;
@@ -92,11 +107,21 @@ Status ddl_refresh(Ddl *d, const AstRefresh *ast)
 
     TRY(open_view(d, ast, &table));
     TRY(check_concurrent(d, ast, table));
+    bool is_incremental = incremental_state_relation(&table->object) != 0;
+    if (is_incremental && ast->concurrently)
+        TRY(incremental_ddl_lock_sources(d, table));
+    if (is_incremental && !ast->with_no_data)
+        TRY(d->env->hooks->run_as(d->bind->session->session, table->object.owner, check_readable,
+                                  &(Refresh){d, table}));
+    if (is_incremental && ast->concurrently)
+        return incremental_ddl_fold(d, table);
     View definition = *table->definition;
     Table changed = *table;
     definition.populated = !ast->with_no_data;
     changed.definition = &definition;
     TRY(ddl_empty_table(d, &changed));
+    if (is_incremental)
+        return incremental_ddl_populate(d, table->object.oid);
     if (ast->with_no_data)
         return OK;
     Refresh refresh = {d, (const Table *)catalog_by_oid(d->catalog, table->object.oid)};

@@ -34,6 +34,7 @@ static const OptionInfo known_options[] = {
     {"colocate_with", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"regions", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"reference", OPTION_TABLE, VALUE_BOOL, 0, 0},
+    {"incremental", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},
     {"deduplicate_items", OPTION_INDEX, VALUE_BOOL, 0, 0},
     {"fastupdate", OPTION_INDEX, VALUE_BOOL, 0, 0},

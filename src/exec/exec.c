@@ -4,6 +4,7 @@
 // query in a scope of its own, runs it and closes the scope; the caller's thread is the first
 // worker.
 #include "exec/eval/eval.h"
+#include "exec/incremental/incremental.h"
 #include "exec/node_time.h"
 #include "exec/referential/referential.h"
 #include "exec/row_store.h"
@@ -77,7 +78,8 @@ static bool has_parts(Plan *plan)
 }
 
 /* No part sees what another wrote; foreign keys look at the work of all. */
-static const ExecEnv *hide_writes(Scope *scope, const ExecEnv *env, bool parts)
+static const ExecEnv *hide_writes(Scope *scope, const ExecEnv *env, bool parts,
+                                  const SnapshotOverlay *overlays)
 {
     ExecEnv *hiding = scope_new(scope, ExecEnv);
     Snapshot *snapshot = scope_new(scope, Snapshot);
@@ -86,6 +88,7 @@ static const ExecEnv *hide_writes(Scope *scope, const ExecEnv *env, bool parts)
     *snapshot = *env->snapshot;
     if (snapshot->own && snapshot->own_mark == 0)
         snapshot->own_mark = writeset_mark(snapshot->own);
+    snapshot->overlays = overlays;
     hiding->snapshot = snapshot;
     hiding->written = env->snapshot;
     hiding->has_parts = parts;
@@ -123,11 +126,13 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
     Status st = OK;
     Scope *own = scope_open(scope, "query");
     bool parts = has_parts(statement->plan);
-    Query *query =
-        query_new(ctx, own, parts || statement->runs_routines ? hide_writes(own, env, parts) : env,
-                  NULL, NULL);
     ResultStage *result = scope_new(own, ResultStage);
+    const SnapshotOverlay *overlays;
 
+    TRY(incremental_overlays(ctx, own, statement, env, &overlays));
+    bool hides = parts || statement->runs_routines || overlays;
+    Query *query =
+        query_new(ctx, own, hides ? hide_writes(own, env, parts, overlays) : env, NULL, NULL);
     if (!statement->authorized)
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the statement was not authorized");
     if (env->work_mem && !env->temp_dir)

@@ -11,6 +11,8 @@
 #include "func/extension/extension.h"
 #include "node/auto_analyze.h"
 #include "node/piece.h"
+#include "node/spot/prefetcher.h"
+#include "node/spot/upkeep.h"
 #include "node/upgrade.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -151,8 +153,12 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     TRY(exec_pool_open(ctx, node->threads, &node->pool));
     if (!options->read_only && !options->replica && !options->clustered)
         node_upgrade_indexes(node);
-    if (!options->read_only && !options->replica)
+    if (!options->read_only && !options->replica) {
         TRY(auto_analyze_start(ctx, node, &node->statistics));
+        TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
+    }
+    if (node->dir)
+        TRY(prefetcher_start(ctx, node, &node->prefetcher));
     *out = node;
 done:
     if (st != OK)
@@ -178,6 +184,8 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     TRY(catalog_manager_promote(ctx, node->catalogs));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
     TRY(auto_analyze_start(ctx, node, &node->statistics));
+    TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
+    prefetcher_warm(node->prefetcher);
 done:
     return st;
 }
@@ -187,10 +195,19 @@ Status node_promote(Ctx *ctx, Node *node)
     return node_lead(ctx, node, NULL);
 }
 
+static void stop_spot_upkeep(Node *node, bool saves_keys)
+{
+    spot_upkeep_stop(node->spot_upkeep);
+    if (node->spot_upkeep && saves_keys)
+        prefetcher_save_keys(node);
+    node->spot_upkeep = NULL;
+}
+
 Status node_quiesce(Ctx *ctx, Node *node)
 {
     auto_analyze_stop(node->statistics);
     node->statistics = NULL;
+    stop_spot_upkeep(node, true);
     Status st = sequences_release(ctx, node->catalogs);
     return st == OK ? storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage))
                     : st;
@@ -213,6 +230,8 @@ static void close_node(Node *node, bool flushes)
     if (node == NULL)
         return;
     auto_analyze_stop(node->statistics);
+    stop_spot_upkeep(node, flushes);
+    prefetcher_stop(node->prefetcher);
     exec_pool_close(node->pool);
     if (flushes)
         flush(node);

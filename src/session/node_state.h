@@ -33,6 +33,8 @@ struct Node {
     _Atomic int64_t configured_us; /* when the settings were last loaded */
     struct ReplicationMonitor *replication;
     struct AutoAnalyze *statistics; /* NULL: nobody keeps them fresh */
+    struct Prefetcher *prefetcher;  /* NULL: nothing is on disk */
+    struct SpotUpkeep *spot_upkeep; /* NULL: the node accepts no writes */
     _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
 };
 

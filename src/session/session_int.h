@@ -182,6 +182,7 @@ struct Session {
     StrMap *prepared, *portals;
     StatementTally tally; /* statement_stats.h */
     SessionUsage usage;
+    struct SpotReader *spot;
     Request request;
     StrBuf failed;           /* the text of the request that has failed last */
     U64Map *sequence_values; /* currval: oid -> int64_t* */

@@ -62,7 +62,8 @@ static void look_at_plan(PointPath *path)
 
 static Txn *find_reader(Session *session, Ctx *ctx)
 {
-    TxnOptions options = {.isolation = ISOLATION_READ_COMMITTED, .read_only = true};
+    TxnOptions options = {
+        .isolation = ISOLATION_READ_COMMITTED, .read_only = true, .spot = session->spot};
 
     if (session->reader == NULL &&
         txn_begin(ctx, atomic_load(&session->node->txns), &options, &session->reader) != OK)

@@ -12,6 +12,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "os/sim_disk.h"
+#include "storage/spot/spot_int.h"
 #include "storage/storage_core.h"
 #include "storage/table/table.h"
 #include "storage/write/load.h"
@@ -544,7 +545,10 @@ static Status read_key(const Snapshot *snapshot)
     bool found;
     Str row;
 
-    TRY(table_get(&ctx, scope, snapshot, RELATION, key_of(key, bytes), &row, &found));
+    /* Warming admits a row at its first read. */
+    Snapshot cached = *snapshot;
+    cached.spot = key % 2 ? &(SpotReader){.origin = SPOT_WARMING} : NULL;
+    TRY(table_get(&ctx, scope, &cached, RELATION, key_of(key, bytes), &row, &found));
     if (found)
         expect_model(key, snapshot->read_ts, row);
     else

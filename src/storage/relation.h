@@ -28,6 +28,7 @@ typedef uint32_t RelationId;
 #define RELATION_TIMELINE       8u
 #define RELATION_LARGE_OBJECTS  12u /* these two: catalog/large/large_object.h */
 #define RELATION_LARGE_PAGES    13u
+#define RELATION_HOT_KEYS       16u /* spot/spot.h */
 #define RELATION_SHARD_MAP      20u /* these five are described in shard/README.md */
 #define RELATION_SHARD_STATE    21u
 #define RELATION_SHARD_OUTCOMES 22u

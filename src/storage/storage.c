@@ -11,6 +11,7 @@
 #include "os/sysinfo.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
+#include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
 
 #define MEMORY_LIMIT_MIN       ((size_t)8 << 20)
@@ -56,6 +57,7 @@ static Storage *make(const StorageOptions *options, Files *files)
     storage->manifest = manifest_new();
     storage->ros.files = files;
     storage->ros.cache = column_cache_new(storage_cache_room(storage));
+    storage->spot = spot_new(storage_cache_room(storage));
     storage->outside = outside_files_new(storage->ros.cache);
     storage_views_init(storage);
     storage->layers[0].generation = generation_new();
@@ -281,6 +283,7 @@ static void destroy(Storage *storage)
     manifest_unref(storage->manifest);
     outside_files_free(storage->outside);
     retention_close(storage);
+    spot_free(storage->spot);
     column_cache_free(storage->ros.cache);
     mem_free(storage->ros.dir);
     mem_free(storage->mover.unmoved);

@@ -123,6 +123,7 @@ struct Storage {
     Replication replication;
     Wos *wos; /* NULL: memory only */
     RosStore ros;
+    struct Spot *spot;
     OutsideFiles *outside;
     struct Retention *retention; /* NULL: memory only, or read-only */
     MemoryPool pool;

@@ -335,6 +335,7 @@ static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
     if (!take(&row, &header, sizeof header) || header.format == 0 || header.format > FORMAT)
         return malformed(ctx, name);
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, &txn));
+    txn_join_appenders(txn, true);
     TRY(take_locks(ctx, txn, name, header.locks_count, &row));
     if (header.format != FORMAT_WITHOUT_READS && !take(&row, &is_serial, sizeof is_serial))
         TRY(malformed(ctx, name));

@@ -3,6 +3,7 @@
 // CREATE TABLE AS and SELECT INTO: the query's columns become the table's, its rows are inserted
 // batch by batch as they come. One thread; the query may use workers.
 #include "commands/external/properties.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/table/temporary.h"
 
@@ -76,9 +77,12 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     TRY(add_columns(d, ast, &query, &draft));
     ddl_set_persistence(d, ast->persistence, &draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &draft, &draft.table.options));
+    incremental_ddl_prepare(d, &draft.table);
     TRY(ddl_draft_seal(d, &draft, true));
     TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
-    if (!ast->with_no_data)
+    if (incremental_state_relation(&draft.table.object))
+        TRY(incremental_ddl_populate(d, draft.table.object.oid));
+    else if (!ast->with_no_data)
         TRY(fill(d, &query, &draft.table));
     ddl_set_on_commit(d, &draft.table, ast->on_commit);
 done:

@@ -7,6 +7,7 @@
 #include "commands/materialized.h"
 
 #include "base/memory.h"
+#include "catalog/incremental/incremental.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/online.h"
 #include "commands/table/sharding.h"
@@ -422,6 +423,7 @@ static ModifyPlan *insert_target(Ddl *d, const Table *table)
     bare->indexes_count = 0;
     bare->foreign_keys_count = 0;
     bare->referrers_count = 0;
+    bare->object.properties = (Str){0}; /* incremental views notice the new relation instead */
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (table->indexes[i]->clustered)
             indexes[bare->indexes_count++] = table->indexes[i];
@@ -556,6 +558,8 @@ Status ddl_drop_table_relations(Ddl *d, const Table *table)
     Status st = OK;
 
     TRY(txn_drop_relation(d->ctx, d->txn, table->relation_id));
+    if (incremental_state_relation(&table->object))
+        TRY(txn_drop_relation(d->ctx, d->txn, incremental_state_relation(&table->object)));
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         if (!table->indexes[i]->clustered)
             TRY(txn_drop_relation(d->ctx, d->txn, table->indexes[i]->relation_id));

@@ -6,6 +6,7 @@
 #include "commands/table/online.h"
 
 #include "catalog/external/property.h"
+#include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
 #include "catalog/table_layout.h"
 #include "catalog/temporary.h"
@@ -35,7 +36,7 @@ typedef struct Online {
 bool online_is_possible(Ddl *d, const Object *table)
 {
     return d->env->txns && table && table->kind == OBJECT_TABLE &&
-           !catalog_is_temp(d->catalog, table) &&
+           !incremental_state_relation(table) && !catalog_is_temp(d->catalog, table) &&
            !table_layout(((const Table *)table)->options).is_sharded &&
            !relation_is_sharded(((const Table *)table)->relation_id) &&
            !catalog_partition_key(d->catalog, d->scope, table->oid);

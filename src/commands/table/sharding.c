@@ -175,7 +175,7 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     TableLayout layout = table_layout(table->options);
     bool is_new = !catalog_by_oid(d->catalog, table->object.oid);
     bool shards = layout.is_sharded || relation_is_sharded(table->relation_id) ||
-                  (is_new && d->env->shards_new_tables);
+                  (is_new && d->env->shards_new_tables && !layout.is_incremental);
     uint32_t id;
 
     shards = shards && !layout.is_reference && txn_can_shard(d->txn) &&

@@ -3,6 +3,7 @@
 // What tables are made of: drafts of a table (editable copies of its lists), columns with their
 // constraints sorted out, CHECKs, keys, and the names of constraints and indexes. CREATE TABLE and
 // ALTER TABLE share these. One thread.
+#include "catalog/incremental/incremental.h"
 #include "catalog/table_layout.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
@@ -37,6 +38,8 @@ void ddl_draft_new_relation(Ddl *d, TableDraft *draft)
 {
     draft->table.relation_id = sharding_index_relation(d, &draft->table);
     draft->table.relation = (Relation){.id = draft->table.relation_id};
+    if (incremental_state_relation(&draft->table.object))
+        incremental_set_state_relation(d->scope, &draft->table.object, ddl_new_relation(d));
 }
 
 static Status add_row_schema(Ddl *d, TableDraft *draft)
@@ -643,6 +646,10 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
             continue; /* WITH (oids = false): what old dumps say; there is no TOAST table */
         if (str_is(option->name, "bloom"))
             TRY(bloom_ids(d, draft, value, &value));
+        if (str_is(option->name, "incremental")) {
+            TRY(ast_option_bool(d->ctx, option, &layout.is_incremental));
+            value = layout.is_incremental ? STR("true") : STR("false");
+        }
         TRY(sharding_stored_value(d, draft, option, &value));
         if (str_is(option->name, "colocate_with")) {
             colocated = value;

@@ -5,6 +5,7 @@
 #include "catalog/partition/partition.h"
 
 #include "catalog/external/external.h"
+#include "catalog/incremental/incremental.h"
 #include "catalog/routine/routine.h"
 #include "commands/template/template.h"
 #include "sql/lex/lexer.h"
@@ -94,6 +95,12 @@ static void renumber_table(const Renumbering *r, const Table *table)
     }
     for (uint32_t i = 0; i < table->referrers_count; i++)
         renumber(r, &table->referrers[i]);
+    Oid view;
+    for (Str rest = table->object.properties; incremental_next_view(&rest, &view);) {
+        incremental_subscribe(r->scope, (Object *)&table->object, view, false);
+        renumber(r, &view);
+        incremental_subscribe(r->scope, (Object *)&table->object, view, true);
+    }
     for (uint32_t i = 0; i < table->indexes_count; i++)
         renumber_object(r, (Object *)&table->indexes[i]->object);
     if (table->definition)

@@ -4,10 +4,12 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
+#include "exec/incremental/incremental.h"
 #include "exec/index/exclusion.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
+#include "txn/append.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -120,6 +122,7 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     strbuf_init_in(&writer->keys.bytes, worker->scope);
     strbuf_init_in(&writer->rows.bytes, worker->scope);
     TRY(init_indexes(writer));
+    writer->changes = change_log_new(worker->scope, worker->query->env, table);
     if (writer->key_touched)
         writer->update_mode = ROW_UPDATE;
     writer->checks = scope_new_array(worker->scope, Eval *, plan->checks_count + 1);
@@ -228,6 +231,15 @@ static Status key_violation(RowWriter *writer, const Batch *rows, uint32_t row)
     return index_violation(writer, writer->clustered, values, row);
 }
 
+static Status check_reinsert(const RowWriter *writer, uint32_t row)
+{
+    KeyPlace at = {writer->table->relation_id, byte_list_at(&writer->keys, row)};
+
+    return writer->changes
+               ? txn_check_reinsert(writer->worker->ctx, writer->worker->batch, writer->txn, &at)
+               : OK;
+}
+
 static Status insert_row(RowWriter *writer, const Batch *rows, uint32_t row)
 {
     Status st = OK;
@@ -243,6 +255,7 @@ static Status insert_row(RowWriter *writer, const Batch *rows, uint32_t row)
     TRY(verdict_status(verdict));
     if (exists)
         TRY(key_violation(writer, rows, row));
+    TRY(check_reinsert(writer, row));
 done:
     return st;
 }
@@ -330,6 +343,7 @@ static Status try_insert_row(RowWriter *writer, const Batch *rows, const Index *
     TRY(verdict_status(verdict));
     if (exists && writer->arbiter && writer->arbiter != writer->clustered)
         TRY(key_violation(writer, rows, 0));
+    TRY(check_reinsert(writer, 0));
     *hit = exists ? writer->clustered : NULL;
 done:
     return st;

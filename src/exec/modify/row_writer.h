@@ -65,6 +65,7 @@ typedef struct RowWriter {
     uint64_t inserted;        /* rows so far, by this statement */
     RowLoad load;
     struct Triggers *triggers; /* NULL: none */
+    struct ChangeLog *changes; /* NULL: no incremental view reads the table */
     struct Router *router;     /* of a partitioned table */
     struct RowWriter *root;    /* of a leaf: the writer whose transition tables get its rows */
     const uint32_t *to_root;   /* see PartitionLeaf */

@@ -6,6 +6,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "catalog/incremental/incremental.h"
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
@@ -213,6 +214,10 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
         error_hint(b->ctx, "Use the REFRESH MATERIALIZED VIEW command.");
         return st;
     }
+    /* Reading it may read its tables: they are locked, and the owner's privileges are checked. */
+    if (incremental_state_relation(&table->object) && !b->env->defines &&
+        bind_view_query(b, table->definition, &(BoundQuery){0}) != OK)
+        return b->ctx->error.status;
     return bind_apply_alias(b, item, bind_surviving_alias(b, ast, table), ast->node.location);
 }
 

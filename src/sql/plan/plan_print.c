@@ -167,9 +167,9 @@ static void print_error(PlanPrinter *p, const Plan *plan, int indent)
 static void print_tiers(PlanPrinter *p, const Plan *plan, int indent)
 {
     static const char *const labels[TIER_COUNTS] = {
-        [COUNT_MEMORY] = "Rows from Memory",           [COUNT_CACHE] = "Rows from Cache",
-        [COUNT_STORE] = "Rows from Row Store",         [COUNT_FILES] = "Rows from Files",
-        [COUNT_SKIPPED_GROUPS] = "Row Groups Skipped",
+        [COUNT_MEMORY] = "Rows from Memory",   [COUNT_CACHE] = "Rows from Cache",
+        [COUNT_STORE] = "Rows from Row Store", [COUNT_FILES] = "Rows from Files",
+        [COUNT_SPOT] = "Spot Cache Hits",      [COUNT_SKIPPED_GROUPS] = "Row Groups Skipped",
     };
 
     if (p->counters == NULL || plan->node_id >= p->counters->count)

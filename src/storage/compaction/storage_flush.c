@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "storage/export/retention.h"
+#include "storage/spot/spot_int.h"
 
 #define RETRY_NS             INT64_C(1000000000)
 #define RIPEN_NS             INT64_C(100000000)
@@ -31,9 +32,11 @@ size_t storage_layers_bytes_locked(const Storage *storage)
 void storage_evict_locked(Storage *storage, ViewState **dead)
 {
     size_t bytes = storage_layers_bytes_locked(storage), heap_bytes = 0;
-    size_t room = storage_cache_room(storage), cache_min = room / CACHE_SHARE_MIN;
+    size_t room = storage_cache_room(storage);
     uint32_t evicted = 0;
 
+    room -= spot_share_room(storage->spot, room);
+    size_t cache_min = room / CACHE_SHARE_MIN;
     *dead = NULL;
     for (uint32_t i = 0; i < storage->layers_count; i++)
         heap_bytes += generation_heap_bytes(storage->layers[i].generation);

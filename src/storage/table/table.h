@@ -23,10 +23,18 @@ typedef enum TierCount {
     COUNT_CACHE,          /* newer than the files they belong to, kept as columns */
     COUNT_STORE,          /* tier 3 */
     COUNT_FILES,          /* tier 5 */
+    COUNT_SPOT,           /* the hot-row cache */
     COUNT_SKIPPED_GROUPS, /* row groups there that could have no row that is wanted */
     TIER_COUNTS,
 } TierCount;
 typedef _Atomic uint64_t TierCounts[TIER_COUNTS];
+
+/* Uncommitted writes that a statement sees in one relation, in place of the transaction's own. */
+typedef struct SnapshotOverlay {
+    RelationId relation;
+    const WriteSet *writes;
+    const struct SnapshotOverlay *next;
+} SnapshotOverlay;
 
 /* What a statement reads: everything comes from one view at one timestamp. */
 typedef struct Snapshot {
@@ -43,6 +51,8 @@ typedef struct Snapshot {
     /* Sharded relations are read through `remote` (NULL outside a cluster), at cluster_ts. */
     struct RemoteReader *remote;
     Timestamp cluster_ts;
+    const SnapshotOverlay *overlays;
+    struct SpotReader *spot; /* spot/spot.h; NULL: reads bypass the hot-row cache */
 } Snapshot;
 
 typedef struct TableScan TableScan;

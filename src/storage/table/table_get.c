@@ -65,11 +65,77 @@ done:
     return st;
 }
 
-Status table_get_above(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const KeyPlace *at,
-                       Str *row, bool *found, RosFile **file)
+static bool get_cached(Scope *scope, SpotRead *read, RowCache *cache, const RowProbe *probe,
+                       Str *row)
+{
+    if (cache == NULL)
+        return false;
+    if (!row_cache_get(cache, scope, probe, row)) {
+        spot_read_missed(read);
+        return false;
+    }
+    read->hits++;
+    snapshot_count(read->snapshot, COUNT_SPOT, 1);
+    return true;
+}
+
+/* The hot-row cache and tier 3; also tier 5 for a row that the cache wants. where->file stays set
+   if the caller still has to read it. */
+static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *at, Found *where,
+                         Str *row, bool *found)
 {
     Status st = OK;
+    const Snapshot *snapshot = read->snapshot;
+    RosFile *file = where->file;
     WosVersion stored;
+    RowProbe probe;
+    RowCache *cache =
+        where->file_ts <= snapshot->read_ts ? spot_read_probe(read, at, &probe) : NULL;
+
+    where->file = NULL;
+    if (where->ask_wos) {
+        probe.stored_ts = MIN(MAX(where->file_ts, snapshot->view->stored_ts), snapshot->read_ts);
+        *found = get_cached(scope, read, cache, &probe, row);
+        if (*found)
+            goto done;
+        TRY(wos_get(ctx, scope, snapshot->view->wos, at->relation, at->key, snapshot->read_ts,
+                    &stored, found));
+        if (*found && stored.commit_ts > where->floor) {
+            *found = !stored.tombstone;
+            snapshot_count(snapshot, COUNT_STORE, *found);
+            *row = stored.row;
+            probe.frequency_min = 2;
+            if (*found && cache && row_cache_admits(cache, &probe))
+                row_cache_put(cache, &probe, stored.commit_ts, *row);
+            goto done;
+        }
+        *found = false;
+    }
+    if (file == NULL)
+        goto done;
+    probe.is_in_file = true;
+    probe.file_id = file->id;
+    probe.stored_ts = where->file_ts;
+    *found = get_cached(scope, read, cache, &probe, row);
+    if (*found)
+        goto done;
+    if (cache == NULL || !row_cache_admits(cache, &probe)) {
+        where->file = file;
+        goto done;
+    }
+    TRY(get_from_file(ctx, scope, file, at->key, row, found));
+    snapshot_count(snapshot, COUNT_FILES, *found);
+    if (*found)
+        row_cache_put(cache, &probe, where->file_ts, *row);
+done:
+    return st;
+}
+
+Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *at, Str *row,
+                       bool *found, RosFile **file)
+{
+    Status st = OK;
+    const Snapshot *snapshot = snapshot_overlaid(scope, read->snapshot, at->relation);
 
     *found = false;
     *file = NULL;
@@ -90,17 +156,8 @@ Status table_get_above(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const K
         *row = delta_version_row(newest.version);
         goto done;
     }
-    if (newest.ask_wos) {
-        TRY(wos_get(ctx, scope, snapshot->view->wos, at->relation, at->key, snapshot->read_ts,
-                    &stored, found));
-        if (*found && stored.commit_ts > newest.floor) {
-            *found = !stored.tombstone;
-            snapshot_count(snapshot, COUNT_STORE, *found);
-            *row = stored.row;
-            goto done;
-        }
-        *found = false;
-    }
+    if (newest.ask_wos || newest.file)
+        TRY(get_stored(ctx, scope, read, at, &newest, row, found));
     *file = newest.file;
 done:
     return st;
@@ -119,13 +176,15 @@ Status table_get(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId re
                                 row, found);
     Status st = OK;
     KeyPlace at = {relation, key};
+    SpotRead read = {.snapshot = snapshot, .keys_count = 1};
     RosFile *file;
 
-    TRY(table_get_above(ctx, scope, snapshot, &at, row, found, &file));
+    TRY(table_get_above(ctx, scope, &read, &at, row, found, &file));
     if (file) {
         TRY(get_from_file(ctx, scope, file, key, row, found));
         snapshot_count(snapshot, COUNT_FILES, *found);
     }
+    spot_read_end(&read, relation, &key);
 done:
     return st;
 }

@@ -6,6 +6,7 @@
 #define DBASPOT_STORAGE_TABLE_INT_H
 
 #include "storage/ros/rows.h"
+#include "storage/spot/spot_int.h"
 #include "storage/storage_int.h"
 #include "storage/table/table.h"
 #include "storage/write/writeset_int.h"
@@ -34,8 +35,8 @@ Status table_merge_next(Ctx *ctx, TableMerge *merge, Str *keys, Str *rows, uint3
 Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows);
 
 /* As table_get, without tier 5: *file is where the key's row may be if none was found, or NULL. */
-Status table_get_above(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const KeyPlace *at,
-                       Str *row, bool *found, RosFile **file);
+Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *at, Str *row,
+                       bool *found, RosFile **file);
 
 /* As storage_newest and storage_newer, in a view. */
 Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
@@ -53,6 +54,22 @@ static inline void snapshot_count(const Snapshot *snapshot, TierCount what, uint
 {
     if (snapshot->counts)
         atomic_fetch_add_explicit(&(*snapshot->counts)[what], rows, memory_order_relaxed);
+}
+
+/* The snapshot with the relation's overlay, if it has one, as the own writes. */
+static inline const Snapshot *snapshot_overlaid(Scope *scope, const Snapshot *snapshot,
+                                                RelationId relation)
+{
+    for (const SnapshotOverlay *overlay = snapshot->overlays; overlay; overlay = overlay->next) {
+        if (overlay->relation != relation)
+            continue;
+        Snapshot *copy = scope_new(scope, Snapshot);
+        *copy = *snapshot;
+        copy->own = overlay->writes;
+        copy->own_mark = 0;
+        return copy;
+    }
+    return snapshot;
 }
 
 /* Own writes below this number are seen. */

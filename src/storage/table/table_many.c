@@ -20,6 +20,7 @@ typedef struct Wanted {
 typedef struct Fetch {
     Scope *scope;
     const RowCodec *codec;
+    SpotRead *read;
     const Str *keys;
     bool *found;
     uint32_t *places; /* by key: its row in the result */
@@ -111,7 +112,7 @@ static Status find_all(Ctx *ctx, const Snapshot *snapshot, RelationId relation, 
         KeyPlace at = {relation, fetch->keys[i]};
 
         wanted->key = i;
-        TRY(table_get_above(ctx, fetch->scope, snapshot, &at, &fetch->rows[fetch->rows_count],
+        TRY(table_get_above(ctx, fetch->scope, fetch->read, &at, &fetch->rows[fetch->rows_count],
                             &fetch->found[i], &wanted->file));
         if (fetch->found[i])
             fetch->rows_keys[fetch->rows_count++] = i;
@@ -255,7 +256,7 @@ static Status get_one(Ctx *ctx, const Snapshot *snapshot, RelationId relation, c
     Str row;
 
     *out = (Batch){.columns_count = row_codec_columns_count(fetch->codec)};
-    TRY(table_get_above(ctx, fetch->scope, snapshot, &place, &row, fetch->found, &wanted.file));
+    TRY(table_get_above(ctx, fetch->scope, fetch->read, &place, &row, fetch->found, &wanted.file));
     if (fetch->found[0]) {
         TRY(row_decode(ctx, fetch->scope, fetch->codec, &row, 1, out));
         goto done;
@@ -311,23 +312,30 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
                                      codec, found, out);
     Status st = OK;
     Str *rows = scope_new_array(scope, Str, count + 1);
-    uint32_t rows_count = 0;
+    SpotRead read = {.snapshot = snapshot,
+                     .keys_count = count,
+                     .is_partial = 2 * row_codec_columns_count(codec) <
+                                   relation_schema(relation)->columns_count};
+    Fetch fetch = {
+        .scope = scope, .codec = codec, .read = &read, .keys = keys, .found = found, .rows = rows};
+    RosFile *none;
 
-    if (snapshot_table(snapshot, relation->id)) {
-        Fetch fetch = {.scope = scope, .codec = codec, .keys = keys, .found = found, .rows = rows};
-
-        if (count == 1)
-            return get_one(ctx, snapshot, relation->id, &fetch, out);
+    if (!snapshot_table(snapshot, relation->id)) {
+        for (uint32_t i = 0; i < count; i++) {
+            TRY(table_get_above(ctx, scope, &read, &(KeyPlace){relation->id, keys[i]},
+                                &rows[fetch.rows_count], &found[i], &none));
+            fetch.rows_count += found[i];
+        }
+        TRY(row_decode(ctx, scope, codec, rows, fetch.rows_count, out));
+    } else if (count == 1) {
+        TRY(get_one(ctx, snapshot, relation->id, &fetch, out));
+    } else {
         fetch.places = scope_new_array(scope, uint32_t, 2 * (size_t)count);
         fetch.rows_keys = fetch.places + count;
         fetch.wanted = scope_new_array(scope, Wanted, count + 1);
-        return get_rows(ctx, snapshot, relation->id, &fetch, count, out);
+        TRY(get_rows(ctx, snapshot, relation->id, &fetch, count, out));
     }
-    for (uint32_t i = 0; i < count; i++) {
-        TRY(table_get(ctx, scope, snapshot, relation->id, keys[i], &rows[rows_count], &found[i]));
-        rows_count += found[i];
-    }
-    TRY(row_decode(ctx, scope, codec, rows, rows_count, out));
+    spot_read_end(&read, relation->id, keys);
 done:
     return st;
 }

@@ -46,6 +46,7 @@ done:
 struct RawScan {
     RemoteScan *remote;
     TableWalk *walk;
+    const Snapshot *snapshot;
     Scope *copies; /* rows of tier 5 that the last call gave */
 };
 
@@ -64,6 +65,9 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
                                                    .range = range,
                                                    .descending = descending},
                                      &scan->remote);
+    scan->snapshot = snapshot;
+    if (snapshot->spot)
+        spot_note_scan(snapshot, relation, &range, descending);
     if (snapshot_table(snapshot, relation))
         scan->copies = scope_open(scope, "raw scan");
     return table_walk_open(ctx, scope, snapshot, relation, &spec, &scan->walk);
@@ -96,6 +100,8 @@ Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint
     if (!step.file) {
         memcpy(keys, step.new_keys, step.count * sizeof *keys);
         memcpy(values, step.new_rows, step.count * sizeof *values);
+        if (scan->snapshot->spot)
+            spot_note_entries(scan->snapshot, keys, values, step.count);
         goto done;
     }
     TRY(copy_file_rows(ctx, scan, &step, keys, values));

@@ -239,7 +239,7 @@ Status table_walk_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Relatio
     Status st = OK;
     TableWalk *walk = scope_new(scope, TableWalk);
 
-    walk->snapshot = snapshot;
+    walk->snapshot = snapshot_overlaid(scope, snapshot, relation);
     walk->relation = relation;
     walk->spec = *spec;
     walk->scope = scope;

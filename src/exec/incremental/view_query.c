@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs variants of a view's query in which scans or the aggregate are replaced with given rows.
+// Each variant is bound and optimised anew, so its joins are planned for the actual number of
+// changes.
+#include "exec/incremental/incremental_int.h"
+#include "sql/parse/parse.h"
+
+static void find_scans(ViewQuery *query, Plan *plan)
+{
+    if (plan == NULL)
+        return;
+    if (plan->kind == PLAN_SCAN && query->scans_count++ < INCREMENTAL_SCANS_MAX)
+        query->scans[query->scans_count - 1] = plan;
+    find_scans(query, plan->children[0]);
+    find_scans(query, plan->children[1]);
+}
+
+Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
+                       ViewQuery *out)
+{
+    Status st = OK;
+    Oid *path = scope_new_array(scope, Oid, 2);
+    AstList statements;
+
+    path[0] = OID_SCHEMA_PG_CATALOG;
+    path[1] = view->object.schema;
+    *out = (ViewQuery){.scope = scope,
+                       .bind = {.catalog = env->catalog,
+                                .database = view->object.database,
+                                .role = view->object.owner,
+                                .search_path = path,
+                                .search_path_count = 2,
+                                .io = env->io,
+                                .session = env->session,
+                                .view = view->definition,
+                                .stored = true,
+                                .defines = true}};
+    TRY(sql_parse(ctx, scope, view->definition->query_sql, &statements));
+    TRY(sql_bind(ctx, scope, &out->bind, ((const AstStatement *)statements.items[0])->body,
+                 &out->statement));
+    /* The owner's privileges are checked when a statement that reads the view is bound. */
+    out->statement.authorized = true;
+    Plan *plan = out->statement.plan;
+    while (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        plan = plan->children[0];
+    out->aggregate = plan->kind == PLAN_AGGREGATE ? plan : NULL;
+    find_scans(out, plan);
+    if (MAX(out->scans_count, view->definition->sources_count) > INCREMENTAL_SCANS_MAX)
+        TRY(incremental_refuse(ctx,
+                               scope_printf(scope, "more than %d tables", INCREMENTAL_SCANS_MAX)));
+done:
+    return st;
+}
+
+static void add_columns(Scope *scope, Plan *plan, const PlanColumn *more, uint32_t count)
+{
+    PlanColumn *columns = scope_new_array(scope, PlanColumn, plan->columns_count + count + 1);
+
+    for (uint32_t i = 0; i < plan->columns_count + count; i++)
+        columns[i] = i < plan->columns_count ? plan->columns[i] : more[i - plan->columns_count];
+    plan->columns = columns;
+    plan->columns_count += count;
+}
+
+static Expr *reference(Scope *scope, const PlanColumn *column)
+{
+    return expr_column(scope, column->id, column->type, column->name);
+}
+
+void view_query_replace(ViewQuery *query, Plan *node, const Batch *rows)
+{
+    PlanColumn tag = {query->statement.columns_next++, rows->columns[node->columns_count].type,
+                      "tag"};
+
+    add_columns(query->scope, node, &tag, 1);
+    *node = (Plan){.kind = PLAN_ROWS,
+                   .columns = node->columns,
+                   .columns_count = node->columns_count,
+                   .batch = *rows};
+}
+
+/* Makes every node pass on the tags from below it, and appends them to `tags`. */
+static void carry_tags(Scope *scope, Plan *plan, ExprList *tags)
+{
+    uint32_t first = tags->count;
+
+    if (plan->kind == PLAN_ROWS)
+        array_push(scope, tags, reference(scope, &plan->columns[plan->columns_count - 1]));
+    if (plan->kind == PLAN_FILTER || plan->kind == PLAN_JOIN)
+        plan->columns_count = 0;
+    for (uint32_t i = 0; i < 2 && plan->children[i]; i++) {
+        carry_tags(scope, plan->children[i], tags);
+        if (plan->kind != PLAN_PROJECT)
+            add_columns(scope, plan, plan->children[i]->columns, plan->children[i]->columns_count);
+    }
+    for (uint32_t i = first; plan->kind == PLAN_PROJECT && i < tags->count; i++) {
+        Expr *tag = tags->data[i];
+        add_columns(scope, plan, &(PlanColumn){tag->column.id, tag->type, "tag"}, 1);
+        array_push(scope, &plan->project.exprs, tag);
+    }
+}
+
+static Status run(Maintenance *m, ViewQuery *query, Plan *plan, ExprList outputs,
+                  const ExecSink *sink)
+{
+    Status st = OK;
+    PlannedStatement *statement = &query->statement;
+
+    carry_tags(query->scope, plan, &outputs);
+    Plan *top = plan_new(query->scope, PLAN_PROJECT, outputs.count);
+    for (uint32_t i = 0; i < outputs.count; i++)
+        top->columns[i] = (PlanColumn){statement->columns_next++, outputs.data[i]->type, "output"};
+    top->project.exprs = outputs;
+    top->children[0] = plan;
+    statement->plan = top;
+    statement->result_columns = top->columns;
+    statement->result_columns_count = outputs.count;
+    TRY(sql_optimise(m->ctx, query->scope, &query->bind, catalog_storage(m->env.catalog),
+                     statement));
+    TRY(exec_run(m->ctx, query->scope, statement, &m->env, sink, NULL));
+done:
+    return st;
+}
+
+/* What an aggregate accumulates: NULL for the rows that it skips. */
+static Expr *argument_of(Scope *scope, const Expr *agg)
+{
+    Expr *value = agg->args_count ? agg->args[0] : expr_bool(scope, true);
+
+    if (agg->agg.filter == NULL)
+        return value;
+    Expr *choice = expr_new(scope, EXPR_CASE, value->type, 3);
+    choice->args[0] = agg->agg.filter;
+    choice->args[1] = value;
+    choice->args[2] = expr_null(scope, value->type);
+    return choice;
+}
+
+Status view_query_run_input(Maintenance *m, ViewQuery *query, ExprList conditions,
+                            const ExecSink *sink)
+{
+    const AggregatePlan *aggregate = &query->aggregate->aggregate;
+    Plan *input = query->aggregate->children[0];
+    ExprList outputs = {0};
+
+    for (uint32_t i = 0; i < aggregate->groups.count; i++)
+        array_push(query->scope, &outputs, aggregate->groups.data[i]);
+    for (uint32_t i = 0; i < aggregate->aggs.count; i++)
+        array_push(query->scope, &outputs, argument_of(query->scope, aggregate->aggs.data[i]));
+    if (conditions.count) {
+        Plan *filter = plan_new(query->scope, PLAN_FILTER, 0);
+        filter->filter.conditions = conditions;
+        filter->children[0] = input;
+        input = filter;
+    }
+    return run(m, query, input, outputs, sink);
+}
+
+Status view_query_run(Maintenance *m, ViewQuery *query, const ExecSink *sink)
+{
+    Plan *plan = query->statement.plan;
+    ExprList outputs = {0};
+
+    for (uint32_t i = 0; i < query->statement.result_columns_count; i++)
+        array_push(query->scope, &outputs, reference(query->scope, &plan->columns[i]));
+    return run(m, query, plan, outputs, sink);
+}

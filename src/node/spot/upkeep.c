@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Views are folded with REFRESH MATERIALIZED VIEW CONCURRENTLY after a logging transaction has
+// ended or the catalog has changed. A view rests in proportion to what its fold cost. See upkeep.h.
+#include "node/spot/upkeep.h"
+
+#include "base/map.h"
+#include "catalog/incremental/incremental.h"
+#include "node/spot/prefetcher.h"
+#include "os/clock.h"
+#include "session/own_session.h"
+#include "txn/append.h"
+
+#define SECOND_NS    INT64_C(1000000000)
+#define ROUND_NS     (SECOND_NS / 10)
+#define REST_FACTOR  10
+#define REST_MAX_NS  (5 * SECOND_NS)
+#define SAVE_MIN_NS  (5 * SECOND_NS)
+#define SAVE_MAX_NS  (60 * SECOND_NS)
+#define LOCK_TIMEOUT "100ms"
+
+/* What the views may have to catch up with. */
+typedef struct Progress {
+    uint64_t appends, catalog_version;
+} Progress;
+
+typedef struct ViewState {
+    Progress folded;
+    int64_t rests_until_ns;
+} ViewState;
+
+struct SpotUpkeep {
+    Node *node;
+    Scope *scope;
+    U64Map *views;   /* oid -> ViewState * */
+    Progress folded; /* by all views */
+    bool has_views;
+    Thread thread;
+    Event stopping;
+    Mutex mutex;
+    Session *session; /* REQUIRES(mutex): what to cancel */
+};
+
+typedef struct Round {
+    SpotUpkeep *self;
+    Scope *scope;
+    Progress now;
+    bool is_complete;
+    const Object *database;
+    const Catalog *catalog;
+    OwnSession own;
+} Round;
+
+static bool is_same(Progress a, Progress b)
+{
+    return a.appends == b.appends && a.catalog_version == b.catalog_version;
+}
+
+static void set_session(SpotUpkeep *self, Session *session)
+{
+    mutex_lock(&self->mutex);
+    self->session = session;
+    mutex_unlock(&self->mutex);
+}
+
+static Status refresh(Round *round, const Object *view)
+{
+    static const SessionSink nobody = {0};
+    Status st = OK;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (round->own.session == NULL) {
+        TRY(own_session_open(&ctx, round->self->node, own_session_role(round->catalog),
+                             round->database->name, STR("incremental views"), &nobody,
+                             &round->own));
+        Session *session = round->own.session;
+        set_session(round->self, session);
+        TRY(session_parameter(&ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
+        TRY(session_parameter(&ctx, session, STR("statement_timeout"), STR("0")));
+        TRY(session_parameter(&ctx, session, STR("default_transaction_read_only"), STR("off")));
+        TRY(session_parameter(&ctx, session, STR("default_transaction_isolation"),
+                              STR("read committed")));
+    }
+    TRY(own_session_run(&round->own, "REFRESH MATERIALIZED VIEW CONCURRENTLY",
+                        catalog_by_oid(round->catalog, view->schema), view));
+done:
+    ctx_free(&ctx);
+    return st;
+}
+
+static bool fold_view(void *arg, const Object *object)
+{
+    Round *round = arg;
+    SpotUpkeep *self = round->self;
+
+    if (!incremental_state_relation(object) || !((const Table *)object)->definition->populated)
+        return true;
+    self->has_views = true;
+    ViewState *state = u64map_get(self->views, object->oid);
+    if (state == NULL) {
+        state = scope_new(self->scope, ViewState);
+        state->folded.appends = UINT64_MAX;
+        u64map_put(self->views, object->oid, state);
+    }
+    int64_t start_ns = clock_mono_ns();
+    if (!is_same(state->folded, round->now) && start_ns >= state->rests_until_ns) {
+        bool is_done = refresh(round, object) == OK;
+        int64_t end_ns = clock_mono_ns(), rest_ns = REST_FACTOR * (end_ns - start_ns);
+        state->rests_until_ns =
+            end_ns + (is_done ? MIN(rest_ns, REST_MAX_NS) : MAX(rest_ns, SECOND_NS));
+        if (is_done)
+            state->folded = round->now;
+    }
+    round->is_complete &= is_same(state->folded, round->now);
+    return !event_is_set(&self->stopping);
+}
+
+static bool fold_database(void *arg, const Object *database)
+{
+    Round *round = arg;
+
+    round->database = database;
+    round->catalog = catalog_open(round->self->node->catalogs, round->scope, database->oid, NULL);
+    round->own.session = NULL;
+    catalog_each(round->catalog, OBJECT_TABLE, fold_view, round);
+    set_session(round->self, NULL);
+    if (round->own.session)
+        session_close(round->own.session);
+    return !event_is_set(&round->self->stopping);
+}
+
+static void fold_all(SpotUpkeep *self)
+{
+    Round round = {.self = self, .scope = scope_open(NULL, "folds"), .is_complete = true};
+    const Catalog *catalog = catalog_open(self->node->catalogs, round.scope, 0, NULL);
+
+    round.now = (Progress){txn_manager_appends(self->node->txns), catalog_version(catalog)};
+    if (!is_same(round.now, self->folded)) {
+        self->has_views = false;
+        catalog_each(catalog, OBJECT_DATABASE, fold_database, &round);
+    }
+    if (round.is_complete)
+        self->folded = round.now;
+    scope_close(round.scope);
+}
+
+static void run(void *arg)
+{
+    SpotUpkeep *self = arg;
+    int64_t interval_ns = SAVE_MIN_NS, save_ns = clock_mono_ns() + interval_ns;
+
+    while (!event_wait_until(&self->stopping,
+                             clock_mono_ns() + (self->has_views ? ROUND_NS : SECOND_NS))) {
+        fold_all(self);
+        if (clock_mono_ns() < save_ns)
+            continue;
+        if (prefetcher_save_keys(self->node))
+            interval_ns = MIN(2 * interval_ns, SAVE_MAX_NS);
+        save_ns = clock_mono_ns() + interval_ns;
+    }
+}
+
+static void destroy(SpotUpkeep *self)
+{
+    mutex_free(&self->mutex);
+    scope_close(self->scope);
+}
+
+Status spot_upkeep_start(Ctx *ctx, Node *node, SpotUpkeep **out)
+{
+    Scope *scope = scope_open(NULL, "spot upkeep");
+    SpotUpkeep *self = scope_new(scope, SpotUpkeep);
+
+    self->node = node;
+    self->scope = scope;
+    self->views = u64map_new(scope);
+    self->folded.appends = UINT64_MAX;
+    event_init(&self->stopping);
+    mutex_init(&self->mutex);
+    Status st = thread_start(ctx, &self->thread, "spot upkeep", run, self);
+    if (st != OK)
+        destroy(self);
+    *out = st == OK ? self : NULL;
+    return st;
+}
+
+void spot_upkeep_stop(SpotUpkeep *self)
+{
+    if (self == NULL)
+        return;
+    event_set(&self->stopping);
+    mutex_lock(&self->mutex);
+    if (self->session)
+        session_cancel(self->session, CANCEL_SHUTDOWN);
+    mutex_unlock(&self->mutex);
+    thread_join(&self->thread);
+    destroy(self);
+}
