@@ -117,6 +117,28 @@ done:
     return st;
 }
 
+static Status lift_budget(Query *query, void *arg UNUSED)
+{
+    query->budget = NULL;
+    return OK;
+}
+
+/* No row is sent while the statement may still restart. */
+static Status build_held_back(Query *query, const Plan *plan, Stage *to)
+{
+    SqlType *types = scope_new_array(query->scope, SqlType, plan->columns_count + 1);
+    RowStore **rows = scope_new(query->scope, RowStore *);
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        types[i] = plan->columns[i].type;
+    *rows = scope_new(query->scope, RowStore);
+    row_store_init(*rows, query->scope, types, plan->columns_count);
+    Status st = build_plan(query, plan, store_stage_new(query, *rows));
+    query_add_step(query, lift_budget, NULL);
+    pipeline_add(query, store_source_new(query, rows), to);
+    return st;
+}
+
 static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
                        const ExecEnv *env, const ExecSink *sink, uint64_t *rows_affected)
 {
@@ -133,12 +155,18 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
     if (env->work_mem && !env->temp_dir)
         scope_set_budget(own, MAX(env->work_mem * QUERY_WORK_MEMS, QUERY_BYTES_MIN));
     result->sink = sink;
-    if (statement->is_short || statement->runs_routines ||
+    if (env->rows_sent && statement->is_cheap && !statement->is_short) {
+        query->budget = scope_new(own, int64_t);
+        *query->budget = BUDGET_OF_LOOP;
+    }
+    if (statement->is_short || query->budget || statement->runs_routines ||
         (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
         query->workers_max = 1;
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);
     if (parts)
         TRY(build_parts(query, statement->plan, entry));
+    else if (query->budget)
+        TRY(build_held_back(query, statement->plan, entry));
     else
         TRY(build_plan(query, statement->plan, entry));
     int64_t begin_ns = env->counters ? clock_mono_ns() : 0;

@@ -9,6 +9,7 @@
 #ifndef DBASPOT_EXEC_EXEC_INT_H
 #define DBASPOT_EXEC_EXEC_INT_H
 
+#include "exec/budget.h"
 #include "exec/exec.h"
 #include "os/thread.h"
 
@@ -20,7 +21,6 @@ typedef struct Stage Stage;
 typedef struct Source Source;
 typedef struct Pipeline Pipeline;
 typedef struct Gate Gate;
-
 /* The columns an expression may see, in slot order: the first list, then the second. */
 typedef struct Visible {
     const PlanColumn *first, *second;
@@ -88,6 +88,7 @@ struct Query {
     struct ExecCounter *counted;     /* its counter; NULL: not counted */
     struct JoinFilter *join_filters; /* for scans yet to be built */
     bool below_limit;                /* so is what is built now: not all rows may be wanted */
+    int64_t *budget;                 /* see budget.h; NULL: unlimited */
     uint64_t rows_modified;
     Mutex lock; /* of the two below, which any worker may add to */
     SharedSubquery *subqueries;
@@ -163,7 +164,7 @@ static inline Status stage_emit(Worker *worker, const Stage *stage, const Batch 
 {
     if (batch->rows_count == 0)
         return OK;
-    Status st = ctx_check_cancel(worker->ctx);
+    Status st = budget_spend(worker->ctx, worker->query->budget, batch->rows_count);
     return st == OK ? stage_push(worker, stage->next, batch) : st;
 }
 
@@ -270,7 +271,6 @@ BUILD_DEF(recursive)
 BUILD_DEF(modify)
 BUILD_DEF(lock_rows)
 #undef BUILD_DEF
-
 /* Runs a plan inside a worker and keeps its rows in `out`; working memory in `scope`. `row`: the
    current row (then it runs in this thread alone), NULL: the plan needs none. `rows_max` 0: all. */
 typedef struct NestedRun {

@@ -14,8 +14,9 @@ typedef struct LimitStage {
     int64_t limit; /* -1: none */
     int64_t offset;
     uint64_t seen; /* rows that came in */
-    Eval **keys;   /* WITH TIES */
-    Datum *last;   /* of the last row within the limit */
+    bool is_done;
+    Eval **keys; /* WITH TIES */
+    Datum *last; /* of the last row within the limit */
     Scope *last_scope;
     Step *prepare;
     Step **behind_input; /* the link that follows the steps of the input */
@@ -71,8 +72,9 @@ done:
     return st;
 }
 
-static void stop(Worker *worker)
+static void stop(Worker *worker, LimitStage *self)
 {
+    self->is_done = true;
     atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
 }
 
@@ -114,6 +116,30 @@ done:
     return st;
 }
 
+/* Passes the rows of the first `limit` groups. `seen` counts groups. */
+static Status push_groups(Worker *worker, LimitStage *self, const Batch *in)
+{
+    Status st = OK;
+    uint32_t end = 0, ties = 0;
+    Batch out;
+
+    while (end < in->rows_count && !self->is_done) {
+        if (self->seen)
+            TRY(count_ties(worker, self, in, end, &ties));
+        end += ties;
+        if (end == in->rows_count)
+            break;
+        if (self->seen++ == (uint64_t)self->limit)
+            stop(worker, self);
+        else
+            TRY(remember_last(worker, self, in, end++));
+    }
+    batch_range(&out, worker->batch, in, 0, end);
+    TRY(stage_emit(worker, &self->stage, &out));
+done:
+    return st;
+}
+
 static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
 {
     Status st = OK;
@@ -124,9 +150,11 @@ static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const
     bool ties = self->plan->limit.with_ties && self->limit > 0;
     Batch out;
 
+    if (ties && self->plan->limit.counts_groups)
+        return push_groups(worker, self, in);
     self->seen = end;
     if (!ties && high <= begin) {
-        stop(worker);
+        stop(worker, self);
         goto done;
     }
     uint64_t from = MAX(low, begin), to = MIN(high, end);
@@ -138,9 +166,9 @@ static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const
         from = MAX(low, begin);
         to = begin + first + more;
         if (to < end)
-            stop(worker);
+            stop(worker, self);
     } else if (!ties && end >= high) {
-        stop(worker);
+        stop(worker, self);
     }
     if (from >= to)
         goto done;
@@ -172,6 +200,19 @@ uint64_t limit_rows_wanted(const Stage *next)
         return UINT64_MAX;
     uint64_t high = self->limit ? (uint64_t)self->offset + (uint64_t)self->limit : 0;
     return high > self->seen ? high - self->seen : high > 0 && self->plan->limit.with_ties;
+}
+
+uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read, uint32_t max)
+{
+    while (next && next->ops != &limit_ops)
+        next = next->next;
+    const LimitStage *self = (const LimitStage *)next;
+    if (self == NULL || worker != worker->query->caller)
+        return max;
+    if (self->is_done)
+        return 0;
+    uint64_t wanted = MIN(limit_rows_wanted(next), max) + self->plan->limit.with_ties;
+    return (uint32_t)MIN(MAX(wanted + read / 2, 1), max);
 }
 
 Status build_limit(Query *query, const Plan *plan, Stage *to)

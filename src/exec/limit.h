@@ -12,5 +12,8 @@ bool limit_is_zero(const Stage *next);
 /* How many more rows that LIMIT takes for certain; UINT64_MAX if there is none. REQUIRES: the query
    has one worker. */
 uint64_t limit_rows_wanted(const Stage *next);
+/* How many rows, at most `max`, to produce next for these stages, after `read` rows. 0 once a LIMIT
+   among them is satisfied. */
+uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read, uint32_t max);
 
 #endif

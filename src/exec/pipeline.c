@@ -75,6 +75,7 @@ Status pipeline_run_morsel(Worker *worker, Pipeline *pipeline, uint32_t morsel)
         TRY(source->ops->next(worker, source, *state, &batch));
         if (batch.rows_count == 0)
             break;
+        TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP + batch.rows_count));
         TRY(stage_push(worker, pipeline->first, &batch));
         if (source->single_batch)
             break;

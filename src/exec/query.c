@@ -21,10 +21,11 @@ Query *query_new(Ctx *ctx, Scope *scope, const ExecEnv *env, const Query *parent
     query->parent = parent;
     query->depth = parent ? parent->depth + 1 : 0;
     query->outer = outer;
+    query->budget = parent ? parent->budget : NULL;
     query->workers_max = env->pool ? MIN(MAX(env->threads, 1), QUERY_WORKERS_MAX) : 1;
     if (parent)
         query->workers_max = MIN(query->workers_max, parent->workers_max);
-    query->workers = scope_new_array(scope, Worker *, QUERY_WORKERS_MAX);
+    query->workers = scope_new_array(scope, Worker *, query->workers_max);
     query->workers[0] = caller;
     query->caller = caller;
     query->steps_end = &query->steps;
@@ -206,6 +207,7 @@ Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out)
 
     if (parent->depth >= QUERY_DEPTH_MAX)
         FAIL(worker->ctx, E_STATEMENT_TOO_COMPLEX, "subqueries are nested too deeply");
+    TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP));
     Scope *scope = scope_open(run->scope, "nested query");
     Query *query =
         query_new(worker->ctx, scope, parent->env, parent, run->row ? run->row : parent->outer);

@@ -2,28 +2,25 @@
 //
 // Scans of tables. Three forms: at most one row by its key (the point path: no cursor, no
 // machinery); key ranges, each morsel a table scan; and an index, whose entries give row keys that
-// are then fetched many at a time. Filters are evaluated here, on the scan's own batch (but see
-// scan_late.c). The ranges of a large table are cut so that workers can share them; their order is
-// kept.
+// are then fetched many at a time (index/index_scan.c). Filters are evaluated here, on the scan's
+// own batch (but see scan_late.c). The ranges of a large table are cut so that workers can share
+// them; their order is kept.
 #include "exec/scan.h"
 
+#include "exec/index/key_cursor.h"
 #include "exec/index/term_search.h"
+#include "exec/limit.h"
 #include "exec/scan_bounds.h"
 
 #define MORSELS_PER_WORKER 16
 /* Smaller tables are read by one thread. */
 #define SPLIT_ROWS_MIN     8192
-#define INDEX_ENTRIES      512
 
 typedef struct ScanState {
     const ScanPlan *plan;
     Filter *filter;
     Scope *scope; /* of the morsel's cursor */
     TableScan *scan;
-    RawScan *entries;
-    RowCodec *codec;
-    Str *keys, *values;
-    bool *found;
 } ScanState;
 
 // --- codecs and key columns ---------------------------------------------------------------------
@@ -39,20 +36,25 @@ KeyColumn *scan_index_columns(Scope *scope, const Index *index)
     return columns;
 }
 
+BoundsSpec scan_key_spec(Scope *scope, const Table *table, const Index *index)
+{
+    uint32_t count = key_sorted_count(table, index);
+
+    if (index == NULL)
+        return (BoundsSpec){.columns = count ? table->key_columns : &hidden_key,
+                            .columns_count = MAX(count, 1)};
+    KeyColumn *columns = scope_new_array(scope, KeyColumn, count);
+    for (uint32_t i = 0; i < count; i++)
+        columns[i] = *key_part_column(table, index, i);
+    return (BoundsSpec){.columns = columns, .columns_count = count};
+}
+
 BoundsSpec scan_bounds_spec(Scope *scope, const ScanPlan *scan, const Visible *visible)
 {
-    BoundsSpec spec = {.bounds = &scan->bounds, .visible = visible};
+    BoundsSpec spec = scan_key_spec(scope, scan->table, scan_uses_index(scan) ? scan->index : NULL);
 
-    if (scan->method == SCAN_INDEX && !scan->index->clustered) {
-        spec.columns = scan_index_columns(scope, scan->index);
-        spec.columns_count = scan->index->columns_count;
-    } else if (scan->table->key_columns_count) {
-        spec.columns = scan->table->key_columns;
-        spec.columns_count = scan->table->key_columns_count;
-    } else {
-        spec.columns = &hidden_key;
-        spec.columns_count = 1;
-    }
+    spec.bounds = &scan->bounds;
+    spec.visible = visible;
     return spec;
 }
 
@@ -205,20 +207,38 @@ static const SourceOps point_ops = {
 
 // --- ranges -------------------------------------------------------------------------------------
 
+Status scan_seek(Query *query, const Plan *plan, KeyCursor **out)
+{
+    Status st = OK;
+
+    TRY(key_cursor_new(query->caller, plan, NULL, out));
+    TRY(key_cursor_eval(*out, &(Batch){.rows_count = 1}));
+    TRY(key_cursor_seek(*out, 0));
+done:
+    return st;
+}
+
+uint32_t scan_first_rows(const Worker *worker, const ScanSource *self)
+{
+    const ScanPlan *scan = &self->plan->scan;
+    uint32_t rows = scan->stops_early ? limit_batch_rows(worker, self->to, 0, BATCH_ROWS_MAX) : 0;
+
+    return rows == BATCH_ROWS_MAX ? 0 : rows + (scan->filters.count ? rows / 4 : 0);
+}
+
 static Status base_ranges(Query *query, ScanSource *self)
 {
     Status st = OK;
     const ScanPlan *scan = &self->plan->scan;
-    Bounds *bounds;
+    KeyCursor *cursor;
 
     if (scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE) {
         self->ranges = scope_new(query->scope, KeyRange);
         self->ranges_count = 1;
         goto done;
     }
-    BoundsSpec spec = scan_bounds_spec(query->scope, scan, NULL);
-    TRY(bounds_new(query->caller, &spec, &bounds));
-    TRY(bounds_all_ranges(query->caller, bounds, &self->ranges, &self->ranges_count));
+    TRY(scan_seek(query, self->plan, &cursor));
+    self->ranges = key_cursor_ranges(cursor, &self->ranges_count);
 done:
     return st;
 }
@@ -271,7 +291,7 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
 
     TRY(base_ranges(query, self));
     if ((query->workers_max > 1 || learns_bound(self->to)) && self->ranges_count == 1 &&
-        !relation_is_sharded(scan->table->relation_id) && !scan_uses_index(scan) &&
+        !relation_is_sharded(scan->table->relation_id) && !scan->stops_early &&
         (rows < 0 || rows >= SPLIT_ROWS_MIN))
         TRY(table_split(query->ctx, query->scope, query->env->snapshot, &scan->table->relation,
                         self->ranges[0], query->workers_max * MORSELS_PER_WORKER, &self->ranges,
@@ -301,7 +321,8 @@ static Status range_begin(Worker *worker, Source *source, uint32_t morsel, void 
                      .columns_count = self->columns_count,
                      .range = scan_range(self, morsel),
                      .with_key = scan->with_key,
-                     .descending = scan->descending};
+                     .descending = scan->descending,
+                     .first_rows = scan_first_rows(worker, self)};
     spec.zones = scan_zones_now(worker, self, state->scope, &spec.zones_count);
     TRY(table_scan_open(worker->ctx, state->scope, self->snapshot, &spec, &state->scan));
 done:
@@ -317,10 +338,10 @@ static Status range_next(Worker *worker, Source *source UNUSED, void *arg, Batch
         TRY(table_scan_next(worker->ctx, state->scan, out));
         if (out->rows_count == 0)
             break;
+        TRY(budget_spend(worker->ctx, worker->query->budget, out->rows_count));
         TRY(filter_batch(worker, state, out));
         if (out->rows_count)
             break;
-        TRY(ctx_check_cancel(worker->ctx));
         scope_reset(worker->batch);
     }
 done:
@@ -329,62 +350,6 @@ done:
 
 static const SourceOps range_ops = {
     .name = "scan", .prepare = scan_prepare_ranges, .begin = range_begin, .next = range_next};
-
-// --- index entries ------------------------------------------------------------------------------
-
-static Status index_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
-{
-    Status st = OK;
-    ScanSource *self = (ScanSource *)source;
-    const ScanPlan *scan = &self->plan->scan;
-    ScanState *state = *arg;
-
-    if (state == NULL) {
-        TRY(state_new(worker, self, &state));
-        state->scope = scope_open(worker->scope, "index scan");
-        state->codec = row_codec_new(worker->scope, &scan->table->relation, scan->column_at,
-                                     self->columns_count);
-        state->keys = scope_new_array(worker->scope, Str, INDEX_ENTRIES);
-        state->values = scope_new_array(worker->scope, Str, INDEX_ENTRIES);
-        state->found = scope_alloc(worker->scope, INDEX_ENTRIES * sizeof(bool));
-        *arg = state;
-    }
-    scope_reset(state->scope);
-    TRY(table_raw_scan_open(worker->ctx, state->scope, worker->query->env->snapshot,
-                            scan->index->relation_id, scan_range(self, morsel), scan->descending,
-                            &state->entries));
-done:
-    return st;
-}
-
-static Status index_next(Worker *worker, Source *source, void *arg, Batch *out)
-{
-    Status st = OK;
-    ScanSource *self = (ScanSource *)source;
-    const ScanPlan *scan = &self->plan->scan;
-    ScanState *state = arg;
-    uint32_t count;
-
-    out->rows_count = 0;
-    while (out->rows_count == 0) {
-        TRY(ctx_check_cancel(worker->ctx));
-        scope_reset(worker->batch);
-        TRY(table_raw_scan_next(worker->ctx, state->entries, state->keys, state->values,
-                                INDEX_ENTRIES, &count));
-        if (count == 0)
-            break;
-        TRY(table_get_many(worker->ctx, worker->batch, self->snapshot, &scan->table->relation,
-                           state->codec, state->values, count, state->found, out));
-        if (scan->with_key)
-            scan_add_key_column(worker->batch, state->values, state->found, count, out);
-        TRY(filter_batch(worker, state, out));
-    }
-done:
-    return st;
-}
-
-static const SourceOps index_ops = {
-    .name = "index scan", .prepare = scan_prepare_ranges, .begin = index_begin, .next = index_next};
 
 // --- building -----------------------------------------------------------------------------------
 
@@ -397,15 +362,22 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
     self->to = to;
     self->snapshot = scan_snapshot(query, plan);
     self->columns_count = plan->columns_count - scan->with_key;
-    bool late = scan_split_columns(query, self);
-    self->source.ops = scan_uses_index(scan) ? &index_ops : late ? &scan_late_ops : &range_ops;
+    const KeyBounds *first = scan->branches.count ? &scan->branches.data->bounds : &scan->bounds;
+    Source *source = &self->source;
     if (scan->unique_match && scan->bounds.in_count == 0 && scan->method != SCAN_FULL) {
         self->source.ops = &point_ops;
         self->source.single_batch = true;
-    } else if (!scan_uses_index(scan)) {
+    } else if (scan_uses_index(scan) || (first->is_point && scan->method != SCAN_FULL)) {
+        source = index_scan_new(query, self);
+    } else {
+        self->source.ops = scan_split_columns(query, self) ? &scan_late_ops : &range_ops;
         scan_make_zones(query, self);
+        if (scan->terms)
+            source = term_scan_new(query, source);
+        else if (scan->method == SCAN_FULL && scan->branches.count)
+            source = index_scan_new(query, self);
     }
     scan_count_usage(query, scan, scan->terms == NULL, 0);
-    pipeline_add(query, scan->terms ? term_scan_new(query, &self->source) : &self->source, to);
+    pipeline_add(query, source, to);
     return OK;
 }

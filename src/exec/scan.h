@@ -48,6 +48,14 @@ const ScanZone *scan_zones_now(const Worker *worker, const ScanSource *self, Sco
 /* True if entries of a secondary index lead to the rows. */
 bool scan_uses_index(const ScanPlan *scan);
 KeyColumn *scan_index_columns(Scope *scope, const Index *index);
+/* The columns of an index's entries; `index` NULL: of the table's key. */
+BoundsSpec scan_key_spec(Scope *scope, const Table *table, const Index *index);
+struct KeyCursor;
+/* The caller's cursor over a scan that has no outer rows. */
+Status scan_seek(Query *query, const Plan *plan, struct KeyCursor **out);
+Source *index_scan_new(Query *query, ScanSource *table);
+/* The size of a range's first batch; 0: the default. */
+uint32_t scan_first_rows(const Worker *worker, const ScanSource *self);
 BoundsSpec scan_bounds_spec(Scope *scope, const ScanPlan *scan, const Visible *visible);
 /* Appends a bytea column with the keys of the rows that were found (found NULL: all). */
 void scan_add_key_column(Scope *scope, const Str *keys, const bool *found, uint32_t count,

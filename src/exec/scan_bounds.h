@@ -26,7 +26,9 @@ typedef struct BoundsSpec {
 Status bounds_new(Worker *worker, const BoundsSpec *spec, Bounds **out);
 /* Values stay until the worker's next batch. */
 Status bounds_eval(Worker *worker, Bounds *bounds, const Batch *in);
-/* The range of row `row` and IN value `in_at` (0 if there is no IN list). The buffers of `out` are
+/* How many ranges a row has: the length of the list, or 1. */
+uint32_t bounds_count(const Bounds *bounds, uint32_t row);
+/* The range of row `row` and list value `in_at` (0 if there is no list). The buffers of `out` are
    overwritten; REQUIRES: they were initialised (zeroed is initialised). */
 void bounds_range(const Bounds *bounds, uint32_t row, uint32_t in_at, BoundsRange *out);
 /* Freed with the scope, which `range` must live as long as; or by bounds_range_free. */
@@ -36,8 +38,5 @@ static inline KeyRange bounds_key_range(const BoundsRange *range)
 {
     return (KeyRange){strbuf_str(&range->low), strbuf_str(&range->high), range->has_high};
 }
-/* All ranges of a scan without outer columns, in key order and apart from each other; in the
-   worker's scope. */
-Status bounds_all_ranges(Worker *worker, Bounds *bounds, KeyRange **out, uint32_t *count);
 
 #endif

@@ -37,7 +37,8 @@ static Status late_begin(Worker *worker, Source *source, uint32_t morsel, void *
                      .early_count = self->early_count,
                      .range = scan_range(self, morsel),
                      .with_key = scan->with_key,
-                     .descending = scan->descending};
+                     .descending = scan->descending,
+                     .first_rows = scan_first_rows(worker, self)};
     spec.zones = scan_zones_now(worker, self, state->scope, &spec.zones_count);
     TRY(table_scan_open(worker->ctx, state->scope, self->snapshot, &spec, &state->scan));
 done:
@@ -110,11 +111,11 @@ static Status late_next(Worker *worker, Source *source, void *arg, Batch *out)
 
     out->rows_count = 0;
     while (out->rows_count == 0) {
-        TRY(ctx_check_cancel(worker->ctx));
         scope_reset(worker->batch);
         TRY(table_scan_next(worker->ctx, state->scan, &early));
         if (early.rows_count == 0)
             break;
+        TRY(budget_spend(worker->ctx, worker->query->budget, early.rows_count));
         scan_count_usage(worker->query, &self->plan->scan, 0, early.rows_count);
         for (uint32_t i = 0; i < self->early_count; i++)
             state->early_columns[self->slots[i]] = early.columns[i];

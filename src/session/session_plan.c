@@ -83,6 +83,7 @@ static PlannerSettings planner_settings(const Session *session)
     return (PlannerSettings){
         .join_collapse_limit = (uint32_t)settings_int(settings, SETTING_JOIN_COLLAPSE_LIMIT),
         .fragment_rows = (int32_t)settings_int(settings, SETTING_FRAGMENT_ROWS),
+        .fast_paths = (FastPaths)settings_int(settings, SETTING_FAST_PATHS),
         .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
 
@@ -90,7 +91,8 @@ void session_check_names(Session *session)
 {
     PlannerSettings settings = planner_settings(session);
     uint32_t words[4 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
-                                           settings.as_written, (uint32_t)settings.fragment_rows};
+                                           settings.as_written | settings.fast_paths << 1,
+                                           (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 
     resolve_search_path(session);

@@ -443,7 +443,7 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
         TRY(take_plan(session, run));
         run->phase = RUN_EXECUTE;
     }
-    if (!on_pool && !run_plan(run)->is_short)
+    if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
         return RUN_POOL;
     for (uint32_t i = 0; !on_pool && i < run->params_count; i++) {
         if (datum_stalls_loop(&run->params[i]))

@@ -9,8 +9,11 @@
 #include "sql/plan/plan.h"
 #include "types/io.h"
 
+typedef enum FastPaths { FAST_PATHS_ON, FAST_PATHS_OFF, FAST_PATHS_FORCE } FastPaths;
+
 /* What binding a statement may look at. */
 typedef struct PlannerSettings {
+    FastPaths fast_paths;
     uint32_t join_collapse_limit; /* JOINs of more relations keep their order; 0: none do */
     bool as_written;              /* not optimised */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */

@@ -30,7 +30,8 @@ struct StorageView {
     Wos *wos;           /* NULL: memory only */
     Manifest *manifest; /* tier 5 */
     Storage *storage;
-    struct ViewState *state; /* storage_view.c's: reference counts, owners of the generations */
+    struct DeadRuns *dead_runs; /* may be NULL */
+    struct ViewState *state;    /* storage_view.c's: reference counts, owners of the generations */
 };
 
 /* True if tier 3 may have a version newer than `floor` that the generations lack. */

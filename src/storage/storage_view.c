@@ -7,6 +7,7 @@
 #include "storage/storage_core.h"
 
 #include "base/memory.h"
+#include "storage/table/dead_runs.h"
 
 #define VIEW_CURRENT   ((int64_t)1 << 62)
 /* Kept for those who must make one. */
@@ -58,6 +59,7 @@ void storage_view_free(ViewState *state)
     storage->slots_free[storage->slots_free_count++] = state->slot;
     mutex_unlock(&storage->slots_mutex);
     manifest_unref(state->view.manifest); /* now that storage_oldest_manifest cannot meet it */
+    dead_runs_free(state->view.dead_runs);
     mem_free(state);
 }
 
@@ -110,6 +112,7 @@ static void publish(Storage *storage, uint32_t slot, ViewState **dead)
         .manifest = manifest_ref(storage->manifest),
         .wos = storage->wos,
         .storage = storage,
+        .dead_runs = dead_runs_new(),
         .state = state,
     };
     state->slot = slot;

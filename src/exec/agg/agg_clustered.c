@@ -145,7 +145,8 @@ static uint32_t sorted_groups(const Plan *plan, uint32_t *slots)
     const Index *key = NULL;
     uint32_t count = 0;
 
-    if (child->kind != PLAN_SCAN || plan->aggregate.sets_count || child->scan.bounds.in_count ||
+    if (child->kind != PLAN_SCAN || plan->aggregate.sets_count ||
+        key_bounds_has_list(&child->scan.bounds) || child->scan.branches.count ||
         child->scan.with_key || scan_uses_index(&child->scan))
         return 0;
     const Table *table = child->scan.table;

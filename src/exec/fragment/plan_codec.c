@@ -210,10 +210,25 @@ static const void *code_object(Coder *c, const void *object, ObjectKind kind)
     return object;
 }
 
+static void code_bounds(Coder *c, KeyBounds *bounds)
+{
+    code_exprs(c, &bounds->equal, &bounds->equal_count);
+    code_exprs(c, &bounds->in, &bounds->in_count);
+    code_optional(c, &bounds->low);
+    code_optional(c, &bounds->high);
+    bounds->low_inclusive = code_flag(c, bounds->low_inclusive);
+    bounds->high_inclusive = code_flag(c, bounds->high_inclusive);
+    CODE(c, bounds->null_safe);
+    code_optional(c, &bounds->array);
+    code_optional(c, &bounds->prefix);
+    CODE(c, bounds->prefix_kind);
+    bounds->is_rounded = code_flag(c, bounds->is_rounded);
+    bounds->not_null = code_flag(c, bounds->not_null);
+    bounds->is_point = code_flag(c, bounds->is_point);
+}
+
 static void code_scan(Coder *c, ScanPlan *scan, uint32_t columns_count)
 {
-    KeyBounds *bounds = &scan->bounds;
-
     scan->table = code_object(c, scan->table, OBJECT_TABLE);
     CODE(c, scan->method);
     if (scan->method == SCAN_INDEX)
@@ -226,12 +241,15 @@ static void code_scan(Coder *c, ScanPlan *scan, uint32_t columns_count)
     code_bytes(c, column_at, count * sizeof *column_at);
     scan->column_at = column_at;
     code_list(c, &scan->filters);
-    code_exprs(c, &bounds->equal, &bounds->equal_count);
-    code_exprs(c, &bounds->in, &bounds->in_count);
-    code_optional(c, &bounds->low);
-    code_optional(c, &bounds->high);
-    bounds->low_inclusive = code_flag(c, bounds->low_inclusive);
-    bounds->high_inclusive = code_flag(c, bounds->high_inclusive);
+    scan->index_only = code_flag(c, scan->index_only);
+    code_bounds(c, &scan->bounds);
+    /* A search for candidates is left out: the filters alone give the same rows. */
+    ScanBranches *branches = &scan->branches;
+    if (scan->method == SCAN_FULL)
+        return;
+    branches->data = code_array(c, branches->data, &branches->count, sizeof *branches->data);
+    for (uint32_t i = 0; i < branches->count; i++)
+        code_bounds(c, &branches->data[i].bounds);
 }
 
 static void code_join(Coder *c, JoinPlan *join)

@@ -4,6 +4,7 @@
 // each left row the right side is run as a nested query, the row being the innermost frame of outer
 // columns, and the pairs are tested like those of any join.
 #include "exec/join/join.h"
+#include "exec/limit.h"
 #include "exec/row_store.h"
 
 typedef struct DependentJoin {
@@ -132,7 +133,8 @@ static Status dependent_push(Worker *worker, Stage *stage, void *arg, const Batc
 
     memset(state->matched, 0, in->rows_count);
     for (uint32_t row = 0; row < in->rows_count; row++) {
-        TRY(ctx_check_cancel(worker->ctx));
+        if (limit_batch_rows(worker, stage->next, 0, 1) == 0)
+            goto done;
         TRY(meet_row(state, in, row));
     }
     if (join_is_left_only(state->self->plan->join.type))

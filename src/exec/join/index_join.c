@@ -3,33 +3,30 @@
 // Index nested loops: for a batch of left rows the keys of the right side's rows are made from left
 // columns and fetched together: by the full key, or through ranges of the table or an index. Pairs
 // are tested against the scan's filters and the join's conditions.
+#include "exec/index/key_cursor.h"
 #include "exec/join/join.h"
-#include "exec/scan.h"
+#include "exec/limit.h"
 
-#define ENTRIES 256
+/* Keys that a semijoin fetches for a row before it checks for a match. */
+#define SEMI_FIRST_KEYS 4u
 
 typedef struct IndexJoin {
     Stage stage;
     const Plan *plan;
     const Plan *scan; /* the right side */
     const Snapshot *snapshot;
-    uint32_t fetched; /* columns without the key */
 } IndexJoin;
 
 typedef struct IndexState {
     IndexJoin *self;
     Worker *worker;
-    Bounds *bounds;
-    BoundsRange range;
-    RowCodec *codec;
+    KeyCursor *cursor;
     Filter *filter;    /* the scan's, over right columns */
     Filter *condition; /* the join's, over both; NULL: none */
-    Scope *scope;      /* of the cursor */
-    /* Row keys found so far, and the left rows they belong to. */
-    Str keys[BATCH_ROWS_MAX];
-    uint32_t rows[BATCH_ROWS_MAX];
-    bool found[BATCH_ROWS_MAX];
-    uint32_t count;
+    Scope *scope;      /* of the keys and their rows */
+    RowKeys keys;      /* found, and not yet fetched */
+    uint64_t fetched;
+    uint32_t padded; /* left rows before this one have been emitted if they had no match */
     uint8_t matched[BATCH_ROWS_MAX];
     Vector *out;
     Vector *nulls;
@@ -47,11 +44,7 @@ static Status index_open(Worker *worker, Stage *stage, void **out)
 
     state->self = self;
     state->worker = worker;
-    BoundsSpec spec = scan_bounds_spec(worker->scope, scan, &left);
-    TRY(bounds_new(worker, &spec, &state->bounds));
-    bounds_range_init(&state->range, worker->scope);
-    state->codec =
-        row_codec_new(worker->scope, &scan->table->relation, scan->column_at, self->fetched);
+    TRY(key_cursor_new(worker, self->scan, &left, &state->cursor));
     if (scan->filters.count)
         TRY(filter_new(worker, scan->filters.data, scan->filters.count, &right, &state->filter));
     if (conditions->count)
@@ -92,28 +85,69 @@ static Status note_matches(IndexState *state, const uint32_t *left_rows, const u
     return OK;
 }
 
+static bool pads(JoinType type)
+{
+    return type == JOIN_LEFT || type == JOIN_SINGLE;
+}
+
+/* Emits the left rows before `end` that have no match. */
+static Status emit_unmatched(IndexState *state, const Batch *in, uint32_t end)
+{
+    uint32_t *rows = scope_new_array(state->scope, uint32_t, end - state->padded + 1), count = 0;
+    uint32_t right = state->self->scan->columns_count;
+    Batch left;
+
+    for (; state->padded < end; state->padded++) {
+        rows[count] = state->padded;
+        count += !state->matched[state->padded];
+    }
+    if (count == 0)
+        return OK;
+    batch_slice(&left, state->scope, in, rows, count);
+    Batch out = {count, in->columns_count + right,
+                 scope_new_array(state->scope, Vector, in->columns_count + right + 1)};
+    for (uint32_t i = 0; i < out.columns_count; i++)
+        out.columns[i] =
+            i < in->columns_count ? left.columns[i] : state->nulls[i - in->columns_count];
+    return stage_emit(state->worker, &state->self->stage, &out);
+}
+
+/* Emits the pairs of an outer join, with the unmatched left rows in their places between them. */
+static Status emit_in_order(IndexState *state, const Batch *in, const Batch *pairs,
+                            const uint32_t *left_rows)
+{
+    Status st = OK;
+    Batch run;
+
+    for (uint32_t first = 0, end = 0; first < pairs->rows_count; first = end) {
+        end++;
+        while (end < pairs->rows_count && left_rows[end] <= left_rows[end - 1] + 1)
+            end++;
+        TRY(emit_unmatched(state, in, left_rows[first]));
+        batch_range(&run, state->scope, pairs, first, end - first);
+        TRY(stage_emit(state->worker, &state->self->stage, &run));
+    }
+done:
+    return st;
+}
+
 /* Fetches the rows of the keys gathered so far and pushes on the pairs. */
 static Status flush(IndexState *state, const Batch *in)
 {
     Status st = OK;
     Worker *worker = state->worker;
     IndexJoin *self = state->self;
-    const ScanPlan *scan = &self->scan->scan;
-    uint32_t count = state->count, *rows, pairs = 0;
+    uint32_t count = state->keys.count, *rows = state->keys.outer, pairs = 0;
     const uint32_t *kept;
     Batch right, left;
 
-    state->count = 0;
     if (count == 0)
-        goto done;
-    TRY(table_get_many(worker->ctx, worker->batch, self->snapshot, &scan->table->relation,
-                       state->codec, state->keys, count, state->found, &right));
-    if (scan->with_key)
-        scan_add_key_column(worker->batch, state->keys, state->found, count, &right);
-    rows = scope_new_array(worker->batch, uint32_t, count);
+        return OK;
+    state->fetched += count;
+    TRY(key_cursor_fetch(state->cursor, state->scope, self->snapshot, &state->keys, &right));
     for (uint32_t i = 0; i < count; i++) {
-        rows[pairs] = state->rows[i];
-        pairs += state->found[i];
+        rows[pairs] = rows[i];
+        pairs += state->keys.found[i];
     }
     if (state->filter && right.rows_count) {
         TRY(filter_run(worker, state->filter, &right, &right, &kept));
@@ -123,7 +157,7 @@ static Status flush(IndexState *state, const Batch *in)
     count_scan(state, right.rows_count, 0);
     if (right.rows_count == 0)
         goto done;
-    batch_slice(&left, worker->batch, in, rows, right.rows_count);
+    batch_slice(&left, state->scope, in, rows, right.rows_count);
     if (in->columns_count)
         memcpy(state->out, left.columns, in->columns_count * sizeof(Vector));
     if (right.columns_count)
@@ -133,150 +167,82 @@ static Status flush(IndexState *state, const Batch *in)
     if (state->condition)
         TRY(filter_run(worker, state->condition, &out, &out, &kept));
     TRY(note_matches(state, rows, kept, out.rows_count));
-    if (!join_is_left_only(self->plan->join.type))
+    if (self->scan->scan.is_ordered && pads(self->plan->join.type)) {
+        uint32_t *left_rows = scope_new_array(state->scope, uint32_t, out.rows_count + 1);
+        for (uint32_t i = 0; i < out.rows_count; i++)
+            left_rows[i] = rows[kept ? kept[i] : i];
+        TRY(emit_in_order(state, in, &out, left_rows));
+    } else if (!join_is_left_only(self->plan->join.type)) {
         TRY(stage_emit(worker, &self->stage, &out));
-done:
-    return st;
-}
-
-static Status add_key(IndexState *state, const Batch *in, uint32_t row, Str key)
-{
-    Status st = OK;
-
-    if (state->count == BATCH_ROWS_MAX)
-        TRY(flush(state, in));
-    state->rows[state->count] = row;
-    state->keys[state->count++] = key;
-done:
-    return st;
-}
-
-// --- keys ---------------------------------------------------------------------------------------
-
-/* All row keys that the index has in the range of one left row. */
-static Status add_entries(IndexState *state, const Batch *in, uint32_t row)
-{
-    Status st = OK;
-    Worker *worker = state->worker;
-    const ScanPlan *scan = &state->self->scan->scan;
-    Str keys[ENTRIES], values[ENTRIES];
-    RawScan *entries;
-    uint32_t count;
-
-    TRY(table_raw_scan_open(worker->ctx, state->scope, worker->query->env->snapshot,
-                            scan->index->relation_id, bounds_key_range(&state->range),
-                            scan->descending, &entries));
-    for (;;) {
-        TRY(table_raw_scan_next(worker->ctx, entries, keys, values, ENTRIES, &count));
-        if (count == 0)
-            break;
-        for (uint32_t i = 0; i < count; i++)
-            TRY(add_key(state, in, row, str_copy(worker->batch, values[i])));
     }
 done:
+    state->keys.count = 0;
     scope_reset(state->scope);
-    return st;
-}
-
-/* All keys of the table in the range of one left row. */
-static Status add_range(IndexState *state, const Batch *in, uint32_t row)
-{
-    Status st = OK;
-    Worker *worker = state->worker;
-    const ScanPlan *scan = &state->self->scan->scan;
-    ScanSpec spec = {.relation = &scan->table->relation,
-                     .range = bounds_key_range(&state->range),
-                     .with_key = true,
-                     .descending = scan->descending};
-    TableScan *keys;
-    Batch batch;
-
-    TRY(table_scan_open(worker->ctx, state->scope, worker->query->env->snapshot, &spec, &keys));
-    for (;;) {
-        TRY(table_scan_next(worker->ctx, keys, &batch));
-        if (batch.rows_count == 0)
-            break;
-        for (uint32_t i = 0; i < batch.rows_count; i++) {
-            const StrView *key = &vector_at(&batch.columns[0], StrView, i);
-            TRY(add_key(state, in, row, str_copy(worker->batch, strview_str(key))));
-        }
-    }
-done:
-    scope_reset(state->scope);
-    return st;
-}
-
-/* The full key of one left row: the row's, or that of a unique entry that leads to it. */
-static Status add_point(IndexState *state, const Batch *in, uint32_t row)
-{
-    Status st = OK;
-    Worker *worker = state->worker;
-    const ScanPlan *scan = &state->self->scan->scan;
-    Str key = strbuf_str(&state->range.low);
-    bool found = true;
-
-    if (scan_uses_index(scan))
-        TRY(table_get(worker->ctx, worker->batch, worker->query->env->snapshot,
-                      scan->index->relation_id, key, &key, &found));
-    else
-        key = str_copy(worker->batch, key);
-    if (found)
-        TRY(add_key(state, in, row, key));
-done:
     return st;
 }
 
 // --- the stage ----------------------------------------------------------------------------------
 
-static Status emit_unmatched(IndexState *state, const Batch *in)
+/* Gathers the keys of a left row, and fetches them whenever there are `*room`. That becomes 0 when
+   a LIMIT has enough. */
+static Status add_all(IndexState *state, const Batch *in, uint32_t *room)
 {
-    uint32_t *rows = state->rows, count = 0;
-    uint32_t right = state->self->scan->columns_count;
-    Batch left;
+    Status st = OK;
 
-    for (uint32_t row = 0; row < in->rows_count; row++) {
-        rows[count] = row;
-        count += !state->matched[row];
+    while (*room) {
+        TRY(key_cursor_next(state->cursor, state->scope, *room - state->keys.count, &state->keys));
+        if (state->keys.count < *room)
+            break;
+        TRY(flush(state, in));
+        *room = limit_batch_rows(state->worker, state->self->stage.next, state->fetched,
+                                 BATCH_ROWS_MAX);
     }
-    if (count == 0)
-        return OK;
-    batch_slice(&left, state->worker->batch, in, rows, count);
-    memcpy(state->out, left.columns, in->columns_count * sizeof(Vector));
-    memcpy(state->out + in->columns_count, state->nulls, right * sizeof(Vector));
-    Batch out = {count, in->columns_count + right, state->out};
-    return stage_push(state->worker, state->self->stage.next, &out);
+done:
+    return st;
+}
+
+/* The same where one match is enough. */
+static Status add_until_match(IndexState *state, const Batch *in, uint32_t row)
+{
+    Status st = OK;
+
+    for (uint32_t step = SEMI_FIRST_KEYS; !state->matched[row];
+         step = MIN(4 * step, BATCH_ROWS_MAX)) {
+        uint32_t end = MIN(state->keys.count + step, BATCH_ROWS_MAX);
+        TRY(key_cursor_next(state->cursor, state->scope, end - state->keys.count, &state->keys));
+        if (state->keys.count < end)
+            break;
+        TRY(flush(state, in));
+    }
+done:
+    return st;
 }
 
 static Status index_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
 {
     Status st = OK;
     IndexState *state = arg;
-    IndexJoin *self = state->self;
-    const ScanPlan *scan = &self->scan->scan;
-    JoinType type = self->plan->join.type;
-    uint32_t ranges = MAX(scan->bounds.in_count, 1);
+    const Plan *plan = state->self->plan;
+    bool left_only = join_is_left_only(plan->join.type);
+    /* A single join must see a second match. */
+    uint32_t room = plan->join.type == JOIN_SINGLE
+                        ? BATCH_ROWS_MAX
+                        : limit_batch_rows(worker, stage->next, state->fetched, BATCH_ROWS_MAX);
 
     memset(state->matched, 0, in->rows_count);
+    state->padded = 0;
     count_scan(state, 0, in->rows_count);
-    TRY(bounds_eval(worker, state->bounds, in));
-    for (uint32_t row = 0; row < in->rows_count; row++) {
-        for (uint32_t i = 0; i < ranges; i++) {
-            bounds_range(state->bounds, row, i, &state->range);
-            if (state->range.empty)
-                continue;
-            if (scan->unique_match)
-                TRY(add_point(state, in, row));
-            else if (scan_uses_index(scan))
-                TRY(add_entries(state, in, row));
-            else
-                TRY(add_range(state, in, row));
-        }
+    TRY(key_cursor_eval(state->cursor, in));
+    for (uint32_t row = 0; row < in->rows_count && room; row++) {
+        TRY(key_cursor_seek(state->cursor, row));
+        TRY(left_only ? add_until_match(state, in, row) : add_all(state, in, &room));
     }
     TRY(flush(state, in));
-    if (join_is_left_only(type))
-        TRY(join_emit_marked(worker, stage, self->plan, in, state->matched));
-    else if (type == JOIN_LEFT || type == JOIN_SINGLE)
-        TRY(emit_unmatched(state, in));
+    if (room && left_only)
+        TRY(join_emit_marked(worker, stage, plan, in, state->matched));
+    else if (room && pads(plan->join.type))
+        TRY(emit_unmatched(state, in, in->rows_count));
+    scope_reset(state->scope);
 done:
     return st;
 }
@@ -289,12 +255,11 @@ Status build_index_join(Query *query, const Plan *plan, Stage *to)
     IndexJoin *self = scope_new(query->scope, IndexJoin);
     const Plan *right = plan->children[1];
 
-    if (right->kind != PLAN_SCAN || type == JOIN_RIGHT || type == JOIN_FULL || type == JOIN_MARK ||
+    if (right->kind != PLAN_SCAN || type == JOIN_RIGHT || type == JOIN_FULL ||
         type == JOIN_ANTI_NULL)
         return error_raise(query->ctx, E_INTERNAL, "this join cannot be made through an index");
     self->plan = plan;
     self->scan = right;
-    self->fetched = right->columns_count - right->scan.with_key;
     self->snapshot = scan_snapshot(query, right);
     return build_plan(query, plan->children[0],
                       stage_init(query, &self->stage, &index_ops, to, false));

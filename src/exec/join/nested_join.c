@@ -172,7 +172,7 @@ static Status meet(NestedState *state, const Batch *left, const Batch *right, ui
     Status st = OK;
     bool enough = join_is_left_only(state->self->plan->join.type);
 
-    TRY(ctx_check_cancel(state->worker->ctx));
+    TRY(budget_spend(state->worker->ctx, state->worker->query->budget, BATCH_ROWS_MAX / 4));
     if (right->rows_count < left->rows_count) {
         for (uint32_t row = 0; row < right->rows_count; row++)
             TRY(right_row(state, left, right, row, first + row));

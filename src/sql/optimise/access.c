@@ -1,283 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Access paths: how conjuncts over a table become bounds on its clustering key or on a secondary
-// index. Key columns are bound from the first one on by equalities, then by one range or IN list.
-// A conjunct that the bounds say in full is no filter any more. Parameters may be bounds, so that a
-// cached plan is a point access for every value.
-#include "sql/optimise/optimise_int.h"
-
+// Access paths: what reading a table through each of its keys costs (paths/ finds the bounds), and
+// the choice among them. A conjunct that the bounds say in full is no filter any more.
 #include "sql/optimise/index_match.h"
-#include "types/cast.h"
-#include "types/compare.h"
+#include "sql/optimise/paths/paths.h"
 
-#define IN_VALUES_MAX  1000
-#define GROWN_ROWS     1000.0
-#define GROWN_DISTINCT 200.0
+#include <math.h>
 
-/* A relation to look up in: the table itself by its key, or an index. */
-typedef struct KeyInfo {
-    const Index *index; /* NULL: the clustering key */
-    uint32_t count;
-    uint32_t *columns; /* positions in the table; UINT32_MAX: an expression */
-    Expr **exprs;      /* of the expressions, over the scan; NULL: unusable */
-    SqlType *types;
-    bool unique;
-} KeyInfo;
-
-typedef struct AccessSearch {
-    Optimiser *o;
-    const Plan *scan;
-    const ExprList *conjuncts;
-    IdSet own; /* the scan's columns: bounds must not use them */
-    const KeyInfo *key;
-    AccessPath path;
-} AccessSearch;
-
-// --- values in the form of a key column --------------------------------------------------------
-
-static int int_rank(Oid oid)
-{
-    switch (oid) {
-    case OID_INT2: return 1;
-    case OID_INT4: return 2;
-    case OID_INT8: return 3;
-    default: return 0;
-    }
-}
-
-static Expr *cast_to(Optimiser *o, Expr *expr, SqlType type)
-{
-    Expr *cast = expr_new(o->scope, EXPR_CAST, type, 1);
-
-    cast->args[0] = expr;
-    cast->location = expr->location;
-    return sql_fold(o->scope, o->env, cast);
-}
-
-/* A constant as the key's type, if that is the same value. */
-static Expr *exact_constant(Optimiser *o, Expr *expr, SqlType type)
-{
-    Datum value, back;
-    Ctx ctx;
-    Expr *out = NULL;
-
-    if (expr->constant.is_null)
-        return expr_null(o->scope, type);
-    ctx_init(&ctx);
-    if (cast_datum(&ctx, o->scope, &expr->constant, type, false, o->env->io, &value) == OK &&
-        cast_datum(&ctx, o->scope, &value, expr->type, false, o->env->io, &back) == OK) {
-        back.type = expr->type;
-        value.type = type;
-        if (datum_equal(&back, &expr->constant))
-            out = expr_const(o->scope, &value);
-    }
-    ctx_free(&ctx);
-    return out;
-}
-
-/* NULL: it cannot be a bound. */
-static Expr *bound_value(Optimiser *o, Expr *expr, SqlType key)
-{
-    SqlType from = expr->type;
-    int from_rank = int_rank(from.oid), key_rank = int_rank(key.oid);
-
-    if (key.oid == OID_NUMERIC) {
-        if (type_equal(from, key))
-            return expr;
-        if (from.oid == OID_NUMERIC && !type_is_scaled(key))
-            return cast_to(o, expr, sql_type(OID_NUMERIC));
-        return expr->kind == EXPR_CONST ? exact_constant(o, expr, key) : NULL;
-    }
-    if (from.oid == key.oid)
-        return expr;
-    if (from_rank && key_rank && from_rank < key_rank)
-        return cast_to(o, expr, key);
-    if (from_rank && key_rank) { /* else the scan sees to values that the key cannot hold */
-        Expr *exact = expr->kind == EXPR_CONST ? exact_constant(o, expr, key) : NULL;
-        return exact ? exact : expr;
-    }
-    if ((from.oid == OID_TEXT && key.oid == OID_VARCHAR) ||
-        (from.oid == OID_VARCHAR && key.oid == OID_TEXT))
-        return cast_to(o, expr, sql_type(key.oid));
-    return NULL;
-}
-
-static bool may_bound(const AccessSearch *s, const Expr *expr)
-{
-    IdSet used = idset_of_expr(s->o->scope, expr);
-
-    return !idset_overlaps(&used, &s->own) && !expr_is_volatile(expr);
-}
-
-// --- matching conjuncts ------------------------------------------------------------------------
-
-static ColumnId key_column(const AccessSearch *s, uint32_t at)
-{
-    const ScanPlan *scan = &s->scan->scan;
-    uint32_t columns = s->scan->columns_count - scan->with_key;
-
-    for (uint32_t i = 0; i < columns; i++) {
-        if (scan->column_at[i] == s->key->columns[at])
-            return s->scan->columns[i].id;
-    }
-    return 0;
-}
-
-static bool is_key(const AccessSearch *s, const Expr *expr, uint32_t at)
-{
-    if (s->key->columns[at] != UINT32_MAX)
-        return expr->kind == EXPR_COLUMN && expr_is_column(expr, key_column(s, at));
-    return s->key->exprs[at] && expr_equal(expr, s->key->exprs[at]);
-}
-
-/* The value that the conjunct compares the column with. */
-static Expr *compared_value(const AccessSearch *s, const Expr *conjunct, uint32_t at, CompareOp *op)
-{
-    Expr *value = NULL;
-
-    *op = predicate_compare(conjunct);
-    if (*op == COMPARE_NONE || *op == COMPARE_NE)
-        return NULL;
-    if (is_key(s, conjunct->args[0], at)) {
-        value = conjunct->args[1];
-    } else if (is_key(s, conjunct->args[1], at)) {
-        value = conjunct->args[0];
-        *op = compare_commute(*op);
-    }
-    return value && may_bound(s, value) ? value : NULL;
-}
-
-static bool match_equal(AccessSearch *s, uint32_t at)
-{
-    CompareOp op;
-
-    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
-        Expr *value = compared_value(s, s->conjuncts->data[i], at, &op);
-        if (value == NULL || op != COMPARE_EQ || s->path.used[i])
-            continue;
-        value = bound_value(s->o, value, s->key->types[at]);
-        if (value == NULL)
-            continue;
-        s->path.bounds.equal[at] = value;
-        s->path.bounds.equal_count = at + 1;
-        s->path.used[i] = true;
-        return true;
-    }
-    return false;
-}
-
-static bool in_values(AccessSearch *s, const Expr *in, SqlType type, Expr **out)
-{
-    for (uint32_t i = 1; i < in->args_count; i++) {
-        out[i - 1] = may_bound(s, in->args[i]) ? bound_value(s->o, in->args[i], type) : NULL;
-        if (out[i - 1] == NULL)
-            return false;
-    }
-    return true;
-}
-
-static bool match_in(AccessSearch *s, uint32_t at)
-{
-    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
-        const Expr *in = s->conjuncts->data[i];
-        if (in->kind != EXPR_IN || in->test.negated || !is_key(s, in->args[0], at) ||
-            in->args_count > IN_VALUES_MAX)
-            continue;
-        Expr **values = scope_new_array(s->o->scope, Expr *, in->args_count);
-        if (!in_values(s, in, s->key->types[at], values))
-            continue;
-        s->path.bounds.in = values;
-        s->path.bounds.in_count = in->args_count - 1;
-        s->path.used[i] = true;
-        return true;
-    }
-    return false;
-}
-
-static bool match_range(AccessSearch *s, uint32_t at)
-{
-    KeyBounds *bounds = &s->path.bounds;
-    CompareOp op;
-
-    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
-        Expr *value = compared_value(s, s->conjuncts->data[i], at, &op);
-        if (value == NULL || s->path.used[i])
-            continue;
-        bool low = op == COMPARE_GT || op == COMPARE_GE,
-             high = op == COMPARE_LT || op == COMPARE_LE;
-        if ((low && bounds->low) || (high && bounds->high) || (!low && !high))
-            continue;
-        value = bound_value(s->o, value, s->key->types[at]);
-        if (value == NULL)
-            continue;
-        s->path.used[i] = true;
-        if (low) {
-            bounds->low = value;
-            bounds->low_inclusive = op == COMPARE_GE;
-        } else {
-            bounds->high = value;
-            bounds->high_inclusive = op == COMPARE_LE;
-        }
-    }
-    return bounds->low || bounds->high;
-}
-
-static bool search_key(AccessSearch *s)
-{
-    uint32_t at = 0;
-
-    s->path =
-        (AccessPath){.method = s->key->index ? SCAN_INDEX : SCAN_KEY_RANGE, .index = s->key->index};
-    s->path.used = scope_new_array(s->o->scope, bool, s->conjuncts->count + 1);
-    s->path.bounds.equal = scope_new_array(s->o->scope, Expr *, s->key->count + 1);
-    while (at < s->key->count && match_equal(s, at))
-        at++;
-    if (at == s->key->count) {
-        s->path.unique = s->key->unique;
-        return at > 0;
-    }
-    if (match_in(s, at)) {
-        s->path.unique = s->key->unique && at + 1 == s->key->count;
-        return true;
-    }
-    return match_range(s, at) || at > 0;
-}
-
-// --- keys of a table ---------------------------------------------------------------------------
-
-static void clustering_key(Optimiser *o, const Table *table, KeyInfo *out)
-{
-    *out = (KeyInfo){.count = table->key_columns_count, .unique = true};
-    out->columns = scope_new_array(o->scope, uint32_t, out->count + 1);
-    out->types = scope_new_array(o->scope, SqlType, out->count + 1);
-    for (uint32_t i = 0; i < out->count; i++) {
-        out->columns[i] = table->key_column_at[i];
-        out->types[i] = table->key_columns[i].type;
-    }
-}
-
-static uint32_t position_of(const Table *table, uint32_t column_id)
-{
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (table->columns[i].id == column_id)
-            return i;
-    }
-    return UINT32_MAX;
-}
-
-static void index_key(Optimiser *o, const Plan *scan, const Index *index, KeyInfo *out)
-{
-    *out = (KeyInfo){.index = index, .count = index->columns_count, .unique = index->unique};
-    out->columns = scope_new_array(o->scope, uint32_t, out->count + 1);
-    out->types = scope_new_array(o->scope, SqlType, out->count + 1);
-    out->exprs = scope_new_array(o->scope, Expr *, out->count + 1);
-    for (uint32_t i = 0; i < out->count; i++) {
-        out->columns[i] = position_of(scan->scan.table, index->columns[i].column);
-        if (out->columns[i] == UINT32_MAX)
-            out->exprs[i] = index_column_expr(o, scan, index, i);
-        out->types[i] = index->columns[i].key.type;
-    }
-}
+#define GROWN_ROWS        1000.0
+#define GROWN_DISTINCT    200.0
+/* Of the rows, for each byte of a prefix. */
+#define PREFIX_BYTE_SHARE 0.2
+#define FORCED_PENALTY    1e6
+#define TRIALS_MAX        8
+#define CANDIDATES_MIN    16
+#define CANDIDATES_MAX    100000
+#define COST_CANDIDATE    1.0 /* fetched in key order */
 
 // --- costs -------------------------------------------------------------------------------------
 
@@ -291,50 +29,88 @@ static double row_cost(Optimiser *o, const Plan *scan)
     return columnar * of_columns + (1 - columnar) * of_rows;
 }
 
-/* Getting to a key of the table. */
-static double lookup_cost(Optimiser *o, const Plan *scan)
+double access_lookup_cost(Optimiser *o, const Plan *scan)
 {
     return COST_LOOKUP + table_size(o, scan->scan.table)->columnar * COST_COLUMNAR_LOOKUP;
 }
 
+static bool reads_others(const AccessSearch *s, const Expr *expr)
+{
+    IdSet used = idset_of_expr(s->o->scope, expr);
+
+    return !idset_within(&used, &s->own);
+}
+
+/* A pattern that is not known yet may have no prefix at all. */
+static double prefix_share(const AccessSearch *s, const KeyBounds *bounds, const Expr *cond)
+{
+    if (bounds->prefix->kind != EXPR_CONST)
+        return s->is_hopeful ? 0 : 1;
+    Str prefix =
+        key_pattern_prefix(s->o->scope, bounds->prefix_kind, datum_str(&bounds->prefix->constant));
+    return sample_correct(sample_try(s->o, cond), pow(PREFIX_BYTE_SHARE, (double)prefix.len));
+}
+
 /* The share of rows within the bounds. An equality with a column of another relation is with one of
    its values. Plans outlive a table's first rows: tiny tables count as if they had grown. */
-static double bounds_share(AccessSearch *s, bool grown)
+static double bounds_share(const AccessSearch *s, const AccessPath *path, double rows, bool grown)
 {
+    const KeyBounds *bounds = &path->bounds;
+    ExprList rest = {0};
     double share = 1;
 
     for (uint32_t i = 0; i < s->conjuncts->count; i++) {
-        const Expr *cond = s->conjuncts->data[i];
-        Expr *inner, *outer;
-        if (!s->path.used[i])
+        Expr *cond = s->conjuncts->data[i], *inner, *outer;
+        if (!path->served[i])
             continue;
-        double own = selectivity_of(s->o, cond);
         if (condition_separates(s->o, cond, &s->own, &inner, &outer)) {
-            IdSet others = idset_of_expr(s->o->scope, outer);
-            if (!idset_empty(&others))
-                own = 1 / expr_distinct(s->o, inner, table_size(s->o, s->scan->scan.table)->rows);
+            double own =
+                1 / expr_distinct(s->o, inner, table_size(s->o, s->scan->scan.table)->rows);
+            if (!reads_others(s, outer))
+                own = inner->kind == EXPR_COLUMN ? selectivity_of(s->o, cond)
+                                                 : sample_correct(sample_try(s->o, cond), own);
             share *= grown ? MIN(own, 1 / GROWN_DISTINCT) : own;
+        } else if (bounds->prefix && !path->used[i]) {
+            share *= prefix_share(s, bounds, cond);
         } else {
-            share *= own;
+            array_push(s->o->scope, &rest, cond);
         }
     }
-    return share;
+    double of_rest = selectivity_of_list(s->o, &rest);
+    /* The bands of a range join are narrow, or its result would be quadratic. */
+    if (bounds->low && bounds->high && reads_others(s, bounds->low) &&
+        reads_others(s, bounds->high))
+        of_rest = MIN(of_rest, cbrt(rows) / rows);
+    return share * of_rest;
 }
 
-static void cost_path(AccessSearch *s)
+bool access_is_covered(const Plan *scan, const Index *index, const IdSet *columns)
 {
-    AccessPath *path = &s->path;
+    for (uint32_t i = 0; i < scan->columns_count - scan->scan.with_key; i++) {
+        if ((!columns || idset_has(columns, scan->columns[i].id)) &&
+            key_part_storing(scan->scan.table, index, scan->scan.column_at[i]) == UINT32_MAX)
+            return false;
+    }
+    return true;
+}
+
+bool access_by_bounds(const AccessSearch *s, KeyInfo *key, AccessPath *out)
+{
     const Table *table = s->scan->scan.table;
-    double rows = table_size(s->o, table)->rows;
+    double rows = table_size(s->o, table)->rows, lookup = access_lookup_cost(s->o, s->scan);
     bool grown = rows < GROWN_ROWS && table->statistics == NULL;
-    double ranges = MAX(path->bounds.in_count, 1);
+    bool is_bounded = bounds_match(s, key, out);
 
     rows = grown ? GROWN_ROWS : rows;
-    path->rows = path->unique ? ranges : MAX(rows * bounds_share(s, grown), 1);
-    path->cost = ranges * (path->index ? COST_LOOKUP : lookup_cost(s->o, s->scan)) +
-                 path->rows * row_cost(s->o, s->scan);
-    if (path->index)
-        path->cost += path->rows * (COST_INDEX_ENTRY + lookup_cost(s->o, s->scan));
+    out->rows =
+        out->bounds.is_point ? out->ranges : MAX(rows * bounds_share(s, out, rows, grown), 1);
+    out->cost =
+        out->ranges * (out->index ? COST_LOOKUP : lookup) + out->rows * row_cost(s->o, s->scan);
+    if (out->index)
+        out->cost +=
+            out->rows * (COST_INDEX_ENTRY +
+                         (access_is_covered(s->scan, out->index, &s->o->referenced) ? 0 : lookup));
+    return is_bounded;
 }
 
 static double full_cost(Optimiser *o, const Plan *scan)
@@ -343,7 +119,7 @@ static double full_cost(Optimiser *o, const Plan *scan)
 
     if (scan->scan.table->statistics == NULL)
         rows = MAX(rows, GROWN_ROWS);
-    return rows * row_cost(o, scan) + COST_LOOKUP;
+    return rows * row_cost(o, scan) + (paths_are_forced(o) ? FORCED_PENALTY : COST_LOOKUP);
 }
 
 static double filters_cost(const ExprList *conjuncts, const AccessPath *path)
@@ -351,103 +127,123 @@ static double filters_cost(const ExprList *conjuncts, const AccessPath *path)
     uint32_t left = 0;
 
     for (uint32_t i = 0; i < conjuncts->count; i++)
-        left += !path->used[i];
+        left += path->used[i]                         ? 0
+                : conjuncts->data[i]->kind == EXPR_OR ? conjuncts->data[i]->args_count
+                                                      : 1;
     return path->rows * left * COST_CONDITION;
 }
 
 // --- choosing ----------------------------------------------------------------------------------
 
-/* The way's key; false: there is no such way, or it may lack rows that are wanted. */
-static bool way_key(const AccessSearch *s, uint32_t way, KeyInfo *out)
+static bool keep_better(const AccessPath *path, AccessPath *best)
 {
-    Optimiser *o = s->o;
-    const Table *table = s->scan->scan.table;
+    bool is_better = path->unique != best->unique ? path->unique : path->cost < best->cost;
 
-    if (way == 0) {
-        clustering_key(o, table, out);
-        return out->count > 0;
-    }
-    const Index *index = table->indexes[way - 1];
-    if (index->clustered || index_is_inverted(index) ||
-        !index_covers(o, s->scan, index, s->conjuncts))
-        return false;
-    index_key(o, s->scan, index, out);
-    return true;
+    if (is_better)
+        *best = *path;
+    return is_better;
 }
 
-static bool is_better(const AccessPath *a, const AccessPath *b)
+static bool try_branches(const AccessSearch *s, KeyInfo *key, AccessPath *best)
 {
-    bool a_single = a->unique && a->bounds.in_count == 0;
-    bool b_single = b->unique && b->bounds.in_count == 0;
+    bool found = false;
+    AccessPath path;
 
-    return a_single != b_single ? a_single : a->cost < b->cost;
+    for (uint32_t i = 0; i < s->conjuncts->count && !best->unique; i++) {
+        if (!branches_match(s, i, key, &path))
+            continue;
+        path.cost += filters_cost(s->conjuncts, &path);
+        /* Through one key they read no more than without, whatever the estimates add up to. */
+        if (key && !found && (path.rows >= best->rows || paths_are_forced(s->o)) && path.used[i])
+            path.cost = MIN(path.cost, nextafter(best->cost, 0));
+        found |= keep_better(&path, best);
+    }
+    return found;
+}
+
+bool access_by_key(const AccessSearch *s, KeyInfo *key, AccessPath *out)
+{
+    bool is_bounded = access_by_bounds(s, key, out);
+
+    out->cost += filters_cost(s->conjuncts, out);
+    return try_branches(s, key, out) || is_bounded;
 }
 
 void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, AccessPath *out)
 {
-    const Table *table = scan->scan.table;
-    AccessSearch s = {.o = o, .scan = scan, .conjuncts = conjuncts};
-    KeyInfo key;
+    double share, rows = table_size(o, scan->scan.table)->rows;
+    AccessPath full = {.method = SCAN_FULL, .rows = rows}, path;
 
-    s.own = idset_of_plan(o->scope, scan);
-    s.key = &key;
-    *out = (AccessPath){.method = SCAN_FULL};
-    out->used = scope_new_array(o->scope, bool, conjuncts->count + 1);
-    out->rows = table_size(o, table)->rows;
-    out->cost = full_cost(o, scan) + filters_cost(conjuncts, out);
-    for (uint32_t way = 0; way <= table->indexes_count; way++) {
-        if (!way_key(&s, way, &key) || !search_key(&s))
-            continue;
-        cost_path(&s);
-        s.path.cost += filters_cost(conjuncts, &s.path);
-        if (is_better(&s.path, out))
-            *out = s.path;
-        if (way == 0 && out->unique && out->bounds.in_count == 0)
-            return; /* nothing beats it */
+    full.served = full.used = scope_new_array(o->scope, bool, conjuncts->count + 1);
+    full.cost = full_cost(o, scan) + filters_cost(conjuncts, &full);
+    *out = full;
+    if (conjuncts->count == 0 || paths_are_off(o))
+        return;
+    AccessSearch s = access_search(o, scan, conjuncts);
+    for (uint32_t i = 0; i < s.keys_count && !out->unique; i++) {
+        if (key_is_usable(&s, &s.keys[i]) && access_by_key(&s, &s.keys[i], &path))
+            keep_better(&path, out);
     }
-    double share, rows = table_size(o, table)->rows;
-    const TermPlan *terms = out->unique ? NULL : index_plan_terms(o, scan, conjuncts, &share);
-    double cost = terms ? (1 + MAX(rows, GROWN_ROWS) * share) * lookup_cost(o, scan) : 0;
-    if (terms && (out->method == SCAN_FULL || cost < out->cost))
-        *out = (AccessPath){.method = SCAN_FULL,
-                            .used = scope_new_array(o->scope, bool, conjuncts->count + 1),
-                            .rows = rows,
-                            .cost = MIN(cost, out->cost),
-                            .terms = terms};
+    if (s.keys_count > 2)
+        try_branches(&s, NULL, out);
+    full.terms = out->unique ? NULL : index_plan_terms(o, scan, conjuncts, &share);
+    if (full.terms == NULL)
+        return;
+    double cost = (1 + MAX(rows, GROWN_ROWS) * share) * access_lookup_cost(o, scan);
+    full.cost = MIN(cost, out->cost);
+    if (out->method == SCAN_FULL || cost < out->cost)
+        *out = full;
 }
 
-bool access_in_order(Optimiser *o, const Plan *scan, const ExprList *conjuncts, uint32_t way,
-                     AccessPath *out, KeyOrder *order)
+static void note_unknown(void *found, Expr **value)
 {
-    const Table *table = scan->scan.table;
-    AccessSearch s = {.o = o, .scan = scan, .conjuncts = conjuncts};
-    KeyInfo key;
+    *(bool *)found |= (*value)->kind != EXPR_CONST;
+}
 
-    if (way > table->indexes_count || !way_key(&s, way, &key))
-        return false;
-    s.own = idset_of_plan(o->scope, scan);
-    s.key = &key;
-    ColumnId *columns = scope_new_array(o->scope, ColumnId, key.count + 1);
-    KeyColumn *keys = scope_new_array(o->scope, KeyColumn, key.count + 1);
-    bool *not_null = scope_new_array(o->scope, bool, key.count + 1);
-    for (uint32_t i = 0; i < key.count; i++) {
-        bool plain = key.columns[i] != UINT32_MAX;
-        columns[i] = plain ? key_column(&s, i) : 0;
-        keys[i] = way ? table->indexes[way - 1]->columns[i].key : table->key_columns[i];
-        not_null[i] = way == 0 || (plain && table->columns[key.columns[i]].not_null);
+/* The estimate decides where it rests on statistics. Near the limit it is too coarse for that. */
+static void add_trial(Optimiser *o, ScanPlan *scan, const AccessPath *path)
+{
+    ScanPlan trial = {.branches = path->branches};
+    uint32_t group = scan->branches.count ? array_last(&scan->branches).group + 1 : 0;
+    bool may_pay = path->rows < scan->candidates_max;
+
+    if (trial.branches.count == 0)
+        array_push(o->scope, &trial.branches,
+                   (ScanBranch){.index = path->index, .bounds = path->bounds});
+    plan_each_bound(&trial, note_unknown, &may_pay);
+    may_pay |= scan->table->statistics == NULL;
+    for (uint32_t i = 0; may_pay && group < TRIALS_MAX && i < trial.branches.count; i++) {
+        array_push(o->scope, &scan->branches, trial.branches.data[i]);
+        array_last(&scan->branches).group = group;
     }
-    *order = (KeyOrder){key.count, columns, keys, not_null, key.unique};
-    bool bounded = search_key(&s);
-    cost_path(&s);
-    if (!bounded) {
-        s.path.method = way ? SCAN_INDEX : SCAN_FULL;
-        s.path.terms = way ? NULL : index_plan_terms(o, scan, conjuncts, &(double){0});
-        s.path.rows = table_size(o, table)->rows;
-        s.path.cost = full_cost(o, scan) + (way ? s.path.rows * lookup_cost(o, scan) : 0);
+}
+
+void access_add_trials(Optimiser *o, Plan *scan)
+{
+    ScanPlan *plan = &scan->scan;
+    AccessPath path;
+
+    if (plan->method != SCAN_FULL || plan->terms || o->env->planner.as_written ||
+        !plan->filters.count)
+        return;
+    double cost = table_size(o, plan->table)->rows * (row_cost(o, scan) + COST_CONDITION);
+    plan->candidates_max = (uint32_t)MIN(cost / COST_CANDIDATE, CANDIDATES_MAX);
+    if (plan->branches.count || paths_are_forced(o))
+        plan->candidates_max = MAX(plan->candidates_max, CANDIDATES_MIN);
+    if (plan->branches.count)
+        plan->candidates_max += (uint32_t)MIN(2 * plan->rows_read, CANDIDATES_MAX);
+    if (plan->branches.count || plan->candidates_max < CANDIDATES_MIN)
+        return;
+    AccessSearch s = access_search(o, scan, &plan->filters);
+    s.is_optional = s.is_hopeful = true;
+    for (uint32_t i = 0; i < plan->filters.count; i++) {
+        if (branches_match(&s, i, NULL, &path))
+            add_trial(o, plan, &path);
     }
-    s.path.cost += filters_cost(conjuncts, &s.path);
-    *out = s.path;
-    return true;
+    for (uint32_t i = 1; i < s.keys_count; i++) {
+        if (key_is_usable(&s, &s.keys[i]) && access_by_bounds(&s, &s.keys[i], &path))
+            add_trial(o, plan, &path);
+    }
 }
 
 /* What a condition costs, roughly, in comparisons of integers. */
@@ -503,8 +299,10 @@ void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const Acc
     scan->scan.index = path->index;
     scan->scan.terms = path->terms;
     scan->scan.bounds = path->bounds;
-    scan->scan.unique_match = path->unique && path->bounds.in_count == 0;
-    scan->scan.rows_read = path->rows * MAX(path->bounds.in_count, 1);
+    scan->scan.branches = path->branches;
+    scan->scan.candidates_max = UINT32_MAX;
+    scan->scan.unique_match = path->unique;
+    scan->scan.rows_read = path->rows;
     scan->scan.filters = rest;
     sort_filters(o, &scan->scan.filters);
     scan->cost = path->cost;

@@ -35,6 +35,8 @@ typedef struct BlockRel {
     const struct SampleShare
         *passing; /* conditions of a scan tried on its sample; NULL: cannot be */
     bool tried;
+    Plan *logical;        /* `plan` before it was optimised; NULL: it cannot be probed */
+    struct Probe *probes; /* those planned so far */
 } BlockRel;
 
 typedef struct BlockCond {

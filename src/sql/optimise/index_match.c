@@ -5,6 +5,7 @@
 #include "sql/optimise/index_match.h"
 
 #include "sql/parse/parse.h"
+#include "types/compare.h"
 
 /* An index is made for selective searches; the executor notices when one is not. */
 #define TERM_SHARE_MAX 0.002
@@ -71,6 +72,43 @@ Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint
     return expr && type_equal(expr->type, key->key.type) ? expr : NULL;
 }
 
+/* True if `value` satisfies a comparison or an IN list of constants. `open`: only the values beyond
+   it matter. */
+static bool satisfies(const Expr *value, bool open, const Expr *wanted)
+{
+    CompareOp op =
+        wanted->kind == EXPR_IN && !wanted->test.negated ? COMPARE_EQ : predicate_compare(wanted);
+
+    for (uint32_t i = 1; op != COMPARE_NONE && i < wanted->args_count; i++) {
+        const Expr *other = wanted->args[i];
+        if (value->kind != EXPR_CONST || other->kind != EXPR_CONST || value->constant.is_null ||
+            other->constant.is_null || !type_equal(value->type, other->type) ||
+            value->type.oid != wanted->args[0]->type.oid || value->type.oid >= OID_USER_MIN)
+            continue;
+        int order = datum_compare(&value->constant, &other->constant);
+        if (order == 0 ? open || op == COMPARE_EQ || op == COMPARE_LE || op == COMPARE_GE
+                       : op == COMPARE_NE || (order < 0 ? op == COMPARE_LT || op == COMPARE_LE
+                                                        : op == COMPARE_GT || op == COMPARE_GE))
+            return true;
+    }
+    return false;
+}
+
+/* Both compare one expression with constants. */
+static bool implies_by_values(const Expr *known, const Expr *wanted)
+{
+    CompareOp op =
+        known->kind == EXPR_IN && !known->test.negated ? COMPARE_EQ : predicate_compare(known);
+    CompareOp other = predicate_compare(wanted);
+    bool holds = op == COMPARE_EQ || (op >= COMPARE_LT && other >= COMPARE_LT &&
+                                      (op >= COMPARE_GT) == (other >= COMPARE_GT));
+
+    holds = holds && wanted->args_count > 1 && expr_equal(known->args[0], wanted->args[0]);
+    for (uint32_t i = 1; holds && i < known->args_count; i++)
+        holds = satisfies(known->args[i], op == COMPARE_LT || op == COMPARE_GT, wanted);
+    return holds;
+}
+
 static bool implies(const Expr *known, const Expr *wanted)
 {
     bool not_null = wanted->kind == EXPR_IS_NULL && wanted->test.negated &&
@@ -84,25 +122,40 @@ static bool implies(const Expr *known, const Expr *wanted)
         if (implies(known, wanted->args[i]))
             return true;
     }
-    return expr_equal(known, wanted);
+    if (wanted->kind == EXPR_IS_NULL && wanted->test.negated &&
+        (known->kind == EXPR_IN ||
+         (known->kind == EXPR_ANY && !known->func.all && known->func.info->strict)))
+        return expr_equal(known->args[0], wanted->args[0]);
+    return expr_equal(known, wanted) || implies_by_values(known, wanted);
 }
 
-bool index_covers(Optimiser *o, const Plan *scan, const Index *index, const ExprList *conjuncts)
+ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index)
 {
-    ExprList wanted = {0};
+    ExprList conjuncts = {0};
+    Expr *predicate = bind_definition(o, scan, index->predicate_sql);
 
-    if (index->predicate_sql.len == 0)
-        return true;
-    Expr *predicate = conjuncts->count ? bind_definition(o, scan, index->predicate_sql) : NULL;
-    bool covered = predicate != NULL;
-    if (covered)
-        expr_conjuncts(o->scope, predicate, &wanted);
-    for (uint32_t i = 0; covered && i < wanted.count; i++) {
+    expr_conjuncts(o->scope, predicate ? predicate : expr_bool(o->scope, false), &conjuncts);
+    return conjuncts;
+}
+
+bool conjuncts_imply(const ExprList *known, const ExprList *wanted)
+{
+    bool covered = true;
+
+    for (uint32_t i = 0; covered && i < wanted->count; i++) {
         covered = false;
-        for (uint32_t k = 0; !covered && k < conjuncts->count; k++)
-            covered = implies(conjuncts->data[k], wanted.data[i]);
+        for (uint32_t k = 0; !covered && k < known->count; k++)
+            covered = implies(known->data[k], wanted->data[i]);
     }
     return covered;
+}
+
+static bool index_covers(Optimiser *o, const Plan *scan, const Index *index,
+                         const ExprList *conjuncts)
+{
+    ExprList wanted = index->predicate_sql.len ? index_predicate(o, scan, index) : (ExprList){0};
+
+    return conjuncts_imply(conjuncts, &wanted);
 }
 
 // --- inverted indexes ---

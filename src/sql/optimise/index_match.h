@@ -10,8 +10,9 @@
 
 /* A column of the index over the scan's columns; NULL if the scan does not read them all. */
 Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint32_t column);
-/* True if the index has an entry for each row that satisfies the conjuncts. */
-bool index_covers(Optimiser *o, const Plan *scan, const Index *index, const ExprList *conjuncts);
+/* The conjuncts of a partial index's predicate; one false one if the scan lacks its columns. */
+ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index);
+bool conjuncts_imply(const ExprList *known, const ExprList *wanted);
 /* NULL if no inverted index answers a conjunct. *share: the estimated share of rows found. */
 const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList *conjuncts,
                                  double *share);

@@ -295,65 +295,23 @@ static double pairs_met(const JoinGraph *g, const JoinNode *left, const JoinNode
     return rows;
 }
 
+void graph_offer(JoinNode *best, JoinNode node)
+{
+    if (best->left && node.cost >= best->cost)
+        return;
+    node.set = best->set;
+    node.rows = best->rows;
+    *best = node;
+}
+
 static void offer(JoinNode *best, const JoinNode *left, const JoinNode *right, JoinMethod method,
                   bool build_left, double cost)
 {
-    if (best->left && cost >= best->cost)
-        return;
-    best->cost = cost;
-    best->left = left;
-    best->right = right;
-    best->method = method;
-    best->build_left = build_left;
-}
-
-static bool may_look_up(JoinType op)
-{
-    return op == JOIN_INNER || op == JOIN_LEFT || op == JOIN_SEMI || op == JOIN_ANTI ||
-           op == JOIN_SINGLE;
-}
-
-void graph_lookup_conditions(const JoinGraph *g, RelMask left, uint32_t at, ExprList *out)
-{
-    Block *b = g->b;
-    const BlockRel *rel = &b->rels[at];
-
-    list_append(b->o->scope, out, &rel->plan->scan.filters);
-    if (rel->op != JOIN_INNER) {
-        list_append(b->o->scope, out, &rel->conds);
-        return;
-    }
-    for (uint32_t i = 0; i < b->classes.count; i++) {
-        const EqualClass *class = &b->classes.data[i];
-        const ClassMember *outer = class_member_in(class, left);
-        const ClassMember *inner = class_member_in(class, rel_bit(at));
-        if (outer && inner)
-            array_push(b->o->scope, out, class_equality(b, class, inner->column, outer->column));
-    }
-}
-
-/* Looking up each left row in a key or index of the right relation. */
-static void offer_lookup(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
-                         JoinNode *best)
-{
-    uint32_t at = (uint32_t)__builtin_ctzll(right->set);
-    const BlockRel *rel = &g->b->rels[at];
-    ExprList conds = {0};
-    AccessPath path;
-
-    if ((right->set & (right->set - 1)) || rel->plan->kind != PLAN_SCAN || !may_look_up(rel->op) ||
-        left->cost + left->rows * COST_LOOKUP >= best->cost)
-        return;
-    graph_lookup_conditions(g, left->set, at, &conds);
-    access_choose(g->b->o, rel->plan, &conds, &path);
-    if (path.method == SCAN_FULL || path.bounds.in_count)
-        return;
-    bool uses_outer = false;
-    for (uint32_t i = rel->plan->scan.filters.count; i < conds.count; i++)
-        uses_outer |= path.used[i];
-    double jump = table_size(g->b->o, rel->plan->scan.table)->columnar * COST_COLUMNAR_JUMP;
-    if (uses_outer)
-        offer(best, left, right, JOIN_INDEX, false, left->cost + left->rows * (path.cost + jump));
+    graph_offer(best, (JoinNode){.cost = cost,
+                                 .left = left,
+                                 .right = right,
+                                 .method = method,
+                                 .build_left = build_left});
 }
 
 void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *out)
@@ -376,8 +334,10 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
         offer(out, left, right, JOIN_NESTED_LOOP, false,
               both + pairs * COST_NESTED_PAIR + right->rows * COST_BUILD_ROW);
     }
-    offer_lookup(g, left, right, out);
+    lookup_offer(g, left, right, out);
     if (!right->operand && !left->operand && op == JOIN_INNER)
-        offer_lookup(g, right, left, out);
+        lookup_offer(g, right, left, out);
+    if (op == JOIN_SEMI)
+        lookup_offer_reversed(g, left, right, out);
     out->cost += out->rows * COST_OUTPUT_ROW;
 }

@@ -252,52 +252,13 @@ static void block_conditions(const JoinGraph *g, const JoinNode *node, ExprList 
     }
 }
 
-static void use_index(const JoinGraph *g, const JoinNode *node, Plan *join)
-{
-    Optimiser *o = g->b->o;
-    Plan *scan = join->children[1];
-    ExprList conds = {0}, rest = {0};
-    AccessPath path;
-    uint32_t filters = scan->scan.filters.count;
-
-    graph_lookup_conditions(g, node->left->set, (uint32_t)__builtin_ctzll(node->right->set),
-                            &conds);
-    access_choose(o, scan, &conds, &path);
-    for (uint32_t i = 0; i < join->join.conditions.count; i++) {
-        bool bound = false;
-        for (uint32_t j = filters; j < conds.count; j++)
-            bound |= path.used[j] && (conds.data[j] == join->join.conditions.data[i] ||
-                                      expr_equal(conds.data[j], join->join.conditions.data[i]));
-        if (!bound)
-            array_push(o->scope, &rest, join->join.conditions.data[i]);
-    }
-    conds.count = filters;
-    access_apply(o, scan, &conds, &path);
-    scan->rows_estimate = path.rows;
-    join->join.residual = rest;
-}
-
-/* A lookup's equalities are written with the looked-up column first. */
-static void orient_conditions(const JoinGraph *g, const JoinNode *node, ExprList *list)
-{
-    ExprList out = {0};
-    Block *b = g->b;
-
-    for (uint32_t i = 0; i < b->classes.count; i++) {
-        const ClassMember *outer = class_member_in(&b->classes.data[i], node->left->set);
-        const ClassMember *inner = class_member_in(&b->classes.data[i], node->right->set);
-        if (outer && inner)
-            array_push(b->o->scope, &out,
-                       class_equality(b, &b->classes.data[i], inner->column, outer->column));
-    }
-    *list = out;
-}
-
 Plan *graph_plan(const JoinGraph *g, const JoinNode *node)
 {
     Optimiser *o = g->b->o;
     ExprList above = {0};
 
+    if (node->plan)
+        return node->plan;
     if (node->left == NULL)
         return g->b->rels[__builtin_ctzll(node->set)].plan;
     const BlockRel *rel =
@@ -312,29 +273,41 @@ Plan *graph_plan(const JoinGraph *g, const JoinNode *node)
     if (rel) {
         list_append(o->scope, &join->join.conditions, &rel->conds);
         block_conditions(g, node, &above);
-    } else if (node->method == JOIN_INDEX) {
-        orient_conditions(g, node, &join->join.conditions);
-        block_conditions(g, node, &join->join.conditions);
     } else {
         inner_conditions(g, node, &join->join.conditions);
         block_conditions(g, node, &join->join.conditions);
     }
-    if (node->method == JOIN_INDEX)
-        use_index(g, node, join);
+    if (node->method == JOIN_INDEX || node->probe)
+        lookup_plan(g, node, join);
     join_set_columns(o, join);
     join->rows_estimate = node->rows;
     join->cost = node->cost;
-    return plan_filter(o->scope, join, &above);
+    Plan *plan = plan_filter(o->scope, join, &above);
+    if (node->reversed)
+        plan = plan_shaped(o->scope, plan, join->children[1]->columns,
+                           join->children[1]->columns_count);
+    JoinChoice *choice = scope_new(o->scope, JoinChoice);
+    *choice = (JoinChoice){g, node};
+    u64map_put(o->joins, (uintptr_t)plan, choice);
+    return plan;
+}
+
+Plan *graph_reshape(Optimiser *o, Plan *plan, const Plan *like)
+{
+    Plan *copy = scope_new(o->scope, Plan); /* unknown to Optimiser.joins */
+
+    *copy = *plan;
+    return plan_shaped(o->scope, copy, like->columns, like->columns_count);
 }
 
 Status block_join(Block *b, Plan **out)
 {
-    JoinGraph graph;
+    JoinGraph *graph = scope_new(b->o->scope, JoinGraph);
 
-    graph_init(&graph, b);
-    const JoinNode *best = choose_order(&graph, b->o->scope);
+    graph_init(graph, b);
+    const JoinNode *best = choose_order(graph, b->o->scope);
     if (best == NULL)
         return error_raise(b->o->ctx, E_INTERNAL, "no order for %u relations", b->rels_count);
-    *out = graph_plan(&graph, best);
+    *out = graph_plan(graph, best);
     return OK;
 }

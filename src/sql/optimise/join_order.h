@@ -14,7 +14,11 @@ typedef struct JoinNode {
     const struct JoinNode *left, *right; /* NULL: one relation */
     JoinMethod method;
     bool build_left;
-    bool operand; /* one relation that an operator's right side is: no plan by itself */
+    bool operand;     /* one relation that an operator's right side is: no plan by itself */
+    Plan *plan;       /* stands for the set as it is; NULL: made of the above */
+    Plan *probe;      /* the right side, planned to run for each left row */
+    bool reversed;    /* a semijoin that looks up the right side's distinct values in the left */
+    bool keeps_order; /* of its left side */
 } JoinNode;
 
 /* Two relations that share several columns, whose values come together: those of `tied` are a key,
@@ -50,7 +54,23 @@ double graph_rows(const JoinGraph *g, RelMask set);
 void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *out);
 /* The plan of a node. */
 Plan *graph_plan(const JoinGraph *g, const JoinNode *node);
-/* Conditions that an index join on the relation could use as bounds. */
-void graph_lookup_conditions(const JoinGraph *g, RelMask left, uint32_t rel, ExprList *out);
+/* Another plan for the set of `like`, with its columns. The choice is final. */
+Plan *graph_reshape(Optimiser *o, Plan *plan, const Plan *like);
+/* Records the node as one way to make the set. */
+void graph_offer(JoinNode *best, JoinNode node);
+
+/* How a plan of graph_plan was made, so that a LIMIT above can choose again. */
+typedef struct JoinChoice {
+    const JoinGraph *graph;
+    const JoinNode *node;
+} JoinChoice;
+
+/* paths/lookup.c: joins that do some work for each left row and none before. They only replace a
+   dearer `best`. */
+void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *best);
+void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
+                           JoinNode *best);
+/* Completes the plan of such a join, which has its children and its type. */
+void lookup_plan(const JoinGraph *g, const JoinNode *node, Plan *join);
 
 #endif

@@ -5,6 +5,7 @@
 #include "catalog/table_shards.h"
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
+#include "sql/optimise/paths/early.h"
 #include "sql/plan/effects.h"
 
 #include <math.h>
@@ -12,6 +13,7 @@
 /* Of a short statement: rows that it finds, and that it reads for them. */
 #define SHORT_ROWS_MAX 500.0
 #define SHORT_READ_MAX 5000.0
+#define CHEAP_COST_MAX 5000.0
 
 static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact);
 
@@ -145,7 +147,7 @@ static bool is_short_scan(const Plan *plan, double rows)
 
     if (scan->unique_match)
         return true;
-    return scan->method != SCAN_FULL &&
+    return scan->method != SCAN_FULL && !bounds->array &&
            (bounds->equal_count || bounds->in_count || (bounds->low && bounds->high)) &&
            MIN(plan->rows_estimate, most) <= SHORT_ROWS_MAX &&
            MIN(scan->rows_read, most) <= SHORT_READ_MAX;
@@ -157,7 +159,8 @@ static bool is_short_node(const Plan *plan, double rows)
     case PLAN_SCAN: return is_short_scan(plan, rows);
     case PLAN_VALUES: return plan->values.rows_count <= SHORT_ROWS_MAX;
     case PLAN_ROWS: return plan->batch.rows_count <= SHORT_ROWS_MAX;
-    case PLAN_JOIN: return plan->join.method == JOIN_INDEX;
+    case PLAN_JOIN:
+        return plan->join.method == JOIN_INDEX && plan->children[1]->scan.bounds.equal_count;
     case PLAN_MODIFY: return !may_search_referrers(&plan->modify);
     case PLAN_FUNCTION:
     case PLAN_VIRTUAL:
@@ -203,6 +206,51 @@ static bool is_short_plan(const Plan *plan)
     return is_short_below(plan, HUGE_VAL);
 }
 
+static bool is_metered(const Plan *plan);
+
+static bool note_unmetered(void *arg, Expr *expr)
+{
+    if (expr->kind == EXPR_SUBQUERY)
+        *(bool *)arg |= !is_metered(expr->subquery.plan);
+    else if (expr->kind == EXPR_FUNC && expr->func.info->volatility == VOLATILE)
+        *(bool *)arg = true;
+    else
+        note_long(arg, expr);
+    return true;
+}
+
+static void check_metered(void *arg, Expr **expr)
+{
+    expr_walk(*expr, note_unmetered, arg);
+}
+
+/* The executor's budget (exec/budget.h) bounds its work, and a restart does no harm. */
+static bool is_metered(const Plan *plan)
+{
+    bool found = false;
+
+    if (plan == NULL)
+        return true;
+    switch (plan->kind) {
+    case PLAN_SCAN:
+        found =
+            plan->scan.terms || (plan->scan.method == SCAN_FULL && !plan->scan.branches.count &&
+                                 !plan->scan.stops_early && plan->scan.rows_read > SHORT_READ_MAX);
+        break;
+    case PLAN_FUNCTION: found = plan->rows_estimate > SHORT_ROWS_MAX; break;
+    case PLAN_MODIFY:
+        found = plan->rows_estimate > SHORT_ROWS_MAX || plan->modify.kind == MODIFY_INSERT ||
+                !is_short_node(plan, 0);
+        break;
+    case PLAN_WINDOW: found = plan->rows_estimate > SHORT_ROWS_MAX; break;
+    case PLAN_VIRTUAL: found = plan->virtual_table.key == NULL; break;
+    case PLAN_PROJECT_SET: return false;
+    default: break;
+    }
+    plan_each_expr((Plan *)plan, check_metered, &found);
+    return !found && is_metered(plan->children[0]) && is_metered(plan->children[1]);
+}
+
 // --- passes ------------------------------------------------------------------------------------
 
 typedef struct Nested {
@@ -222,6 +270,8 @@ static bool plan_subquery(void *arg, Expr *expr)
     Plan *before = expr->subquery.plan, *known = u64map_get(o->done, (uintptr_t)before);
     if (known == NULL) {
         bool exact = expr->subquery.kind != SUBQUERY_EXISTS;
+        if (!exact && !o->env->planner.as_written && !plan_is_volatile(before))
+            expr->subquery.plan = early_first_row(o, before);
         nested->status = plan_query(o, &expr->subquery.plan, &need, exact);
         known = expr->subquery.plan;
         u64map_put(o->done, (uintptr_t)before, known);
@@ -282,6 +332,8 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
                    .origins = u64map_new(scope),
                    .tables = u64map_new(scope),
                    .ctes = u64map_new(scope),
+                   .keys = u64map_new(scope),
+                   .joins = u64map_new(scope),
                    .done = u64map_new(scope),
                    .tried = u64map_new(scope)};
     Survey survey = {.ctx = ctx};
@@ -307,6 +359,10 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
     statement->is_short =
         !o.distributed && !statement->runs_routines && is_short_plan(statement->plan);
+    statement->no_fast_paths = paths_are_off(&o);
+    statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
+                          !paths_are_off(&o) && !env->planner.as_written &&
+                          statement->plan->cost < CHEAP_COST_MAX && is_metered(statement->plan);
     statement->columns_next = o.column_next;
 done:
     return st;

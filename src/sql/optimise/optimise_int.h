@@ -52,7 +52,23 @@ typedef struct Optimiser {
     U64Map *done;        /* plans of subqueries that are planned already */
     U64Map *tried;       /* Expr * -> SampleShare * */
     U64Map *distributed; /* as `done`; NULL: the statement reaches no shard */
+    U64Map *keys;        /* a scan's first ColumnId -> its KeyInfo array */
+    U64Map *joins;       /* Plan * -> JoinChoice * */
+    IdSet referenced;    /* columns that some expression reads */
+    IdSet two_valued;    /* marks whose UNKNOWN counts as false */
+    uint32_t trials;     /* subtrees planned once more, to compare costs */
+    double page_rows;    /* while unnesting: the LIMIT above the node; 0: none */
 } Optimiser;
+
+static inline bool paths_are_off(const Optimiser *o)
+{
+    return o->env->planner.fast_paths == FAST_PATHS_OFF;
+}
+
+static inline bool paths_are_forced(const Optimiser *o)
+{
+    return o->env->planner.fast_paths == FAST_PATHS_FORCE && !o->env->planner.as_written;
+}
 
 /* --- expressions (predicate.c) -----------------------------------------------------------------
  */
@@ -75,6 +91,8 @@ bool expr_is_column(const Expr *expr, ColumnId id);
 bool expr_is_true(const Expr *expr);
 /* Constant false or NULL: as a condition it lets nothing pass. */
 bool expr_is_false(const Expr *expr);
+/* Volatile, other than through uncorrelated subqueries, which run once. */
+bool expr_varies(const Expr *expr);
 void list_append(Scope *scope, ExprList *to, const ExprList *from);
 /* NULL if the plan does not make the column. */
 const PlanColumn *plan_column(const Plan *plan, ColumnId id);
@@ -219,46 +237,19 @@ double sample_selectivity(Optimiser *o, const ExprList *conditions, double other
 #define COST_GROUP_ROW       0.06
 #define COST_SORT_ROW        0.02 /* times log2(rows) */
 #define COST_NESTED_PAIR     0.01
+#define COST_NESTED_RUN      5.0  /* of starting a subplan for one row */
 #define COST_FRAGMENT        20.0 /* of starting one */
 #define COST_REMOTE_FACTOR   50.0 /* of reading whole rows from shards */
 
 /* Rows and cost of the node, from its children's. */
 void estimate_node(Optimiser *o, Plan *plan);
+/* The cost until the plan has given this share of its rows: its start-up cost, and a part of the
+ * rest. */
+double estimate_partial_cost(const Plan *plan, double share);
 /* Rows of a join of that many left and right rows. */
 double estimate_join_rows(JoinType type, double left, double right, double selectivity);
+double estimate_array_length(const Expr *array);
 double estimate_groups(Optimiser *o, const ExprList *groups, double rows);
-
-/* --- access paths (access.c) -------------------------------------------------------------------
- */
-
-/* One way to read a table. */
-typedef struct AccessPath {
-    ScanMethod method;
-    const Index *index; /* SCAN_INDEX */
-    KeyBounds bounds;
-    bool unique; /* at most one row for each set of bounds */
-    bool *used;  /* by conjunct: the bounds imply it */
-    double rows; /* read from the table, for one set of bounds */
-    double cost;
-    const struct TermPlan *terms; /* SCAN_FULL */
-} AccessPath;
-
-/* The cheapest way to read the scan's table with these conjuncts; other relations' columns in them
-   count as known values (index joins). */
-void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, AccessPath *out);
-/* The ways to read in key order: by the clustering key (0) and by indexes; false: there is no
-   such way. */
-typedef struct KeyOrder {
-    uint32_t count;
-    const ColumnId *columns; /* of the scan; 0: not among its columns, or an expression */
-    const KeyColumn *keys;
-    const bool *not_null;
-    bool unique;
-} KeyOrder;
-bool access_in_order(Optimiser *o, const Plan *scan, const ExprList *conjuncts, uint32_t way,
-                     AccessPath *out, KeyOrder *order);
-/* Fills in the scan, with the conjuncts that the path leaves as its filters. */
-void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path);
 
 /* --- pushing conditions down, ordering joins (push.c) ------------------------------------------
  */
@@ -271,18 +262,13 @@ Status push_leaf(Optimiser *o, Plan **plan, const ExprList *conditions);
 /* The plan with exactly these columns in this order (OPT-1). */
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count);
 
-/* --- physical choices (physical.c, order.c, join_keys.c) ----------------------------------------
+/* --- physical choices (physical.c, join_keys.c) -------------------------------------------------
  */
 
 /* How scans read, limits and sorts that become one, sorts that a key's order makes needless. */
 void physical_plan(Optimiser *o, Plan **plan);
 /* How many rows these let through, as far as it is known; 0: all. */
 double wanted_rows(const Expr *limit, const Expr *offset);
-/* A sort over a scan: if the scan can give the order, `*slot` is the sort's child. `limit`: rows
-   wanted of it, 0 all. */
-bool order_from_scan(Optimiser *o, Plan **slot, double limit);
-/* min or max of a key's first column: one row from the key's end. */
-void order_min_max(Optimiser *o, Plan *aggregate);
 /* Splits conditions into hash keys and the rest, and settles the method. */
 void join_choose_keys(Optimiser *o, Plan *join);
 

@@ -2,10 +2,11 @@
 //
 // Physical choices that need no columns' places: how tables are read, LIMIT and ORDER BY as one
 // top-N sort or as a scan in order, aggregation methods.
-#include "sql/optimise/optimise_int.h"
+#include "sql/optimise/access.h"
+#include "sql/optimise/paths/early.h"
 #include "sql/plan/effects.h"
 
-#define LIMIT_UNKNOWN 100.0 /* a parameter */
+#define LIMIT_UNKNOWN 25.0 /* a parameter */
 
 double wanted_rows(const Expr *limit, const Expr *offset)
 {
@@ -62,17 +63,6 @@ static void project_after_limit(Plan **slot)
     *slot = project;
 }
 
-/* Whether a sort gets its order from a scan is asked before the scan is decided on. */
-static void try_order(Optimiser *o, Plan **slot, double limit)
-{
-    Plan *plan = *slot;
-
-    if (plan->kind == PLAN_PROJECT)
-        slot = &plan->children[0];
-    if ((*slot)->kind == PLAN_SORT && !(*slot)->sort.limit && !(*slot)->sort.offset)
-        order_from_scan(o, slot, limit);
-}
-
 static void choose_scan(Optimiser *o, Plan *plan)
 {
     AccessPath path;
@@ -82,20 +72,16 @@ static void choose_scan(Optimiser *o, Plan *plan)
         return;
     access_choose(o, plan, &conjuncts, &path);
     access_apply(o, plan, &conjuncts, &path);
+    access_add_trials(o, plan);
 }
 
 void physical_plan(Optimiser *o, Plan **slot)
 {
     Plan *plan = *slot;
 
-    if (o->env->planner.as_written)
-        ; /* no short cuts */
-    else if (plan->kind == PLAN_LIMIT && !plan->limit.with_ties)
-        try_order(o, &plan->children[0], wanted_rows(plan->limit.limit, plan->limit.offset));
-    else if (plan->kind == PLAN_SORT)
-        try_order(o, slot, 0);
-    else if (plan->kind == PLAN_AGGREGATE)
-        order_min_max(o, plan);
+    if (!o->env->planner.as_written && plan->kind == PLAN_SORT && !plan->sort.limit &&
+        !plan->sort.offset)
+        order_from_scan(o, slot);
     /* A gate (unnest/guard.c) must remain a LIMIT node, which can skip its input. */
     if (plan->kind == PLAN_LIMIT && !(plan->limit.limit && expr_has_subquery(plan->limit.limit)))
         merge_limit(slot);

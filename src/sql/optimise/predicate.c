@@ -126,3 +126,20 @@ bool plan_is_empty(const Plan *plan)
 {
     return plan->kind == PLAN_VALUES && plan->values.rows_count == 0;
 }
+
+static bool find_varying(void *found, Expr *expr)
+{
+    if (expr->kind == EXPR_SUBQUERY)
+        *(bool *)found |= expr->subquery.outer_count && plan_is_volatile(expr->subquery.plan);
+    else if (expr->kind == EXPR_FUNC)
+        *(bool *)found |= expr->func.info->volatility == VOLATILE;
+    return true;
+}
+
+bool expr_varies(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_varying, &found);
+    return found;
+}

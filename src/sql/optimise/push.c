@@ -5,6 +5,7 @@
 // be a block again, below an aggregate or a set operation), and joins the relations in the cheapest
 // order.
 #include "sql/optimise/block.h"
+#include "sql/optimise/paths/probe.h"
 
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count)
 {
@@ -83,6 +84,9 @@ static Status push_block(Optimiser *o, Plan **slot, const ExprList *conditions)
     block_flatten(b, plan, conditions);
     block_simplify(b);
     block_infer(b);
+    for (uint32_t i = 0; b->rels_count > 1 && i < b->rels_count; i++)
+        b->rels[i].logical =
+            probe_is_possible(b->rels[i].plan) ? plan_copy(o, b->rels[i].plan) : NULL;
     block_reduce(b);
     TRY(push_relations(b, &empty));
     if (empty) {

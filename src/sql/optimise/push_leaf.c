@@ -2,7 +2,7 @@
 //
 // Conditions pushed into what is no block of joins: through projections, aggregates (where they are
 // about groups), set operations, sorts; into scans; and what cannot go further is a filter.
-#include "sql/optimise/optimise_int.h"
+#include "sql/optimise/paths/early.h"
 
 typedef struct LeafPush {
     Optimiser *o;
@@ -192,7 +192,7 @@ static void split(LeafPush *p, const ExprList *conds)
     case PLAN_JOIN: push_into_join(p, conds); break;
     case PLAN_SCAN:
         for (uint32_t i = 0; i < conds->count; i++) {
-            bool stays = expr_is_volatile(conds->data[i]);
+            bool stays = expr_varies(conds->data[i]);
             array_push(p->o->scope, stays ? &p->above : &plan->scan.filters, conds->data[i]);
         }
         break;
@@ -275,13 +275,17 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
         TRY(push_conditions(o, &plan->children[i], &p.below[i]));
         if (is_positional(plan))
             plan->children[i] = plan_shaped(o->scope, plan->children[i], columns, count);
-        if (i == 0 && plan->kind == PLAN_CTE)
+        if (i == 0 && (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE))
             u64map_put(o->ctes, plan->cte.id, plan->children[0]);
     }
     if (plan->kind == PLAN_JOIN)
         join_set_columns(o, plan);
+    if (plan->kind == PLAN_AGGREGATE)
+        early_min_max(o, plan);
     if (is_idle_distinct(o, plan))
         plan = plan->children[0];
+    else if (plan->kind == PLAN_LIMIT)
+        early_limit(o, plan);
     else
         estimate_node(o, plan);
     plan = prune_partitions(o, plan);

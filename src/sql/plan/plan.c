@@ -44,12 +44,13 @@ static void each_key(SortKey *keys, uint32_t count, VisitExpr visit, void *arg)
         each_one(&keys[i].expr, visit, arg);
 }
 
-static void each_bound(KeyBounds *bounds, VisitExpr visit, void *arg)
+void plan_each_bound(ScanPlan *scan, VisitExpr visit, void *arg)
 {
-    each_in(bounds->equal, bounds->equal_count, visit, arg);
-    each_one(&bounds->low, visit, arg);
-    each_one(&bounds->high, visit, arg);
-    each_in(bounds->in, bounds->in_count, visit, arg);
+    key_bounds_each_expr(&scan->bounds, visit, arg);
+    for (uint32_t i = 0; i < scan->branches.count; i++) {
+        key_bounds_each_expr(&scan->branches.data[i].bounds, visit, arg);
+        each_one(&scan->branches.data[i].matches_all, visit, arg);
+    }
 }
 
 static void each_of_join(JoinPlan *join, VisitExpr visit, void *arg)
@@ -92,9 +93,12 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
     switch (plan->kind) {
     case PLAN_SCAN:
         each_in_list(&plan->scan.filters, visit, arg);
-        each_bound(&plan->scan.bounds, visit, arg);
+        plan_each_bound(&plan->scan, visit, arg);
         break;
-    case PLAN_VIRTUAL: each_in_list(&plan->virtual_table.filters, visit, arg); break;
+    case PLAN_VIRTUAL:
+        each_in_list(&plan->virtual_table.filters, visit, arg);
+        each_one(&plan->virtual_table.key, visit, arg);
+        break;
     case PLAN_FUNCTION: each_one(&plan->function.call, visit, arg); break;
     case PLAN_VALUES:
         for (uint32_t i = 0; i < plan->values.rows_count; i++)

@@ -11,6 +11,7 @@
 #include "sql/ast_query.h"
 #include "sql/plan/exchange.h"
 #include "sql/plan/expr.h"
+#include "sql/plan/key_bounds.h"
 #include "sql/plan/plan_kinds.h"
 
 typedef struct PlanColumn {
@@ -20,18 +21,6 @@ typedef struct PlanColumn {
 } PlanColumn;
 
 struct ExecCounters;
-/* Bounds on the leading columns of a key: column i = equal[i] for i < equal_count (the expressions
-   hold no columns of this scan: constants, parameters, and for an index join the outer side's
-   columns; a NULL matches nothing), then an optional range on the next column. Or an IN list: `in`
-   values for the column after the equals. */
-typedef struct KeyBounds {
-    uint32_t equal_count;
-    Expr **equal;
-    Expr *low, *high; /* NULL: open */
-    bool low_inclusive, high_inclusive;
-    Expr **in;
-    uint32_t in_count;
-} KeyBounds;
 
 typedef struct ScanPlan {
     const Table *table;
@@ -47,8 +36,14 @@ typedef struct ScanPlan {
     double rows_read;   /* estimate: within the bounds, whether they pass the filters or not */
     const struct TermPlan *terms;          /* of a scan without bounds (term_plan.h); may be NULL */
     const struct ScanPartition *partition; /* set when reached through a partitioned table */
-    Expr *guard;     /* without columns; unless it is true, the scan is skipped */
-    bool is_ordered; /* a node above relies on the order of its rows */
+    Expr *guard;      /* without columns; unless it is true, the scan is skipped */
+    bool is_ordered;  /* a node above relies on the order of its rows */
+    bool stops_early; /* a LIMIT above is expected to need few rows: one thread reads them */
+    bool index_only;  /* the columns are decoded from the index entries */
+    /* With SCAN_FULL, the branches find candidate rows, and the table is scanned only if there are
+       more than `candidates_max`. Otherwise they replace `bounds` and all use `index`. */
+    ScanBranches branches;
+    uint32_t candidates_max;
 } ScanPlan;
 
 typedef struct JoinPlan {
@@ -153,6 +148,8 @@ typedef struct VirtualPlan {
     const char *name;                    /* for EXPLAIN */
     const uint32_t *column_at;           /* positions in the view's columns of the output columns */
     ExprList filters; /* comparisons that may serve to make fewer rows; also applied above */
+    Expr *key;        /* the value that a filter gives the view's column `key_at`; may be NULL */
+    uint32_t key_at;
 } VirtualPlan;
 
 struct Plan {
@@ -194,6 +191,7 @@ struct Plan {
         struct {
             Expr *limit, *offset;
             bool with_ties;
+            bool counts_groups; /* with ties: rows with equal keys count as one */
             SortKey *keys;
             uint32_t keys_count;
         } limit;
@@ -241,6 +239,8 @@ typedef struct PlannedStatement {
     CursorKeys cursor_keys; /* the tables whose row keys follow the client's columns */
     bool reads_only;        /* no MODIFY, no locking, no volatile function that writes */
     bool is_short;          /* point or small range access: may run on the loop thread */
+    bool is_cheap;          /* by estimate only: may start there, with a budget */
+    bool no_fast_paths;     /* dbaspot.fast_paths is off */
     bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */
     bool runs_routines;     /* calls user-defined code or fires triggers */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
@@ -256,7 +256,7 @@ typedef struct PlannedStatement {
  * plan's shape. */
 static inline bool plan_allows_fast_path(const PlannedStatement *statement)
 {
-    return statement->authorized && !statement->runs_routines &&
+    return statement->authorized && !statement->runs_routines && !statement->no_fast_paths &&
            !(statement->plan->kind == PLAN_MODIFY && statement->plan->modify.routing);
 }
 
@@ -267,6 +267,7 @@ void plan_outer_columns(Scope *scope, const Plan *plan, ColumnList *out);
 /* Calls visit for each expression the node itself holds (not its children's, not inside nested
    subqueries' plans); visit may replace it. */
 void plan_each_expr(Plan *plan, void (*visit)(void *arg, Expr **expr), void *arg);
+void plan_each_bound(ScanPlan *scan, void (*visit)(void *arg, Expr **expr), void *arg);
 /* Gives every EXPR_COLUMN its slot (in a private copy of the expression) and every node, with those
    of subqueries, its id; returns their number in *nodes_count (may be NULL).
    - A join's conditions and residual see left columns then right ones, left_keys and right_keys one

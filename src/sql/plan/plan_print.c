@@ -231,6 +231,8 @@ static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
         return scope_printf(p->scope, "Index Scan using%.*s on %s", (int)strlen(names) - 1, names,
                             table);
     }
+    if (scan->method == SCAN_FULL && scan->branches.count)
+        return scope_printf(p->scope, "Adaptive Index Scan on %s", table);
     if (scan->method == SCAN_KEY_RANGE) {
         for (uint32_t i = 0; index == NULL && i < scan->table->indexes_count; i++) {
             if (scan->table->indexes[i]->clustered)
@@ -239,7 +241,7 @@ static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
     }
     if (index == NULL || scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE)
         return scope_printf(p->scope, "Seq Scan on %s", table);
-    return scope_printf(p->scope, "Index Scan %susing %s on %s",
+    return scope_printf(p->scope, "Index %sScan %susing %s on %s", scan->index_only ? "Only " : "",
                         scan->descending ? "Backward " : "", quoted(p, index->object.name), table);
 }
 
@@ -247,17 +249,10 @@ static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
 static void append_bound_column(PlanPrinter *p, const ScanPlan *scan, uint32_t at)
 {
     const Table *table = scan->table;
-    uint32_t position = UINT32_MAX;
+    const Index *index = scan->method == SCAN_INDEX ? scan->index : NULL;
+    uint32_t position =
+        at < key_parts_count(table, index) ? key_part_position(table, index, at) : UINT32_MAX;
 
-    if (scan->method == SCAN_INDEX && scan->index && at < scan->index->columns_count) {
-        uint32_t id = scan->index->columns[at].column;
-        for (uint32_t i = 0; i < table->columns_count; i++) {
-            if (table->columns[i].id == id)
-                position = i;
-        }
-    } else if (scan->method == SCAN_KEY_RANGE && at < table->key_columns_count) {
-        position = table->key_column_at[at];
-    }
     if (position == UINT32_MAX) {
         strbuf_append_c(p->out, "key");
         return;
@@ -274,8 +269,9 @@ static void print_bound(ExprPrinter *line, PlanPrinter *p, const ScanPlan *scan,
     strbuf_append_char(p->out, '(');
     append_bound_column(p, scan, at);
     strbuf_append_c(p->out, op);
-    expr_print_in(line, value);
-    strbuf_append_char(p->out, ')');
+    if (value)
+        expr_print_in(line, value);
+    strbuf_append_c(p->out, strchr(op, '(') ? "))" : ")");
 }
 
 /* The list as EXPR_IN prints it, with the key's column on the left. */
@@ -299,37 +295,60 @@ static void print_in_bound(ExprPrinter *line, PlanPrinter *p, const ScanPlan *sc
     strbuf_free(&name);
 }
 
-static void print_bounds(PlanPrinter *p, const ScanPlan *scan, int indent)
+static void print_bounds(PlanPrinter *p, const ScanPlan *scan, int indent, const char *label)
 {
+    static const char *const prefix_operators[] = {" ^@ ", " ~~ ", " ~ "};
     const KeyBounds *bounds = &scan->bounds;
-    uint32_t next = bounds->equal_count;
-    uint32_t count = next + (bounds->low != NULL) + (bounds->high != NULL) + (bounds->in_count > 0);
+    uint32_t next = bounds->equal_count + key_bounds_has_list(bounds);
+    const struct {
+        bool is_set;
+        const char *op;
+        const Expr *value;
+    } ends[] = {{bounds->low != NULL, bounds->low_inclusive ? " >= " : " > ", bounds->low},
+                {bounds->high != NULL, bounds->high_inclusive ? " <= " : " < ", bounds->high},
+                {bounds->prefix != NULL, prefix_operators[bounds->prefix_kind], bounds->prefix},
+                {bounds->not_null, " IS NOT NULL", NULL}};
+    uint32_t count = next;
     const char *before = "";
 
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
+        count += ends[i].is_set;
     if (count == 0)
         return;
-    ExprPrinter line = begin_line(p, indent, "Index Cond: ");
+    ExprPrinter line = begin_line(p, indent, label);
     strbuf_append_c(p->out, count > 1 ? "(" : "");
     for (uint32_t i = 0; i < next; i++, before = " AND ") {
         strbuf_append_c(p->out, before);
-        print_bound(&line, p, scan, i, " = ", bounds->equal[i]);
+        if (i < bounds->equal_count)
+            print_bound(&line, p, scan, i,
+                        bounds->null_safe >> i & 1 ? " IS NOT DISTINCT FROM " : " = ",
+                        bounds->equal[i]);
+        else if (bounds->array)
+            print_bound(&line, p, scan, i, " = ANY (", bounds->array);
+        else
+            print_in_bound(&line, p, scan, i);
     }
-    if (bounds->low) {
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
+        if (!ends[i].is_set)
+            continue;
         strbuf_append_c(p->out, before);
-        print_bound(&line, p, scan, next, bounds->low_inclusive ? " >= " : " > ", bounds->low);
+        print_bound(&line, p, scan, next, ends[i].op, ends[i].value);
         before = " AND ";
-    }
-    if (bounds->high) {
-        strbuf_append_c(p->out, before);
-        print_bound(&line, p, scan, next, bounds->high_inclusive ? " <= " : " < ", bounds->high);
-        before = " AND ";
-    }
-    if (bounds->in_count > 0) {
-        strbuf_append_c(p->out, before);
-        print_in_bound(&line, p, scan, next);
     }
     strbuf_append_c(p->out, count > 1 ? ")\n" : "\n");
     print_subplans(p, &line, indent);
+}
+
+static void print_branches(PlanPrinter *p, const ScanPlan *scan, int indent)
+{
+    for (uint32_t i = 0; i < scan->branches.count; i++) {
+        const ScanBranch *branch = &scan->branches.data[i];
+        ScanPlan alone = *scan;
+        alone.method = branch->index ? SCAN_INDEX : SCAN_KEY_RANGE;
+        alone.index = branch->index;
+        alone.bounds = branch->bounds;
+        print_bounds(p, &alone, indent, scope_printf(p->scope, "Index Cond %u: ", i + 1));
+    }
 }
 
 static void print_computed(PlanPrinter *p, int indent, const ExprList *exprs)
@@ -367,7 +386,8 @@ static void print_scan(PlanPrinter *p, const Plan *plan, int indent, const Above
 {
     int inner = print_head(p, plan, indent, scan_title(p, &plan->scan), above);
 
-    print_bounds(p, &plan->scan, inner);
+    print_bounds(p, &plan->scan, inner, "Index Cond: ");
+    print_branches(p, &plan->scan, inner);
     print_tiers(p, plan, inner);
     print_filter(p, inner, &plan->scan.filters, above);
 }

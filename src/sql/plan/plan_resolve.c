@@ -131,16 +131,9 @@ static void resolve_join(Resolver *r, Plan *plan)
 
 static void resolve_scan(Resolver *r, Plan *plan, const Visible *index)
 {
-    KeyBounds *bounds = &plan->scan.bounds;
-    Visible outer = index ? *index : (Visible){0};
-
     resolve_list(r, &plan->scan.filters, view_of(plan));
-    for (uint32_t i = 0; i < bounds->equal_count; i++)
-        resolve_one(r, &bounds->equal[i], outer);
-    for (uint32_t i = 0; i < bounds->in_count; i++)
-        resolve_one(r, &bounds->in[i], outer);
-    resolve_one(r, &bounds->low, outer);
-    resolve_one(r, &bounds->high, outer);
+    r->view = index ? *index : (Visible){0};
+    plan_each_bound(&plan->scan, resolve_expr, r);
 }
 
 static PlanColumn *conflict_columns(Resolver *r, const Table *table, const ColumnId *ids)

@@ -71,7 +71,7 @@ uint32_t generation_relations(const DeltaGeneration *generation, Scope *scope, R
 typedef struct DeltaIter {
     const struct DeltaTree *tree; /* NULL: the relation has nothing here */
     KeyRange range;
-    /* Ascending, leaves without a version above it are passed over; may be set once it is open. */
+    /* Leaves without a version above it are passed over; may be set once it is open. */
     Timestamp floor;
     bool descending;
     bool at_end;

@@ -84,7 +84,8 @@ static bool read_descending(DeltaIter *iter, const DeltaNode *leaf, uint64_t loc
     bool last = leaf->low == NULL || str_compare(separator_key(leaf->low), iter->range.low) <= 0;
     uint32_t from = last ? place_of(leaf, count, iter->range.low) : 0;
 
-    copy_block(iter, leaf, from, to);
+    copy_block(iter, leaf, from,
+               !iter->floor || load_relaxed(&leaf->last_ts) > iter->floor ? to : from);
     if (!node_unchanged(leaf, lock))
         return false;
     iter->at_end = last;

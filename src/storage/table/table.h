@@ -67,6 +67,7 @@ typedef struct ScanSpec {
     bool descending;       /* from high to low */
     const ScanZone *zones; /* must outlive the scan */
     uint32_t zones_count;
+    uint32_t first_rows; /* the size of the first batch; 0: the default */
 } ScanSpec;
 
 /* Opens a scan; its memory belongs to `scope`, one thread at a time. The snapshot must outlive it.

@@ -4,10 +4,13 @@
 // tier 3), each at its next key. A step takes the source with the least key and emits all of its
 // block that lies before every other source's key, without comparing row by row; when several stand
 // at one key, the first in precedence that has a visible version decides. One thread a merge.
+#include "storage/table/dead_runs.h"
 #include "storage/table/table_int.h"
 
 /* Versions are touched this far ahead: a miss costs as much as a dozen rows. */
 #define PREFETCH_AHEAD 8
+/* After so many entries without a live row, the cache of dead runs is consulted. */
+#define DEAD_ENTRIES   32
 
 typedef struct Source {
     DeltaIter delta;  /* own writes and generations */
@@ -30,6 +33,7 @@ struct TableMerge {
     StrBuf next_key; /* beside own writes only: where the next call goes on; empty: the start */
     bool at_end;
     bool has_wos;
+    Scope *scope;
     Scope *copies; /* tier 3's rows of the current call */
 };
 
@@ -40,6 +44,7 @@ typedef struct Output {
     uint32_t max;
     uint32_t count;
     uint32_t stored_count; /* rows of tier 3 among them */
+    uint32_t passed;       /* entries since the last step that gave a row */
 } Output;
 
 /* --- sources -------------------------------------------------------------------------------- */
@@ -105,7 +110,7 @@ static Status open_wos(Ctx *ctx, Scope *scope, TableMerge *merge, Source *source
                           .ts = merge->snapshot->read_ts,
                           .floor = merge->spec.floor,
                           .descending = merge->spec.descending,
-                          .tombstones = merge->spec.tombstones};
+                          .tombstones = true};
 
     source->is_wos = true;
     TRY(wos_cursor_open(ctx, merge->snapshot->view->wos, &spec, &source->cursor));
@@ -141,6 +146,7 @@ Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
     TableMerge *merge = scope_new(scope, TableMerge);
     Source *source;
 
+    merge->scope = scope;
     merge->snapshot = snapshot;
     merge->spec = *spec;
     merge->spec.range.low = str_copy(scope, spec->range.low);
@@ -211,6 +217,8 @@ static Status emit_wos(Ctx *ctx, const TableMerge *merge, const Source *source, 
     Str key = source->cursor.key, row = source->cursor.row;
     void *copy;
 
+    if (source->cursor.tombstone && !merge->spec.tombstones)
+        return OK;
     TRY(scope_alloc_data(ctx, merge->copies, key.len + row.len, &copy));
     memcpy(copy, key.ptr, key.len);
     if (row.len)
@@ -249,6 +257,7 @@ static Status emit_run(Ctx *ctx, TableMerge *merge, Source *source, uint32_t cou
     uint32_t ahead = source->delta.count - source->at;
 
     count = MIN(count, out->max - out->count);
+    out->passed += count - 1;
     for (uint32_t i = 0; i < count; i++) {
         if (i + PREFETCH_AHEAD < ahead) {
             __builtin_prefetch(block[i + PREFETCH_AHEAD]);
@@ -318,6 +327,7 @@ static Status step(Ctx *ctx, TableMerge *merge, Output *out, bool *at_end)
     bool has_bound;
     Source *source = find_least(merge, &bound, &has_bound);
 
+    out->passed++;
     *at_end = source == NULL;
     if (source == NULL)
         goto done;
@@ -332,6 +342,102 @@ static Status step(Ctx *ctx, TableMerge *merge, Output *out, bool *at_end)
         TRY(emit_run(ctx, merge, source, run, out));
     }
 done:
+    return st;
+}
+
+/* --- runs of deleted rows ------------------------------------------------------------------- */
+
+/* The least key that is greater. */
+static Str key_behind(Scope *scope, Str key)
+{
+    char *bytes = scope_alloc(scope, key.len + 1);
+
+    return str_make(memcpy(bytes, key.ptr, key.len), key.len + 1);
+}
+
+/* Moves the sources that stand before the key to it. */
+static Status seek(Ctx *ctx, Scope *scope, TableMerge *merge, Str key)
+{
+    Status st = OK;
+    Str bound = merge->spec.descending ? key_behind(scope, key) : key;
+
+    for (uint32_t i = 0; i < merge->sources_count; i++) {
+        Source *source = &merge->sources[i];
+        if (source->at_end || compare(merge, source->key, key) >= 0)
+            continue;
+        if (source->is_wos) {
+            TRY(wos_cursor_seek(ctx, &source->cursor, bound, true));
+            set_wos_key(merge, source);
+        } else {
+            delta_iter_seek(&source->delta, bound);
+            refill_delta(source);
+        }
+    }
+done:
+    return st;
+}
+
+/* Seeks to the end of a known run, or to the first row that was written into it since. */
+static Status skip_known(Ctx *ctx, Scope *scope, TableMerge *merge, Str from, const DeadRun *known)
+{
+    Status st = OK;
+    Snapshot unobserved = *merge->snapshot;
+    TableMergeSpec spec = merge->spec;
+    TableMerge *newer;
+    Str key, row;
+    uint32_t count;
+
+    unobserved.observer = NULL;
+    unobserved.counts = NULL;
+    spec.floor = known->ts;
+    spec.range = spec.descending ? (KeyRange){known->to, key_behind(scope, from), true}
+                                 : (KeyRange){from, known->to, true};
+    TRY(table_merge_open(ctx, scope, &unobserved, &spec, &newer));
+    TRY(table_merge_next(ctx, newer, &key, &row, 1, &count));
+    TRY(seek(ctx, scope, merge, count ? key : known->to));
+done:
+    return st;
+}
+
+/* Steps on to the next live row, and remembers how far away it was. */
+static Status cross_dead_run(Ctx *ctx, TableMerge *merge, Output *out, bool *at_end)
+{
+    Status st = OK;
+    DeadRuns *cache = merge->snapshot->view->dead_runs;
+    Scope *scope = scope_open(merge->scope, "dead run");
+    DeadRun run = {.relation = merge->spec.relation,
+                   .descending = merge->spec.descending,
+                   .ts = merge->snapshot->read_ts},
+            known;
+    uint32_t count = out->count;
+    uint64_t next_look = 0;
+    StrBuf last = {0};
+    const Source *least;
+    Str bound;
+    bool has_bound;
+
+    for (out->passed = 0; out->count == count && (least = find_least(merge, &bound, &has_bound));) {
+        DeadRun here = run;
+        strbuf_clear(&last);
+        strbuf_append_str(&last, least->key);
+        run.to = here.from = strbuf_str(&last);
+        if (run.from.ptr == NULL)
+            run.from = str_copy(scope, here.from);
+        if (out->passed < next_look) {
+            TRY(step(ctx, merge, out, at_end));
+            continue;
+        }
+        next_look = 2 * (uint64_t)out->passed + DEAD_ENTRIES;
+        TRY(ctx_check_cancel(ctx));
+        if (dead_runs_find(cache, scope, &here, &known))
+            TRY(skip_known(ctx, scope, merge, here.from, &known));
+    }
+    /* Others do not see this transaction's deletions. */
+    if (out->passed >= DEAD_ENTRIES && !merge->own && run.ts && run.ts != TIMESTAMP_MAX)
+        dead_runs_add(cache, &run);
+done:
+    strbuf_free(&last);
+    scope_close(scope);
     return st;
 }
 
@@ -415,8 +521,15 @@ Status table_merge_next(Ctx *ctx, TableMerge *merge, Str *keys, Str *rows, uint3
     if (merge->has_wos)
         scope_reset(merge->copies);
     reread_own(merge);
-    while (out.count < max && !at_end)
-        TRY(step(ctx, merge, &out, &at_end));
+    bool skips = merge->snapshot->view->dead_runs && !merge->spec.floor && !merge->spec.tombstones;
+    while (out.count < max && !at_end) {
+        uint32_t before = out.count;
+        if (skips && out.passed >= DEAD_ENTRIES)
+            TRY(cross_dead_run(ctx, merge, &out, &at_end));
+        TRY(out.count == before ? step(ctx, merge, &out, &at_end) : OK);
+        if (out.count > before)
+            out.passed = 0;
+    }
     keep_next_key(merge);
     note_read(merge, keys, out.count, max);
     count_rows(merge->snapshot, &out);

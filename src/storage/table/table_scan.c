@@ -46,7 +46,7 @@ struct TableScan {
     Scope *scope;
     TableWalk *walk;
     ColumnSet sets[2]; /* of table_scan_next and table_scan_rest */
-    uint32_t rows_max;
+    uint32_t rows_max, first_rows;
     WalkRows rows; /* of the last batch */
     uint32_t *picked_rows, *picked_at, *picked_gathered, *picked_gathered_at;
     Str *picked_new;
@@ -95,6 +95,9 @@ Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const S
                        TableScan **out)
 {
     TableScan *scan = scope_new(scope, TableScan);
+
+    scan->first_rows =
+        spec->first_rows ? MIN(spec->first_rows, (uint32_t)BATCH_ROWS_MAX) : FIRST_ROWS;
     if (relation_is_sharded(spec->relation->id)) {
         *out = scan;
         return remote_table_scan_open(ctx, scope, snapshot, spec, &scan->remote);
@@ -481,8 +484,8 @@ Status table_scan_next(Ctx *ctx, TableScan *scan, Batch *out)
     Status st = OK;
 
     if (scan->rows_max < BATCH_ROWS_MAX)
-        scan->rows_max =
-            scan->rows_max ? MIN(scan->rows_max * ROWS_GROW, (uint32_t)BATCH_ROWS_MAX) : FIRST_ROWS;
+        scan->rows_max = scan->rows_max ? MIN(scan->rows_max * ROWS_GROW, (uint32_t)BATCH_ROWS_MAX)
+                                        : scan->first_rows;
     if (scan->remote)
         return remote_table_scan_next(ctx, scan->remote, scan->rows_max, out);
     TRY(table_walk_next(ctx, scan->walk, scan->rows_max, &scan->rows));

@@ -46,10 +46,9 @@ ExprList distribute_bound_key(Optimiser *o, const ScanPlan *scan)
     for (uint32_t i = 0; i < columns.count && key.count == i && scan->method != SCAN_FULL; i++) {
         const Column *column = &table->columns[columns.at[i]];
         for (uint32_t k = 0; k < scan->bounds.equal_count && key.count == i; k++) {
-            bool is_column =
-                scan->method == SCAN_INDEX
-                    ? scan->index->columns[k].column == column->id
-                    : k < table->key_columns_count && table->key_column_at[k] == columns.at[i];
+            const Index *index = scan->method == SCAN_INDEX ? scan->index : NULL;
+            bool is_column = key_part_position(table, index, k) == columns.at[i] &&
+                             !(scan->bounds.null_safe >> k & 1);
             if (is_column && shard_key_types_match(scan->bounds.equal[k]->type, column->type))
                 array_push(o->scope, &key, scan->bounds.equal[k]);
         }

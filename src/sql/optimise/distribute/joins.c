@@ -132,6 +132,8 @@ static Placement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
     double rows = join->children[0]->rows_estimate * (scan->unique_match ? 1 : ROUND_TRIP_ROWS);
     Placement best = {HUGE_VAL, -1, {0}};
 
+    if (scan->method == SCAN_FULL) /* through several indexes */
+        return best;
     sides[1] = distribute_scan(o, join->children[1]);
     sides[1].pinned = (ExprList){0}; /* its bounds are the other side's columns */
     if (sides[1].table && (sides[0].table || rows >= o->env->planner.fragment_rows))

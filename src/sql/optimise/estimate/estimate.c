@@ -3,8 +3,9 @@
 // Rows and costs of plan nodes, from those of their children. Costs are rough microseconds of one
 // core; only their order matters.
 #include "foreign/foreign.h"
-#include "sql/optimise/optimise_int.h"
+#include "sql/optimise/access.h"
 #include "storage/parquet/set.h"
+#include "types/array.h"
 
 #include <math.h>
 
@@ -12,6 +13,8 @@
 #define ROWS_OF_VIEW     100.0
 #define ANTI_SHARE_MIN   0.1
 #define RECURSION_FACTOR 10.0
+#define ARRAY_LENGTH     10.0
+#define COST_SUBQUERY    (4 * COST_NESTED_RUN) /* for each row, before it is planned */
 #define SET_FACTOR       10.0
 
 double estimate_join_rows(JoinType type, double left, double right, double share)
@@ -79,10 +82,10 @@ static void estimate_scan(Optimiser *o, Plan *plan)
         return;
     access_choose(o, plan, &plan->scan.filters, &path);
     double share = selectivity_of_list(o, &plan->scan.filters);
-    if (!path.unique)
+    if (!path.bounds.is_point)
         share = sample_selectivity(o, &plan->scan.filters, share);
     plan->rows_estimate = MAX(table_size(o, plan->scan.table)->rows * share, 1);
-    if (path.unique)
+    if (path.bounds.is_point || path.index || path.branches.count)
         plan->rows_estimate = MIN(plan->rows_estimate, path.rows);
     plan->cost = path.cost;
 }
@@ -98,7 +101,7 @@ static void estimate_join(Optimiser *o, Plan *plan)
         estimate_join_rows(plan->join.type, left->rows_estimate, right->rows_estimate, share);
     plan->cost = left->cost + plan->rows_estimate * COST_OUTPUT_ROW;
     if (plan->join.dependent)
-        plan->cost += MAX(left->rows_estimate, 1) * right->cost;
+        plan->cost += MAX(left->rows_estimate, 1) * (right->cost + COST_NESTED_RUN);
     else
         plan->cost += right->cost + right->rows_estimate * COST_BUILD_ROW +
                       left->rows_estimate * COST_PROBE_ROW;
@@ -145,9 +148,87 @@ static void estimate_setop(Plan *plan)
 
 static void estimate_limit(Plan *plan, const Expr *limit)
 {
-    double rows = plan->rows_estimate, taken = const_count(limit);
+    double rows = plan->rows_estimate,
+           taken = limit && limit->kind != EXPR_CONST && !expr_has_subquery(limit)
+                       ? wanted_rows(limit, NULL)
+                       : const_count(limit);
 
     plan->rows_estimate = MIN(rows, MAX(taken, 1));
+}
+
+double estimate_array_length(const Expr *array)
+{
+    ArrayView view;
+
+    if (array->kind != EXPR_CONST || array->constant.is_null)
+        return array->kind == EXPR_ARRAY ? MAX(array->args_count, 1) : ARRAY_LENGTH;
+    array_view(datum_str(&array->constant), &view);
+    return MAX(view.count, 1);
+}
+
+static double function_rows(const Expr *call)
+{
+    double values[3] = {0, 0, 1};
+
+    if (call->kind != EXPR_FUNC || call->func.info->is_routine || call->args_count == 0)
+        return ROWS_OF_FUNCTION;
+    const TypeInfo *type = type_info(call->args[0]->type.oid);
+    if (strcmp(call->func.info->name, "unnest") == 0 && type && type->category == 'A')
+        return estimate_array_length(call->args[0]);
+    if (strcmp(call->func.info->name, "generate_series") != 0)
+        return ROWS_OF_FUNCTION;
+    for (uint32_t i = 0; i < MIN(call->args_count, 3); i++) {
+        const Expr *arg = call->args[i];
+        if (arg->kind != EXPR_CONST || (arg->type.oid != OID_INT4 && arg->type.oid != OID_INT8))
+            return ROWS_OF_FUNCTION;
+        values[i] = arg->type.oid == OID_INT4 ? arg->constant.int32 : (double)arg->constant.int64;
+    }
+    return values[2] == 0 ? 1 : MAX((values[1] - values[0]) / values[2] + 1, 1);
+}
+
+static bool add_subquery_cost(void *cost, Expr *expr)
+{
+    if (expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count)
+        *(double *)cost += COST_SUBQUERY;
+    return true;
+}
+
+static double project_row_cost(const Plan *plan)
+{
+    double cost = COST_CONDITION;
+
+    for (uint32_t i = 0; i < plan->project.exprs.count; i++)
+        expr_walk(plan->project.exprs.data[i], add_subquery_cost, &cost);
+    return cost;
+}
+
+/* What is spent before the first row comes out. */
+static double startup_cost(const Plan *plan)
+{
+    switch (plan->kind) {
+    case PLAN_SCAN: return plan->scan.terms ? plan->cost : COST_LOOKUP;
+    case PLAN_FILTER:
+    case PLAN_PROJECT:
+    case PLAN_PROJECT_SET:
+    case PLAN_LIMIT:
+    case PLAN_LOCK_ROWS: return startup_cost(plan->children[0]);
+    case PLAN_JOIN: break;
+    default: return plan->children[0] ? plan->cost : 0;
+    }
+    if (plan->join.method == JOIN_INDEX || plan->join.dependent)
+        return startup_cost(plan->children[0]);
+    const Plan *built = plan->children[!plan->join.build_left];
+    if (plan->join.build_left && plan->join.type != JOIN_INNER)
+        return plan->cost;
+    return built->cost + built->rows_estimate * COST_BUILD_ROW +
+           startup_cost(plan->children[plan->join.build_left]);
+}
+
+double estimate_partial_cost(const Plan *plan, double share)
+{
+    double startup = fmin(startup_cost(plan), plan->cost);
+
+    return startup + (plan->cost - startup) * MIN(share, 1);
 }
 
 static void estimate_source(Optimiser *o, Plan *plan)
@@ -162,7 +243,7 @@ static void estimate_source(Optimiser *o, Plan *plan)
         if (plan->virtual_table.files)
             plan->rows_estimate = MAX(plan->virtual_table.files->rows_estimate, 1);
         break;
-    case PLAN_FUNCTION: plan->rows_estimate = ROWS_OF_FUNCTION; break;
+    case PLAN_FUNCTION: plan->rows_estimate = function_rows(plan->function.call); break;
     case PLAN_VALUES: plan->rows_estimate = plan->values.rows_count; break;
     case PLAN_ROWS: plan->rows_estimate = plan->batch.rows_count; break;
     default:
@@ -193,7 +274,7 @@ void estimate_node(Optimiser *o, Plan *plan)
         plan->rows_estimate *= selectivity_of_list(o, &plan->filter.conditions);
         plan->rows_estimate = MAX(plan->rows_estimate, 1);
         break;
-    case PLAN_PROJECT: plan->cost += plan->rows_estimate * COST_CONDITION; break;
+    case PLAN_PROJECT: plan->cost += plan->rows_estimate * project_row_cost(plan); break;
     case PLAN_JOIN: estimate_join(o, plan); break;
     case PLAN_AGGREGATE: estimate_aggregate(o, plan); break;
     case PLAN_DISTINCT: estimate_distinct(o, plan); break;

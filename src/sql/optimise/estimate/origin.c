@@ -184,6 +184,10 @@ void origins_note(Optimiser *o, Plan *plan)
 
 static bool note_nested_node(void *arg, Expr *expr)
 {
+    Optimiser *o = arg;
+
+    if (expr->kind == EXPR_COLUMN)
+        idset_add(o->scope, &o->referenced, expr->column.id);
     if (expr->kind == EXPR_SUBQUERY)
         origins_note(arg, expr->subquery.plan);
     return true;

@@ -354,7 +354,9 @@ double selectivity_of(Optimiser *o, const Expr *cond)
     case EXPR_NOT: return clamp_share(1 - selectivity_of(o, cond->args[0]));
     case EXPR_IN: return clamp_share(in_share(o, cond));
     case EXPR_ANY:
-        return clamp_share(MIN(10 * equality_share(o, cond->args[0], cond->args[1]), 0.5));
+        return clamp_share(MIN(estimate_array_length(cond->args[1]) *
+                                   equality_share(o, cond->args[0], cond->args[1]),
+                               0.5));
     case EXPR_IS_NULL: return clamp_share(null_share(o, cond));
     case EXPR_IS_BOOL:
         return cond->test.negated || cond->test.test == IS_UNKNOWN
@@ -365,7 +367,12 @@ double selectivity_of(Optimiser *o, const Expr *cond)
         double share = equality_share(o, cond->args[0], cond->args[1]);
         return clamp_share(cond->test.negated ? share : 1 - share);
     }
-    case EXPR_COLUMN:
+    case EXPR_COLUMN: {
+        const ColumnOrigin *origin = column_origin(o, cond->column.id);
+        return origin
+                   ? clamp_share(equal_share(origin, &(Datum){.type = cond->type, .boolean = true}))
+                   : 0.5;
+    }
     case EXPR_SUBQUERY: return 0.5;
     default: return clamp_share(sample_correct(sample_try(o, cond), SHARE_UNKNOWN));
     }

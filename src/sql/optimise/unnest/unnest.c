@@ -200,6 +200,7 @@ Expr *unnest_exists_value(Unnest *u, Expr *subquery)
         !free_plan(u, strip_for_exists(subquery->subquery.plan), &right, &conds))
         return subquery;
     Plan *join = join_over(u, JOIN_MARK, right, &conds);
+    idset_add(u->o->scope, &u->o->two_valued, join->join.mark);
     return bool_test(u, mark_of(u, join), IS_TRUE, false);
 }
 
@@ -221,6 +222,8 @@ Expr *unnest_any_value(Unnest *u, Expr *subquery, LiftMode mode)
     expr_conjuncts(u->o->scope, test, &conds);
     Plan *join = join_over(u, JOIN_MARK, right, &conds);
     Expr *mark = mark_of(u, join);
+    if (correlated || certain || mode.false_is_null)
+        idset_add(u->o->scope, &u->o->two_valued, join->join.mark);
     return correlated || certain ? bool_test(u, mark, IS_TRUE, false) : mark;
 }
 
@@ -377,15 +380,20 @@ static Status unnest_node(Optimiser *o, Plan **slot)
     Status st = OK;
     Plan *plan = *slot;
     NestedVisit visit = {.o = o};
+    double page_rows = o->page_rows;
 
     if (plan->kind == PLAN_FILTER)
         guard_lateral(o, plan);
-    for (int i = 0; i < 2; i++) {
-        if (plan->children[i])
-            TRY(unnest_node(o, &plan->children[i]));
+    for (int i = 0; i < 2 && plan->children[i]; i++) {
+        o->page_rows = plan->kind == PLAN_PROJECT || plan->kind == PLAN_SORT ? page_rows : 0;
+        if (plan->kind == PLAN_LIMIT)
+            o->page_rows = wanted_rows(plan->limit.limit, plan->limit.offset);
+        TRY(unnest_node(o, &plan->children[i]));
     }
+    o->page_rows = 0;
     plan_each_expr(plan, unnest_inside_expr, &visit);
     TRY(visit.status);
+    o->page_rows = page_rows;
     unnest_exprs(o, slot);
 done:
     return st;

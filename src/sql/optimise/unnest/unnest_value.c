@@ -5,8 +5,11 @@
 // values at once and joined; where a row finds none, count is 0 and every other aggregate NULL, and
 // what the subquery computes of it is computed above the join, so that the "count bug" cannot
 // happen.
+#include "sql/optimise/paths/probe.h"
 #include "sql/optimise/unnest/unnest_int.h"
 #include "sql/plan/effects.h"
+
+#include <math.h>
 
 bool unnest_limit_is_idle(const Plan *limit)
 {
@@ -107,6 +110,46 @@ static Plan *join_keyed(Pull *p, Plan *child, Plan *aggregate)
     return join;
 }
 
+static Plan *trial(Optimiser *o, Plan *plan)
+{
+    origins_note(o, plan);
+    return probe_is_possible(plan) ? probe_plan(o, plan, &(ExprList){0}) : NULL;
+}
+
+static double largest_table(Optimiser *o, const Plan *plan)
+{
+    if (plan == NULL)
+        return 0;
+    if (plan->kind == PLAN_SCAN)
+        return table_size(o, plan->scan.table)->rows;
+    return fmax(largest_table(o, plan->children[0]), largest_table(o, plan->children[1]));
+}
+
+/* Join ordering can turn a keyed aggregate back into a probe, but not a domain join, so that choice
+   is made here. The domain join hashes its input at least, and without an equality it compares all
+   pairs. */
+static bool probing_is_cheaper(const Pull *p, Plan *child, Plan *aggregate)
+{
+    Optimiser *o = p->o;
+    const Plan *probe = trial(o, aggregate);
+    double rows = largest_table(o, aggregate);
+    Pull pull = {.o = o, .outer = p->outer};
+    bool has_equality = false;
+
+    if (probe == NULL || paths_are_forced(o))
+        return probe != NULL;
+    IdSet own =
+        idset_of_plan(o->scope, pull_conditions(&pull, plan_copy(o, aggregate->children[0])));
+    for (uint32_t i = 0; i < pull.conds.count; i++)
+        has_equality |=
+            condition_separates(o, pull.conds.data[i], &own, &(Expr *){0}, &(Expr *){0});
+    if (probe_cost(probe) >= rows * COST_NESTED_PAIR || !has_equality)
+        return probe_cost(probe) < rows * COST_NESTED_PAIR;
+    const Plan *outer = trial(o, child);
+    double runs = fmin(outer ? outer->rows_estimate : rows, o->page_rows ? o->page_rows : INFINITY);
+    return runs * probe_cost(probe) < (rows + runs) * (COST_PROBE_ROW + COST_GROUP_ROW);
+}
+
 /* NULL: it cannot be freed of its correlation. */
 static Plan *join_aggregate(Pull *p, Plan *child, ScalarAggregate *s)
 {
@@ -114,7 +157,7 @@ static Plan *join_aggregate(Pull *p, Plan *child, ScalarAggregate *s)
 
     if (aggregate_is_free(p, s->aggregate))
         join = join_keyed(p, child, s->aggregate);
-    else if (domain_is_possible(p, s->aggregate))
+    else if (domain_is_possible(p, s->aggregate) && !probing_is_cheaper(p, child, s->aggregate))
         join = domain_join(p, child, s->aggregate);
     else
         return NULL;

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Access paths: the ways to read a table, given conjuncts over it. Columns of other relations in
+// the conjuncts count as known values, which makes index joins. One thread.
+#ifndef DBASPOT_SQL_OPTIMISE_ACCESS_H
+#define DBASPOT_SQL_OPTIMISE_ACCESS_H
+
+#include "sql/optimise/optimise_int.h"
+
+typedef struct AccessPath {
+    ScanMethod method;
+    const Index *index; /* SCAN_INDEX */
+    KeyBounds bounds;
+    ScanBranches branches; /* as in ScanPlan */
+    bool unique;           /* at most one row */
+    bool *used;            /* by conjunct: the bounds imply it */
+    bool *served;          /* by conjunct: it narrows the bounds */
+    double ranges;
+    double rows; /* read from the table */
+    double cost;
+    const struct TermPlan *terms; /* SCAN_FULL */
+} AccessPath;
+
+/* The cheapest path. */
+void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, AccessPath *out);
+/* Fills in the scan, with the conjuncts that the path leaves as its filters. */
+void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path);
+/* Lets a table scan try indexes first, where only values known at run time tell if they pay. */
+void access_add_trials(Optimiser *o, Plan *scan);
+/* True if the index holds all the scan's columns that are in `columns` (NULL: all). */
+bool access_is_covered(const Plan *scan, const Index *index, const IdSet *columns);
+
+#endif

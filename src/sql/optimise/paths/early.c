@@ -1,0 +1,413 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a LIMIT saves below it. If the input can stream in the wanted order, the sort goes.
+// Otherwise the sort stays, and a second LIMIT cuts its input to a superset of the wanted rows, as
+// far down as that is right: below outer joins, in each arm of a UNION ALL, and, with ties, below
+// groups and windows. See early.h.
+#include "sql/optimise/paths/early.h"
+
+#include "sql/optimise/join_order.h"
+#include "sql/optimise/paths/probe.h"
+#include "sql/plan/effects.h"
+
+#include <math.h>
+
+/* The wanted rows may lie further in than an even spread suggests. */
+#define EARLY_RISK   1.5
+#define COST_TRIVIAL 10.0 /* cheaper than planning it again */
+
+static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal);
+
+static Expr *bigint(Optimiser *o, int64_t value)
+{
+    return expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = value});
+}
+
+Plan *early_first_row(Optimiser *o, Plan *plan)
+{
+    Plan *limit = plan_over(o->scope, PLAN_LIMIT, plan);
+
+    limit->limit.limit = bigint(o, 1);
+    return limit;
+}
+
+/* With the top-N sort that follows. */
+static double sorted_cost(const Plan *plan)
+{
+    return plan ? plan->cost + plan->rows_estimate * COST_TOP_ROW : INFINITY;
+}
+
+static Plan *cheaper(Plan *a, Plan *b)
+{
+    return sorted_cost(b) < sorted_cost(a) ? b : a;
+}
+
+// --- cutting ---
+
+static SortKey *copy_keys(Optimiser *o, const Goal *goal)
+{
+    SortKey *keys = scope_new_array(o->scope, SortKey, goal->keys_count + 1);
+
+    for (uint32_t i = 0; i < goal->keys_count; i++)
+        keys[i] = goal->keys[i];
+    return keys;
+}
+
+static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    Stream stream = order_stream(o, plan, goal);
+
+    if (stream.plan == NULL)
+        return NULL;
+    Plan *limit = plan_over(o->scope, PLAN_LIMIT, stream.plan);
+    limit->limit.limit = goal->limit;
+    limit->limit.with_ties = goal->needs_ties || stream.sorted < goal->keys_count;
+    limit->limit.counts_groups = goal->counts_groups;
+    limit->limit.keys = copy_keys(o, goal);
+    limit->limit.keys_count = limit->limit.with_ties ? stream.sorted : 0;
+    limit->rows_estimate = MAX(plan->rows_estimate * stream.share, 1);
+    limit->cost = order_stream_cost(&stream);
+    return limit;
+}
+
+static Plan *cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    if (goal->needs_ties || goal->keys_count == 0)
+        return NULL;
+    Plan *sort = plan_over(o->scope, PLAN_SORT, plan);
+    sort->sort.keys = copy_keys(o, goal);
+    sort->sort.keys_count = goal->keys_count;
+    sort->sort.limit = goal->limit;
+    sort->rows_estimate = MIN(plan->rows_estimate, goal->rows);
+    sort->cost = sorted_cost(plan);
+    return sort;
+}
+
+/* These joins give at least one row for each left row. */
+static Plan *cut_join(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    const JoinChoice *choice = u64map_get(o->joins, (uintptr_t)plan);
+    JoinType type = plan->join.type;
+
+    if ((type != JOIN_LEFT && type != JOIN_SINGLE && type != JOIN_MARK) ||
+        (!choice && !plan->join.dependent))
+        return NULL;
+    IdSet columns = idset_of_plan(o->scope, plan->children[0]);
+    Goal below = order_goal_within(o, goal, &columns);
+    Plan *few = cut(o, plan->children[0], &below);
+    if (few == NULL || choice == NULL)
+        return order_rebuild(o, plan, few);
+    JoinNode *left = scope_new_array(o->scope, JoinNode, 2), *join = left + 1;
+    *left = (JoinNode){.set = choice->node->left->set,
+                       .rows = MAX(few->rows_estimate, 1),
+                       .cost = few->cost,
+                       .plan = few};
+    join->rows = choice->node->rows * left->rows / choice->node->left->rows;
+    graph_join(choice->graph, left, choice->node->right, join);
+    return graph_reshape(o, graph_plan(choice->graph, join), plan);
+}
+
+static ExprList column_exprs(Optimiser *o, const Plan *plan)
+{
+    ExprList exprs = {0};
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        array_push(o->scope, &exprs, plan_column_expr(o->scope, &plan->columns[i]));
+    return exprs;
+}
+
+static Plan *cut_union(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    Plan both = *plan;
+
+    for (int i = 0; i < 2; i++) {
+        Plan over = {.columns = plan->columns, .children = {plan->children[i]}};
+        ExprList exprs = column_exprs(o, plan->children[i]);
+        exprs.count = plan->columns_count;
+        Goal below = order_goal_below(o, goal, &over, &exprs);
+        if (plan->setop.op == SETOP_UNION)
+            below.needs_ties = below.counts_groups = true;
+        both.children[i] = cheaper(plan->children[i], cut(o, plan->children[i], &below));
+    }
+    return order_rebuild(o, &both, both.children[0]);
+}
+
+/* N distinct values of some grouping keys make at least N whole groups. */
+static Plan *cut_groups(Optimiser *o, const Plan *plan, const ExprList *groups, const Goal *goal)
+{
+    Goal below = plan->kind == PLAN_AGGREGATE ? order_goal_below(o, goal, plan, groups) : *goal;
+    uint32_t count = 0;
+
+    while (count < below.keys_count && list_has(groups, below.keys[count].expr))
+        count++;
+    below.keys_count = count;
+    below.needs_ties = below.counts_groups = true;
+    return order_rebuild(o, plan, cut(o, plan->children[0], &below));
+}
+
+static bool looks_ahead(const WindowPlan *window, uint32_t at)
+{
+    const Expr *call = window->calls.data[at];
+    const WindowFrame *frame = &window->frames[window->frame_at[at]];
+
+    if (frame->order_count < window->keys_count)
+        return true;
+    if (call->kind == EXPR_AGG)
+        return frame->end > AST_BOUND_CURRENT_ROW;
+    return call->window->kind != WINDOW_ROW_NUMBER && call->window->kind != WINDOW_RANK &&
+           call->window->kind != WINDOW_DENSE_RANK &&
+           !(call->window->kind == WINDOW_LAG && call->args_count == 1);
+}
+
+/* Keeps whole partitions, or the start of the only one. */
+static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    const WindowPlan *window = &plan->window;
+    uint32_t usable = window->partition_count ? window->partition_count : window->keys_count;
+    Goal below = *goal;
+
+    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++) {
+        if (looks_ahead(window, i))
+            return NULL;
+    }
+    for (below.keys_count = 0; below.keys_count < MIN(usable, goal->keys_count);
+         below.keys_count++) {
+        const SortKey *a = &goal->keys[below.keys_count], *b = &window->keys[below.keys_count];
+        if (!expr_equal(a->expr, b->expr) ||
+            (window->partition_count == 0 &&
+             (a->descending != b->descending || a->nulls_first != b->nulls_first)))
+            break;
+    }
+    below.needs_ties = true;
+    return order_rebuild(o, plan, cut(o, plan->children[0], &below));
+}
+
+static Plan *cut_below(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    Goal below;
+    ExprList groups;
+
+    switch (plan->kind) {
+    case PLAN_PROJECT:
+        below = order_goal_below(o, goal, plan, &plan->project.exprs);
+        return order_rebuild(o, plan, cut(o, plan->children[0], &below));
+    case PLAN_SORT: /* whole groups, for DISTINCT ON */
+        if (plan->sort.limit || plan->sort.offset || !goal->counts_groups)
+            return NULL;
+        return order_rebuild(o, plan, cut(o, plan->children[0], goal));
+    case PLAN_JOIN: return cut_join(o, plan, goal);
+    case PLAN_SETOP: return plan->setop.op <= SETOP_UNION ? cut_union(o, plan, goal) : NULL;
+    case PLAN_AGGREGATE:
+        return plan->aggregate.sets_count ? NULL
+                                          : cut_groups(o, plan, &plan->aggregate.groups, goal);
+    case PLAN_DISTINCT:
+        groups = plan->distinct.on.count ? plan->distinct.on : column_exprs(o, plan);
+        return cut_groups(o, plan, &groups, goal);
+    case PLAN_WINDOW: return cut_window(o, plan, goal);
+    default: return NULL;
+    }
+}
+
+/* Some of the plan's rows in any order, the wanted ones among them. NULL: no such plan. */
+static Plan *cut(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    Goal own = *goal;
+
+    if (goal->needs_ties && goal->keys_count == 0)
+        return NULL;
+    own.share = MIN(
+        MAX(goal->counts_groups ? goal->share : 0, goal->rows / MAX(plan->rows_estimate, 1)), 1);
+    Plan *best = cut_below(o, plan, &own);
+    if (plan->kind != PLAN_PROJECT)
+        best = cheaper(best, cut_stream(o, plan, &own));
+    return cheaper(best, cut_by_sort(o, plan, &own));
+}
+
+// --- LIMIT ---
+
+static Expr *binary(Optimiser *o, ExprKind kind, Expr *a, Expr *b)
+{
+    Expr *expr = expr_new(o->scope, kind, sql_type(OID_INT8), 2);
+
+    expr->args[0] = a;
+    expr->args[1] = b;
+    return expr;
+}
+
+static bool is_plain_count(const Expr *count)
+{
+    return count->type.oid == OID_INT8 && !expr_has_subquery(count) && !expr_is_volatile(count);
+}
+
+/* LIMIT + OFFSET, without overflow. Negative values are left for the LIMIT itself to refuse. */
+static Expr *rows_needed(Optimiser *o, const Plan *limit)
+{
+    Expr *parts[2] = {limit->limit.limit, limit->limit.offset};
+
+    if (!is_plain_count(parts[0]) || (parts[1] && !is_plain_count(parts[1])))
+        return NULL;
+    if (parts[1] == NULL)
+        return parts[0];
+    Expr *half = bigint(o, INT64_MAX / 4), *zero = bigint(o, 0);
+    Expr *sum = binary(o, EXPR_FUNC, binary(o, EXPR_LEAST, parts[0], half),
+                       binary(o, EXPR_LEAST, binary(o, EXPR_GREATEST, parts[1], zero), half));
+    sum->func.op = operator_exact("+", OID_INT8, OID_INT8);
+    sum->func.info = sum->func.op->func;
+    return simplify(o, sum);
+}
+
+static bool is_plain_sort(const Plan *plan)
+{
+    return plan->kind == PLAN_SORT && !plan->sort.limit && !plan->sort.offset;
+}
+
+static bool pays(const Optimiser *o, double cost, double instead)
+{
+    return paths_are_forced(o) ? isfinite(cost) : cost * EARLY_RISK < instead;
+}
+
+/* Improves the plan in the slot, and returns the cost of its wanted rows. */
+static double improve(Optimiser *o, Plan **slot, Goal goal)
+{
+    Plan *plan = *slot, *input = is_plain_sort(plan) ? plan->children[0] : plan;
+    const Plan *sort =
+        plan->kind == PLAN_DISTINCT && plan->distinct.on.count ? plan->children[0] : plan;
+
+    goal.share = MIN(goal.rows / MAX(input->rows_estimate, 1), 1);
+    double cost = input == plan ? estimate_partial_cost(plan, goal.share) : sorted_cost(input);
+    if (is_plain_sort(sort)) {
+        goal.keys = sort->sort.keys;
+        goal.keys_count = sort->sort.keys_count;
+    }
+    Goal whole = goal;
+    whole.needs_ties = false;
+    whole.needs_all_keys = true;
+    Stream stream = order_stream(o, input, &whole);
+    double streamed = order_stream_cost(&stream);
+    /* Reading everything in order risks nothing if it is no dearer. */
+    if (stream.plan && (stream.plan->cost <= MAX(cost, input->cost) || pays(o, streamed, cost))) {
+        *slot = stream.plan;
+        cost = streamed;
+    }
+    if (!goal.limit || !goal.keys_count || cost < COST_TRIVIAL || plan_is_volatile(plan))
+        return cost;
+    IdSet columns = idset_of_plan(o->scope, input);
+    goal = order_goal_within(o, &goal, &columns);
+    Plan *few = input == plan ? cut_below(o, input, &goal) : cut(o, input, &goal);
+    if (!pays(o, sorted_cost(few), cost) || (*slot != plan && sorted_cost(few) >= cost))
+        return cost;
+    *slot = input == plan ? few : order_rebuild(o, plan, few);
+    return sorted_cost(few);
+}
+
+static double improve_below(Optimiser *o, Plan **slot, Goal goal)
+{
+    Plan *plan = *slot;
+
+    if (plan->kind != PLAN_PROJECT && plan->kind != PLAN_LOCK_ROWS)
+        return improve(o, slot, goal);
+    if (plan->kind == PLAN_LOCK_ROWS) /* it may skip any number of rows */
+        goal.limit = NULL;
+    double own = MAX(plan->cost - plan->children[0]->cost, 0) *
+                 MIN(goal.rows / MAX(plan->rows_estimate, 1), 1);
+    double cost = improve_below(o, &plan->children[0], goal);
+    estimate_node(o, plan);
+    return cost + own;
+}
+
+void early_limit(Optimiser *o, Plan *limit)
+{
+    const Expr *count = limit->limit.limit;
+
+    estimate_node(o, limit);
+    /* With a subquery it may be a gate (unnest/guard.c), which passes all rows or none. */
+    if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
+        (count->kind == EXPR_CASE && expr_has_subquery(count)))
+        return;
+    Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
+                 .needs_ties = limit->limit.with_ties,
+                 .limit = rows_needed(o, limit)};
+    limit->cost = improve_below(o, &limit->children[0], goal);
+}
+
+// --- min and max ---
+
+/* Filters and projections over tables whose access path is still open. */
+static bool is_open(const Plan *plan)
+{
+    if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL)
+        return is_open(plan->children[0]) && is_open(plan->children[1]);
+    if (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        return is_open(plan->children[0]);
+    return plan->kind == PLAN_SCAN && plan->scan.method == SCAN_METHOD_NONE;
+}
+
+/* An unnested subquery that became a probe has one group at most. */
+static bool has_one_group(Optimiser *o, const Plan *aggregate)
+{
+    const ExprList *groups = &aggregate->aggregate.groups;
+    const Plan *scan = aggregate->children[0];
+    ExprList fixed =
+        groups->count && scan->kind == PLAN_SCAN ? ordered_fixed_exprs(o, scan) : (ExprList){0};
+
+    for (uint32_t i = 0; i < groups->count; i++) {
+        if (!list_has(&fixed, groups->data[i]))
+            return false;
+    }
+    return aggregate->aggregate.sets_count == 0;
+}
+
+/* A few of the input's rows, with columns of their own, that include the call's extreme. */
+static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
+{
+    bool is_max = strcmp(call->agg.info->name, "max") == 0;
+
+    if ((!is_max && strcmp(call->agg.info->name, "min") != 0) || call->agg.info->is_routine ||
+        call->agg.filter || call->args_count != 1)
+        return NULL;
+    Expr *test = expr_new(o->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);
+    test->test.negated = true;
+    test->args[0] = call->args[0];
+    Plan *input = aggregate->children[0];
+    bool may_be_null = !expr_is_not_null(input, call->args[0]);
+    if (expr_has_subquery(test) || expr_is_partial(test) ||
+        (may_be_null && aggregate->aggregate.groups.count))
+        return NULL;
+    Plan *filter = plan_over(o->scope, PLAN_FILTER, input);
+    array_push(o->scope, &filter->filter.conditions, test);
+    filter = plan_clone(o, filter, NULL);
+    origins_note(o, filter);
+    SortKey key = {filter->filter.conditions.data[0]->args[0], is_max, is_max};
+    input = may_be_null ? probe_plan(o, filter, &(ExprList){0}) : filter->children[0];
+    return input ? cut(o, input,
+                       &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = bigint(o, 1)})
+                 : NULL;
+}
+
+void early_min_max(Optimiser *o, Plan *aggregate)
+{
+    Plan *input = aggregate->children[0], *all = NULL;
+    const ExprList *calls = &aggregate->aggregate.aggs;
+
+    if (paths_are_off(o) || !is_open(input) || !has_one_group(o, aggregate) ||
+        plan_is_volatile(aggregate))
+        return;
+    for (uint32_t i = 0; i < calls->count; i++) {
+        Plan *rows = extreme_rows(o, aggregate, calls->data[i]), *before = all;
+        if (rows == NULL)
+            return;
+        all = rows;
+        if (before == NULL)
+            continue;
+        all = plan_over(o->scope, PLAN_SETOP, before);
+        all->children[1] = rows;
+        for (uint32_t k = 0; k < all->columns_count; k++)
+            all->columns[k].id = column_new(o);
+        estimate_node(o, all);
+    }
+    if (all == NULL || (all->cost >= input->cost && !paths_are_forced(o)))
+        return;
+    aggregate->children[0] = plan_over(o->scope, PLAN_PROJECT, all);
+    aggregate->children[0]->columns = input->columns;
+    aggregate->children[0]->project.exprs = column_exprs(o, all);
+}

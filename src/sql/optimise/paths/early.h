@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Plans that stop early. Once a subtree has its cheapest plan for all rows, a LIMIT above it asks
+// for plans that give the first rows sooner. These are new nodes that share the subtree's parts and
+// leave it unchanged, so that the cheaper one can be kept. One thread.
+#ifndef DBASPOT_SQL_OPTIMISE_PATHS_EARLY_H
+#define DBASPOT_SQL_OPTIMISE_PATHS_EARLY_H
+
+#include "sql/optimise/optimise_int.h"
+
+#define COST_TOP_ROW 0.04 /* of a row in a top-N sort */
+
+/* Which rows of a plan are wanted. */
+typedef struct Goal {
+    const SortKey *keys; /* over the plan's columns */
+    uint32_t keys_count;
+    bool needs_ties;     /* rows with the same keys as a wanted one are wanted too */
+    bool counts_groups;  /* `rows` counts distinct keys; implies needs_ties */
+    bool needs_all_keys; /* an order by the first keys only is of no use */
+    double rows;
+    double share; /* of the plan's rows, ties apart */
+    Expr *limit;  /* `rows` at run time; NULL: unknown */
+} Goal;
+
+/* A plan that gives all rows, sorted by the goal's first keys, without a pipeline breaker. */
+typedef struct Stream {
+    Plan *plan; /* NULL: there is none */
+    uint32_t sorted;
+    double share; /* of its rows that the goal reads */
+} Stream;
+
+/* order.c */
+Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal);
+/* Of the rows that the goal reads; infinite if there is no plan. */
+double order_stream_cost(const Stream *stream);
+/* The goal for the input of a node whose first columns are `exprs`. */
+Goal order_goal_below(Optimiser *o, const Goal *goal, const Plan *plan, const ExprList *exprs);
+/* The goal with only its leading keys that are over these columns. */
+Goal order_goal_within(Optimiser *o, const Goal *goal, const IdSet *columns);
+/* A copy of the node over another first child, with new estimates. */
+Plan *order_rebuild(Optimiser *o, const Plan *plan, Plan *child);
+/* Removes a sort if its input is cheaper to read in order. */
+void order_from_scan(Optimiser *o, Plan **slot);
+
+/* ordered_scan.c, ordered_join.c */
+Stream ordered_scan(Optimiser *o, const Plan *scan, const Goal *goal);
+Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal);
+/* The expressions that the scan's filters restrict to one value. */
+ExprList ordered_fixed_exprs(Optimiser *o, const Plan *scan);
+
+/* early.c. Chooses the input of a LIMIT, and estimates it. */
+void early_limit(Optimiser *o, Plan *limit);
+/* Reduces the input of min and max to rows from the ends of indexes. */
+void early_min_max(Optimiser *o, Plan *aggregate);
+/* LIMIT 1 over the plan. */
+Plan *early_first_row(Optimiser *o, Plan *plan);
+
+#endif

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of a scan's table in terms of the scan's columns. They are described once per statement,
+// and the SQL text of an index is bound only if the query could match it.
+#include "sql/optimise/index_match.h"
+#include "sql/optimise/paths/paths.h"
+
+#define PARTS_MAX 63 /* KeyBounds.null_safe has a bit for each */
+
+static KeyInfo describe(Optimiser *o, const Plan *scan, const Index *index)
+{
+    const Table *table = scan->scan.table;
+    KeyInfo key = {
+        .index = index, .count = key_sorted_count(table, index), .unique = !index || index->unique};
+
+    if (key.count > PARTS_MAX || paths_are_off(o) ||
+        (index && (index->clustered || index_is_inverted(index))))
+        return (KeyInfo){0};
+    key.ids = scope_new_array(o->scope, ColumnId, key.count + 1);
+    for (uint32_t part = 0; part < key.count; part++) {
+        uint32_t position = key_part_position(table, index, part);
+        key.has_exprs |= position == UINT32_MAX;
+        for (uint32_t i = 0; i < scan->columns_count - scan->scan.with_key; i++) {
+            if (scan->scan.column_at[i] == position)
+                key.ids[part] = scan->columns[i].id;
+        }
+    }
+    return key;
+}
+
+AccessSearch access_search(Optimiser *o, const Plan *scan, const ExprList *conjuncts)
+{
+    const Table *table = scan->scan.table;
+    uint64_t identity =
+        (uint64_t)table->object.oid << 32 | (scan->columns_count ? scan->columns->id : 0);
+    AccessSearch s = {.o = o,
+                      .scan = scan,
+                      .conjuncts = conjuncts,
+                      .own = idset_of_plan(o->scope, scan),
+                      .keys = u64map_get(o->keys, identity),
+                      .keys_count = table->indexes_count + 1};
+
+    if (s.keys)
+        return s;
+    s.keys = scope_new_array(o->scope, KeyInfo, s.keys_count);
+    for (uint32_t i = 0; i < s.keys_count; i++)
+        s.keys[i] = describe(o, scan, i ? table->indexes[i - 1] : NULL);
+    u64map_put(o->keys, identity, s.keys);
+    return s;
+}
+
+bool key_is_usable(const AccessSearch *s, KeyInfo *key)
+{
+    if (key->index == NULL || key->index->predicate_sql.len == 0)
+        return key->count > 0;
+    if (s->conjuncts->count == 0)
+        return false;
+    if (!key->is_predicate_bound)
+        key->predicate = index_predicate(s->o, s->scan, key->index);
+    key->is_predicate_bound = true;
+    return conjuncts_imply(s->conjuncts, &key->predicate);
+}
+
+const Expr *key_expr_uncast(const Expr *expr)
+{
+    while (expr->kind == EXPR_CAST && expr->type.typmod < 0) {
+        Oid from = expr->args[0]->type.oid, to = expr->type.oid;
+        bool is_text =
+            (from == OID_VARCHAR || from == OID_TEXT) && (to == OID_VARCHAR || to == OID_TEXT);
+        if (!is_text &&
+            !((from == OID_INT2 || from == OID_INT4) && (to == OID_INT4 || to == OID_INT8)))
+            break;
+        expr = expr->args[0];
+    }
+    return expr;
+}
+
+bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
+{
+    if (key->ids[part])
+        return expr_is_column(key_expr_uncast(expr), key->ids[part]);
+    if (!key->has_exprs || expr->args_count == 0)
+        return false;
+    if (key->exprs == NULL) {
+        IdSet used = idset_of_expr(s->o->scope, expr);
+        if (!idset_overlaps(&used, &s->own))
+            return false;
+        key->exprs = scope_new_array(s->o->scope, Expr *, key->count);
+        for (uint32_t i = 0; i < key->index->columns_count; i++)
+            key->exprs[i] = index_column_expr(s->o, s->scan, key->index, i);
+    }
+    return key->exprs[part] && expr_equal(key_expr_uncast(expr), key_expr_uncast(key->exprs[part]));
+}

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Joins that work row by row. A table is looked up through its indexes. Any other relation, such as
+// the aggregate that unnesting makes of a subquery, is planned again as a probe. See join_order.h.
+#include "sql/optimise/access.h"
+#include "sql/optimise/join_order.h"
+#include "sql/optimise/paths/early.h"
+#include "sql/optimise/paths/probe.h"
+#include "sql/plan/effects.h"
+
+/* Too few estimated left rows make a probe far dearer than they make a hash join. So its cost
+   counts more, and one run must be much cheaper than computing the whole relation. */
+#define PROBE_RISK     2.0
+#define PROBE_GAIN_MIN 10.0
+#define SEMI_ROWS      4.0 /* read before the first match */
+
+typedef struct Probe {
+    struct Probe *next;
+    ExprList conditions;
+    Plan *plan; /* NULL: there is none */
+} Probe;
+
+static BlockRel *single_rel(const JoinGraph *g, const JoinNode *node)
+{
+    return (node->set & (node->set - 1)) || node->plan ? NULL
+                                                       : &g->b->rels[__builtin_ctzll(node->set)];
+}
+
+static bool needs_one_match(JoinType op)
+{
+    return op == JOIN_SEMI || op == JOIN_ANTI || op == JOIN_MARK;
+}
+
+/* The conditions of joining one relation to a set. Equalities name its column first. */
+static ExprList join_conditions(const JoinGraph *g, RelMask left, RelMask right)
+{
+    Block *b = g->b;
+    const BlockRel *rel = &b->rels[__builtin_ctzll(right)];
+    ExprList out = {0};
+
+    if (rel->op != JOIN_INNER)
+        return rel->conds;
+    for (uint32_t i = 0; i < b->classes.count; i++) {
+        const EqualClass *class = &b->classes.data[i];
+        const ClassMember *outer = class_member_in(class, left),
+                          *inner = class_member_in(class, right);
+        if (outer && inner)
+            array_push(b->o->scope, &out, class_equality(b, class, inner->column, outer->column));
+    }
+    for (uint32_t i = 0; i < b->conds.count; i++) {
+        RelMask mask = b->conds.data[i].mask;
+        if ((mask & ~(left | right)) == 0 && (mask & left) && (mask & right))
+            array_push(b->o->scope, &out, b->conds.data[i].expr);
+    }
+    return out;
+}
+
+// --- index joins ---
+
+/* The path's conjuncts are the scan's filters, then the conditions. False if it uses none of these.
+ */
+static bool find_path(Optimiser *o, const Plan *scan, const ExprList *conditions, AccessPath *out)
+{
+    ExprList all = {0};
+    bool uses_outer = false;
+
+    if (scan->kind != PLAN_SCAN || scan->scan.method != SCAN_METHOD_NONE)
+        return false;
+    list_append(o->scope, &all, &scan->scan.filters);
+    list_append(o->scope, &all, conditions);
+    access_choose(o, scan, &all, out);
+    for (uint32_t i = scan->scan.filters.count; i < all.count; i++)
+        uses_outer |= out->served[i];
+    return uses_outer;
+}
+
+static double jump_cost(Optimiser *o, const Plan *scan)
+{
+    return table_size(o, scan->scan.table)->columnar * COST_COLUMNAR_JUMP;
+}
+
+/* In a copy of the scan, which other orders of the joins may still need. */
+static void use_index(Optimiser *o, Plan *join)
+{
+    Plan *scan = plan_copy(o, join->children[1]);
+    ExprList filters = scan->scan.filters;
+    AccessPath path;
+    bool found = find_path(o, scan, &join->join.conditions, &path);
+
+    ASSERT(found);
+    for (uint32_t i = 0; i < join->join.conditions.count; i++) {
+        if (!path.used[filters.count + i])
+            array_push(o->scope, &join->join.residual, join->join.conditions.data[i]);
+    }
+    access_apply(o, scan, &filters, &path);
+    scan->rows_estimate = path.rows;
+    join->children[1] = scan;
+}
+
+// --- probes ---
+
+static bool are_same(const ExprList *a, const ExprList *b)
+{
+    bool same = a->count == b->count;
+
+    for (uint32_t i = 0; same && i < a->count; i++)
+        same = expr_equal(a->data[i], b->data[i]);
+    return same;
+}
+
+static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
+{
+    ExprList all = {0};
+
+    for (const Probe *probe = rel->probes; probe; probe = probe->next) {
+        if (are_same(&probe->conditions, conditions))
+            return probe->plan;
+    }
+    Probe *probe = scope_new(o->scope, Probe);
+    *probe = (Probe){.next = rel->probes, .conditions = *conditions};
+    rel->probes = probe;
+    for (uint32_t i = 0; i < conditions->count; i++) {
+        if (expr_is_partial(conditions->data[i]))
+            return NULL;
+    }
+    list_append(o->scope, &all, &rel->local);
+    list_append(o->scope, &all, conditions);
+    Plan *logical = plan_filter(o->scope, rel->logical, &all);
+    if (probe_is_possible(logical))
+        probe->plan = probe_plan(
+            o, needs_one_match(rel->op) ? early_first_row(o, logical) : logical, &(ExprList){0});
+    return probe->plan;
+}
+
+void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *best)
+{
+    Optimiser *o = g->b->o;
+    BlockRel *rel = single_rel(g, right);
+    JoinNode node = {.left = left, .right = right, .method = JOIN_INDEX};
+    AccessPath path;
+
+    if (rel == NULL || rel->op == JOIN_ANTI_NULL ||
+        (rel->op == JOIN_MARK && !idset_has(&o->two_valued, rel->mark)) ||
+        left->cost + left->rows * COST_LOOKUP >= best->cost)
+        return;
+    ExprList conditions = join_conditions(g, left->set, right->set);
+    if (find_path(o, rel->plan, &conditions, &path)) {
+        double share = needs_one_match(rel->op) ? MIN(SEMI_ROWS / MAX(rel->matches, 1), 1) : 1;
+        node.cost = left->cost +
+                    left->rows * (MAX(path.cost * share, COST_LOOKUP) + jump_cost(o, rel->plan));
+        graph_offer(best, node);
+        return;
+    }
+    /* Without a rival, as when the order must be kept, any probe will do. */
+    double cost_max = best->left ? rel->cost / PROBE_GAIN_MIN : best->cost;
+    if (rel->logical == NULL || (best->left && rel->plan->kind == PLAN_SCAN) ||
+        cost_max < COST_NESTED_RUN ||
+        left->cost + left->rows * COST_NESTED_RUN * PROBE_RISK >= best->cost)
+        return;
+    node.method = JOIN_NESTED_LOOP;
+    node.probe = find_probe(o, rel, &conditions);
+    if (node.probe == NULL || probe_cost(node.probe) > cost_max)
+        return;
+    node.cost = left->cost + left->rows * probe_cost(node.probe) * PROBE_RISK;
+    graph_offer(best, node);
+}
+
+// --- semijoins from the right ---
+
+static bool is_integer(Oid type)
+{
+    return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
+}
+
+/* The right side's columns, if the conditions are equalities that each left row satisfies with at
+   most one combination of their values. */
+static bool semi_columns(Optimiser *o, const BlockRel *semi, IdSet *out)
+{
+    IdSet own = idset_of_plan(o->scope, semi->plan);
+    Expr *inner, *outer;
+
+    for (uint32_t i = 0; i < semi->conds.count; i++) {
+        if (!condition_separates(o, semi->conds.data[i], &own, &inner, &outer) ||
+            inner->kind != EXPR_COLUMN || expr_is_volatile(outer))
+            return false;
+        Oid a = inner->type.oid, b = outer->type.oid;
+        if (a != b && !(is_integer(a) && is_integer(b)) && !(a == OID_TEXT && b == OID_VARCHAR) &&
+            !(a == OID_VARCHAR && b == OID_TEXT))
+            return false;
+        idset_add(o->scope, out, inner->column.id);
+    }
+    return true;
+}
+
+void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
+                           JoinNode *best)
+{
+    Optimiser *o = g->b->o;
+    const BlockRel *table = single_rel(g, left), *semi = single_rel(g, right);
+    AccessPath path;
+
+    if (table == NULL || semi == NULL || right->cost + right->rows * COST_LOOKUP >= best->cost ||
+        !semi_columns(o, semi, &(IdSet){0}) || !find_path(o, table->plan, &semi->conds, &path))
+        return;
+    double each = COST_GROUP_ROW + path.cost + jump_cost(o, table->plan);
+    graph_offer(best, (JoinNode){.cost = right->cost + right->rows * each,
+                                 .left = left,
+                                 .right = right,
+                                 .method = JOIN_INDEX,
+                                 .reversed = true});
+}
+
+static void reverse(Optimiser *o, const BlockRel *semi, Plan *join)
+{
+    IdSet columns = {0};
+
+    semi_columns(o, semi, &columns);
+    join->children[1] = join->children[0];
+    join->children[0] =
+        plan_over(o->scope, PLAN_DISTINCT, plan_narrow(o->scope, semi->plan, &columns));
+    join->join.type = JOIN_INNER;
+}
+
+void lookup_plan(const JoinGraph *g, const JoinNode *node, Plan *join)
+{
+    if (node->probe) {
+        join->children[1] = node->probe;
+        join->join.dependent = true;
+        join->join.conditions = (ExprList){0};
+        return;
+    }
+    if (node->reversed)
+        reverse(g->b->o, single_rel(g, node->right), join);
+    else if (join->join.type == JOIN_INNER)
+        join->join.conditions = join_conditions(g, node->left->set, node->right->set);
+    use_index(g->b->o, join);
+    join->children[1]->scan.is_ordered = node->keeps_order;
+}

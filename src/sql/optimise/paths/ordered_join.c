@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Joins in a wanted order and without start-up cost: one relation is read in that order, and the
+// others are looked up row by row, the one that leaves the fewest rows first.
+#include "sql/optimise/join_order.h"
+#include "sql/optimise/paths/early.h"
+
+#include <math.h>
+
+/* A sort key on another relation may have an equal column in this one. */
+static Goal goal_of_rel(const Block *b, const Goal *goal, uint32_t rel)
+{
+    SortKey *keys = scope_new_array(b->o->scope, SortKey, goal->keys_count + 1);
+    Goal own = *goal;
+
+    for (uint32_t i = 0; i < goal->keys_count; i++) {
+        keys[i] = goal->keys[i];
+        for (uint32_t c = 0; block_mask(b, keys[i].expr) != rel_bit(rel) && c < b->classes.count;
+             c++) {
+            const EqualClass *class = &b->classes.data[c];
+            const ClassMember *member = class_member_in(class, rel_bit(rel));
+            for (uint32_t m = 0; member && m < class->members.count; m++) {
+                if (expr_is_column(keys[i].expr, class->members.data[m].column->column.id))
+                    keys[i].expr = member->column;
+            }
+        }
+    }
+    own.keys = keys;
+    return order_goal_within(b->o, &own, &b->rels[rel].columns);
+}
+
+/* NULL if no other relation of `all` can be looked up. */
+static JoinNode *extend(const JoinGraph *g, const JoinNode *left, RelMask all)
+{
+    JoinNode *best = NULL;
+
+    for (RelMask rest = all & ~left->set; rest; rest &= rest - 1) {
+        JoinNode *right = scope_new_array(g->b->o->scope, JoinNode, 2), *join = right + 1;
+        graph_leaf(g, (uint32_t)__builtin_ctzll(rest), right);
+        if (!graph_joinable(g, left, right))
+            continue;
+        *join = (JoinNode){.set = left->set | right->set, .cost = INFINITY};
+        join->rows = graph_rows(g, join->set);
+        if (best && join->rows >= best->rows)
+            continue;
+        lookup_offer(g, left, right, join);
+        if (join->left)
+            best = join;
+    }
+    return best;
+}
+
+Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal)
+{
+    const JoinChoice *choice = u64map_get(o->joins, (uintptr_t)plan);
+    const JoinGraph *g = choice->graph;
+    RelMask all = choice->node->set;
+    Stream best = {0};
+
+    for (RelMask rest = all & ~g->operators; rest; rest &= rest - 1) {
+        uint32_t rel = (uint32_t)__builtin_ctzll(rest);
+        Goal own = goal_of_rel(g->b, goal, rel);
+        own.share = MIN(MAX(own.share, 1 / MAX(g->b->rels[rel].rows, 1)), 1);
+        Stream stream = order_stream(o, g->b->rels[rel].plan, &own);
+        if (order_stream_cost(&stream) >= order_stream_cost(&best))
+            continue;
+        JoinNode *node = scope_new(o->scope, JoinNode);
+        graph_leaf(g, rel, node);
+        node->plan = stream.plan;
+        node->cost = stream.plan->cost;
+        while (node && node->set != all) {
+            node = extend(g, node, all);
+            if (node)
+                node->keeps_order = goal->keys_count > 0;
+        }
+        stream.plan = node ? graph_plan(g, node) : NULL;
+        if (order_stream_cost(&stream) < order_stream_cost(&best))
+            best = stream;
+    }
+    if (best.plan)
+        best.plan = graph_reshape(o, best.plan, plan);
+    return best;
+}

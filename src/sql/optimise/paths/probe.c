@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Trial plans for probes; see probe.h.
+#include "sql/optimise/paths/probe.h"
+
+#define TRIALS_MAX      48 /* trials nest, so their number could grow exponentially */
+#define NODES_MAX       64
+#define COST_ROUND_TRIP 200.0
+
+/* An uncorrelated subquery would run again with every probe. */
+static bool find_repeated(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count == 0;
+    return true;
+}
+
+static void check_expr(void *found, Expr **expr)
+{
+    *(bool *)found |= expr_is_volatile(*expr);
+    expr_walk(*expr, find_repeated, found);
+}
+
+static bool is_repeatable(const Plan *plan, uint32_t *nodes)
+{
+    bool found = false;
+
+    if (plan == NULL)
+        return true;
+    if (++*nodes > NODES_MAX || plan->kind == PLAN_MODIFY || plan->kind == PLAN_LOCK_ROWS ||
+        plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE || plan->kind == PLAN_FUNCTION ||
+        (plan->kind == PLAN_VIRTUAL && !plan->virtual_table.view))
+        return false;
+    plan_each_expr((Plan *)plan, check_expr, &found);
+    return !found && is_repeatable(plan->children[0], nodes) &&
+           is_repeatable(plan->children[1], nodes);
+}
+
+bool probe_is_possible(const Plan *plan)
+{
+    return is_repeatable(plan, &(uint32_t){0});
+}
+
+Plan *probe_plan(Optimiser *o, const Plan *logical, const ExprList *conditions)
+{
+    if (paths_are_off(o) || o->trials == TRIALS_MAX)
+        return NULL;
+    o->trials++;
+    Plan *plan = plan_copy(o, logical);
+    if (push_conditions(o, &plan, conditions) == OK)
+        return plan;
+    error_clear(o->ctx);
+    return NULL;
+}
+
+static double remote_cost(const Plan *plan)
+{
+    if (plan == NULL)
+        return 0;
+    if (plan->kind == PLAN_SCAN)
+        return relation_is_sharded(plan->scan.table->relation_id) ? COST_ROUND_TRIP : 0;
+    return remote_cost(plan->children[0]) + remote_cost(plan->children[1]);
+}
+
+double probe_cost(const Plan *plan)
+{
+    return COST_NESTED_RUN + plan->cost + remote_cost(plan);
+}

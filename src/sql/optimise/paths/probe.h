@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Probes: subplans that run once for each outer row, with that row's values pushed into them. One
+// thread.
+#ifndef DBASPOT_SQL_OPTIMISE_PATHS_PROBE_H
+#define DBASPOT_SQL_OPTIMISE_PATHS_PROBE_H
+
+#include "sql/optimise/optimise_int.h"
+
+/* True if running the plan many times changes nothing, and costs what the estimates say. */
+bool probe_is_possible(const Plan *plan);
+/* Optimises a copy of the plan with the conditions. NULL once the statement has had many trials. */
+Plan *probe_plan(Optimiser *o, const Plan *logical, const ExprList *conditions);
+/* Of one run of such a plan. */
+double probe_cost(const Plan *plan);
+
+#endif
