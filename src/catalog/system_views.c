@@ -169,6 +169,8 @@ const SystemView *system_view_rows(uint32_t *count)
     return tables.views;
 }
 
+#define FIRST_BATCH_ROWS 64
+
 struct RowWriter {
     Ctx *ctx;
     Scope *scope;
@@ -176,7 +178,8 @@ struct RowWriter {
     const SystemViewScan *scan;
     uint32_t *vector_at; /* by the view's columns: where in a batch, UINT32_MAX: not wanted */
     ARRAY(Batch) batches;
-    uint32_t row; /* in the last batch */
+    uint32_t capacity; /* of the last batch */
+    uint32_t row;      /* in the last batch */
     uint32_t column;
     const char *override; /* see writer_override */
 };
@@ -192,6 +195,11 @@ const Catalog *writer_catalog(RowWriter *writer)
     return writer->catalog;
 }
 
+const SystemViewScan *writer_scan(const RowWriter *writer)
+{
+    return writer->scan;
+}
+
 Scope *writer_scope(RowWriter *writer)
 {
     return writer->scope;
@@ -202,6 +210,7 @@ static void begin_batch(RowWriter *writer)
     const SystemViewScan *scan = writer->scan;
     Batch batch = {.columns_count = scan->columns_count};
 
+    writer->capacity = writer->batches.count ? BATCH_ROWS_MAX : FIRST_BATCH_ROWS;
     batch.columns = scope_new_array(writer->scope, Vector, scan->columns_count + 1);
     for (uint32_t i = 0; i < scan->columns_count; i++) {
         int64_t oid = scan->view->oid;
@@ -215,7 +224,7 @@ static void begin_batch(RowWriter *writer)
                               column->value.is_null ? NULL : column->value.bytes);
         else
             vector_init_flat(&batch.columns[i], writer->scope, sql_type(column->type),
-                             BATCH_ROWS_MAX);
+                             writer->capacity);
     }
     array_push(writer->scope, &writer->batches, batch);
     writer->row = 0;
@@ -247,7 +256,7 @@ static Vector *overridden_column(RowWriter *writer)
         return NULL;
     Vector *v = &array_last(&writer->batches).columns[writer->vector_at[at]];
     if (v->form == VECTOR_CONST && vector_copy_flat(writer->ctx, writer->scope, (Vector[]){*v},
-                                                    BATCH_ROWS_MAX, false, v) != OK)
+                                                    writer->capacity, false, v) != OK)
         return NULL;
     if (v->validity)
         bitmap_set(v->validity, writer->row);
@@ -261,7 +270,7 @@ static Vector *next_column(RowWriter *writer)
 
     if (writer->override)
         return overridden_column(writer);
-    if (writer->column == 0 && (writer->batches.count == 0 || writer->row == BATCH_ROWS_MAX))
+    if (writer->column == 0 && (writer->batches.count == 0 || writer->row == writer->capacity))
         begin_batch(writer);
     while (writer->column < view->columns_count && view->columns[writer->column].fixed)
         writer->column++;
@@ -341,7 +350,7 @@ void writer_null(RowWriter *writer)
     if (v == NULL)
         return;
     memset((char *)v->values + (size_t)writer->row * phys_size[v->phys], 0, phys_size[v->phys]);
-    bitmap_clear(vector_make_validity(v, writer->scope, BATCH_ROWS_MAX), writer->row);
+    bitmap_clear(vector_make_validity(v, writer->scope, writer->capacity), writer->row);
 }
 
 /* The next column's type, whether it is wanted or not. */

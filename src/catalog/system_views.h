@@ -45,7 +45,13 @@ typedef struct SystemViewScan {
     const SystemView *view;
     const uint32_t *column_at;
     uint32_t columns_count;
+    /* Rows in which column `key_at` has another value may be left out. NULL: none. */
+    const Datum *key;
+    uint32_t key_at;
 } SystemViewScan;
+
+/* True if the view finds its rows by this column without going through the whole catalog. */
+bool system_view_has_key(const SystemView *view, uint32_t column);
 
 /* All rows of a view with a function, in batches that lie in `scope`. */
 Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
@@ -68,6 +74,7 @@ void writer_acl(RowWriter *writer, const Object *object);
 RowWriter *writer_override(RowWriter *writer, const char *column);
 void writer_column_acl(RowWriter *writer, Oid table, int attnum);
 void writer_end(RowWriter *writer);
+const SystemViewScan *writer_scan(const RowWriter *writer);
 Scope *writer_scope(RowWriter *writer);
 const Catalog *writer_catalog(RowWriter *writer);
 

@@ -7,6 +7,7 @@
 #include "catalog/external/external.h"
 #include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@ static Status walk(Ctx *ctx, RowWriter *writer, const Catalog *catalog, ObjectKi
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, kind, visit, &walk);
+    view_each(writer, kind, visit, &walk);
     return ctx->error.status;
 }
 

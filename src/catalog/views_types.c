@@ -5,6 +5,7 @@
 #include "catalog/external/external.h"
 #include "catalog/routine/views.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 #include "func/func.h"
 #include "func/index/opclass.h"
 #include "types/cast.h"
@@ -135,6 +136,8 @@ Status view_pg_type(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const TypeInfo *types = type_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
+        if (!view_wants(writer, types[i].oid, types[i].name))
+            continue;
         const Object *extension = view_type_extension(catalog, &types[i]);
         if (extension || types[i].extension == NULL)
             view_write_type(

@@ -2,7 +2,7 @@
 //
 // System views: the catalog writes all rows, in the columns that the plan wants, when the pipeline
 // is about to run.
-#include "exec/exec_int.h"
+#include "exec/eval/eval.h"
 
 #include "catalog/system_views.h"
 
@@ -18,6 +18,7 @@ typedef struct VirtualRows {
     struct VirtualRows *next;
     Scope *scope; /* its own: workers may not share one */
     const Plan *plan;
+    const Datum *key; /* NULL: all rows */
     Batch *batches;
     uint32_t batches_count;
 } VirtualRows;
@@ -30,7 +31,9 @@ static Status write_rows(Ctx *ctx, Scope *scope, const ExecEnv *env, VirtualRows
 {
     const SystemViewScan scan = {.view = out->plan->virtual_table.view,
                                  .column_at = out->plan->virtual_table.column_at,
-                                 .columns_count = out->plan->columns_count};
+                                 .columns_count = out->plan->columns_count,
+                                 .key = out->key,
+                                 .key_at = out->plan->virtual_table.key_at};
 
     return system_view_batches(ctx, scope, env->catalog, &scan, &out->batches, &out->batches_count);
 }
@@ -73,11 +76,20 @@ static Status virtual_prepare(Query *query, Source *source, uint32_t *morsels)
     VirtualSource *self = (VirtualSource *)source;
     VirtualRows own = {.plan = self->plan}, *rows = &own;
     const Query *root = query;
+    Eval *eval;
+    Datum key;
 
     *morsels = 1;
     while (root->parent)
         root = root->parent;
-    if (root == query) {
+    if (self->plan->virtual_table.key) {
+        TRY(eval_compile(query->caller, self->plan->virtual_table.key, NULL, &eval));
+        TRY(eval_datum(query->caller, eval, &key));
+        if (key.is_null)
+            goto done;
+        own.key = &key;
+    }
+    if (root == query || own.key) {
         TRY(write_rows(query->ctx, query->scope, query->env, rows));
     } else {
         Query *shared = (Query *)root; /* what its lock guards may change */

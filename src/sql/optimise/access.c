@@ -11,7 +11,6 @@
 #define GROWN_DISTINCT    200.0
 /* Of the rows, for each byte of a prefix. */
 #define PREFIX_BYTE_SHARE 0.2
-#define FORCED_PENALTY    1e6
 #define TRIALS_MAX        8
 #define CANDIDATES_MIN    16
 #define CANDIDATES_MAX    100000
@@ -119,7 +118,7 @@ static double full_cost(Optimiser *o, const Plan *scan)
 
     if (scan->scan.table->statistics == NULL)
         rows = MAX(rows, GROWN_ROWS);
-    return rows * row_cost(o, scan) + (paths_are_forced(o) ? FORCED_PENALTY : COST_LOOKUP);
+    return rows * row_cost(o, scan) + (paths_are_forced(o) ? COST_FORCED : COST_LOOKUP);
 }
 
 static double filters_cost(const ExprList *conjuncts, const AccessPath *path)

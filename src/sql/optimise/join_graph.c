@@ -320,6 +320,8 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     double both = left->cost + right->cost;
     bool mirrored = op == JOIN_INNER || op == JOIN_LEFT || op == JOIN_SEMI || op == JOIN_ANTI;
 
+    if (paths_are_forced(g->b->o))
+        both += COST_FORCED * left->rows;
     g->b->o->statement->joins_tried++;
     out->cost = INFINITY;
     out->left = NULL;

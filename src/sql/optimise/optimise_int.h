@@ -238,6 +238,7 @@ double sample_selectivity(Optimiser *o, const ExprList *conditions, double other
 #define COST_SORT_ROW        0.02 /* times log2(rows) */
 #define COST_NESTED_PAIR     0.01
 #define COST_NESTED_RUN      5.0  /* of starting a subplan for one row */
+#define COST_FORCED          1e6  /* of the alternatives, when fast paths are forced */
 #define COST_FRAGMENT        20.0 /* of starting one */
 #define COST_REMOTE_FACTOR   50.0 /* of reading whole rows from shards */
 

@@ -252,6 +252,8 @@ static void estimate_source(Optimiser *o, Plan *plan)
         break;
     }
     plan->cost = plan->rows_estimate * COST_SCAN_ROW;
+    if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.view)
+        access_system_view(o, plan);
 }
 
 void estimate_node(Optimiser *o, Plan *plan)

@@ -152,7 +152,7 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
         return;
     }
     /* Without a rival, as when the order must be kept, any probe will do. */
-    double cost_max = best->left ? rel->cost / PROBE_GAIN_MIN : best->cost;
+    double cost_max = best->left && !paths_are_forced(o) ? rel->cost / PROBE_GAIN_MIN : best->cost;
     if (rel->logical == NULL || (best->left && rel->plan->kind == PLAN_SCAN) ||
         cost_max < COST_NESTED_RUN ||
         left->cost + left->rows * COST_NESTED_RUN * PROBE_RISK >= best->cost)
