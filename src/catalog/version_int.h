@@ -25,6 +25,9 @@ typedef struct GroupMember {
     struct GroupMember *next;
 } GroupMember;
 
+/* As a parent: all objects of the kind. Only schemas have this group. */
+#define GROUP_ALL UINT32_MAX
+
 static inline uint64_t group_key(ObjectKind kind, Oid parent, Str name)
 {
     return (parent ? parent : hash_xxh64(name.ptr, name.len)) << 8 | kind;
@@ -144,6 +147,8 @@ static inline void version_add(CatalogVersion *version, Entry *entry)
 {
     u64map_put(version->by_oid, entry->object->oid, entry);
     strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
+    if (entry->object->kind == OBJECT_SCHEMA)
+        group_add(version, entry->object, GROUP_ALL);
     if (entry->object->kind > OBJECT_ANY_CLASS) {
         const ClassObject *object = (const ClassObject *)entry->object;
         group_add(version, entry->object, 0);

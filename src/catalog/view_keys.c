@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The key columns of system views, and how each leads to catalog objects. See view_keys.h.
+// The key columns of system views, and how each leads to catalog objects: by oid, by name in
+// each schema, or through the table. See view_keys.h.
 #include "catalog/view_keys.h"
 
 typedef enum KeyKind {

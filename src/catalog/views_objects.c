@@ -5,11 +5,13 @@
 #include "base/array.h"
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
+#include "catalog/external/property.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/views.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 
 #include <ctype.h>
 
@@ -37,7 +39,7 @@ static Status walk(Ctx *ctx, RowWriter *writer, const Catalog *catalog, ObjectKi
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, kind, visit, &walk);
+    view_each(writer, kind, visit, &walk);
     return ctx->error.status;
 }
 
@@ -272,7 +274,7 @@ Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const ViewWalk self = {ctx, writer, catalog};
 
     for (uint32_t i = 0; i < count; i++) {
-        if (is_hidden(catalog, &views[i]))
+        if (!view_wants(writer, views[i].oid, views[i].name) || is_hidden(catalog, &views[i]))
             continue;
         Object object = {.oid = views[i].oid,
                          .schema = schema_of(&views[i]),
@@ -448,6 +450,15 @@ static bool write_index_attributes(void *arg, const Object *object)
                             .type = index->columns[i].key.type,
                             .number = (int)i + 1});
     }
+    for (uint32_t i = 0; i < index->included_count; i++) {
+        const Column *column = column_by_id(table, index->included[i]);
+
+        write_attribute_row(walk->writer,
+                            &(AttributeRow){.relation = object->oid,
+                                            .name = column->name,
+                                            .type = column->type,
+                                            .number = (int)(index->columns_count + i) + 1});
+    }
     return true;
 }
 
@@ -458,6 +469,8 @@ Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const SystemView *views = system_view_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
+        if (!view_wants(writer, views[i].oid, views[i].name))
+            continue;
         for (uint32_t k = 0; k < views[i].columns_count && !is_hidden(catalog, &views[i]); k++)
             write_attribute_row(writer, &(AttributeRow){.relation = views[i].oid,
                                                         .name = str_from(views[i].columns[k].name),
@@ -684,13 +697,12 @@ Status view_pg_constraint(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 static bool write_database(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
-    bool template0 = object->oid == OID_DATABASE_TEMPLATE0;
 
     writer_int(w, object->oid);
     writer_text(w, object->name);
     writer_int(w, object->owner);
-    writer_bool(w, template0 || object->oid == OID_DATABASE_TEMPLATE1);
-    writer_bool(w, !template0);
+    writer_bool(w, database_is_template(object));
+    writer_bool(w, database_allows_connections(object));
     writer_int(w, ((const Database *)object)->connection_limit);
     writer_acl(w, object);
     writer_end(w);

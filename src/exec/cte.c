@@ -72,11 +72,46 @@ typedef struct RecursiveSource {
     AggTable *seen; /* UNION; NULL: UNION ALL */
     RowStore working[2];
     Scope *scopes[2]; /* of the working tables, in turn */
+    Scope *scratch;
     uint32_t reading;
     uint32_t next; /* batch of the working table being read */
     CteSlot slot;
     const SqlType *types;
+    /* A step that is built once and run again, from `input` to `output`; may be NULL. */
+    Query *step;
+    RowStore input, output;
 } RecursiveSource;
+
+/* Its stages keep nothing from one batch to the next. */
+static bool is_stateless(const Plan *plan)
+{
+    while (plan->kind == PLAN_FILTER || plan->kind == PLAN_PROJECT ||
+           (plan->kind == PLAN_JOIN && (plan->join.method == JOIN_INDEX || plan->join.dependent)))
+        plan = plan->children[0];
+    return plan->kind == PLAN_CTE_REF;
+}
+
+/* Building a step costs more than running it on a few rows. */
+static Status run_part(Worker *worker, RecursiveSource *self, const NestedRun *run, RowStore *to)
+{
+    Status st = OK;
+    const Query *parent = worker->query;
+
+    if (run->plan != self->plan->children[1] || self->input.batches.count > 1 ||
+        parent->env->counters || !is_stateless(run->plan))
+        return query_run_nested(worker, run, to);
+    if (self->step == NULL) {
+        self->step = query_new(worker->ctx, scope_open(worker->scope, "recursion step"),
+                               parent->env, parent, parent->outer);
+        self->step->workers_max = 1;
+        TRY(build_plan(self->step, run->plan, store_stage_new(self->step, &self->output)));
+    }
+    self->output = *to;
+    TRY(query_execute(self->step));
+    *to = self->output;
+done:
+    return st;
+}
 
 /* Runs a plan into the other working table, without the rows seen before. */
 static Status fill_working(Worker *worker, RecursiveSource *self, const Plan *plan)
@@ -84,18 +119,18 @@ static Status fill_working(Worker *worker, RecursiveSource *self, const Plan *pl
     Status st = OK;
     uint32_t filling = !self->reading;
     RowStore *to = &self->working[filling], produced;
-    NestedRun run = {.plan = plan, .scope = scope_open(worker->scope, "recursion")};
+    NestedRun run = {.plan = plan, .scope = self->scratch};
     uint32_t added[BATCH_ROWS_MAX], count;
     Batch fresh;
 
     scope_reset(self->scopes[filling]);
     row_store_init(to, self->scopes[filling], self->types, self->plan->columns_count);
     if (self->seen == NULL) {
-        TRY(query_run_nested(worker, &run, to));
+        TRY(run_part(worker, self, &run, to));
         goto done;
     }
     row_store_init(&produced, run.scope, self->types, self->plan->columns_count);
-    TRY(query_run_nested(worker, &run, &produced));
+    TRY(run_part(worker, self, &run, &produced));
     for (uint32_t i = 0; i < produced.batches.count; i++) {
         const Batch *batch = &produced.batches.data[i];
         TRY(agg_table_add_new(worker->ctx, self->seen, batch, added, &count));
@@ -103,7 +138,7 @@ static Status fill_working(Worker *worker, RecursiveSource *self, const Plan *pl
         TRY(row_store_append(worker->ctx, to, &fresh));
     }
 done:
-    scope_close(run.scope);
+    scope_reset(run.scope);
     return st;
 }
 
@@ -131,7 +166,7 @@ static Status recursive_next(Worker *worker, Source *source, void *state UNUSED,
 
     out->rows_count = 0;
     if (rows->rows_count && self->next == rows->batches.count) {
-        self->slot.rows = rows;
+        self->input = *rows;
         TRY(fill_working(worker, self, self->plan->children[1]));
         self->reading = !self->reading;
         self->next = 0;
@@ -157,9 +192,10 @@ Status build_recursive(Query *query, const Plan *plan, Stage *to)
     self->types = column_types(query->scope, plan);
     self->scopes[0] = scope_open(query->scope, "working table");
     self->scopes[1] = scope_open(query->scope, "working table");
+    self->scratch = scope_open(query->scope, "recursion");
     if (plan->cte.distinct)
         self->seen = agg_table_new(query->scope, self->types, plan->columns_count, 0);
-    add_slot(query, &self->slot, plan->cte.id, &self->working[0]);
+    add_slot(query, &self->slot, plan->cte.id, &self->input);
     pipeline_add(query, &self->source, to);
     return OK;
 }

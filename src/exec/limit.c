@@ -5,6 +5,7 @@
 #include "exec/limit.h"
 
 #include "exec/eval/eval.h"
+#include "exec/gate.h"
 
 #include "types/compare.h"
 
@@ -213,6 +214,17 @@ uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read
         return 0;
     uint64_t wanted = MIN(limit_rows_wanted(next), max) + self->plan->limit.with_ties;
     return (uint32_t)MIN(MAX(wanted + read / 2, 1), max);
+}
+
+uint64_t limit_take_offset(Stage *next)
+{
+    if (next == (Stage *)gate_find(next))
+        next = next->next;
+    LimitStage *self = (LimitStage *)next;
+    if (next->ops != &limit_ops || self->plan->children[0]->kind != PLAN_SCAN)
+        return 0;
+    self->seen = (uint64_t)self->offset;
+    return self->seen;
 }
 
 Status build_limit(Query *query, const Plan *plan, Stage *to)

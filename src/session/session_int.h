@@ -45,7 +45,8 @@ typedef struct Prepared {
     uint64_t plan_epoch; /* the session's when the plan was made */
     bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;
-    uint64_t text_hash; /* of the statement, 0: not needed yet */
+    uint64_t text_hash;     /* of the statement, 0: not needed yet */
+    uint32_t custom_misses; /* runs since a custom plan last paid */
     PreparedTwin twin;
     NestedQuery *call; /* of CALL and DO, once run */
 } Prepared;
@@ -160,7 +161,9 @@ struct Session {
     uint64_t search_path_version;
     char schema_name[NAME_BYTES_MAX]; /* info.schema */
     bool search_path_stale;           /* or the role: names may mean other things */
-    uint64_t plan_epoch;              /* identifies the role, search path and planner settings */
+    bool avoided_index; /* see BindEnv: plans are made again in the next transaction */
+    uint32_t plan_generation;
+    uint64_t plan_epoch; /* identifies the role, search path and planner settings */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */

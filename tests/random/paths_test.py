@@ -217,11 +217,12 @@ def check_schema(seed, ours, theirs, unseen):
         prepare, execute = f"deallocate all; prepare q ({', '.join(kinds)}) as {text}", f"execute q ({', '.join(values)})"
         wanted = outcome(theirs, f"{prepare}; {execute}")
         assert wanted[0] == "rows", (text, wanted)
-        for mode in "on", "force":
-            found = outcome(ours, f"set dbaspot.fast_paths = {mode}; {prepare}; {execute}")
+        for mode, cache in ("on", "auto"), ("force", "force_custom_plan"), ("force", "force_generic_plan"):
+            found = outcome(ours, f"set dbaspot.fast_paths = {mode}; set plan_cache_mode = {cache}; {prepare}; {execute}")
             arrange = list if is_ordered else lambda rows: sorted(rows, key=repr)
             if found[0] != "rows" or arrange(plain(found[1])) != arrange(plain(wanted[1])):
-                print(f"--- seed {seed}, {mode}", *(line for line in script if line.startswith("create")), prepare,
+                print(f"--- seed {seed}, {mode}, {cache}",
+                      *(line for line in script if line.startswith("create")), prepare,
                       execute, f"wanted {wanted[1]}"[:300], f"found  {found[1:]}"[:300], sep="\n")
                 failed = 1
         if failed:

@@ -17,6 +17,24 @@ typedef struct IndexScan {
     uint64_t read;
 } IndexScan;
 
+/* Every index entry stands for a row, so an OFFSET need not fetch any. */
+static Status skip_offset(Worker *worker, IndexScan *self)
+{
+    Status st = OK;
+
+    for (uint64_t left = limit_take_offset(self->table->to); left; left -= self->rows.count) {
+        TRY(ctx_check_cancel(worker->ctx));
+        scope_reset(worker->batch);
+        self->rows.count = 0;
+        TRY(key_cursor_next(self->cursor, worker->batch, (uint32_t)MIN(left, FETCH_ROWS_MAX),
+                            &self->rows));
+        if (self->rows.count == 0)
+            break;
+    }
+done:
+    return st;
+}
+
 /* There is one morsel, so the calling thread reads it. */
 static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
@@ -28,6 +46,8 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
         return self->table->source.ops->prepare(query, &self->table->source, morsels);
     *morsels = 1;
     TRY(scan_filter_new(query->caller, self->table->plan, &self->filter));
+    if (self->filter == NULL && scan_uses_index(&self->table->plan->scan))
+        TRY(skip_offset(query->caller, self));
 done:
     return st;
 }

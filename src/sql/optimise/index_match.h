@@ -10,6 +10,8 @@
 
 /* A column of the index over the scan's columns; NULL if the scan does not read them all. */
 Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint32_t column);
+/* False if the index is newer than the transaction's snapshot. */
+bool index_is_readable(Optimiser *o, const Index *index);
 /* The conjuncts of a partial index's predicate; one false one if the scan lacks its columns. */
 ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index);
 bool conjuncts_imply(const ExprList *known, const ExprList *wanted);

@@ -309,6 +309,8 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
     PlanColumn *columns = (*slot)->columns;
     uint32_t count = (*slot)->columns_count;
 
+    if (exact)
+        columns_note_read(o, *slot);
     if (!o->env->planner.as_written)
         TRY(push_conditions(o, slot, &none));
     *slot = plan_shaped(o->scope, *slot, columns, count);

@@ -93,6 +93,8 @@ bool expr_is_true(const Expr *expr);
 bool expr_is_false(const Expr *expr);
 /* Volatile, other than through uncorrelated subqueries, which run once. */
 bool expr_varies(const Expr *expr);
+/* Without the casts that keep every value and its order. */
+const Expr *expr_uncast(const Expr *expr);
 void list_append(Scope *scope, ExprList *to, const ExprList *from);
 /* NULL if the plan does not make the column. */
 const PlanColumn *plan_column(const Plan *plan, ColumnId id);
@@ -196,6 +198,8 @@ typedef struct ColumnOrigin {
 const TableSize *table_size(Optimiser *o, const Table *table);
 /* Walks the whole plan, subqueries too, and notes where columns come from. */
 void origins_note(Optimiser *o, Plan *plan);
+/* Adds the plan's columns to Optimiser.referenced. */
+void columns_note_read(Optimiser *o, const Plan *plan);
 /* NULL: the column is computed. */
 const ColumnOrigin *column_origin(Optimiser *o, ColumnId id);
 /* Distinct values of an expression among `rows` rows. */
@@ -260,6 +264,8 @@ double estimate_groups(Optimiser *o, const ExprList *groups, double rows);
 Status push_conditions(Optimiser *o, Plan **plan, const ExprList *conditions);
 /* The same for what is no block of joins (push_leaf.c). */
 Status push_leaf(Optimiser *o, Plan **plan, const ExprList *conditions);
+/* Its children's columns match by position, so they must keep their order. */
+bool plan_is_positional(const Plan *plan);
 /* The plan with exactly these columns in this order (OPT-1). */
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count);
 

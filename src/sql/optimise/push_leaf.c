@@ -237,8 +237,7 @@ static bool is_emptied(const Plan *plan)
     }
 }
 
-/* What matches by position must keep the order of its columns. */
-static bool is_positional(const Plan *plan)
+bool plan_is_positional(const Plan *plan)
 {
     return plan->kind == PLAN_SETOP || plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE ||
            plan->kind == PLAN_MODIFY || plan->kind == PLAN_DISTINCT;
@@ -273,7 +272,7 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
         const PlanColumn *columns = plan->children[i]->columns; /* joins give themselves new ones */
         uint32_t count = plan->children[i]->columns_count;
         TRY(push_conditions(o, &plan->children[i], &p.below[i]));
-        if (is_positional(plan))
+        if (plan_is_positional(plan))
             plan->children[i] = plan_shaped(o->scope, plan->children[i], columns, count);
         if (i == 0 && (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE))
             u64map_put(o->ctes, plan->cte.id, plan->children[0]);

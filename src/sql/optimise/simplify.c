@@ -355,6 +355,13 @@ static Expr *simplify_node(void *arg, Expr *expr)
     Optimiser *o = arg;
 
     switch (expr->kind) {
+    case EXPR_PARAM:
+        if (o->env->param_values &&
+            type_equal(o->env->param_values[expr->param.at].type, expr->type)) {
+            Datum value = datum_copy(o->scope, &o->env->param_values[expr->param.at]);
+            return expr_const(o->scope, &value);
+        }
+        break;
     case EXPR_AND: expr = simplify_and(o, expr); break;
     case EXPR_OR: expr = simplify_or(o, expr); break;
     case EXPR_NOT: expr = negate(o, expr->args[0]); break;
@@ -363,6 +370,8 @@ static Expr *simplify_node(void *arg, Expr *expr)
     case EXPR_FUNC:
         if (expr->func.info->oid == COLLATE_FUNC_OID && type_equal(expr->type, expr->args[0]->type))
             return expr->args[0];
+        for (uint32_t i = 0; i < expr->args_count; i++)
+            expr->args[i] = expr_plain_arg(expr, i);
         expr = simplify_date(o, expr);
         break;
     default: break;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of a table's key, or of an index, that a scan reads. Plain data.
+// The part of a table's key, or of an index, that a scan reads. The optimiser makes these
+// from conjuncts, and the executor turns them into byte ranges. Plain data.
 #ifndef DBASPOT_SQL_PLAN_KEY_BOUNDS_H
 #define DBASPOT_SQL_PLAN_KEY_BOUNDS_H
 

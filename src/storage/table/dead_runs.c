@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A short list under a mutex. Only scans that meet many deleted rows come here. See dead_runs.h.
+// A short list under a mutex, in the order of last use. Each run is one allocation with its keys.
+// Only scans that meet many deleted rows come here. See dead_runs.h.
 #include "storage/table/dead_runs.h"
 
 #include "base/memory.h"

@@ -156,6 +156,12 @@ static void note_rename(Optimiser *o, ColumnId id, const Expr *expr)
 
 static void note_nested(void *arg, Expr **expr);
 
+void columns_note_read(Optimiser *o, const Plan *plan)
+{
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        idset_add(o->scope, &o->referenced, plan->columns[i].id);
+}
+
 void origins_note(Optimiser *o, Plan *plan)
 {
     if (plan->kind == PLAN_RECURSIVE)
@@ -163,6 +169,8 @@ void origins_note(Optimiser *o, Plan *plan)
     for (int i = 0; i < 2; i++) {
         if (plan->children[i])
             origins_note(o, plan->children[i]);
+        if (plan->children[i] && plan_is_positional(plan))
+            columns_note_read(o, plan->children[i]);
         if (i == 0 && plan->kind == PLAN_CTE)
             u64map_put(o->ctes, plan->cte.id, plan->children[0]);
     }

@@ -156,7 +156,7 @@ static bool read_comparison(Scope *scope, const Expr *conjunct, int side, Compar
              conjunct->test.test != IS_UNKNOWN)
         out->value = expr_bool(scope, conjunct->test.test == IS_TRUE);
     else if (out->null_safe && !conjunct->test.negated)
-        out->value = expr_null(scope, key_expr_uncast(out->subject)->type);
+        out->value = expr_null(scope, expr_uncast(out->subject)->type);
     return out->value != NULL;
 }
 
@@ -168,7 +168,7 @@ const Expr *bounds_fixed_expr(const AccessSearch *s, const Expr *conjunct)
         if (read_comparison(s->o->scope, conjunct, side, &c) && c.op == COMPARE_EQ &&
             is_known(s, c.value) && !expr_varies(c.value) &&
             bound_value(s->o, c.value, c.subject->type))
-            return key_expr_uncast(c.subject);
+            return expr_uncast(c.subject);
     }
     return NULL;
 }

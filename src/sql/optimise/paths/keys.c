@@ -14,7 +14,7 @@ static KeyInfo describe(Optimiser *o, const Plan *scan, const Index *index)
         .index = index, .count = key_sorted_count(table, index), .unique = !index || index->unique};
 
     if (key.count > PARTS_MAX || paths_are_off(o) ||
-        (index && (index->clustered || index_is_inverted(index))))
+        (index && (index->clustered || index_is_inverted(index) || !index_is_readable(o, index))))
         return (KeyInfo){0};
     key.ids = scope_new_array(o->scope, ColumnId, key.count + 1);
     for (uint32_t part = 0; part < key.count; part++) {
@@ -61,24 +61,10 @@ bool key_is_usable(const AccessSearch *s, KeyInfo *key)
     return conjuncts_imply(s->conjuncts, &key->predicate);
 }
 
-const Expr *key_expr_uncast(const Expr *expr)
-{
-    while (expr->kind == EXPR_CAST && expr->type.typmod < 0) {
-        Oid from = expr->args[0]->type.oid, to = expr->type.oid;
-        bool is_text =
-            (from == OID_VARCHAR || from == OID_TEXT) && (to == OID_VARCHAR || to == OID_TEXT);
-        if (!is_text &&
-            !((from == OID_INT2 || from == OID_INT4) && (to == OID_INT4 || to == OID_INT8)))
-            break;
-        expr = expr->args[0];
-    }
-    return expr;
-}
-
 bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
 {
     if (key->ids[part])
-        return expr_is_column(key_expr_uncast(expr), key->ids[part]);
+        return expr_is_column(expr_uncast(expr), key->ids[part]);
     if (!key->has_exprs || expr->args_count == 0)
         return false;
     if (key->exprs == NULL) {
@@ -89,5 +75,5 @@ bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const 
         for (uint32_t i = 0; i < key->index->columns_count; i++)
             key->exprs[i] = index_column_expr(s->o, s->scan, key->index, i);
     }
-    return key->exprs[part] && expr_equal(key_expr_uncast(expr), key_expr_uncast(key->exprs[part]));
+    return key->exprs[part] && expr_equal(expr_uncast(expr), expr_uncast(key->exprs[part]));
 }

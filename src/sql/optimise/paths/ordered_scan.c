@@ -60,8 +60,7 @@ static KeyOrder key_order(const AccessSearch *s, KeyInfo *key, const ExprList *f
 
     for (uint32_t part = 0; order.sorted < goal->keys_count; order.sorted++) {
         const SortKey *wanted = &goal->keys[order.sorted];
-        if (list_has(fixed, key_expr_uncast(wanted->expr)) ||
-            list_has(&order.varying, wanted->expr))
+        if (list_has(fixed, expr_uncast(wanted->expr)) || list_has(&order.varying, wanted->expr))
             continue;
         while (part < key->count && is_fixed_part(s, key, part, fixed))
             part++;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the parts of the search for access paths share. One thread.
+// What the parts of the search for access paths share: the keys of a table, and the functions
+// that match conjuncts with one key and cost the result. One thread.
 #ifndef DBASPOT_SQL_OPTIMISE_PATHS_PATHS_H
 #define DBASPOT_SQL_OPTIMISE_PATHS_PATHS_H
 
@@ -35,7 +36,6 @@ AccessSearch access_search(Optimiser *o, const Plan *scan, const ExprList *conju
 bool key_is_usable(const AccessSearch *s, KeyInfo *key);
 /* True if the expression compares and sorts as this part of the key. */
 bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr);
-const Expr *key_expr_uncast(const Expr *expr);
 
 /* bounds.c. The path through one key, without its cost; false if it reads every row. */
 bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out);

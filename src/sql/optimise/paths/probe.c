@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Trial plans for probes; see probe.h.
+// Optimises copies of subtrees to learn what one probe would cost. The number and the size of such
+// trials are limited, which bounds planning time. See probe.h.
 #include "sql/optimise/paths/probe.h"
 
 #define TRIALS_MAX      48 /* trials nest, so their number could grow exponentially */
