@@ -216,9 +216,9 @@ uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read
     return (uint32_t)MIN(MAX(wanted + read / 2, 1), max);
 }
 
-uint64_t limit_take_offset(Stage *next)
+uint64_t limit_take_offset(const Stage *next)
 {
-    if (next == (Stage *)gate_find(next))
+    if (next == (Stage *)gate_find((Stage *)next))
         next = next->next;
     LimitStage *self = (LimitStage *)next;
     if (next->ops != &limit_ops || self->plan->children[0]->kind != PLAN_SCAN)

@@ -16,6 +16,6 @@ uint64_t limit_rows_wanted(const Stage *next);
    among them is satisfied. */
 uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read, uint32_t max);
 /* The OFFSET of a LIMIT right above a scan, which then has to skip these rows itself; else 0. */
-uint64_t limit_take_offset(Stage *next);
+uint64_t limit_take_offset(const Stage *next);
 
 #endif

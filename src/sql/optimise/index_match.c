@@ -72,6 +72,32 @@ Expr *index_column_expr(Optimiser *o, const Plan *scan, const Index *index, uint
     return expr && type_equal(expr->type, key->key.type) ? expr : NULL;
 }
 
+/* Without a cast that keeps both the bytes and their meaning. */
+static const Expr *uncast(const Expr *expr)
+{
+    Oid from = expr->kind == EXPR_CAST ? expr->args[0]->type.oid : OID_INVALID, to = expr->type.oid;
+
+    return (from == OID_VARCHAR && to == OID_TEXT) || (from == OID_CIDR && to == OID_INET)
+               ? expr->args[0]
+               : expr;
+}
+
+bool index_exprs_match(const Expr *a, const Expr *b)
+{
+    Expr x = *uncast(a), y = *uncast(b);
+    bool same = x.args_count == y.args_count;
+
+    for (uint32_t i = 0; same && i < x.args_count; i++)
+        same = index_exprs_match(x.args[i], y.args[i]);
+    x.args_count = y.args_count = 0;
+    return same && expr_equal(&x, &y);
+}
+
+static bool compare_alike(SqlType a, SqlType b)
+{
+    return type_equal(a, b) || ((a.oid == OID_TEXT || a.oid == OID_VARCHAR) && (b.oid == OID_TEXT || b.oid == OID_VARCHAR));
+}
+
 /* True if `value` satisfies a comparison or an IN list of constants. `open`: only the values beyond
    it matter. */
 static bool satisfies(const Expr *value, bool open, const Expr *wanted)
@@ -82,8 +108,8 @@ static bool satisfies(const Expr *value, bool open, const Expr *wanted)
     for (uint32_t i = 1; op != COMPARE_NONE && i < wanted->args_count; i++) {
         const Expr *other = wanted->args[i];
         if (value->kind != EXPR_CONST || other->kind != EXPR_CONST || value->constant.is_null ||
-            other->constant.is_null || !type_equal(value->type, other->type) ||
-            value->type.oid != wanted->args[0]->type.oid || value->type.oid >= OID_USER_MIN)
+            other->constant.is_null || !compare_alike(value->type, other->type) ||
+             value->type.oid >= OID_USER_MIN)
             continue;
         int order = datum_compare(&value->constant, &other->constant);
         if (order == 0 ? open || op == COMPARE_EQ || op == COMPARE_LE || op == COMPARE_GE
@@ -103,7 +129,7 @@ static bool implies_by_values(const Expr *known, const Expr *wanted)
     bool holds = op == COMPARE_EQ || (op >= COMPARE_LT && other >= COMPARE_LT &&
                                       (op >= COMPARE_GT) == (other >= COMPARE_GT));
 
-    holds = holds && wanted->args_count > 1 && expr_equal(known->args[0], wanted->args[0]);
+    holds = holds && wanted->args_count > 1 && index_exprs_match(known->args[0], wanted->args[0]);
     for (uint32_t i = 1; holds && i < known->args_count; i++)
         holds = satisfies(known->args[i], op == COMPARE_LT || op == COMPARE_GT, wanted);
     return holds;
@@ -115,7 +141,7 @@ static bool implies(const Expr *known, const Expr *wanted)
                     known->kind == EXPR_FUNC && known->func.info->strict;
 
     for (uint32_t i = 0; not_null && i < known->args_count; i++) {
-        if (expr_equal(known->args[i], wanted->args[0]))
+        if (index_exprs_match(known->args[i], wanted->args[0]))
             return true;
     }
     for (uint32_t i = 0; wanted->kind == EXPR_OR && i < wanted->args_count; i++) {
@@ -126,7 +152,7 @@ static bool implies(const Expr *known, const Expr *wanted)
         (known->kind == EXPR_IN ||
          (known->kind == EXPR_ANY && !known->func.all && known->func.info->strict)))
         return expr_equal(known->args[0], wanted->args[0]);
-    return expr_equal(known, wanted) || implies_by_values(known, wanted);
+    return index_exprs_match(known, wanted) || implies_by_values(known, wanted);
 }
 
 bool index_is_readable(Optimiser *o, const Index *index)
@@ -183,16 +209,6 @@ typedef ARRAY(Indexed) IndexedList;
 static bool is_integer(Oid type)
 {
     return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
-}
-
-/* Without a cast that keeps both the bytes and their meaning. */
-static const Expr *uncast(const Expr *expr)
-{
-    Oid from = expr->kind == EXPR_CAST ? expr->args[0]->type.oid : OID_INVALID, to = expr->type.oid;
-
-    return (from == OID_VARCHAR && to == OID_TEXT) || (from == OID_CIDR && to == OID_INET)
-               ? expr->args[0]
-               : expr;
 }
 
 static const TermPlan *match_operator(Optimiser *o, const Indexed *indexed, const Expr *call,

@@ -75,5 +75,5 @@ bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const 
         for (uint32_t i = 0; i < key->index->columns_count; i++)
             key->exprs[i] = index_column_expr(s->o, s->scan, key->index, i);
     }
-    return key->exprs[part] && expr_equal(expr_uncast(expr), expr_uncast(key->exprs[part]));
+    return key->exprs[part] && index_exprs_match(expr_uncast(expr), expr_uncast(key->exprs[part]));
 }
