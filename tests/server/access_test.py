@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Access paths read few rows, and their shortcuts change no answer.
+
+    tests/server/access_test.py DBASPOT [TEST...]
+"""
+
+import random
+import sys
+
+sys.dont_write_bytecode = True
+
+from wire import Client, Server, expect, main  # noqa: E402
+
+TABLE = """CREATE TABLE t (id int PRIMARY KEY, k int, s varchar(40), state text);
+INSERT INTO t SELECT g, g / 4, md5(g::text), CASE WHEN g % 2 = 0 THEN 'new' END FROM generate_series(1, 30000) g;
+CREATE INDEX ON t (k); CREATE INDEX ON t (lower(s::text)); CREATE INDEX ON t (s) WHERE state = 'new'; ANALYZE t"""
+SELECTIVE = [
+    "SELECT * FROM t WHERE id = $1 OR k = $1",
+    "SELECT * FROM t WHERE k = ANY (ARRAY[$1, 9])",
+    "SELECT * FROM t WHERE $1 IS NULL OR k = $1",
+    "SELECT * FROM t WHERE lower(s) LIKE $1 || '%'",
+    "SELECT * FROM t WHERE (k, id) > ($1, 0) ORDER BY k, id LIMIT 5",
+    "SELECT * FROM t ORDER BY k, id LIMIT 5 OFFSET $1",
+    "SELECT * FROM t WHERE state = $2 ORDER BY s LIMIT 1 FOR UPDATE SKIP LOCKED",
+    "SELECT min(k), max(k) FROM t",
+    "SELECT k, count(*) FROM t GROUP BY k ORDER BY k LIMIT 5",
+    "SELECT b.s FROM t a LEFT JOIN t b ON b.id = a.k ORDER BY a.id LIMIT 5",
+    "SELECT (SELECT count(*) FROM t b WHERE b.k = a.id) FROM t a ORDER BY id LIMIT 5",
+    "SELECT b.id FROM t a JOIN t b ON b.k BETWEEN a.k AND a.k + 2 WHERE a.id = $1",
+]
+CATALOG_KEYS = [("pg_attrdef", "adrelid"), ("pg_attribute", "attrelid"), ("pg_class", "oid"), ("pg_class", "relname"),
+                ("pg_constraint", "conrelid"), ("pg_description", "objoid"), ("pg_index", "indexrelid"),
+                ("pg_index", "indrelid"), ("pg_namespace", "oid"), ("pg_type", "oid"), ("pg_type", "typname")]
+
+
+def selective_statements_read_few_rows(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as c:
+        c.rows(TABLE)
+        for sql in SELECTIVE:
+            c.rows(f"DEALLOCATE ALL; PREPARE q (int, text) AS {sql}; SET dbaspot.fast_paths = off")
+            wanted = c.rows("EXECUTE q (777, 'new')")
+            c.rows("RESET dbaspot.fast_paths; SELECT pg_stat_reset()")
+            found = c.rows("EXECUTE q (777, 'new')")
+            read = int(c.value("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables"))
+            expect(wanted and sorted(found, key=repr) == sorted(wanted, key=repr), sql)
+            expect(read < 300, f"{read} rows read: {sql}")
+
+
+def a_statement_over_its_budget_takes_effect_once(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT generate_series(1, 6000), 0")
+        c.rows("SET plan_cache_mode = force_generic_plan")
+        keys = "ARRAY(SELECT id FROM t WHERE id BETWEEN (SELECT 1) AND (SELECT 6000))"
+        found = c.rows(f"UPDATE t SET n = n + 1 WHERE id = ANY ({keys}) RETURNING n")
+        expect(found == [["1"]] * 6000 and c.value("SELECT sum(n) FROM t") == "6000", "rows were repeated")
+        found = c.rows("WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) TABLE n")
+        expect(found == [[str(i + 1)] for i in range(9000)], "steps were repeated")
+
+
+def runs_of_deleted_rows_agree_with_a_model(program):
+    def check(client, model):
+        for column in "id", "k":
+            for order in "ASC", "DESC":
+                found = [int(row[0]) for row in client.rows(f"SELECT id FROM q ORDER BY {column} {order} LIMIT 3")]
+                expect(found == sorted(model, reverse=order == "DESC")[:3], f"{column} {order}: {found}")
+
+    rng, committed, seen = random.Random(1), set(), set()
+    with Server(program, "--dbaspot-fast-paths=force") as server, Client(server) as c, Client(server) as old:
+        c.rows("CREATE TABLE q (id int PRIMARY KEY, k int); CREATE INDEX ON q (k)")
+        for step in range(120):
+            low = rng.randrange(-300, 600)
+            keys = range(low, low + rng.choice([1, 1, 600]))
+            if rng.random() < 0.4:
+                own = committed | set(keys)
+                c.rows(f"BEGIN; INSERT INTO q SELECT g, g FROM generate_series({low}, {keys[-1]}) g"
+                       " ON CONFLICT DO NOTHING")
+            else:
+                own = committed - set(range(low - 300, low + 600))
+                c.rows(f"BEGIN; DELETE FROM q WHERE id BETWEEN {low - 300} AND {low + 599}")
+            check(c, own)
+            commits = rng.random() < 0.8
+            c.rows("COMMIT" if commits else "ROLLBACK")
+            committed = own if commits else committed
+            if step % 7 == 0:
+                old.rows("COMMIT")
+                old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ")
+                seen = committed
+            if step % 40 == 39:
+                c.rows("CHECKPOINT")
+            check(old, seen)
+            check(c, committed)
+
+
+def catalog_keys_find_every_row(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows("""CREATE SCHEMA s; CREATE TYPE pair AS (a int); CREATE TYPE s.mood AS ENUM ('a');
+            CREATE DOMAIN d AS int CHECK (VALUE > 0); CREATE DOMAIN s.d AS text; CREATE EXTENSION hstore;
+            CREATE TABLE t (id serial PRIMARY KEY, n int UNIQUE CONSTRAINT c CHECK (n > 0));
+            CREATE TABLE s.t (id int REFERENCES t); CREATE VIEW v AS TABLE t; CREATE MATERIALIZED VIEW m AS TABLE t;
+            CREATE INDEX ON m (n); CREATE TABLE p (a int PRIMARY KEY) PARTITION BY LIST (a);
+            CREATE TABLE p1 PARTITION OF p DEFAULT; COMMENT ON CONSTRAINT c ON t IS 'c'; COMMENT ON COLUMN t.n IS 'n';
+            COMMENT ON CONSTRAINT t_pkey ON t IS 'k'; COMMENT ON TYPE pair IS 'p'; CREATE TEMP TABLE t (a int UNIQUE)""")
+        c.rows("BEGIN; ALTER SCHEMA s RENAME TO r; CREATE SCHEMA fresh; CREATE TABLE fresh.t (a int PRIMARY KEY)")
+        for view, key in CATALOG_KEYS:
+            missed = c.rows(f"SELECT k FROM (SELECT {key} k, count(*) n FROM {view} GROUP BY 1) g"
+                            f" WHERE n <> cardinality(ARRAY(SELECT 1 FROM {view} WHERE {key} = k))")
+            expect(not missed, f"{view}.{key}: {missed}")
+
+
+main([selective_statements_read_few_rows, a_statement_over_its_budget_takes_effect_once,
+      runs_of_deleted_rows_agree_with_a_model, catalog_keys_find_every_row])
