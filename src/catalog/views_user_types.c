@@ -5,6 +5,7 @@
 // views_types.c's.
 #include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 
 static bool write_user_type(void *arg, const Object *object)
 {
@@ -26,9 +27,9 @@ Status view_user_types(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, OBJECT_TYPE, write_user_type, &walk);
-    catalog_each(catalog, OBJECT_TABLE, write_user_type, &walk);
-    catalog_each(catalog, OBJECT_VIEW, write_user_type, &walk);
+    view_each(writer, OBJECT_TYPE, write_user_type, &walk);
+    view_each(writer, OBJECT_TABLE, write_user_type, &walk);
+    view_each(writer, OBJECT_VIEW, write_user_type, &walk);
     return ctx->error.status;
 }
 

@@ -37,6 +37,31 @@ done:
     return st;
 }
 
+/* For the versions of one key. Without an upper bound, a seek that misses goes through the range
+   deletions of all later relations. */
+typedef struct KeyIterator {
+    StrBuf end;
+    rocksdb_readoptions_t *options;
+    rocksdb_iterator_t *iter;
+} KeyIterator;
+
+static rocksdb_iterator_t *key_iterator_open(const Wos *wos, RelationId relation, KeyIterator *out)
+{
+    *out = (KeyIterator){.options = rocksdb_readoptions_create()};
+    version_key_make(&out->end, relation + 1, STR(""), TIMESTAMP_MAX, 0);
+    rocksdb_readoptions_set_prefix_same_as_start(out->options, 1);
+    rocksdb_readoptions_set_iterate_upper_bound(out->options, out->end.ptr, out->end.len);
+    out->iter = rocksdb_create_iterator_cf(wos->db, out->options, wos->families[FAMILY_ROWS]);
+    return out->iter;
+}
+
+static void key_iterator_close(KeyIterator *self)
+{
+    rocksdb_iter_destroy(self->iter);
+    rocksdb_readoptions_destroy(self->options);
+    strbuf_free(&self->end);
+}
+
 Status wos_get(Ctx *ctx, Scope *scope, Wos *wos, RelationId relation, Str key, Timestamp ts,
                WosVersion *version, bool *found)
 {
@@ -47,8 +72,8 @@ Status wos_get(Ctx *ctx, Scope *scope, Wos *wos, RelationId relation, Str key, T
 
     if (st != OK)
         return st;
-    rocksdb_iterator_t *iter =
-        rocksdb_create_iterator_cf(wos->db, wos->get_options, wos->families[FAMILY_ROWS]);
+    KeyIterator own;
+    rocksdb_iterator_t *iter = key_iterator_open(wos, relation, &own);
     strbuf_init(&seek);
     version_key_make(&seek, relation, key, ts, 0);
     TRY(find_version(ctx, iter, &seek, &parsed, found));
@@ -63,7 +88,7 @@ Status wos_get(Ctx *ctx, Scope *scope, Wos *wos, RelationId relation, Str key, T
     }
 done:
     strbuf_free(&seek);
-    rocksdb_iter_destroy(iter);
+    key_iterator_close(&own);
     rocks_leave(wos);
     return st;
 }
@@ -77,15 +102,15 @@ Status wos_newest(Ctx *ctx, Wos *wos, RelationId relation, Str key, Timestamp *n
 
     if (st != OK)
         return st;
-    rocksdb_iterator_t *iter =
-        rocksdb_create_iterator_cf(wos->db, wos->get_options, wos->families[FAMILY_ROWS]);
+    KeyIterator own;
+    rocksdb_iterator_t *iter = key_iterator_open(wos, relation, &own);
     strbuf_init(&seek);
     version_key_make(&seek, relation, key, TIMESTAMP_MAX, 0);
     st = find_version(ctx, iter, &seek, &parsed, &found);
     *newest = st == OK && found ? parsed.ts : 0;
     *live = st == OK && found && !parsed.tombstone;
     strbuf_free(&seek);
-    rocksdb_iter_destroy(iter);
+    key_iterator_close(&own);
     rocks_leave(wos);
     return st;
 }

@@ -27,7 +27,6 @@ struct Wos {
     rocksdb_options_t *meta_options;
     rocksdb_comparator_t *comparator;
     rocksdb_cache_t *cache;
-    rocksdb_readoptions_t *get_options;
     rocksdb_writeoptions_t *sync_options;
     _Atomic uint64_t files_made;
     _Atomic uint64_t filters_done; /* orders what compactions read before what wos_close frees */

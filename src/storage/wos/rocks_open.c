@@ -239,8 +239,6 @@ static void make_options(Wos *wos)
     rocksdb_options_set_info_log_level(wos->db_options, 2); /* warnings */
     rocksdb_options_set_stats_dump_period_sec(wos->db_options, 0);
     rocksdb_options_set_stats_persist_period_sec(wos->db_options, 0);
-    wos->get_options = rocksdb_readoptions_create();
-    rocksdb_readoptions_set_prefix_same_as_start(wos->get_options, 1);
     wos->sync_options = rocksdb_writeoptions_create();
     rocksdb_writeoptions_set_sync(wos->sync_options, 1);
 }
@@ -321,7 +319,6 @@ void wos_close(Wos *wos)
     close_db(wos);
     mutex_free(&wos->reopening);
     rocksdb_writeoptions_destroy(wos->sync_options);
-    rocksdb_readoptions_destroy(wos->get_options);
     rocksdb_options_destroy(wos->db_options);
     rocksdb_options_destroy(wos->meta_options);
     rocksdb_options_destroy(wos->writer_options);
