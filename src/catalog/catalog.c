@@ -464,6 +464,16 @@ static void collect(const Catalog *catalog, const CatalogVersion *version, Objec
     uint64_t oid;
     void *value;
 
+    if (kind == OBJECT_SCHEMA) {
+        const GroupMember *member =
+            u64map_get(version->groups, group_key(kind, GROUP_ALL, STR("")));
+        for (; member; member = member->next) {
+            const Entry *entry = u64map_get(version->by_oid, member->oid);
+            if (entry && visible(catalog, entry->object) && !find_change(catalog, member->oid))
+                array_push(scope, out, entry->object);
+        }
+        return;
+    }
     while (u64map_next(version->by_oid, &at, &oid, &value)) {
         const Object *object = ((const Entry *)value)->object;
         if (is_kind(object, kind) && visible(catalog, object) && !find_change(catalog, (Oid)oid))
@@ -490,7 +500,7 @@ void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *a
     if (found.count)
         qsort(found.data, found.count, sizeof *found.data, by_oid);
     for (uint32_t i = 0; i < found.count; i++) {
-        if (!visit(arg, found.data[i]))
+        if ((i == 0 || found.data[i] != found.data[i - 1]) && !visit(arg, found.data[i]))
             break;
     }
     scope_close(scope);

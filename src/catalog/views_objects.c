@@ -11,6 +11,7 @@
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 
 #include <ctype.h>
 
@@ -38,7 +39,7 @@ static Status walk(Ctx *ctx, RowWriter *writer, const Catalog *catalog, ObjectKi
 {
     ViewWalk walk = {ctx, writer, catalog};
 
-    catalog_each(catalog, kind, visit, &walk);
+    view_each(writer, kind, visit, &walk);
     return ctx->error.status;
 }
 
@@ -273,7 +274,7 @@ Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const ViewWalk self = {ctx, writer, catalog};
 
     for (uint32_t i = 0; i < count; i++) {
-        if (is_hidden(catalog, &views[i]))
+        if (!view_wants(writer, views[i].oid, views[i].name) || is_hidden(catalog, &views[i]))
             continue;
         Object object = {.oid = views[i].oid,
                          .schema = schema_of(&views[i]),
@@ -468,6 +469,8 @@ Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const SystemView *views = system_view_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
+        if (!view_wants(writer, views[i].oid, views[i].name))
+            continue;
         for (uint32_t k = 0; k < views[i].columns_count && !is_hidden(catalog, &views[i]); k++)
             write_attribute_row(writer, &(AttributeRow){.relation = views[i].oid,
                                                         .name = str_from(views[i].columns[k].name),

@@ -45,7 +45,8 @@ typedef struct Prepared {
     uint64_t plan_epoch; /* the session's when the plan was made */
     bool from_sql;       /* PREPARE: EXECUTE finds it */
     int64_t made_us;
-    uint64_t text_hash; /* of the statement, 0: not needed yet */
+    uint64_t text_hash;     /* of the statement, 0: not needed yet */
+    uint32_t custom_misses; /* runs since a custom plan last paid */
     PreparedTwin twin;
     NestedQuery *call; /* of CALL and DO, once run */
 } Prepared;

@@ -5,6 +5,7 @@
 // before it is sure to stand: the executor holds back what a re-run would repeat. One thread at a
 // time.
 #include "exec/point.h"
+#include "session/custom_plan.h"
 #include "session/session_concurrency.h"
 #include "session/session_cursor.h"
 #include "session/session_past.h"
@@ -129,7 +130,7 @@ done:
 
 static const PlannedStatement *run_plan(const Run *run)
 {
-    return run->prepared ? &run->prepared->plan : &run->plan;
+    return run->prepared && !run->has_plan ? &run->prepared->plan : &run->plan;
 }
 
 static void drop_plan(Run *run)
@@ -220,7 +221,7 @@ static Status plan_and_lock(Session *session, Run *run)
         TRY(lock_tables(session, run));
         version = run_plan(run)->catalog_version;
         catalog_refresh(session->catalog);
-        if (run->prepared == NULL && version != catalog_version(session->catalog))
+        if (version != catalog_version(session->catalog))
             drop_plan(run);
     } while (version != catalog_version(session->catalog));
 done:
@@ -441,9 +442,10 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
     if (run->phase == RUN_PREPARE) {
         TRY(session_txn_ensure(session));
         TRY(take_plan(session, run));
+        custom_plan_try(session, run);
         run->phase = RUN_EXECUTE;
     }
-    if (!on_pool && !run_plan(run)->is_short)
+    if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
         return RUN_POOL;
     for (uint32_t i = 0; !on_pool && i < run->params_count; i++) {
         if (datum_stalls_loop(&run->params[i]))

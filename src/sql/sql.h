@@ -9,8 +9,11 @@
 #include "sql/plan/plan.h"
 #include "types/io.h"
 
+typedef enum FastPaths { FAST_PATHS_ON, FAST_PATHS_OFF, FAST_PATHS_FORCE } FastPaths;
+
 /* What binding a statement may look at. */
 typedef struct PlannerSettings {
+    FastPaths fast_paths;
     uint32_t join_collapse_limit; /* JOINs of more relations keep their order; 0: none do */
     bool as_written;              /* not optimised */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
@@ -49,7 +52,8 @@ typedef struct BindEnv {
     bool reads_rows; /* with `defines`: the query will run, so partitions are expanded */
     /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */
     Timestamp snapshot_ts;
-    bool *avoided_index; /* set when the optimiser passes over such an index */
+    bool *avoided_index;       /* set when the optimiser passes over such an index */
+    const Datum *param_values; /* for a plan that runs once, with these; else NULL */
 } BindEnv;
 
 /* SELECT, VALUES, INSERT, UPDATE, DELETE, and the queries inside EXPLAIN, COPY (…), CREATE TABLE

@@ -126,3 +126,34 @@ bool plan_is_empty(const Plan *plan)
 {
     return plan->kind == PLAN_VALUES && plan->values.rows_count == 0;
 }
+
+static bool find_varying(void *found, Expr *expr)
+{
+    if (expr->kind == EXPR_SUBQUERY)
+        *(bool *)found |= expr->subquery.outer_count && plan_is_volatile(expr->subquery.plan);
+    else if (expr->kind == EXPR_FUNC)
+        *(bool *)found |= expr->func.info->volatility == VOLATILE;
+    return true;
+}
+
+bool expr_varies(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_varying, &found);
+    return found;
+}
+
+const Expr *expr_uncast(const Expr *expr)
+{
+    while (expr->kind == EXPR_CAST && expr->type.typmod < 0) {
+        Oid from = expr->args[0]->type.oid, to = expr->type.oid;
+        bool is_text =
+            (from == OID_VARCHAR || from == OID_TEXT) && (to == OID_VARCHAR || to == OID_TEXT);
+        if (!is_text && !(from == OID_NUMERIC && to == OID_NUMERIC) &&
+            !((from == OID_INT2 || from == OID_INT4) && (to == OID_INT4 || to == OID_INT8)))
+            break;
+        expr = expr->args[0];
+    }
+    return expr;
+}

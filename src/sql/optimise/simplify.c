@@ -355,6 +355,13 @@ static Expr *simplify_node(void *arg, Expr *expr)
     Optimiser *o = arg;
 
     switch (expr->kind) {
+    case EXPR_PARAM:
+        if (o->env->param_values &&
+            type_equal(o->env->param_values[expr->param.at].type, expr->type)) {
+            Datum value = datum_copy(o->scope, &o->env->param_values[expr->param.at]);
+            return expr_const(o->scope, &value);
+        }
+        break;
     case EXPR_AND: expr = simplify_and(o, expr); break;
     case EXPR_OR: expr = simplify_or(o, expr); break;
     case EXPR_NOT: expr = negate(o, expr->args[0]); break;

@@ -62,7 +62,7 @@ static bool datum_order(const Datum *a, const Datum *b, int *out)
 
     if (a->is_null || b->is_null)
         return false;
-    if (datum_number(a, &x) && datum_number(b, &y)) {
+    if (!type_equal(a->type, b->type) && datum_number(a, &x) && datum_number(b, &y)) {
         *out = (x > y) - (x < y);
         return true;
     }
@@ -108,8 +108,13 @@ static bool histogram_below(const ColumnStatistics *s, const Datum *value, doubl
 
     if (!datum_order(&s->bounds[0], value, &order))
         return false;
-    while (at < s->bounds_count && datum_order(&s->bounds[at], value, &order) && order < 0)
-        at++;
+    for (uint32_t end = s->bounds_count; at < end;) {
+        uint32_t middle = (at + end) / 2;
+        if (datum_order(&s->bounds[middle], value, &order) && order < 0)
+            at = middle + 1;
+        else
+            end = middle;
+    }
     if (at == 0 || at == s->bounds_count) {
         *out = at == 0 ? 0 : 1;
         return true;
@@ -217,6 +222,27 @@ static bool free_of_columns(Optimiser *o, const Expr *expr)
     return idset_empty(&used);
 }
 
+static bool find_unknown(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_PARAM || expr->kind == EXPR_SUBQUERY ||
+                      (expr->kind == EXPR_FUNC &&
+                       (expr->func.info->is_routine || expr->func.info->volatility == VOLATILE));
+    return true;
+}
+
+/* What an expression such as now() - interval '1 day' is at present. */
+static const Expr *present_value(Optimiser *o, const Expr *value)
+{
+    bool unknown = value->kind == EXPR_CONST;
+    Vector result;
+
+    expr_walk((Expr *)value, find_unknown, &unknown);
+    if (unknown || !sql_evaluate(o->scope, o->env, value, &(Batch){.rows_count = 1}, &result))
+        return value;
+    Datum datum = datum_from_vector(&result, 0);
+    return expr_const(o->scope, &datum);
+}
+
 /* The condition as a bound of a column; false: it is none. */
 static bool as_bound(Optimiser *o, const Expr *cond, Range *out)
 {
@@ -224,7 +250,7 @@ static bool as_bound(Optimiser *o, const Expr *cond, Range *out)
 
     if (op == COMPARE_NONE || op == COMPARE_EQ || op == COMPARE_NE)
         return false;
-    const Expr *column = cond->args[0], *value = cond->args[1];
+    const Expr *column = expr_uncast(cond->args[0]), *value = cond->args[1];
     if (column->kind != EXPR_COLUMN) {
         column = cond->args[1];
         value = cond->args[0];
@@ -232,6 +258,7 @@ static bool as_bound(Optimiser *o, const Expr *cond, Range *out)
     }
     if (column->kind != EXPR_COLUMN || !free_of_columns(o, value))
         return false;
+    value = present_value(o, value);
     *out = (Range){.id = column->column.id};
     if (op == COMPARE_GT || op == COMPARE_GE) {
         out->low = value;
@@ -247,6 +274,8 @@ static bool as_bound(Optimiser *o, const Expr *cond, Range *out)
 
 static double equality_share(Optimiser *o, const Expr *left, const Expr *right)
 {
+    left = expr_uncast(left);
+    right = expr_uncast(right);
     const ColumnOrigin *a = left->kind == EXPR_COLUMN ? column_origin(o, left->column.id) : NULL;
     const ColumnOrigin *b = right->kind == EXPR_COLUMN ? column_origin(o, right->column.id) : NULL;
 
@@ -354,7 +383,9 @@ double selectivity_of(Optimiser *o, const Expr *cond)
     case EXPR_NOT: return clamp_share(1 - selectivity_of(o, cond->args[0]));
     case EXPR_IN: return clamp_share(in_share(o, cond));
     case EXPR_ANY:
-        return clamp_share(MIN(10 * equality_share(o, cond->args[0], cond->args[1]), 0.5));
+        return clamp_share(MIN(estimate_array_length(cond->args[1]) *
+                                   equality_share(o, cond->args[0], cond->args[1]),
+                               0.5));
     case EXPR_IS_NULL: return clamp_share(null_share(o, cond));
     case EXPR_IS_BOOL:
         return cond->test.negated || cond->test.test == IS_UNKNOWN
@@ -365,7 +396,12 @@ double selectivity_of(Optimiser *o, const Expr *cond)
         double share = equality_share(o, cond->args[0], cond->args[1]);
         return clamp_share(cond->test.negated ? share : 1 - share);
     }
-    case EXPR_COLUMN:
+    case EXPR_COLUMN: {
+        const ColumnOrigin *origin = column_origin(o, cond->column.id);
+        return origin
+                   ? clamp_share(equal_share(origin, &(Datum){.type = cond->type, .boolean = true}))
+                   : 0.5;
+    }
     case EXPR_SUBQUERY: return 0.5;
     default: return clamp_share(sample_correct(sample_try(o, cond), SHARE_UNKNOWN));
     }

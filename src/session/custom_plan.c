@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides when planning with parameter values is worth its time. A statement whose custom plans
+// gain nothing is planned again only now and then, unless planning is trivial beside its cost.
+#include "session/custom_plan.h"
+
+#include "sql/plan/effects.h"
+
+/* Costs are roughly microseconds, and planning takes about 50. */
+#define GENERIC_COST_MIN    400.0
+#define GENERIC_COST_ALWAYS 20000.0
+#define GAIN_MIN            3.0
+#define MISSES_MAX          5
+#define RETRY_RUNS          32
+
+enum { CACHE_MODE_AUTO, CACHE_MODE_GENERIC, CACHE_MODE_CUSTOM };
+
+/* One scan that picks its index at run time. Below a sort, the values may also allow an order. */
+static bool adapts_itself(const Plan *plan)
+{
+    while (plan->children[0] && !plan->children[1] && plan->kind != PLAN_SORT)
+        plan = plan->children[0];
+    return plan->kind == PLAN_SCAN && plan->scan.method == SCAN_FULL && plan->scan.branches.count;
+}
+
+static bool add_subquery(void *cost, Expr *expr);
+
+static void add_subqueries(void *cost, Expr **expr)
+{
+    expr_walk(*expr, add_subquery, cost);
+}
+
+/* A node's cost leaves out the subqueries in its expressions. */
+static void add_nested(double *cost, Plan *plan)
+{
+    plan_each_expr(plan, add_subqueries, cost);
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        add_nested(cost, plan->children[i]);
+}
+
+static double total_cost(Plan *plan)
+{
+    double cost = plan->cost;
+
+    add_nested(&cost, plan);
+    return cost;
+}
+
+static bool add_subquery(void *cost, Expr *expr)
+{
+    if (expr->kind == EXPR_SUBQUERY)
+        *(double *)cost += total_cost(expr->subquery.plan);
+    return true;
+}
+
+static bool is_due(Prepared *prepared)
+{
+    double cost = prepared->plan.is_short ? 0 : total_cost(prepared->plan.plan);
+
+    if (cost < GENERIC_COST_MIN || adapts_itself(prepared->plan.plan))
+        return false;
+    uint32_t misses = prepared->custom_misses++;
+    return misses < MISSES_MAX || misses % RETRY_RUNS == 0 || cost > GENERIC_COST_ALWAYS;
+}
+
+void custom_plan_try(Session *session, Run *run)
+{
+    Prepared *prepared = run->prepared;
+    PlannedStatement *plan = &run->plan;
+    BindEnv env;
+
+    /* A portal that is fetched in parts outlives the run. */
+    if (prepared == NULL || run->params_count == 0 || run->has_plan || run->rows_max ||
+        (run->portal && (run->portal->rows || run->portal->done)))
+        return;
+    int64_t mode = settings_int(session->settings, SETTING_PLAN_CACHE_MODE);
+    if (mode == CACHE_MODE_GENERIC || (mode == CACHE_MODE_AUTO && !is_due(prepared)))
+        return;
+    for (uint32_t i = 0; i < run->params_count; i++) {
+        if (datum_stalls_loop(&run->params[i]))
+            return;
+    }
+    session_bind_env(session, &env, prepared->params, prepared->params_count);
+    env.text = prepared->text;
+    env.on_loop = session->request.on_loop;
+    env.param_values = run->params;
+    *plan = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
+    catalog_pin(session->catalog, plan->scope);
+    if (sql_bind(&session->ctx, plan->scope, &env, prepared->statement->body, plan) == OK &&
+        sql_optimise(&session->ctx, plan->scope, &env, session->node->storage, plan) == OK)
+        run->has_plan = mode == CACHE_MODE_CUSTOM ||
+                        total_cost(plan->plan) * GAIN_MIN < total_cost(prepared->plan.plan);
+    error_clear(&session->ctx); /* the prepared plan serves then */
+    if (run->has_plan)
+        prepared->custom_misses = 0;
+    else
+        session_plan_free(plan);
+}
