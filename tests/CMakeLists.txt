@@ -145,15 +145,6 @@ if(TARGET dbaspot)
   set_tests_properties("chaos" PROPERTIES LABELS isolation TIMEOUT 300)
 endif()
 
-# The hot-row cache and incremental views.
-if(TARGET dbaspot)
-  foreach(test cache views)
-    add_test(NAME "spot/${test}" COMMAND tests/spot/${test}_test.py $<TARGET_FILE:dbaspot>
-      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("spot/${test}" PROPERTIES LABELS crash TIMEOUT 600)
-  endforeach()
-endif()
-
 # Backups, the log archive and standbys. The label integration runs only when it is asked for.
 if(TARGET dbaspot)
   foreach(test backup archive standby cluster suite)

@@ -17,7 +17,6 @@
 #include "os/random.h"
 #include "session/notify/notify.h"
 #include "storage/replica/outbox.h"
-#include "storage/spot/spot.h"
 #include "txn/replica.h"
 
 #include <stdio.h>
@@ -105,7 +104,6 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     session->slow_ns = INT64_MAX;
     mutex_lock(&node->settings_mutex);
     session->settings = settings_copy(node->settings);
-    session->spot = spot_reader_new(session->scope, &session->settings);
     mutex_unlock(&node->settings_mutex);
     session->prepared = strmap_new(session->scope);
     session->portals = strmap_new(session->scope);

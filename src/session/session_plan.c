@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "sql/ident.h"
+#include "txn/spot/reader.h"
 
 #define SEARCH_PATH_MAX 64
 
@@ -176,11 +177,20 @@ static size_t work_mem(const Session *session)
     return MIN(wanted, memory_pool_share(storage_pool(session->node->storage)));
 }
 
+void session_use_spot(Session *session, Txn *txn)
+{
+    if (session->spot == NULL)
+        session->spot = spot_reader_new(session->scope, &session->settings);
+    txn_read_through(txn, session->spot);
+}
+
 void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
                       uint32_t params_count, ExecEnv *out)
 {
     int64_t threads = settings_int(session->settings, SETTING_QUERY_THREADS);
 
+    if (session->txn && snapshot)
+        session_use_spot(session, session->txn);
     *out = (ExecEnv){
         .txn = session->txn,
         .snapshot = snapshot,

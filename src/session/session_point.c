@@ -62,8 +62,7 @@ static void look_at_plan(PointPath *path)
 
 static Txn *find_reader(Session *session, Ctx *ctx)
 {
-    TxnOptions options = {
-        .isolation = ISOLATION_READ_COMMITTED, .read_only = true, .spot = session->spot};
+    TxnOptions options = {.isolation = ISOLATION_READ_COMMITTED, .read_only = true};
 
     if (session->reader == NULL &&
         txn_begin(ctx, atomic_load(&session->node->txns), &options, &session->reader) != OK)
@@ -104,6 +103,7 @@ bool point_path_read(PointPath *path, Scope *scope, Batch *out)
     if (txn == NULL)
         goto done;
     TRY(txn_statement_begin(&ctx, txn, txn == session->reader, &snapshot));
+    session_use_spot(session, txn);
     st = point_query_run(&ctx, scope, path->point, snapshot, path->params, out);
     session_usage_point_read(&session->usage, point_query_index(path->point), out->rows_count);
     txn_statement_end(txn);

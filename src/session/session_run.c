@@ -313,6 +313,7 @@ static Status run_point(Session *session, Run *run, PointQuery *point, const Sna
     Status st = OK;
     Batch found;
 
+    session_use_spot(session, session->txn);
     TRY(point_query_look(&session->ctx, run->scope, point, snapshot, run->params, &found));
     run->rows = found.rows_count;
     session_usage_point_read(&session->usage, point_query_index(point), found.rows_count);

@@ -52,7 +52,6 @@ Status session_txn_ensure(Session *session)
         .wake_arg = session->options.wake_arg,
         .pid = session->info.backend_pid,
         .waiter = &session->nested.waiter,
-        .spot = session->spot,
     };
     session->info.transaction_start_us = clock_wall_us() - EPOCH_2000_US;
     session->io.now_us = session->info.transaction_start_us;

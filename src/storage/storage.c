@@ -13,6 +13,7 @@
 #include "storage/export/retention.h"
 #include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
+#include "storage/write/appenders.h"
 
 #define MEMORY_LIMIT_MIN       ((size_t)8 << 20)
 #define LOAD_AT_OPEN_BYTES     ((size_t)16 << 20)
@@ -57,6 +58,7 @@ static Storage *make(const StorageOptions *options, Files *files)
     storage->manifest = manifest_new();
     storage->ros.files = files;
     storage->ros.cache = column_cache_new(storage_cache_room(storage));
+    storage->appenders = appenders_new();
     storage->spot = spot_new(storage_cache_room(storage));
     storage->outside = outside_files_new(storage->ros.cache);
     storage_views_init(storage);
@@ -283,6 +285,7 @@ static void destroy(Storage *storage)
     manifest_unref(storage->manifest);
     outside_files_free(storage->outside);
     retention_close(storage);
+    appenders_free(storage->appenders);
     spot_free(storage->spot);
     column_cache_free(storage->ros.cache);
     mem_free(storage->ros.dir);

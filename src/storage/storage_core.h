@@ -124,6 +124,7 @@ struct Storage {
     Wos *wos; /* NULL: memory only */
     RosStore ros;
     struct Spot *spot;
+    struct Appenders *appenders;
     OutsideFiles *outside;
     struct Retention *retention; /* NULL: memory only, or read-only */
     MemoryPool pool;

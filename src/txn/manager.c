@@ -18,8 +18,6 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     atomic_store(&manager->next_id, storage_installed_ts(storage) + 1);
     mutex_init(&manager->prepared_mutex);
     mutex_init(&manager->watch.mutex);
-    mutex_init(&manager->appenders.mutex);
-    manager->appenders.ring.next = manager->appenders.ring.previous = &manager->appenders.ring;
     manager->is_replica = storage_is_replica(storage);
     if (!manager->is_replica)
         TRY(prepared_restore(ctx, manager));
@@ -38,7 +36,6 @@ void txn_manager_close(TxnManager *manager)
     ASSERT(atomic_load(&manager->open_count) == 0);
     mutex_free(&manager->prepared_mutex);
     mutex_free(&manager->watch.mutex);
-    mutex_free(&manager->appenders.mutex);
     lock_table_free(manager->locks);
     snapshot_registry_free(manager->snapshots);
     row_ids_free(manager->row_ids);

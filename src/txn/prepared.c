@@ -6,6 +6,7 @@
 #include "txn/prepared.h"
 
 #include "base/memory.h"
+#include "storage/write/appenders.h"
 #include "storage/write/load.h"
 #include "txn/branch.h"
 #include "txn/txn_int.h"
@@ -335,7 +336,6 @@ static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
     if (!take(&row, &header, sizeof header) || header.format == 0 || header.format > FORMAT)
         return malformed(ctx, name);
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, &txn));
-    txn_join_appenders(txn, true);
     TRY(take_locks(ctx, txn, name, header.locks_count, &row));
     if (header.format != FORMAT_WITHOUT_READS && !take(&row, &is_serial, sizeof is_serial))
         TRY(malformed(ctx, name));
@@ -344,6 +344,7 @@ static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
         TRY(txn->serial ? OK : malformed(ctx, name));
     }
     TRY(take_writes(ctx, txn, row));
+    appenders_join(manager->storage, txn->writes, true);
     txn->writes_rows = true;
     if (is_serial)
         TRY(promise(ctx, txn));

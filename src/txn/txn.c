@@ -201,7 +201,6 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     if (!txn->has_snapshot || !(one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
     txn->snapshot.view = storage_view_pin(manager->storage);
-    txn->snapshot.spot = spot_reader_begin(txn->options.spot);
     txn->snapshot.own = txn->writes;
     snapshot_add_loads(&txn->snapshot);
     txn->statement_mark = txn->writes ? writeset_mark(txn->writes) : 0;
@@ -892,7 +891,6 @@ static void finish(Txn *txn)
     undo_hooks(txn, 0);
     txn_drop_view(txn);
     serial_end(txn->serial); /* before its locks go: who waited for one must not meet its promise */
-    txn_leave_appenders(txn);
     lock_cancel(manager->locks, &txn->owner);
     lock_release(manager->locks, &txn->owner, 0);
     lock_owner_free(&txn->owner);

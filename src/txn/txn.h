@@ -63,7 +63,6 @@ typedef struct TxnOptions {
     void *wake_arg;
     int32_t pid;             /* the session's backend_pid; 0: none */
     const TxnWaiter *waiter; /* may be NULL */
-    struct SpotReader *spot; /* see Snapshot */
 } TxnOptions;
 
 Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out);

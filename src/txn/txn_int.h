@@ -7,7 +7,6 @@
 
 #include "os/thread.h"
 #include "storage/replica/replica.h"
-#include "storage/spot/spot.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 #include "txn/remote.h"
@@ -55,18 +54,6 @@ typedef struct KeyWatch {
     bool is_incomplete;
 } KeyWatch;
 
-typedef struct AppendLink {
-    struct AppendLink *previous, *next;
-    Timestamp stamp;
-    bool is_linked;
-} AppendLink;
-
-typedef struct Appenders {
-    Mutex mutex;
-    AppendLink ring; /* its `next` has the lowest stamp */
-    uint64_t ended_count;
-} Appenders;
-
 struct TxnManager {
     Storage *storage;
     LockTable *locks;
@@ -75,7 +62,6 @@ struct TxnManager {
     SerialRing *serial;
     RemoteManager remote;
     KeyWatch watch;
-    Appenders appenders;
     Mutex prepared_mutex;
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
@@ -138,7 +124,6 @@ struct Txn {
     uint32_t statement_hooks;
     uint32_t frames; /* suspended statements (frame.h) */
     RemoteState remote;
-    AppendLink append;
     BlockingWait blocking;
     bool blocks; /* no wake function was given: lock calls block */
 };
@@ -167,10 +152,6 @@ Status txn_lock_writes(Ctx *ctx, Txn *txn);
 Status prepared_restore(Ctx *ctx, TxnManager *manager);
 /* They stay on disk. */
 void prepared_forget(TxnManager *manager);
-
-/* append.c. A restored prepared transaction may have appended at any stamp. */
-void txn_join_appenders(Txn *txn, bool is_restored);
-void txn_leave_appenders(Txn *txn);
 
 /* key_watch.c: inside the commit's critical section. */
 void key_watch_note(KeyWatch *watch, const WriteSet *writes);

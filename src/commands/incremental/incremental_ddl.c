@@ -10,7 +10,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/table/alter_int.h"
 #include "exec/incremental/incremental.h"
-#include "txn/append.h"
+#include "txn/spot/append.h"
 
 static bool is_sharded(const Table *table)
 {

@@ -4,7 +4,7 @@
 // and for each row a "removed" byte and the columns that the view reads. A value is its length plus
 // one (0 for NULL; one byte, or LONG_VALUE and four) and its bytes.
 #include "exec/incremental/incremental_int.h"
-#include "txn/append.h"
+#include "txn/spot/append.h"
 #include "types/numeric.h"
 
 #define LONG_VALUE      255

@@ -2,7 +2,6 @@
 //
 // Applies changes for INSERT, UPDATE, DELETE, MERGE and COPY. With BEFORE ROW triggers each row is
 // written before the next trigger runs; otherwise whole batches are.
-#include "exec/incremental/incremental.h"
 #include "exec/modify/modify_int.h"
 #include "exec/trigger/trigger.h"
 
@@ -111,8 +110,6 @@ Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows)
 {
     Status st = OK;
 
-    if (writer->changes)
-        TRY(change_log_add(writer->worker->ctx, writer->txn, writer->changes, kind, rows));
     if (writer->triggers)
         TRY(triggers_after_rows(writer->triggers, event_of(kind), rows));
     if (writer->root && writer->root->triggers) {

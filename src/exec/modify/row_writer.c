@@ -9,7 +9,7 @@
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
-#include "txn/append.h"
+#include "txn/spot/append.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -307,6 +307,11 @@ static void count_rows(const RowWriter *writer, UsageCounter counter, uint32_t r
     usage_add(writer->worker->query->env->usage, writer->table->object.oid, counter, rows);
 }
 
+static Status log_changes(const RowWriter *writer, ModifyKind kind, const Batch *rows)
+{
+    return change_log_add(writer->worker->ctx, writer->txn, writer->changes, kind, rows);
+}
+
 Status row_writer_insert(RowWriter *writer, const Batch *rows)
 {
     Status st = OK;
@@ -325,7 +330,7 @@ Status row_writer_insert(RowWriter *writer, const Batch *rows)
 done:
     if (st == OK)
         count_rows(writer, USAGE_INSERTED, rows->rows_count);
-    return st;
+    return st == OK ? log_changes(writer, MODIFY_INSERT, rows) : st;
 }
 
 /* The row under its key, unless a live one is there. */
@@ -394,6 +399,8 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
     for (uint32_t i = first; i < writer->indexes_count && *hit == NULL; i++)
         TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
     count_rows(writer, USAGE_INSERTED, *hit == NULL);
+    if (*hit == NULL)
+        TRY(log_changes(writer, MODIFY_INSERT, rows));
     if (*hit)
         txn_undo_writes(writer->txn, savepoint);
     else if (writer->referential)
@@ -527,6 +534,7 @@ Status row_writer_update(RowWriter *writer, const Batch *rows)
     }
     if (writer->referential)
         TRY(update_references(writer, rows));
+    TRY(log_changes(writer, MODIFY_UPDATE, rows));
     count_rows(writer, USAGE_UPDATED, rows->rows_count);
 done:
     strbuf_free(&old_row_keys.bytes);
@@ -559,6 +567,7 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows)
     }
     if (writer->referential)
         TRY(referential_removed(writer->referential, rows, NULL));
+    TRY(log_changes(writer, MODIFY_DELETE, rows));
     count_rows(writer, USAGE_DELETED, rows->rows_count);
 done:
     return st;

@@ -9,7 +9,7 @@
 #include "node/spot/prefetcher.h"
 #include "os/clock.h"
 #include "session/own_session.h"
-#include "txn/append.h"
+#include "txn/spot/append.h"
 
 #define SECOND_NS    INT64_C(1000000000)
 #define ROUND_NS     (SECOND_NS / 10)

@@ -302,6 +302,7 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
     for (uint32_t i = 0; i < plan->variables.count; i++)
         params[i] = *e->params[i];
     if (plan->point) {
+        session_use_spot(session, session->txn);
         TRY(point_query_look(&session->ctx, e->scope, plan->point, snapshot, params, &found));
         session_usage_point_read(&session->usage, point_query_index(plan->point), found.rows_count);
         return nested_keep_rows(result, &session->ctx, &found);

@@ -7,6 +7,7 @@
 #include "storage/write/writeset_int.h"
 
 #include "base/memory.h"
+#include "storage/write/appenders.h"
 #include "storage/write/load.h"
 
 #define FIRST_BLOCK_BYTES ((size_t)4096)
@@ -28,6 +29,7 @@ void writeset_free(WriteSet *set)
     if (set == NULL)
         return;
     writeset_drop_loads(set, 0, 0);
+    appenders_leave(set);
     delta_arena_free(&set->rows);
     delta_arena_free(&set->nodes);
     mem_free(set->runs);

@@ -35,9 +35,10 @@ struct WriteSet {
     WriteMark next_number; /* only grows, also through rollbacks (WRITE-1) */
     uint64_t rollbacks_count;
     uint64_t keys_count;
-    uint64_t live_bytes;     /* of the newest version of each key, as delta_version_bytes */
-    uint64_t encoded_bytes;  /* of those in the log, without the relations' headers */
-    struct TableLoad *loads; /* rows that went to files, oldest first; see load.h */
+    uint64_t live_bytes;       /* of the newest version of each key, as delta_version_bytes */
+    uint64_t encoded_bytes;    /* of those in the log, without the relations' headers */
+    struct AppendLink *append; /* appenders.h; may be NULL */
+    struct TableLoad *loads;   /* rows that went to files, oldest first; see load.h */
 };
 
 /* The run of a write. */

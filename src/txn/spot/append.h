@@ -3,8 +3,8 @@
 // Positions in relations that transactions append to without locks, such as the change logs of
 // incremental views. Entries do not commit in key order, so a consumer needs to know below which
 // position no further entry can appear. Any thread.
-#ifndef DBASPOT_TXN_APPEND_H
-#define DBASPOT_TXN_APPEND_H
+#ifndef DBASPOT_TXN_SPOT_APPEND_H
+#define DBASPOT_TXN_SPOT_APPEND_H
 
 #include "txn/txn.h"
 
