@@ -235,7 +235,6 @@ bool session_is_planned(AstKind kind);
 void session_check_names(Session *session);
 void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
                       uint32_t params_count, ExecEnv *out);
-void session_use_spot(Session *session, Txn *txn);
 /* By search path or schema; NULL if there is none (no error is raised). */
 const Object *session_find_relation(Session *session, const AstName *name);
 

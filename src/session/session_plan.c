@@ -6,8 +6,8 @@
 #include "session/session_int.h"
 
 #include "catalog/acl.h"
+#include "session/session_spot.h"
 #include "sql/ident.h"
-#include "txn/spot/reader.h"
 
 #define SEARCH_PATH_MAX 64
 
@@ -175,13 +175,6 @@ static size_t work_mem(const Session *session)
     size_t wanted = (size_t)settings_int(session->settings, SETTING_WORK_MEM);
 
     return MIN(wanted, memory_pool_share(storage_pool(session->node->storage)));
-}
-
-void session_use_spot(Session *session, Txn *txn)
-{
-    if (session->spot == NULL)
-        session->spot = spot_reader_new(session->scope, &session->settings);
-    txn_read_through(txn, session->spot);
 }
 
 void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,

@@ -12,6 +12,7 @@
 #include "session/session_concurrency.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
+#include "session/session_spot.h"
 
 struct PointPath {
     Session *session;

@@ -15,6 +15,7 @@
 
 #include "base/memory.h"
 #include "session/lazy_portal.h"
+#include "session/session_spot.h"
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"

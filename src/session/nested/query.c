@@ -8,6 +8,7 @@
 #include "session/lazy_portal.h"
 #include "session/session_int.h"
 #include "session/session_past.h"
+#include "session/session_spot.h"
 
 #define STACK_PARAMS_MAX 8
 
