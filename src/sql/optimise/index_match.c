@@ -95,7 +95,8 @@ bool index_exprs_match(const Expr *a, const Expr *b)
 
 static bool compare_alike(SqlType a, SqlType b)
 {
-    return type_equal(a, b) || ((a.oid == OID_TEXT || a.oid == OID_VARCHAR) && (b.oid == OID_TEXT || b.oid == OID_VARCHAR));
+    return type_equal(a, b) || ((a.oid == OID_TEXT || a.oid == OID_VARCHAR) &&
+                                (b.oid == OID_TEXT || b.oid == OID_VARCHAR));
 }
 
 /* True if `value` satisfies a comparison or an IN list of constants. `open`: only the values beyond
@@ -109,7 +110,7 @@ static bool satisfies(const Expr *value, bool open, const Expr *wanted)
         const Expr *other = wanted->args[i];
         if (value->kind != EXPR_CONST || other->kind != EXPR_CONST || value->constant.is_null ||
             other->constant.is_null || !compare_alike(value->type, other->type) ||
-             value->type.oid >= OID_USER_MIN)
+            value->type.oid >= OID_USER_MIN)
             continue;
         int order = datum_compare(&value->constant, &other->constant);
         if (order == 0 ? open || op == COMPARE_EQ || op == COMPARE_LE || op == COMPARE_GE
