@@ -40,7 +40,8 @@ INTEGERS = [(kind, str(i)) for kind in ("int", "bigint") for i in (-1, 0, 1, 2, 
 TEXTS = [("text", value) for value in COLUMNS["s"][1]]
 OPERANDS = {
     "id": INTEGERS, "a": INTEGERS, "b": INTEGERS, "(a + b)": INTEGERS, "s": TEXTS, "lower(s)": TEXTS,
-    "n": [("numeric", v) for v in ("-1.5", "1.45", "1.5", "1.55", "999.99", "-1e9", "'NaN'")],
+    "n": [("numeric", v) for v in ("-1.5", "1.45", "1.5", "1.55", "999.99", "-1e9", "'NaN'")] +
+         [("numeric(6, 2)", v) for v in ("1.45", "1.5", "1.55", "1000")],
     "t": [(kind, v) for kind in ("timestamp", "date") for v in TIMES] +
          [("timestamptz", v[:-1] + "+00'") for v in TIMES[:-1]],
     "f": [("bool", "true"), ("bool", "false")],

@@ -144,16 +144,27 @@ bool expr_varies(const Expr *expr)
     return found;
 }
 
+static bool is_widening(SqlType from, SqlType to)
+{
+    if (from.oid == OID_NUMERIC && to.oid == OID_NUMERIC && to.typmod >= 0) {
+        int more_scale =
+            from.typmod < 0 ? -1 : (int)type_numeric_scale(to) - (int)type_numeric_scale(from);
+        return more_scale >= 0 &&
+               (int)type_numeric_precision(to) - (int)type_numeric_precision(from) >= more_scale;
+    }
+    switch (from.oid) {
+    case OID_NUMERIC: return to.oid == OID_NUMERIC;
+    case OID_TEXT:
+    case OID_VARCHAR: return to.typmod < 0 && (to.oid == OID_TEXT || to.oid == OID_VARCHAR);
+    case OID_INT2:
+    case OID_INT4: return to.oid == OID_INT4 || to.oid == OID_INT8;
+    default: return false;
+    }
+}
+
 const Expr *expr_uncast(const Expr *expr)
 {
-    while (expr->kind == EXPR_CAST && expr->type.typmod < 0) {
-        Oid from = expr->args[0]->type.oid, to = expr->type.oid;
-        bool is_text =
-            (from == OID_VARCHAR || from == OID_TEXT) && (to == OID_VARCHAR || to == OID_TEXT);
-        if (!is_text && !(from == OID_NUMERIC && to == OID_NUMERIC) &&
-            !((from == OID_INT2 || from == OID_INT4) && (to == OID_INT4 || to == OID_INT8)))
-            break;
+    while (expr->kind == EXPR_CAST && is_widening(expr->args[0]->type, expr->type))
         expr = expr->args[0];
-    }
     return expr;
 }
