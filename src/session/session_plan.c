@@ -6,6 +6,7 @@
 #include "session/session_int.h"
 
 #include "catalog/acl.h"
+#include "session/session_spot.h"
 #include "sql/ident.h"
 
 #define SEARCH_PATH_MAX 64
@@ -181,6 +182,8 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
 {
     int64_t threads = settings_int(session->settings, SETTING_QUERY_THREADS);
 
+    if (session->txn && snapshot)
+        session_use_spot(session, session->txn);
     *out = (ExecEnv){
         .txn = session->txn,
         .snapshot = snapshot,

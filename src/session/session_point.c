@@ -12,6 +12,7 @@
 #include "session/session_concurrency.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
+#include "session/session_spot.h"
 
 struct PointPath {
     Session *session;
@@ -103,6 +104,7 @@ bool point_path_read(PointPath *path, Scope *scope, Batch *out)
     if (txn == NULL)
         goto done;
     TRY(txn_statement_begin(&ctx, txn, txn == session->reader, &snapshot));
+    session_use_spot(session, txn);
     st = point_query_run(&ctx, scope, path->point, snapshot, path->params, out);
     session_usage_point_read(&session->usage, point_query_index(path->point), out->rows_count);
     txn_statement_end(txn);

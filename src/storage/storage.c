@@ -11,7 +11,9 @@
 #include "os/sysinfo.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
+#include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
+#include "storage/write/appenders.h"
 
 #define MEMORY_LIMIT_MIN       ((size_t)8 << 20)
 #define LOAD_AT_OPEN_BYTES     ((size_t)16 << 20)
@@ -56,6 +58,8 @@ static Storage *make(const StorageOptions *options, Files *files)
     storage->manifest = manifest_new();
     storage->ros.files = files;
     storage->ros.cache = column_cache_new(storage_cache_room(storage));
+    storage->appenders = appenders_new();
+    storage->spot = spot_new(storage_cache_room(storage));
     storage->outside = outside_files_new(storage->ros.cache);
     storage_views_init(storage);
     storage->layers[0].generation = generation_new();
@@ -281,6 +285,8 @@ static void destroy(Storage *storage)
     manifest_unref(storage->manifest);
     outside_files_free(storage->outside);
     retention_close(storage);
+    appenders_free(storage->appenders);
+    spot_free(storage->spot);
     column_cache_free(storage->ros.cache);
     mem_free(storage->ros.dir);
     mem_free(storage->mover.unmoved);

@@ -123,6 +123,8 @@ struct Storage {
     Replication replication;
     Wos *wos; /* NULL: memory only */
     RosStore ros;
+    struct Spot *spot;
+    struct Appenders *appenders;
     OutsideFiles *outside;
     struct Retention *retention; /* NULL: memory only, or read-only */
     MemoryPool pool;

@@ -6,6 +6,7 @@
 #include "txn/prepared.h"
 
 #include "base/memory.h"
+#include "storage/write/appenders.h"
 #include "storage/write/load.h"
 #include "txn/branch.h"
 #include "txn/txn_int.h"
@@ -343,6 +344,7 @@ static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
         TRY(txn->serial ? OK : malformed(ctx, name));
     }
     TRY(take_writes(ctx, txn, row));
+    appenders_join(manager->storage, txn->writes, true);
     txn->writes_rows = true;
     if (is_serial)
         TRY(promise(ctx, txn));
