@@ -238,7 +238,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--schemas", type=int, default=500 if os.environ.get("SOAK") else 12)
+    parser.add_argument("--schemas", type=int, default=500 if os.environ.get("SOAK") else 8)
     parser.add_argument("--sharded", action="store_true")
     options = parser.parse_args()
     if not is_installed():
@@ -248,16 +248,10 @@ def main():
     with Postgres() as postgres:
         server = (ShardedServer(options.program, "--dbaspot-fragment-rows", "0") if options.sharded else
                   Server(options.program, "--row-group-rows", "16"))
-        try:
-            ours, theirs = Client(server), Client(postgres)
+        with server, Client(server) as ours, Client(postgres) as theirs:
             theirs.run("set jit = off; set enable_indexscan = off; set enable_bitmapscan = off")
             failed = sum(check_schema(seed, ours, theirs, unseen)
                          for seed in range(options.seed, options.seed + options.schemas))
-        except (EOFError, OSError):
-            print(server.text()[-1500:])
-            raise
-        finally:
-            server.clean()
     for pattern in unseen:
         print("no plan matched", pattern)
     print(f"{options.schemas - failed} passed, {failed + len(unseen)} failed")

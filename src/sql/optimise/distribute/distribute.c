@@ -74,12 +74,28 @@ static Expr *filtered_value(const ScanPlan *scan, ColumnId id)
     return NULL;
 }
 
+static bool rounds_time(const KeyBounds *bounds)
+{
+    return bounds->is_rounded &&
+           (bounds->low ? bounds->low : bounds->high)->type.oid != OID_NUMERIC;
+}
+
+/* A fragment does not have the session's time zone. */
+static bool needs_time_zone(const ScanPlan *scan)
+{
+    bool needs = rounds_time(&scan->bounds);
+
+    for (uint32_t i = 0; scan->method != SCAN_FULL && i < scan->branches.count; i++)
+        needs |= rounds_time(&scan->branches.data[i].bounds);
+    return needs;
+}
+
 Spread distribute_scan(Optimiser *o, Plan *scan)
 {
     const ScanPlan *plan = &scan->scan;
 
     if (!relation_is_sharded(plan->table->relation_id) || plan->is_ordered || plan->terms ||
-        plan->guard || plan->method > SCAN_INDEX ||
+        plan->guard || needs_time_zone(plan) || plan->method > SCAN_INDEX ||
         (plan->method == SCAN_INDEX && !table_index_is_local(plan->table, plan->index)) ||
         !distribute_can_ship(scan))
         return (Spread){0};

@@ -29,7 +29,7 @@ static bool is_repeatable(const Plan *plan, uint32_t *nodes)
         return true;
     if (++*nodes > NODES_MAX || plan->kind == PLAN_MODIFY || plan->kind == PLAN_LOCK_ROWS ||
         plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE || plan->kind == PLAN_FUNCTION ||
-        (plan->kind == PLAN_VIRTUAL && !plan->virtual_table.view))
+        plan->kind == PLAN_PROJECT_SET || (plan->kind == PLAN_VIRTUAL && !plan->virtual_table.view))
         return false;
     plan_each_expr((Plan *)plan, check_expr, &found);
     return !found && is_repeatable(plan->children[0], nodes) &&
