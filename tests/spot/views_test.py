@@ -207,7 +207,9 @@ def test_errors_and_privileges(site):
         "select rank() over () from a", "table v", "table m", "table parts", "select one(g) from a",
         "select relname from pg_class", "select ctid t from a", "select g from a for update",
         "select g from a tablesample bernoulli (50) repeatable (1)",
+        "select count(*) from a where a is not null", "select a from a",
         "select max(c) from (select count(*) c from a group by g) q")]
+    refused += ["alter table a alter n type numeric"]
     refused += ["create table r (i int) with (incremental = on)", "create unique index on m (sum)",
                 "alter materialized view m set (incremental = off)", "create index on m ((g + 1))",
                 "alter table a set (shards = 2)"]

@@ -3,6 +3,7 @@
 // ALTER COLUMN … TYPE: where stored rows already are values of the new type only the catalog
 // changes; else the table is copied through the USING expression, or the assignment cast. Defaults
 // follow, CHECKs are looked at again. One thread.
+#include "catalog/incremental/incremental.h"
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/index_method.h"
@@ -77,19 +78,21 @@ typedef struct ViewSearch {
     Ddl *d;
     Oid table;
     uint32_t column_id;
-    const View *found;
+    const Object *found;
 } ViewSearch;
 
 static bool find_view(void *arg, const Object *object)
 {
     ViewSearch *search = arg;
-    const View *view = (const View *)object;
+    const View *view = object->kind == OBJECT_VIEW          ? (const View *)object
+                       : incremental_state_relation(object) ? ((const Table *)object)->definition
+                                                            : NULL;
 
-    for (uint32_t i = 0; i < view->sources_count; i++) {
+    for (uint32_t i = 0; view && i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
         for (uint32_t k = 0; source->oid == search->table && k < source->columns_count; k++) {
             if (source->column_ids[k] == search->column_id && source->column_used[k])
-                search->found = view;
+                search->found = object;
         }
     }
     return search->found == NULL;
@@ -100,12 +103,13 @@ static Status check_views(Ddl *d, const Table *table, const Column *column)
     ViewSearch search = {.d = d, .table = table->object.oid, .column_id = column->id};
 
     catalog_each(d->catalog, OBJECT_VIEW, find_view, &search);
+    catalog_each(d->catalog, OBJECT_TABLE, find_view, &search);
     if (search.found == NULL)
         return OK;
     Status st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
                             "cannot alter type of a column used by a view or rule");
     error_detail(d->ctx, "rule _RETURN on %s depends on column \"%.*s\"",
-                 ddl_describe(d, &search.found->object), STR_ARGS(column->name));
+                 ddl_describe(d, search.found), STR_ARGS(column->name));
     return st;
 }
 

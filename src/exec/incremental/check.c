@@ -30,6 +30,8 @@ static bool check_node(void *arg, Expr *expr)
         check->refused = "subqueries in expressions";
     else if (calls && expr->func.info->is_routine)
         check->refused = "user-defined functions";
+    else if (calls && expr->func.info->result == OID_RECORD) /* ADD COLUMN would change them */
+        check->refused = "row values";
     else if (expr->kind == EXPR_AGG && accumulator_kind(expr) == ACCUMULATE_NONE)
         check->refused = scope_printf(check->scope, "the aggregate %s", expr->agg.info->name);
     else if (expr->kind == EXPR_AGG && expr->agg.distinct)
