@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The encoding of fragments. A request is the format, work_mem, the number of counters, the
-// plan, the runtime filters, and the rows of the inputs. An output is a FragmentOutput and its
-// bytes. Both ends must run the same release, which the format byte stands for.
+// The encoding of fragments. A request is the format, work_mem, the numbers of counters and of
+// shards, the plan, the runtime filters, and the rows of the inputs. An output is a FragmentOutput
+// and its bytes. Both ends must run the same release, which the format byte stands for.
 #ifndef DBASPOT_EXEC_FRAGMENT_FRAGMENT_INT_H
 #define DBASPOT_EXEC_FRAGMENT_FRAGMENT_INT_H
 
 #include "exec/exec_int.h"
 #include "exec/fragment/fragment.h"
 
-#define FRAGMENT_FORMAT 1u
+#define FRAGMENT_FORMAT 2u
 
 typedef enum FragmentOutput { OUTPUT_BATCH = 1, OUTPUT_COUNTER = 2 } FragmentOutput;
 

@@ -130,6 +130,7 @@ static Status encode_common(Query *query, Gather *self)
     bytes_put_u8(&self->common, FRAGMENT_FORMAT);
     bytes_put_u64(&self->common, env->work_mem);
     bytes_put_u32(&self->common, env->counters ? env->counters->count : 0);
+    bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
     Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
     filters_encode(query, &self->parts, &self->common);
     return st == OK ? prune(query, self) : st;

@@ -22,6 +22,7 @@ typedef struct Run {
     const JoinFilter *filters;
     Str pieces;
     uint32_t shards_count;
+    double share; /* of one shard in the plan's estimates, which size hash tables */
 } Run;
 
 // --- a copy for each shard ----------------------------------------------------------------------
@@ -44,6 +45,8 @@ static void aim_scan(const Run *run, const Plan *original, Plan *scan, uint32_t 
     *table = *scan->scan.table;
     table->relation_id = table->relation.id = piece_of(run, table->relation_id, shard);
     scan->scan.table = table;
+    table->rows_estimate *= run->share;
+    scan->scan.rows_read *= run->share;
     if (scan->scan.method == SCAN_INDEX) {
         Index *index = scope_new(query->scope, Index);
         *index = *scan->scan.index;
@@ -66,6 +69,7 @@ static Plan *copy_for(const Run *run, const Plan *plan, uint32_t shard)
     Plan *copy = scope_new(run->query->scope, Plan);
 
     *copy = *plan;
+    copy->rows_estimate *= run->share;
     if (plan->kind == PLAN_SCAN)
         aim_scan(run, plan, copy, shard);
     if (plan->kind == PLAN_EXCHANGE && plan->exchange.kind == EXCHANGE_SHUFFLE)
@@ -83,6 +87,7 @@ static Plan *union_of(const Run *run, const Plan *plan, uint32_t first, uint32_t
     *both = (Plan){.kind = PLAN_SETOP,
                    .setop.op = SETOP_UNION_ALL,
                    .node_id = UINT32_MAX,
+                   .rows_estimate = plan->rows_estimate * run->share * count,
                    .columns = plan->columns,
                    .columns_count = plan->columns_count,
                    .children = {union_of(run, plan, first, count / 2),
@@ -104,6 +109,9 @@ static Plan *expand(const Run *run, Plan *plan)
 {
     if (!runs_once(plan))
         return union_of(run, plan, 0, run->shards_count);
+    if (plan->kind != PLAN_EXCHANGE &&
+        !(plan->kind == PLAN_AGGREGATE && plan->aggregate.is_partial))
+        plan->rows_estimate *= run->share * run->shards_count;
     for (int i = 0; i < 2 && plan->children[i]; i++)
         plan->children[i] = expand(run, plan->children[i]);
     return plan;
@@ -128,6 +136,8 @@ static Status decode(Run *run, ByteReader *reader)
     Status st = OK;
     Query *query = run->query;
 
+    uint32_t all_shards = bytes_take_u32(reader);
+    run->share = 1.0 / MAX(all_shards, 1);
     TRY(fragment_decode_plan(query->ctx, query->scope, reader, &run->plan));
     fragment_find_parts(query->scope, run->plan, &run->parts);
     run->filters = filters_decode(query->scope, reader, &run->parts);
