@@ -93,7 +93,7 @@ load() {
         sql postgres -c "DROP DATABASE $database"
     fi
     sql postgres -c "CREATE DATABASE $database"
-    "$dbaspot" workload tpch --scale "$scale" --load "$(url "$database")"
+    "$dbaspot" workload tpch --scale "$scale" --load "$(url "$database")" "$@"
     sql "$database" -c ANALYZE
     touch "$home/loaded.$database"
 }

@@ -19,7 +19,8 @@ static const char TPCH_HELP[] =
     "\n"
     "Usage: dbaspot workload tpch [--scale N] --out DIR | --load URL [OPTION]...\n"
     "\n"
-    "  --scale N       size: 1 is 1 GB and 8.7 million rows; 0.001 to 100000 (default 1)\n";
+    "  --scale N       size: 1 is 1 GB and 8.7 million rows; 0.001 to 100000 (default 1)\n"
+    "  --sharded N     on a dbaspot cluster: shard the large tables, with N replicas\n";
 
 static const char HITS_HELP[] =
     "Makes what a web counter saw: one table of 100 columns, as skewed as the web.\n"
@@ -67,7 +68,9 @@ typedef struct Options {
     int64_t batch_rows;
     int64_t threads; /* 0: by what is made */
     int64_t seed;
+    int64_t replicas;
     bool schema;
+    bool can_shard;
     bool is_quiet;
     bool help;
 } Options;
@@ -83,6 +86,7 @@ static Status parse(Ctx *ctx, Scope *scope, char **argv, Flag size, Options *out
         {"--batch", .number = &out->batch_rows, .low = 1, .high = INT64_MAX},
         {"--threads", .number = &out->threads, .low = 1, .high = FILL_WORKERS_MAX},
         {"--seed", .number = &out->seed, .low = 0, .high = INT64_MAX},
+        {"--sharded", .number = &out->replicas, .low = 1, .high = 9},
         {"--replace", .is_given = &out->replace},
         {"--schema", .is_given = &out->schema},
         {"--quiet", .is_given = &out->is_quiet},
@@ -93,6 +97,8 @@ static Status parse(Ctx *ctx, Scope *scope, char **argv, Flag size, Options *out
     TRY(flags_parse(ctx, scope, flags, ARRAY_COUNT(flags), argv));
     if (!out->help && !out->schema && !out->directory == !out->url)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "either --out DIR or --load URL must be given");
+    if (out->replicas && !out->can_shard)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "this workload has no --sharded");
     if (!out->url && (out->replace || out->batch_rows))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "--replace and --batch go with --load");
 done:
@@ -204,7 +210,7 @@ static int help(const char *first)
 int tpch_main(Ctx *ctx, Scope *scope, char **argv)
 {
     Tpch *tpch = scope_new(scope, Tpch);
-    Options options = {.scale = 1, .seed = TPCH_SEED_DEFAULT};
+    Options options = {.scale = 1, .seed = TPCH_SEED_DEFAULT, .can_shard = true};
     Flag size = {"--scale", .fraction = &options.scale};
     FillData data;
     Status st = parse(ctx, scope, argv, size, &options);
@@ -216,6 +222,10 @@ int tpch_main(Ctx *ctx, Scope *scope, char **argv)
     if (st != OK)
         return workload_wrong_usage(ctx);
     tpch_schema_data(scope, tpch, &data);
+    for (TpchTable table = 0; table < TPCH_TABLES; table++)
+        data.tables[table].create_sql =
+            workload_shard(scope, data.tables[table].create_sql, tpch_schema_shard_key(table),
+                           (int)options.replicas);
     return make(ctx, scope, &options, &data);
 }
 

@@ -22,6 +22,7 @@ typedef struct Tpcc {
     int warehouses;
     int customers; /* of a district; it begins with as many orders */
     int items;
+    int replicas; /* of each shard; 0: unsharded */
 } Tpcc;
 
 /* With `shrink` n, warehouses have an n-th of their items and customers. */
@@ -75,6 +76,7 @@ Status tpcc_run_transaction(Ctx *ctx, TpccTerminal *terminal, TpccKind kind, boo
 
 typedef struct TpccRun {
     const char *url;
+    const char *nodes; /* URLs between spaces, for the warehouses in turn; NULL: `url` */
     int terminals;
     int seconds;
     uint64_t seed;

@@ -4,6 +4,7 @@
 // has a character that would need an escape.
 #include "cli/workload/progress.h"
 #include "cli/workload/tpcc.h"
+#include "cli/workload/workload_int.h"
 
 #include <stdio.h>
 
@@ -22,7 +23,7 @@ typedef struct Load {
 } Load;
 
 static const char *const TABLES[] = {
-#define TPCC_TABLE(name, columns) name,
+#define TPCC_TABLE(name, key, columns) name,
 #define TPCC_INDEX(sql)
 #include "cli/workload/tpcc_schema.def"
 #undef TPCC_TABLE
@@ -296,14 +297,17 @@ done:
 
 static Status create(Load *load, bool replace)
 {
-    static const char *const STATEMENTS[] = {
-#define TPCC_TABLE(name, columns) "CREATE TABLE " name " (" columns ")",
-#define TPCC_INDEX(sql)           sql,
+    static const struct {
+        const char *sql, *shard_key;
+    } STATEMENTS[] = {
+#define TPCC_TABLE(name, key, columns) {"CREATE TABLE " name " (" columns ")", key},
+#define TPCC_INDEX(sql)                {sql, NULL},
 #include "cli/workload/tpcc_schema.def"
 #undef TPCC_TABLE
 #undef TPCC_INDEX
     };
     Status st = OK;
+    Scope *scope = scope_open(NULL, "tables");
     char sql[64];
 
     for (size_t i = 0; replace && i < ARRAY_COUNT(TABLES); i++) {
@@ -311,8 +315,11 @@ static Status create(Load *load, bool replace)
         TRY(pg_client_execute(load->ctx, load->client, sql));
     }
     for (size_t i = 0; i < ARRAY_COUNT(STATEMENTS); i++)
-        TRY(pg_client_execute(load->ctx, load->client, STATEMENTS[i]));
+        TRY(pg_client_execute(load->ctx, load->client,
+                              workload_shard(scope, STATEMENTS[i].sql, STATEMENTS[i].shard_key,
+                                             load->tpcc->replicas)));
 done:
+    scope_close(scope);
     if (st == E_DUPLICATE_TABLE)
         error_hint(load->ctx, "Load into an empty database, or give --replace.");
     return st;

@@ -21,8 +21,10 @@ static const char HELP[] =
     "  --warehouses N  how many: 600,000 rows and 90 MB each (default 1)\n"
     "  --shrink N      warehouses with an N-th of their items and customers (1 to 100)\n"
     "  --replace       drop tables of these names first\n"
+    "  --sharded N     on a dbaspot cluster: shard by warehouse, with N replicas\n"
     "  --run URL       order, pay, deliver; tell how many and how fast; then check\n"
     "  --terminals N   connections at work, without keying and thinking (default 8)\n"
+    "  --nodes URLS    where the terminals of warehouses 1, 2, ... connect; separated by spaces\n"
     "  --seconds N     for how long (default 10)\n"
     "  --seed N        other transactions of the same kind\n"
     "  --check URL     whether the twelve consistency conditions hold\n"
@@ -30,8 +32,8 @@ static const char HELP[] =
     "  --help          this text\n";
 
 typedef struct Options {
-    const char *load, *run, *check;
-    int64_t warehouses, shrink, terminals, seconds, seed;
+    const char *load, *run, *check, *nodes;
+    int64_t warehouses, shrink, terminals, seconds, seed, replicas;
     bool replace, is_quiet, help;
 } Options;
 
@@ -47,6 +49,8 @@ static Status parse(Ctx *ctx, Scope *scope, char **argv, Options *out)
         {"--terminals", .number = &out->terminals, .low = 1, .high = TPCC_TERMINALS_MAX},
         {"--seconds", .number = &out->seconds, .low = 1, .high = INT32_MAX},
         {"--seed", .number = &out->seed, .low = 0, .high = INT64_MAX},
+        {"--sharded", .number = &out->replicas, .low = 1, .high = 9},
+        {"--nodes", .text = &out->nodes},
         {"--replace", .is_given = &out->replace},
         {"--quiet", .is_given = &out->is_quiet},
         {"--help", .is_given = &out->help},
@@ -67,6 +71,7 @@ static Status load(Ctx *ctx, Scope *scope, const Options *options)
     PgClient *client;
     Tpcc tpcc = tpcc_sizes((int)options->warehouses, (int)options->shrink);
 
+    tpcc.replicas = (int)options->replicas;
     TRY(pg_client_open(ctx, scope, options->load, &client));
     TRY(tpcc_load(ctx, client, &tpcc, options->replace, options->is_quiet));
 done:
@@ -90,6 +95,7 @@ static Status run(Ctx *ctx, Scope *scope, const Options *options)
     PgClient *client;
     Tpcc tpcc;
     TpccRun run = {.url = options->run,
+                   .nodes = options->nodes,
                    .terminals = (int)options->terminals,
                    .seconds = (int)options->seconds,
                    .seed = (uint64_t)options->seed};

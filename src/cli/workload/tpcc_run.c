@@ -146,6 +146,17 @@ static void report(const Worker *workers, const TpccRun *run, double seconds)
 
 // --- the run -----------------------------------------------------------------------------------
 
+static const char *url_of(Scope *scope, const TpccRun *run, int warehouse)
+{
+    const char *at = run->nodes;
+
+    if (!at)
+        return run->url;
+    while (--warehouse > 0)
+        at = strchr(at, ' ') ? strchr(at, ' ') + 1 : run->nodes;
+    return scope_printf(scope, "%.*s", (int)strcspn(at, " "), at);
+}
+
 static Status open_worker(Ctx *ctx, Scope *scope, const Tpcc *tpcc, Worker *worker, int number)
 {
     Status st = OK;
@@ -155,7 +166,8 @@ static Status open_worker(Ctx *ctx, Scope *scope, const Tpcc *tpcc, Worker *work
     terminal->warehouse = number % tpcc->warehouses + 1;
     terminal->district = number / tpcc->warehouses % TPCC_DISTRICTS + 1;
     random_seed(&terminal->random, worker->run->seed + (uint64_t)number);
-    TRY(pg_client_open(ctx, scope, worker->run->url, &terminal->client));
+    TRY(pg_client_open(ctx, scope, url_of(scope, worker->run, terminal->warehouse),
+                       &terminal->client));
     TRY(tpcc_terminal_open(ctx, terminal));
 done:
     return st;

@@ -102,3 +102,8 @@ void tpch_schema_data(Scope *scope, const Tpch *tpch, FillData *out)
                                          .which = (int)table};
     }
 }
+
+const char *tpch_schema_shard_key(TpchTable table)
+{
+    return table <= TPCH_SUPPLIER ? "" : PRIMARY_KEYS[table];
+}

@@ -15,4 +15,7 @@ char *tpch_schema_foreign_key_sql(Scope *scope, int index);
 /* The whole database; `tpch` must outlive it. */
 void tpch_schema_data(Scope *scope, const Tpch *tpch, FillData *out);
 
+/* For workload_shard. */
+const char *tpch_schema_shard_key(TpchTable table);
+
 #endif

@@ -82,3 +82,13 @@ int workload_main(int argc, char **argv)
     write_help(stderr);
     return EXIT_USAGE;
 }
+
+const char *workload_shard(Scope *scope, const char *sql, const char *key, int replicas)
+{
+    if (!key || !replicas)
+        return sql;
+    if (!*key)
+        return scope_printf(scope, "%s WITH (reference)", sql);
+    return scope_printf(scope, "%s WITH (shard_key = '%.*s', replicas = %d)", sql,
+                        (int)strcspn(key, ","), key, replicas);
+}

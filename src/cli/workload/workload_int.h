@@ -16,4 +16,8 @@ int tpcc_main(Ctx *ctx, Scope *scope, char **argv);
 int workload_failed(const Ctx *ctx);      /* 1 */
 int workload_wrong_usage(const Ctx *ctx); /* 2 */
 
+/* Adds sharding options to a CREATE TABLE, unless `replicas` is 0 or `key` NULL. The first column
+   of `key` is the shard key; an empty one makes a reference table. */
+const char *workload_shard(Scope *scope, const char *sql, const char *key, int replicas);
+
 #endif
