@@ -8,6 +8,7 @@
 #include "cluster/cluster.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "shard/backup/cluster_backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -211,7 +212,7 @@ static Status run_recover(Ctx *ctx, const Arguments *arguments)
     if (arguments->key_file)
         TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY_FILE,
                          str_from(arguments->key_file)));
-    TRY(cluster_recover(ctx, settings, !arguments->force, &end));
+    TRY(shard_recover(ctx, settings, !arguments->force, &end));
     unsigned long long term = end.term, index = end.index;
     if (arguments->json)
         printf("{\"term\": %llu, \"index\": %llu, \"recovered\": %s}\n", term, index,

@@ -93,7 +93,9 @@ Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose 
 void cluster_cancel(Cluster *cluster, NodeId at, int32_t pid, int32_t secret);
 
 /* Offline: applies the directory's whole Raft log, committed or not, and makes it a single
-   server's directory. With `dry_run`, only reports where the log ends. */
-Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end);
+   server's directory. With `dry_run`, only reports where the log ends. `finish` may change the
+   recovered database first. */
+Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
+                       Status (*finish)(Ctx *ctx, Node *node), LogPoint *end);
 
 #endif

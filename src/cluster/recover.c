@@ -26,7 +26,8 @@ done:
     return st;
 }
 
-Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end)
+Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
+                       Status (*finish)(Ctx *ctx, Node *node), LogPoint *end)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "recover");
@@ -53,6 +54,8 @@ Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoin
     state.members.cluster_id++;
     TRY(raftlog_set_members(ctx, log, 0, &state.members));
     TRY(apply_log(ctx, node, log));
+    if (finish)
+        TRY(finish(ctx, node));
     CopyMark mark; /* commits may have been lost: backups need a new timeline */
     TRY(copy_mark_new(ctx, &mark));
     TRY(copy_mark_write(ctx, disk.dir, &mark));

@@ -9,6 +9,7 @@
 #include "storage/replica/outbox.h"
 
 /* In the data directory of a cluster member. */
+#define NODE_SETS_DIR   "sets"
 #define NODE_RAFT_DIR   "raft"
 #define NODE_RAFT_STATE NODE_RAFT_DIR "/state"
 

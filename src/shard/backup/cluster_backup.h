@@ -22,4 +22,8 @@ Status shard_refuse_standby(Ctx *ctx, Storage *home);
 Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
                      RestoreResult *out);
 
+/* As cluster_recover, with the same merge from the node's own replicas. It needs one of each set.
+ */
+Status shard_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end);
+
 #endif

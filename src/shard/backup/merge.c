@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The new relations become the tables' in one commit at the end.
+// See merge.h.
+#include "shard/backup/merge.h"
+
+#include "catalog/table_shards.h"
+#include "shard/coord/shard_map.h"
+#include "shard/shard_int.h"
+
+#define COMMIT_BYTES ((size_t)4 << 20)
+
+typedef struct Copied {
+    const ShardMap *map;
+    RelationId to;
+} Copied;
+
+struct Merge {
+    const MergeSource *source;
+    Scope *scope;
+    Ctx *ctx;
+    Node *node;
+    Txn *txn;
+    Catalog *catalog;
+    ARRAY(Copied) relations;
+    bool is_used[SETS_MAX];
+    WriteSet *rows;
+    RelationId relation; /* that is being written */
+};
+
+static Status plan_relation(Merge *merge, RelationId relation, RelationId *to)
+{
+    Status st = OK;
+    ShardMap *map;
+    Str row = {0};
+    bool found;
+
+    TRY(rows_get(merge->ctx, merge->scope, merge->node->storage,
+                 &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)}, &row, &found));
+    TRY(shard_map_decode(merge->ctx, merge->scope, row, &map));
+    *to = catalog_new_relation_id(merge->catalog);
+    array_push(merge->scope, &merge->relations, (Copied){map, *to});
+    for (uint32_t i = 0; i < map->count; i++)
+        merge->is_used[map->shards[i].set] = true;
+done:
+    return st;
+}
+
+static bool plan_table(void *arg, const Object *object)
+{
+    Status st = OK;
+    Merge *merge = arg;
+    const Table *table = (const Table *)object;
+    RelationId *ids;
+
+    if (!relation_is_sharded(table->relation_id))
+        return true;
+    for (uint32_t i = 0, count = table_relations(merge->scope, table, &ids); i < count; i++)
+        TRY(plan_relation(merge, ids[i], &ids[i]));
+    TRY(table_put_relocated(merge->ctx, merge->catalog, table, ids));
+done:
+    return st == OK;
+}
+
+static Status commit_rows(Ctx *ctx, Merge *merge)
+{
+    size_t bytes = writeset_bytes(merge->rows);
+    Timestamp ts;
+    Status st = storage_commit(ctx, merge->node->storage, merge->rows, 0, NULL, NULL, &ts);
+
+    if (!merge->source->meter)
+        return st;
+    merge->source->meter->total_bytes += bytes;
+    return st == OK ? meter_advance(ctx, merge->source->meter, bytes, 0) : st;
+}
+
+static Status copy_row(Ctx *ctx, void *arg, Str key, Str row)
+{
+    Merge *merge = arg;
+    Status st = writeset_put(ctx, merge->rows, merge->relation, key, row, TIMESTAMP_MAX);
+
+    return st == OK && writeset_bytes(merge->rows) >= COMMIT_BYTES ? commit_rows(ctx, merge) : st;
+}
+
+Status merge_copy_set(Ctx *ctx, Merge *merge, SetId set, Storage *from)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < merge->relations.count; i++) {
+        const ShardMap *map = merge->relations.data[i].map;
+        merge->relation = merge->relations.data[i].to;
+        for (uint32_t k = 0; k < map->count; k++) {
+            if (map->shards[k].set == set)
+                TRY(rows_each(ctx, from, &(KeyPlace){.relation = map->shards[k].piece}, copy_row,
+                              merge));
+        }
+    }
+    TRY(commit_rows(ctx, merge));
+done:
+    return st;
+}
+
+static Status delete_row(Ctx *ctx, void *arg, Str key, Str row UNUSED)
+{
+    Merge *merge = arg;
+
+    return txn_delete_unlocked(ctx, merge->txn, merge->relation, key);
+}
+
+static Status merge_all(Ctx *ctx, Merge *merge, const SetTable *table)
+{
+    static const RelationId obsolete[] = {RELATION_SHARD_MAP, RELATION_SHARD_STATE,
+                                          RELATION_SHARD_OUTCOMES};
+    Status st = OK;
+    const Snapshot *snapshot;
+    Timestamp ts = 0;
+
+    TRY(txn_begin(ctx, merge->node->txns, &(TxnOptions){0}, &merge->txn));
+    TRY(txn_statement_begin(ctx, merge->txn, false, &snapshot));
+    merge->catalog = catalog_open(merge->node->catalogs, merge->scope, 0, merge->txn);
+    catalog_each(merge->catalog, OBJECT_TABLE, plan_table, merge);
+    TRY(ctx->error.status);
+    txn_statement_end(merge->txn);
+    TRY(merge->source->copy_sets(ctx, merge->source->arg, merge, table, merge->is_used));
+    for (size_t i = 0; i < ARRAY_COUNT(obsolete); i++) {
+        merge->relation = obsolete[i];
+        TRY(rows_each(ctx, merge->node->storage, &(KeyPlace){.relation = obsolete[i]}, delete_row,
+                      merge));
+    }
+    st = txn_commit(ctx, merge->txn, &ts);
+    merge->txn = NULL;
+done:
+    if (merge->txn)
+        txn_abort(merge->txn);
+    return st == OK ? storage_wait_durable(ctx, merge->node->storage, ts) : st;
+}
+
+Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
+{
+    Status st = OK;
+    Merge merge = {.source = source,
+                   .scope = scope_open(NULL, "merge"),
+                   .ctx = ctx,
+                   .node = node,
+                   .rows = writeset_new()};
+    SetTable *table = scope_new(merge.scope, SetTable);
+
+    TRY(rows_read_sets(ctx, node->storage, table));
+    if (table->last == 0)
+        goto done;
+    if (node_is_replica(node))
+        TRY(node_promote(ctx, node));
+    TRY(node_quiesce(ctx, node));
+    TRY(merge_all(ctx, &merge, table));
+done:
+    writeset_free(merge.rows);
+    scope_close(merge.scope);
+    return st;
+}
