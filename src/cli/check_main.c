@@ -2,8 +2,10 @@
 //
 // `dbaspot check`: reads all of a data directory that nobody has open, and says what is wrong in it
 // and where. Nothing in it is changed. One thread.
+#include "base/memory.h"
 #include "cli/cli.h"
 #include "node/check.h"
+#include "shard/balance/set_table.h"
 
 #include <stdio.h>
 
@@ -29,6 +31,32 @@ static void print_problem(void *arg UNUSED, const Error *error)
         printf("  %s\n", error->hint);
 }
 
+/* The node's replicas of the sets. */
+static int check_sets(const char *home, const Settings *settings)
+{
+    StorageReport report = {.problem = print_problem};
+    int code = 0;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (SetId id = 1; id < SETS_MAX; id++, error_clear(&ctx)) {
+        char *dir = mem_printf("%s/" NODE_SETS_DIR "/%u", home, id);
+        CheckCounts counts = {0};
+        bool exists = false;
+        if (node_is_cluster_member(&ctx, dir, &exists) == OK && exists &&
+            node_check(&ctx, &(NodeOptions){.dir = dir, .settings = settings}, &report, &counts) !=
+                OK)
+            code |= cli_fail(&ctx);
+        else if (exists)
+            printf("set %u: logical checksum %016llx, %llu shards with %llu rows: %llu problems\n",
+                   id, (unsigned long long)counts.checksum, (unsigned long long)counts.shards,
+                   (unsigned long long)counts.rows, (unsigned long long)counts.problems);
+        code |= counts.problems > 0;
+        mem_free(dir);
+    }
+    return code;
+}
+
 static int check_dir(const char *dir, const Settings *settings)
 {
     StorageReport report = {.problem = print_problem};
@@ -44,7 +72,7 @@ static int check_dir(const char *dir, const Settings *settings)
         printf("%llu tables with %llu rows, %llu indexes: %llu problems\n",
                (unsigned long long)counts.tables, (unsigned long long)counts.rows,
                (unsigned long long)counts.indexes, (unsigned long long)counts.problems);
-        code = counts.problems > 0;
+        code = check_sets(dir, settings) || counts.problems > 0;
     } else {
         code = cli_fail(&ctx);
     }

@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "node/checksum.h"
+#include "node/piece.h"
 #include "session/own_session.h"
 
 typedef struct Check {
@@ -69,6 +70,8 @@ static void check_table(Check *check, const Catalog *catalog, const Table *table
 
     if (!schema)
         return; /* of a session that is gone */
+    if (relation_is_sharded(table->relation_id))
+        return; /* its rows are checked with their sets */
     check->counts->tables++;
     check->table = table->object.oid;
     run(check, "TABLE", schema, &table->object);
@@ -110,6 +113,9 @@ static Status check_all(Ctx *ctx, Check *check)
     Catalog *catalog = catalog_open(check->node->catalogs, check->scope, 0, NULL);
 
     storage_check(check->node->storage, &counted);
+    if (pieces_check(ctx, check->node->storage, check->counts) != OK)
+        count_problem(check, &ctx->error);
+    error_clear(ctx);
     check->user = own_session_role(catalog);
     check->counts->checksum += checksum_objects(catalog, 0);
     catalog_each(catalog, OBJECT_DATABASE, add_object, &databases);

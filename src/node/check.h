@@ -10,7 +10,7 @@
 
 /* What was looked at. */
 typedef struct CheckCounts {
-    uint64_t tables, rows, indexes, problems;
+    uint64_t tables, rows, indexes, shards, problems;
     uint64_t checksum; /* see checksum.h; meaningful only without problems */
 } CheckCounts;
 

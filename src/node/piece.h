@@ -5,6 +5,7 @@
 #ifndef DBASPOT_NODE_PIECE_H
 #define DBASPOT_NODE_PIECE_H
 
+#include "node/check.h"
 #include "storage/storage.h"
 
 /* `table` is the encoded definition; empty for an index. */
@@ -13,5 +14,8 @@ void piece_row_encode(StrBuf *out, RelationId relation, Str table);
 RelationId piece_row_relation(Str row);
 /* As StorageOptions.describe. */
 bool piece_describe(Storage *storage, Scope *scope, RelationId piece, StorageTable *out);
+
+/* Reads every row of every piece, and adds to the counts. */
+Status pieces_check(Ctx *ctx, Storage *storage, CheckCounts *counts);
 
 #endif
