@@ -19,7 +19,7 @@ run:  ## build, start a server with a TPC-H database in it, show some queries (S
 	@tools/run
 
 .PHONY: cluster
-cluster:  ## start three nodes with a TPC-H database, and kill the leader under writes
+cluster:  ## start three nodes with sharded TPC-H, kill the leader under writes, and add a node
 	@tools/run-cluster
 
 .PHONY: stop
@@ -60,6 +60,7 @@ soak: | build  ## the long versions: ThreadSanitizer, clang beside gcc, long ran
 	@$(call build_preset,release)
 	@TEST_TIMEOUT_FACTOR=10 tools/run_tests.py build/tsan --no-total
 	@SOAK=1 TEST_TIMEOUT_FACTOR=20 tools/run_tests.py build/release
+	@SOAK=1 tests/cluster/faults_test.py build/release/dbaspot --sharded
 
 .PHONY: fuzz
 fuzz: | build  ## each libFuzzer target for FUZZ_SECONDS (60), from the corpora beside the sources

@@ -128,14 +128,16 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash model suite tables)
+  foreach(test backup balance crash delegation model suite tables)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  add_test(NAME "shard/isolation" COMMAND tests/isolation/run $<TARGET_FILE:dbaspot> --sharded
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "shard/random" COMMAND tests/random/run.py $<TARGET_FILE:dbaspot> --sharded --schemas 5
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
+  set_tests_properties("shard/isolation" "shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
 # Everything at once, for a few seconds.

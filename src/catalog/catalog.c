@@ -172,6 +172,11 @@ static void see_current(Catalog *catalog)
     version_unref(old);
 }
 
+Timestamp catalog_commit_ts(const Catalog *catalog)
+{
+    return catalog->base->commit_ts;
+}
+
 void catalog_refresh(Catalog *catalog)
 {
     if (!catalog->txn || !txn_is_pinned(catalog->txn))

@@ -16,4 +16,7 @@ Status catalog_manager_promote(Ctx *ctx, CatalogManager *manager);
    also takes the statement's snapshot, and catalog_refresh does nothing. */
 void catalog_begin_statement(Catalog *catalog);
 
+/* The last change that it sees; 0 if that was before the node was opened. */
+Timestamp catalog_commit_ts(const Catalog *catalog);
+
 #endif

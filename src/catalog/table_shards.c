@@ -225,3 +225,15 @@ Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
     }
     return st;
 }
+
+bool table_column_is_in_unique_key(const Table *table, uint32_t column_id)
+{
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        const Index *index = table->indexes[i];
+        for (uint32_t k = 0; index->unique && k < index->columns_count; k++) {
+            if (index->columns[k].column == column_id)
+                return true;
+        }
+    }
+    return false;
+}

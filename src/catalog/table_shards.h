@@ -43,4 +43,7 @@ uint32_t table_relations(Scope *scope, const Table *table, RelationId **out);
 Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
                            const RelationId *relations);
 
+/* Changing such a column takes a row lock that excludes foreign key checks. */
+bool table_column_is_in_unique_key(const Table *table, uint32_t column_id);
+
 #endif

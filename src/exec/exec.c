@@ -164,7 +164,7 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
         query->budget = scope_new(own, int64_t);
         *query->budget = BUDGET_OF_LOOP;
     }
-    if (statement->is_short || query->budget || statement->runs_routines ||
+    if (statement->is_short || statement->is_small || query->budget || statement->runs_routines ||
         (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
         query->workers_max = 1;
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);

@@ -12,6 +12,7 @@
 #include "session/session_past.h"
 #include "sql/plan/effects.h"
 #include "storage/write/writeset.h"
+#include "txn/delegated.h"
 
 /* Charged for each entry of the map of pending rows, besides its key. */
 #define PENDING_ENTRY_BYTES 64
@@ -352,7 +353,7 @@ Status lazy_portal_open(Session *session, Run *run, Portal *portal)
     uint32_t params_count = prepared->params_count;
 
     portal->lazy = NULL;
-    if (!should_split(run, portal))
+    if (!should_split(run, portal) || txn_is_delegated(session->txn))
         return OK;
     LazyPortal *lazy = scope_new(portal->scope, LazyPortal);
     TRY(session_plan(session, run->ast, run->text, &params, &params_count, &lazy->tail));

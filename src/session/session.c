@@ -17,6 +17,7 @@
 #include "os/random.h"
 #include "session/notify/notify.h"
 #include "storage/replica/outbox.h"
+#include "txn/delegated.h"
 #include "txn/replica.h"
 
 #include <stdio.h>
@@ -174,6 +175,7 @@ void session_close(Session *session)
     activity_leave(session);
     if (session->txn)
         txn_abort(session->txn);
+    route_release_departed(session);
     if (session->reader)
         txn_abort(session->reader);
     session->txn = NULL;
@@ -578,6 +580,16 @@ static bool commit_blocks(const Session *session)
            (txn_commit_blocks(session->txn) || deferred_keys_pending(session->deferred));
 }
 
+/* A Bind, and a Sync inside a block, neither commit nor read. */
+static bool request_blocks(const Session *session)
+{
+    RequestKind kind = session->request.kind;
+    bool is_idle =
+        kind == REQUEST_BIND || (kind == REQUEST_SYNC && session->block == BLOCK_EXPLICIT);
+
+    return (!is_idle || session->routing.has_arrived) && commit_blocks(session);
+}
+
 /* Runs the request's statement to its end: STEP_DONE when it is told, or has failed. */
 static SessionStep step_statement(Session *session, bool last, bool on_pool)
 {
@@ -769,11 +781,16 @@ SessionStep session_step(Session *session, bool on_pool)
     if (still_waits(session))
         return STEP_WAIT;
     if (!on_pool && (session->request.lost || session_has_deferred(session) ||
-                     notify_is_pending(session) || commit_blocks(session)))
+                     notify_is_pending(session) || request_blocks(session)))
         return STEP_POOL;
     if (session->request.lost) {
         session->request.lost = false;
         if (replay_run(session) != OK)
+            session->request.kind = REQUEST_LOST;
+    }
+    if (UNLIKELY(session->routing.has_arrived)) {
+        session->routing.has_arrived = false;
+        if (session->block != BLOCK_FAILED && txn_adopt(&session->ctx, session->txn) != OK)
             session->request.kind = REQUEST_LOST;
     }
     session->request.on_loop = !on_pool;

@@ -32,6 +32,11 @@ static uint64_t late_rows(const Session *session)
                : ADAPTIVE_ROWS_MAX;
 }
 
+bool concurrency_is_optimistic(const Session *session)
+{
+    return settings_int(session->settings, SETTING_CONCURRENCY) == OPTIMISTIC;
+}
+
 void concurrency_choose(Session *session)
 {
     txn_lock_late(session->txn, late_rows(session));

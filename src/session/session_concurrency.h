@@ -14,4 +14,6 @@ void concurrency_note_lost(Session *session);
 /* One that has written has committed. */
 void concurrency_note_won(Session *session);
 
+bool concurrency_is_optimistic(const Session *session);
+
 #endif

@@ -14,8 +14,10 @@
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
 #include "session/functions/functions.h"
+#include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "session/notify/notify.h"
+#include "session/route/delegation.h"
 #include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
@@ -91,8 +93,12 @@ static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
     if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
-    atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
-    TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
+    if (session_coordinates(session)) {
+        TRY(txn_next_sequence_value(ctx, session->txn, oid, sequence->cache, out));
+    } else {
+        atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
+        TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
+    }
     remember_value(session, oid, *out);
 done:
     return st;
@@ -217,8 +223,9 @@ static Status control_server(Session *session, Ctx *ctx, const char *what, const
     if (reset)
         return statement_stats_reset(ctx, session);
     if (!reload && !rotate && !reset_usage) {
-        TRY(activity_may_stop(ctx, session, args[0].int32, terminate));
-        *out = control->stop && control->stop(control->arg, args[0].int32, terminate);
+        bool found;
+        TRY(cluster_activity_stop(ctx, session, args[0].int32, terminate, &found));
+        *out = found;
         if (!*out)
             session_notice(session, NOTICE_WARNING, "01000",
                            "PID %d is not a PostgreSQL backend process", args[0].int32);
@@ -301,7 +308,7 @@ static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *wh
     }
     if (strcmp(what, "pg_prepared_xact") == 0)
         return session_prepared_rows(arg, scope, out, count);
-    return activity_rows(ctx, scope, arg, &args[0], out, count);
+    return cluster_activity_rows(ctx, scope, arg, &args[0], out, count);
 }
 
 static void hook_waits(void *arg, bool begins)

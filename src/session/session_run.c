@@ -15,6 +15,7 @@
 
 #include "base/memory.h"
 #include "session/lazy_portal.h"
+#include "session/route/delegation.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
@@ -220,6 +221,8 @@ static Status plan_and_lock(Session *session, Run *run)
     do {
         TRY(take_plan(session, run));
         TRY(lock_tables(session, run));
+        if (session_coordinates(session))
+            TRY(delegation_validate(session));
         version = run_plan(run)->catalog_version;
         catalog_refresh(session->catalog);
         if (version != catalog_version(session->catalog))
@@ -233,6 +236,7 @@ typedef struct RunSink {
     Session *session;
     Run *run;
     const PlannedStatement *plan;
+    ResultStore *held; /* rows that wait for the end of the statement; may be NULL */
 } RunSink;
 
 static Status send_columns(RunSink *sink, Ctx *ctx)
@@ -258,6 +262,28 @@ static Status send_batch(void *arg, Ctx *ctx, const Batch *batch)
     return st;
 }
 
+static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    RunSink *sink = arg;
+
+    if (!sink->held)
+        sink->held = session_result_store(sink->session, sink->run->scope);
+    return result_store_add(ctx, sink->held, batch, sink->plan->result_columns_count);
+}
+
+static Status send_held(RunSink *sink, Ctx *ctx)
+{
+    Status st = OK;
+    Batch part;
+
+    for (uint64_t at = 0; at < result_store_rows(sink->held); at += part.rows_count) {
+        TRY(result_store_read(ctx, sink->run->scope, sink->held, at, &part));
+        TRY(send_batch(sink, ctx, &part));
+    }
+done:
+    return st;
+}
+
 /* Keeps a copy for a portal that is fetched in parts. */
 static Status keep_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
@@ -272,7 +298,7 @@ static Status send_kept(Session *session, Run *run, bool *suspended)
 {
     Status st = OK;
     Portal *portal = run->portal;
-    RunSink sink = {session, run, run_plan(run)};
+    RunSink sink = {.session = session, .run = run, .plan = run_plan(run)};
     uint64_t left = run->rows_max ? run->rows_max : UINT64_MAX;
 
     TRY(lazy_portal_fill(session, run, portal, run->rows_max ? portal->row_at + left : left));
@@ -347,9 +373,13 @@ static Status execute_once(Session *session, Run *run)
     Status st = OK;
     const PlannedStatement *plan = run_plan(run);
     const Snapshot *snapshot = NULL;
-    RunSink sink = {session, run, plan};
+    RunSink sink = {.session = session, .run = run, .plan = plan};
     bool keeps = run->portal && run->portal->rows;
-    ExecSink exec_sink = {.batch = keeps ? keep_batch : send_batch, .arg = &sink};
+    bool holds = plan->is_small && session_coordinates(session);
+    ExecSink exec_sink = {.batch = keeps   ? keep_batch
+                                   : holds ? hold_batch
+                                           : send_batch,
+                          .arg = &sink};
     bool durable_read =
         plan->reads_only && session->block != BLOCK_EXPLICIT && !txn_has_written(session->txn);
     PointQuery *point;
@@ -363,8 +393,15 @@ static Status execute_once(Session *session, Run *run)
     run->rows_sent = false;
     advisory_mark(session->advisory);
     point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(run);
-    st = point ? run_point(session, run, point, snapshot, &sink)
-               : run_pipelines(session, run, snapshot, &exec_sink);
+    if (session->routing.context.enabled)
+        st = delegation_begin(session, run->scope, plan, holds);
+    if (st == OK)
+        st = point ? run_point(session, run, point, snapshot, &sink)
+                   : run_pipelines(session, run, snapshot, &exec_sink);
+    if (session->routing.context.enabled)
+        txn_expect_row(session->txn, (RowOp){0});
+    if (st == OK && sink.held)
+        st = send_held(&sink, &session->ctx);
     if (st == OK && returns_rows(run) && !keeps)
         st = send_columns(&sink, &session->ctx);
     if (st == OK)
@@ -447,6 +484,8 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
         custom_plan_try(session, run);
         run->phase = RUN_EXECUTE;
     }
+    if (session->routing.context.enabled && !session->nested.frame)
+        TRY(delegation_enter(session, run_plan(run), on_pool));
     if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
         return RUN_POOL;
     for (uint32_t i = 0; !on_pool && i < run->params_count; i++) {

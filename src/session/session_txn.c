@@ -16,8 +16,11 @@
 #include "os/clock.h"
 #include "session/notify/notify.h"
 #include "storage/replica/replica.h"
+#include "txn/delegated.h"
 #include "txn/prepared.h"
 #include "txn/read_only.h"
+#include "txn/remote.h"
+#include "txn/replica.h"
 
 /* A session's own thread waits for no slower disk. */
 #define LEAD_NS_MAX 1000000
@@ -126,6 +129,8 @@ static void back_to_defaults(Session *session)
     session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
     session->block = BLOCK_NONE;
     session->routing.has_led = session->routing.block_lost = false;
+    session->routing.delegates = session->routing.has_arrived = false;
+    route_release_departed(session);
     session->txn = NULL;
     replay_end(session);
     session->deferred = NULL;
@@ -205,6 +210,7 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
     if (session->txn) {
         Txn *txn = session->txn;
         bool has_written = txn_has_written(txn);
+        bool saw_shards = txn_is_distributed(txn) && (!txn_is_pinned(txn) || txn_is_delegated(txn));
         st = prepared   ? txn_prepare(&session->ctx, txn, prepared, &durable_ts)
              : notifies ? notify_commit(session, early, &durable_ts)
                         : txn_try_commit(&session->ctx, txn, &durable_ts);
@@ -215,6 +221,8 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
             txn_abort(txn);
         }
         session->txn = NULL;
+        if (saw_shards)
+            session->routing.shard_ts = txn_manager_newest_ts(session->node->txns);
         if (session->routing.used_sequence && !has_written) /* its reservation must be durable */
             durable_ts = storage_installed_ts(session->node->storage);
         atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);

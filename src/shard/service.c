@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "shard/coord/coordinator.h"
+#include "shard/delegate/delegate.h"
 #include "shard/set/replicas.h"
 
 static _Thread_local bool is_event_loop;
@@ -73,24 +74,45 @@ Status shard_lead(Ctx *ctx, ShardService *service)
 
 void shard_detach(ShardService *service)
 {
-    if (service->coordinator)
-        coordinator_stop(service->coordinator);
+    Coordinator *coordinator = service->coordinator;
+
+    if (!coordinator)
+        return;
+    coordinator_stop(coordinator);
     mutex_lock(&service->mutex);
     service->coordinator = NULL;
     while (service->borrowers)
         condition_wait(&service->returned, &service->mutex);
     mutex_unlock(&service->mutex);
+    grantor_stop(coordinator->grantor);
+}
+
+uint32_t shard_count_transactions(ShardService *service)
+{
+    mutex_lock(&service->mutex);
+    uint32_t count = service->coordinator ? service->coordinator->grantor->obligations : 0;
+    mutex_unlock(&service->mutex);
+    return count;
+}
+
+Coordinator *shard_borrow_node(ShardService *service)
+{
+    mutex_lock(&service->mutex);
+    Coordinator *coordinator = service->coordinator;
+    service->borrowers += coordinator != NULL;
+    mutex_unlock(&service->mutex);
+    return coordinator;
 }
 
 Coordinator *shard_borrow_coordinator(ShardService *service)
 {
-    mutex_lock(&service->mutex);
-    Coordinator *coordinator = service->coordinator;
-    bool leads =
-        coordinator && coordinator->is_leading && cluster_role_leads(shard_home_view(service).role);
-    service->borrowers += leads;
-    mutex_unlock(&service->mutex);
-    return leads ? coordinator : NULL;
+    Coordinator *coordinator = shard_borrow_node(service);
+
+    if (!coordinator ||
+        (coordinator->is_leading && cluster_role_leads(shard_home_view(service).role)))
+        return coordinator;
+    shard_return_coordinator(service);
+    return NULL;
 }
 
 void shard_return_coordinator(ShardService *service)

@@ -24,6 +24,8 @@ ShardControl shard_attach(ShardService *service, Node *node);
 Status shard_lead(Ctx *ctx, ShardService *service);
 /* Work of the node's sessions on sharded tables fails from now on. */
 void shard_detach(ShardService *service);
+/* Of followers, for a planned transfer of the home group's leadership. */
+uint32_t shard_count_transactions(ShardService *service);
 void shard_accept(ShardService *service, LinkSocket socket, NodeId from);
 const char *shard_vetoes_removal(ShardService *service, NodeId id);
 

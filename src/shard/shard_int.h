@@ -25,6 +25,7 @@ struct ShardService {
     int64_t timeout_ns; /* cluster_timeout */
     _Atomic bool retiring, stopping;
     _Atomic Timestamp horizon; /* no snapshot of the cluster is older */
+    _Atomic Timestamp tick_ts; /* of the last directive */
     struct ChannelPool *channels;
     struct Endpoints *endpoints;
     struct Replicas *replicas;
@@ -47,6 +48,8 @@ static inline Timestamp shard_wall_ts(void)
 
 /* NULL unless this node leads the home group. */
 Coordinator *shard_borrow_coordinator(ShardService *service);
+/* The same in any role; NULL while no database is open. */
+Coordinator *shard_borrow_node(ShardService *service);
 void shard_return_coordinator(ShardService *service);
 
 void shard_log(const ShardService *service, const char *format, ...) PRINTF_LIKE(2, 3);

@@ -58,6 +58,13 @@ Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
     case ROW_OP_DELETE: return txn_delete(ctx, txn, op->relation, op->key, verdict);
     case ROW_OP_CLAIM: return txn_claim_row(ctx, txn, op->relation, op->key, verdict);
     case ROW_OP_REFERENCE: return txn_reference(ctx, txn, op->relation, op->key, flag, verdict);
+    case ROW_OP_REQUIRE: {
+        Status st = txn_reference(ctx, txn, op->relation, op->key, flag, verdict);
+        *flag = !*flag;
+        return st;
+    }
+    case ROW_OP_FETCH:
+    case ROW_OP_FETCH_DURABLE:
     case ROW_OP_LOCK:
     case ROW_OP_LOCK_NOWAIT:
     case ROW_OP_LOCK_SKIP:
@@ -80,4 +87,9 @@ Status txn_branch_validate(Ctx *ctx, Txn *txn)
     Status st = txn_lock_writes(ctx, txn);
     txn_branch_unpin(txn);
     return st;
+}
+
+void txn_branch_set_wake_arg(Txn *txn, void *arg)
+{
+    txn->options.wake_arg = arg;
 }

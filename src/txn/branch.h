@@ -26,4 +26,7 @@ Status txn_branch_validate(Ctx *ctx, Txn *txn);
 void txn_branch_encode(StrBuf *out, const Txn *txn);
 Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out);
 
+/* REQUIRES: it is not waiting for a lock. */
+void txn_branch_set_wake_arg(Txn *txn, void *arg);
+
 #endif

@@ -200,7 +200,8 @@ static LockHolder *holder_of(const LockEntry *entry, const LockOwner *owner)
 bool lock_collides(const LockEntry *entry, const LockOwner *holder, const LockOwner *owner)
 {
     return holder != owner &&
-           (entry->kind != LOCK_ADVISORY || owner->pid == 0 || holder->pid != owner->pid);
+           ((entry->kind != LOCK_ADVISORY && !holder->lasting && !owner->lasting) ||
+            owner->pid == 0 || holder->pid != owner->pid);
 }
 
 static bool others_collide(const LockEntry *entry, const LockOwner *owner, uint8_t mode)
@@ -394,7 +395,8 @@ static LockAnswer try_locked(LockShard *shard, LockOwner *owner, const LockTag *
     LockHolder *holder = holder_of(entry, owner);
     if (holder && covers(tag->kind, holder->modes, mode))
         return LOCK_GRANTED;
-    if (others_collide(entry, owner, mode) || (entry->queue_head && !is_in(entry, owner)))
+    if (others_collide(entry, owner, mode) ||
+        (entry->queue_head && !owner->skips_queues && !is_in(entry, owner)))
         return LOCK_BUSY;
     add_holder_locked(entry, owner, mode);
     remember(owner, entry, mode);
@@ -403,6 +405,12 @@ static LockAnswer try_locked(LockShard *shard, LockOwner *owner, const LockTag *
 
 static void enqueue_locked(LockTable *table, LockEntry *entry, LockOwner *owner, uint8_t mode)
 {
+    for (uint32_t i = 0; i < entry->holders_count; i++) {
+        const LockOwner *holder = entry->holders[i].owner;
+        if (holder->is_recallable &&
+            (entry->holders[i].modes & lock_conflicts_of(entry->kind, mode)))
+            holder->wake(holder->wake_arg);
+    }
     owner->wait_start_us = clock_wall_us();
     owner->waiting_before = NULL;
     owner->waiting_next = table->waiting;

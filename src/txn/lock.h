@@ -40,7 +40,9 @@ typedef struct LockOwner {
     uint64_t id; /* for messages */
     /* The session's backend_pid, 0: none. Advisory locks of one session never collide. */
     int32_t pid;
-    bool lasting; /* what a session keeps beside its transactions; such an owner never waits */
+    bool lasting;       /* what a session keeps beside its local transactions */
+    bool is_recallable; /* `wake` is called when somebody starts to wait for it */
+    bool skips_queues;  /* it takes over locks that another owner has held on its behalf */
     void (*wake)(void *arg);
     void *wake_arg;
     struct LockHeld *held; /* newest last, held_count of them */

@@ -91,7 +91,8 @@ uint32_t lock_blockers(LockTable *table, int32_t pid, int32_t *out, uint32_t max
         mutex_lock(&shard->mutex);
         for (uint32_t i = 0; i < entry->holders_count; i++) {
             LockHolder *holder = &entry->holders[i];
-            if ((holder->modes & conflicts) && lock_collides(entry, holder->owner, owner))
+            if ((holder->modes & conflicts) && !holder->owner->is_recallable &&
+                lock_collides(entry, holder->owner, owner))
                 add_pid(holder->owner->pid, out, max, &count);
         }
         for (LockOwner *at = entry->queue_head; at != owner; at = at->queue_next)
@@ -150,7 +151,8 @@ static void list_entry(Scope *scope, const LockEntry *entry, LockRows *rows)
         row.pid = entry->holders[i].owner->pid;
         row.owner = entry->holders[i].owner->id;
         for (row.mode = 0; row.mode < 8; row.mode++) {
-            if (entry->holders[i].modes & (1u << row.mode))
+            if ((entry->holders[i].modes & (1u << row.mode)) &&
+                !entry->holders[i].owner->is_recallable)
                 array_push(scope, rows, row);
         }
     }

@@ -54,7 +54,8 @@ Timestamp txn_manager_horizon(void *manager)
     if (!self)
         return 0;
     const _Atomic Timestamp *followed = atomic_load(&self->remote.horizon);
-    Timestamp limit = followed ? atomic_load(followed) : TIMESTAMP_MAX;
+    Timestamp safe_ts = self->is_replica ? self->remote.safe_ts : 0;
+    Timestamp limit = followed ? atomic_load(followed) : safe_ts ? safe_ts : TIMESTAMP_MAX;
     Timestamp own = snapshot_horizon(self->snapshots, storage_durable_ts(self->storage));
     return MIN(own, limit);
 }

@@ -24,9 +24,14 @@ void txn_manager_publish(TxnManager *manager, Timestamp ts)
     }
 }
 
+Timestamp txn_manager_published_ts(const TxnManager *manager)
+{
+    return manager->remote.published_ts;
+}
+
 Timestamp txn_manager_cluster_ts(TxnManager *manager)
 {
-    Timestamp published_ts = atomic_load(&manager->remote.published_ts);
+    Timestamp published_ts = txn_published_ts(manager);
     Timestamp installed_ts = storage_installed_ts(manager->storage);
 
     return MAX(published_ts, installed_ts);
@@ -55,7 +60,7 @@ void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts)
 void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
 {
     txn_catch_up(txn);
-    Timestamp published_ts = atomic_load(&txn->manager->remote.published_ts);
+    Timestamp published_ts = txn_published_ts(txn->manager);
     snapshot->read_ts = storage_installed_ts(txn->manager->storage);
     txn_stamp_snapshot(txn, snapshot, published_ts);
 }
@@ -67,7 +72,8 @@ void txn_note_remote_commit(Txn *txn, Timestamp ts)
 
 void txn_catch_up(Txn *txn)
 {
-    txn_manager_publish(txn->manager, txn->remote.met_ts);
+    if (!txn->is_pinned)
+        txn_manager_publish(txn->manager, txn->remote.met_ts);
 }
 
 // --- the RemoteTxn ------------------------------------------------------------------------------
@@ -116,7 +122,7 @@ void txn_end_remote(Txn *txn)
 
 void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks)
 {
-    if (LIKELY(!txn->remote.txn) || !txn->writes)
+    if (LIKELY(!txn->remote.txn) || !(txn->writes || txn->remote.is_delegated))
         return;
     txn->manager->remote.ops->undo(txn->remote.txn, mark, releases_locks);
     if (txn->remote.first_write >= mark)
@@ -136,6 +142,19 @@ TxnProfile txn_profile(const Txn *txn)
         .commits_locally = txn_has_local_writes(txn) ||
                            (txn->remote.first_write && (txn->serial || txn->hooks_count)),
     };
+}
+
+void txn_expect_row(Txn *txn, RowOp fetch)
+{
+    txn->remote.expected = fetch;
+}
+
+RowOp txn_take_expected_row(Txn *txn)
+{
+    RowOp fetch = txn->late_max ? (RowOp){0} : txn->remote.expected;
+
+    txn->remote.expected = (RowOp){0};
+    return fetch;
 }
 
 WriteMark txn_take_mark(Txn *txn)
@@ -190,6 +209,9 @@ Status txn_take_sharded_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_
     RowIds *ids = txn->manager->row_ids;
     Snapshot newest = {0};
 
+    if (txn->remote.is_delegated)
+        return txn->manager->remote.ops->delegation->take_row_ids(ctx, txn_remote(txn), relation,
+                                                                  count, first);
     if (!row_ids_knows(ids, relation)) {
         txn_advance_snapshot(txn, &newest);
         st = row_ids_recover_sharded(ctx, ids, newest, relation);

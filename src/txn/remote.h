@@ -27,6 +27,9 @@ typedef enum RowOpKind {
     ROW_OP_LOCK = 8,
     ROW_OP_LOCK_NOWAIT = 9,
     ROW_OP_LOCK_SKIP = 10,
+    ROW_OP_REQUIRE = 11,       /* REFERENCE, but flagged if the row does not exist */
+    ROW_OP_FETCH = 12,         /* locks and returns the newest version, to be overwritten */
+    ROW_OP_FETCH_DURABLE = 13, /* the same, for a transaction that may write nothing */
 } RowOpKind;
 
 typedef struct RowOp {
@@ -52,6 +55,7 @@ typedef struct ShardCommand {
 
 typedef struct RemoteOps {
     RemoteReadOps reads;
+    const struct DelegationOps *delegation;
     RemoteTxn *(*start)(void *arg, Txn *txn);
     /* Aborts what is not committed. */
     void (*end)(RemoteTxn *remote);
@@ -74,6 +78,7 @@ typedef struct RemoteOps {
 void txn_manager_set_remote(TxnManager *manager, const RemoteOps *ops, void *arg);
 /* Snapshots from now on are at or above `ts`, a commit timestamp of any set. */
 void txn_manager_publish(TxnManager *manager, Timestamp ts);
+Timestamp txn_manager_published_ts(const TxnManager *manager);
 /* The cluster_ts of a snapshot taken now. */
 Timestamp txn_manager_cluster_ts(TxnManager *manager);
 /* The sessions that block this one, here or in a shard. */
@@ -91,10 +96,14 @@ void txn_advance_snapshot(Txn *txn, Snapshot *snapshot);
 /* Limits each lock wait in a shard; 0: no limit. */
 void txn_limit_remote_waits(Txn *txn, int64_t timeout_ms);
 
+/* The READ COMMITTED statement reads one row by key and then locks it, so a `fetch` without a key
+   can do both in one round trip. Kind 0: no such statement runs. */
+void txn_expect_row(Txn *txn, RowOp fetch);
+
 /* Whether txn_run_batched would save round trips. */
 bool txn_wants_batch(const Txn *txn, RelationId relation);
-/* Runs `work` with its inserts, updates and deletes queued, each assumed to succeed. If one does
-   not, its writes are undone and it runs again, row by row. */
+/* Runs `work` with its inserts, updates, deletes and references queued, each assumed to succeed. If
+   one does not, its writes are undone and it runs again, row by row. */
 Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg);
 
 // --- for the shard layer ------------------------------------------------------------------------
@@ -119,6 +128,8 @@ RemoteTxn *snapshot_remote(const Snapshot *snapshot);
 void txn_note_remote_commit(Txn *txn, Timestamp ts);
 /* Publishes those commits. */
 void txn_catch_up(Txn *txn);
+/* What txn_expect_row has announced; only once. */
+RowOp txn_take_expected_row(Txn *txn);
 /* Uses up a write number and returns it. */
 WriteMark txn_take_mark(Txn *txn);
 

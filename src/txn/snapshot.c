@@ -104,6 +104,16 @@ bool snapshot_publish_past(SnapshotSlot *slot, Storage *storage, Timestamp ts)
     return false;
 }
 
+bool snapshot_lower(SnapshotSlot *slot, Storage *storage, Timestamp ts)
+{
+    Timestamp before = atomic_exchange(&slot->read_ts, ts);
+    bool is_kept = storage_keeps(storage, ts);
+
+    if (!is_kept)
+        atomic_store(&slot->read_ts, before);
+    return is_kept;
+}
+
 void snapshot_advance(SnapshotSlot *slot, Timestamp ts)
 {
     ASSERT(atomic_load(&slot->read_ts) <= ts);

@@ -32,4 +32,7 @@ void snapshot_withdraw(SnapshotSlot *slot);
 /* Moves gc_ts up to durable_ts and returns the oldest timestamp anyone reads at. */
 Timestamp snapshot_horizon(SnapshotRegistry *registry, Timestamp durable_ts);
 
+/* Moves a published snapshot into the past; false, and no change, if that is no longer kept. */
+bool snapshot_lower(SnapshotSlot *slot, Storage *storage, Timestamp ts);
+
 #endif

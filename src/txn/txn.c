@@ -73,7 +73,8 @@ Isolation txn_isolation(const Txn *txn)
 
 bool txn_read_only(const Txn *txn)
 {
-    return txn->options.read_only || txn->writes_suspended || txn->is_pinned;
+    return txn->options.read_only || txn->writes_suspended ||
+           (txn->is_pinned && !txn->remote.is_delegated);
 }
 
 bool txn_has_written(const Txn *txn)
@@ -112,7 +113,7 @@ Status txn_read_past(Ctx *ctx, Txn *txn, Timestamp ts)
                            "the time that a transaction reads at must be set before any query");
     txn->options.isolation = ISOLATION_REPEATABLE_READ;
     txn->options.read_only = true;
-    Timestamp published_ts = atomic_load(&txn->manager->remote.published_ts);
+    Timestamp published_ts = txn_published_ts(txn->manager);
     Timestamp durable_ts = storage_durable_ts(storage);
     txn->snapshot.read_ts = MIN(ts, durable_ts);
     txn_stamp_snapshot(txn, &txn->snapshot,
@@ -157,7 +158,7 @@ static void take_snapshot(Txn *txn, bool durable)
         txn->read_from_ts = txn->snapshot.read_ts;
         return;
     }
-    Timestamp published_ts = atomic_load(&manager->remote.published_ts);
+    Timestamp published_ts = txn_published_ts(manager);
     durable = durable && atomic_load(&manager->told_ts) <= storage_durable_ts(manager->storage);
     if (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn->options.read_only)
         txn->serial = serial_begin(manager->serial, manager->snapshots, txn->slot, durable,
@@ -190,7 +191,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     txn->is_stale = txn->runs_again = false;
     if (runs_again && txn->serial)
         serial_forget(txn->serial);
-    Timestamp published_ts = atomic_load(&manager->remote.published_ts);
+    Timestamp published_ts = was_stale ? txn_published_ts(manager) : 0;
     if (was_stale && (txn->frames || txn->remote.txn ||
                       !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts)))
         return newer_row(ctx, true);
@@ -257,7 +258,7 @@ void txn_statement_end(Txn *txn)
     }
 }
 
-static void undo_hooks(Txn *txn, uint32_t keep)
+void txn_undo_hooks(Txn *txn, uint32_t keep)
 {
     while (txn->hooks_count > keep) {
         EndHook hook = txn->hooks[--txn->hooks_count];
@@ -270,7 +271,7 @@ void txn_statement_abort(Txn *txn)
     txn_undo_remote(txn, txn->statement_mark, false);
     if (txn->writes)
         writeset_rollback(txn->writes, txn->statement_mark);
-    undo_hooks(txn, txn->statement_hooks);
+    txn_undo_hooks(txn, txn->statement_hooks);
     txn_statement_end(txn);
 }
 
@@ -314,6 +315,8 @@ static Status take(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerd
     Status st = OK;
 
     *verdict = TXN_GRANTED;
+    if (UNLIKELY(txn->remote.is_delegated))
+        return txn_lock_delegated(ctx, txn, tag, mode);
     switch (lock_acquire(txn->manager->locks, &txn->owner, tag, mode, true)) {
     case LOCK_GRANTED: break;
     case LOCK_DEADLOCK: return deadlock(ctx, txn);
@@ -335,6 +338,9 @@ done:
 Status txn_lock_here(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, int64_t deadline_ns,
                      bool *granted)
 {
+    *granted = true;
+    if (txn->remote.is_delegated)
+        return txn_lock_delegated(ctx, txn, tag, mode);
     LockAnswer answer = lock_acquire(txn->manager->locks, &txn->owner, tag, mode, deadline_ns != 0);
 
     *granted = answer != LOCK_BUSY;
@@ -391,7 +397,7 @@ static void maybe_escalate(Txn *txn, BulkState *state)
 {
     LockTag tag = {.kind = LOCK_BULK, .object = state->relation};
 
-    if (++state->rows_locked % ESCALATE_ROWS != 0)
+    if (++state->rows_locked % ESCALATE_ROWS != 0 || txn->remote.is_delegated)
         return;
     state->escalated =
         lock_acquire(txn->manager->locks, &txn->owner, &tag, BULK_ESCALATED, false) == LOCK_GRANTED;
@@ -576,7 +582,8 @@ void txn_open_writes(Txn *txn)
 
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
-    if (txn_read_only(txn) && !txn->writes_temporary)
+    if ((txn_read_only(txn) && !txn->writes_temporary) ||
+        (txn->remote.is_delegated && !relation_is_sharded(relation)))
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
                            "cannot execute this statement in a read-only transaction");
     txn_open_writes(txn);
@@ -790,7 +797,8 @@ Status txn_lock_table(Ctx *ctx, Txn *txn, uint32_t object, TableLock mode, bool 
     HeldTable wanted = {object, mode, txn->releases};
 
     *verdict = TXN_GRANTED;
-    if (txn->is_pinned) /* its catalog and snapshot cannot change under it */
+    if (txn->is_pinned &&
+        !txn->remote.is_delegated) /* its catalog and snapshot cannot change under it */
         goto done;
     /* Statement after statement about one table asks for nothing new. */
     if (txn->last_table.object == object && txn->last_table.mode == mode &&
@@ -798,8 +806,8 @@ Status txn_lock_table(Ctx *ctx, Txn *txn, uint32_t object, TableLock mode, bool 
         goto done;
     if (!nowait)
         TRY(take(ctx, txn, &tag, bit, verdict));
-    else if (lock_acquire(txn->manager->locks, &txn->owner, &tag, bit, false) != LOCK_GRANTED)
-        FAIL(ctx, E_LOCK_NOT_AVAILABLE, "could not obtain lock on relation");
+    else
+        TRY(txn_lock_table_now(ctx, txn, &tag, bit));
     if (*verdict == TXN_GRANTED)
         txn->last_table = wanted;
 done:
@@ -841,7 +849,7 @@ void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
     txn_undo_remote(txn, savepoint.writes, true);
     if (txn->writes)
         writeset_rollback(txn->writes, savepoint.writes);
-    undo_hooks(txn, (uint32_t)savepoint.hooks);
+    txn_undo_hooks(txn, (uint32_t)savepoint.hooks);
     txn->releases++;
     txn->is_stale = txn->runs_again = false; /* the statement has ended after all */
     lock_release(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
@@ -853,113 +861,6 @@ void txn_undo_writes(Txn *txn, TxnSavepoint savepoint)
     txn_undo_remote(txn, savepoint.writes, false);
     if (txn->writes)
         writeset_rollback(txn->writes, savepoint.writes);
-}
-
-void txn_on_end(Txn *txn, TxnHook hook, void *arg)
-{
-    if (txn->hooks_count == txn->hooks_cap) {
-        txn->hooks_cap = txn->hooks_cap ? txn->hooks_cap * 2 : 4;
-        txn->hooks = mem_realloc(txn->hooks, sizeof(EndHook) * txn->hooks_cap);
-    }
-    txn->hooks[txn->hooks_count++] = (EndHook){hook, arg};
-}
-
-static Status run_commit_hooks(Ctx *ctx, void *arg, Timestamp commit_ts)
-{
-    Status st = OK;
-    Txn *txn = arg;
-
-    if (txn->serial)
-        TRY(serial_commit(ctx, txn->serial, commit_ts));
-    else if (txn->writes_rows)
-        serial_note_other(txn->manager->serial, commit_ts);
-    if (UNLIKELY(txn->manager->watch.count))
-        key_watch_note(&txn->manager->watch, txn->writes);
-    for (uint32_t i = 0; i < txn->hooks_count; i++)
-        txn->hooks[i].fn(txn->hooks[i].arg, commit_ts);
-    txn->hooks_count = 0;
-done:
-    return st;
-}
-
-/* Gives everything back; hooks still there hear of an abort. */
-static void finish(Txn *txn)
-{
-    TxnManager *manager = txn->manager;
-
-    txn_end_remote(txn);
-    undo_hooks(txn, 0);
-    txn_drop_view(txn);
-    serial_end(txn->serial); /* before its locks go: who waited for one must not meet its promise */
-    lock_cancel(manager->locks, &txn->owner);
-    lock_release(manager->locks, &txn->owner, 0);
-    lock_owner_free(&txn->owner);
-    snapshot_slot_give(manager->snapshots, txn->slot);
-    if (txn->writes)
-        writeset_free(txn->writes);
-    condition_free(&txn->blocking.cond);
-    mutex_free(&txn->blocking.mutex);
-    key_gaps_free(txn->gaps);
-    mem_free(txn->bulk);
-    mem_free(txn->hooks);
-    mem_free(txn);
-    atomic_fetch_sub_explicit(&manager->open_count, 1, memory_order_relaxed);
-}
-
-Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
-{
-    Status st = OK;
-    Timestamp commit_ts = 0;
-
-    *durable_ts = txn->read_from_ts;
-    txn_drop_view(txn);
-    if (txn->doom != OK)
-        FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
-             error_condition(txn->doom));
-    if (txn->remote.txn)
-        TRY(txn->manager->remote.ops->prepare(ctx, txn->remote.txn));
-    if (txn_has_local_writes(txn)) {
-        TRY(txn_lock_writes(ctx, txn));
-        if (txn->serial)
-            TRY(serial_prepare(ctx, txn->serial, txn->writes));
-        TRY(storage_commit(ctx, txn->manager->storage, txn->writes, txn->id, run_commit_hooks, txn,
-                           &commit_ts));
-        *durable_ts = commit_ts;
-        if (txn->remote.txn)
-            TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
-    }
-done:
-    if (st != E_SERIALIZATION_FAILURE)
-        finish(txn); /* TXN-3: after the commit is installed */
-    return st;
-}
-
-Status txn_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
-{
-    Status st = txn_try_commit(ctx, txn, durable_ts);
-
-    if (st == E_SERIALIZATION_FAILURE)
-        finish(txn);
-    return st;
-}
-
-void txn_restart(Txn *txn)
-{
-    txn_end_remote(txn);
-    undo_hooks(txn, 0);
-    txn_drop_view(txn);
-    serial_end(txn->serial);
-    txn->serial = NULL;
-    snapshot_withdraw(txn->slot);
-    if (txn->writes)
-        writeset_free(txn->writes);
-    txn->writes = NULL;
-    txn->snapshot = (Snapshot){0};
-    txn->has_snapshot = false;
-    txn->has_read = false;
-    txn->is_stale = txn->runs_again = false;
-    txn->late_count = 0;
-    txn->is_optimist = false;
 }
 
 void txn_forget_relation(Txn *txn, RelationId relation)
@@ -980,11 +881,6 @@ Status txn_drop_relation(Ctx *ctx, Txn *txn, RelationId relation)
 void txn_doom(Txn *txn, Status status)
 {
     txn->doom = status;
-}
-
-void txn_abort(Txn *txn)
-{
-    finish(txn);
 }
 
 void txn_cancel_wait(Txn *txn)

@@ -7,6 +7,7 @@
 
 #include "os/thread.h"
 #include "storage/replica/replica.h"
+#include "txn/delegated.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 #include "txn/remote.h"
@@ -34,6 +35,8 @@ typedef struct RemoteManager {
     const RemoteOps *ops; /* NULL outside a cluster */
     void *arg;
     _Atomic Timestamp published_ts;
+    _Atomic Timestamp safe_ts; /* see txn_lower_pin; 0: none */
+    _Atomic bool has_shards, is_delegating;
     const _Atomic Timestamp *_Atomic horizon; /* of a set that stores shards */
 } RemoteManager;
 
@@ -43,6 +46,8 @@ typedef struct RemoteState {
     WriteMark mark, first_write;
     Timestamp met_ts;
     int64_t lock_timeout_ms;
+    RowOp expected; /* see txn_expect_row; kind 0: none */
+    bool is_delegated;
     enum { BATCH_NONE, BATCH_QUEUES, BATCH_REPEATS } batch;
 } RemoteState;
 
@@ -133,7 +138,22 @@ static inline bool txn_has_local_writes(const Txn *txn)
     return txn->writes && !writeset_is_empty(txn->writes);
 }
 
-/* remote.c. Read published_ts before the snapshot's read_ts is chosen. */
+static inline Timestamp txn_published_ts(TxnManager *manager)
+{
+    if (UNLIKELY(manager->remote.is_delegating))
+        manager->remote.ops->delegation->publish_clock(manager->remote.arg);
+    return atomic_load(&manager->remote.published_ts);
+}
+
+/* delegated.c */
+bool txn_changes_definitions(const Txn *txn);
+/* Waits until no follower has a delegation; none is granted before the transaction ends. */
+Status txn_recall_delegations(Ctx *ctx, Txn *txn);
+/* NOWAIT, for which a delegation is no obstacle. */
+Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
+Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
+
+/* remote.c. Call txn_published_ts before the snapshot's read_ts is chosen. */
 void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts);
 /* `flag` and `verdict` may be NULL. */
 Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict);
@@ -145,6 +165,8 @@ void txn_end_remote(Txn *txn);
 void txn_open_writes(Txn *txn);
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation);
 void txn_drop_view(Txn *txn);
+/* Tells all hooks but the first `keep` of an abort, and removes them. */
+void txn_undo_hooks(Txn *txn, uint32_t keep);
 /* Locks what was written without, unless somebody else was there first: E_SERIALIZATION_FAILURE. */
 Status txn_lock_writes(Ctx *ctx, Txn *txn);
 

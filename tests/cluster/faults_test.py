@@ -35,7 +35,8 @@ def command(*words):
 class Nemesis:
     """Each fault is a generator: it strikes, yields while it lasts, and heals."""
 
-    def __init__(self, cluster, seed):
+    def __init__(self, cluster, seed, jumps):
+        self.jumps = jumps
         self.cluster = cluster
         self.random = random.Random(seed)
 
@@ -91,10 +92,10 @@ class Nemesis:
         return self.dropping(self.outgoing(node) + self.incoming(node), self.random.choice((5, 20)))
 
     def clock_jump(self, node):
-        seconds = self.random.choice((-86400, -600, 600, 86400))
+        seconds = self.random.choice(self.jumps)
         with open(node.environment["CLOCK_OFFSET_FILE"], "r+b") as file:
             file.write(struct.pack("<q", seconds))
-        wait_for(lambda: any(abs(float(row[0]) - time.time() - seconds) < 100
+        wait_for(lambda: any(abs(float(row[0]) - time.time() - seconds) < abs(seconds) / 2
                              for row in node.local("SELECT extract(epoch FROM now())") or []), "the jump")
         yield
 
@@ -153,8 +154,10 @@ def start_nodes(cluster):
 
 def run(cluster, arguments):
     faults = arguments.only.split(",") if arguments.only else FAULTS
+    if arguments.sharded:  # followers coordinate nothing while timestamps are ahead of the leader's wall clock
+        faults = sorted(faults, key=lambda name: name == "clock_jump")
     start_nodes(cluster)
-    nemesis = Nemesis(cluster, arguments.seed)
+    nemesis = Nemesis(cluster, arguments.seed, (-5, 5) if arguments.sharded else (-86400, -600, 600, 86400))
     work = Workloads(cluster, arguments.seed)
     work.start()
     for number in range(arguments.faults):
@@ -167,8 +170,7 @@ def run(cluster, arguments):
             victim.local(f"ALTER TABLE bank SET (shards = {2 + number % 3})")
         print(f"{time.strftime('%X')} {number + 1}: {name}, {victim}", flush=True)
         for _ in getattr(nemesis, name)(victim):
-            may_stall = arguments.sharded and name == "one_link"  # see the limits in docs/sharding.md
-            if not may_stall and (first or nemesis.random.random() < 0.6):
+            if first or nemesis.random.random() < 0.6:
                 work.await_writes(20)  # the others must go on
             else:
                 time.sleep(nemesis.random.random())  # healed in the middle of an election
@@ -176,12 +178,14 @@ def run(cluster, arguments):
             node.ready()
         cluster.settle(lag=500)
     print(work.finish())
-    cluster.leader().rows("CREATE TABLE last ()")
+    if arguments.sharded:
+        wait_for(lambda: cluster.leader().local("SELECT bool_and(state = 'ready') FROM dbaspot.shards") == [["t"]],
+                 "the end of the moves")
+    cluster.leader().rows("CREATE TABLE last () WITH (reference)")
     for node in cluster.nodes:
         wait_for(lambda n=node: n.local("SELECT 1 FROM pg_class WHERE relname = 'last'"), "the last commit")
     cluster.stop()
-    if not arguments.sharded:
-        cluster.expect_equal(cluster.nodes)
+    cluster.expect_equal(cluster.nodes)
 
 
 def main():

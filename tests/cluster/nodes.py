@@ -174,7 +174,9 @@ class Cluster:
     def expect_equal(self, nodes, *flags):
         """Of stopped nodes: `dbaspot check` finds no problem, and the same checksum."""
         results = [self.run("check", node.data, *flags) for node in nodes]
-        reports = {result.stdout + result.stderr for result in results}
+        reports = {result.stdout.split("set ")[0] + result.stderr for result in results}
+        sets = {line for result in results for line in result.stdout.splitlines() if line.startswith("set ")}
+        expect(len(sets) == len({line.split(":")[0] for line in sets}), f"the replicas of a set differ: {sets}")
         expect(all(result.returncode == 0 for result in results) and len(reports) == 1 and
                "checksum" in results[0].stdout, f"the replicas differ: {reports}")
 

@@ -111,6 +111,9 @@ class Workloads:
         seen = {int(row[0]) for row in rows}
         self.observed.update(seen)
         expect(level == "eventual" or seen.issuperset(known), f"stale read at {level}: {seen} lacks some of {known}")
+        if known and level != "eventual":  # by key, so that one set chooses the timestamp
+            newest = self.added[-1]
+            expect(ask(client, f"SELECT v FROM elements WHERE v = {newest}"), f"stale look-up of {newest} at {level}")
         total, count = ask(client, "SELECT sum(balance), (SELECT count(*) FROM large) FROM bank")[0]
         expect(int(total) == ACCOUNTS * BALANCE and int(count) in (0, LARGE_ROWS),
                f"torn read at {level}: a total of {total}, and {count} rows")

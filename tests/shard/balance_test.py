@@ -22,7 +22,7 @@ def writing(cluster):
 
     def work(seed):
         chance, count = random.Random(seed), 0
-        with cluster.nodes[0].connect() as client:
+        with cluster.nodes[seed].connect() as client:
             while not stop.wait(0.005):
                 client.rows(f"UPDATE t SET v = v + 1, u = u + {ROWS} WHERE k = {chance.randrange(1, 200)}")
                 count += 1
@@ -96,5 +96,36 @@ def a_growing_table_is_sharded(program):
         expect_equal(cluster.value("SELECT sum(v) FROM t WHERE k > 1000"), "1000")
 
 
+def tpcc_stays_consistent(program):
+    with ShardedCluster(program, flags=("--cluster-election-timeout", "3s")) as cluster:
+        def tpcc(*flags):
+            return cluster.run("workload", "tpcc", "--quiet", *flags)
+
+        nodes = cluster.roles()
+        loaded = tpcc("--load", nodes[1].url, "--warehouses", "4", "--shrink", "100", "--sharded", "3")
+        expect(loaded.returncode == 0, loaded.stderr)
+
+        def await_orders():
+            goal = int(cluster.value("SELECT sum(d_next_o_id) FROM district")) + 20
+            wait_for(lambda: running.done() or int(cluster.value("SELECT sum(d_next_o_id) FROM district")) > goal, "orders")
+            expect(not running.done(), running.done() and running.result().stderr)
+
+        running = BACKGROUND.submit(tpcc, "--run", nodes[0].url, "--nodes", " ".join(node.url for node in nodes),
+                                    "--terminals", "3", "--seconds", "280")
+        await_orders()
+        cluster.rows("ALTER TABLE district SET (shards = 3)")
+        cluster.await_shards("count(*) FILTER (WHERE table_name = 'district') = 3")
+        await_orders()
+        for node in nodes:
+            node.kill()
+        running.result()
+        for node in nodes:
+            node.start()
+        cluster.await_shards()
+        checked = tpcc("--check", nodes[2].url)
+        expect(checked.returncode == 0, checked.stdout + checked.stderr)
+
+
 if __name__ == "__main__":
-    wire.main([shards_follow_the_nodes, single_copies_leave_a_draining_node, a_growing_table_is_sharded])
+    wire.main([shards_follow_the_nodes, single_copies_leave_a_draining_node, a_growing_table_is_sharded,
+               tpcc_stays_consistent])

@@ -7,9 +7,9 @@ participant take turns; with it, each is killed at every step.
 
 import os
 
-from sharded import ShardedCluster, expect, expect_equal, keys_by_leader, wire
+from sharded import ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
-COORDINATOR, PARTICIPANT = 0, 1
+COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
 FLAGS = ("--cluster-election-timeout", "2s")
 # The step, where it happens, and whether the transaction commits if the coordinator or the participant dies there.
 COMMIT_STEPS = (("prepare-received", PARTICIPANT, (False, False)),
@@ -19,6 +19,11 @@ COMMIT_STEPS = (("prepare-received", PARTICIPANT, (False, False)),
                 ("decision-installed", PARTICIPANT, (True, True)),
                 ("commit-logged", PARTICIPANT, (True, True)),
                 ("commit-received", PARTICIPANT, (False, False)))
+# When a follower coordinates: the step, where it happens, who dies there, and whether the transaction commits.
+DELEGATED_STEPS = (("all-prepared", FOLLOWER, FOLLOWER, False), ("decision-logged", COORDINATOR, COORDINATOR, True),
+                   ("decision-received", FOLLOWER, FOLLOWER, True), ("all-prepared", FOLLOWER, COORDINATOR, False),
+                   ("decision-logged", COORDINATOR, FOLLOWER, True), ("decision-received", FOLLOWER, PARTICIPANT, True),
+                   ("prepare-logged", PARTICIPANT, PARTICIPANT, False), ("prepare-received", PARTICIPANT, FOLLOWER, False))
 MOVE_STEPS = ("move-recorded", "move-copied", "move-locked", "move-drained", "move-switched")
 
 
@@ -34,7 +39,7 @@ def crash_commit(cluster, keys, step, victim):
     written = keys[nodes[PARTICIPANT].id()] if is_alone else range(1, 41)
     text = f"UPDATE t SET v = 1 WHERE k IN ({','.join(map(str, written))})"
     cluster.rows("UPDATE t SET v = 0")
-    with nodes[2].connect() as client, nodes[COORDINATOR].connect() as other:
+    with nodes[FOLLOWER].connect(options="-c dbaspot.coordinate_locally=off") as client, nodes[COORDINATOR].connect() as other:
         client.rows(f"BEGIN; {text}")
 
         def commit():
@@ -55,6 +60,25 @@ def crash_commit(cluster, keys, step, victim):
     cluster.settle(lag=50)
 
 
+def crash_delegated_commit(cluster, step):
+    failpoint, place, victim, commits = step
+    cluster.await_shards()
+    nodes = cluster.roles()
+    cluster.rows("UPDATE t SET v = 0")
+    with nodes[FOLLOWER].connect() as client:
+        begin_locally(nodes[FOLLOWER], client, "t")
+        client.rows("UPDATE t SET v = 1")
+        with cluster.stopped_at(nodes[place], failpoint, lambda: client.run("COMMIT")) as outcome:
+            nodes[victim].kill()
+        if victim != FOLLOWER:
+            error = wire.error_of(outcome.result())
+            expect(error in ("08007", None if commits else "40001"), f"{step}: {error}")
+    cluster.rows("BEGIN; LOCK t; SELECT FROM t FOR UPDATE; COMMIT")  # a dead coordinator blocks nothing
+    expect_equal((step, cluster.value("SELECT sum(v) FROM t")), (step, str(commits * 40)))
+    nodes[victim].start().ready()
+    cluster.settle(lag=50)
+
+
 def commits_are_atomic(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         with cluster.leader().connect() as client:
@@ -63,6 +87,8 @@ def commits_are_atomic(program):
         for turn, step in enumerate(COMMIT_STEPS):
             for victim in victims(turn):
                 crash_commit(cluster, keys, step, victim)
+        for step in DELEGATED_STEPS[:None if os.environ.get("SOAK") else 3]:
+            crash_delegated_commit(cluster, step)
 
 
 def moves_resume(program):
@@ -86,5 +112,23 @@ def moves_resume(program):
                 expect_equal(cluster.rows("SELECT count(*), v FROM t GROUP BY v"), [list(map(str, wanted))])
 
 
+def one_survivor_is_recovered(program):
+    """With a transaction that has committed, but that its sets have only prepared."""
+    with ShardedCluster(program, flags=FLAGS) as cluster:
+        leader = cluster.leader()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int UNIQUE) WITH (shards = 3)")
+        cluster.await_shards()
+        leader.rows("INSERT INTO t SELECT g, g FROM generate_series(1, 100) g")
+        with cluster.stopped_at(leader, "decision-logged", lambda: leader.rows("UPDATE t SET v = -v")):
+            for node in cluster.nodes:
+                node.kill()
+        result = cluster.run("cluster", "recover", "--data", leader.data, "--force")
+        expect(result.returncode == 0, result.stderr)
+        cluster.expect_equal([leader])
+        leader.start(join=False).ready()
+        wait_for(lambda: leader.local("SELECT count(*) FROM dbaspot.shards") == [["3"]], "new shards")
+        expect_equal(cluster.value("SELECT sum(v) FROM t"), "-5050")
+
+
 if __name__ == "__main__":
-    wire.main([commits_are_atomic, moves_resume])
+    wire.main([commits_are_atomic, moves_resume, one_survivor_is_recovered])

@@ -108,3 +108,14 @@ def keys_by_leader(client, table, count=40):
         found.setdefault(next(row[0] for row in after if row not in before), []).append(key)
         before = after
     return found
+
+
+def begin_locally(node, client, table):
+    """Begins a transaction that the client's own node coordinates."""
+    own = node.id()
+
+    def attempt():
+        if client.rows(f"BEGIN; SELECT dbaspot_cluster_node(), count(*) FROM {table}")[0][0] == own:
+            return True
+        return client.rows("ROLLBACK")
+    wait_for(attempt, "a delegation")

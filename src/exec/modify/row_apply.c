@@ -2,6 +2,7 @@
 //
 // Applies changes for INSERT, UPDATE, DELETE, MERGE and COPY. With BEFORE ROW triggers each row is
 // written before the next trigger runs; otherwise whole batches are.
+#include "catalog/table_shards.h"
 #include "exec/modify/modify_int.h"
 #include "exec/trigger/trigger.h"
 
@@ -61,23 +62,11 @@ done:
     return st;
 }
 
-static bool is_in_unique_key(const Table *table, uint32_t column_id)
-{
-    for (uint32_t i = 0; i < table->indexes_count; i++) {
-        const Index *index = table->indexes[i];
-        for (uint32_t k = 0; index->unique && k < index->columns_count; k++) {
-            if (index->columns[k].column == column_id)
-                return true;
-        }
-    }
-    return false;
-}
-
 /* A trigger may change any column, but only a changed key has to block foreign-key checks. */
 static RowLock update_mode(const Table *table, const Batch *row)
 {
     for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (!is_in_unique_key(table, table->columns[i].id))
+        if (!table_column_is_in_unique_key(table, table->columns[i].id))
             continue;
         Datum now = datum_from_vector(&row->columns[i], 0),
               old = datum_from_vector(&row->columns[table->columns_count + i], 0);

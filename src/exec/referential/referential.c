@@ -9,6 +9,7 @@
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
 #include "exec/referential/foreign_key_sql.h"
+#include "txn/remote.h"
 #include "types/cast.h"
 #include "types/compare.h"
 
@@ -319,13 +320,49 @@ done:
     return st;
 }
 
+typedef struct AddedRows {
+    Referential *referential;
+    const Batch *rows;
+} AddedRows;
+
+/* One key after the other, so that the checks of a sharded parent form a batch. A batch may be
+   repeated, so nothing is remembered from before it. */
+static Status check_by_key(void *arg)
+{
+    Status st = OK;
+    const AddedRows *added = arg;
+    Referential *self = added->referential;
+    Batch row;
+
+    for (uint32_t k = 0; k < self->references.count; k++) {
+        strbuf_clear(&self->references.data[k].last);
+        for (uint32_t i = 0; i < added->rows->rows_count; i++) {
+            batch_range(&row, self->worker->batch, added->rows, i, 1);
+            TRY(check_row(self, &self->references.data[k], &row));
+        }
+    }
+done:
+    return st;
+}
+
 Status referential_added(Referential *self, const Batch *rows)
 {
     Status st = OK;
+    Txn *txn = self->worker->query->env->txn;
+    AddedRows added = {self, rows};
     Batch row;
 
     if (self->references.count == 0)
         return OK;
+    for (uint32_t k = 0; k < self->references.count; k++) {
+        const Reference *reference = &self->references.data[k];
+        for (uint32_t i = 0; i < reference->relations.count; i++) {
+            if (relation_is_sharded(reference->relations.data[i]))
+                return rows->rows_count > 1 && txn_wants_batch(txn, reference->relations.data[i])
+                           ? txn_run_batched(self->worker->ctx, txn, check_by_key, &added)
+                           : check_by_key(&added);
+        }
+    }
     for (uint32_t i = 0; i < rows->rows_count; i++) {
         batch_range(&row, self->worker->batch, rows, i, 1);
         for (uint32_t k = 0; k < self->references.count; k++)

@@ -322,6 +322,7 @@ static Gate gate_message(Conn *conn, Str message)
         return GATE_AGAIN;
     session_set_route(conn->session,
                       &(RouteContext){.enabled = true,
+                                      .node = view.self,
                                       .is_leader = view.role == CLUSTER_LEADING,
                                       .has_lease = view.has_lease,
                                       .confirmed = is_confirmed(conn, message.len),

@@ -66,7 +66,10 @@ static void on_detach(void *arg)
 
 static uint32_t count_transactions(void *arg)
 {
-    return atomic_load(&((Server *)arg)->cluster->transactions);
+    ServerCluster *host = ((Server *)arg)->cluster;
+    uint32_t delegated = shard_count_transactions(host->shards); /* first, since they move here */
+
+    return delegated + atomic_load(&host->transactions);
 }
 
 static void on_session(void *arg, LinkSocket socket, NodeId from)

@@ -114,7 +114,8 @@ static void suspend(Conn *conn)
 {
     ConnRoute *route = conn->route;
     bool has_portal = route->last_type == 'B' || route->last_type == 'D';
-    bool moves = session_can_move(conn->session) && !has_portal;
+    bool moves =
+        session_can_move(conn->session) && !has_portal && !session_is_distributed(conn->session);
     Ctx ctx;
 
     ctx_init(&ctx);

@@ -9,6 +9,7 @@
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
 #include "os/clock.h"
+#include "session/monitor/activity_row.h"
 #include "session/session_int.h"
 #include "txn/lock.h"
 #include "types/scalar/inet.h"
@@ -178,32 +179,6 @@ bool activity_has_transaction(const Session *asks, uint64_t id)
     return found;
 }
 
-/* The columns of pg_stat_get_activity. */
-enum {
-    COLUMN_DATABASE,
-    COLUMN_PID,
-    COLUMN_ROLE,
-    COLUMN_APPLICATION,
-    COLUMN_STATE,
-    COLUMN_QUERY,
-    COLUMN_WAIT_TYPE,
-    COLUMN_WAIT_EVENT,
-    COLUMN_TRANSACTION_START,
-    COLUMN_QUERY_START,
-    COLUMN_START,
-    COLUMN_CHANGE,
-    COLUMN_ADDRESS,
-    COLUMN_HOST,
-    COLUMN_PORT,
-    COLUMN_TRANSACTION,
-    COLUMN_OLDEST,
-    COLUMN_TYPE,
-    COLUMN_SSL,
-    COLUMN_SSL_VERSION,
-    COLUMN_SSL_CIPHER,
-    COLUMNS_COUNT = 30,
-};
-
 static void put_text(Scope *scope, Datum *out, Str text)
 {
     Str copy = str_copy(scope, text);
@@ -233,7 +208,7 @@ static void put_wait(Scope *scope, const Activity *activity, Datum *row)
 }
 
 /* REQUIRES: the record's mutex. */
-static void put_row_locked(Scope *scope, const Activity *activity, bool allowed, Datum *row)
+static void put_row_locked(Scope *scope, const Activity *activity, Datum *row)
 {
     static const char *const states[] = {"idle", "active", "idle in transaction",
                                          "idle in transaction (aborted)"};
@@ -244,10 +219,6 @@ static void put_row_locked(Scope *scope, const Activity *activity, bool allowed,
     row[COLUMN_PID] = (Datum){.int32 = info->backend_pid};
     row[COLUMN_ROLE] = (Datum){.int64 = activity->role};
     put_text(scope, &row[COLUMN_APPLICATION], str_from(activity->application_name));
-    if (!allowed) {
-        put_text(scope, &row[COLUMN_QUERY], STR("<insufficient privilege>"));
-        return;
-    }
     put_text(scope, &row[COLUMN_STATE], str_from(states[activity->state]));
     put_text(scope, &row[COLUMN_QUERY], (Str){activity->query, activity->query_bytes});
     put_wait(scope, activity, row);
@@ -271,28 +242,24 @@ static void put_row_locked(Scope *scope, const Activity *activity, bool allowed,
     }
 }
 
-Status activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Datum **out,
-                     uint32_t *count)
+Datum *activity_list_rows(Scope *scope, ActivityList *list, const Datum *pid, uint32_t *count)
 {
-    ActivityList *list = asks->node->activity;
-
-    (void)ctx;
     *count = 0;
     mutex_lock(&list->mutex);
-    *out = scope_new_array(scope, Datum, (size_t)list->count * COLUMNS_COUNT + 1);
+    Datum *rows = scope_new_array(scope, Datum, (size_t)list->count * COLUMNS_COUNT + 1);
     for (Activity *activity = list->first; activity; activity = activity->next) {
-        Datum *row = *out + (size_t)*count * COLUMNS_COUNT;
+        Datum *row = rows + (size_t)*count * COLUMNS_COUNT;
         if (!pid->is_null && pid->int32 != activity->session->info.backend_pid)
             continue;
         for (uint32_t i = 0; i < COLUMNS_COUNT; i++)
             row[i].is_null = true;
         mutex_lock(&activity->mutex);
-        put_row_locked(scope, activity, activity_is_visible(asks, activity->role), row);
+        put_row_locked(scope, activity, row);
         mutex_unlock(&activity->mutex);
         (*count)++;
     }
     mutex_unlock(&list->mutex);
-    return OK;
+    return rows;
 }
 
 static void write_name(const Catalog *catalog, Oid oid, RowWriter *writer)
@@ -345,10 +312,9 @@ static Oid role_of(ActivityList *list, int32_t pid)
     return role;
 }
 
-Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate)
+Status activity_may_stop_role(Ctx *ctx, Session *asks, Oid role, bool terminate)
 {
     const Catalog *catalog = asks->catalog;
-    Oid role = role_of(asks->node->activity, pid);
 
     if (role == 0 || acl_is_superuser(catalog, asks->role))
         return OK;
@@ -392,7 +358,8 @@ Status activity_vacate_database(void *arg, const Object *database, bool force)
     exec_pool_wait_begin(session->node->pool);
     list_sessions(session, database->oid, &pids);
     for (uint32_t i = 0; force && i < pids.count; i++)
-        TRY(activity_may_stop(ctx, session, pids.data[i], true));
+        TRY(activity_may_stop_role(ctx, session, role_of(session->node->activity, pids.data[i]),
+                                   true));
     for (uint32_t i = 0; force && control->stop && i < pids.count; i++)
         control->stop(control->arg, pids.data[i], true);
     while (pids.count && clock_mono_ns() < deadline_ns) {

@@ -30,15 +30,8 @@ void activity_rest(Session *session);
 /* A transaction has begun, or ended (0, 0). */
 void activity_transaction(Session *session, uint64_t id, int64_t start_us);
 
-/* The rows of pg_stat_get_activity: of one session, or all (NULL). Others' statements are shown to
-   members of their roles only. */
-Status activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Datum **out,
-                     uint32_t *count);
 /* The rows of dbaspot.running, a RowWriter: the statements that run, and how far they are. */
 Status activity_write_running(Session *asks, void *writer);
-/* Whether the session may end another's statement, or all of it: members of its role may, but only
-   superusers a superuser's. OK if there is no such session. */
-Status activity_may_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate);
 /* DdlHooks.vacate_database. */
 Status activity_vacate_database(void *session, const Object *database, bool force);
 /* Whether the session may see that role's statements. */

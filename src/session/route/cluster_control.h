@@ -47,6 +47,8 @@ typedef struct ShardControl {
     Status (*list)(void *arg, Ctx *ctx, Scope *scope, RelationId relation, bool measures,
                    ShardRow **out, uint32_t *count);
     Status (*pause_moves)(void *arg, Ctx *ctx, bool pauses);
+    /* On the leader: appends what cluster_activity_serve answers on each live follower. */
+    void (*ask_followers)(void *arg, Str request, StrBuf *answers);
 } ShardControl;
 
 typedef struct ClusterControl {

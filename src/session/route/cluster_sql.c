@@ -57,6 +57,10 @@ Status session_cluster_function(Session *session, Ctx *ctx, const char *name, co
         *out = session_in_recovery(session);
         return OK;
     }
+    if (strcmp(name, "dbaspot_cluster_node") == 0) {
+        *out = session->routing.context.node;
+        return OK;
+    }
     for (uint32_t i = 0; i < ARRAY_COUNT(command_names); i++) {
         if (strcmp(name, command_names[i]) != 0)
             continue;

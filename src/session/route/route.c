@@ -7,16 +7,15 @@
 #include "catalog/system_views.h"
 #include "catalog/temporary.h"
 #include "session/notify/notify.h"
+#include "session/route/delegation.h"
 #include "session/session_int.h"
 #include "txn/replica.h"
 
 /* No statement that a follower would keep is longer; saves parsing twice. */
 #define LOCAL_TEXT_BYTES_MAX    1024u
+#define SHARDED_TEXT_BYTES_MAX  16384u
 /* Of a lost request, which is parsed on an event loop. */
 #define EXAMINED_TEXT_BYTES_MAX 65536u
-
-/* The choices of dbaspot.consistency. */
-typedef enum Consistency { EVENTUAL, READ_COMMITTED, LINEARIZABLE } Consistency;
 
 typedef enum Need {
     NEED_NOTHING, /* only the session's own state */
@@ -32,9 +31,11 @@ typedef struct Routed {
     Str text;
     const Prepared *prepared;
     bool names_portal;
+    bool is_direct; /* a query or modification by itself */
+    bool is_parse;
 } Routed;
 
-static Consistency consistency_of(const Session *session)
+Consistency route_consistency(const Session *session)
 {
     return (Consistency)settings_int(session->settings, SETTING_CONSISTENCY);
 }
@@ -106,9 +107,8 @@ static void search_plan(Plan *plan, bool *found);
 /* Functions that write nothing, but whose state only the leader has. */
 static bool search_node(void *arg, Expr *expr)
 {
-    static const char *const prefixes[] = {
-        "currval",          "lastval",   "pg_advisory_",       "pg_try_advisory_",
-        "pg_prepared_xact", "pg_notify", "dbaspot_rebalance_", "txid_"};
+    static const char *const prefixes[] = {"pg_advisory_", "pg_try_advisory_",   "pg_prepared_xact",
+                                           "pg_notify",    "dbaspot_rebalance_", "txid_"};
     bool *found = arg;
 
     if (expr->kind == EXPR_SUBQUERY)
@@ -127,15 +127,14 @@ static void search_plan(Plan *plan, bool *found)
 {
     if (!plan || *found)
         return;
-    *found = plan->kind == PLAN_SCAN ? relation_is_sharded(plan->scan.table->relation_id)
-                                     : plan->kind == PLAN_VIRTUAL && plan->virtual_table.view &&
-                                           strstr(plan->virtual_table.view->name, "shards");
+    *found = plan->kind == PLAN_VIRTUAL && plan->virtual_table.view &&
+             strstr(plan->virtual_table.view->name, "shards");
     plan_each_expr(plan, search_expr, found);
     search_plan(plan->children[0], found);
     search_plan(plan->children[1], found);
 }
 
-static bool plan_needs_leader(const PlannedStatement *plan)
+static bool plan_needs_leader(Session *session UNUSED, const PlannedStatement *plan)
 {
     bool found = !plan->reads_only;
 
@@ -143,11 +142,18 @@ static bool plan_needs_leader(const PlannedStatement *plan)
     return found;
 }
 
+/* A read barrier says nothing about commits in the sets. */
+static bool needs_more_than_barrier(Session *session, const PlannedStatement *plan)
+{
+    return plan_needs_leader(session, plan) || delegation_reaches_shards(session, plan);
+}
+
 /* A query that does not bind here may name something newer than this replica. */
-static bool query_needs_leader(Session *session, const Routed *routed, bool if_unbound)
+static bool test_plan(Session *session, const Routed *routed,
+                      bool (*test)(Session *, const PlannedStatement *), bool if_unbound)
 {
     const Prepared *prepared = routed->prepared;
-    bool needs = if_unbound;
+    bool passes = if_unbound;
     BindEnv env;
 
     if (session->txn)
@@ -157,7 +163,7 @@ static bool query_needs_leader(Session *session, const Routed *routed, bool if_u
     if (prepared && prepared->plan.plan && prepared->plan_epoch == session->plan_epoch &&
         !session->search_path_stale &&
         prepared->plan.catalog_version == catalog_version(session->catalog))
-        return plan_needs_leader(&prepared->plan);
+        return test(session, &prepared->plan);
     PlannedStatement plan = {.scope = scope_open(session->scope, "routing")};
     uint32_t count = prepared ? prepared->params_count : 0;
     SqlType *params = scope_new_array(plan.scope, SqlType, count + 1);
@@ -166,10 +172,10 @@ static bool query_needs_leader(Session *session, const Routed *routed, bool if_u
     session_bind_env(session, &env, params, count);
     env.text = routed->text;
     if (sql_bind(&session->ctx, plan.scope, &env, routed->ast, &plan) == OK)
-        needs = plan_needs_leader(&plan);
+        passes = test(session, &plan);
     error_clear(&session->ctx);
     session_plan_free(&plan);
-    return needs;
+    return passes;
 }
 
 // --- the decision -------------------------------------------------------------------------------
@@ -193,27 +199,52 @@ bool session_can_move(const Session *session)
     uint32_t unnamed = strmap_get(session->portals, STR("")) != NULL;
 
     return strmap_count(session->portals) == unnamed && !session->savepoints &&
-           session->block != BLOCK_FAILED &&
+           session->block != BLOCK_FAILED && !session->routing.has_arrived &&
            !(session->txn && (session->routing.has_led || txn_has_read_snapshot(session->txn)));
+}
+
+bool session_is_distributed(const Session *session)
+{
+    return session_coordinates(session);
 }
 
 static bool leader_is_fresh(const Session *session)
 {
     const RouteContext *node = &session->routing.context;
 
-    return node->confirmed || consistency_of(session) == EVENTUAL ||
-           (node->has_lease && consistency_of(session) == READ_COMMITTED);
+    return node->confirmed || route_consistency(session) == EVENTUAL ||
+           (node->has_lease && route_consistency(session) == READ_COMMITTED);
 }
 
 static bool reads_locally(const Session *session)
 {
-    return consistency_of(session) == EVENTUAL || session->routing.context.reads_locally;
+    return route_consistency(session) == EVENTUAL || session->routing.context.reads_locally;
+}
+
+/* An eventual read outside a delegated transaction has the nearest replicas instead. */
+static bool is_for_delegation(Session *session, const PlannedStatement *plan)
+{
+    return (session_coordinates(session) || route_consistency(session) != EVENTUAL ||
+            !plan->reads_only) &&
+           delegation_admits(session, plan);
+}
+
+static bool coordinates_here(Session *session, const Routed *routed)
+{
+    if (!routed->is_direct || !delegation_suits_session(session) ||
+        !test_plan(session, routed, is_for_delegation, false))
+        return false;
+    if (!routed->is_parse) {
+        session->routing.delegates = true;
+        session->routing.admitted_version = catalog_version(session->catalog);
+    }
+    return true;
 }
 
 static Route route_on_replica(Session *session, const Routed *routed, Need need)
 {
     const RouteContext *node = &session->routing.context;
-    bool is_eventual = consistency_of(session) == EVENTUAL;
+    bool is_eventual = route_consistency(session) == EVENTUAL;
     bool is_behind = storage_installed_ts(session->node->storage) < session->routing.seen_ts;
     bool can_move = session_can_move(session);
     bool stays = need == NEED_STAY || routed->names_portal ||
@@ -221,7 +252,9 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
                   session->isolation != ISOLATION_READ_COMMITTED);
 
     if (can_move && stays &&
-        (!reads_locally(session) || (!session->read_only && (node->has_leader || !is_eventual))))
+        (!reads_locally(session) || session->routing.delegates ||
+         (!is_eventual && txn_manager_has_shards(session->node->txns)) ||
+         (!session->read_only && (node->has_leader || !is_eventual))))
         return ROUTE_LEADER;
     if (need == NEED_NOTHING)
         return ROUTE_HERE;
@@ -229,19 +262,24 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
         return is_behind && node->has_leader && !node->confirmed ? ROUTE_CONFIRM : ROUTE_HERE;
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
-    if (can_move && (need == NEED_LEADER || !reads_locally(session)))
+    if (can_move && coordinates_here(session, routed))
+        return ROUTE_HERE;
+    if (can_move && (need == NEED_LEADER || !reads_locally(session) || session->routing.delegates))
         return ROUTE_LEADER;
     if (!node->confirmed && (is_behind || !is_eventual) &&
         !(session->txn && txn_has_read_snapshot(session->txn)))
         return ROUTE_CONFIRM;
     return can_move && routed->ast->kind == AST_SELECT &&
-                   query_needs_leader(session, routed, node->has_leader)
+                   test_plan(session, routed,
+                             is_eventual ? plan_needs_leader : needs_more_than_barrier,
+                             node->has_leader)
                ? ROUTE_LEADER
                : ROUTE_HERE;
 }
 
 static Route route(Session *session, Routed routed)
 {
+    routed.is_direct = routed.ast && session_is_planned(routed.ast->kind);
     Need need = need_of(session, &routed);
 
     if (session->block == BLOCK_FAILED)
@@ -269,14 +307,16 @@ Route session_route_parse(Session *session, Str text)
 
     if (session->routing.context.is_leader && leader_is_fresh(session))
         return ROUTE_HERE;
-    if (text.len > LOCAL_TEXT_BYTES_MAX && !session->routing.context.is_leader &&
-        !reads_locally(session) && session_can_move(session))
+    if (text.len >
+            (delegation_suits_session(session) ? SHARDED_TEXT_BYTES_MAX : LOCAL_TEXT_BYTES_MAX) &&
+        !session->routing.context.is_leader && !reads_locally(session) && session_can_move(session))
         return ROUTE_LEADER;
     Scope *scope = scope_open(session->scope, "routing");
     if (type_check_utf8(&session->ctx, text) == OK &&
         sql_parse_lazily(&session->ctx, scope, text, &statements) == OK && statements.count == 1)
-        verdict = route(session,
-                        (Routed){.ast = ((AstStatement *)statements.items[0])->body, .text = text});
+        verdict = route(session, (Routed){.ast = ((AstStatement *)statements.items[0])->body,
+                                          .text = text,
+                                          .is_parse = true});
     error_clear(&session->ctx);
     scope_close(scope);
     return verdict;
@@ -329,8 +369,8 @@ static bool may_commit(Session *session, Routed routed, bool in_block)
         return !in_block ||
                (kind != AST_TX_BEGIN && kind != AST_TX_SAVEPOINT && kind != AST_TX_RELEASE);
     }
-    return !in_block &&
-           (!ast_is(routed.ast, AST_SELECT) || query_needs_leader(session, &routed, true));
+    return !in_block && (!ast_is(routed.ast, AST_SELECT) ||
+                         test_plan(session, &routed, plan_needs_leader, true));
 }
 
 bool session_text_may_commit(Session *session, Str text, bool in_block)
@@ -360,6 +400,13 @@ bool session_statement_may_commit(Session *session, Str statement, bool in_block
                                .text = prepared->text,
                                .prepared = prepared},
                       in_block);
+}
+
+void route_release_departed(Session *session)
+{
+    if (session->routing.departed)
+        txn_release_departed(session->node->txns, session->routing.departed);
+    session->routing.departed = NULL;
 }
 
 void session_lose_block(Session *session, bool has_failed)

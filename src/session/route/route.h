@@ -16,6 +16,7 @@ typedef struct RouteContext {
     bool has_leader;    /* some leader is known */
     bool reads_locally; /* a read-only replica */
     bool is_relayed;    /* the client is connected to another node */
+    uint32_t node;      /* this one */
 } RouteContext;
 
 typedef enum Route {
@@ -36,8 +37,11 @@ void session_abandon_query(Session *session);
 
 /* It has temporary objects, session advisory locks or held cursors, which cannot move. */
 bool session_is_bound(const Session *session);
-/* Its transaction, if any, can move: it holds no writes, locks, snapshot, savepoints or portals. */
+/* Its transaction, if any, can move: it holds no writes or locks on this node, and no snapshot,
+ * savepoints or portals. */
 bool session_can_move(const Session *session);
+/* Its transaction has branches in shards, so it can move only to the present leader. */
+bool session_is_distributed(const Session *session);
 /* Its transaction block ran on a leader that is gone: the next statement fails with 40001, unless
  * the client knows that the block has failed. */
 void session_lose_block(Session *session, bool has_failed);

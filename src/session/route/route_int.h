@@ -8,6 +8,9 @@
 #include "session/route/route.h"
 #include "sql/ast.h"
 
+/* The choices of dbaspot.consistency. */
+typedef enum Consistency { EVENTUAL, READ_COMMITTED, LINEARIZABLE } Consistency;
+
 typedef struct Routing {
     RouteContext context;
     Route verdict;       /* of the simple query that stopped */
@@ -17,6 +20,12 @@ typedef struct Routing {
     bool has_advanced;   /* that query ran a statement before it stopped */
     bool has_led;        /* the transaction has run a statement on this node as the leader */
     bool block_lost;
+    /* See delegation.h. */
+    bool delegates;            /* this node coordinates the transaction */
+    uint64_t admitted_version; /* of the catalog, when the last statement was admitted */
+    bool has_arrived;          /* the transaction has moved here and is not adopted yet */
+    struct RemoteTxn *departed;
+    Timestamp shard_ts; /* as seen_ts, for sharded tables */
     _Atomic bool used_sequence;
 } Routing;
 
@@ -35,6 +44,9 @@ struct Prepared *session_prepared_new(Session *session, Str name, Str text);
 /* Raises 0A000: a prepared statement's result is no longer what the client was told. */
 Status session_result_changed(Session *session);
 
+Consistency route_consistency(const Session *session);
+/* The leader has adopted the transaction that left, or never will. */
+void route_release_departed(Session *session);
 /* False: the statement of a simple query must not run here now. */
 bool route_admit(Session *session, const AstNode *ast, Str text);
 /* Raises the pending error of session_lose_block. */

@@ -6,9 +6,10 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "os/clock.h"
+#include "session/route/delegation.h"
 #include "session/session_int.h"
 
-#define STATE_FORMAT 1u
+#define STATE_FORMAT 2u
 
 static Status malformed(Ctx *ctx)
 {
@@ -222,6 +223,35 @@ static void take_statements(ByteReader *reader, Session *session)
     session->routing.twin_count = count_named(session);
 }
 
+// --- currval and lastval ------------------------------------------------------------------------
+
+static void put_sequences(StrBuf *out, const Session *session)
+{
+    uint64_t oid;
+    void *value;
+
+    bytes_put_u32(out, session->last_sequence);
+    bytes_put_u32(out, u64map_count(session->sequence_values));
+    for (uint32_t at = 0; u64map_next(session->sequence_values, &at, &oid, &value);) {
+        bytes_put_u32(out, (Oid)oid);
+        bytes_put_u8(out, ((const Datum *)value)->is_null);
+        bytes_put_u64(out, (uint64_t)((const Datum *)value)->int64);
+    }
+}
+
+static void take_sequences(ByteReader *reader, Session *session)
+{
+    session->last_sequence = bytes_take_u32(reader);
+    for (uint32_t count = bytes_take_count(reader, 13); count > 0; count--) {
+        Oid oid = bytes_take_u32(reader);
+        Datum *value = u64map_get(session->sequence_values, oid);
+        value = value ? value : scope_new(session->scope, Datum);
+        value->is_null = bytes_take_u8(reader);
+        value->int64 = (int64_t)bytes_take_u64(reader);
+        u64map_put(session->sequence_values, oid, value);
+    }
+}
+
 // --- the whole state ----------------------------------------------------------------------------
 
 void session_export(Session *session, bool complete, bool moves, StrBuf *out)
@@ -241,6 +271,9 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     put_statements(out, session, complete);
     bytes_put_str(out, strbuf_str(&session->reports.sent));
     bytes_put_u64(out, MAX(routing->seen_ts, storage_durable_ts(session->node->storage)));
+    bytes_put_u64(out, routing->shard_ts);
+    bytes_put_u64(out, txn_manager_newest_ts(session->node->txns));
+    put_sequences(out, session);
     bytes_put_u64(out, atomic_load(&session->random_state));
     bytes_put_u32(out, routing->resume_at);
     bytes_put_u8(out, moves ? session->block : BLOCK_NONE);
@@ -255,8 +288,11 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     bytes_put_u64(out, session->txn ? (uint64_t)session->info.transaction_start_us : 0);
     int64_t deadline_ns = session_transaction_deadline_ns(session);
     bytes_put_u64(out, deadline_ns == INT64_MAX ? 0 : MAX(deadline_ns - clock_mono_ns(), 1));
+    bytes_put_u8(out, session_coordinates(session));
+    RemoteTxn *departed = session_coordinates(session) ? txn_depart(session->txn, out) : NULL;
     routing->resume_at = 0;
     session_txn_abort(session);
+    routing->departed = departed;
 }
 
 static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
@@ -285,6 +321,11 @@ static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
         goto done;
     st = session_txn_ensure(session);
     error_adopt(ctx, &session->ctx);
+    session->routing.has_arrived = st == OK && bytes_take_u8(reader);
+    if (session->routing.has_arrived) {
+        session->routing.has_led = true;
+        txn_arrive(session->txn, reader);
+    }
     session->info.transaction_start_us = session->io.now_us = start_us;
     session_set_deadline(&session->transaction_deadline_ns,
                          left_ns ? clock_mono_ns() + left_ns
@@ -299,6 +340,7 @@ Status session_import(Ctx *ctx, Session *session, Str state)
     ByteReader reader = {.rest = state};
     bool changed = false;
 
+    route_release_departed(session);
     if (bytes_take_u8(&reader) != STATE_FORMAT || session->txn || session->settings_before)
         return malformed(ctx);
     if (bytes_take_u8(&reader))
@@ -315,6 +357,10 @@ Status session_import(Ctx *ctx, Session *session, Str state)
     strbuf_clear(&session->reports.sent);
     strbuf_append_str(&session->reports.sent, bytes_take_str(&reader));
     session->routing.seen_ts = bytes_take_u64(&reader);
+    session->routing.shard_ts = bytes_take_u64(&reader);
+    Timestamp newest_ts = bytes_take_u64(&reader);
+    txn_manager_observe(session->node->txns, MAX(newest_ts, session->routing.seen_ts));
+    take_sequences(&reader, session);
     atomic_store(&session->random_state, bytes_take_u64(&reader));
     session->routing.resume_at = bytes_take_u32(&reader);
     session->block = (Block)bytes_take_u8(&reader);

@@ -1,15 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The thread that keeps the set table. Each round it sends the table and the horizon to all live
+// The thread that keeps the set table. Each round it sends a directive to all live
 // nodes, takes in the reports of the sets' leaders, and logs the planner's changes. Until the first
 // table is sharded it does nothing.
+#include "shard/balance/directive.h"
 #include "shard/balance/planner.h"
 #include "shard/coord/coordinator.h"
+#include "shard/delegate/delegate.h"
 
 #define ROUND_NS          (100 * SHARD_MS_NS)
+#define PROBE_NS          (2000 * SHARD_MS_NS)
 #define UPKEEP_ROUNDS     10u
 /* In units of cluster_timeout. */
 #define FOUNDING_PATIENCE 12
+
+typedef struct KnownNode {
+    NodeId id;
+    Timestamp horizon;
+    int64_t answered_ns;
+    bool is_unreachable; /* from here */
+} KnownNode;
+
+/* By position in the member table. */
+typedef struct KnownNodes {
+    KnownNode all[MEMBERS_MAX];
+} KnownNodes;
 
 typedef struct Director {
     Coordinator *coordinator;
@@ -31,9 +46,8 @@ static void want_locked(Coordinator *self, const ShardPolicy *policy)
         self->policies[self->policies_count++] = *policy;
 }
 
-static void install_table(Coordinator *self, const SetTable *table)
+static void install_locked(Coordinator *self, const SetTable *table)
 {
-    mutex_lock(&self->mutex);
     self->table = *table;
     for (SetId id = 1; id <= table->last; id++) {
         self->founded_ts[id] = table->sets[id].founded_ts;
@@ -41,6 +55,15 @@ static void install_table(Coordinator *self, const SetTable *table)
         self->reports[id].is_settled = false;
     }
     self->may_need_moves = true;
+    if (table->last)
+        txn_manager_note_shards(self->node->txns);
+}
+
+void coordinator_install_table(Coordinator *self, const SetTable *table)
+{
+    mutex_lock(&self->mutex);
+    if (table->version > self->table.version)
+        install_locked(self, table);
     mutex_unlock(&self->mutex);
 }
 
@@ -50,9 +73,10 @@ Status director_load(Ctx *ctx, Coordinator *self)
     Scope *scope = scope_open(NULL, "set table");
     SetTable *table = scope_new(scope, SetTable);
 
+    self->nodes = self->nodes ? self->nodes : scope_new(self->node->scope, KnownNodes);
     TRY(rows_read_sets(ctx, self->node->storage, table));
     self->wants_pause = table->moves_paused;
-    install_table(self, table);
+    coordinator_install_table(self, table);
 done:
     scope_close(scope);
     return st;
@@ -88,31 +112,114 @@ static bool has_replica(const SetTable *table, NodeId node)
     return false;
 }
 
-static void poll_nodes(Ctx *ctx, Director *director)
+static KnownNode *known_locked(const Director *director, uint32_t at)
+{
+    KnownNode *known = &director->coordinator->nodes->all[at];
+
+    if (known->id != director->members.members[at].id)
+        *known =
+            (KnownNode){.id = director->members.members[at].id, .answered_ns = clock_mono_ns()};
+    return known;
+}
+
+/* A node that has not answered keeps its last horizon for cluster_timeout, unless it is down. */
+static void take_answers(Director *director, Str answers, bool takes_reports)
 {
     Coordinator *self = director->coordinator;
     Timestamp horizon = txn_manager_horizon(self->node->txns);
-    Call calls[MEMBERS_MAX];
 
-    cluster_members(*self->service->home, &director->members, director->health);
-    for (uint32_t i = 0; i < director->members.count; i++) {
-        calls[i] = (Call){.service = self->service, .active = &self->is_leading};
-        bytes_put_u64(call_begin(&calls[i], CALL_DIRECT), horizon);
-        set_table_encode(&calls[i].request, director->table);
-        call_send(&calls[i], director->members.members[i].id);
-    }
     for (uint32_t i = 0; i < director->members.count; i++) {
         const Member *member = &director->members.members[i];
-        bool is_live = call_receive(ctx, &calls[i]) == CALL_OK;
-        bool stores =
-            is_live ? bytes_take_u8(&calls[i].reply) : has_replica(director->table, member->id);
-        if (is_live)
-            take_reports(director, member->id, &calls[i].reply);
+        ByteReader all = {.rest = answers}, answer = {0};
+        bool is_live = false;
+        while (!is_live && all.rest.len && !all.bad) {
+            is_live = bytes_take_u32(&all) == member->id;
+            answer.rest = bytes_take_str(&all);
+        }
+        mutex_lock(&self->mutex);
+        KnownNode *known = known_locked(director, i);
+        known->is_unreachable |= !is_live;
+        known->horizon = is_live ? bytes_take_u64(&answer) : known->horizon;
+        known->answered_ns = is_live ? clock_mono_ns() : known->answered_ns;
+        if ((is_live || director->health[i] >= HEALTH_BEHIND) &&
+            clock_mono_ns() - known->answered_ns < self->service->timeout_ns)
+            horizon = MIN(horizon, known->horizon);
+        mutex_unlock(&self->mutex);
+        bool stores = is_live ? bytes_take_u8(&answer) : has_replica(director->table, member->id);
+        if (is_live && takes_reports)
+            take_reports(director, member->id, &answer);
         if (stores && placement_is_eligible(member) && director->health[i] != HEALTH_LOST)
             director->nodes.nodes[director->nodes.count++] =
                 (DataNode){member->id, member->profile.region, member->profile.zone, is_live};
+    }
+    shard_raise(&self->horizon, horizon);
+}
+
+static Director *director_new(Scope *scope, Coordinator *self)
+{
+    Director *director = scope_new(scope, Director);
+
+    director->coordinator = self;
+    director->table = coordinator_table(self, scope);
+    cluster_members(*self->service->home, &director->members, director->health);
+    return director;
+}
+
+static Str direct_nodes(Scope *scope, const Director *director, Timestamp reach_ts, bool with_sizes)
+{
+    Coordinator *self = director->coordinator;
+    Directive *directive = scope_new(scope, Directive);
+    StrBuf *sizes = scope_new(scope, StrBuf), *answers = scope_new(scope, StrBuf);
+
+    strbuf_init_in(sizes, scope);
+    strbuf_init_in(answers, scope);
+    if (with_sizes)
+        status_encode_sizes(self, sizes);
+    directive->sizes = strbuf_str(sizes);
+    directive->horizon = self->horizon;
+    directive->reach_ts = reach_ts;
+    directive->tick_ts = storage_durable_ts(self->node->storage);
+    delegation_clock(self, directive->tick_ts);
+    directive->table = *director->table;
+    for (SetId id = 1; id <= director->table->last; id++)
+        directive->leaders[id] = self->leaders[id];
+    mutex_lock(&self->mutex);
+    for (uint32_t i = 0; i < director->members.count; i++) {
+        const KnownNode *known = known_locked(director, i);
+        if (known->is_unreachable)
+            directive->unreachable.ids[directive->unreachable.count++] = known->id;
+    }
+    mutex_unlock(&self->mutex);
+    directive_broadcast(self, directive, answers);
+    return strbuf_str(answers);
+}
+
+void director_inform(Coordinator *self, Timestamp reach_ts)
+{
+    Scope *scope = scope_open(NULL, "directive");
+    Director *director = director_new(scope, self);
+
+    take_answers(director, direct_nodes(scope, director, reach_ts, true), false);
+    scope_close(scope);
+}
+
+/* Directives do not use every link from here, but transactions may. */
+static void probe_nodes(Ctx *ctx, const Director *director)
+{
+    Coordinator *self = director->coordinator;
+    Call calls[MEMBERS_MAX];
+
+    for (uint32_t i = 0; i < director->members.count; i++) {
+        calls[i] = coordinator_call(self, PROBE_NS);
+        call_begin(&calls[i], CALL_PING);
+        call_send(&calls[i], director->members.members[i].id);
+    }
+    for (uint32_t i = 0; i < director->members.count; i++) {
+        bool is_lost = call_receive(ctx, &calls[i]) == CALL_LOST;
         call_close(&calls[i]);
-        error_clear(ctx);
+        mutex_lock(&self->mutex);
+        known_locked(director, i)->is_unreachable = is_lost;
+        mutex_unlock(&self->mutex);
     }
 }
 
@@ -158,42 +265,20 @@ static bool plan(Director *director)
     return changed;
 }
 
-/* A restore needs every set's archive to reach its target. */
-static void tick_sets(Ctx *ctx, const Director *director)
-{
-    Coordinator *self = director->coordinator;
-    Timestamp ts = storage_durable_ts(self->node->storage);
-    Scope *scope = scope_open(NULL, "ticks");
-
-    for (SetId id = 1; id <= director->table->last; id++) {
-        if (!director->is_reported[id] || self->reports[id].durable_ts >= ts)
-            continue;
-        SetCall *call = set_call_new(scope, self, id);
-        set_call_begin(call, CALL_TICK, (SetHeader){.read_ts = ts});
-        set_call_send(call);
-        call_receive(ctx, &call->call);
-        error_clear(ctx);
-    }
-    scope_close(scope);
-}
-
 static Status run_round(Ctx *ctx, Director *director)
 {
     Status st = OK;
     Coordinator *self = director->coordinator;
     Storage *storage = self->node->storage;
 
-    poll_nodes(ctx, director);
     Timestamp cluster_ts = txn_manager_cluster_ts(self->node->txns);
     if (MAX(cluster_ts, director->newest_ts) > storage_installed_ts(storage))
         TRY(coordinator_tick(ctx, self, director->newest_ts));
-    if (settings_string(self->service->settings, SETTING_ARCHIVE).len)
-        tick_sets(ctx, director);
     if (!plan(director))
         goto done;
     director->table->version++;
     TRY(rows_write_sets(ctx, storage, director->table));
-    install_table(self, director->table);
+    coordinator_install_table(self, director->table);
 done:
     return st;
 }
@@ -205,8 +290,7 @@ static bool has_work(Coordinator *self)
     mutex_lock(&self->mutex);
     bool has = self->policies_count || self->wants_pause != self->table.moves_paused;
     mutex_unlock(&self->mutex);
-    return has && view.role == CLUSTER_LEADING &&
-           shard_confirm_leadership(self->service, *self->service->home);
+    return has && view.role == CLUSTER_LEADING && coordinator_confirm(self);
 }
 
 void director_main(void *coordinator)
@@ -221,12 +305,13 @@ void director_main(void *coordinator)
          scope_reset(scope), error_clear(&ctx)) {
         if (!has_work(self))
             continue;
-        Director *director = scope_new(scope, Director);
-        director->coordinator = self;
-        director->table = coordinator_table(self, scope);
-        if (run_round(&ctx, director) == OK && round++ % UPKEEP_ROUNDS == 0 &&
-            outcomes_collect(&ctx, self, &collected) == OK)
-            status_measure(self);
+        Director *director = director_new(scope, self);
+        take_answers(director, direct_nodes(scope, director, 0, round % UPKEEP_ROUNDS == 1), true);
+        if (run_round(&ctx, director) != OK || round++ % UPKEEP_ROUNDS != 0 ||
+            outcomes_collect(&ctx, self, &collected) != OK)
+            continue;
+        probe_nodes(&ctx, director);
+        status_measure(self);
     }
     scope_close(scope);
 }

@@ -2,8 +2,11 @@
 //
 // What the coordinator knows about the shards: their sizes for the optimiser, the rows of
 // dbaspot.shards, and whether a node can be removed.
+#include "session/monitor/cluster_activity.h"
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
+
+#define ANSWER_NS (2000 * SHARD_MS_NS)
 
 static void add_size(StorageTiers *to, const StorageTiers *size)
 {
@@ -17,6 +20,7 @@ static void take_sizes(Coordinator *self, SetId set, ByteReader *reply)
 {
     Scope *scope = scope_open(NULL, "shard sizes");
     U64Map *sizes = u64map_new(scope);
+    Str encoded = str_copy(scope, reply->rest);
 
     while (reply->rest.len && !reply->bad) {
         StorageTiers *size = scope_new(scope, StorageTiers);
@@ -33,6 +37,7 @@ static void take_sizes(Coordinator *self, SetId set, ByteReader *reply)
     mutex_lock(&self->mutex);
     scope_close(self->sizes[set].scope);
     self->sizes[set].scope = scope;
+    self->sizes[set].encoded = encoded;
     self->sizes[set].by_relation = sizes;
     mutex_unlock(&self->mutex);
 }
@@ -47,6 +52,7 @@ void status_measure(Coordinator *self)
     ctx_init(&ctx);
     for (SetId id = 1; id <= last; id++) {
         calls[id] = set_call_new(scope, self, id);
+        calls[id]->call.deadline_ns = clock_mono_ns() + ANSWER_NS;
         set_call_begin(calls[id], CALL_MEASURE, (SetHeader){0});
         set_call_send(calls[id]);
     }
@@ -58,6 +64,22 @@ void status_measure(Coordinator *self)
     }
     ctx_free(&ctx);
     scope_close(scope);
+}
+
+void status_encode_sizes(Coordinator *self, StrBuf *out)
+{
+    mutex_lock(&self->mutex);
+    for (SetId id = 1; id <= self->table.last; id++)
+        bytes_put_str(out, self->sizes[id].encoded);
+    mutex_unlock(&self->mutex);
+}
+
+void status_decode_sizes(Coordinator *self, Str encoded)
+{
+    ByteReader reader = {.rest = encoded};
+
+    for (SetId id = 1; id < SETS_MAX && reader.rest.len && !reader.bad; id++)
+        take_sizes(self, id, &(ByteReader){.rest = bytes_take_str(&reader)});
 }
 
 void status_size(void *coordinator, RelationId relation, StorageTiers *out)
@@ -138,9 +160,45 @@ done:
     return st;
 }
 
+Status status_serve_sessions(Ctx *ctx, Served *call)
+{
+    if (shard_home_view(call->service).role != CLUSTER_FOLLOWING)
+        return storage_leader_changed(ctx);
+    cluster_activity_serve(call->scope, call->coordinator->node, &call->body, call->reply);
+    return call_check(ctx, &call->body);
+}
+
+static void ask_followers(void *arg, Str request, StrBuf *answers)
+{
+    Coordinator *self = arg;
+    Health health[MEMBERS_MAX];
+    Call calls[MEMBERS_MAX];
+    MemberTable members;
+    Ctx ctx;
+
+    if (!self->is_leading)
+        return;
+    ctx_init(&ctx);
+    cluster_members(*self->service->home, &members, health);
+    for (uint32_t i = 0; i < members.count; i++) {
+        calls[i] = coordinator_call(self, ANSWER_NS);
+        strbuf_append_str(call_begin(&calls[i], CALL_SESSIONS), request);
+        call_send(&calls[i], members.members[i].id);
+    }
+    for (uint32_t i = 0; i < members.count; i++) {
+        if (call_receive(&ctx, &calls[i]) == CALL_OK)
+            strbuf_append_str(answers, calls[i].reply.rest);
+        call_close(&calls[i]);
+    }
+    ctx_free(&ctx);
+}
+
 ShardControl coordinator_control(Coordinator *self)
 {
-    return (ShardControl){.arg = self, .list = list_shards, .pause_moves = director_pause_moves};
+    return (ShardControl){.arg = self,
+                          .list = list_shards,
+                          .ask_followers = ask_followers,
+                          .pause_moves = director_pause_moves};
 }
 
 const char *shard_vetoes_removal(ShardService *service, NodeId id)

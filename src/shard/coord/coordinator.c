@@ -3,6 +3,7 @@
 // The coordinator's life cycle and its clock.
 // See coordinator.h.
 #include "shard/coord/remote_txn.h"
+#include "shard/delegate/delegate.h"
 
 /* Above the ceiling, for the records that sets log without asking. */
 #define TAKEOVER_MARGIN_TS ((Timestamp)1000 << TIMESTAMP_COUNTER_BITS)
@@ -27,8 +28,17 @@ Coordinator *coordinator_new(ShardService *service, Node *node)
     mutex_init(&self->mutex);
     condition_init(&self->changed);
     scope_defer(node->scope, coordinator_free, self);
+    self->is_active = true;
+    self->attached_ts = storage_installed_ts(node->storage);
+    self->grantor = grantor_new(self);
+    self->holder = holder_new(self);
     txn_manager_set_remote(node->txns, &remote_txn_ops, self);
     storage_set_sharded_size(node->storage, status_size, self);
+    Ctx ctx;
+    ctx_init(&ctx);
+    if (director_load(&ctx, self) != OK) /* the first directive brings the table */
+        shard_log(service, "%s", ctx.error.message);
+    ctx_free(&ctx);
     return self;
 }
 
@@ -49,6 +59,7 @@ Status coordinator_lead(Ctx *ctx, Coordinator *self)
                              storage_installed_ts(self->node->storage) + CEILING_TS +
                                  TAKEOVER_MARGIN_TS));
     self->is_leading = self->may_need_moves = true;
+    TRY(grantor_start(ctx, self->grantor, self->table.last != 0));
     TRY(thread_start(ctx, &self->director, "shard-director", director_main, self));
     TRY(thread_start(ctx, &self->mover, "shard-mover", mover_main, self));
 done:
@@ -59,11 +70,12 @@ void coordinator_stop(Coordinator *self)
 {
     mutex_lock(&self->mutex);
     self->is_stopping = true;
-    self->is_leading = false;
+    self->is_leading = self->is_active = false;
     condition_broadcast(&self->changed);
     mutex_unlock(&self->mutex);
     thread_join(&self->director);
     thread_join(&self->mover);
+    holder_stop(self->holder);
 }
 
 Status coordinator_check(Ctx *ctx, const Coordinator *self)
@@ -73,10 +85,26 @@ Status coordinator_check(Ctx *ctx, const Coordinator *self)
     if (self->is_stopping)
         return storage_leader_changed(ctx);
     error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                "a transaction that reads a follower's own copy cannot use sharded tables");
+                "a transaction that reads a follower's own copy cannot inspect or change shards");
     error_hint(
         ctx, "Begin it without READ ONLY, or on a voting node at the default dbaspot.consistency.");
     return E_FEATURE_NOT_SUPPORTED;
+}
+
+bool coordinator_confirm(const Coordinator *self)
+{
+    return shard_confirm_leadership(self->service, *self->service->home);
+}
+
+uint64_t coordinator_term(const Coordinator *self)
+{
+    return self->is_leading ? self->term : shard_home_view(self->service).term;
+}
+
+Call coordinator_call(Coordinator *self, int64_t ns)
+{
+    return (Call){
+        .service = self->service, .active = &self->is_active, .deadline_ns = clock_mono_ns() + ns};
 }
 
 bool coordinator_rest(Coordinator *self, int64_t ns)
@@ -84,10 +112,10 @@ bool coordinator_rest(Coordinator *self, int64_t ns)
     int64_t deadline_ns = clock_mono_ns() + ns;
 
     mutex_lock(&self->mutex);
-    while (self->is_leading && condition_wait_until(&self->changed, &self->mutex, deadline_ns)) {
+    while (self->is_active && condition_wait_until(&self->changed, &self->mutex, deadline_ns)) {
     }
     mutex_unlock(&self->mutex);
-    return self->is_leading;
+    return self->is_active;
 }
 
 SetTable *coordinator_table(Coordinator *self, Scope *scope)

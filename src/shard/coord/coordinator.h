@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The home leader's part in sharding: it runs the sessions, chooses the timestamps, logs the
-// outcome of distributed transactions, and directs the sets. A Coordinator lives as long as its
-// Node and leads for at most one term. Thread-safe.
+// A node's view of the sets, for its sessions' transactions. On the home leader it also keeps the
+// clock, logs the outcome of distributed transactions, and directs the sets. A Coordinator lives as
+// long as its Node and leads for at most one term. Thread-safe.
 #ifndef DBASPOT_SHARD_COORD_COORDINATOR_H
 #define DBASPOT_SHARD_COORD_COORDINATOR_H
 
@@ -10,12 +10,15 @@
 #include "shard/rpc/call.h"
 
 /* No commit is acknowledged more than this above the home group's log (SHARD-3). */
-#define CEILING_TS ((Timestamp)250000 << TIMESTAMP_COUNTER_BITS)
+#define CEILING_TS ((Timestamp)1000000 << TIMESTAMP_COUNTER_BITS)
+/* Nor more than this above the clock when it was sent. */
+#define WINDOW_TS  ((Timestamp)250000 << TIMESTAMP_COUNTER_BITS)
 
-/* A two-phase commit between its first prepare and its commit record. */
+/* A two-phase commit between its first prepare and its end. */
 typedef struct OpenCommit {
     struct OpenCommit *next;
     TxnName name;
+    _Atomic Timestamp ts; /* of its record, from before that is installed; 0: none yet */
 } OpenCommit;
 
 /* A session that waits for a lock in a set. */
@@ -39,6 +42,15 @@ struct Coordinator {
     Node *node;
     uint64_t term;
     _Atomic bool is_leading, is_stopping;
+    _Atomic bool is_active; /* the opposite of is_stopping */
+    struct Grantor *grantor;
+    struct Holder *holder;
+    Timestamp attached_ts;     /* the catalog may be as young as this */
+    _Atomic Timestamp horizon; /* of all nodes */
+    /* On a follower, from the last directives. */
+    _Atomic Timestamp ticks_ts[2];
+    _Atomic bool is_far_from_home, is_led_nearby[SETS_MAX];
+    _Atomic NodeId nearest[SETS_MAX]; /* a replica in its region; 0: none */
     _Atomic NodeId leaders[SETS_MAX]; /* as last heard */
     _Atomic Timestamp founded_ts[SETS_MAX];
     _Atomic bool may_need_moves, is_moving;
@@ -54,9 +66,11 @@ struct Coordinator {
     uint64_t commits_count;
     OpenCommit *commits;
     RemoteWait *waits;
+    struct KnownNodes *nodes; /* see director.c */
     MoveProgress move;
     struct {
         Scope *scope;
+        Str encoded;         /* the reply to CALL_MEASURE */
         U64Map *by_relation; /* StorageTiers of pieces and of sharded relations */
     } sizes[SETS_MAX];
 };
@@ -67,6 +81,13 @@ Status coordinator_lead(Ctx *ctx, Coordinator *self);
 void coordinator_stop(Coordinator *self);
 /* Fails unless it leads, and with STATUS_TO_POOL on an event loop. */
 Status coordinator_check(Ctx *ctx, const Coordinator *self);
+/* Whether it is still the only leader. */
+bool coordinator_confirm(const Coordinator *self);
+uint64_t coordinator_term(const Coordinator *self);
+/* A call that is given up after `ns`, or when the coordinator stops. */
+Call coordinator_call(Coordinator *self, int64_t ns);
+/* Unless it has that version already. */
+void coordinator_install_table(Coordinator *self, const SetTable *table);
 /* Logs an empty commit above `ts`, which raises snapshots, the horizon and the ceiling. */
 Status coordinator_tick(Ctx *ctx, Coordinator *self, Timestamp ts);
 /* Sleeps; false: it has stopped. */
@@ -81,12 +102,13 @@ typedef struct SetCall {
     Coordinator *coordinator;
     SetId set;
     bool was_open;   /* when the request was sent */
+    uint8_t flags;   /* of its header */
     bool is_pending; /* begun and not finished */
     CallResult result;
 } SetCall;
 
 SetCall *set_call_new(Scope *scope, Coordinator *coordinator, SetId set);
-/* Fills in the header's set and term. */
+/* Fills in the header's set, and its term if that is 0. */
 StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header);
 void set_call_send(SetCall *self);
 /* Awaits the reply. Unless the connection held state, looks for the leader until cluster_timeout.
@@ -98,8 +120,12 @@ Status set_call_run(Ctx *ctx, SetCall *self);
 void outcomes_open(Coordinator *self, OpenCommit *commit);
 /* From now on it is aborted unless its record is installed. May be repeated. */
 void outcomes_close(Coordinator *self, const OpenCommit *commit);
-/* `participants` is a byte for each set. */
-Status outcomes_record(Ctx *ctx, Txn *txn, TxnName name, Str participants);
+/* Adds the record to the transaction, which will commit above `bound_ts`. `participants` is a byte
+   for each set. */
+Status outcomes_record(Ctx *ctx, Coordinator *self, Txn *txn, OpenCommit *commit,
+                       Timestamp bound_ts, Str participants);
+/* What a push would learn about the open commits, for CALL_DECIDE. */
+void outcomes_put_news(Coordinator *self, StrBuf *out);
 /* Deletes the records that no set needs any more. *from, zeros at first, is where the rest begin.
  */
 Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from);
@@ -114,11 +140,15 @@ uint32_t deadlock_blockers(void *coordinator, int32_t pid, int32_t *out, uint32_
 ShardControl coordinator_control(Coordinator *self);
 /* Asks the sets for their sizes; those without a leader keep the old ones. */
 void status_measure(Coordinator *self);
+void status_encode_sizes(Coordinator *self, StrBuf *out);
+void status_decode_sizes(Coordinator *self, Str encoded);
 void status_size(void *coordinator, RelationId relation, StorageTiers *out);
 
 /* balance/director.c */
 Status director_load(Ctx *ctx, Coordinator *self);
 void director_main(void *coordinator);
+/* A directive out of turn, with the sizes; see Directive.reach_ts. Updates the horizon. */
+void director_inform(Coordinator *self, Timestamp reach_ts);
 typedef enum SetsState { SETS_NONE_READY, SETS_SOME_READY, SETS_ALL_READY } SetsState;
 /* Asks for sets with the policy; the second function waits for them. */
 SetsState director_request_sets(Coordinator *self, const ShardPolicy *policy);

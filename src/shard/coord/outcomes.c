@@ -4,13 +4,16 @@
 // the home group, and the record's timestamp is its commit timestamp (SHARD-6). One that is neither
 // open nor recorded is presumed aborted.
 #include "shard/coord/coordinator.h"
+#include "shard/delegate/delegate.h"
 
-#define FORMAT 1u
+#define FORMAT   1u
+#define NEWS_MAX 64u
 
 void outcomes_open(Coordinator *self, OpenCommit *commit)
 {
     mutex_lock(&self->mutex);
-    *commit = (OpenCommit){self->commits, txn_name(self->term, ++self->commits_count)};
+    *commit =
+        (OpenCommit){.next = self->commits, .name = txn_name(self->term, ++self->commits_count)};
     self->commits = commit;
     mutex_unlock(&self->mutex);
 }
@@ -27,14 +30,50 @@ void outcomes_close(Coordinator *self, const OpenCommit *commit)
     mutex_unlock(&self->mutex);
 }
 
-Status outcomes_record(Ctx *ctx, Txn *txn, TxnName name, Str participants)
+static void note_timestamp(void *commit, Timestamp ts)
+{
+    ((OpenCommit *)commit)->ts = ts;
+}
+
+Status outcomes_record(Ctx *ctx, Coordinator *self, Txn *txn, OpenCommit *commit,
+                       Timestamp bound_ts, Str participants)
 {
     char row[SETS_MAX] = {FORMAT};
 
+    storage_raise_clock(self->node->storage, delegation_clock(self, bound_ts));
     memcpy(row + 1, participants.ptr, participants.len);
+    txn_on_end(txn, note_timestamp, commit);
+    txn_take_mark(txn);
     /* Past the READ ONLY check: a transaction may turn read-only after it has written. */
     return writeset_put(ctx, (WriteSet *)txn_profile(txn).writes, RELATION_SHARD_OUTCOMES,
-                        txn_name_key(&name), str_make(row, participants.len + 1), TIMESTAMP_MAX);
+                        txn_name_key(&commit->name), str_make(row, participants.len + 1),
+                        TIMESTAMP_MAX);
+}
+
+/* Later commits are at or above the result, and earlier ones installed. */
+static Timestamp raise_bound(Coordinator *self, Timestamp ts)
+{
+    Timestamp installed_ts = storage_installed_ts(self->node->storage);
+    Timestamp bound_ts = delegation_clock(self, MAX(ts, installed_ts)) + ORDER_ROOM;
+
+    storage_raise_clock(self->node->storage, bound_ts);
+    return bound_ts;
+}
+
+void outcomes_put_news(Coordinator *self, StrBuf *out)
+{
+    Timestamp durable_ts = storage_durable_ts(self->node->storage), bound_ts = raise_bound(self, 0);
+    uint32_t count = 0;
+
+    mutex_lock(&self->mutex);
+    for (const OpenCommit *commit = self->commits; commit && count++ < NEWS_MAX;
+         commit = commit->next) {
+        Timestamp ts = commit->ts;
+        strbuf_append_str(out, txn_name_key(&commit->name));
+        bytes_put_u8(out, ts && ts <= durable_ts ? OUTCOME_COMMITTED : OUTCOME_OPEN);
+        bytes_put_u64(out, ts ? ts : bound_ts);
+    }
+    mutex_unlock(&self->mutex);
 }
 
 // --- answering the sets -------------------------------------------------------------------------
@@ -83,16 +122,14 @@ done:
 Status outcomes_serve_push(Ctx *ctx, Served *call)
 {
     Status st = OK;
-    Timestamp wanted_ts = bytes_take_u64(&call->body), now_ts = shard_wall_ts();
-    Timestamp bound_ts = MAX(wanted_ts, now_ts) + ORDER_ROOM;
-    Coordinator *self = shard_borrow_coordinator(call->service);
+    Coordinator *self = call->coordinator;
+    Timestamp wanted_ts = bytes_take_u64(&call->body), seen_ts = bytes_take_u64(&call->body);
+    Timestamp bound_ts = raise_bound(self, MAX(wanted_ts, seen_ts));
 
-    if (!self)
-        return storage_leader_changed(ctx);
-    storage_raise_clock(self->node->storage, bound_ts);
+    bytes_put_u64(call->reply, self->term);
+    bytes_put_u64(call->reply, bound_ts - ORDER_ROOM);
     while (st == OK && call->body.rest.len >= sizeof(TxnName))
         st = answer(ctx, self, call, wanted_ts, bound_ts);
-    shard_return_coordinator(call->service);
     return st;
 }
 

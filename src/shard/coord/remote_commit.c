@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Committing the branches. One that is alone commits in one phase. Otherwise all that hold writes
-// or locks prepare, the transaction's local commit logs the outcome, and the branches are told.
+// or locks prepare, the home leader logs the outcome, and the branches are told.
 // tests/shard/commit.pml is the model of this protocol.
 #include "shard/coord/remote_txn.h"
+#include "shard/delegate/delegate.h"
 
 typedef struct SetList {
     uint32_t count;
@@ -12,64 +13,164 @@ typedef struct SetList {
 
 static void failpoint(const RemoteTxn *self, const char *name)
 {
-    shard_failpoint(self->coordinator->service, name, &self->coordinator->is_leading);
+    shard_failpoint(self->coordinator->service, name, &self->coordinator->is_active);
+}
+
+/* One attempt each: a set that misses the decision asks for it. Until then a follower's read there
+ * could miss the commit, so the client waits until the followers' clocks have passed it. */
+static void end_branches(RemoteTxn *self, Timestamp commit_ts, Str news)
+{
+    bool is_known = true;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (SetId set = 1; set <= self->last_set; set++) {
+        RemoteBranch *branch = self->branches[set];
+        if (!branch || shard_on_event_loop() ||
+            !(branch->is_prepared || branch->call->call.is_open))
+            continue;
+        StrBuf *body = set_call_begin(branch->call, branch->is_prepared ? CALL_DECIDE : CALL_END,
+                                      (SetHeader){0});
+        strbuf_append_str(body, txn_name_key(&self->commit.name));
+        bytes_put_u64(body, commit_ts);
+        strbuf_append_str(body, news);
+        remote_block(self);
+        call_send(&branch->call->call, branch->call->call.node);
+    }
+    for (SetId set = 1; set <= self->last_set; set++) {
+        RemoteBranch *branch = self->branches[set];
+        if (!branch)
+            continue;
+        if (branch->call->is_pending)
+            is_known &= call_receive(&ctx, &branch->call->call) == CALL_OK;
+        call_close(&branch->call->call);
+        branch->call->is_pending = false;
+        strbuf_clear(&branch->ops);
+        *branch = (RemoteBranch){.call = branch->call, .ops = branch->ops};
+    }
+    ctx_free(&ctx);
+    if (commit_ts && !is_known &&
+        (self->role == REMOTE_DELEGATED ||
+         txn_manager_is_delegating(self->coordinator->node->txns)))
+        shard_sleep(DELEGATION_NS);
 }
 
 /* SHARD-3: the branch was opened before this node's leadership is confirmed, and commits below the
  * ceiling, so a later coordinator either sees the commit or prevents it by reading. */
+static Status open_window(Ctx *ctx, Coordinator *coordinator, CommitWindow *window)
+{
+    Storage *storage = coordinator->node->storage;
+
+    window->floor_ts = txn_manager_cluster_ts(coordinator->node->txns);
+    window->now_ts = delegation_clock(coordinator, window->floor_ts);
+    /* What it has read here, and the sequence values that it has used, must be durable first. */
+    bool leads = storage_wait_durable(ctx, storage, storage_installed_ts(storage)) == OK;
+    error_clear(ctx);
+    Timestamp ceiling_ts = storage_durable_ts(storage) + CEILING_TS;
+    window->limit_ts = MIN(ceiling_ts, window->now_ts + WINDOW_TS);
+    return leads && coordinator_confirm(coordinator) ? OK : storage_leader_changed(ctx);
+}
+
 static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_committed)
 {
     Status st = OK;
     Coordinator *coordinator = self->coordinator;
-    Storage *storage = coordinator->node->storage;
-    CommitWindow window = {.floor_ts = txn_manager_cluster_ts(coordinator->node->txns),
-                           .now_ts = shard_wall_ts()};
+    bool is_delegated = self->role == REMOTE_DELEGATED;
+    CommitWindow window = {0};
 
-    /* What it has read here, and the sequence values that it has used, must be durable first. */
-    bool leads = storage_wait_durable(ctx, storage, storage_installed_ts(storage)) == OK;
-    error_clear(ctx);
-    if (!leads || !shard_confirm_leadership(coordinator->service, *coordinator->service->home))
-        return storage_leader_changed(ctx);
-    window.limit_ts = storage_durable_ts(storage) + CEILING_TS;
-    if (window.now_ts > window.limit_ts) /* after a pause; the commit record raises the ceiling */
+    if (!is_delegated)
+        TRY(open_window(ctx, coordinator, &window));
+    /* After a pause the window has passed; the commit record then raises the ceiling. */
+    if (is_delegated ? !delegated_begin_commit(self, &window) : window.now_ts > window.limit_ts)
         return OK;
     static_assert(sizeof window == 3 * sizeof(uint64_t), "sent as it is");
     strbuf_append(remote_request(self, set, CALL_COMMIT, 0, NULL), &window, sizeof window);
     st = remote_exchange(ctx, self);
-    if (st == E_OUTCOME_UNKNOWN || self->branches[set]->call->result == CALL_LOST) {
-        txn_manager_publish(coordinator->node->txns, window.limit_ts);
+    bool is_in_doubt = st == E_OUTCOME_UNKNOWN || self->branches[set]->call->result == CALL_LOST;
+    Timestamp commit_ts = st == OK ? bytes_take_u64(remote_reply(self, set)) : 0;
+    *has_committed = commit_ts != 0;
+    if (is_delegated) {
+        shard_raise(&coordinator->holder->floor_ts, commit_ts);
+        delegated_end_commit(self, is_in_doubt);
+    } else {
+        txn_manager_publish(coordinator->node->txns, is_in_doubt ? window.limit_ts : commit_ts);
+    }
+    if (is_in_doubt) {
         error_clear(ctx);
         return outbox_outcome_unknown(ctx);
     }
-    Timestamp commit_ts = st == OK ? bytes_take_u64(remote_reply(self, set)) : 0;
-    txn_manager_publish(coordinator->node->txns, commit_ts);
-    *has_committed = commit_ts != 0;
+done:
     return st;
 }
 
-static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets)
+static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, Timestamp *bound_ts)
 {
-    Status st = OK;
-
-    outcomes_open(self->coordinator, &self->commit);
     self->phase = COMMIT_PREPARING;
     for (uint32_t i = 0; i < sets->count; i++)
         strbuf_append_str(remote_request(self, sets->ids[i], CALL_PREPARE, 0, NULL),
                           txn_name_key(&self->commit.name));
-    st = remote_exchange(ctx, self);
+    Status st = remote_exchange(ctx, self);
     for (uint32_t i = 0; i < sets->count; i++)
         self->branches[sets->ids[i]]->is_prepared =
             self->branches[sets->ids[i]]->call->result == CALL_OK;
     for (uint32_t i = 0; st == OK && i < sets->count; i++) {
         ByteReader *reply = remote_reply(self, sets->ids[i]);
-        storage_raise_clock(self->coordinator->node->storage, bytes_take_u64(reply));
+        Timestamp ts = bytes_take_u64(reply);
+        *bound_ts = MAX(*bound_ts, ts);
         st = call_check(ctx, reply);
     }
-    if (st != OK)
-        return st;
-    failpoint(self, "all-prepared");
-    return outcomes_record(ctx, self->txn, self->commit.name,
-                           str_make((const char *)sets->ids, sets->count));
+    if (st == OK)
+        failpoint(self, "all-prepared");
+    return st;
+}
+
+/* The transaction's local commit logs the record, and remote_complete follows. */
+static Status prepare_on_leader(Ctx *ctx, RemoteTxn *self, const SetList *sets)
+{
+    Timestamp bound_ts = 0;
+
+    outcomes_open(self->coordinator, &self->commit);
+    Status st = prepare_all(ctx, self, sets, &bound_ts);
+    return st != OK ? st
+                    : outcomes_record(ctx, self->coordinator, self->txn, &self->commit, bound_ts,
+                                      str_make((const char *)sets->ids, sets->count));
+}
+
+static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+    ByteReader *reply = &self->delegated.call.reply;
+    Timestamp ts = 0;
+    CallResult result;
+
+    delegated_request(self, CALL_OPEN_COMMIT);
+    TRY(delegated_call(ctx, self, NULL));
+    self->commit.name = txn_name_decode(reply);
+    TRY(call_check(ctx, reply));
+    TRY(prepare_all(ctx, self, sets, &ts));
+    StrBuf *request = delegated_request(self, CALL_RECORD);
+    strbuf_append_str(request, txn_name_key(&self->commit.name));
+    bytes_put_u64(request, ts);
+    strbuf_append(request, sets->ids, sets->count);
+    st = delegated_call(ctx, self, &result);
+    if (result == CALL_REFUSED)
+        goto done;
+    self->phase = COMMIT_RECORDED;
+    ts = st == OK ? bytes_take_u64(reply) : 0;
+    if (ts == 0) {
+        error_clear(ctx);
+        return outbox_outcome_unknown(ctx);
+    }
+    mutex_lock(&holder->mutex);
+    self->delegated.has_proxy = false;
+    self->delegated.claim.epoch = 0;
+    mutex_unlock(&holder->mutex);
+    shard_raise(&holder->floor_ts, ts);
+    failpoint(self, "decision-received");
+    end_branches(self, ts, reply->rest);
+done:
+    return st;
 }
 
 Status remote_prepare(Ctx *ctx, RemoteTxn *self)
@@ -98,41 +199,10 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self)
     if (sets.count == 1 && !commits_locally)
         TRY(commit_alone(ctx, self, sets.ids[0], &has_committed));
     if (!has_committed)
-        TRY(prepare_all(ctx, self, &sets));
+        TRY(self->role == REMOTE_DELEGATED ? commit_on_follower(ctx, self, &sets)
+                                           : prepare_on_leader(ctx, self, &sets));
 done:
     return remote_leave(self, st);
-}
-
-/* One attempt each: a set that misses the decision asks for it. */
-static void end_branches(RemoteTxn *self, Timestamp commit_ts)
-{
-    Ctx ctx;
-
-    ctx_init(&ctx);
-    for (SetId set = 1; set <= self->last_set; set++) {
-        RemoteBranch *branch = self->branches[set];
-        if (!branch || shard_on_event_loop() ||
-            !(branch->is_prepared || branch->call->call.is_open))
-            continue;
-        StrBuf *body = set_call_begin(branch->call, branch->is_prepared ? CALL_DECIDE : CALL_END,
-                                      (SetHeader){0});
-        strbuf_append_str(body, txn_name_key(&self->commit.name));
-        bytes_put_u64(body, commit_ts);
-        remote_block(self);
-        call_send(&branch->call->call, branch->call->call.node);
-    }
-    for (SetId set = 1; set <= self->last_set; set++) {
-        RemoteBranch *branch = self->branches[set];
-        if (!branch)
-            continue;
-        if (branch->call->is_pending)
-            call_receive(&ctx, &branch->call->call);
-        call_close(&branch->call->call);
-        branch->call->is_pending = false;
-        strbuf_clear(&branch->ops);
-        *branch = (RemoteBranch){.call = branch->call, .ops = branch->ops};
-    }
-    ctx_free(&ctx);
 }
 
 Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts)
@@ -144,13 +214,16 @@ Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts)
     if (self->phase != COMMIT_PREPARING)
         return OK;
     self->phase = COMMIT_RECORDED;
-    outcomes_close(self->coordinator, &self->commit);
     mutex_lock(&self->mutex);
     remote_block(self);
     TRY(storage_wait_durable(ctx, self->coordinator->node->storage, commit_ts)); /* SHARD-6 */
     failpoint(self, "decision-logged");
-    end_branches(self, commit_ts);
+    StrBuf news = {0};
+    outcomes_put_news(self->coordinator, &news);
+    end_branches(self, commit_ts, strbuf_str(&news));
+    strbuf_free(&news);
 done:
+    outcomes_close(self->coordinator, &self->commit);
     return remote_leave(self, st);
 }
 
@@ -161,7 +234,7 @@ void remote_abort(RemoteTxn *self)
     if (self->phase == COMMIT_PREPARING)
         outcomes_close(self->coordinator, &self->commit);
     mutex_lock(&self->mutex);
-    end_branches(self, 0);
+    end_branches(self, 0, STR(""));
     self->phase = COMMIT_NONE;
     self->has_lost_branch = false;
     (void)remote_leave(self, OK);

@@ -61,10 +61,11 @@ static Status settle(Ctx *ctx, RemoteTxn *self, const ShardMap *map)
 
     remote_block(self);
     TRY(coordinator_tick(ctx, self->coordinator, 0));
+    director_inform(self->coordinator, storage_durable_ts(self->coordinator->node->storage));
     for (uint32_t i = 0; i < map->count; i++) {
         StrBuf *body = remote_request(self, map->shards[i].set, CALL_SETTLE, 0, &is_new);
         if (is_new)
-            bytes_put_u64(body, txn_manager_horizon(self->coordinator->node->txns));
+            bytes_put_u64(body, self->coordinator->horizon);
         bytes_put_u32(body, map->shards[i].piece);
     }
     TRY(remote_exchange(ctx, self));
@@ -78,6 +79,7 @@ Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command)
     const ShardMap *map = NULL;
 
     TRY(remote_enter(ctx, self));
+    TRY(coordinator_check(ctx, self->coordinator));
     if (command->kind != SHARD_MEASURE)
         TRY(maps_lock(ctx, self, command->relation, &map));
     if (command->kind == SHARD_PLACE) {
@@ -90,6 +92,7 @@ Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command)
             TRY(settle(ctx, self, map));
         remote_block(self);
         status_measure(self->coordinator);
+        director_inform(self->coordinator, 0);
     }
 done:
     return remote_leave(self, st);

@@ -42,6 +42,7 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
             goto done;
         }
     }
+    TRY(read_time_prepare(ctx, self, READ_UNCHECKED));
     for (uint32_t i = 0; snapshot->observer && i < count; i++)
         snapshot->observer->note(snapshot->observer, relations[i], &(KeyRange){0}, NULL);
 done:
@@ -71,8 +72,9 @@ static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTa
     for (FragmentTask *task = tasks; task < tasks + count; task++) {
         task->call = set_call_new(scope, coordinator, task->set);
         scope_defer(scope, stop_task, task->call);
-        StrBuf *body =
-            set_call_begin(task->call, CALL_FRAGMENT, (SetHeader){.read_ts = snapshot->cluster_ts});
+        SetHeader header = {.read_ts = snapshot->cluster_ts};
+        read_time_stamp(snapshot_remote(snapshot), task->set, &header);
+        StrBuf *body = set_call_begin(task->call, CALL_FRAGMENT, header);
         bytes_put_str(body, strbuf_str(&task->pieces));
         strbuf_append_str(body, strbuf_str(&task->request));
         set_call_send(task->call);

@@ -57,6 +57,7 @@ static Status get_round(Ctx *ctx, const RemoteRead *request, const Shard **shard
         bytes_put_str(out, request->keys[i]);
     }
     TRY(remote_exchange(ctx, self));
+    TRY(read_time_accept(ctx, self));
     for (uint32_t i = 0; i < request->keys_count; i++) {
         ByteReader *reply = shards[i] ? remote_reply(self, shards[i]->set) : NULL;
         if (!reply || reply->rest.len == 0)
@@ -81,11 +82,20 @@ Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map,
 
     TRY(remote_enter(ctx, self));
     TRY(remote_settle_batch(ctx, self));
+    if (rows && request->keys_count == 1) {
+        TRY(remote_fetch(ctx, self, request, rows, found));
+        if (*found)
+            goto done;
+    }
     if (!map)
         TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
     const Shard **shards = scope_new_array(self->scratch, const Shard *, request->keys_count + 1);
-    for (uint32_t i = 0; i < request->keys_count; i++)
+    ReadSpread spread = READ_ONE_SET;
+    for (uint32_t i = 0; i < request->keys_count; i++) {
         shards[i] = shard_map_at_key(self->scratch, map, request->keys[i]);
+        spread = shards[i]->set == shards[0]->set ? spread : READ_SEVERAL_SETS;
+    }
+    TRY(read_time_prepare(ctx, self, spread));
     for (uint32_t left = request->keys_count; left;) {
         TRY(ctx_check_cancel(ctx));
         TRY(get_round(ctx, request, shards, rows, found, &left));
@@ -161,11 +171,13 @@ static Status refill(Ctx *ctx, MergedScan *scan)
 
     TRY(remote_enter(ctx, scan->remote));
     TRY(remote_settle_batch(ctx, scan->remote));
+    TRY(read_time_prepare(ctx, scan->remote, scan->count == 1 ? READ_ONE_SET : READ_SEVERAL_SETS));
     for (uint32_t i = 0; i < scan->count; i++) {
         if (is_starved(&scan->cursors[i]))
             request_chunk(scan, &scan->cursors[i]);
     }
     TRY(remote_exchange(ctx, scan->remote));
+    TRY(read_time_accept(ctx, scan->remote));
     for (ShardCursor *cursor = scan->cursors; cursor < scan->cursors + scan->count; cursor++) {
         if (!is_starved(cursor))
             continue;
@@ -262,6 +274,11 @@ Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, Key
     TRY(remote_enter(ctx, self));
     TRY(remote_settle_batch(ctx, self));
     TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
+    parts[0] = request->range;
+    *count = 1;
+    uint32_t slot;
+    if (shard_key_range_slot(self->scratch, &map->spec.key, request->range, &slot))
+        goto done;
     StrBuf *body =
         remote_request(self, map->shards->set, CALL_SPLIT, request->snapshot->cluster_ts, NULL);
     bytes_put_u32(body, map->shards->piece);
@@ -269,7 +286,7 @@ Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, Key
     bytes_put_u32(body, parts_max);
     TRY(remote_exchange(ctx, self));
     ByteReader *reply = remote_reply(self, map->shards->set);
-    parts[0] = request->range;
+    bytes_take_u64(reply); /* any timestamp will do for a sample */
     for (*count = 1; reply->rest.len && *count < parts_max; ++*count) {
         parts[*count] = request->range;
         parts[*count].low = parts[*count - 1].high =

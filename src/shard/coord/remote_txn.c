@@ -4,6 +4,7 @@
 // See remote_txn.h.
 #include "shard/coord/remote_txn.h"
 
+#include "shard/delegate/delegate.h"
 #include "txn/replica.h"
 
 static RemoteTxn *start(void *coordinator, Txn *txn)
@@ -17,12 +18,25 @@ static RemoteTxn *start(void *coordinator, Txn *txn)
     self->scratch = scope_open(scope, "operation");
     self->maps = u64map_new(scope);
     mutex_init(&self->mutex);
+    strbuf_init_in(&self->fetched_key, scope);
+    self->role = txn_is_delegated(txn) ? REMOTE_DELEGATED
+                 : txn_is_pinned(txn) || txn_manager_is_replica(self->coordinator->node->txns)
+                     ? REMOTE_REPLICA_READER
+                     : REMOTE_LEADER;
+    if (self->role == REMOTE_DELEGATED) {
+        self->delegated.call = coordinator_call(coordinator, 0);
+        holder_add(self->coordinator->holder, self);
+    }
     return self;
 }
 
 static void end(RemoteTxn *self)
 {
     remote_abort(self);
+    if (self->role == REMOTE_DELEGATED)
+        holder_remove(self->coordinator->holder, self);
+    call_close(&self->delegated.call);
+    strbuf_free(&self->delegated.locks);
     mutex_free(&self->mutex);
     scope_close(self->scope);
 }
@@ -32,6 +46,7 @@ const RemoteOps remote_txn_ops = {
               .scan = remote_scan,
               .split = remote_split,
               .fragments = &remote_fragment_ops},
+    .delegation = &delegation_ops,
     .start = start,
     .end = end,
     .row = remote_row,
@@ -43,22 +58,50 @@ const RemoteOps remote_txn_ops = {
     .blockers = deadlock_blockers,
 };
 
+static Status check_role(Ctx *ctx, const RemoteTxn *self)
+{
+    const Coordinator *coordinator = self->coordinator;
+
+    if (!coordinator->is_active || coordinator->is_leading != (self->role == REMOTE_LEADER) ||
+        (self->role == REMOTE_DELEGATED &&
+         self->delegated.claim.term != coordinator_term(coordinator)))
+        return storage_leader_changed(ctx);
+    return OK;
+}
+
 Status remote_enter(Ctx *ctx, RemoteTxn *self)
 {
     mutex_lock(&self->mutex);
-    if (self->has_lost_branch || (txn_is_pinned(self->txn) && self->coordinator->is_leading))
-        return storage_leader_changed(ctx);
-    return coordinator_check(ctx, self->coordinator);
+    Status st = self->has_lost_branch ? storage_leader_changed(ctx) : check_role(ctx, self);
+    return st == OK && shard_on_event_loop() ? STATUS_TO_POOL : st;
 }
 
 Status remote_leave(RemoteTxn *self, Status st)
 {
-    if (self->is_waiting)
-        exec_pool_wait_end(self->coordinator->node->pool);
-    self->is_waiting = false;
+    remote_unblock(self);
     scope_reset(self->scratch);
     mutex_unlock(&self->mutex);
     return st;
+}
+
+Status remote_keep_waiting(Ctx *ctx, const RemoteTxn *self, int64_t since_ns)
+{
+    Status st = OK;
+    int64_t timeout_ms = txn_profile(self->txn).lock_timeout_ms;
+
+    TRY(ctx_check_cancel(ctx));
+    TRY(check_role(ctx, self));
+    if (timeout_ms && clock_mono_ns() - since_ns >= timeout_ms * SHARD_MS_NS)
+        FAIL(ctx, E_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
+done:
+    return st;
+}
+
+void remote_unblock(RemoteTxn *self)
+{
+    if (self->is_waiting)
+        exec_pool_wait_end(self->coordinator->node->pool);
+    self->is_waiting = false;
 }
 
 void remote_block(RemoteTxn *self)
@@ -89,13 +132,13 @@ StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read
         return &branch->call->call.request;
     ASSERT(kind == CALL_ROWS || branch->certain_bytes == branch->ops.len);
     TxnProfile profile = txn_profile(self->txn);
-    return set_call_begin(
-        branch->call, kind,
-        (SetHeader){.pid = profile.pid,
-                    .keeps_snapshot = txn_isolation(self->txn) != ISOLATION_READ_COMMITTED,
-                    .late_max = profile.late_max,
-                    .read_ts = read_ts,
-                    .ops = strbuf_str(&branch->ops)});
+    SetHeader header = {.pid = profile.pid,
+                        .keeps_snapshot = txn_isolation(self->txn) != ISOLATION_READ_COMMITTED,
+                        .late_max = profile.late_max,
+                        .read_ts = read_ts,
+                        .ops = strbuf_str(&branch->ops)};
+    read_time_stamp(self, set, &header);
+    return set_call_begin(branch->call, kind, header);
 }
 
 static bool finish(Ctx *ctx, RemoteTxn *self, RemoteBranch *branch)
@@ -116,7 +159,9 @@ Status remote_exchange(Ctx *ctx, RemoteTxn *self)
 
     for (SetId set = 1; set <= self->last_set; set++) {
         RemoteBranch *branch = self->branches[set];
-        if (!branch || !branch->call->is_pending)
+        if (branch)
+            branch->has_replied = branch->call->is_pending;
+        if (!branch || !branch->has_replied)
             continue;
         remote_block(self);
         set_call_send(branch->call);

@@ -7,6 +7,7 @@
 
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
+#include "txn/delegated.h"
 
 typedef struct RemoteBranch {
     SetCall *call;
@@ -14,6 +15,8 @@ typedef struct RemoteBranch {
     size_t certain_bytes;           /* of those, the leading ones that cannot be refused */
     WriteMark first_write, last_op; /* 0: none */
     bool is_prepared;
+    bool has_replied;    /* in the last exchange */
+    uint64_t checked_in; /* the last statement for which it was not ahead (read_time.c) */
 } RemoteBranch;
 
 typedef struct MapEntry {
@@ -23,9 +26,31 @@ typedef struct MapEntry {
     bool is_written;
 } MapEntry;
 
+/* Of a transaction that a follower coordinates. */
+typedef struct Delegated {
+    /* Under the Holder's mutex. */
+    RemoteTxn *next;
+    Claim claim;
+    StrBuf locks;
+    bool has_proxy;   /* or may have */
+    bool is_released; /* it has moved to the leader, and can be ended */
+
+    Call call; /* to the leader */
+    bool has_reported_wait;
+    DelegatedStatement statement;
+    uint64_t statements_count;
+    Timestamp leader_ts; /* the snapshot of a statement outside an epoch */
+    _Atomic Timestamp read_ts;
+    bool is_fixed, is_exact; /* read_ts will not be raised; it needs no check in any set */
+    bool was_behind;         /* the last attempt failed that check */
+} Delegated;
+
 struct RemoteTxn {
     Coordinator *coordinator;
     Txn *txn;
+    enum { REMOTE_LEADER, REMOTE_DELEGATED, REMOTE_REPLICA_READER } role;
+    Delegated delegated;
+    Str arrival; /* see transfer.c */
     Mutex mutex;
     Scope *scope, *scratch;
     U64Map *maps; /* MapEntry */
@@ -36,6 +61,10 @@ struct RemoteTxn {
 
     RelationId batch_relation; /* of the queued operations that can be refused; 0: none */
     bool batch_failed;
+    bool batch_only_adds; /* so the order of its locks does not matter */
+    /* The row that the statement has locked by a fetch; relation 0: none. */
+    RowOp fetched;
+    StrBuf fetched_key;
 
     OpenCommit commit;
     enum { COMMIT_NONE, COMMIT_PREPARING, COMMIT_RECORDED } phase;
@@ -49,6 +78,9 @@ Status remote_enter(Ctx *ctx, RemoteTxn *self);
 Status remote_leave(RemoteTxn *self, Status st);
 /* The thread is about to block, so its pool should replace it. */
 void remote_block(RemoteTxn *self);
+void remote_unblock(RemoteTxn *self);
+/* Fails if a lock wait that began then should end. */
+Status remote_keep_waiting(Ctx *ctx, const RemoteTxn *self, int64_t since_ns);
 RemoteBranch *remote_branch(RemoteTxn *self, SetId set);
 /* Begins a call that carries the queued operations, unless one is begun; *is_new may be NULL. */
 StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read_ts, bool *is_new);
@@ -59,6 +91,12 @@ static inline ByteReader *remote_reply(RemoteTxn *self, SetId set)
 {
     return &self->branches[set]->call->call.reply;
 }
+
+/* delegate/read_time.c: before the requests of a read, for each, and after their exchange. */
+typedef enum ReadSpread { READ_ONE_SET, READ_SEVERAL_SETS, READ_UNCHECKED } ReadSpread;
+Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread);
+void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header);
+Status read_time_accept(Ctx *ctx, RemoteTxn *self);
 
 /* maps.c */
 MapEntry *maps_entry(RemoteTxn *self, RelationId relation);
@@ -78,6 +116,8 @@ void remote_put(RemoteTxn *self, SetId set, RelationId relation, Str key, const 
 /* Sends the queued operations that can be refused, before any other call. */
 Status remote_settle_batch(Ctx *ctx, RemoteTxn *self);
 Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVerdict *verdict);
+/* Serves a look-up that txn_expect_row has announced; *found false: read it as usual. */
+Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *row, bool *found);
 Status remote_flush(Ctx *ctx, RemoteTxn *self, bool discards, bool *is_clean);
 void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks);
 

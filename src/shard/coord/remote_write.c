@@ -2,8 +2,14 @@
 //
 // Row operations on shards. Those that cannot be refused, and undos, are queued and travel with the
 // next call to their set. A batch is sent one relation and one set at a time,
-// so that equal statements take their locks in the same order.
+// so that equal statements take their locks in the same order; only bulk inserts go to all
+// sets at once.
 #include "shard/coord/remote_txn.h"
+#include "shard/delegate/delegate.h"
+
+/* A report to a leader in another region would delay a short wait. */
+#define FAR_REPORT_NS  (200 * SHARD_MS_NS)
+#define BULK_BYTES_MIN ((size_t)16 << 10)
 
 void remote_queue(RemoteTxn *self, SetId set, const RowOp *op, WriteMark mark)
 {
@@ -42,71 +48,119 @@ static void exchange_quietly(RemoteTxn *self)
         error_clear(&ctx);
 }
 
-static Status keep_waiting(Ctx *ctx, RemoteTxn *self, RemoteWait *wait, const RowsResult *result,
-                           int64_t asked_ns)
+static void end_wait(RemoteTxn *self, RemoteWait *wait)
 {
-    Status st = OK;
-    int64_t timeout_ms = txn_profile(self->txn).lock_timeout_ms;
+    Ctx ctx;
 
-    if (result->applied_bytes) /* for another lock than before */
-        deadlock_end_wait(self->coordinator, wait);
-    TRY(deadlock_note_wait(ctx, self->coordinator, wait, result, asked_ns));
-    TRY(ctx_check_cancel(ctx));
-    TRY(coordinator_check(ctx, self->coordinator));
-    if (timeout_ms && clock_mono_ns() - wait->since_ns >= timeout_ms * SHARD_MS_NS)
-        FAIL(ctx, E_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
-done:
-    return st;
+    deadlock_end_wait(self->coordinator, wait);
+    if (!self->delegated.has_reported_wait)
+        return;
+    ctx_init(&ctx);
+    if (delegated_report_wait(&ctx, self, 0, NULL) != OK)
+        error_clear(&ctx); /* its proxy is gone, and the wait with it */
+}
+
+/* Fails if the wait closes a cycle. */
+static Status note_wait(Ctx *ctx, RemoteTxn *self, RemoteWait *wait, const RowsResult *result,
+                        int64_t since_ns, int64_t asked_ns)
+{
+    if (self->role == REMOTE_LEADER)
+        return deadlock_note_wait(ctx, self->coordinator, wait, result, asked_ns);
+    bool is_early = self->coordinator->is_far_from_home && asked_ns - since_ns < FAR_REPORT_NS;
+    return is_early ? OK : delegated_report_wait(ctx, self, wait->set, result);
+}
+
+static Status take_result(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *result)
+{
+    rows_result_decode(remote_reply(self, set), result);
+    txn_note_remote_commit(self->txn, result->met_ts);
+    if (self->role == REMOTE_DELEGATED) {
+        shard_raise(&self->coordinator->holder->floor_ts, result->met_ts);
+        if (!self->delegated.is_fixed)
+            shard_raise(&self->delegated.read_ts, result->met_ts);
+    }
+    return call_check(ctx, remote_reply(self, set));
 }
 
 /* Sends one branch's queue and waits for its locks. What follows a refusal is dropped. */
-static Status send_queue(Ctx *ctx, RemoteTxn *self, SetId set, RowsStop *stop)
+static Status send_queue(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *result)
 {
     Status st = OK;
     RemoteBranch *branch = self->branches[set];
     TxnProfile profile = txn_profile(self->txn);
     RemoteWait wait = {.pid = profile.pid, .set = set};
-    RowsResult result;
+    int64_t since_ns = 0;
 
     for (;;) {
         size_t sent = branch->ops.len;
         int64_t asked_ns = clock_mono_ns();
         remote_request(self, set, CALL_ROWS, profile.snapshot->cluster_ts, NULL);
         TRY(remote_exchange(ctx, self));
-        rows_result_decode(remote_reply(self, set), &result);
-        remote_reply(self, set)->bad |= result.applied_bytes > sent;
-        TRY(call_check(ctx, remote_reply(self, set)));
-        if (result.stop != ROWS_WAIT)
+        TRY(take_result(ctx, self, set, result));
+        if (result->stop != ROWS_WAIT)
             break;
-        TRY(keep_waiting(ctx, self, &wait, &result, asked_ns));
-        branch->ops.len = sent - result.applied_bytes;
-        memmove(branch->ops.ptr, branch->ops.ptr + result.applied_bytes, branch->ops.len);
+        if (result->applied_bytes || !since_ns) { /* for another lock than before */
+            end_wait(self, &wait);
+            since_ns = asked_ns;
+        }
+        TRY(note_wait(ctx, self, &wait, result, since_ns, asked_ns));
+        TRY(remote_keep_waiting(ctx, self, since_ns));
+        branch->ops.len = sent - MIN(result->applied_bytes, sent);
+        memmove(branch->ops.ptr, branch->ops.ptr + sent - branch->ops.len, branch->ops.len);
     }
-    *stop = result.stop;
-    txn_note_remote_commit(self->txn, result.met_ts);
 done:
-    if (st != OK && wait.since_ns && branch->call->call.is_open) { /* leaves the lock's queue */
+    if (st != OK && since_ns && branch->call->call.is_open) { /* leaves the lock's queue */
         remote_queue(self, set, &(RowOp){.kind = (RowOpKind)BRANCH_OP_UNDO},
                      txn_take_mark(self->txn));
         remote_request(self, set, CALL_ROWS, 0, NULL);
         exchange_quietly(self);
     }
-    deadlock_end_wait(self->coordinator, &wait);
+    end_wait(self, &wait);
     return st;
+}
+
+/* A lock wait counts as a refusal. */
+static Status send_in_parallel(Ctx *ctx, RemoteTxn *self)
+{
+    Status st = OK;
+    RowsResult result;
+
+    for (SetId set = 1; set <= self->last_set; set++) {
+        if (self->branches[set] && self->branches[set]->ops.len)
+            remote_request(self, set, CALL_ROWS, txn_profile(self->txn).snapshot->cluster_ts, NULL);
+    }
+    TRY(remote_exchange(ctx, self));
+    for (SetId set = 1; set <= self->last_set; set++) {
+        if (!self->branches[set] || !self->branches[set]->has_replied)
+            continue;
+        TRY(take_result(ctx, self, set, &result));
+        self->batch_failed |= result.stop != ROWS_DONE;
+    }
+done:
+    return st;
+}
+
+static bool is_bulk_batch(const RemoteTxn *self)
+{
+    size_t bytes = 0;
+
+    for (SetId set = 1; self->batch_relation && set <= self->last_set; set++)
+        bytes += self->branches[set] ? self->branches[set]->ops.len : 0;
+    return bytes >= BULK_BYTES_MIN && self->batch_only_adds && !self->batch_failed;
 }
 
 Status remote_settle_batch(Ctx *ctx, RemoteTxn *self)
 {
-    Status st = OK;
+    Status st = is_bulk_batch(self) ? send_in_parallel(ctx, self) : OK;
 
     for (SetId set = 1; self->batch_relation && set <= self->last_set; set++) {
         RemoteBranch *branch = self->branches[set];
-        RowsStop stop = ROWS_DONE;
+        RowsResult result = {0};
         if (!branch || branch->ops.len == branch->certain_bytes)
             continue;
         if (st == OK && !self->batch_failed)
-            st = send_queue(ctx, self, set, &stop);
-        self->batch_failed |= stop != ROWS_DONE;
+            st = send_queue(ctx, self, set, &result);
+        self->batch_failed |= result.stop != ROWS_DONE;
         branch->ops.len = branch->certain_bytes;
     }
     self->batch_relation = 0;
@@ -146,17 +200,68 @@ done:
     return st;
 }
 
+Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *row, bool *found)
+{
+    Status st = OK;
+    RowOp op = txn_take_expected_row(self->txn), routed;
+    RowsResult result = {0};
+    const Shard *shard = NULL;
+
+    *found = false;
+    if (op.relation != request->relation || !op.kind)
+        return OK;
+    op.key = request->keys[0];
+    TRY(route(ctx, self, &op, &shard));
+    routed = op;
+    routed.relation = shard->piece;
+    remote_queue(self, shard->set, &routed, txn_take_mark(self->txn));
+    TRY(send_queue(ctx, self, shard->set, &result));
+    txn_catch_up(self->txn);
+    *found = result.stop == ROWS_DONE;
+    if (!*found)
+        goto done;
+    *row = str_copy(request->scope, result.row);
+    strbuf_clear(&self->fetched_key);
+    strbuf_append_str(&self->fetched_key, op.key);
+    self->fetched = op;
+    self->fetched.key = strbuf_str(&self->fetched_key);
+done:
+    return st;
+}
+
+/* What is left to do of an operation on the fetched row; 0: nothing. */
+static RowOpKind after_fetch(const RemoteTxn *self, const RowOp *op)
+{
+    bool is_exclusive = op->kind == ROW_OP_DELETE || op->kind == ROW_OP_CLAIM;
+
+    if (self->fetched.relation != op->relation || !str_equal(self->fetched.key, op->key) ||
+        self->fetched.mode < (is_exclusive ? ROW_UPDATE : op->mode))
+        return op->kind;
+    switch (op->kind) {
+    case ROW_OP_UPDATE: return ROW_OP_PUT;
+    case ROW_OP_DELETE: return ROW_OP_ERASE;
+    case ROW_OP_CLAIM:
+    case ROW_OP_LOCK: return 0;
+    default: return op->kind;
+    }
+}
+
 Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVerdict *verdict)
 {
     Status st = OK;
     TxnProfile profile = txn_profile(self->txn);
-    bool is_queued = op->kind <= (profile.is_batching ? ROW_OP_DELETE : ROW_OP_ERASE);
-    RowsStop stop = ROWS_DONE;
+    RowsResult result = {0};
     const Shard *shard = NULL;
     RowOp routed = *op;
 
     TRY(remote_enter(ctx, self));
     TRY(writeset_check_size(ctx, op->key, op->row));
+    routed.kind = after_fetch(self, op);
+    if (!routed.kind)
+        goto done;
+    *flag = profile.is_batching && op->kind == ROW_OP_REFERENCE;
+    routed.kind = *flag ? ROW_OP_REQUIRE : routed.kind;
+    bool is_queued = *flag || routed.kind <= (profile.is_batching ? ROW_OP_DELETE : ROW_OP_ERASE);
     if (!is_queued || op->relation != self->batch_relation)
         TRY(remote_settle_batch(ctx, self));
     if (self->batch_failed) /* ends the attempt; the batch is repeated row by row */
@@ -164,17 +269,20 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
     TRY(route(ctx, self, op, &shard));
     routed.relation = shard->piece;
     remote_queue(self, shard->set, &routed, profile.mark);
-    if (is_queued && op->kind > ROW_OP_ERASE)
+    if (is_queued && routed.kind > ROW_OP_ERASE) {
+        self->batch_only_adds = (self->batch_only_adds || !self->batch_relation) &&
+                                (*flag || routed.kind == ROW_OP_INSERT);
         self->batch_relation = op->relation;
+    }
     if (is_queued && self->branches[shard->set]->ops.len < CALL_BYTES_TARGET)
         goto done;
     TRY(self->batch_relation ? remote_settle_batch(ctx, self)
-                             : send_queue(ctx, self, shard->set, &stop));
-    *flag = stop == ROWS_FLAGGED;
-    if (stop == ROWS_RETRY || (*flag && op->kind == ROW_OP_INSERT))
+                             : send_queue(ctx, self, shard->set, &result));
+    *flag |= result.stop == ROWS_FLAGGED;
+    if (result.stop == ROWS_RETRY || (*flag && op->kind == ROW_OP_INSERT))
         txn_catch_up(self->txn);
 done:
-    *verdict = st == STATUS_RETRY || stop == ROWS_RETRY ? TXN_RETRY : TXN_GRANTED;
+    *verdict = st == STATUS_RETRY || result.stop == ROWS_RETRY ? TXN_RETRY : TXN_GRANTED;
     return remote_leave(self, st == STATUS_RETRY ? OK : st);
 }
 
@@ -182,10 +290,16 @@ void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks)
 {
     RowOp op = {.kind = (RowOpKind)(releases_locks ? BRANCH_OP_ROLLBACK : BRANCH_OP_UNDO)};
 
+    self->fetched.relation = 0;
     if (self->has_changed_maps)
         maps_forget(self);
     if (releases_locks && mark == TXN_BEGINNING.writes) {
         remote_abort(self);
+        if (self->role == REMOTE_DELEGATED) { /* a new claim, without locks */
+            holder_remove(self->coordinator->holder, self);
+            strbuf_clear(&self->delegated.locks);
+            holder_add(self->coordinator->holder, self);
+        }
         return;
     }
     mutex_lock(&self->mutex);

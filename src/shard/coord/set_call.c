@@ -3,8 +3,10 @@
 // Finding a set's leader. A request on a connection without state is safe to repeat: whatever the
 // first attempt began has ended with its connection. See coordinator.h.
 #include "shard/coord/coordinator.h"
+#include "shard/delegate/delegate.h"
 
-#define RETRY_NS (5 * SHARD_MS_NS)
+#define RETRY_NS            (5 * SHARD_MS_NS)
+#define SUSPENDING_ATTEMPTS 20u
 
 static void close_call(void *call)
 {
@@ -15,7 +17,7 @@ SetCall *set_call_new(Scope *scope, Coordinator *coordinator, SetId set)
 {
     SetCall *self = scope_new(scope, SetCall);
 
-    *self = (SetCall){.call = {.service = coordinator->service, .active = &coordinator->is_leading},
+    *self = (SetCall){.call = {.service = coordinator->service, .active = &coordinator->is_active},
                       .coordinator = coordinator,
                       .set = set};
     scope_defer(scope, close_call, &self->call);
@@ -28,7 +30,10 @@ StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header)
     Timestamp founded_ts = self->coordinator->founded_ts[self->set];
 
     header.set = self->set;
-    header.home_term = self->coordinator->term;
+    header.home_term = header.home_term ? header.home_term : coordinator_term(self->coordinator);
+    self->flags = header.flags;
+    if (self->coordinator->is_leading && header.read_ts)
+        delegation_clock(self->coordinator, header.read_ts);
     header.read_ts = MAX(header.read_ts, founded_ts); /* it was empty until then */
     set_header_encode(request, &header);
     self->is_pending = true;
@@ -37,9 +42,12 @@ StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header)
 
 void set_call_send(SetCall *self)
 {
+    NodeId nearest = self->flags & HEADER_ANY_REPLICA ? self->coordinator->nearest[self->set] : 0;
+
     self->was_open = self->call.is_open;
-    call_send(&self->call,
-              self->was_open ? self->call.node : self->coordinator->leaders[self->set]);
+    call_send(&self->call, self->was_open ? self->call.node
+                           : nearest      ? nearest
+                                          : self->coordinator->leaders[self->set]);
 }
 
 /* The last known leader and each voter in turn. */
@@ -65,6 +73,9 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
     self->is_pending = false;
     for (uint32_t attempt = 0; (self->result = call_receive(ctx, &self->call)) >= CALL_REFUSED;
          attempt++) {
+        if (self->result == CALL_LOST && (self->flags & HEADER_DELEGATED) &&
+            attempt >= SUSPENDING_ATTEMPTS)
+            holder_suspend(coordinator->holder);
         if (self->was_open || ctx->error.status != OK ||
             !coordinator_rest(coordinator, attempt ? RETRY_NS : 0))
             return storage_leader_changed(ctx);
@@ -78,7 +89,7 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
         }
         call_send(&self->call, candidate(self, attempt));
     }
-    if (deadline_ns)
+    if (deadline_ns && !(self->flags & HEADER_ANY_REPLICA))
         coordinator->leaders[self->set] = self->call.node;
     st = self->result == CALL_OK ? OK : ctx->error.status;
 done:

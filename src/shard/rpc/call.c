@@ -78,6 +78,7 @@ static bool is_worth_waiting(void *arg)
     const Call *call = arg;
 
     return !call->service->stopping && (!call->active || *call->active) &&
+           (!call->deadline_ns || clock_mono_ns() < call->deadline_ns) &&
            cluster_is_live(*call->service->home, call->node);
 }
 

@@ -16,6 +16,7 @@ typedef struct Branch Branch;
 typedef struct Call {
     ShardService *service;
     const _Atomic bool *active; /* waiting ends when it turns false; may be NULL */
+    int64_t deadline_ns;        /* and then; 0: never */
     NodeId node;
     bool is_open; /* the other end holds state */
     StrBuf request;
@@ -44,6 +45,7 @@ typedef struct Served {
     ShardService *service;
     Branch *branch;
     struct Participant *participant; /* of a call to a set */
+    Coordinator *coordinator;        /* of a call to the leader or to a node */
     Scope *scope;                    /* of the call */
     SetHeader header;
     ByteReader body;
@@ -51,7 +53,7 @@ typedef struct Served {
 } Served;
 
 /* E_LEADER_CHANGED refuses the call. */
-#define CALL_DEF(name, number, handler, to_set) Status handler(Ctx *ctx, Served *call);
+#define CALL_DEF(name, number, handler, target) Status handler(Ctx *ctx, Served *call);
 #include "shard/rpc/calls.def"
 #undef CALL_DEF
 

@@ -22,14 +22,38 @@ typedef struct Endpoints {
     Endpoint *first;
 } Endpoints;
 
+typedef enum CallTarget {
+    TO_SET,    /* its leader, unless the header allows any replica */
+    TO_LEADER, /* of the home group */
+    TO_NODE,   /* with an open database */
+    TO_PROCESS,
+} CallTarget;
+
 static const struct {
     Status (*serve)(Ctx *ctx, Served *call);
-    bool to_set;
+    CallTarget target;
 } handlers[] = {
-#define CALL_DEF(name, number, handler, to_set) [name] = {handler, to_set},
+#define CALL_DEF(name, number, handler, target) [name] = {handler, target},
 #include "shard/rpc/calls.def"
 #undef CALL_DEF
 };
+
+Status endpoint_serve_ping(Ctx *ctx UNUSED, Served *call UNUSED)
+{
+    return OK;
+}
+
+static Status serve_with_coordinator(Ctx *ctx, Served *call, CallKind kind)
+{
+    call->coordinator = handlers[kind].target == TO_LEADER ? shard_borrow_coordinator(call->service)
+                                                           : shard_borrow_node(call->service);
+    if (!call->coordinator)
+        return storage_leader_changed(ctx);
+    Status st = handlers[kind].serve(ctx, call);
+    scope_reset(call->scope);
+    shard_return_coordinator(call->service);
+    return st;
+}
 
 static Status dispatch(Ctx *ctx, Served *call)
 {
@@ -39,13 +63,19 @@ static Status dispatch(Ctx *ctx, Served *call)
     if (version != CALL_VERSION || kind >= ARRAY_COUNT(handlers) || !handlers[kind].serve)
         FAIL(ctx, E_PROTOCOL_VIOLATION, "another node does not know call %u of version %u", kind,
              version);
-    if (!handlers[kind].to_set)
+    if (handlers[kind].target == TO_PROCESS)
         return handlers[kind].serve(ctx, call);
+    if (handlers[kind].target != TO_SET)
+        return serve_with_coordinator(ctx, call, kind);
     set_header_decode(&call->body, &call->header);
     TRY(call_check(ctx, &call->body));
-    call->participant = replicas_participant(call->service->replicas, call->header.set);
+    call->participant = call->branch->participant && call->branch->participant->is_reader
+                            ? call->branch->participant
+                            : replicas_participant(call->service->replicas, &call->header);
     TRY(branch_enter(ctx, call));
-    if (kind != CALL_ROWS)
+    if (call->header.flags & HEADER_DELEGATED)
+        st = participant_admit_delegate(ctx, call->participant, call->header.home_term);
+    if (st == OK && kind != CALL_ROWS)
         st = branch_apply_queued(ctx, call);
     if (st == OK)
         st = handlers[kind].serve(ctx, call);

@@ -4,11 +4,59 @@
 // See protocol.h.
 #include "shard/rpc/protocol.h"
 
+void claim_encode(StrBuf *out, const Claim *claim)
+{
+    bytes_put_u64(out, claim->term);
+    bytes_put_u32(out, claim->node);
+    bytes_put_u64(out, claim->number);
+    bytes_put_u32(out, (uint32_t)claim->pid);
+    bytes_put_u64(out, claim->epoch);
+    bytes_put_str(out, claim->locks);
+}
+
+bool claim_decode(ByteReader *reader, Claim *out)
+{
+    out->term = bytes_take_u64(reader);
+    out->node = bytes_take_u32(reader);
+    out->number = bytes_take_u64(reader);
+    out->pid = (int32_t)bytes_take_u32(reader);
+    out->epoch = bytes_take_u64(reader);
+    out->locks = bytes_take_str(reader);
+    reader->bad |= out->node == 0;
+    return !reader->bad;
+}
+
+void lock_item_encode(StrBuf *out, const LockTag *tag, uint8_t mode)
+{
+    bytes_put_u8(out, (uint8_t)tag->kind);
+    bytes_put_u8(out, mode);
+    bytes_put_u32(out, tag->object);
+    bytes_put_str(out, tag->key);
+}
+
+bool lock_item_decode(ByteReader *reader, LockTag *tag, uint8_t *mode)
+{
+    static const uint8_t strongest[] = {[LOCK_ROW] = ROW_UPDATE,
+                                        [LOCK_TABLE] = TABLE_ACCESS_EXCLUSIVE - TABLE_ACCESS_SHARE,
+                                        [LOCK_BULK] = BULK_ESCALATED};
+
+    if (reader->rest.len == 0)
+        return false;
+    tag->kind = (LockKind)bytes_take_u8(reader);
+    *mode = bytes_take_u8(reader);
+    tag->object = bytes_take_u32(reader);
+    tag->key = bytes_take_str(reader);
+    reader->bad |= tag->kind >= ARRAY_COUNT(strongest) || *mode > strongest[tag->kind];
+    return !reader->bad;
+}
+
 void set_header_encode(StrBuf *out, const SetHeader *header)
 {
     bytes_put_u32(out, header->set);
     bytes_put_u64(out, header->home_term);
     bytes_put_u32(out, (uint32_t)header->pid);
+    bytes_put_u64(out, header->owner);
+    bytes_put_u8(out, header->flags);
     bytes_put_u8(out, header->keeps_snapshot);
     bytes_put_u64(out, header->late_max);
     bytes_put_u64(out, header->read_ts);
@@ -20,6 +68,8 @@ void set_header_decode(ByteReader *reader, SetHeader *out)
     out->set = bytes_take_u32(reader);
     out->home_term = bytes_take_u64(reader);
     out->pid = (int32_t)bytes_take_u32(reader);
+    out->owner = bytes_take_u64(reader);
+    out->flags = bytes_take_u8(reader);
     out->keeps_snapshot = bytes_take_u8(reader);
     out->late_max = bytes_take_u64(reader);
     out->read_ts = bytes_take_u64(reader);
@@ -53,6 +103,7 @@ void rows_result_encode(StrBuf *out, const RowsResult *result)
     bytes_put_u8(out, (uint8_t)result->stop);
     bytes_put_u64(out, result->applied_bytes);
     bytes_put_u64(out, result->met_ts);
+    bytes_put_str(out, result->row);
     strbuf_append(out, result->blockers, result->blockers_count * sizeof *result->blockers);
 }
 
@@ -61,6 +112,7 @@ void rows_result_decode(ByteReader *reader, RowsResult *out)
     out->stop = (RowsStop)bytes_take_u8(reader);
     out->applied_bytes = bytes_take_u64(reader);
     out->met_ts = bytes_take_u64(reader);
+    out->row = bytes_take_str(reader);
     for (out->blockers_count = 0; reader->rest.len && out->blockers_count < BLOCKERS_MAX;)
         out->blockers[out->blockers_count++] = (int32_t)bytes_take_u32(reader);
     reader->bad |= out->stop > ROWS_FLAGGED;

@@ -8,15 +8,16 @@
 
 #include "shard/balance/set_table.h"
 #include "shard/set/order.h"
+#include "txn/lock.h"
 #include "txn/remote.h"
 
-#define CALL_VERSION      1u
+#define CALL_VERSION      2u
 /* Replies and queued operations are cut at about this size. */
 #define CALL_BYTES_TARGET ((size_t)1 << 20)
 #define BLOCKERS_MAX      64u
 
 typedef enum CallKind {
-#define CALL_DEF(name, number, handler, to_set) name = (number),
+#define CALL_DEF(name, number, handler, target) name = (number),
 #include "shard/rpc/calls.def"
 #undef CALL_DEF
 } CallKind;
@@ -28,10 +29,18 @@ typedef enum CallResult {
     CALL_LOST = 3,    /* no reply came */
 } CallResult;
 
+typedef enum HeaderFlag {
+    HEADER_DELEGATED = 1,   /* the caller is not the home leader */
+    HEADER_LATEST = 2,      /* read at or above all acknowledged commits of the set */
+    HEADER_ANY_REPLICA = 4, /* a follower of the set may serve the read */
+} HeaderFlag;
+
 typedef struct SetHeader {
     SetId set;
     uint64_t home_term;
     int32_t pid;
+    uint64_t owner; /* the number of a delegated transaction */
+    uint8_t flags;
     bool keeps_snapshot; /* above READ COMMITTED */
     uint64_t late_max;
     Timestamp read_ts;
@@ -48,10 +57,26 @@ typedef struct RowsResult {
     RowsStop stop;
     uint64_t applied_bytes; /* of the operations, without the one that stopped */
     Timestamp met_ts;
+    Str row; /* of a fetch that was not flagged as missing */
     uint32_t blockers_count;
     int32_t blockers[BLOCKERS_MAX];
 } RowsResult;
 
+/* A delegated transaction, and its locks in the home group. */
+typedef struct Claim {
+    uint64_t term;
+    NodeId node;
+    uint64_t number;
+    int32_t pid;
+    Timestamp epoch; /* that protects the locks; 0: only its proxy does */
+    Str locks;       /* a list of lock items */
+} Claim;
+
+void claim_encode(StrBuf *out, const Claim *claim);
+bool claim_decode(ByteReader *reader, Claim *out);
+void lock_item_encode(StrBuf *out, const LockTag *tag, uint8_t mode);
+/* False at the end of the list, or if the reader is bad. */
+bool lock_item_decode(ByteReader *reader, LockTag *tag, uint8_t *mode);
 void set_header_encode(StrBuf *out, const SetHeader *header);
 void set_header_decode(ByteReader *reader, SetHeader *out);
 void row_op_encode(StrBuf *out, const RowOp *op, WriteMark mark);

@@ -44,14 +44,17 @@ Status branch_enter(Ctx *ctx, Served *call)
     while (branch->is_listed && !self->is_serving) /* participant_stop resets it */
         condition_wait(&self->changed, &self->mutex);
     if (!branch->participant && self->is_serving) {
-        ClusterRole role = cluster_view(self->group).role;
-        branch->is_listed =
-            call->header.ops.len ? role == CLUSTER_LEADING : cluster_role_leads(role);
+        ClusterRole role = self->is_reader ? CLUSTER_FOLLOWING : cluster_view(self->group).role;
+        branch->is_listed = call->header.ops.len ? role == CLUSTER_LEADING
+                                                 : self->is_reader || cluster_role_leads(role);
+        branch->pid = call->header.pid;
+        branch->owner = call->header.owner;
         branch->home_term = call->header.home_term;
         branch->next = self->branches;
         self->branches = branch->is_listed ? branch : self->branches;
     }
     branch->participant = branch->is_listed ? self : NULL;
+    branch->is_in_call = true;
     self->calls += branch->is_listed;
     mutex_unlock(&self->mutex);
     return branch->participant ? OK : storage_leader_changed(ctx);
@@ -79,6 +82,7 @@ void branch_leave(Served *call, bool aborts)
         branch->is_listed = false;
         branch->participant = NULL;
     }
+    branch->is_in_call = false;
     if (--self->calls == 0 && !self->is_serving)
         condition_broadcast(&self->changed);
     mutex_unlock(&self->mutex);
@@ -99,6 +103,30 @@ void branch_free(Branch *branch)
     condition_free(&branch->granted);
     mutex_free(&branch->mutex);
     mem_free(branch);
+}
+
+Status branch_serve_adopt(Ctx *ctx, Served *call)
+{
+    Participant *self = call->participant;
+    Branch *branch = call->branch;
+
+    mutex_lock(&self->mutex);
+    Branch *old = branch->txn ? NULL : self->branches;
+    while (old && (old->is_in_call || !old->has_operated || old->pid != branch->pid ||
+                   old->owner != branch->owner))
+        old = old->next;
+    if (old) {
+        branch->txn = old->txn;
+        branch->savepoints = old->savepoints;
+        branch->has_operated = true;
+        old->txn = NULL;
+        old->savepoints = (StrBuf){0};
+        old->has_operated = false;
+        txn_cancel_wait(branch->txn);
+        txn_branch_set_wake_arg(branch->txn, branch);
+    }
+    mutex_unlock(&self->mutex);
+    return old ? OK : storage_leader_changed(ctx);
 }
 
 // --- snapshots and row operations ---------------------------------------------------------------
@@ -154,7 +182,7 @@ Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapsho
     if (*out)
         goto done;
     st = error_raise(ctx, E_SERIALIZATION_FAILURE,
-                     "the snapshot is older than the restart of a shard's leader");
+                     "a shard no longer keeps the transaction's snapshot");
     error_hint(ctx, "The transaction might succeed if retried.");
 done:
     return st;
@@ -211,7 +239,28 @@ done:
     return st;
 }
 
-static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsStop *stop)
+/* After the lock, which keeps the newest version as it is. A missing row is unlocked again. */
+static Status fetch(Ctx *ctx, Served *call, const RowOp *op, WriteMark mark, RowsResult *result)
+{
+    Status st = OK;
+    KeyPlace place = {op->relation, op->key};
+    Timestamp ts = storage_installed_ts(call->participant->node->storage);
+    const Snapshot *snapshot = txn_branch_pin(call->branch->txn, TIMESTAMP_MAX, 0);
+    bool found;
+
+    TRY(table_get(ctx, call->scope, snapshot, op->relation, op->key, &result->row, &found));
+    result->stop = found ? ROWS_DONE : ROWS_FLAGGED;
+    if (!found) {
+        result->row = STR("");
+        undo(call->branch, mark, true);
+    } else if (op->kind == ROW_OP_FETCH_DURABLE) {
+        TRY(participant_await_reads(ctx, call->participant, ts, &place, 1));
+    }
+done:
+    return st;
+}
+
+static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
 {
     Status st = OK;
     Branch *branch = call->branch;
@@ -225,12 +274,15 @@ static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsStop *stop)
     txn_branch_skip_to(branch->txn, mark);
     if ((int)op.kind == BRANCH_OP_UNDO || (int)op.kind == BRANCH_OP_ROLLBACK) {
         undo(branch, mark, (int)op.kind == BRANCH_OP_ROLLBACK);
-        *stop = ROWS_DONE;
+        result->stop = ROWS_DONE;
     } else if (op.kind <= ROW_OP_ERASE) {
         TRY(txn_branch_row(ctx, branch->txn, &op, &flag, &verdict));
     } else {
         note_savepoint(branch, mark);
-        return apply_checked(ctx, call, &op, stop);
+        st = apply_checked(ctx, call, &op, &result->stop);
+        return st == OK && op.kind >= ROW_OP_FETCH && result->stop != ROWS_WAIT
+                   ? fetch(ctx, call, &op, mark, result)
+                   : st;
     }
 done:
     if (st != OK) /* its statement may have been acknowledged */
@@ -253,7 +305,7 @@ static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
     result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
     do {
         result->applied_bytes = call->header.ops.len - ops.rest.len;
-        TRY(apply(ctx, call, &ops, &result->stop));
+        TRY(apply(ctx, call, &ops, result));
     } while (ops.rest.len && result->stop == ROWS_DONE);
 done:
     return st;

@@ -54,16 +54,3 @@ Status checkpoint_serve_chunk(Ctx *ctx, Served *call)
     strbuf_append(call->reply, &chunk->hash, sizeof chunk->hash);
     return st;
 }
-
-Status checkpoint_serve_tick(Ctx *ctx, Served *call)
-{
-    CommitWindow window = {.floor_ts = call->header.read_ts - 1, .limit_ts = TIMESTAMP_MAX};
-    Timestamp ts;
-
-    if (storage_installed_ts(call->participant->node->storage) >= call->header.read_ts)
-        return OK;
-    WriteSet *nothing = writeset_new();
-    Status st = participant_write(ctx, call->participant, nothing, &window, &ts);
-    writeset_free(nothing);
-    return st;
-}

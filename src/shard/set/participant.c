@@ -33,6 +33,10 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
     self->met_ts = self->order.last_ts;
     self->recent_count = 0;
     self->is_stopping = false;
+    self->synced_term = 0;
+    self->is_serving = self->is_reader;
+    if (self->is_reader)
+        goto done;
     TRY(prepares_restore(ctx, self));
     self->is_serving = true;
     TRY(thread_start(ctx, &self->resolver, "shard-resolver", prepares_resolver_main, self));
@@ -75,7 +79,7 @@ static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp
     self->is_writing = true;
     self->order.last_ts = ts;
     if (has_rows) {
-        self->installing_ts = ts;
+        self->met_ts = self->installing_ts = ts;
         watch_note_locked(self, set);
     }
     mutex_unlock(&self->mutex);
@@ -139,8 +143,6 @@ Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const Commi
         TRY(participant_advance_locked(ctx, self, *out, &deadline_ns));
     if (*out == 0)
         goto done;
-    if (window)
-        self->met_ts = *out;
     TRY(write_locked(ctx, self, set, *out, window != NULL));
     if (window)
         self->recent[self->recent_count++ % RECENT_COMMITS] = *out;
@@ -188,25 +190,73 @@ static Timestamp recent_through_locked(const Participant *self, Timestamp ts)
     return 0;
 }
 
-Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
-                               uint32_t count)
+static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
+                          uint32_t count, Timestamp *needed_ts)
 {
     Status st = OK;
-    Storage *storage = self->node->storage;
     int64_t deadline_ns = 0;
 
     mutex_lock(&self->mutex);
     self->order.read_ts = MAX(self->order.read_ts, ts); /* SHARD-2 */
     while (st == OK && must_wait_locked(self, ts, places, count))
         st = participant_advance_locked(ctx, self, ts, &deadline_ns);
-    Timestamp needed_ts = recent_through_locked(self, ts);
+    *needed_ts = recent_through_locked(self, ts);
     mutex_unlock(&self->mutex);
-    if (st != OK)
-        return st;
-    if ((needed_ts <= storage_durable_ts(storage) ||
-         storage_wait_durable(ctx, storage, needed_ts) == OK) &&
-        shard_confirm_leadership(self->service, self->group))
+    return st != OK || shard_confirm_leadership(self->service, self->group)
+               ? st
+               : storage_leader_changed(ctx);
+}
+
+Status participant_await_installed(Ctx *ctx, Participant *self, Timestamp ts,
+                                   const KeyPlace *places, uint32_t count)
+{
+    Timestamp needed_ts;
+
+    return await_order(ctx, self, ts, places, count, &needed_ts);
+}
+
+Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
+                               uint32_t count)
+{
+    Status st = OK;
+    Storage *storage = self->node->storage;
+    Timestamp needed_ts, newest_ts = TIMESTAMP_MAX;
+    bool is_live;
+
+    if (self->is_reader) /* SHARD-1 */
+        return ts <= storage_durable_ts(storage) ? OK : storage_leader_changed(ctx);
+    TRY(await_order(ctx, self, ts, places, count, &needed_ts));
+    Timestamp durable_ts = storage_durable_ts(storage);
+    if (needed_ts > durable_ts && count == 1 && places->key.ptr)
+        TRY(storage_newer(ctx, storage, places, durable_ts, &newest_ts, &is_live));
+    if (MIN(needed_ts, newest_ts) <= durable_ts ||
+        storage_wait_durable(ctx, storage, needed_ts) == OK)
         return OK;
     error_clear(ctx);
-    return storage_leader_changed(ctx);
+    st = storage_leader_changed(ctx);
+done:
+    return st;
+}
+
+Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_term)
+{
+    if (LIKELY(self->synced_term == home_term))
+        return OK;
+    mutex_lock(&self->mutex);
+    while (self->is_pushing && self->is_serving)
+        condition_wait_until(&self->changed, &self->mutex, clock_mono_ns() + RETRY_NS);
+    if (self->synced_term < home_term && self->is_serving)
+        prepares_push_locked(self, 0);
+    mutex_unlock(&self->mutex);
+    if (self->synced_term > home_term) /* no other node would take the call either */
+        return error_raise(ctx, E_SERIALIZATION_FAILURE, "the cluster's leader has changed");
+    return self->synced_term == home_term ? OK : storage_leader_changed(ctx);
+}
+
+Timestamp participant_latest_ts(Participant *self)
+{
+    mutex_lock(&self->mutex);
+    Timestamp ts = MAX(self->met_ts, self->synced_ts);
+    mutex_unlock(&self->mutex);
+    return ts;
 }

@@ -23,6 +23,7 @@ typedef struct Participant {
     ShardService *service;
     Cluster *group;
     Node *node;
+    bool is_reader; /* it serves only reads of the past, in any role */
     _Atomic bool is_serving, is_stopping;
     _Atomic uint32_t transactions; /* open branches, for a planned transfer */
     Thread resolver;
@@ -37,7 +38,10 @@ typedef struct Participant {
     /* One-phase commits, which count only once they are durable. */
     Timestamp recent[RECENT_COMMITS];
     uint64_t recent_count;
-    _Atomic Timestamp met_ts; /* at or above them all */
+    _Atomic Timestamp met_ts; /* at or above all commits with rows */
+    /* From the first answer of the latest home leader (SHARD-8). */
+    _Atomic uint64_t synced_term;
+    Timestamp synced_ts;
 } Participant;
 
 /* What one connection holds in a set. */
@@ -47,6 +51,9 @@ struct Branch {
     Branch *next;
     bool is_listed; /* false although `participant` is set: the leader has changed */
     uint64_t home_term;
+    int32_t pid;
+    uint64_t owner;
+    bool is_in_call;
     Txn *txn;
     bool has_operated;
     StrBuf savepoints; /* TxnSavepoint, by mark */
@@ -72,6 +79,13 @@ Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const Commi
    its whole relation. */
 Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
                                uint32_t count);
+/* The same for a branch with writes, whose own commit will follow those that it sees. */
+Status participant_await_installed(Ctx *ctx, Participant *self, Timestamp ts,
+                                   const KeyPlace *places, uint32_t count);
+/* Before a call of a follower that coordinates in that term of the home group. */
+Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_term);
+/* At or above all acknowledged commits, for such a call. */
+Timestamp participant_latest_ts(Participant *self);
 /* One step towards having no blocker at `ts`; may release the mutex meanwhile. *deadline_ns is 0 at
  * first. */
 Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int64_t *deadline_ns);

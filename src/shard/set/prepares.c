@@ -8,6 +8,7 @@
 #define FORMAT           1u
 #define ROW_BYTES        ((size_t)200 << 10)
 #define RESOLVE_NS       (100 * SHARD_MS_NS)
+#define PUSH_NS          (2000 * SHARD_MS_NS)
 #define PUSHED_NAMES_MAX 256u
 
 typedef struct RowKey {
@@ -152,7 +153,9 @@ Status prepares_restore(Ctx *ctx, Participant *self)
 
 bool prepares_push_locked(Participant *self, Timestamp ts)
 {
-    Call call = {.service = self->service, .active = &self->is_serving};
+    Call call = {.service = self->service,
+                 .active = &self->is_serving,
+                 .deadline_ns = clock_mono_ns() + PUSH_NS};
     StrBuf *request = call_begin(&call, CALL_PUSH);
     TxnName names[PUSHED_NAMES_MAX];
     const OrderEntry *entry = NULL;
@@ -164,6 +167,7 @@ bool prepares_push_locked(Participant *self, Timestamp ts)
             names[count++] = entry->name;
     }
     bytes_put_u64(request, ts);
+    bytes_put_u64(request, MAX(self->order.last_ts, self->order.read_ts));
     strbuf_append(request, names, count * sizeof *names);
     self->is_pushing = true;
     mutex_unlock(&self->mutex);
@@ -171,6 +175,14 @@ bool prepares_push_locked(Participant *self, Timestamp ts)
     call_send(&call, shard_home_view(self->service).leader);
     bool is_answered = call_receive(&ctx, &call) == CALL_OK;
     mutex_lock(&self->mutex);
+    uint64_t term = is_answered ? bytes_take_u64(&call.reply) : 0;
+    Timestamp clock_ts = bytes_take_u64(&call.reply);
+    if (term >
+        self->synced_term) { /* above all reads that earlier leaders of the set have served */
+        self->synced_ts = clock_ts;
+        self->order.read_ts = MAX(self->order.read_ts, clock_ts);
+        self->synced_term = term;
+    }
     for (uint32_t i = 0; is_answered && i < count; i++) {
         Outcome outcome = (Outcome)bytes_take_u8(&call.reply);
         Timestamp answer_ts = bytes_take_u64(&call.reply);
@@ -231,10 +243,19 @@ Status prepares_serve_decide(Ctx *ctx, Served *call)
     TRY(call_check(ctx, &call->body));
     mutex_lock(&self->mutex);
     order_learn(&self->order, name, ts ? OUTCOME_COMMITTED : OUTCOME_ABORTED, ts);
+    while (call->body.rest.len && !call->body.bad) {
+        TxnName other = txn_name_decode(&call->body);
+        Outcome outcome = (Outcome)bytes_take_u8(&call->body);
+        ts = bytes_take_u64(&call->body);
+        if (!call->body.bad && outcome <= OUTCOME_ABORTED)
+            order_learn(&self->order, other, outcome, ts);
+    }
     condition_broadcast(&self->changed);
     st = finish_locked(ctx, self, name);
     mutex_unlock(&self->mutex);
     shard_failpoint(self->service, "decision-installed", &self->is_serving);
+    if (st == OK && !shard_confirm_leadership(self->service, self->group))
+        st = storage_leader_changed(ctx);
 done:
     return st;
 }
@@ -263,6 +284,24 @@ done:
     return st;
 }
 
+/* Shows the set's followers and its archive that they have everything up to the directive's tick.
+ */
+static Status tick_locked(Ctx *ctx, Participant *self)
+{
+    CommitWindow window = {.floor_ts = self->service->tick_ts - 1, .limit_ts = TIMESTAMP_MAX};
+    Timestamp ts;
+
+    if (self->order.last_ts >= window.floor_ts + 1 ||
+        cluster_view(self->group).role != CLUSTER_LEADING)
+        return OK;
+    mutex_unlock(&self->mutex);
+    WriteSet *nothing = writeset_new();
+    Status st = participant_write(ctx, self, nothing, &window, &ts);
+    writeset_free(nothing);
+    mutex_lock(&self->mutex);
+    return st;
+}
+
 void prepares_resolver_main(void *participant)
 {
     Participant *self = participant;
@@ -271,7 +310,7 @@ void prepares_resolver_main(void *participant)
     ctx_init(&ctx);
     mutex_lock(&self->mutex);
     while (self->is_serving) {
-        if (resolve_locked(&ctx, self) != OK)
+        if (resolve_locked(&ctx, self) != OK || tick_locked(&ctx, self) != OK)
             error_clear(&ctx); /* the next round tries again */
         if (self->is_serving)
             condition_wait_until(&self->stopped, &self->mutex, clock_mono_ns() + RESOLVE_NS);

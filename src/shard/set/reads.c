@@ -14,8 +14,14 @@ static Status open_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Pl
     Status st = OK;
 
     TRY(call_check(ctx, &call->body));
-    TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, places->data,
-                                places->count));
+    if (call->header.flags & HEADER_LATEST) {
+        Timestamp latest_ts = participant_latest_ts(call->participant);
+        call->header.read_ts = MAX(call->header.read_ts, latest_ts);
+    }
+    bytes_put_u64(call->reply, call->header.read_ts);
+    bool has_written = call->branch->txn && txn_has_written(call->branch->txn);
+    TRY((has_written ? participant_await_installed : participant_await_reads)(
+        ctx, call->participant, call->header.read_ts, places->data, places->count));
     TRY(branch_snapshot(ctx, call, own_mark, out));
 done:
     return st;
@@ -112,4 +118,10 @@ Status reads_serve_split(Ctx *ctx, Served *call)
         bytes_put_str(call->reply, parts[i].low);
 done:
     return st;
+}
+
+Status reads_serve_latest(Ctx *ctx, Served *call)
+{
+    bytes_put_u64(call->reply, participant_latest_ts(call->participant));
+    return participant_await_installed(ctx, call->participant, 0, NULL, 0);
 }

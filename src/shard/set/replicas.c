@@ -17,6 +17,7 @@
 
 typedef struct Replica {
     Participant participant;
+    Participant reader;
     SetId id;
     Settings *settings;
     Cluster *group; /* NULL: not open */
@@ -40,6 +41,7 @@ struct Replicas {
     Condition directed;
     bool is_stopping;
     SetTable wanted;
+    NodeSet unreachable;
 };
 
 // --- the host of a group ------------------------------------------------------------------------
@@ -71,6 +73,7 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
                         (uint64_t)settings_int(replica->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE));
     TRY(timeline_read(ctx, scope, node->storage, &history));
     replica->database_id = timeline_database_id(&history);
+    TRY(participant_start(ctx, &replica->reader, NULL, node));
     TRY(archiver_start(ctx, node, replica->database_id, replica->settings, on_archive_problem,
                        replica, &replica->archiver));
 done:
@@ -90,6 +93,7 @@ static void on_detach(void *arg)
     Replica *replica = arg;
 
     participant_stop(&replica->participant);
+    participant_stop(&replica->reader);
     archiver_stop(replica->archiver, replica->participant.service->retiring);
     replica->archiver = NULL;
 }
@@ -215,6 +219,7 @@ static void supervise(Ctx *ctx, Replicas *self, Replica *replica, NodeId node)
 
     mutex_lock(&self->mutex);
     SetInfo wanted = self->wanted.sets[replica->id];
+    NodeSet unreachable = self->unreachable;
     mutex_unlock(&self->mutex);
     bool belongs =
         wanted.founded_ts ? node_list_has(&wanted.members, node) : wanted.founder == node;
@@ -226,7 +231,7 @@ static void supervise(Ctx *ctx, Replicas *self, Replica *replica, NodeId node)
               open_replica(ctx, self, replica, &wanted) != OK))
         close_replica(ctx, self, replica);
     else if (replica->participant.is_serving)
-        report = replicas_steer(replica->group, &wanted);
+        report = replicas_steer(replica->group, &wanted, &unreachable);
     mutex_lock(&self->mutex);
     replica->report = report;
     mutex_unlock(&self->mutex);
@@ -257,7 +262,7 @@ static void supervisor_main(void *arg)
     }
 }
 
-static void put_report(Served *call, Replica *replica, SetReport report)
+static void put_report(StrBuf *out, Replica *replica, SetReport report)
 {
     Participant *participant = &replica->participant;
 
@@ -265,24 +270,18 @@ static void put_report(Served *call, Replica *replica, SetReport report)
     if (participant->is_serving && cluster_view(participant->group).has_lease) {
         report.database_id = replica->database_id;
         report.durable_ts = storage_durable_ts(participant->node->storage);
-        bytes_put_u32(call->reply, replica->id);
-        set_report_encode(call->reply, &report);
+        bytes_put_u32(out, replica->id);
+        set_report_encode(out, &report);
     }
     mutex_unlock(&participant->mutex);
 }
 
-Status replicas_serve_direct(Ctx *ctx, Served *call)
+void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out)
 {
-    Status st = OK;
-    Replicas *self = call->service->replicas;
-    Timestamp horizon = bytes_take_u64(&call->body);
-    SetTable *table = scope_new(call->scope, SetTable);
+    const SetTable *table = &directive->table;
 
-    set_table_decode(&call->body, table);
-    TRY(call_check(ctx, &call->body));
-    shard_raise(&call->service->horizon, horizon);
-    bytes_put_u8(call->reply, settings_int(call->service->settings, SETTING_NODE_ROLE) == 0);
     mutex_lock(&self->mutex);
+    self->unreachable = directive->unreachable;
     if (table->version > self->wanted.version) {
         self->wanted = *table;
         for (SetId id = 1; id < SETS_MAX; id++)
@@ -291,16 +290,38 @@ Status replicas_serve_direct(Ctx *ctx, Served *call)
     }
     for (SetId id = 1; id < SETS_MAX; id++) {
         if (self->all[id].report.voters.count)
-            put_report(call, &self->all[id], self->all[id].report);
+            put_report(out, &self->all[id], self->all[id].report);
     }
     mutex_unlock(&self->mutex);
-done:
-    return st;
 }
 
-Participant *replicas_participant(Replicas *self, SetId set)
+/* 0: this node has no open replica. */
+static Timestamp applied_ts(Participant *reader)
 {
-    return &self->all[set].participant;
+    mutex_lock(&reader->mutex);
+    Timestamp ts = reader->is_serving ? storage_durable_ts(reader->node->storage) : 0;
+    mutex_unlock(&reader->mutex);
+    return ts;
+}
+
+Timestamp replicas_applied_ts(Replicas *self)
+{
+    Timestamp least = TIMESTAMP_MAX;
+
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        Timestamp ts = applied_ts(&self->all[id].reader);
+        least = ts ? MIN(least, ts) : least;
+    }
+    return least;
+}
+
+Participant *replicas_participant(Replicas *self, const SetHeader *header)
+{
+    Replica *replica = &self->all[header->set];
+    bool is_past =
+        (header->flags & HEADER_ANY_REPLICA) && header->read_ts <= applied_ts(&replica->reader);
+
+    return is_past ? &replica->reader : &replica->participant;
 }
 
 Replicas *replicas_new(ShardService *service)
@@ -312,10 +333,12 @@ Replicas *replicas_new(ShardService *service)
     self->scope = scope_open(NULL, "replicas");
     self->scratch = scope_open(self->scope, "replica");
     self->dir = files_absolute(
-        self->scope, scope_printf(self->scope, "%.*s/" REPLICAS_DIR, (int)data.len, data.ptr));
+        self->scope, scope_printf(self->scope, "%.*s/" NODE_SETS_DIR, (int)data.len, data.ptr));
     for (SetId id = 0; id < SETS_MAX; id++) {
         self->all[id].id = id;
         participant_init(&self->all[id].participant, service);
+        participant_init(&self->all[id].reader, service);
+        self->all[id].reader.is_reader = true;
     }
     mutex_init(&self->mutex);
     condition_init(&self->directed);
@@ -344,8 +367,10 @@ void replicas_stop(Replicas *self)
 
 void replicas_free(Replicas *self)
 {
-    for (SetId id = 0; id < SETS_MAX; id++)
+    for (SetId id = 0; id < SETS_MAX; id++) {
         participant_free(&self->all[id].participant);
+        participant_free(&self->all[id].reader);
+    }
     condition_free(&self->directed);
     mutex_free(&self->mutex);
     scope_close(self->scope);

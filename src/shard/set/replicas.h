@@ -6,9 +6,8 @@
 #ifndef DBASPOT_SHARD_SET_REPLICAS_H
 #define DBASPOT_SHARD_SET_REPLICAS_H
 
+#include "shard/balance/directive.h"
 #include "shard/rpc/call.h"
-
-#define REPLICAS_DIR "sets"
 
 typedef struct Replicas Replicas;
 
@@ -18,9 +17,13 @@ Status replicas_start(Ctx *ctx, Replicas *self);
 void replicas_stop(Replicas *self);
 void replicas_free(Replicas *self);
 /* Never NULL; it serves only while this node leads the set. Any thread. */
-struct Participant *replicas_participant(Replicas *self, SetId set);
+struct Participant *replicas_participant(Replicas *self, const SetHeader *header);
+/* Appends the reports of the sets that this node leads. */
+void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out);
+/* What all of this node's replicas have applied. */
+Timestamp replicas_applied_ts(Replicas *self);
 
 /* steer.c: at the set's leader, starts the next change towards `wanted`. */
-SetReport replicas_steer(Cluster *group, const SetInfo *wanted);
+SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *unreachable);
 
 #endif

@@ -14,7 +14,7 @@ static void request(Cluster *group, ClusterCommand command, NodeId member)
         error_clear(&ctx); /* not safe yet; the next round asks again */
 }
 
-SetReport replicas_steer(Cluster *group, const SetInfo *wanted)
+SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *unreachable)
 {
     ClusterView view = cluster_view(group);
     SetReport report = {0};
@@ -22,6 +22,7 @@ SetReport replicas_steer(Cluster *group, const SetInfo *wanted)
     uint32_t ready = 0, voting = 0;
     Health health[MEMBERS_MAX];
     MemberTable table;
+    bool is_cut_off = false;
 
     cluster_members(group, &table, health);
     for (uint32_t i = 0; i < table.count; i++) {
@@ -35,7 +36,9 @@ SetReport replicas_steer(Cluster *group, const SetInfo *wanted)
         ready += is_wanted && health[i] == HEALTH_GOOD;
         voting += is_wanted && member->is_voter;
         unwanted = is_wanted ? unwanted : member->id;
-        preferred = node == wanted->members.ids[0] ? member->id : preferred;
+        is_cut_off |= member->id == view.self && node_set_has(unreachable, node);
+        if (node == wanted->members.ids[0] && !node_set_has(unreachable, node))
+            preferred = member->id;
     }
     report.is_settled =
         voting == wanted->members.count && voting == table.count && preferred == view.self;
@@ -43,7 +46,7 @@ SetReport replicas_steer(Cluster *group, const SetInfo *wanted)
         return report;
     if (unwanted && ready == wanted->members.count)
         request(group, CLUSTER_REMOVE, unwanted);
-    else if (preferred && preferred != view.self)
+    else if (preferred ? preferred != view.self : is_cut_off)
         request(group, CLUSTER_TRANSFER_LEADER, preferred);
     return report;
 }

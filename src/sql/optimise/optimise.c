@@ -70,6 +70,8 @@ static bool is_short_plan(const Plan *plan);
 static bool blocks(const Expr *expr)
 {
     return expr->kind == EXPR_FUNC && (strcmp(expr->func.info->name, "pg_promote") == 0 ||
+                                       strcmp(expr->func.info->name, "pg_cancel_backend") == 0 ||
+                                       strcmp(expr->func.info->name, "pg_terminate_backend") == 0 ||
                                        strncmp(expr->func.info->name, "pg_sleep", 8) == 0 ||
                                        strncmp(expr->func.info->name, "pg_advisory", 11) == 0);
 }
@@ -363,8 +365,8 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     if (o.distributed && env->planner.fragment_rows >= 0)
         distribute(&o, &statement->plan);
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
-    statement->is_short =
-        !o.distributed && !statement->runs_routines && is_short_plan(statement->plan);
+    statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);
+    statement->is_short = statement->is_small && !o.distributed;
     statement->no_fast_paths = paths_are_off(&o);
     statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
                           !paths_are_off(&o) && !env->planner.as_written &&

@@ -239,6 +239,7 @@ typedef struct PlannedStatement {
     CursorKeys cursor_keys; /* the tables whose row keys follow the client's columns */
     bool reads_only;        /* no MODIFY, no locking, no volatile function that writes */
     bool is_short;          /* point or small range access: may run on the loop thread */
+    bool is_small;          /* the same, except that it may wait for shards */
     bool is_cheap;          /* by estimate only: may start there, with a budget */
     bool no_fast_paths;     /* dbaspot.fast_paths is off */
     bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */

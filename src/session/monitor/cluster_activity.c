@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Followers send complete rows, and the leader hides what the asking role may not see.
+// See cluster_activity.h.
+#include "session/monitor/cluster_activity.h"
+
+#include "session/monitor/activity_row.h"
+#include "session/session_int.h"
+#include "txn/lock.h"
+#include "txn/remote.h"
+
+typedef enum Question { ASK_ROWS = 1, ASK_CANCEL = 2, ASK_TERMINATE = 3 } Question;
+
+static const bool is_text[COLUMNS_COUNT] = {
+    [COLUMN_APPLICATION] = true, [COLUMN_STATE] = true,      [COLUMN_QUERY] = true,
+    [COLUMN_WAIT_TYPE] = true,   [COLUMN_WAIT_EVENT] = true, [COLUMN_ADDRESS] = true,
+    [COLUMN_HOST] = true,        [COLUMN_TYPE] = true,       [COLUMN_SSL_VERSION] = true,
+    [COLUMN_SSL_CIPHER] = true};
+
+static Datum text_datum(Str text)
+{
+    return (Datum){.string = strview_make(text.ptr, text.len)};
+}
+
+void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBuf *answer)
+{
+    Question question = (Question)bytes_take_u8(request);
+    int32_t pid = (int32_t)bytes_take_u32(request);
+    uint32_t count = 0;
+    Datum *values = NULL;
+
+    if (question == ASK_ROWS)
+        values = activity_list_rows(scope, node->activity, &(Datum){.is_null = !pid, .int32 = pid},
+                                    &count);
+    else if (!request->bad && node->control.stop)
+        node->control.stop(node->control.arg, pid, question == ASK_TERMINATE);
+    for (size_t i = 0; i < (size_t)count * COLUMNS_COUNT; i++) {
+        bytes_put_u8(answer, values[i].is_null);
+        if (values[i].is_null)
+            continue;
+        if (is_text[i % COLUMNS_COUNT])
+            bytes_put_str(answer, strview_str(&values[i].string));
+        else
+            bytes_put_u64(answer, (uint64_t)values[i].int64);
+    }
+}
+
+static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
+{
+    const ShardControl *control = &node->control.cluster.shards;
+    StrBuf request = {0}, answers = {0};
+
+    if (!control->arg)
+        return STR("");
+    bytes_put_u8(&request, (uint8_t)question);
+    bytes_put_u32(&request, (uint32_t)pid);
+    exec_pool_wait_begin(node->pool);
+    control->ask_followers(control->arg, strbuf_str(&request), &answers);
+    exec_pool_wait_end(node->pool);
+    Str copy = str_copy(scope, strbuf_str(&answers));
+    strbuf_free(&request);
+    strbuf_free(&answers);
+    return copy;
+}
+
+static Datum *take_row(Scope *scope, ByteReader *reader)
+{
+    Datum *row = scope_new_array(scope, Datum, COLUMNS_COUNT);
+
+    for (uint32_t i = 0; i < COLUMNS_COUNT; i++) {
+        row[i].is_null = bytes_take_u8(reader);
+        if (!row[i].is_null)
+            row[i] = is_text[i] ? text_datum(bytes_take_str(reader))
+                                : (Datum){.int64 = (int64_t)bytes_take_u64(reader)};
+    }
+    return reader->bad ? NULL : row;
+}
+
+static bool is_in_state(const Datum *row, const char *state)
+{
+    return str_is(strview_str(&row[COLUMN_STATE].string), state);
+}
+
+typedef ARRAY(Datum *) RowList;
+
+/* A follower's row replaces that of its idle twin here, if it has run a statement since. */
+static RowList collect(Scope *scope, Node *node, const Datum *pid)
+{
+    ByteReader answers = {.rest = pid->is_null || pid->int32
+                                      ? ask(scope, node, ASK_ROWS, pid->is_null ? 0 : pid->int32)
+                                      : STR("")};
+    U64Map *by_pid = u64map_new(scope);
+    RowList rows = {0};
+    uint32_t count;
+    Datum *row = activity_list_rows(scope, node->activity, pid, &count);
+
+    for (; rows.count < count; row += COLUMNS_COUNT) {
+        array_push(scope, &rows, row);
+        u64map_put(by_pid, (uint32_t)row[COLUMN_PID].int32, row);
+    }
+    while (answers.rest.len && (row = take_row(scope, &answers)) != NULL) {
+        Datum *twin = u64map_get(by_pid, (uint32_t)row[COLUMN_PID].int32);
+        if (!twin)
+            array_push(scope, &rows, row);
+        else if (is_in_state(twin, "idle") &&
+                 (!row[COLUMN_TRANSACTION_START].is_null ||
+                  row[COLUMN_QUERY_START].int64 > twin[COLUMN_QUERY_START].int64))
+            memcpy(twin, row, COLUMNS_COUNT * sizeof *row);
+    }
+    return rows;
+}
+
+static void note_remote_wait(Node *node, Datum *row)
+{
+    int32_t pid = row[COLUMN_PID].int32, blocker;
+
+    if (!row[COLUMN_WAIT_TYPE].is_null || !txn_manager_blockers(node->txns, pid, &blocker, 1))
+        return;
+    const char *event = lock_wait_event(txn_manager_locks(node->txns), pid);
+    row[COLUMN_WAIT_TYPE] = text_datum(STR("Lock"));
+    row[COLUMN_WAIT_EVENT] = text_datum(str_from(event ? event : lock_kind_name(LOCK_ROW)));
+}
+
+Status cluster_activity_rows(Ctx *ctx UNUSED, Scope *scope, Session *asks, const Datum *pid,
+                             Datum **out, uint32_t *count)
+{
+    RowList rows = collect(scope, asks->node, pid);
+
+    *count = rows.count;
+    *out = scope_new_array(scope, Datum, (size_t)rows.count * COLUMNS_COUNT + 1);
+    for (size_t i = 0; i < rows.count; i++) {
+        Datum *row = memcpy(*out + i * COLUMNS_COUNT, rows.data[i], COLUMNS_COUNT * sizeof *row);
+        if (activity_is_visible(asks, (Oid)row[COLUMN_ROLE].int64)) {
+            note_remote_wait(asks->node, row);
+            continue;
+        }
+        for (uint32_t k = COLUMN_STATE; k < COLUMNS_COUNT; k++)
+            row[k] = (Datum){.is_null = true};
+        row[COLUMN_QUERY] = text_datum(STR("<insufficient privilege>"));
+    }
+    return OK;
+}
+
+Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate, bool *found)
+{
+    Status st = OK;
+    const NodeControl *control = &asks->node->control;
+    Scope *scope = scope_open(NULL, "sessions");
+    RowList rows = collect(scope, asks->node, &(Datum){.int32 = pid});
+    uint32_t count;
+
+    *found = false;
+    if (rows.count == 0)
+        goto done;
+    TRY(activity_may_stop_role(ctx, asks, (Oid)rows.data[0][COLUMN_ROLE].int64, terminate));
+    const Datum *own =
+        activity_list_rows(scope, asks->node->activity, &(Datum){.int32 = pid}, &count);
+    *found = count == 0 || (control->stop && control->stop(control->arg, pid, terminate));
+    if (count == 0 || is_in_state(own, "idle"))
+        ask(scope, asks->node, terminate ? ASK_TERMINATE : ASK_CANCEL, pid);
+done:
+    scope_close(scope);
+    return st;
+}

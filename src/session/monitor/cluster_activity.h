@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The sessions of the other nodes, for the leader's pg_stat_activity, pg_cancel_backend and
+// pg_terminate_backend. Any thread; asking waits for the network.
+#ifndef DBASPOT_SESSION_MONITOR_CLUSTER_ACTIVITY_H
+#define DBASPOT_SESSION_MONITOR_CLUSTER_ACTIVITY_H
+
+#include "base/bytes.h"
+#include "session/node_state.h"
+
+typedef struct Session Session;
+
+/* The rows of pg_stat_get_activity, for one session or all (NULL). Statements are shown only to
+   members of their roles. A relayed session has one row. */
+Status cluster_activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Datum **out,
+                             uint32_t *count);
+/* Checks privileges and signals the session wherever it runs; *found false: there is none. */
+Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate, bool *found);
+/* On a follower. */
+void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBuf *answer);
+
+#endif

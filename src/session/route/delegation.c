@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A transaction can move to the leader only between statements, so a follower runs a statement
+// only if its plan shows all that it will touch. See delegation.h.
+#include "session/route/delegation.h"
+
+#include "catalog/partition/partition.h"
+#include "catalog/replica.h"
+#include "catalog/table_layout.h"
+#include "catalog/table_shards.h"
+#include "catalog/types/index_method.h"
+#include "os/clock.h"
+#include "session/session_concurrency.h"
+#include "txn/remote.h"
+#include "txn/replica.h"
+
+/* Each nextval() may be a call to the leader. */
+#define SEQUENCE_ROWS_MAX 16u
+#define CATCH_UP_POLL_NS  2000000
+
+typedef struct Survey {
+    const Catalog *catalog;
+    bool needs_leader;
+    bool uses_sequence, has_many_rows;
+    bool removes_keys;
+} Survey;
+
+static const Table *find_table(const Catalog *catalog, Oid oid)
+{
+    const Object *object = catalog_by_oid(catalog, oid);
+
+    return object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
+}
+
+static bool changes_unique_key(const Table *table, const bool *updated)
+{
+    for (uint32_t at = 0; at < table->columns_count; at++) {
+        if ((!updated || updated[at]) &&
+            table_column_is_in_unique_key(table, table->columns[at].id))
+            return true;
+    }
+    return false;
+}
+
+// --- which statements ---------------------------------------------------------------------------
+
+static bool function_needs_leader(const FuncInfo *info)
+{
+    static const char *const local[] = {"random",
+                                        "clock_timestamp",
+                                        "timeofday",
+                                        "gen_random_uuid",
+                                        "nextval",
+                                        "currval",
+                                        "lastval",
+                                        "current_setting",
+                                        "pg_sleep",
+                                        "pg_backend_pid",
+                                        "dbaspot_cluster_node"};
+    static const char *const prefixes[] = {"pg_", "dbaspot_", "txid_"};
+    bool needs = info->volatility == VOLATILE && !info->extension;
+
+    for (size_t i = 0; info->volatility != IMMUTABLE && i < ARRAY_COUNT(prefixes); i++)
+        needs |= strncmp(info->name, prefixes[i], strlen(prefixes[i])) == 0;
+    for (size_t i = 0; needs && i < ARRAY_COUNT(local); i++)
+        needs = strcmp(info->name, local[i]) != 0;
+    return needs;
+}
+
+static void survey_plan(Survey *survey, Plan *plan);
+
+static bool survey_node(void *arg, Expr *expr)
+{
+    Survey *survey = arg;
+
+    if (expr->kind == EXPR_SUBQUERY)
+        survey_plan(survey, expr->subquery.plan);
+    if (expr->kind == EXPR_FUNC && expr->func.info) {
+        survey->needs_leader |= function_needs_leader(expr->func.info);
+        survey->uses_sequence |= strcmp(expr->func.info->name, "nextval") == 0;
+        survey->has_many_rows |= expr->func.info->set != NULL;
+    }
+    return !survey->needs_leader;
+}
+
+static void survey_expr(void *arg, Expr **expr)
+{
+    expr_walk(*expr, survey_node, arg);
+}
+
+static bool removes_keys(const ModifyPlan *modify)
+{
+    const ConflictPlan *conflict = modify->conflict;
+
+    if (modify->kind == MODIFY_INSERT)
+        return conflict && conflict->do_update &&
+               changes_unique_key(modify->table, conflict->updated);
+    return modify->kind != MODIFY_UPDATE || modify->routing ||
+           changes_unique_key(modify->table, modify->updated);
+}
+
+static void survey_plan(Survey *survey, Plan *plan)
+{
+    if (!plan || survey->needs_leader)
+        return;
+    survey->needs_leader = plan->kind == PLAN_VIRTUAL;
+    survey->has_many_rows |=
+        plan->kind == PLAN_SCAN || plan->kind == PLAN_RECURSIVE ||
+        (plan->kind == PLAN_VALUES && plan->values.rows_count > SEQUENCE_ROWS_MAX) ||
+        (plan->kind == PLAN_ROWS && plan->batch.rows_count > SEQUENCE_ROWS_MAX);
+    survey->removes_keys |= plan->kind == PLAN_MODIFY && removes_keys(&plan->modify);
+    plan_each_expr(plan, survey_expr, survey);
+    survey_plan(survey, plan->children[0]);
+    survey_plan(survey, plan->children[1]);
+}
+
+static bool is_readable(const Table *table)
+{
+    return table &&
+           (relation_is_sharded(table->relation_id) || table_layout(table->options).is_reference);
+}
+
+/* Checks that run further statements, or at the commit, stay with the leader. */
+static bool constraints_suit(const Survey *survey, const Table *table)
+{
+    bool suit = !survey->removes_keys || table->referrers_count == 0;
+
+    for (uint32_t i = 0; suit && i < table->indexes_count; i++)
+        suit = !index_is_checked_later(table->indexes[i]);
+    for (uint32_t i = 0; suit && i < table->foreign_keys_count; i++)
+        suit = !table->foreign_keys[i].deferrable &&
+               is_readable(find_table(survey->catalog, table->foreign_keys[i].references));
+    return suit;
+}
+
+static bool is_partitioned(const Catalog *catalog, const Table *table)
+{
+    Scope *scope = scope_open(NULL, "partition key");
+    bool has_key = catalog_partition_key(catalog, scope, table->object.oid) != NULL;
+
+    scope_close(scope);
+    return has_key;
+}
+
+bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
+{
+    Survey survey = {.catalog = session->catalog, .needs_leader = plan->runs_routines};
+
+    survey_plan(&survey, plan->plan);
+    bool suits = !survey.needs_leader && !(survey.uses_sequence && survey.has_many_rows);
+    for (uint32_t i = 0; suits && i < plan->tables_count; i++) {
+        const Table *table = find_table(session->catalog, plan->tables[i]);
+        TableLock mode = plan->table_modes[i];
+        if (!table)
+            continue;
+        suits = (mode < TABLE_ROW_EXCLUSIVE || constraints_suit(&survey, table)) &&
+                ((mode == TABLE_ACCESS_SHARE ? is_readable(table)
+                                             : relation_is_sharded(table->relation_id)) ||
+                 is_partitioned(session->catalog, table));
+    }
+    return suits;
+}
+
+bool delegation_suits_session(const Session *session)
+{
+    return txn_manager_has_shards(session->node->txns) &&
+           session->isolation == ISOLATION_READ_COMMITTED &&
+           settings_bool(session->settings, SETTING_COORDINATE_LOCALLY) &&
+           route_consistency(session) != LINEARIZABLE && !concurrency_is_optimistic(session) &&
+           settings_string(session->settings, SETTING_READ_TIMESTAMP).len == 0;
+}
+
+bool delegation_admits(Session *session, const PlannedStatement *plan)
+{
+    bool is_new = !session_coordinates(session), admits = !is_new;
+
+    for (uint32_t i = 0; !admits && i < plan->tables_count; i++)
+        admits = is_readable(find_table(session->catalog, plan->tables[i]));
+    admits = admits && delegation_suits_session(session) && delegation_suits_plan(session, plan);
+    for (uint32_t i = 0; admits && is_new && i < plan->tables_count; i++)
+        admits = txn_manager_covers(session->node->txns, plan->tables[i]);
+    return admits;
+}
+
+// --- running them -------------------------------------------------------------------------------
+
+bool delegation_reaches_shards(const Session *session, const PlannedStatement *plan)
+{
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        if (table_reaches_shards(session->catalog, plan->tables[i], false))
+            return true;
+    }
+    return plan->runs_routines && txn_manager_has_shards(session->node->txns);
+}
+
+/* A commit in one set shows in the home group's log only with the next tick. */
+static Status await_own_commits(Session *session)
+{
+    Status st = OK;
+    int64_t deadline_ns = session_deadline_of(session, SETTING_CLUSTER_TIMEOUT);
+    Event never;
+
+    event_init(&never);
+    exec_pool_wait_begin(session->node->pool);
+    while (storage_durable_ts(session->node->storage) < session->routing.shard_ts) {
+        TRY(ctx_check_cancel(&session->ctx));
+        if (clock_mono_ns() > deadline_ns)
+            FAIL(&session->ctx, E_CANNOT_CONNECT_NOW,
+                 "this node is behind what the session has seen");
+        event_wait_until(&never, clock_mono_ns() + CATCH_UP_POLL_NS);
+    }
+    catalog_begin_statement(session->catalog);
+done:
+    exec_pool_wait_end(session->node->pool);
+    return st;
+}
+
+static Status pin_for_replicas(Session *session, const PlannedStatement *plan, bool on_pool)
+{
+    Status st = OK;
+    Routing *routing = &session->routing;
+
+    if (txn_has_read_snapshot(session->txn))
+        return OK;
+    if (session->isolation != ISOLATION_READ_COMMITTED ||
+        delegation_reaches_shards(session, plan)) {
+        if (txn_snapshot_ts(session->txn) < routing->shard_ts)
+            TRY(on_pool ? await_own_commits(session) : STATUS_TO_POOL);
+        Timestamp defined_ts = catalog_commit_ts(session->catalog);
+        if (route_consistency(session) == EVENTUAL)
+            txn_lower_pin(session->txn, MAX(defined_ts, MAX(routing->seen_ts, routing->shard_ts)));
+    }
+    Timestamp read_ts = txn_snapshot_ts(session->txn);
+    if (plan->tables_count)
+        routing->seen_ts = MAX(routing->seen_ts, read_ts);
+done:
+    return st;
+}
+
+Status delegation_enter(Session *session, const PlannedStatement *plan, bool on_pool)
+{
+    Txn *txn = session->txn;
+
+    if (!txn_is_pinned(txn))
+        return txn_is_delegated(txn) ? storage_leader_changed(&session->ctx) : OK;
+    if (!session->routing.delegates || txn_isolation(txn) != ISOLATION_READ_COMMITTED)
+        return txn_manager_has_shards(session->node->txns)
+                   ? pin_for_replicas(session, plan, on_pool)
+                   : OK;
+    if (!txn_is_delegated(txn))
+        txn_delegate(txn);
+    concurrency_choose(session);
+    return on_pool ? OK : STATUS_TO_POOL;
+}
+
+Status delegation_validate(Session *session)
+{
+    bool is_valid = true;
+    Status st = txn_validate_pin(&session->ctx, session->txn, &is_valid);
+
+    if (st == OK && !is_valid)
+        catalog_begin_statement(session->catalog);
+    return st;
+}
+
+/* A statement that locks exactly the one row that it reads, by its key. */
+static RowOp expected_row(const PlannedStatement *statement)
+{
+    const Plan *plan = statement->plan;
+    uint32_t nodes = 1;
+    RowOp fetch = {0};
+
+    for (; plan->kind != PLAN_SCAN && plan->children[0]; plan = plan->children[0], nodes++) {
+        const ModifyPlan *modify = plan->kind == PLAN_MODIFY ? &plan->modify : NULL;
+        if (modify && (modify->kind == MODIFY_UPDATE || modify->kind == MODIFY_DELETE))
+            fetch = (RowOp){.kind = ROW_OP_FETCH,
+                            .mode = removes_keys(modify) ? ROW_UPDATE : ROW_NO_KEY_UPDATE};
+        else if (plan->kind == PLAN_LOCK_ROWS && !plan->lock_rows.nowait &&
+                 !plan->lock_rows.skip_locked && plan->lock_rows.mode != ROW_KEY_SHARE)
+            fetch = (RowOp){.kind = ROW_OP_FETCH_DURABLE, .mode = plan->lock_rows.mode};
+        else if (plan->kind != PLAN_PROJECT)
+            return (RowOp){0};
+    }
+    if (plan->kind != PLAN_SCAN || nodes != statement->nodes_count || statement->runs_routines ||
+        !plan->scan.unique_match || plan->scan.method != SCAN_KEY_RANGE || plan->scan.filters.count)
+        return (RowOp){0};
+    fetch.relation = plan->scan.table->relation_id;
+    return fetch;
+}
+
+Status delegation_begin(Session *session, Scope *scope, const PlannedStatement *plan,
+                        bool holds_rows)
+{
+    ARRAY(RelationId) relations = {0};
+
+    if (!plan->reads_only && txn_isolation(session->txn) == ISOLATION_READ_COMMITTED)
+        txn_expect_row(session->txn, expected_row(plan));
+    if (!session_coordinates(session))
+        return OK;
+    if (plan->catalog_version != session->routing.admitted_version &&
+        !delegation_suits_plan(session, plan))
+        return error_raise(&session->ctx, E_SERIALIZATION_FAILURE,
+                           "could not serialize access due to a concurrent schema change");
+    for (uint32_t i = 0; i < plan->tables_count; i++) {
+        const Table *table = find_table(session->catalog, plan->tables[i]);
+        RelationId *ids = NULL;
+        uint32_t count = table && relation_is_sharded(table->relation_id)
+                             ? table_relations(scope, table, &ids)
+                             : 0;
+        for (uint32_t k = 0; k < count; k++)
+            array_push(scope, &relations, ids[k]);
+    }
+    return txn_begin_delegated_statement(
+        &session->ctx, session->txn,
+        &(DelegatedStatement){relations.data, relations.count, holds_rows});
+}

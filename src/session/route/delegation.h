@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Statements on sharded tables that a follower runs itself: as their coordinator (txn/delegated.h),
+// or at `eventual` consistency on the nearest replicas. Private to this layer.
+#ifndef DBASPOT_SESSION_ROUTE_DELEGATION_H
+#define DBASPOT_SESSION_ROUTE_DELEGATION_H
+
+#include "session/session_int.h"
+#include "txn/delegated.h"
+
+/* Whether the session's state and settings let this node coordinate its transaction. */
+bool delegation_suits_session(const Session *session);
+/* Whether the statement needs nothing that only the leader has. The plan may be unoptimised. */
+bool delegation_suits_plan(const Session *session, const PlannedStatement *plan);
+/* Both, and the node holds a delegation for its tables or the transaction is delegated already. */
+bool delegation_admits(Session *session, const PlannedStatement *plan);
+
+/* Whether it may read a sharded table. */
+bool delegation_reaches_shards(const Session *session, const PlannedStatement *plan);
+
+/* The steps of a planned statement in a cluster. The first comes before its table locks and may
+   return STATUS_TO_POOL; the second follows them and may pin a newer catalog. */
+Status delegation_enter(Session *session, const PlannedStatement *plan, bool on_pool);
+Status delegation_validate(Session *session);
+/* After txn_statement_begin. With `holds_rows`, nothing is sent before the statement has ended. */
+Status delegation_begin(Session *session, Scope *scope, const PlannedStatement *plan,
+                        bool holds_rows);
+
+static inline bool session_coordinates(const Session *session)
+{
+    return session->txn && txn_is_delegated(session->txn);
+}
+
+#endif

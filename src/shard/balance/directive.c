@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sending, forwarding and following a directive.
+// See directive.h.
+#include "shard/balance/directive.h"
+
+#include "shard/delegate/delegate.h"
+#include "shard/set/replicas.h"
+
+#define ANSWER_NS   (2000 * SHARD_MS_NS)
+/* A replica that is further behind no longer holds back the node's eventual reads. */
+#define SAFE_LAG_TS ((Timestamp)5000000 << TIMESTAMP_COUNTER_BITS)
+
+bool node_set_has(const NodeSet *set, NodeId id)
+{
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (set->ids[i] == id)
+            return true;
+    }
+    return false;
+}
+
+static void node_set_encode(StrBuf *out, const NodeSet *set)
+{
+    bytes_put_u8(out, (uint8_t)set->count);
+    strbuf_append(out, set->ids, set->count * sizeof *set->ids);
+}
+
+static void node_set_decode(ByteReader *reader, NodeSet *out)
+{
+    uint32_t count = bytes_take_u8(reader);
+
+    reader->bad |= count > MEMBERS_MAX;
+    for (out->count = 0; !reader->bad && out->count < count; out->count++)
+        out->ids[out->count] = bytes_take_u32(reader);
+}
+
+void directive_encode(StrBuf *out, const Directive *directive)
+{
+    bytes_put_u64(out, directive->horizon);
+    bytes_put_u64(out, directive->tick_ts);
+    bytes_put_u64(out, directive->reach_ts);
+    node_set_encode(out, &directive->unreachable);
+    bytes_put_str(out, directive->sizes);
+    set_table_encode(out, &directive->table);
+    strbuf_append(out, directive->leaders + 1, directive->table.last * sizeof(NodeId));
+}
+
+void directive_decode(ByteReader *reader, Directive *out)
+{
+    out->horizon = bytes_take_u64(reader);
+    out->tick_ts = bytes_take_u64(reader);
+    out->reach_ts = bytes_take_u64(reader);
+    node_set_decode(reader, &out->unreachable);
+    out->sizes = bytes_take_str(reader);
+    set_table_decode(reader, &out->table);
+    for (SetId id = 1; !reader->bad && id <= out->table.last; id++)
+        out->leaders[id] = bytes_take_u32(reader);
+}
+
+// --- sending ------------------------------------------------------------------------------------
+
+/* Each of the nodes forwards to its entry of `further`, which may be NULL. */
+static void send_to(Call pattern, const NodeSet *nodes, const NodeSet *further, Str directive,
+                    StrBuf *answers)
+{
+    Call calls[MEMBERS_MAX];
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        calls[i] = pattern;
+        node_set_encode(call_begin(&calls[i], CALL_DIRECT), further ? &further[i] : &(NodeSet){0});
+        strbuf_append_str(&calls[i].request, directive);
+        call_send(&calls[i], nodes->ids[i]);
+    }
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        if (call_receive(&ctx, &calls[i]) == CALL_OK)
+            strbuf_append_str(answers, calls[i].reply.rest);
+        call_close(&calls[i]);
+    }
+    ctx_free(&ctx);
+}
+
+static bool share_region(MemberTable *members, NodeId a, NodeId b)
+{
+    const Member *first = members_find(members, a), *second = members_find(members, b);
+
+    return first && second && strcmp(first->profile.region, second->profile.region) == 0;
+}
+
+/* The position in `called` of the node that should forward to `id`; called->count: none. */
+static uint32_t find_forwarder(MemberTable *members, const NodeSet *called, NodeId self, NodeId id,
+                               bool is_unreachable)
+{
+    uint32_t found = called->count;
+
+    if (!is_unreachable && share_region(members, self, id))
+        return found;
+    for (uint32_t i = 0; i < called->count; i++) {
+        if (called->ids[i] != self && share_region(members, called->ids[i], id))
+            return i;
+        found = is_unreachable && called->ids[i] != self ? i : found;
+    }
+    return found;
+}
+
+void directive_broadcast(Coordinator *self, const Directive *directive, StrBuf *answers)
+{
+    NodeId own = shard_home_view(self->service).self;
+    NodeSet called = {0}, further[MEMBERS_MAX] = {0};
+    Health health[MEMBERS_MAX];
+    MemberTable members;
+    StrBuf encoded = {0};
+
+    cluster_members(*self->service->home, &members, health);
+    for (uint32_t i = 0; i < 2 * members.count; i++) { /* the reachable ones first */
+        NodeId id = members.members[i % members.count].id;
+        bool is_unreachable = node_set_has(&directive->unreachable, id);
+        if (is_unreachable != (i >= members.count))
+            continue;
+        uint32_t at = find_forwarder(&members, &called, own, id, is_unreachable);
+        NodeSet *list = at < called.count ? &further[at] : &called;
+        list->ids[list->count++] = id;
+    }
+    directive_encode(&encoded, directive);
+    send_to(coordinator_call(self, ANSWER_NS), &called, further, strbuf_str(&encoded), answers);
+    strbuf_free(&encoded);
+}
+
+// --- following ----------------------------------------------------------------------------------
+
+static NodeId nearest_replica(Coordinator *self, MemberTable *members, const NodeList *replicas)
+{
+    NodeId own = shard_home_view(self->service).self;
+
+    if (node_list_has(replicas, own))
+        return own;
+    for (uint32_t i = 0; i < replicas->count; i++) {
+        NodeId id = replicas->ids[(i + own) % replicas->count];
+        if (share_region(members, own, id) && cluster_is_live(*self->service->home, id))
+            return id;
+    }
+    return 0;
+}
+
+static void learn_placement(Coordinator *self, const Directive *directive)
+{
+    ClusterView view = shard_home_view(self->service);
+    Health health[MEMBERS_MAX];
+    MemberTable members;
+
+    cluster_members(*self->service->home, &members, health);
+    coordinator_install_table(self, &directive->table);
+    self->is_far_from_home = !share_region(&members, view.self, view.leader);
+    for (SetId id = 1; id <= directive->table.last; id++) {
+        if (directive->leaders[id])
+            self->leaders[id] = directive->leaders[id];
+        self->is_led_nearby[id] = share_region(&members, view.self, self->leaders[id]);
+        self->nearest[id] = nearest_replica(self, &members, &directive->table.sets[id].members);
+    }
+    status_decode_sizes(self, directive->sizes);
+}
+
+/* Returns the node's horizon. */
+static Timestamp follow(Coordinator *self, const Directive *directive)
+{
+    Storage *storage = self->node->storage;
+    int64_t deadline_ns = clock_mono_ns() + ANSWER_NS / 4;
+
+    learn_placement(self, directive);
+    while (storage_durable_ts(storage) < directive->reach_ts && clock_mono_ns() < deadline_ns &&
+           coordinator_rest(self, SHARD_MS_NS)) {
+    }
+    Timestamp home_ts = storage_durable_ts(storage);
+    Timestamp safe_ts = replicas_applied_ts(self->service->replicas);
+    /* Replicas on other nodes have probably reached the last tick but one. */
+    safe_ts = MIN(safe_ts, self->ticks_ts[0]);
+    self->ticks_ts[0] = atomic_exchange(&self->ticks_ts[1], directive->tick_ts);
+    safe_ts =
+        MAX(MAX(safe_ts, home_ts - SAFE_LAG_TS), MAX(directive->horizon, directive->reach_ts));
+    txn_manager_raise_safe_ts(self->node->txns, MAX(MIN(safe_ts, home_ts), self->attached_ts));
+    Timestamp horizon = txn_manager_horizon(self->node->txns),
+              read_ts = holder_horizon(self->holder);
+    return MIN(horizon, read_ts);
+}
+
+Status directive_serve(Ctx *ctx, Served *call)
+{
+    ShardService *service = call->service;
+    Directive *directive = scope_new(call->scope, Directive);
+    StrBuf answer = {0};
+    NodeSet further;
+
+    node_set_decode(&call->body, &further);
+    Str encoded = call->body.rest;
+    directive_decode(&call->body, directive);
+    if (call->body.bad)
+        return call_check(ctx, &call->body);
+    Coordinator *self = shard_borrow_node(service);
+    bool follows = self && shard_home_view(service).role == CLUSTER_FOLLOWING;
+    bytes_put_u64(&answer, follows ? follow(self, directive) : TIMESTAMP_MAX);
+    if (self)
+        shard_return_coordinator(service);
+    shard_raise(&service->horizon, directive->horizon);
+    shard_raise(&service->tick_ts, directive->tick_ts);
+    bytes_put_u8(&answer, settings_int(service->settings, SETTING_NODE_ROLE) == 0);
+    replicas_direct(service->replicas, directive, &answer);
+    bytes_put_u32(call->reply, shard_home_view(service).self);
+    bytes_put_str(call->reply, strbuf_str(&answer));
+    strbuf_free(&answer);
+    send_to((Call){.service = service, .deadline_ns = clock_mono_ns() + ANSWER_NS / 2}, &further,
+            NULL, encoded, call->reply);
+    return OK;
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the home leader tells all nodes in each round, and their answers. It calls the nodes of its
+// own region, and one node in each other region, which calls the rest there and returns their
+// answers together. A node that it cannot reach is called through another in the same way.
+#ifndef DBASPOT_SHARD_BALANCE_DIRECTIVE_H
+#define DBASPOT_SHARD_BALANCE_DIRECTIVE_H
+
+#include "shard/coord/coordinator.h"
+
+typedef struct NodeSet {
+    uint32_t count;
+    NodeId ids[MEMBERS_MAX];
+} NodeSet;
+
+typedef struct Directive {
+    Timestamp horizon;
+    Timestamp tick_ts;  /* every set should log a record at or above it */
+    Timestamp reach_ts; /* the node should first catch up with the home group until there */
+    NodeSet unreachable;
+    SetTable table;
+    NodeId leaders[SETS_MAX];
+    Str sizes; /* see status_encode_sizes; may be empty */
+} Directive;
+
+bool node_set_has(const NodeSet *set, NodeId id);
+void directive_encode(StrBuf *out, const Directive *directive);
+void directive_decode(ByteReader *reader, Directive *out);
+/* Appends (node, answer) for each node that answers. An answer is the node's horizon, whether it
+   stores shards, and (set, SetReport) for the sets that it leads. */
+void directive_broadcast(Coordinator *self, const Directive *directive, StrBuf *answers);
+
+#endif

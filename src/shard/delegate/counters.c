@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Row ids and sequence values for a follower's transactions. The leader hands out blocks, which the
+// follower's sessions share until the epoch ends. A sequence's block is its CACHE.
+#include "catalog/sequence.h"
+#include "shard/delegate/delegate.h"
+
+#define ROW_IDS_BLOCK   4096u
+#define BLOCK_COUNT_MAX 65536u
+#define SEQUENCE_BIT    (UINT64_C(1) << 32)
+
+typedef struct Block {
+    uint64_t next, step, count; /* in two's complement */
+} Block;
+
+/* Stops where another session's value or a cycle breaks the series, which leaves a gap. */
+static Status draw_values(Ctx *ctx, Served *call, Oid oid, uint64_t count, Block *out)
+{
+    Status st = OK;
+    Node *node = call->coordinator->node;
+    const Object *object = catalog_by_oid(catalog_open(node->catalogs, call->scope, 0, NULL), oid);
+    int64_t value;
+
+    if (!object || object->kind != OBJECT_SEQUENCE)
+        FAIL(ctx, E_UNDEFINED_TABLE, "could not open relation with OID %u", oid);
+    const Sequence *sequence = (const Sequence *)object;
+    TRY(sequence_next(ctx, node->catalogs, sequence, &value));
+    *out = (Block){(uint64_t)value, (uint64_t)sequence->increment, 1};
+    while (out->count < count && sequence_next(ctx, node->catalogs, sequence, &value) == OK &&
+           (uint64_t)value == out->next + out->count * out->step)
+        out->count++;
+    error_clear(ctx);
+    if (storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage)) != OK) {
+        error_clear(ctx);
+        return storage_leader_changed(ctx);
+    }
+done:
+    return st;
+}
+
+static Status draw_row_ids(Ctx *ctx, Node *node, RelationId relation, uint64_t count, Block *out)
+{
+    Status st = OK;
+    const Snapshot *snapshot;
+    Txn *txn = NULL;
+
+    *out = (Block){.step = 1, .count = count};
+    TRY(txn_begin(ctx, node->txns, &(TxnOptions){0}, &txn));
+    TRY(txn_statement_begin(ctx, txn, false, &snapshot));
+    TRY(txn_take_row_ids(ctx, txn, relation, count, &out->next));
+done:
+    if (txn)
+        txn_abort(txn);
+    return st;
+}
+
+Status counters_serve_draw(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    uint64_t key = bytes_take_u64(&call->body), count = bytes_take_u32(&call->body);
+    Block block = {0};
+
+    TRY(call_check(ctx, &call->body));
+    TRY(key & SEQUENCE_BIT
+            ? draw_values(ctx, call, (Oid)key, MIN(count, BLOCK_COUNT_MAX), &block)
+            : draw_row_ids(ctx, call->coordinator->node, (RelationId)key, count, &block));
+    bytes_put_u64(call->reply, block.next);
+    bytes_put_u64(call->reply, block.step);
+    bytes_put_u64(call->reply, block.count);
+done:
+    return st;
+}
+
+// --- on the follower ----------------------------------------------------------------------------
+
+static Block *block_locked(RemoteTxn *self, uint64_t key)
+{
+    Holder *holder = self->coordinator->holder;
+
+    if (!delegated_is_covered_locked(self))
+        return NULL;
+    if (!u64map_get(holder->blocks, key))
+        u64map_put(holder->blocks, key, scope_new(holder->scope, Block));
+    return u64map_get(holder->blocks, key);
+}
+
+static bool take_from(Block *block, uint64_t count, uint64_t *first)
+{
+    if (!block || block->count < count)
+        return false;
+    *first = block->next;
+    block->next += count * block->step;
+    block->count -= count;
+    return true;
+}
+
+static Status take(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count, uint64_t block_count,
+                   uint64_t *first)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+    Call *call = &self->delegated.call;
+
+    TRY(remote_enter(ctx, self));
+    mutex_lock(&holder->mutex);
+    Block *shared = block_locked(self, key);
+    bool is_taken = take_from(shared, count, first);
+    mutex_unlock(&holder->mutex);
+    if (is_taken)
+        goto done;
+    bytes_put_u64(call_begin(call, CALL_DRAW), key);
+    bytes_put_u32(&call->request,
+                  (uint32_t)MAX(count, shared ? MIN(block_count, BLOCK_COUNT_MAX) : 0));
+    TRY(delegated_call(ctx, self, NULL));
+    Block block = {.next = bytes_take_u64(&call->reply)};
+    block.step = bytes_take_u64(&call->reply);
+    block.count = bytes_take_u64(&call->reply);
+    call->reply.bad |= !take_from(&block, count, first);
+    TRY(call_check(ctx, &call->reply));
+    mutex_lock(&holder->mutex);
+    shared = block_locked(self, key);
+    if (shared && block.count)
+        *shared = block;
+    mutex_unlock(&holder->mutex);
+done:
+    return remote_leave(self, st);
+}
+
+Status delegated_take_row_ids(Ctx *ctx, RemoteTxn *self, RelationId relation, uint64_t count,
+                              uint64_t *first)
+{
+    return take(ctx, self, relation, count, ROW_IDS_BLOCK, first);
+}
+
+Status delegated_next_value(Ctx *ctx, RemoteTxn *self, uint32_t sequence, int64_t cache,
+                            int64_t *out)
+{
+    return take(ctx, self, SEQUENCE_BIT | sequence, 1, (uint64_t)cache, (uint64_t *)out);
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Delegation: the home leader lets followers coordinate transactions without asking it. For one
+// epoch it holds weak locks on their behalf and keeps all definitions unchanged. A conflicting lock
+// request ends the epoch, and the locks of the followers' open transactions pass to proxies here.
+// tests/shard/delegation.pml is the model. Thread-safe.
+#ifndef DBASPOT_SHARD_DELEGATE_DELEGATE_H
+#define DBASPOT_SHARD_DELEGATE_DELEGATE_H
+
+#include "shard/coord/remote_txn.h"
+#include "txn/delegated.h"
+
+/* A grant is valid for this long after it was requested. */
+#define DELEGATION_NS (800 * SHARD_MS_NS)
+#define RENEWAL_NS    (100 * SHARD_MS_NS)
+
+/* The leader's stand-in for a follower's transaction. */
+typedef struct Proxy {
+    struct Proxy *next;
+    NodeId node;
+    uint64_t number;
+    size_t locks_bytes; /* of the claim that it has taken over */
+    LockOwner owner;
+    uint32_t users; /* calls under way */
+    int64_t confirmed_ns, reported_ns;
+    RemoteWait wait;
+    OpenCommit commit; /* name zero: none */
+} Proxy;
+
+typedef struct Grantee {
+    NodeId node;
+    int64_t until_ns; /* boot time */
+    Timestamp limit_ts;
+} Grantee;
+
+/* The leader's side. */
+typedef struct Grantor {
+    Coordinator *coordinator;
+    Thread thread;
+    _Atomic Timestamp clock_offset, issued_ts, limit_ts;
+    _Atomic uint32_t obligations; /* proxies, and one for an epoch */
+
+    Mutex signal_mutex; /* taken last, also by the lock table */
+    Condition signal;
+    _Atomic bool is_recalled, is_wanted;
+
+    Mutex mutex;     /* guards the rest */
+    Timestamp epoch; /* the commit that began it; 0: none */
+    LockOwner owner;
+    StrBuf cover, missed; /* lock lists: what followers may take, and what was busy */
+    uint32_t grantees_count;
+    Grantee grantees[MEMBERS_MAX];
+    Proxy *proxies;
+} Grantor;
+
+/* A follower's side. */
+typedef struct Holder {
+    Coordinator *coordinator;
+    Thread thread;
+    _Atomic Timestamp floor_ts; /* at or above all that its sessions have seen */
+
+    Mutex mutex; /* guards the rest, and the claims of its transactions */
+    Condition changed, committed;
+    bool is_running, has_news;
+    int64_t used_ns, suspended_until_ns;
+    uint64_t term;
+    Timestamp epoch, recalled_epoch;
+    int64_t until_ns; /* boot time */
+    Timestamp clock_offset, limit_ts;
+    Scope *scope;   /* of the epoch */
+    U64Map *cover;  /* the locks that need no call */
+    U64Map *blocks; /* of row ids and sequence values */
+    uint64_t numbers_count;
+    RemoteTxn *txns;
+    uint32_t committing; /* one-phase commits in flight */
+    bool has_doubts;     /* one of this epoch got no answer */
+} Holder;
+
+extern const DelegationOps delegation_ops;
+
+/* clock.c. The leader's clock, raised to `ts` first; every timestamp that leaves it goes through
+   here (SHARD-8). */
+Timestamp delegation_clock(Coordinator *self, Timestamp ts);
+void delegation_start_clock(Coordinator *self, Timestamp ts);
+void delegation_publish_clock(void *coordinator);
+/* A follower's elapsed time, which runs slower than the leader's can. */
+Timestamp delegation_slow_time(void);
+
+/* grantor.c */
+Grantor *grantor_new(Coordinator *coordinator);
+/* `inherits`: an earlier leader may have granted delegations. */
+Status grantor_start(Ctx *ctx, Grantor *self, bool inherits);
+void grantor_stop(Grantor *self);
+
+/* proxies.c. Both return false or NULL if the claim's locks have been lost. */
+bool proxies_take_locks_locked(Grantor *self, const Claim *claim, LockOwner *owner);
+Proxy *proxies_ensure_locked(Grantor *self, const Claim *claim);
+/* Drops the node's proxies up to `newest`, except those whose numbers are in `open`. */
+void proxies_confirm_locked(Grantor *self, NodeId node, uint64_t newest, Str open);
+/* Drops those of nodes that are down, or silent since then. */
+void proxies_expire_locked(Grantor *self, int64_t since_ns);
+
+/* holder.c */
+Holder *holder_new(Coordinator *coordinator);
+void holder_stop(Holder *self);
+bool holder_is_valid_locked(const Holder *self);
+bool holder_covers_locked(const Holder *self, const LockTag *tag, uint8_t mode);
+bool holder_covers(void *coordinator, uint32_t table);
+/* At or below the leader's clock. */
+Timestamp holder_now_locked(const Holder *self);
+/* A set was out of reach: new transactions go to the leader for a while. */
+void holder_suspend(Holder *self);
+void holder_add(Holder *self, RemoteTxn *txn);
+void holder_remove(Holder *self, RemoteTxn *txn);
+void holder_release_departed(RemoteTxn *txn);
+/* The least timestamp that its transactions read at. */
+Timestamp holder_horizon(Holder *self);
+
+/* delegated_txn.c */
+/* Whether the present delegation protects all its locks. */
+bool delegated_is_covered_locked(RemoteTxn *self);
+/* A call to the leader that begins with the claim. The second function raises 40001 without a
+ * reply. */
+StrBuf *delegated_request(RemoteTxn *self, CallKind kind);
+Status delegated_call(Ctx *ctx, RemoteTxn *self, CallResult *result);
+/* `result` NULL: the wait has ended. E_DEADLOCK if it is the victim. */
+Status delegated_report_wait(Ctx *ctx, RemoteTxn *self, SetId set, const RowsResult *result);
+/* Around a one-phase commit; false: it must go through the leader. */
+bool delegated_begin_commit(RemoteTxn *self, CommitWindow *out);
+void delegated_end_commit(RemoteTxn *self, bool is_in_doubt);
+
+/* read_time.c */
+Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement);
+
+/* counters.c */
+Status delegated_take_row_ids(Ctx *ctx, RemoteTxn *self, RelationId relation, uint64_t count,
+                              uint64_t *first);
+Status delegated_next_value(Ctx *ctx, RemoteTxn *self, uint32_t sequence, int64_t cache,
+                            int64_t *out);
+
+/* transfer.c */
+void transfer_depart(RemoteTxn *self, StrBuf *out);
+void transfer_arrive(RemoteTxn *self, ByteReader *state);
+Status transfer_adopt(Ctx *ctx, RemoteTxn *self);
+
+#endif

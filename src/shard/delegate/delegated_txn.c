@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A follower's transaction towards the leader. While its epoch lasts, a lock is only added to its
+// claim. Afterwards its proxy takes each lock, and each statement asks for a snapshot.
+#include "shard/delegate/delegate.h"
+
+bool delegated_is_covered_locked(RemoteTxn *self)
+{
+    const Holder *holder = self->coordinator->holder;
+    Claim *claim = &self->delegated.claim;
+
+    if (!holder_is_valid_locked(holder) || claim->term != holder->term)
+        return false;
+    if (claim->locks.len == 0 && !self->delegated.has_proxy)
+        claim->epoch = holder->epoch;
+    return claim->epoch == holder->epoch;
+}
+
+StrBuf *delegated_request(RemoteTxn *self, CallKind kind)
+{
+    Holder *holder = self->coordinator->holder;
+    StrBuf *request = call_begin(&self->delegated.call, kind);
+
+    mutex_lock(&holder->mutex);
+    self->delegated.has_proxy = true;
+    claim_encode(request, &self->delegated.claim);
+    mutex_unlock(&holder->mutex);
+    return request;
+}
+
+Status delegated_call(Ctx *ctx, RemoteTxn *self, CallResult *result)
+{
+    ClusterView view = shard_home_view(self->coordinator->service);
+    Call *call = &self->delegated.call;
+    CallResult outcome = CALL_REFUSED;
+
+    if (view.term == self->delegated.claim.term && view.leader) {
+        remote_block(self);
+        call->deadline_ns = clock_mono_ns() + self->coordinator->service->timeout_ns;
+        call_send(call, view.leader);
+        outcome = call_receive(ctx, call);
+    }
+    if (result)
+        *result = outcome;
+    return outcome == CALL_OK       ? OK
+           : outcome == CALL_FAILED ? ctx->error.status
+                                    : storage_leader_changed(ctx);
+}
+
+// --- locks --------------------------------------------------------------------------------------
+
+/* The term must be the same, or the timestamp could have been reached by other commits. */
+static Status catch_up(Ctx *ctx, RemoteTxn *self, Timestamp ts)
+{
+    Status st = OK;
+    const Coordinator *coordinator = self->coordinator;
+    int64_t deadline_ns = clock_mono_ns() + coordinator->service->timeout_ns;
+
+    if (storage_durable_ts(coordinator->node->storage) < ts)
+        cluster_request_barrier(*coordinator->service->home); /* applies without delay */
+    for (;; shard_sleep(SHARD_MS_NS / 4)) {
+        bool has_reached = storage_durable_ts(coordinator->node->storage) >= ts;
+        if (!coordinator->is_active ||
+            coordinator_term(coordinator) != self->delegated.claim.term ||
+            clock_mono_ns() > deadline_ns)
+            return storage_leader_changed(ctx);
+        if (has_reached)
+            return OK;
+        TRY(ctx_check_cancel(ctx));
+    }
+done:
+    return st;
+}
+
+/* `tag` may be NULL. Afterwards this node has all commits of the home group up to *clock_ts. */
+static Status lock_at_leader(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode,
+                             Timestamp *clock_ts)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+    ByteReader *reply = &self->delegated.call.reply;
+
+    for (int64_t since_ns = clock_mono_ns();;) {
+        StrBuf *request = delegated_request(self, CALL_LOCK);
+        if (tag)
+            lock_item_encode(request, tag, mode);
+        TRY(delegated_call(ctx, self, NULL));
+        mutex_lock(&holder->mutex);
+        self->delegated.claim.epoch = 0;
+        mutex_unlock(&holder->mutex);
+        if (reply->rest.len)
+            break;
+        TRY(remote_keep_waiting(ctx, self, since_ns));
+    }
+    *clock_ts = bytes_take_u64(reply);
+    Timestamp installed_ts = bytes_take_u64(reply);
+    TRY(call_check(ctx, reply));
+    TRY(catch_up(ctx, self, installed_ts));
+done:
+    return st;
+}
+
+/* Also called inside other operations, so it does not enter; only the session's thread locks. */
+static Status lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+    Timestamp clock_ts;
+
+    mutex_lock(&holder->mutex);
+    if (!delegated_is_covered_locked(self) || !holder_covers_locked(holder, tag, mode)) {
+        mutex_unlock(&holder->mutex);
+        st = lock_at_leader(ctx, self, tag, mode, &clock_ts);
+        remote_unblock(self);
+        mutex_lock(&holder->mutex);
+    }
+    if (st == OK)
+        lock_item_encode(&self->delegated.locks, tag, mode);
+    self->delegated.claim.locks = strbuf_str(&self->delegated.locks);
+    mutex_unlock(&holder->mutex);
+    return st;
+}
+
+static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool *is_valid)
+{
+    Status st = OK;
+    Holder *holder = self->coordinator->holder;
+
+    TRY(remote_enter(ctx, self));
+    mutex_lock(&holder->mutex);
+    bool is_covered = delegated_is_covered_locked(self);
+    *is_valid = is_covered && txn_profile(self->txn).snapshot->read_ts >= holder->epoch;
+    mutex_unlock(&holder->mutex);
+    self->delegated.leader_ts = 0;
+    if (!is_covered)
+        TRY(lock_at_leader(ctx, self, NULL, 0, &self->delegated.leader_ts));
+done:
+    return remote_leave(self, st);
+}
+
+Status delegated_report_wait(Ctx *ctx, RemoteTxn *self, SetId set, const RowsResult *result)
+{
+    if (!result && !self->delegated.has_reported_wait)
+        return OK;
+    StrBuf *request = delegated_request(self, CALL_WAIT);
+    self->delegated.has_reported_wait = result != NULL;
+    if (result) {
+        bytes_put_u32(request, set);
+        rows_result_encode(request, result);
+    }
+    return delegated_call(ctx, self, NULL);
+}
+
+// --- commits ------------------------------------------------------------------------------------
+
+bool delegated_begin_commit(RemoteTxn *self, CommitWindow *out)
+{
+    Holder *holder = self->coordinator->holder;
+
+    mutex_lock(&holder->mutex);
+    Timestamp floor_ts = holder->floor_ts, now_ts = holder_now_locked(holder);
+    bool may_commit = delegated_is_covered_locked(self);
+    holder->committing += may_commit;
+    *out = (CommitWindow){.floor_ts = MAX(floor_ts, holder->epoch),
+                          .now_ts = now_ts,
+                          .limit_ts = MIN(holder->limit_ts, now_ts + WINDOW_TS)};
+    mutex_unlock(&holder->mutex);
+    return may_commit;
+}
+
+void delegated_end_commit(RemoteTxn *self, bool is_in_doubt)
+{
+    Holder *holder = self->coordinator->holder;
+
+    mutex_lock(&holder->mutex);
+    holder->has_doubts |= is_in_doubt;
+    if (--holder->committing == 0)
+        condition_broadcast(&holder->committed);
+    mutex_unlock(&holder->mutex);
+}
+
+static Timestamp newest_ts(void *arg)
+{
+    Coordinator *self = arg;
+
+    if (self->is_leading) /* the session takes this timestamp to another node */
+        delegation_clock(self, storage_installed_ts(self->node->storage));
+    return self->is_leading ? txn_manager_published_ts(self->node->txns) : self->holder->floor_ts;
+}
+
+static void observe(void *coordinator, Timestamp ts)
+{
+    shard_raise(&((Coordinator *)coordinator)->holder->floor_ts, ts);
+}
+
+const DelegationOps delegation_ops = {
+    .publish_clock = delegation_publish_clock,
+    .covers = holder_covers,
+    .lock = lock,
+    .validate_pin = validate_pin,
+    .begin_statement = delegated_begin_statement,
+    .take_row_ids = delegated_take_row_ids,
+    .next_value = delegated_next_value,
+    .depart = transfer_depart,
+    .release_departed = holder_release_departed,
+    .arrive = transfer_arrive,
+    .adopt = transfer_adopt,
+    .newest_ts = newest_ts,
+    .observe = observe,
+};

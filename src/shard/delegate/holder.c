@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A follower's delegation, and the thread that renews it while sessions use it. Each renewal also
+// tells the leader which transactions are still open.
+#include "shard/delegate/delegate.h"
+
+#define RETRY_NS      (20 * SHARD_MS_NS)
+#define IDLE_NS       (60000 * SHARD_MS_NS)
+#define SUSPENSION_NS (5000 * SHARD_MS_NS)
+
+static uint64_t cover_key(const LockTag *tag, uint8_t mode)
+{
+    return (uint64_t)tag->kind << 40 | (uint64_t)mode << 32 | tag->object;
+}
+
+Timestamp holder_now_locked(const Holder *self)
+{
+    Timestamp ts = self->clock_offset + delegation_slow_time(), floor_ts = self->floor_ts;
+
+    return MAX(MIN(ts, self->limit_ts), floor_ts);
+}
+
+bool holder_is_valid_locked(const Holder *self)
+{
+    const Coordinator *coordinator = self->coordinator;
+
+    return self->epoch > self->recalled_epoch && clock_boot_ns() < self->until_ns &&
+           self->term == coordinator_term(coordinator) &&
+           storage_durable_ts(coordinator->node->storage) >= self->epoch;
+}
+
+bool holder_covers_locked(const Holder *self, const LockTag *tag, uint8_t mode)
+{
+    return u64map_get(self->cover, cover_key(tag, mode)) != NULL;
+}
+
+// --- renewing -----------------------------------------------------------------------------------
+
+static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
+{
+    uint64_t term = bytes_take_u64(reply);
+    Timestamp epoch = bytes_take_u64(reply), limit_ts = bytes_take_u64(reply);
+    Timestamp clock_ts = bytes_take_u64(reply), elapsed = delegation_slow_time();
+    uint8_t mode;
+    LockTag tag;
+
+    if (reply->bad || epoch <= self->recalled_epoch || epoch < self->epoch || clock_ts < elapsed)
+        return false;
+    if (epoch != self->epoch) {
+        scope_reset(self->scope);
+        self->cover = u64map_new(self->scope);
+        self->blocks = u64map_new(self->scope);
+        while (lock_item_decode(reply, &tag, &mode))
+            u64map_put(self->cover, cover_key(&tag, mode), self);
+        self->clock_offset = 0;
+        self->has_doubts = false;
+    }
+    self->term = term;
+    self->epoch = epoch;
+    self->limit_ts = limit_ts;
+    self->until_ns = sent_ns + DELEGATION_NS;
+    self->clock_offset = MAX(self->clock_offset, clock_ts - elapsed);
+    return true;
+}
+
+static bool renew_locked(Holder *self)
+{
+    ClusterView view = shard_home_view(self->coordinator->service);
+    Call call = coordinator_call(self->coordinator, DELEGATION_NS);
+    StrBuf *request = call_begin(&call, CALL_RENEW);
+    int64_t sent_ns = clock_boot_ns();
+    Ctx ctx;
+
+    bytes_put_u32(request, view.self);
+    bytes_put_u64(request, self->epoch);
+    bytes_put_u64(request, self->numbers_count);
+    for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
+        bytes_put_u64(request, txn->delegated.claim.number);
+    mutex_unlock(&self->mutex);
+    ctx_init(&ctx);
+    call_send(&call, view.leader);
+    bool is_granted = call_receive(&ctx, &call) == CALL_OK;
+    mutex_lock(&self->mutex);
+    is_granted = is_granted && take_grant_locked(self, &call.reply, sent_ns);
+    call_close(&call);
+    ctx_free(&ctx);
+    return is_granted;
+}
+
+static void end_released_locked(Holder *self)
+{
+    for (RemoteTxn *txn = self->txns; txn;) {
+        if (!txn->delegated.is_released) {
+            txn = txn->delegated.next;
+            continue;
+        }
+        mutex_unlock(&self->mutex);
+        remote_txn_ops.end(txn);
+        mutex_lock(&self->mutex);
+        txn = self->txns;
+    }
+}
+
+static void holder_main(void *arg)
+{
+    Holder *self = arg;
+
+    mutex_lock(&self->mutex);
+    for (int64_t due_ns = 0; end_released_locked(self), self->is_running;) {
+        int64_t now_ns = clock_mono_ns();
+        if (self->coordinator->is_leading || (!self->txns && now_ns - self->used_ns > IDLE_NS)) {
+            condition_wait(&self->changed, &self->mutex);
+        } else if (now_ns < due_ns && !self->has_news) {
+            condition_wait_until(&self->changed, &self->mutex, due_ns);
+        } else {
+            self->has_news = false;
+            due_ns = now_ns + (renew_locked(self) ? RENEWAL_NS : RETRY_NS);
+        }
+    }
+    mutex_unlock(&self->mutex);
+}
+
+bool holder_covers(void *coordinator, uint32_t table)
+{
+    Holder *self = ((Coordinator *)coordinator)->holder;
+    Ctx ctx;
+
+    mutex_lock(&self->mutex);
+    self->used_ns = clock_mono_ns();
+    if (!self->is_running && self->coordinator->is_active) {
+        ctx_init(&ctx);
+        self->is_running =
+            thread_start(&ctx, &self->thread, "shard-holder", holder_main, self) == OK;
+        ctx_free(&ctx);
+    }
+    bool is_valid = holder_is_valid_locked(self);
+    bool covers = is_valid && self->used_ns >= self->suspended_until_ns &&
+                  holder_covers_locked(self, &(LockTag){.kind = LOCK_TABLE, .object = table}, 0);
+    if (!is_valid)
+        condition_signal(&self->changed);
+    mutex_unlock(&self->mutex);
+    return covers;
+}
+
+void holder_suspend(Holder *self)
+{
+    mutex_lock(&self->mutex);
+    self->suspended_until_ns = clock_mono_ns() + SUSPENSION_NS;
+    mutex_unlock(&self->mutex);
+}
+
+/* SHARD-9. A process that has not seen the epoch cannot vouch for its predecessor's commits. */
+Status holder_serve_recall(Ctx *ctx, Served *call)
+{
+    Holder *self = call->coordinator->holder;
+    Timestamp epoch = bytes_take_u64(&call->body);
+
+    mutex_lock(&self->mutex);
+    self->recalled_epoch = MAX(self->recalled_epoch, epoch);
+    while (self->committing && self->epoch <= epoch)
+        condition_wait(&self->committed, &self->mutex);
+    bytes_put_u8(call->reply, self->has_doubts || self->epoch == 0);
+    for (RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next) {
+        if (txn->delegated.claim.epoch == epoch && txn->delegated.claim.locks.len) {
+            txn->delegated.has_proxy = true;
+            claim_encode(call->reply, &txn->delegated.claim);
+        }
+    }
+    self->has_news = true;
+    condition_signal(&self->changed);
+    mutex_unlock(&self->mutex);
+    return call_check(ctx, &call->body);
+}
+
+// --- its transactions ---------------------------------------------------------------------------
+
+void holder_add(Holder *self, RemoteTxn *txn)
+{
+    ClusterView view = shard_home_view(self->coordinator->service);
+
+    mutex_lock(&self->mutex);
+    txn->delegated.claim = (Claim){.term = view.term,
+                                   .node = view.self,
+                                   .number = ++self->numbers_count,
+                                   .pid = txn_profile(txn->txn).pid};
+    txn->delegated.next = self->txns;
+    self->txns = txn;
+    mutex_unlock(&self->mutex);
+}
+
+void holder_remove(Holder *self, RemoteTxn *txn)
+{
+    RemoteTxn **at = &self->txns;
+
+    mutex_lock(&self->mutex);
+    while (*at != txn)
+        at = &(*at)->delegated.next;
+    *at = txn->delegated.next;
+    if (txn->delegated.has_proxy) {
+        self->has_news = true;
+        self->used_ns = clock_mono_ns();
+        condition_signal(&self->changed);
+    }
+    mutex_unlock(&self->mutex);
+}
+
+/* An event loop could only end its branches by closing their connections. */
+void holder_release_departed(RemoteTxn *txn)
+{
+    Holder *self = txn->coordinator->holder;
+
+    mutex_lock(&self->mutex);
+    bool is_passed_on = txn->delegated.is_released = self->is_running;
+    condition_signal(&self->changed);
+    mutex_unlock(&self->mutex);
+    if (!is_passed_on)
+        remote_txn_ops.end(txn);
+}
+
+Timestamp holder_horizon(Holder *self)
+{
+    Timestamp horizon = TIMESTAMP_MAX;
+
+    mutex_lock(&self->mutex);
+    for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next) {
+        Timestamp ts = txn->delegated.read_ts;
+        horizon = ts ? MIN(horizon, ts) : horizon;
+    }
+    mutex_unlock(&self->mutex);
+    return horizon;
+}
+
+// --- life cycle ---------------------------------------------------------------------------------
+
+static void holder_free(void *arg)
+{
+    Holder *self = arg;
+
+    ASSERT(!self->txns);
+    scope_close(self->scope);
+    condition_free(&self->committed);
+    condition_free(&self->changed);
+    mutex_free(&self->mutex);
+}
+
+Holder *holder_new(Coordinator *coordinator)
+{
+    Holder *self = scope_new(coordinator->node->scope, Holder);
+
+    self->coordinator = coordinator;
+    self->numbers_count = shard_wall_ts(); /* above those of earlier runs */
+    self->scope = scope_open(NULL, "delegation");
+    mutex_init(&self->mutex);
+    condition_init(&self->changed);
+    condition_init(&self->committed);
+    scope_defer(coordinator->node->scope, holder_free, self);
+    return self;
+}
+
+void holder_stop(Holder *self)
+{
+    mutex_lock(&self->mutex);
+    self->is_running = false;
+    self->until_ns = 0;
+    condition_signal(&self->changed);
+    mutex_unlock(&self->mutex);
+    thread_join(&self->thread);
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Transactions that a follower of the home group coordinates. Such a transaction is READ COMMITTED,
+// has its catalog and snapshot pinned like any on a replica, and writes only sharded relations. Its
+// locks in the home group are kept by the shard layer (shard/delegate/).
+#ifndef DBASPOT_TXN_DELEGATED_H
+#define DBASPOT_TXN_DELEGATED_H
+
+#include "base/bytes.h"
+#include "txn/lock.h"
+#include "txn/txn.h"
+
+typedef struct RemoteTxn RemoteTxn;
+
+/* A delegation holds this table lock in SHARE mode; a change of the catalog or of a shard map takes
+   it in ROW EXCLUSIVE mode before it commits. */
+#define DEFINITIONS_LOCK ((LockTag){.kind = LOCK_TABLE, .object = 0})
+
+static inline uint8_t table_lock_bit(TableLock mode)
+{
+    return (uint8_t)(mode - TABLE_ACCESS_SHARE);
+}
+
+typedef struct DelegatedStatement {
+    const RelationId *relations; /* of its sharded tables */
+    uint32_t relations_count;
+    bool can_retry; /* any of its reads may return STATUS_RETRY */
+} DelegatedStatement;
+
+/* See the functions of the same names below. `arg` is that of RemoteOps. */
+typedef struct DelegationOps {
+    /* On the leader: publishes a timestamp at or above all commits of followers. */
+    void (*publish_clock)(void *arg);
+    bool (*covers)(void *arg, uint32_t table);
+    Status (*lock)(Ctx *ctx, RemoteTxn *remote, const LockTag *tag, uint8_t mode);
+    Status (*validate_pin)(Ctx *ctx, RemoteTxn *remote, bool *is_valid);
+    Status (*begin_statement)(Ctx *ctx, RemoteTxn *remote, const DelegatedStatement *statement);
+    Status (*take_row_ids)(Ctx *ctx, RemoteTxn *remote, RelationId relation, uint64_t count,
+                           uint64_t *first);
+    Status (*next_value)(Ctx *ctx, RemoteTxn *remote, uint32_t sequence, int64_t cache,
+                         int64_t *out);
+    void (*depart)(RemoteTxn *remote, StrBuf *out);
+    void (*release_departed)(RemoteTxn *remote);
+    void (*arrive)(RemoteTxn *remote, ByteReader *state);
+    Status (*adopt)(Ctx *ctx, RemoteTxn *remote);
+    Timestamp (*newest_ts)(void *arg);
+    void (*observe)(void *arg, Timestamp ts);
+} DelegationOps;
+
+// --- for sessions -------------------------------------------------------------------------------
+
+/* Whether the cluster has ever had a sharded table. */
+bool txn_manager_has_shards(const TxnManager *manager);
+/* Whether this follower's delegation covers the table. If not, it asks for one in the background.
+ */
+bool txn_manager_covers(TxnManager *manager, uint32_t table);
+/* At or above every commit to a shard that this node has coordinated or read. */
+Timestamp txn_manager_newest_ts(TxnManager *manager);
+/* Orders this node's later transactions after a timestamp that a session brings along. */
+void txn_manager_observe(TxnManager *manager, Timestamp ts);
+
+/* REQUIRES: it is pinned and READ COMMITTED. */
+void txn_delegate(Txn *txn);
+bool txn_is_delegated(const Txn *txn);
+/* After a statement's table locks. *is_valid false: the pin may have been out of date, and the node
+   has now caught up; pin again, which needs no further check. */
+Status txn_validate_pin(Ctx *ctx, Txn *txn, bool *is_valid);
+Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement);
+Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t cache, int64_t *out);
+
+/* Encodes it for the leader, between two statements; abort it afterwards. The result keeps its
+   branches open until it is released. */
+RemoteTxn *txn_depart(Txn *txn, StrBuf *out);
+void txn_release_departed(TxnManager *manager, RemoteTxn *departed);
+/* Continues it in a new transaction. The second call blocks, and must come before any other use;
+   it raises 40001 if a lock or a branch was lost. */
+void txn_arrive(Txn *txn, ByteReader *state);
+Status txn_adopt(Ctx *ctx, Txn *txn);
+
+/* Lowers a fresh pin to where this node's replicas of the sets are, but not below `floor_ts`. */
+void txn_lower_pin(Txn *txn, Timestamp floor_ts);
+
+// --- for the shard layer ------------------------------------------------------------------------
+
+void txn_manager_note_shards(TxnManager *manager);
+void txn_manager_set_delegating(TxnManager *manager, bool is_delegating);
+bool txn_manager_is_delegating(const TxnManager *manager);
+/* The target of txn_lower_pin; a replica keeps its history from there on. */
+void txn_manager_raise_safe_ts(TxnManager *manager, Timestamp ts);
+LockOwner *txn_lock_owner(Txn *txn);
+
+#endif

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The end of a transaction: commit, abort and restart, and the hooks that run then.
+// See txn.h.
+#include "base/memory.h"
+#include "storage/write/gap.h"
+#include "txn/txn_int.h"
+
+void txn_on_end(Txn *txn, TxnHook hook, void *arg)
+{
+    if (txn->hooks_count == txn->hooks_cap) {
+        txn->hooks_cap = txn->hooks_cap ? txn->hooks_cap * 2 : 4;
+        txn->hooks = mem_realloc(txn->hooks, sizeof(EndHook) * txn->hooks_cap);
+    }
+    txn->hooks[txn->hooks_count++] = (EndHook){hook, arg};
+}
+
+static Status run_commit_hooks(Ctx *ctx, void *arg, Timestamp commit_ts)
+{
+    Status st = OK;
+    Txn *txn = arg;
+
+    if (txn->serial)
+        TRY(serial_commit(ctx, txn->serial, commit_ts));
+    else if (txn->writes_rows)
+        serial_note_other(txn->manager->serial, commit_ts);
+    if (UNLIKELY(txn->manager->watch.count))
+        key_watch_note(&txn->manager->watch, txn->writes);
+    for (uint32_t i = 0; i < txn->hooks_count; i++)
+        txn->hooks[i].fn(txn->hooks[i].arg, commit_ts);
+    txn->hooks_count = 0;
+done:
+    return st;
+}
+
+/* Gives everything back; hooks still there hear of an abort. */
+static void finish(Txn *txn)
+{
+    TxnManager *manager = txn->manager;
+
+    txn_undo_hooks(txn, 0);
+    txn_end_remote(txn);
+    txn_drop_view(txn);
+    serial_end(txn->serial); /* before its locks go: who waited for one must not meet its promise */
+    lock_cancel(manager->locks, &txn->owner);
+    lock_release(manager->locks, &txn->owner, 0);
+    lock_owner_free(&txn->owner);
+    snapshot_slot_give(manager->snapshots, txn->slot);
+    if (txn->writes)
+        writeset_free(txn->writes);
+    condition_free(&txn->blocking.cond);
+    mutex_free(&txn->blocking.mutex);
+    key_gaps_free(txn->gaps);
+    mem_free(txn->bulk);
+    mem_free(txn->hooks);
+    mem_free(txn);
+    atomic_fetch_sub_explicit(&manager->open_count, 1, memory_order_relaxed);
+}
+
+Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
+{
+    Status st = OK;
+    Timestamp commit_ts = 0;
+
+    *durable_ts = txn->read_from_ts;
+    txn_drop_view(txn);
+    if (txn->doom != OK)
+        FAIL(ctx, txn->doom, "could not reserve object identifiers: %s",
+             error_condition(txn->doom));
+    if (txn_changes_definitions(txn))
+        TRY(txn_recall_delegations(ctx, txn));
+    if (txn->remote.txn)
+        TRY(txn->manager->remote.ops->prepare(ctx, txn->remote.txn));
+    if (txn_has_local_writes(txn)) {
+        TRY(txn_lock_writes(ctx, txn));
+        if (txn->serial)
+            TRY(serial_prepare(ctx, txn->serial, txn->writes));
+        TRY(storage_commit(ctx, txn->manager->storage, txn->writes, txn->id, run_commit_hooks, txn,
+                           &commit_ts));
+        *durable_ts = commit_ts;
+        if (txn->remote.txn)
+            TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
+    }
+done:
+    if (st != E_SERIALIZATION_FAILURE)
+        finish(txn); /* TXN-3: after the commit is installed */
+    return st;
+}
+
+Status txn_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
+{
+    Status st = txn_try_commit(ctx, txn, durable_ts);
+
+    if (st == E_SERIALIZATION_FAILURE)
+        finish(txn);
+    return st;
+}
+
+void txn_restart(Txn *txn)
+{
+    txn_undo_hooks(txn, 0);
+    txn_end_remote(txn);
+    txn_drop_view(txn);
+    serial_end(txn->serial);
+    txn->serial = NULL;
+    snapshot_withdraw(txn->slot);
+    if (txn->writes)
+        writeset_free(txn->writes);
+    txn->writes = NULL;
+    txn->snapshot = (Snapshot){0};
+    txn->has_snapshot = false;
+    txn->has_read = false;
+    txn->is_stale = txn->runs_again = false;
+    txn->late_count = 0;
+    txn->is_optimist = false;
+}
+
+void txn_abort(Txn *txn)
+{
+    finish(txn);
+}

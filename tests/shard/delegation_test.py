@@ -1,0 +1,183 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Transactions that followers coordinate: what they see, their locks against DDL, and moving to the leader.
+
+    tests/shard/delegation_test.py PROGRAM [TEST...]"""
+
+import contextlib
+import itertools
+import signal
+
+from sharded import BACKGROUND, ShardedServer, begin_locally, expect, expect_equal, expect_error, wait_for, wire
+
+ROWS = 30
+
+
+@contextlib.contextmanager
+def sessions(server, table):
+    """A new table, and clients of the leader and of both followers; `begin` starts a transaction on a follower."""
+    nodes = server.cluster.roles()
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(node.connect()) for node in nodes]
+        clients[0].rows(f"CREATE TABLE {table} (k int PRIMARY KEY, v int) WITH (shards = 3);"
+                        f"INSERT INTO {table} SELECT generate_series(1, {ROWS}), 0")
+        for node, client in zip(nodes, clients):
+            client.node = node.id()
+            client.begin = lambda n=node, c=client: begin_locally(n, c, table)
+        yield clients
+
+
+def blocked(watcher, client, text, by):
+    waiting = BACKGROUND.submit(client.run, text)
+    wait_for(lambda: watcher.value(f"SELECT pg_blocking_pids({client.pid})") == f"{{{by.pid}}}", f"the wait of {text}")
+    return waiting
+
+
+def every_node_sees_acknowledged_commits(server):
+    with sessions(server, "seen") as clients:
+        for client in clients[1:]:
+            client.begin()
+            client.rows("COMMIT")
+        values = dict.fromkeys(range(1, ROWS + 1), 0)
+        for turn, (writer, reader) in enumerate(list(itertools.permutations(clients, 2)) * 8, 1):
+            key, other = turn % ROWS + 1, turn * 7 % ROWS + 1
+            keys = {key, other} if turn % 5 == 0 else {key}
+            writer.rows(";".join(f"UPDATE seen SET v = {turn} WHERE k = {k}" for k in keys))
+            values.update(dict.fromkeys(keys, turn))
+            text, wanted = [(f"SELECT v FROM seen WHERE k = {key}", turn),
+                            (f"SELECT (SELECT v FROM seen WHERE k = {other}) + (SELECT v FROM seen WHERE k = {key})",
+                             turn + values[other]),
+                            ("SELECT sum(v) FROM seen", sum(values.values()))][turn // 6 % 3]
+            expect_equal(reader.value(text), str(wanted))
+
+
+def definitions_and_reference_rows_are_current(server):
+    with sessions(server, "defined") as (leader, first, _):
+        leader.rows("CREATE TABLE kinds (k int PRIMARY KEY) WITH (reference); INSERT INTO kinds VALUES (0), (1);"
+                    "ALTER TABLE defined ADD FOREIGN KEY (v) REFERENCES kinds;"
+                    "CREATE ROLE reader; GRANT ALL ON defined, kinds TO reader")
+        first.rows("SET ROLE reader")
+        first.begin()
+        first.rows("UPDATE defined SET v = 1 WHERE k = 1")
+        leader.rows("INSERT INTO kinds VALUES (2)")
+        expect_equal(first.rows("SELECT max(k), dbaspot_cluster_node() FROM kinds"), [["2", first.node]])
+        first.rows("UPDATE defined SET v = 2 WHERE k = 2")
+        for key in (1, 2):
+            expect_error(leader, f"SELECT FROM kinds WHERE k = {key} FOR UPDATE NOWAIT", "55P03")
+        first.rows("COMMIT")
+        first.begin()
+        leader.rows("REVOKE ALL ON defined FROM reader")
+        expect_error(first, "SELECT v FROM defined WHERE k = 1", "42501")
+
+
+def ddl_waits_for_writers_only(server):
+    with sessions(server, "indexed") as (leader, first, second), server.cluster.leader().connect() as watcher:
+        first.begin()
+        second.begin()
+        first.rows("UPDATE indexed SET v = 7 WHERE k = 1")
+        waiting = blocked(watcher, leader, "BEGIN; CREATE INDEX ON indexed (v)", first)
+        first.rows("UPDATE indexed SET v = 7 WHERE k = 2; COMMIT")
+        expect_equal(wire.error_of(waiting.result()), None)
+        waiting = blocked(watcher, second, "UPDATE indexed SET v = 7 WHERE k = 3; COMMIT", leader)
+        leader.rows("COMMIT")
+        expect_equal(wire.error_of(waiting.result()), None)
+        leader.rows("REINDEX TABLE indexed")  # compares the index with the rows
+        first.begin()
+        expect_equal(first.value("SELECT count(*) FROM indexed WHERE v = 7"), "3")
+        leader.rows("BEGIN; LOCK indexed IN SHARE MODE NOWAIT")
+        waiting = blocked(watcher, leader, "LOCK indexed", first)
+        expect_error(first, "DELETE FROM indexed", "40P01")
+        expect_equal(wire.error_of(waiting.result()), None)
+
+
+def a_transaction_moves_to_the_leader(server):
+    with sessions(server, "moved") as (leader, first, second):
+        leader.rows("SET dbaspot.shard_new_tables = off; CREATE TABLE plain (k int)")
+        total = 0
+        for text, end in itertools.product(("INSERT INTO plain VALUES (1)", "SAVEPOINT s; DELETE FROM moved; ROLLBACK TO s",
+                                            "CREATE INDEX ON moved (v)", "LOCK moved IN SHARE MODE"), ("COMMIT", "ROLLBACK")):
+            first.begin()
+            first.rows("UPDATE moved SET v = v + 1 WHERE k < 10; UPDATE moved SET v = v + 1 WHERE k = 10")
+            first.rows(text)
+            expect_equal(first.rows("SELECT sum(v), dbaspot_cluster_node() FROM moved"), [[str(total + 10), leader.node]])
+            expect_error(second, "SELECT FROM moved WHERE k = 10 FOR UPDATE NOWAIT", "55P03")
+            first.rows(end)
+            total += 10 * (end == "COMMIT")
+            expect_equal(second.value("SELECT sum(v) FROM (SELECT v FROM moved FOR UPDATE NOWAIT) s"), str(total))
+        leader.rows("REINDEX TABLE moved")
+        expect_equal(leader.value("SELECT count(*) FROM plain"), "1")
+
+
+def sessions_and_deadlocks_span_the_nodes(server):
+    with sessions(server, "crossed") as (leader, first, second):
+        for other in range(2, 6):
+            for client, key in ((first, 1), (second, other)):
+                client.begin()
+                client.rows(f"DELETE FROM crossed WHERE k = {key}")
+            waiting = blocked(leader, first, f"DELETE FROM crossed WHERE k = {other}", second)
+            expect_error(second, "DELETE FROM crossed WHERE k = 1", "40P01")
+            expect_equal(wire.error_of(waiting.result()), None)
+            first.rows("ROLLBACK")
+            second.rows("ROLLBACK")
+        first.begin()
+        second.begin()
+        second.rows("DELETE FROM crossed")
+        waiting = blocked(leader, first, "UPDATE crossed SET v = 1", second)
+        shown = f"SELECT state, wait_event_type, query FROM pg_stat_activity WHERE pid = {first.pid}"
+        expect_equal(leader.rows(shown), [["active", "Lock", "UPDATE crossed SET v = 1"]])
+        leader.rows("CREATE ROLE curious; SET ROLE curious")
+        expect_equal(leader.rows(shown), [[None, None, "<insufficient privilege>"]])
+        expect_error(leader, f"SELECT pg_cancel_backend({first.pid})", "42501")
+        leader.rows(f"RESET ROLE; SELECT pg_cancel_backend({first.pid})")
+        expect_equal(wire.error_of(waiting.result()), "57014")
+        leader.rows(f"SELECT pg_terminate_backend({second.pid})")
+        expect_equal(len(leader.rows("SELECT FROM crossed FOR UPDATE")), ROWS)
+
+
+def generated_values_are_distinct(server):
+    with sessions(server, "counted") as clients:
+        clients[0].rows("CREATE TABLE heap (a serial, b int GENERATED ALWAYS AS IDENTITY (CACHE 5))")
+        for number in range(1, 22):
+            client = clients[number % 3]
+            client.begin()
+            expect_equal(client.rows("INSERT INTO heap DEFAULT VALUES RETURNING a, dbaspot_cluster_node(); COMMIT"),
+                         [[str(number), client.node]])
+            expect_equal(client.value("SELECT currval('heap_a_seq')"), str(number))
+        expect_equal(clients[0].value("SELECT count(DISTINCT b) FROM heap"), "21")
+
+
+def a_paused_follower_loses_its_locks(server):
+    with sessions(server, "paused") as (leader, first, _):
+        process = server.cluster.roles()[1].process
+        first.begin()
+        first.rows("UPDATE paused SET v = 1 WHERE k = 1")
+        process.send_signal(signal.SIGSTOP)
+        try:
+            leader.rows("BEGIN; LOCK paused; COMMIT")
+        finally:
+            process.send_signal(signal.SIGCONT)
+        expect_error(first, "COMMIT", "40001")
+        server.cluster.await_shards()
+        expect_equal(leader.value("SELECT sum(v) FROM paused"), "0")
+
+
+def eventual_reads_use_the_local_replicas(server):
+    with sessions(server, "nearby") as (_, first, _):
+        first.rows("SET dbaspot.consistency = eventual; SET dbaspot.fragment_rows = 0")
+        for number in range(1, 4):
+            first.rows(f"UPDATE nearby SET v = 1 WHERE k = {number}")
+            expect_equal(first.rows("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
+                                    "SELECT sum(v), dbaspot_cluster_node() FROM nearby; COMMIT"), [[str(number), first.node]])
+        wait_for(lambda: "Nodes: 1" in str(first.rows("EXPLAIN ANALYZE SELECT sum(v) FROM nearby")), "local replicas")
+        nodes = server.cluster.roles()
+        server.process = nodes[1].process
+        for node in nodes[::2]:
+            node.kill()
+        expect(first.value("SELECT sum(v) FROM nearby") == first.value("SELECT 3 * v FROM nearby WHERE k = 3") == "3",
+               "wrong rows without a quorum")
+
+
+if __name__ == "__main__":
+    wire.main([every_node_sees_acknowledged_commits, definitions_and_reference_rows_are_current, ddl_waits_for_writers_only,
+               a_transaction_moves_to_the_leader, sessions_and_deadlocks_span_the_nodes, generated_values_are_distinct,
+               a_paused_follower_loses_its_locks, eventual_reads_use_the_local_replicas], ShardedServer)
