@@ -29,6 +29,15 @@ def wait_for(condition: Callable[[], object]) -> None:
     raise RuntimeError(f"timed out waiting for {condition}")
 
 
+def usage(pid: int) -> tuple[float, float]:
+    """Processor seconds so far, and resident MiB."""
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (
+        (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"),
+        int(fields[21]) * os.sysconf("SC_PAGE_SIZE") / 2**20,
+    )
+
+
 class RaftCluster(abc.ABC):
     name: str
 
