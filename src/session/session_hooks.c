@@ -144,6 +144,11 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
     if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute setval() in a read-only transaction");
     atomic_store(&session->routing.used_sequence, true);
+    if (sequence->cache > 1 && txn_manager_has_shards(session->node->txns)) {
+        if (session->request.on_loop && !session->request.run.rows_sent)
+            return STATUS_TO_POOL;
+        TRY(txn_recall_delegations(ctx, session->txn)); /* followers drop their cached values */
+    }
     TRY(sequence_set(ctx, session->node->catalogs, sequence, value, is_called));
     if (is_called)
         remember_value(session, oid, value);

@@ -59,6 +59,9 @@ Timestamp txn_manager_newest_ts(TxnManager *manager);
 /* Orders this node's later transactions after a timestamp that a session brings along. */
 void txn_manager_observe(TxnManager *manager, Timestamp ts);
 
+/* Waits until no follower has a delegation; none is granted before the transaction ends. */
+Status txn_recall_delegations(Ctx *ctx, Txn *txn);
+
 /* REQUIRES: it is pinned and READ COMMITTED. */
 void txn_delegate(Txn *txn);
 bool txn_is_delegated(const Txn *txn);

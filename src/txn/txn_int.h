@@ -147,8 +147,6 @@ static inline Timestamp txn_published_ts(TxnManager *manager)
 
 /* delegated.c */
 bool txn_changes_definitions(const Txn *txn);
-/* Waits until no follower has a delegation; none is granted before the transaction ends. */
-Status txn_recall_delegations(Ctx *ctx, Txn *txn);
 /* NOWAIT, for which a delegation is no obstacle. */
 Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
 Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);

@@ -144,6 +144,9 @@ def generated_values_are_distinct(server):
                          [[str(number), client.node]])
             expect_equal(client.value("SELECT currval('heap_a_seq')"), str(number))
         expect_equal(clients[0].value("SELECT count(DISTINCT b) FROM heap"), "21")
+        clients[1].rows("SELECT setval('heap_b_seq', 1000)")
+        clients[1].begin()
+        expect_equal(clients[1].value("INSERT INTO heap DEFAULT VALUES RETURNING b"), "1001")
 
 
 def a_paused_follower_loses_its_locks(server):
@@ -159,6 +162,19 @@ def a_paused_follower_loses_its_locks(server):
         expect_error(first, "COMMIT", "40001")
         server.cluster.await_shards()
         expect_equal(leader.value("SELECT sum(v) FROM paused"), "0")
+
+
+def a_snapshot_outlives_its_replica(server):
+    with sessions(server, "kept") as (leader, first, _):
+        first.rows("SELECT FROM kept")
+        first.rows("SET dbaspot.consistency = eventual")
+        first.rows("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM kept")
+        leader.rows("UPDATE kept SET v = 1")
+        leader.rows(f"SELECT dbaspot_cluster_drain({first.node})")  # which reopens the replica that it led
+        wait_for(lambda: not leader.rows(f"SELECT FROM dbaspot.shards WHERE leader = {first.node}"), "the transfer")
+        expect_equal(first.value("SELECT sum(v) FROM kept"), "0")
+        leader.rows(f"SELECT dbaspot_cluster_resume({first.node})")
+        server.cluster.await_shards("count(DISTINCT leader) = 3")
 
 
 def eventual_reads_use_the_local_replicas(server):
@@ -180,4 +196,5 @@ def eventual_reads_use_the_local_replicas(server):
 if __name__ == "__main__":
     wire.main([every_node_sees_acknowledged_commits, definitions_and_reference_rows_are_current, ddl_waits_for_writers_only,
                a_transaction_moves_to_the_leader, sessions_and_deadlocks_span_the_nodes, generated_values_are_distinct,
-               a_paused_follower_loses_its_locks, eventual_reads_use_the_local_replicas], ShardedServer)
+               a_paused_follower_loses_its_locks, a_snapshot_outlives_its_replica,
+               eventual_reads_use_the_local_replicas], ShardedServer)

@@ -64,6 +64,19 @@ static NodeId candidate(const SetCall *self, uint32_t attempt)
     return at ? nodes.ids[at - 1] : coordinator->leaders[self->set];
 }
 
+/* A replica that was reopened has lost its history, but another may keep the snapshot. */
+static CallResult receive(Ctx *ctx, SetCall *self, uint32_t attempt)
+{
+    bool may_ask_another = ctx->error.status == OK && (self->flags & HEADER_ANY_REPLICA) &&
+                           !self->was_open && attempt <= NODE_LIST_MAX;
+    CallResult result = call_receive(ctx, &self->call);
+
+    if (!may_ask_another || ctx->error.status != E_SERIALIZATION_FAILURE)
+        return result;
+    error_clear(ctx);
+    return CALL_REFUSED;
+}
+
 Status set_call_finish(Ctx *ctx, SetCall *self)
 {
     Status st = OK;
@@ -71,7 +84,7 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
     int64_t deadline_ns = 0;
 
     self->is_pending = false;
-    for (uint32_t attempt = 0; (self->result = call_receive(ctx, &self->call)) >= CALL_REFUSED;
+    for (uint32_t attempt = 0; (self->result = receive(ctx, self, attempt)) >= CALL_REFUSED;
          attempt++) {
         if (self->result == CALL_LOST && (self->flags & HEADER_DELEGATED) &&
             attempt >= SUSPENDING_ATTEMPTS)
