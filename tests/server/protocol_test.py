@@ -431,6 +431,7 @@ def test_statements_leave_nothing(server):
     """A long session needs no more memory than a short one. AddressSanitizer keeps some of what is freed."""
     options = os.environ.get("ASAN_OPTIONS", "")
     os.environ["ASAN_OPTIONS"] = options + ":quarantine_size_mb=1:thread_local_quarantine_size_kb=64"
+    os.environ["ASAN_OPTIONS"] += ":detect_stack_use_after_return=0"  # each thread's fake stack fills slowly
     try:
         own = Server(server.program)
     finally:
