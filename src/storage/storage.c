@@ -277,6 +277,7 @@ static void close_wos(Storage *storage)
 
 static void destroy(Storage *storage)
 {
+    atomic_store(&storage->open, false); /* freeing a generation must not start an eviction */
     mem_tell_surplus(NULL, NULL);
     receiver_free(storage->replication.receiver);
     storage_views_close(storage);
