@@ -52,7 +52,7 @@ static int open_client(void **state)
     assert_int_equal(node_open(&ctx, &(NodeOptions){.settings = settings}, &client.node), OK);
     assert_int_equal(session_open(&ctx, client.node, &options, &client.session), OK);
     runs_at_once(&client, "CREATE TABLE line (a int, b int, c int, PRIMARY KEY (a, b))");
-    runs_at_once(&client, "INSERT INTO line SELECT 1, n, n FROM generate_series(1, 20000) n");
+    runs_at_once(&client, "INSERT INTO line SELECT 1, n, n FROM generate_series(1, 400000) n");
     runs_at_once(&client, "ANALYZE");
     settings_free(settings);
     ctx_free(&ctx);
@@ -89,7 +89,7 @@ static void what_must_be_read_before_a_limit_counts(void **state)
     assert_false(runs_at_once(*state, "SELECT b FROM line WHERE a = 1 ORDER BY c LIMIT 1"));
     assert_false(runs_at_once(*state, "SELECT b FROM line WHERE a = 1 AND c < 0 LIMIT 1"));
     assert_false(runs_at_once(*state, "SELECT sum(c) FROM line WHERE a = 1 LIMIT 1"));
-    assert_false(runs_at_once(*state, "SELECT b FROM line WHERE a = 1 ORDER BY b LIMIT 10000"));
+    assert_false(runs_at_once(*state, "SELECT b FROM line WHERE a = 1 ORDER BY b LIMIT 300000"));
 }
 
 int main(void)

@@ -21,7 +21,7 @@ def sessions(server, table):
         clients = [stack.enter_context(node.connect()) for node in nodes]
         clients[0].rows(f"CREATE TABLE {table} (k int PRIMARY KEY, v int) WITH (shards = 3);"
                         f"INSERT INTO {table} SELECT generate_series(1, {ROWS}), 0")
-        for node, client in zip(nodes, clients):
+        for node, client in zip(nodes, clients, strict=True):
             client.node = node.id()
             client.begin = lambda n=node, c=client: begin_locally(n, c, table)
         yield clients

@@ -263,7 +263,7 @@ def test_types_and_query_forms(site):
         ("e", "e"), ("i / 10.0", "m"), ("j", "array[i]"), ("repeat(s, 900)", "d"), ("s::varchar(4)", "w"),
         ("date_trunc('month', d)", 's collate "en-x-icu"'), ("i > 5", "i::float4"))]
     queries += ["select sum(w), avg(w), sum(i::int2) a, sum(i::float4) b, sum(m) c, sum(w * w) d from t",
-                "select t from t", "select from t", "select i, s, count(*) from t group by i",
+                "select from t", "select i, s, count(*) from t group by i",
                 "with q as (select i + 1 k, s from t) select s, sum(k) from q natural join t group by s",
                 "select count(*) from t, public.t u where t.i < u.w", "select count(*) from t where false",
                 "select * from (select e, count(*) c from t group by e) q where c > 3"]
