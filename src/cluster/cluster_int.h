@@ -76,8 +76,7 @@ typedef struct Leadership {
     int64_t drain_ns; /* until then the transfer waits for open transactions */
     bool is_released; /* the transfer is in Raft's hands */
     _Atomic bool is_handing_over;
-    int64_t ping_ns; /* when followers are told the commit index, if no append does it */
-    int64_t proposed_ns;
+    int64_t ping_ns;     /* when followers are told the commit index, if no append does it */
     int64_t campaign_ns; /* of an early election, since the leader's process is gone */
     uint32_t campaigns_left;
     int64_t stagger_ns;       /* its place in the order of early candidates */

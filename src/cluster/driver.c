@@ -13,10 +13,6 @@
 #define SNAPSHOT_RETENTION_BYTES ((uint64_t)4 << 30)
 #define PING_DELAY_NS            (3 * MS_NS)
 
-/* With so many transactions open in a set, its small entries are at least this far apart. */
-#define GROUP_COMMIT_TRANSACTIONS 4u
-#define GROUP_COMMIT_NS           (2 * MS_NS)
-
 /* The context of a read-index round, which comes back with its answer. */
 typedef struct Round {
     uint64_t run;
@@ -294,13 +290,6 @@ static void propose_commits(Cluster *cluster)
     if (!outbox || cluster->status.is_transferring)
         return;
     uint64_t bytes = raftlog_bytes_after(cluster->log, cluster->status.commit);
-    int64_t due_ns = cluster->leadership.proposed_ns + GROUP_COMMIT_NS;
-    if (cluster->set &&
-        cluster->host.count_transactions(cluster->host.arg) >= GROUP_COMMIT_TRANSACTIONS &&
-        clock_boot_ns() < due_ns) {
-        entries = PIPELINE_ENTRIES_MAX;
-        cluster_wake_at(cluster, due_ns);
-    }
     while (bytes < PIPELINE_BYTES_MAX &&
            outbox_take(outbox, entries++ >= PIPELINE_ENTRIES_MAX, &cluster->proposal)) {
         bool proposed =
@@ -308,7 +297,6 @@ static void propose_commits(Cluster *cluster)
 
         ASSERT(proposed); /* CLUSTER-3 */
         bytes += cluster->proposal.len;
-        cluster->leadership.proposed_ns = clock_boot_ns();
     }
 }
 
