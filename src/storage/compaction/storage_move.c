@@ -406,14 +406,13 @@ int64_t storage_next_look_locked(Storage *storage)
 
 /* True if enough rows lie above the table's files to be moved for the sake of its readers: scans
    have paid the price, or a load has left them there. */
-static bool readers_suffer(const StorageView *view, RosTable *table)
+static bool readers_suffer(const StorageView *view, RosTable *table, Timestamp horizon)
 {
     uint64_t enough = EAGER_ROWS_MIN;
     uint64_t news = 0;
 
-    /* The load's commit may still be on its way. */
-    if (table->loaded_ts > storage_installed_ts(view->storage) ||
-        !atomic_exchange(&table->just_loaded, false)) {
+    /* A load asks only once, so not before its rows can be moved. */
+    if (table->loaded_ts > horizon || !atomic_exchange(&table->just_loaded, false)) {
         enough = MAX(table->rows_count / EAGER_SHARE, enough);
         if (atomic_load_explicit(table->news_met, memory_order_relaxed) < table->rows_count)
             return false;
@@ -433,9 +432,10 @@ void storage_freeze_for_readers(Storage *storage)
     if (!storage->options.describe || storage->options.retention_us ||
         clock_mono_ns() < mover->rests_until_ns || storage_horizon(storage) == mover->stuck_ts)
         return;
+    Timestamp horizon = storage_horizon(storage); /* first, so that the view has all up to it */
     StorageView *view = storage_view_pin(storage);
     for (uint32_t i = 0; i < view->manifest->tables_count && !mover->eager; i++) {
-        if (readers_suffer(view, view->manifest->tables[i]))
+        if (readers_suffer(view, view->manifest->tables[i], horizon))
             mover->eager = view->manifest->tables[i]->relation;
     }
     storage_view_unpin(view);
@@ -485,7 +485,7 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
                                                              : storage->options.group_rows;
 
             if (ids[j] >= RELATION_ID_USER_MIN && versions >= enough &&
-                await_horizon(storage, last_ts, deadline))
+                (await_horizon(storage, last_ts, deadline) || storage->mover.eager == ids[j]))
                 try_move(storage, ids[j]);
         }
     }
