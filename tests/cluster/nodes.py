@@ -65,6 +65,11 @@ class Node:
         self.process.kill()
         self.process.wait()
 
+    def pause(self):
+        """Returns when all threads have stopped, which can be well after the signal."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitpid(self.process.pid, os.WUNTRACED)
+
     def exit_code(self):
         wait_for(lambda: not self.is_running(), f"the end of {self}")
         return self.process.returncode

@@ -306,7 +306,7 @@ def without_a_quorum(program):
             client.rows("CREATE TABLE t AS SELECT 1 AS a")
             client.rows("BEGIN; INSERT INTO t VALUES (2)")
             for node in followers:
-                node.process.send_signal(signal.SIGSTOP)
+                node.pause()
             outcome = error(client, "COMMIT")
             expect(outcome in ("08007", "40001"), f"a commit without a quorum gave {outcome}")
             same(error(client, "INSERT INTO t VALUES (4)"), "57P03")

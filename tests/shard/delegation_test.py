@@ -151,14 +151,14 @@ def generated_values_are_distinct(server):
 
 def a_paused_follower_loses_its_locks(server):
     with sessions(server, "paused") as (leader, first, _):
-        process = server.cluster.roles()[1].process
+        node = server.cluster.roles()[1]
         first.begin()
         first.rows("UPDATE paused SET v = 1 WHERE k = 1")
-        process.send_signal(signal.SIGSTOP)
+        node.pause()
         try:
             leader.rows("BEGIN; LOCK paused; COMMIT")
         finally:
-            process.send_signal(signal.SIGCONT)
+            node.process.send_signal(signal.SIGCONT)
         expect_error(first, "COMMIT", "40001")
         server.cluster.await_shards()
         expect_equal(leader.value("SELECT sum(v) FROM paused"), "0")
