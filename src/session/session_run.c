@@ -495,6 +495,9 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
     do {
         error_clear(&session->ctx);
         TRY(plan_and_lock(session, run));
+        /* It may have been planned again, and the new plan may have no budget. */
+        if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
+            return RUN_POOL;
         st = execute(session, run);
     } while (st == STATUS_RETRY);
 done:
