@@ -92,10 +92,21 @@ static void what_must_be_read_before_a_limit_counts(void **state)
     assert_false(runs_at_once(*state, "SELECT b FROM line WHERE a = 1 ORDER BY b LIMIT 300000"));
 }
 
+/* The plan is made while the table is empty. */
+static void a_cross_join_exhausts_its_budget(void **state)
+{
+    runs_at_once(*state, "CREATE TABLE grown (n int)");
+    runs_at_once(*state, "PREPARE pairs AS SELECT * FROM grown x, grown y");
+    runs_at_once(*state, "EXECUTE pairs");
+    runs_at_once(*state, "INSERT INTO grown SELECT generate_series(1, 1000)");
+    assert_false(runs_at_once(*state, "EXECUTE pairs"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_ranges_run_at_once),
+        cmocka_unit_test(a_cross_join_exhausts_its_budget),
         cmocka_unit_test(the_beginning_of_a_long_range_is_small),
         cmocka_unit_test(what_must_be_read_before_a_limit_counts),
     };

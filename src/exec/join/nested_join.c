@@ -172,7 +172,8 @@ static Status meet(NestedState *state, const Batch *left, const Batch *right, ui
     Status st = OK;
     bool enough = join_is_left_only(state->self->plan->join.type);
 
-    TRY(budget_spend(state->worker->ctx, state->worker->query->budget, BATCH_ROWS_MAX / 4));
+    TRY(budget_spend(state->worker->ctx, state->worker->query->budget,
+                     BATCH_ROWS_MAX / 4 + (uint64_t)left->rows_count * right->rows_count));
     if (right->rows_count < left->rows_count) {
         for (uint32_t row = 0; row < right->rows_count; row++)
             TRY(right_row(state, left, right, row, first + row));
