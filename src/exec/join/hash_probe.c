@@ -398,7 +398,7 @@ static Status emit_unmatched(ProbeState *state, const Batch *in)
     memcpy(build_columns(state), state->nulls, self->build_plan->columns_count * sizeof(Vector));
     Batch out = {count, self->build_plan->columns_count + self->probe_plan->columns_count,
                  state->out};
-    TRY(stage_push(state->worker, self->probe.next, &out));
+    TRY(stage_emit(state->worker, &self->probe, &out));
 done:
     return st;
 }
