@@ -21,7 +21,7 @@ typedef struct Ddl {
     Txn *txn;
     ARRAY(Oid) permitted; /* see ddl_permit */
     bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
-    bool defers_copy;     /* ddl_rewrite leaves the new relation empty: see table/online.h */
+    bool defers_copy;     /* table/online.h will place and fill the new relations */
 } Ddl;
 
 typedef ARRAY(Str) StrList;

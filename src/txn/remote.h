@@ -42,8 +42,11 @@ typedef struct RowOp {
 typedef enum ShardCommandKind {
     SHARD_PLACE, /* creates the relation's shards, or updates `spec` and `table` */
     SHARD_DROP,
-    SHARD_SETTLE,  /* storage_settle in each shard */
-    SHARD_MEASURE, /* refreshes what storage_relation_size reports */
+    SHARD_HOLD, /* until the transaction ends, its shards are neither moved nor cleaned up */
+    SHARD_MARK_FILLING, /* it is dropped as soon as no transaction holds it */
+    SHARD_MARK_FILLED,  /* it stays; older snapshots cannot read it */
+    SHARD_SETTLE,       /* storage_settle in each shard */
+    SHARD_MEASURE,      /* refreshes what storage_relation_size reports */
 } ShardCommandKind;
 
 typedef struct ShardCommand {

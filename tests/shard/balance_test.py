@@ -96,6 +96,43 @@ def a_growing_table_is_sharded(program):
         expect_equal(cluster.value("SELECT sum(v) FROM t WHERE k > 1000"), "1000")
 
 
+def keys_and_indexes_change_online(program):
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        leader = cluster.leader()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (shards = 3);"
+                    f"CREATE TABLE child (k int REFERENCES t); {FILL}")
+        for text in ("ALTER TABLE t SET (shard_key = 'u')", "ALTER TABLE t ALTER u TYPE bigint",
+                     "ALTER TABLE t SET (shard_key = 'k')", "CREATE UNIQUE INDEX CONCURRENTLY ON t (v, u)",
+                     "ALTER TABLE t RESET (shard_key, shards)", "ALTER TABLE t SET (shard_key = 'v', shards = 2)"):
+            with leader.connect() as blocker, writing(cluster):
+                blocker.rows("BEGIN; UPDATE t SET k = -k WHERE abs(k) > 1900")
+                change = BACKGROUND.submit(leader.rows, text)
+                wait_for(lambda c=change: c.done() or cluster.rows("SELECT 1 FROM pg_locks WHERE NOT granted AND relation = 't'::regclass"),
+                         "the end of the copy")
+                leader.rows("UPDATE t SET u = -u WHERE k > 1800 AND k <= 1900")  # it would queue behind an offline change
+                blocker.rows("COMMIT")
+                change.result()
+        with leader.connect() as client:
+            expect_error(client, "CREATE UNIQUE INDEX CONCURRENTLY ON t (v)", "23505")
+            expect_error(client, "INSERT INTO t VALUES (1, -1, -1)", "23505")
+            expect_error(client, "INSERT INTO child VALUES (0)", "23503")
+        expect_equal(cluster.value("SELECT count(*) FROM t WHERE k > 200 AND u = k AND v = 0"), str(ROWS - 200))
+        cluster.await_shards("count(*) = 2")
+
+
+def large_shards_are_split(program):
+    with ShardedCluster(program, size=1, flags=(*STEADY, "--shard-split-size", "100kB")) as cluster:
+        cluster.rows("CREATE TABLE t (k int PRIMARY KEY, pad text) WITH (replicas = 1);"
+                     "CREATE TABLE beside (k int PRIMARY KEY) WITH (colocate_with = 't');"
+                     "CREATE TABLE fixed (k int PRIMARY KEY) WITH (replicas = 1, shards = 2);"
+                     "INSERT INTO t SELECT g, repeat(md5(g::text), 50) FROM generate_series(1, 1000) g;"
+                     "INSERT INTO beside SELECT k FROM t")
+        cluster.await_shards("count(*) = 24 + 24 + 2")
+        cluster.restart(cluster.nodes[0])
+        cluster.await_shards("count(*) = 24 + 24 + 2")
+        expect_equal(cluster.value("SELECT count(*) FROM t JOIN beside USING (k)"), "1000")
+
+
 def tpcc_stays_consistent(program):
     with ShardedCluster(program, flags=("--cluster-election-timeout", "3s")) as cluster:
         def tpcc(*flags):
@@ -128,4 +165,4 @@ def tpcc_stays_consistent(program):
 
 if __name__ == "__main__":
     wire.main([shards_follow_the_nodes, single_copies_leave_a_draining_node, a_growing_table_is_sharded,
-               tpcc_stays_consistent])
+               keys_and_indexes_change_online, large_shards_are_split, tpcc_stays_consistent])

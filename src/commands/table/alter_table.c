@@ -11,6 +11,7 @@
 #include "commands/table/online.h"
 #include "commands/table/sharding.h"
 #include "commands/types/composite.h"
+#include "txn/remote.h"
 
 const Table *alter_table_now(const Ddl *d, Oid table)
 {
@@ -96,8 +97,11 @@ static Status alter_options(Ddl *d, Oid oid, const AstAlterCommand *command)
     strbuf_append_str(&text, added);
     draft.table.options = str_copy(d->scope, strbuf_str(&text));
     const Table *from = alter_table_now(d, oid);
-    if (sharding_needs_rewrite(d, from, &draft)) {
+    bool rewrites = sharding_needs_rewrite(d, from, &draft);
+    d->defers_copy &= rewrites;
+    if (!d->defers_copy)
         TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
+    if (rewrites) {
         TRY(ddl_rewrite(d, from, &draft, ddl_same_values(d, from, &draft)));
         goto done;
     }
@@ -280,7 +284,7 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
 }
 
 /* Validation needs no lock against writers, who already obey the constraint. Sets defers_copy if a
- * column is widened online. */
+ * column is widened online, or if new options may redistribute the rows. */
 static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object, TableLock *out)
 {
     Status st = OK;
@@ -290,9 +294,13 @@ static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object
     for (uint32_t i = 0; i < ast->commands.count; i++)
         validates &= ((const AstAlterCommand *)ast->commands.items[i])->kind ==
                      AST_ALTER_VALIDATE_CONSTRAINT;
-    if (ast->commands.count == 1 && online_is_possible(d, object))
-        TRY(alter_is_widening(d, (const Table *)object,
-                              (const AstAlterCommand *)ast->commands.items[0], &d->defers_copy));
+    if (ast->commands.count == 1 && online_is_possible(d, object)) {
+        const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[0];
+
+        TRY(alter_is_widening(d, (const Table *)object, command, &d->defers_copy));
+        d->defers_copy |= txn_can_shard(d->txn) && (command->kind == AST_ALTER_SET_OPTIONS ||
+                                                    command->kind == AST_ALTER_RESET_OPTIONS);
+    }
     *out = validates || d->defers_copy ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_ACCESS_EXCLUSIVE;
 done:
     return st;

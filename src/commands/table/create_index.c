@@ -158,7 +158,7 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     TRY(ddl_open(d, &ast->table->name,
                  (OpenSpec){.lock = ast->concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE},
                  &object));
-    bool online = ast->concurrently && online_is_possible(d, object);
+    bool online = d->defers_copy = ast->concurrently && online_is_possible(d, object);
 
     if (!online)
         TRY(ddl_lock(d, object->oid, TABLE_SHARE));

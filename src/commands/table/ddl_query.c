@@ -546,7 +546,7 @@ static Status put_rewritten(Ddl *d, const Table *table)
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
         const Object *now = catalog_by_oid(d->catalog, table->object.oid);
-        if (!index->clustered)
+        if (!index->clustered && !d->defers_copy)
             TRY(ddl_build_index(d, (const Table *)now, index));
     }
 done:
@@ -591,7 +591,8 @@ Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values)
     if (st != OK)
         return rewrite_error(d, from, st);
     TRY(put_rewritten(d, &to->table));
-    TRY(ddl_drop_table_relations(d, from));
+    if (!d->defers_copy)
+        TRY(ddl_drop_table_relations(d, from));
 done:
     return st;
 }

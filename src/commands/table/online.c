@@ -2,18 +2,19 @@
 //
 // Runs backfill rounds until one is short, locks writers out, and runs a last round. Other sessions
 // never see a half-built object. Until the statement commits, the new relations are noted as
-// temporary, so that the next start drops them after a crash.
+// temporary, or their shards as being filled, so that they are dropped after a crash.
 #include "commands/table/online.h"
 
 #include "catalog/external/property.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
-#include "catalog/table_layout.h"
+#include "catalog/table_shards.h"
 #include "catalog/temporary.h"
 #include "exec/modify/backfill.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "txn/lock.h"
+#include "txn/remote.h"
 
 #define NS_PER_MS       INT64_C(1000000)
 #define SHORT_ROUND_NS  (20 * NS_PER_MS)
@@ -37,8 +38,6 @@ bool online_is_possible(Ddl *d, const Object *table)
 {
     return d->env->txns && table && table->kind == OBJECT_TABLE &&
            !incremental_state_relation(table) && !catalog_is_temp(d->catalog, table) &&
-           !table_layout(((const Table *)table)->options).is_sharded &&
-           !relation_is_sharded(((const Table *)table)->relation_id) &&
            !catalog_partition_key(d->catalog, d->scope, table->oid);
 }
 
@@ -163,11 +162,50 @@ done:
     return st;
 }
 
+static bool is_sharded(const Online *online)
+{
+    return relation_is_sharded(online->table->relation_id);
+}
+
+/* For each new relation. */
+static Status command_shards(const Online *online, Txn *txn, ShardCommandKind kind)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; st == OK && is_sharded(online) && i < online->relations.count; i++)
+        st = txn_shard_command(
+            online->ctx, txn, &(ShardCommand){.kind = kind, .relation = online->relations.data[i]});
+    return st;
+}
+
+static Status place_shards(const Online *online)
+{
+    Status st = OK;
+    const Table *table = online->table;
+    ShardSpec spec;
+
+    if (online->from)
+        TRY(table_place_shards(online->ctx, online->txn, table, NULL, table->relation_id));
+    for (uint32_t i = 0; i < online->indexes.count; i++)
+        TRY(table_place_shards(online->ctx, online->txn, table, online->indexes.data[i],
+                               online->indexes.data[i]->relation_id));
+    table_shard_spec(table, NULL, &spec);
+    spec.key = (ShardKey){0};
+    if (online->rows.key_map)
+        TRY(txn_shard_command(online->ctx, online->txn,
+                              &(ShardCommand){SHARD_PLACE, online->rows.key_map, &spec, STR("")}));
+    TRY(command_shards(online, online->txn, SHARD_MARK_FILLING));
+done:
+    return st;
+}
+
 static Status note_relations(void *arg)
 {
     Status st = OK;
     const Online *online = arg;
 
+    if (is_sharded(online))
+        return place_shards(online);
     for (uint32_t i = 0; i < online->relations.count; i++)
         TRY(temp_note_relation(online->ctx, online->txn, online->relations.data[i], true));
 done:
@@ -204,17 +242,27 @@ static Status run(Online *online, TableLock mode)
 {
     Status st = OK;
     Ddl *d = online->d;
+    RelationId source = (online->from ? online->from : online->table)->relation_id;
     Ctx cleanup; /* the statement's context may be cancelled */
 
     online->ctx = d->ctx;
     online->rows.txns = online->entries.txns = d->env->txns;
     for (uint32_t i = 0; i < online->indexes.count; i++)
         array_push(d->scope, &online->relations, online->indexes.data[i]->relation_id);
+    if (relation_is_sharded(source))
+        TRY(txn_shard_command(d->ctx, d->txn,
+                              &(ShardCommand){.kind = SHARD_HOLD, .relation = source}));
+    TRY(command_shards(online, d->txn, SHARD_HOLD));
     TRY(backfill_write(d->ctx, d->env->txns, &online->txn, note_relations, online));
     TRY(catch_up_and_lock(online, mode));
     TRY(run_round(online));
-    if (online->from)
+    TRY(command_shards(online, d->txn, SHARD_MARK_FILLED));
+    if (online->rows.key_map)
+        TRY(txn_drop_relation(d->ctx, d->txn, online->rows.key_map));
+    if (online->from) {
         TRY(note_filled(online));
+        TRY(ddl_drop_table_relations(d, online->from));
+    }
     for (uint32_t i = 0; i < online->relations.count; i++)
         TRY(temp_note_relation(d->ctx, d->txn, online->relations.data[i], false));
     return OK;
@@ -241,6 +289,10 @@ Status online_rewrite(Ddl *d, const Table *from, const Table *to)
     Online online = {.d = d, .from = from, .table = to};
 
     array_push(d->scope, &online.relations, to->relation_id);
+    if (is_sharded(&online) && to->key_columns_count == 0) { /* its row ids end in the new slots */
+        online.rows.key_map = ddl_new_relation(d) | RELATION_SHARDED_BIT;
+        array_push(d->scope, &online.relations, online.rows.key_map);
+    }
     for (uint32_t i = 0; i < to->indexes_count; i++) {
         if (!to->indexes[i]->clustered)
             array_push(d->scope, &online.indexes, to->indexes[i]);

@@ -8,10 +8,11 @@
 #include "commands/ddl_int.h"
 #include "exec/insert.h"
 
-/* False inside a transaction block, and for temporary, partitioned and sharded tables. */
+/* False inside a transaction block, and for temporary and partitioned tables. */
 bool online_is_possible(Ddl *d, const Object *table);
 Status online_build_index(Ddl *d, const Table *table, const Index *index);
-/* Fills the table and its indexes after a ddl_rewrite with `defers_copy`. */
+/* Fills the table and its indexes after a ddl_rewrite with `defers_copy`, and drops the old ones.
+ */
 Status online_rewrite(Ddl *d, const Table *from, const Table *to);
 
 /* Whether the command needs a rewrite that keeps every value, and so every constraint. */

@@ -221,6 +221,8 @@ bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
 
 static Status place(Ddl *d, const Table *table, const Index *index)
 {
+    if (d->defers_copy)
+        return OK;
     return table_place_shards(d->ctx, d->txn, table, index,
                               index ? index->relation_id : table->relation_id);
 }

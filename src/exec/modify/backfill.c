@@ -4,6 +4,7 @@
 // Each batch of rows is written in its own transaction.
 #include "exec/modify/backfill.h"
 
+#include "storage/sharded/remote_table.h"
 #include "storage/table/table_changes.h"
 #include "types/cast.h"
 
@@ -12,7 +13,7 @@ Status backfill_write(Ctx *ctx, TxnManager *txns, Txn **txn, Status (*fn)(void *
     Status st = OK;
     Txn *outer = *txn, *own = NULL;
     const Snapshot *snapshot;
-    Timestamp durable_ts; /* not awaited: the publishing commit comes later in the same log */
+    Timestamp durable_ts; /* not awaited: the publishing commit follows it */
 
     TRY(txn_begin(ctx, txns, &(TxnOptions){0}, &own));
     TRY(txn_statement_begin(ctx, own, false, &snapshot));
@@ -98,6 +99,18 @@ done:
     return st;
 }
 
+static Status write_changes(Pass *pass, const Snapshot *since, const Snapshot *now)
+{
+    Worker *worker = pass->writer->worker;
+    RemoteRead request = {.scope = worker->scope, .snapshot = now, .relation = pass->relation->id};
+
+    if (relation_is_sharded(request.relation))
+        return now->remote->ops->changes(worker->ctx, &request, since->cluster_ts, write_changed,
+                                         pass);
+    return table_changed_keys(worker->ctx, now, &(KeyPlace){.relation = request.relation},
+                              since->read_ts, write_changed, pass);
+}
+
 Status backfill_round(const Backfill *backfill, RowWriter *writer, const ScanSpec *scan,
                       BackfillRows remove, BackfillRows add, void *arg)
 {
@@ -118,18 +131,51 @@ Status backfill_round(const Backfill *backfill, RowWriter *writer, const ScanSpe
         return write_all(&adding, scan);
     removing.snapshot = since;
     removing.each = remove;
-    TRY(table_changed_keys(worker->ctx, now, scan->relation->id, since->read_ts, write_changed,
-                           &removing));
-    TRY(table_changed_keys(worker->ctx, now, scan->relation->id, since->read_ts, write_changed,
-                           &adding));
+    TRY(write_changes(&removing, since, now));
+    TRY(write_changes(&adding, since, now));
 done:
     return st;
 }
 
-/* Puts or deletes the widened form of each row. Hidden row ids are kept. */
-static Status write_widened(RowWriter *writer, const Batch *from, bool removes)
+typedef struct TableCopy {
+    RowWriter writer;
+    RelationId key_map;
+} TableCopy;
+
+/* Deletes the copies of the rows, which an earlier round has entered in the key map. */
+static Status remove_mapped(void *arg, const Batch *from)
 {
     Status st = OK;
+    const TableCopy *copy = arg;
+    Worker *worker = copy->writer.worker;
+    uint32_t count = from->rows_count;
+    Str *keys = scope_new_array(worker->batch, Str, count),
+        *mapped = scope_new_array(worker->batch, Str, count);
+    bool *found = scope_new_array(worker->batch, bool, count);
+    RemoteRead request = {.scope = worker->batch,
+                          .snapshot = worker->query->env->snapshot,
+                          .relation = copy->key_map,
+                          .keys = keys,
+                          .keys_count = count};
+
+    for (uint32_t row = 0; row < count; row++)
+        keys[row] = strview_str(&vector_at(&from->columns[from->columns_count - 1], StrView, row));
+    TRY(remote_table_get(worker->ctx, &request, mapped, found));
+    for (uint32_t row = 0; row < count; row++) {
+        ASSERT(found[row]);
+        TRY(txn_delete_unlocked(worker->ctx, copy->writer.txn, copy->writer.table->relation_id,
+                                mapped[row]));
+    }
+done:
+    return st;
+}
+
+/* Puts or deletes the widened form of each row. Without a key map, hidden row ids are kept. */
+static Status write_widened(TableCopy *copy, const Batch *from, bool removes)
+{
+    Status st = OK;
+    RowWriter *writer = &copy->writer;
+    bool has_new_keys = writer->table->key_columns_count || copy->key_map;
     Worker *worker = writer->worker;
     const Table *table = writer->table;
     uint32_t count = from->rows_count, width = table->columns_count;
@@ -143,17 +189,18 @@ static Status write_widened(RowWriter *writer, const Batch *from, bool removes)
                             table->columns[i].type, false, worker->query->env->io,
                             &rows.columns[i]));
     }
-    if (table->key_columns_count)
+    if (has_new_keys)
         TRY(row_writer_encode_keys(writer, &rows));
     byte_list_clear(&writer->rows, worker->scope, count);
     if (!removes)
         TRY(row_encode_batch(worker->ctx, &table->relation, &rows, 0, count, &writer->rows.bytes,
                              writer->rows.ends));
     for (uint32_t row = 0; row < count; row++) {
-        Str key = table->key_columns_count
-                      ? byte_list_at(&writer->keys, row)
-                      : strview_str(&vector_at(&from->columns[width], StrView, row));
+        Str old_key = strview_str(&vector_at(&from->columns[width], StrView, row));
+        Str key = has_new_keys ? byte_list_at(&writer->keys, row) : old_key;
 
+        if (copy->key_map)
+            TRY(txn_put_unlocked(worker->ctx, writer->txn, copy->key_map, old_key, key));
         if (removes)
             TRY(txn_delete_unlocked(worker->ctx, writer->txn, table->relation_id, key));
         else
@@ -164,21 +211,22 @@ done:
     return st;
 }
 
-static Status remove_rows(void *writer, const Batch *rows)
+static Status remove_rows(void *copy, const Batch *rows)
 {
-    return write_widened(writer, rows, true);
+    return write_widened(copy, rows, true);
 }
 
-static Status add_rows(void *writer, const Batch *rows)
+static Status add_rows(void *copy, const Batch *rows)
 {
-    return write_widened(writer, rows, false);
+    return write_widened(copy, rows, false);
 }
 
 Status backfill_table(Ctx *ctx, Scope *scope, const ExecEnv *env, const Backfill *backfill,
                       const Table *from, const Table *to)
 {
     Scope *own = scope_open(scope, "table backfill");
-    RowWriter writer = {.worker = query_new(ctx, own, env, NULL, NULL)->caller, .table = to};
+    TableCopy copy = {{.worker = query_new(ctx, own, env, NULL, NULL)->caller, .table = to},
+                      backfill->key_map};
     uint32_t *columns = scope_new_array(own, uint32_t, from->columns_count);
     ScanSpec scan = {.relation = &from->relation,
                      .columns = columns,
@@ -187,9 +235,10 @@ Status backfill_table(Ctx *ctx, Scope *scope, const ExecEnv *env, const Backfill
 
     for (uint32_t i = 0; i < from->columns_count; i++)
         columns[i] = i;
-    strbuf_init_in(&writer.keys.bytes, own);
-    strbuf_init_in(&writer.rows.bytes, own);
-    Status st = backfill_round(backfill, &writer, &scan, remove_rows, add_rows, &writer);
+    strbuf_init_in(&copy.writer.keys.bytes, own);
+    strbuf_init_in(&copy.writer.rows.bytes, own);
+    Status st = backfill_round(backfill, &copy.writer, &scan,
+                               copy.key_map ? remove_mapped : remove_rows, add_rows, &copy);
 
     scope_close(own);
     return st;

@@ -11,6 +11,8 @@
 typedef struct Backfill {
     TxnManager *txns;
     const Snapshot *since; /* of the previous round; NULL in the first */
+    /* Maps the source's keys to the copy's, if the copy takes new row ids; 0: it does not. */
+    RelationId key_map;
 } Backfill;
 
 /* Runs `fn` with a new transaction in *txn, commits it, and restores *txn. */

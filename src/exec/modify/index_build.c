@@ -229,16 +229,23 @@ done:
     return st;
 }
 
+static Status put_batched(void *arg)
+{
+    const Build *build = ((Entries *)arg)->build;
+
+    if (txn_wants_batch(build->writer.txn, build->spec->index->relation_id))
+        return txn_run_batched(build->writer.worker->ctx, build->writer.txn, put_entries, arg);
+    return put_entries(arg);
+}
+
 static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
 {
     Entries entries = {build, tuples, count};
 
     if (build->spec->backfill)
         return backfill_write(build->writer.worker->ctx, build->spec->backfill->txns,
-                              &build->writer.txn, put_entries, &entries);
-    if (txn_wants_batch(build->writer.txn, build->spec->index->relation_id))
-        return txn_run_batched(build->writer.worker->ctx, build->writer.txn, put_entries, &entries);
-    return put_entries(&entries);
+                              &build->writer.txn, put_batched, &entries);
+    return put_batched(&entries);
 }
 
 static Status write_sorted(Build *build)

@@ -45,18 +45,13 @@ static Status refresh(Ctx *ctx, ShardConversion *self, Catalog **catalog)
                : STATUS_RETRY;
 }
 
-static Status set_origin(Ctx *ctx, ShardConversion *self, MapOrigin origin)
+static Status mark(Ctx *ctx, ShardConversion *self, ShardCommandKind kind)
 {
     Status st = OK;
-    const ShardMap *old = NULL;
 
-    for (uint32_t i = 0; i < self->count; i++) {
-        TRY(maps_lock(ctx, self->step.remote, self->to[i], &old));
-        ShardMap map = *old;
-        map.origin = origin;
-        TRY(maps_put(ctx, self->step.remote, self->to[i], &map));
-    }
-done:
+    for (uint32_t i = 0; st == OK && i < self->count; i++)
+        st = txn_shard_command(ctx, self->step.txn,
+                               &(ShardCommand){.kind = kind, .relation = self->to[i]});
     return st;
 }
 
@@ -75,7 +70,7 @@ static Status create_shards(Ctx *ctx, ShardConversion *self)
         if (!table->indexes[i]->clustered)
             TRY(table_place_shards(ctx, self->step.txn, table, table->indexes[i], self->to[at++]));
     }
-    TRY(set_origin(ctx, self, MAP_FILLING));
+    TRY(mark(ctx, self, SHARD_MARK_FILLING));
     TRY(step_commit(ctx, &self->step));
 done:
     return st;
@@ -166,7 +161,7 @@ static Status run_steps(Ctx *ctx, ShardConversion *self)
     TRY(refresh(ctx, self, &catalog));
     TRY(table_put_relocated(ctx, catalog, (const Table *)catalog_by_oid(catalog, tag.object),
                             self->to));
-    TRY(set_origin(ctx, self, MAP_FILLED));
+    TRY(mark(ctx, self, SHARD_MARK_FILLED));
     for (uint32_t i = 0; i < self->count; i++)
         TRY(txn_drop_relation(ctx, step->txn, self->from[i]));
     TRY(step_commit(ctx, step));
@@ -203,7 +198,7 @@ static bool is_content(void *arg, const Object *object)
     return !choice->table;
 }
 
-/* A table whose rows need new keys is rewritten under its lock, by any change of its options. */
+/* A table whose rows need new keys is rewritten online by any change of its options. */
 static Status rewrite(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table)
 {
     OwnSession own;
@@ -213,7 +208,7 @@ static Status rewrite(Ctx *ctx, Node *node, const Catalog *catalog, const Object
 
     if (st != OK)
         return st;
-    TRY(session_parameter(ctx, own.session, STR("lock_timeout"), STR("200ms")));
+    TRY(session_parameter(ctx, own.session, STR("lock_timeout"), STR("5s")));
     st = own_session_run_with(&own, "ALTER TABLE", catalog_by_oid(catalog, table->schema), table,
                               " RESET (reference)");
     error_adopt(ctx, session_ctx(own.session));
@@ -250,8 +245,16 @@ Status convert_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator, Relati
 {
     Status st = OK;
     MoveStep step = {.coordinator = coordinator, .scope = scope_open(scope, "step")};
+    const ShardMap *map = NULL;
+    bool is_free;
 
     TRY(step_begin(ctx, &step));
+    TRY(txn_lock_here(ctx, step.txn, &(LockTag){.kind = LOCK_BULK, .object = relation},
+                      BULK_ESCALATED, 0, &is_free));
+    if (is_free)
+        TRY(maps_lock(ctx, step.remote, relation, &map));
+    if (!map || map->origin != MAP_FILLING)
+        goto done;
     TRY(txn_drop_relation(ctx, step.txn, relation));
     TRY(step_commit(ctx, &step));
 done:

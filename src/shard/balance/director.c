@@ -238,8 +238,9 @@ static bool update_set(const Director *director, SetId id)
         if (members_find(&director->members, set->members.ids[i]))
             kept.ids[kept.count++] = set->members.ids[i];
     }
+    set->splits = MAX(set->splits, director->coordinator->wanted_splits[id]);
     set->members = kept;
-    return !before.founded_ts || before.is_ready != set->is_ready ||
+    return !before.founded_ts || before.splits != set->splits || before.is_ready != set->is_ready ||
            before.members.count != kept.count;
 }
 

@@ -21,7 +21,7 @@ Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator);
 
 /* convert.c: shards one table of the home group, if any needs it. */
 Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator);
-/* Drops a relation that a failed conversion was filling. */
+/* Drops a relation that was being filled, unless a transaction still holds it. */
 Status convert_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator, RelationId relation);
 
 #endif

@@ -4,17 +4,18 @@
 // queue: after a crash, the difference between the two is the work that is left. Low slots move
 // first in all relations, so colocated tables are apart for one shard at most.
 #include "shard/balance/move.h"
+#include "shard/balance/planner.h"
 
 #define ROUND_NS     (100 * SHARD_MS_NS)
 #define RETRY_NS     (1000 * SHARD_MS_NS)
-/* Between two looks for tables to be sharded. */
+/* Between two looks for tables to be sharded or split. */
 #define TABLE_ROUNDS 20u
 
 typedef struct Search {
+    Coordinator *coordinator;
     const SetTable *table;
-    Scope *trial, *kept;  /* of the map at hand, and of `best` */
-    MovePlan best;        /* map NULL: none */
-    RelationId abandoned; /* by a conversion */
+    Scope *trial, *kept; /* of the map at hand, and of `best` */
+    MovePlan best;       /* map NULL: none */
 } Search;
 
 /* The shortest run from `first` whose end is a wanted boundary. Its start is one already. */
@@ -37,51 +38,69 @@ static MovePlan plan_from(const ShardMap *map, uint32_t first, const ShardMap *w
     }
 }
 
+/* The mean counts, since no split shrinks a shard that one large key fills. */
+static void check_size(const Search *search, const ShardMap *map)
+{
+    Coordinator *self = search->coordinator;
+    uint64_t bytes = 0, bytes_max = (uint64_t)coordinator_setting(self, SETTING_SHARD_SPLIT_SIZE);
+    StorageTiers size;
+
+    if (bytes_max == 0 || map->spec.shards || 2 * map->count > SHARDS_MAX)
+        return;
+    for (uint32_t i = 0; i < map->count; i++) {
+        status_size(self, map->shards[i].piece, &size);
+        bytes += size.store.bytes + size.files.bytes;
+    }
+    if (bytes / map->count > bytes_max)
+        self->wanted_splits[map->shards->set] =
+            planner_splits(search->table, &map->spec.policy) + 1;
+}
+
 static Status examine(Ctx *ctx, void *arg, Str key, Str row)
 {
     Status st = OK;
     Search *search = arg;
     Scope *scope = search->trial;
+    RelationId relation = bytes_take_u32(&(ByteReader){.rest = key});
     uint32_t first = 0;
     ShardMap *map;
 
     scope_reset(scope);
     TRY(shard_map_decode(ctx, scope, row, &map));
     if (map->origin == MAP_FILLING)
-        search->abandoned = bytes_take_u32(&(ByteReader){.rest = key});
+        return convert_clean_up(ctx, scope, search->coordinator, relation);
     const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec);
     while (first < map->count && shard_map_is_placed(map, first, wanted))
         first++;
+    if (first == map->count)
+        check_size(search, map);
     if (wanted->count == 0 || first == map->count ||
         (search->best.map && shard_map_first_slot(search->best.map, search->best.first) <=
                                  shard_map_first_slot(map, first)))
         goto done;
     search->best = plan_from(map, first, wanted);
-    search->best.relation = bytes_take_u32(&(ByteReader){.rest = key});
+    search->best.relation = relation;
     search->trial = search->kept;
     search->kept = scope;
 done:
     return st;
 }
 
-static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self, bool checks_maps)
+static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
 {
     Status st = OK;
-    Search search = {.table = coordinator_table(self, scope),
+    Search search = {.coordinator = self,
+                     .table = coordinator_table(self, scope),
                      .trial = scope_open(scope, "shard map"),
                      .kept = scope_open(scope, "shard map")};
 
     TRY(move_clean_up(ctx, scope, self));
     if (search.table->moves_paused)
         goto done;
-    if (checks_maps)
-        TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP},
-                      examine, &search));
-    if (search.abandoned)
-        TRY(convert_clean_up(ctx, scope, self, search.abandoned));
-    else
-        TRY(search.best.map ? move_run(ctx, scope, self, &search.best)
-                            : convert_next(ctx, scope, self));
+    TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP}, examine,
+                  &search));
+    TRY(search.best.map ? move_run(ctx, scope, self, &search.best)
+                        : convert_next(ctx, scope, self));
 done:
     return st;
 }
@@ -101,7 +120,8 @@ void mover_main(void *coordinator)
         if ((!self->is_moving && ++idle_rounds % TABLE_ROUNDS) ||
             shard_home_view(self->service).role != CLUSTER_LEADING)
             continue;
-        Status st = move_next(&ctx, scope, self, atomic_exchange(&self->may_need_moves, false));
+        self->may_need_moves = false;
+        Status st = move_next(&ctx, scope, self);
         scope_reset(scope);
         if (st != OK)
             self->may_need_moves = true;

@@ -202,6 +202,17 @@ static void take_share(SetId id, uint32_t share, uint32_t shards, SetId *owners,
     }
 }
 
+uint8_t planner_splits(const SetTable *table, const ShardPolicy *policy)
+{
+    uint8_t splits = 0;
+
+    for (SetId id = 1; id <= table->last; id++) {
+        if (shard_policy_equal(&table->sets[id].policy, policy))
+            splits = MAX(splits, table->sets[id].splits);
+    }
+    return splits;
+}
+
 uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[SHARDS_MAX])
 {
     uint32_t shards = spec->shards ? spec->shards : SHARDS_DEFAULT;
@@ -223,5 +234,11 @@ uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[
     loads[ready[0]] = shards;
     for (uint32_t i = 1; i < count; i++)
         take_share(ready[i], shards / (i + 1), shards, out, loads);
+    uint8_t splits = spec->shards ? 0 : planner_splits(table, &spec->policy);
+    for (; splits && 2 * shards <= SHARDS_MAX;
+         splits--, shards *= 2) { /* both halves stay in the set */
+        for (uint32_t i = 2 * shards; i-- > 0;)
+            out[i] = out[i / 2];
+    }
     return shards;
 }

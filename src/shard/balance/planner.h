@@ -26,9 +26,12 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
 
 /* The set of each shard of a relation; returns the number of shards, or 0 if no set is ready. The
    result depends on nothing but the arguments, so relations with equal numbers are colocated.
-   Sets differ by at most one shard, and a new set changes only the shards that it gets. */
+   Sets differ by at most one unsplit shard, and a new set changes only the shards that it gets. */
 uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[SHARDS_MAX]);
 
+/* How often the shards of the policy's relations have been halved for their size. All relations
+   without a fixed number are split together, which keeps them colocated. */
+uint8_t planner_splits(const SetTable *table, const ShardPolicy *policy);
 /* The place of the region among those of the policy, from 0; -1: it is not allowed. */
 int planner_region_rank(const ShardPolicy *policy, const char *region);
 

@@ -4,7 +4,8 @@
 // See set_table.h.
 #include "shard/balance/set_table.h"
 
-#define FORMAT 1u
+/* Format 1 has no `splits`. */
+#define FORMAT 2u
 
 bool node_list_has(const NodeList *list, NodeId id)
 {
@@ -45,6 +46,7 @@ void set_table_encode(StrBuf *out, const SetTable *table)
         bytes_put_u32(out, set->founder);
         bytes_put_u64(out, set->founded_ts);
         bytes_put_u8(out, set->is_ready);
+        bytes_put_u8(out, set->splits);
         put_nodes(out, &set->members);
     }
 }
@@ -56,7 +58,7 @@ void set_table_decode(ByteReader *reader, SetTable *out)
     *out = (SetTable){.version = bytes_take_u64(reader)};
     out->moves_paused = bytes_take_u8(reader);
     out->last = bytes_take_u32(reader);
-    reader->bad |= format != FORMAT || out->last >= SETS_MAX;
+    reader->bad |= format == 0 || format > FORMAT || out->last >= SETS_MAX;
     for (SetId id = 1; !reader->bad && id <= out->last; id++) {
         SetInfo *set = &out->sets[id];
         shard_policy_decode(reader, &set->policy);
@@ -64,6 +66,7 @@ void set_table_decode(ByteReader *reader, SetTable *out)
         set->founder = bytes_take_u32(reader);
         set->founded_ts = bytes_take_u64(reader);
         set->is_ready = bytes_take_u8(reader);
+        set->splits = format > 1 ? bytes_take_u8(reader) : 0;
         set->members = take_nodes(reader);
         reader->bad |= set->members.count > set->policy.replicas;
     }

@@ -25,6 +25,7 @@ typedef struct SetInfo {
     NodeId founder;
     Timestamp founded_ts; /* 0: its founder has not reported it yet */
     bool is_ready;        /* it has had all its members, and takes shards */
+    uint8_t splits;       /* see planner_splits */
     NodeList members;     /* the first should lead */
 } SetInfo;
 

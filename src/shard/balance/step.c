@@ -11,7 +11,6 @@ Status step_begin(Ctx *ctx, MoveStep *step)
     TRY(txn_begin(ctx, step->coordinator->node->txns, &(TxnOptions){0}, &step->txn));
     TRY(txn_statement_begin(ctx, step->txn, false, &step->snapshot));
     step->remote = txn_remote(step->txn);
-    step->remote->is_mover = true;
     step->rows = step->bytes = 0;
 done:
     return st;

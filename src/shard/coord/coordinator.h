@@ -53,6 +53,7 @@ struct Coordinator {
     _Atomic NodeId nearest[SETS_MAX]; /* a replica in its region; 0: none */
     _Atomic NodeId leaders[SETS_MAX]; /* as last heard */
     _Atomic Timestamp founded_ts[SETS_MAX];
+    _Atomic uint8_t wanted_splits[SETS_MAX]; /* from the mover to the director */
     _Atomic bool may_need_moves, is_moving;
     Thread director, mover;
 

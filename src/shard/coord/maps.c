@@ -65,7 +65,11 @@ Status maps_at_snapshot(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, Rel
         TRY(load(ctx, self, relation, TIMESTAMP_MAX, &entry->seen));
     if (!entry->seen)
         return remote_table_unreachable(ctx);
-    if (!self->is_mover && entry->seen->origin == (is_younger ? MAP_FILLED : MAP_FILLING))
+    const ShardMap *newest = entry->seen;
+    if (newest->origin == MAP_FILLING) /* until it is filled, only its filler knows the relation */
+        TRY(load(ctx, self, relation, TIMESTAMP_MAX, &newest));
+    if (!newest ||
+        (newest->origin == MAP_FILLED && (is_younger || entry->seen->origin == MAP_FILLING)))
         return maps_moved(ctx, self);
     entry->seen_ts = snapshot->read_ts;
     *out = entry->seen;

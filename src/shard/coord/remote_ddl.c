@@ -87,7 +87,11 @@ Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command)
     } else if (command->kind == SHARD_DROP && map) {
         TRY(maps_put(ctx, self, command->relation, NULL));
         remote_drop_pieces(self, map->shards, map->count);
-    } else {
+    } else if ((command->kind == SHARD_MARK_FILLING || command->kind == SHARD_MARK_FILLED) && map) {
+        ShardMap marked = *map;
+        marked.origin = command->kind == SHARD_MARK_FILLING ? MAP_FILLING : MAP_FILLED;
+        TRY(maps_put(ctx, self, command->relation, &marked));
+    } else if (command->kind == SHARD_SETTLE || command->kind == SHARD_MEASURE) {
         if (map)
             TRY(settle(ctx, self, map));
         remote_block(self);

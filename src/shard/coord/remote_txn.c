@@ -45,6 +45,7 @@ const RemoteOps remote_txn_ops = {
     .reads = {.get = remote_get,
               .scan = remote_scan,
               .split = remote_split,
+              .changes = remote_changes,
               .fragments = &remote_fragment_ops},
     .delegation = &delegation_ops,
     .start = start,

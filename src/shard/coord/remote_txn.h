@@ -7,6 +7,7 @@
 
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
+#include "storage/table/table_changes.h"
 #include "txn/delegated.h"
 
 typedef struct RemoteBranch {
@@ -57,7 +58,7 @@ struct RemoteTxn {
     SetId last_set;
     RemoteBranch *branches[SETS_MAX];
     bool has_lost_branch; /* it can only be rolled back as a whole */
-    bool has_changed_maps, is_waiting, is_mover;
+    bool has_changed_maps, is_waiting;
 
     RelationId batch_relation; /* of the queued operations that can be refused; 0: none */
     bool batch_failed;
@@ -129,6 +130,10 @@ Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, Key
 Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map, Str *rows,
                        bool *found);
 RemoteScan *remote_scan_of(const RemoteRead *request, const Shard *shards, uint32_t count);
+
+/* remote_changes.c */
+Status remote_changes(Ctx *ctx, const RemoteRead *request, Timestamp since, ChangedKeys each,
+                      void *arg);
 
 /* remote_commit.c */
 Status remote_prepare(Ctx *ctx, RemoteTxn *self);

@@ -3,6 +3,7 @@
 // Look-ups and scans of pieces, as encoded rows. A scan keeps no cursor here: the coordinator asks
 // for the rest of its range, so it can go on at another leader.
 #include "shard/set/participant.h"
+#include "storage/table/table_changes.h"
 
 #define STEP_ROWS 64u
 
@@ -124,4 +125,33 @@ Status reads_serve_latest(Ctx *ctx, Served *call)
 {
     bytes_put_u64(call->reply, participant_latest_ts(call->participant));
     return participant_await_installed(ctx, call->participant, 0, NULL, 0);
+}
+
+static Status put_changed(void *arg, const Str *keys, uint32_t count)
+{
+    StrBuf *list = arg;
+
+    for (uint32_t i = 0; i < count; i++)
+        bytes_put_str(list, keys[i]);
+    return list->len < CALL_BYTES_TARGET ? OK : STATUS_ENOUGH;
+}
+
+Status reads_serve_changes(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    KeyPlace piece = {.relation = bytes_take_u32(&call->body)};
+    Timestamp since = bytes_take_u64(&call->body);
+    KeyPlace from = {piece.relation, bytes_take_str(&call->body)};
+    const Snapshot *snapshot = NULL;
+    StrBuf list = {0};
+
+    TRY(open_snapshot(ctx, call, 0, &(PlaceList){.data = &piece, .count = 1}, &snapshot));
+    st = table_changed_keys(ctx, snapshot, &from, since, put_changed, &list);
+    TRY(st == STATUS_ENOUGH ? OK : st);
+    strbuf_append_str(call->reply, strbuf_str(&list));
+    call->header.read_ts = since; /* fails if a restart has compacted the changes */
+    TRY(branch_snapshot(ctx, call, 0, &snapshot));
+done:
+    strbuf_free(&list);
+    return st;
 }

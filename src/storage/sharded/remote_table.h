@@ -30,6 +30,10 @@ typedef struct RemoteReadOps {
     Status (*scan)(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
     Status (*split)(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
                     uint32_t *count);
+    /* As table_changed_keys, but in no order. REQUIRES: SHARD_HOLD before the snapshot at `since`.
+     */
+    Status (*changes)(Ctx *ctx, const RemoteRead *request, Timestamp since,
+                      Status (*each)(void *arg, const Str *keys, uint32_t count), void *arg);
     const struct FragmentOps *fragments; /* for the executor */
 } RemoteReadOps;
 

@@ -43,14 +43,14 @@ done:
     return st;
 }
 
-Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, RelationId relation, Timestamp since,
+Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, const KeyPlace *from, Timestamp since,
                           ChangedKeys each, void *arg)
 {
     Status st = OK;
     Search search = {
-        snapshot, {.relation = relation, .floor = since, .tombstones = true}, each, arg};
-    const RosTable *table = snapshot_table(snapshot, relation);
-    Str low = {0};
+        snapshot, {.relation = from->relation, .floor = since, .tombstones = true}, each, arg};
+    const RosTable *table = snapshot_table(snapshot, from->relation);
+    Str low = from->key;
     bool loaded = false;
 
     for (uint32_t i = 0; table && i < table->segments_count; i++) {
@@ -58,9 +58,10 @@ Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, RelationId relatio
 
         if ((segment->since > since) == loaded)
             continue;
-        if (i > 0)
+        if (i > 0 && str_compare(low, segment->low) < 0) {
             TRY(report_range(ctx, &search, (KeyRange){low, segment->low, true}, loaded));
-        low = segment->low;
+            low = segment->low;
+        }
         loaded = !loaded;
     }
     TRY(report_range(ctx, &search, (KeyRange){.low = low}, loaded));

@@ -5,14 +5,16 @@
 #ifndef DBASPOT_STORAGE_TABLE_TABLE_CHANGES_H
 #define DBASPOT_STORAGE_TABLE_TABLE_CHANGES_H
 
+#include "storage/storage.h"
 #include "storage/table/table.h"
 
 typedef Status (*ChangedKeys)(void *arg, const Str *keys, uint32_t count);
 
-/* Calls `each` with batches of the keys inserted, updated or deleted after `since`, ascending.
- * REQUIRES: the relation is not sharded, and a transaction holds a snapshot at or before `since`.
+/* Calls `each` with batches of the keys inserted, updated or deleted after `since`, ascending from
+ * `from`. REQUIRES: the relation is not sharded, and a transaction holds a snapshot at or before
+ * `since`.
  */
-Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, RelationId relation, Timestamp since,
+Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, const KeyPlace *from, Timestamp since,
                           ChangedKeys each, void *arg);
 
 #endif
