@@ -34,8 +34,12 @@ endmacro()
 # src/base/scope_test.c becomes the executable tests/base_scope_test and the ctest entry "base/scope".
 function(dbaspot_add_unit_test source)
   string(REGEX REPLACE "^src/(.*)_test\\.c$" "\\1" name "${source}")
+  dbaspot_add_cmocka_test(${name} ${source})
+endfunction()
+
+function(dbaspot_add_cmocka_test name)
   string(REPLACE "/" "_" target "${name}_test")
-  add_executable(${target} ${source})
+  add_executable(${target} ${ARGN})
   dbaspot_compile(${target})
   target_link_libraries(${target} PRIVATE dbaspot_core PkgConfig::CMOCKA)
   set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX

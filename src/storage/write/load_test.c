@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Bulk loads by themselves: which keys fit, and what becomes of many small ones. What everybody
-// sees of them, also after crashes, is model_test.c's.
+// sees of them, also after crashes, is checked in tests/storage.
 #include "storage/write/load.h"
 
 #include "os/clock.h"

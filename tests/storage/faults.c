@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Steps that fail the disk, crash and restart.
+#include "model.h"
+
+enum { ALL_FAULTS = SIM_WRITE | SIM_SYNC | SIM_READ | SIM_CREATE };
+
+void heal_disk(void)
+{
+    if (!model.disk)
+        return;
+    sim_disk_fail(model.disk, 0, 0, 0);
+    sim_disk_limit(model.disk, 0);
+    model.failing = false;
+}
+
+static void open_storage(void)
+{
+    if (model.disk && below(4) == 0) {
+        /* Whoever cannot read its files must say so, not begin with half of them. */
+        model.failing = true;
+        sim_disk_fail(model.disk, 1 + below(ALL_FAULTS), below(60), EIO);
+        bool opened = went_well(try_open(false));
+        heal_disk();
+        if (opened && wal_check(&ctx, model.storage->wal) == OK)
+            return;
+        error_clear(&ctx);
+        if (opened)
+            storage_crash(model.storage);
+    }
+    check(try_open(false));
+}
+
+static void report_problem(void *arg, const Error *error)
+{
+    (void)arg;
+    fail_msg("seed %llu: %s", (unsigned long long)model.seed, error->message);
+}
+
+/* What lies on the disk is sound before anything is mended, and says the same as afterwards. */
+static Timestamp inspect_files(void)
+{
+    StorageReport report = {.problem = report_problem};
+
+    check(try_open(true));
+    storage_check(model.storage, &report);
+    Timestamp installed = storage_installed_ts(model.storage);
+    storage_close(model.storage);
+    return installed;
+}
+
+void restart(bool crash)
+{
+    SimCrash power = {.survive_percent = below(100), .tear_bytes = 512};
+    Timestamp last = crash ? model.acknowledged : storage_installed_ts(model.storage);
+    StorageStats stats;
+
+    close_snapshots();
+    storage_stats(model.storage, &stats);
+    model.moves += stats.moves_count;
+    gathers += atomic_load(&model.storage->ros.gathers_count);
+    if (model.failing || wal_check(&ctx, model.storage->wal) != OK)
+        last = model.acknowledged;
+    error_clear(&ctx);
+    if (crash && model.disk && below(2))
+        sim_disk_crash(model.disk, &power);
+    if (crash)
+        storage_crash(model.storage);
+    else
+        storage_close(model.storage);
+    heal_disk();
+    Timestamp inspected = below(3) ? 0 : inspect_files();
+    open_storage();
+    set_horizon();
+    Timestamp installed = storage_installed_ts(model.storage);
+    assert_true(inspected == 0 || inspected == installed);
+    if (installed < last)
+        fail_msg("seed %llu: an acknowledged commit is gone", (unsigned long long)model.seed);
+    for (uint32_t key = 0; key < KEYS; key++) {
+        ModelKey *versions = &model.keys[key];
+
+        while (versions->count && versions->versions[versions->count - 1].ts > installed)
+            versions->count--;
+    }
+    expect_everything();
+}
+
+void fail_disk(void)
+{
+    if (!model.disk || model.failing)
+        return;
+    model.failing = true;
+    if (below(3) == 0)
+        sim_disk_limit(model.disk, 1 + below(8 << 20));
+    else
+        sim_disk_fail(model.disk, 1 + below(ALL_FAULTS), below(100), below(2) ? EIO : ENOSPC);
+}
+
+/* The log ends with its first failure; everything else goes on. */
+void end_failures(void)
+{
+    bool failed = model.failing;
+
+    heal_disk();
+    if (wal_check(&ctx, model.storage->wal) == OK) {
+        /* A flush may have begun before; the next one does what it could not. */
+        model.failing = failed;
+        (void)went_well(storage_checkpoint(&ctx, model.storage));
+        model.failing = false;
+        check(storage_checkpoint(&ctx, model.storage));
+        return;
+    }
+    error_clear(&ctx);
+    restart(below(2));
+}
