@@ -10,6 +10,7 @@
 #include "commands/table/index_method.h"
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
+#include "types/equal_bytes.h"
 #include "types/ops.h"
 
 #define ROW_SCHEMAS_MAX 60000
@@ -578,22 +579,9 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
     return index;
 }
 
-/* Types whose equal values are the same bytes in files. */
 static bool can_have_bloom(SqlType type)
 {
-    switch (type.oid) {
-    case OID_INT2:
-    case OID_INT4:
-    case OID_INT8:
-    case OID_TEXT:
-    case OID_VARCHAR:
-    case OID_BYTEA:
-    case OID_UUID:
-    case OID_DATE:
-    case OID_TIMESTAMP:
-    case OID_TIMESTAMPTZ: return true;
-    default: return false;
-    }
+    return type_has_equal_bytes(type) && type.oid != OID_BOOL && type.oid != OID_TIME;
 }
 
 /* "a, b" as the ids of those columns, see catalog/table_layout.h. */

@@ -166,8 +166,7 @@ static Expr *as_group(Binder *b, const Grouping *grouping, const Expr *expr)
         const char *name = group->kind == EXPR_COLUMN ? group->column.name : NULL;
         Expr *column = expr_column(b->scope, grouping->ids.data[i], expr->type, name);
         column->location = expr->location;
-        if (expr->kind == EXPR_COLUMN)
-            column->column.declared = expr->column.declared;
+        column->column.declared = bind_reported_typmod(expr) == expr->type.typmod;
         return column;
     }
     return NULL;

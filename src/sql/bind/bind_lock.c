@@ -149,6 +149,9 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
         keep_key(b, item->lock->tables.data[i].key, targets);
     if (item->table == NULL)
         goto done;
+    if (item->table->definition)
+        BIND_FAIL(b, -1, E_WRONG_OBJECT_TYPE, "cannot lock rows in materialized view \"%.*s\"",
+                  STR_ARGS(item->table->object.name));
     keep_key(b, item->key, targets);
     bind_use_table(b, item->table->object.oid, TABLE_ROW_SHARE);
     bind_need(b, item->table->object.oid, ACL_UPDATE);

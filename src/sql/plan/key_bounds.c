@@ -3,6 +3,7 @@
 // The layout of index entries and the prefixes of patterns, on which the optimiser and the executor
 // must agree. Any thread.
 #include "sql/plan/key_bounds.h"
+#include "types/equal_bytes.h"
 
 void key_bounds_each_expr(KeyBounds *bounds, void (*visit)(void *arg, Expr **expr), void *arg)
 {
@@ -79,31 +80,12 @@ uint32_t key_part_position(const Table *table, const Index *index, uint32_t part
     return UINT32_MAX;
 }
 
-/* Keys do not tell equal values apart, such as 0 and -0, or 1.0 and 1.00. */
-static bool is_lossless(SqlType type)
-{
-    switch (type.oid) {
-    case OID_BOOL:
-    case OID_INT2:
-    case OID_INT4:
-    case OID_INT8:
-    case OID_TEXT:
-    case OID_VARCHAR:
-    case OID_BYTEA:
-    case OID_UUID:
-    case OID_DATE:
-    case OID_TIME:
-    case OID_TIMESTAMP:
-    case OID_TIMESTAMPTZ: return true;
-    default: return false;
-    }
-}
-
 uint32_t key_part_storing(const Table *table, const Index *index, uint32_t position)
 {
     SqlType type = table->columns[position].type;
 
-    for (uint32_t part = 0; is_lossless(type) && part < key_parts_count(table, index); part++) {
+    for (uint32_t part = 0; type_has_equal_bytes(type) && part < key_parts_count(table, index);
+         part++) {
         if (key_part_position(table, index, part) == position &&
             key_part_column(table, index, part)->type.oid == type.oid)
             return part;

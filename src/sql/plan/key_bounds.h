@@ -27,6 +27,7 @@ typedef struct KeyBounds {
     bool is_point;   /* each range is one whole, unique key */
     Expr *prefix;    /* a pattern, of which the literal start counts; a filter rechecks */
     PrefixKind prefix_kind;
+    Expr *const *key_exprs; /* for EXPLAIN: the columns of an expression index; may be NULL */
 } KeyBounds;
 
 /* One arm of an OR. The branches of a group together find every row that the scan may return. */

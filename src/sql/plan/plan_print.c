@@ -254,7 +254,11 @@ static void append_bound_column(PlanPrinter *p, const ScanPlan *scan, uint32_t a
         at < key_parts_count(table, index) ? key_part_position(table, index, at) : UINT32_MAX;
 
     if (position == UINT32_MAX) {
-        strbuf_append_c(p->out, "key");
+        ExprPrinter printer = {.out = p->out, .scope = p->scope, .qualified = p->qualified};
+        if (index && scan->bounds.key_exprs && scan->bounds.key_exprs[at])
+            expr_print_in(&printer, scan->bounds.key_exprs[at]);
+        else
+            strbuf_append_c(p->out, "key");
         return;
     }
     if (p->qualified)

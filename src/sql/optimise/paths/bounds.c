@@ -344,5 +344,6 @@ bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out)
         if (list_has(&key->predicate, s->conjuncts->data[i]))
             out->used[i] = out->served[i] = true;
     }
+    out->bounds.key_exprs = key->exprs;
     return is_ranged || m.part > 0 || key->predicate.count > 0;
 }
