@@ -731,6 +731,30 @@ static bool write_sequence(void *arg, const Object *object)
     return true;
 }
 
+static bool write_identity_columns(void *arg, const Object *object)
+{
+    const ViewWalk *walk = arg;
+    const Table *table = (const Table *)object;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        const Object *sequence = column->generated == GENERATED_NONE
+                                     ? NULL
+                                     : catalog_by_oid(walk->catalog, column->sequence);
+        if (sequence == NULL)
+            continue;
+        writer_int(walk->writer, object->oid);
+        writer_int(walk->writer, view_attnum(column->id));
+        write_sequence(arg, sequence);
+    }
+    return true;
+}
+
+Status view_identity_columns(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return walk(ctx, writer, catalog, OBJECT_TABLE, write_identity_columns);
+}
+
 Status view_pg_sequence(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return walk(ctx, writer, catalog, OBJECT_SEQUENCE, write_sequence);
