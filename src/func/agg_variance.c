@@ -15,16 +15,59 @@ typedef struct VarState {
     NumericSum squares;
 } VarState;
 
-AGG_BYTES(var_pop, VarState)
-AGG_BYTES(var_samp, VarState)
-AGG_BYTES(stddev_pop, VarState)
-AGG_BYTES(stddev_samp, VarState)
+/* For smallint and integer: a third of the size, so that more groups stay in the processor's cache.
+ */
+typedef struct IntState {
+    int128_t sum_and_count; /* the sum times COUNT_LIMIT, plus the count */
+    int128_t squares;
+} IntState;
+#define COUNT_LIMIT (INT64_C(1) << 48)
+
+static bool has_int_state(const SqlType *args)
+{
+    return args->oid == OID_INT2 || args->oid == OID_INT4;
+}
+
+#define VARIANCE_BYTES(prefix)                                            \
+    uint32_t agg_##prefix##_bytes(const SqlType *args)                    \
+    {                                                                     \
+        return has_int_state(args) ? sizeof(IntState) : sizeof(VarState); \
+    }
+VARIANCE_BYTES(var_pop)
+VARIANCE_BYTES(var_samp)
+VARIANCE_BYTES(stddev_pop)
+VARIANCE_BYTES(stddev_samp)
+
+static Status update_ints(Vector v, uint32_t rows, void *const *states, void *one)
+{
+    for (uint32_t i = 0; i < rows; i++) {
+        if (!one && i + PREFETCH_ROWS < rows) {
+            __builtin_prefetch(states[i + PREFETCH_ROWS], 1);
+            __builtin_prefetch((IntState *)states[i + PREFETCH_ROWS] + 1, 1);
+        }
+        if (vector_is_null(&v, i))
+            continue;
+        IntState *s = one ? one : states[i];
+        int64_t x = v.phys == PHYS_INT32 ? vector_at(&v, int32_t, i) : vector_at(&v, int16_t, i);
+        s->sum_and_count += (int128_t)x * COUNT_LIMIT + 1;
+        s->squares += x * x;
+    }
+    return OK;
+}
+
+static VarState load_state(const AggCall *call, const void *state)
+{
+    if (!has_int_state(call->arg_types))
+        return *(const VarState *)state;
+    const IntState *s = state;
+    int64_t count = (int64_t)(s->sum_and_count & (COUNT_LIMIT - 1));
+    return (VarState){.sum = {.count = count, .partial = (s->sum_and_count - count) / COUNT_LIMIT},
+                      .squares.partial = s->squares};
+}
 
 static Numeric value_at(const Vector *v, uint32_t row, int scale)
 {
     switch (v->phys) {
-    case PHYS_INT16: return numeric_from_int64(vector_at(v, int16_t, row));
-    case PHYS_INT32: return numeric_from_int64(vector_at(v, int32_t, row));
     case PHYS_INT64: return numeric_from_scaled(vector_at(v, int64_t, row), scale);
     case PHYS_INT128: return numeric_from_scaled(vector_at(v, int128_t, row), scale);
     default: return vector_at(v, Numeric, row);
@@ -34,10 +77,7 @@ static Numeric value_at(const Vector *v, uint32_t row, int scale)
 /* Values of 32 bits, whose squares need no overflow check; false for others. */
 static inline bool add_small(VarState *s, const Vector *v, uint32_t row, int scale)
 {
-    int64_t x = v->phys == PHYS_INT32   ? vector_at(v, int32_t, row)
-                : v->phys == PHYS_INT64 ? vector_at(v, int64_t, row)
-                : v->phys == PHYS_INT16 ? vector_at(v, int16_t, row)
-                                        : INT64_MAX;
+    int64_t x = v->phys == PHYS_INT64 ? vector_at(v, int64_t, row) : INT64_MAX;
 
     if (x != (int32_t)x || s->sum.scale != scale || s->squares.scale != 2 * scale)
         return false;
@@ -52,6 +92,8 @@ static Status update(AggCall *call, const Vector *v, uint32_t rows, void *const 
     Status st = OK;
     int scale = type_is_scaled(v->type) ? type_numeric_scale(v->type) : 0;
 
+    if (has_int_state(call->arg_types))
+        return update_ints(*v, rows, states, one);
     for (uint32_t i = 0; i < rows; i++) {
         if (vector_is_null(v, i))
             continue;
@@ -73,6 +115,11 @@ done:
 
 static Status combine(AggCall *call, void *into, const void *from)
 {
+    if (has_int_state(call->arg_types)) {
+        ((IntState *)into)->sum_and_count += ((const IntState *)from)->sum_and_count;
+        ((IntState *)into)->squares += ((const IntState *)from)->squares;
+        return OK;
+    }
     VarState *s = into;
     const VarState *f = from;
     Status st = numeric_sum_combine(call, &s->sum, &f->sum);
@@ -134,7 +181,9 @@ static Status finish(AggCall *call, void *const *states, uint32_t count, Vector 
     Status st = OK;
 
     for (uint32_t i = 0; i < count; i++) {
-        const VarState *s = states[i];
+        if (i + PREFETCH_ROWS < count)
+            __builtin_prefetch(states[i + PREFETCH_ROWS]);
+        const VarState state = load_state(call, states[i]), *s = &state;
         if (s->sum.count <= sample)
             bitmap_clear(vector_make_validity(out, call->scope, count), i);
         else

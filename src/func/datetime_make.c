@@ -169,13 +169,23 @@ static Status zone_argument(FuncCall *call, const Vector *const *args, uint32_t 
     return OK;
 }
 
-#define AT_TIME_ZONE(name, convert)                                                     \
-    KERNEL_TRY_ROWS(name, {                                                             \
-        const TimeZone *zone;                                                           \
-        TimeZone space;                                                                 \
-        TRY(zone_argument(call, args, i, &space, &zone));                               \
-        TRY(convert(call->ctx, KERNEL_ARG(int64_t, 1), zone, &KERNEL_RESULT(int64_t))); \
-    })
+/* A constant zone is looked up once. */
+#define AT_TIME_ZONE(name, convert)                                                             \
+    Status name(KERNEL_PARAMS)                                                                  \
+    {                                                                                           \
+        Status st = OK;                                                                         \
+        const TimeZone *zone = NULL;                                                            \
+        TimeZone space;                                                                         \
+        for (uint32_t i = 0; i < rows && st == OK; i++) {                                       \
+            if (!kernel_row_valid(out, i))                                                      \
+                continue;                                                                       \
+            if (zone == NULL || args[0]->form != VECTOR_CONST)                                  \
+                st = zone_argument(call, args, i, &space, &zone);                               \
+            if (st == OK)                                                                       \
+                st = convert(call->ctx, KERNEL_ARG(int64_t, 1), zone, &KERNEL_RESULT(int64_t)); \
+        }                                                                                       \
+        return st;                                                                              \
+    }
 
 AT_TIME_ZONE(func_timezone_to_instant, timestamp_to_timestamptz)
 AT_TIME_ZONE(func_timezone_to_local, timestamptz_to_timestamp)

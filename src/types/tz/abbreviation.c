@@ -42,7 +42,8 @@ const TimeZone *timezone_abbreviation_row(uint32_t index)
     TimeZone *known = atomic_load(&derived[index]);
     if (known)
         return known;
-    const TimeZone *history = tzdata_find(str_from(rows[index].history));
+    const TimeZone *history =
+        *rows[index].history ? tzdata_find(str_from(rows[index].history)) : NULL;
     if (history == NULL)
         return &rows[index].fixed;
     TimeZone *zone = derive(history, rows[index].fixed.name);
