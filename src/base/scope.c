@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "base/memory_pool.h"
+#include "base/scratch.h"
 
 #include <stdio.h>
 
@@ -246,14 +247,29 @@ static void *arena_take(Scope *scope, MemoryPool *pool, size_t bytes)
     return block->bytes;
 }
 
-void *scope_alloc(Scope *scope, size_t bytes)
+static inline void *take_structure(Scope *scope, size_t bytes)
 {
     void *ptr = arena_take(scope, scope->pool, bytes);
 
     if (!ptr)
         ptr = arena_take(scope, NULL, bytes);
     ASSERT(ptr != NULL && "out of memory");
-    return memset(ptr, 0, bytes);
+    return ptr;
+}
+
+void *scope_alloc_scratch(Scope *scope, size_t bytes)
+{
+    void *ptr = take_structure(scope, bytes);
+
+#if !defined(__OPTIMIZE__) || defined(__SANITIZE_ADDRESS__)
+    memset(ptr, 0xa5, bytes); /* so that tests notice a read before the first write */
+#endif
+    return ptr;
+}
+
+void *scope_alloc(Scope *scope, size_t bytes)
+{
+    return memset(take_structure(scope, bytes), 0, bytes);
 }
 
 Status scope_alloc_data(Ctx *ctx, Scope *scope, size_t bytes, void **out)
@@ -286,9 +302,10 @@ char *scope_strdup(Scope *scope, const char *text)
 
 char *scope_strndup(Scope *scope, const char *text, size_t length)
 {
-    char *copy = scope_alloc(scope, length + 1);
+    char *copy = take_structure(scope, length + 1);
 
     memcpy(copy, text, length);
+    copy[length] = 0;
     return copy;
 }
 

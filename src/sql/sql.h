@@ -5,11 +5,10 @@
 #ifndef DBASPOT_SQL_SQL_H
 #define DBASPOT_SQL_SQL_H
 
+#include "base/fast_paths.h"
 #include "sql/ast.h"
 #include "sql/plan/plan.h"
 #include "types/io.h"
-
-typedef enum FastPaths { FAST_PATHS_ON, FAST_PATHS_OFF, FAST_PATHS_FORCE } FastPaths;
 
 /* What binding a statement may look at. */
 typedef struct PlannerSettings {

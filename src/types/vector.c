@@ -3,6 +3,7 @@
 // Making, slicing and flattening vectors: see vector.h. Copies go by the value's size, not by its
 // type, so one loop a size serves them all.
 #include "types/vector.h"
+#include "base/scratch.h"
 
 void vector_init_flat(Vector *out, Scope *scope, SqlType type, uint32_t rows)
 {
@@ -37,7 +38,7 @@ void vector_init_const(Vector *out, Scope *scope, SqlType type, const void *valu
 
 static uint32_t *compose(Scope *scope, const uint32_t *outer, const uint32_t *inner, uint32_t rows)
 {
-    uint32_t *composed = scope_new_array(scope, uint32_t, rows);
+    uint32_t *composed = scope_new_scratch(scope, uint32_t, rows);
 
     for (uint32_t row = 0; row < rows; row++)
         composed[row] = inner[outer[row]];

@@ -106,7 +106,7 @@ def test_admission_and_restart(site):
         read(client, hot * 8)
         client.rows("select max(t::text) from t")
         read(client, range(4000))
-        expect(0 < figure(client, "bytes") <= 512 * 1024, "the cache exceeds its share")
+        expect(0 < figure(client, "bytes") <= 768 * 1024, "the cache exceeds its share")
         hits = figure(client, "hits")
         read(client, hot)
         expect(figure(client, "hits") - hits >= 48, "a scan flushed the hot rows")

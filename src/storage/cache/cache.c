@@ -192,6 +192,14 @@ size_t column_cache_room(ColumnCache *cache)
     return bytes_max;
 }
 
+bool column_cache_is_roomy(ColumnCache *cache)
+{
+    mutex_lock(&cache->mutex);
+    bool is_roomy = cache->rings[0].bytes + cache->rings[1].bytes < cache->bytes_max / 2;
+    mutex_unlock(&cache->mutex);
+    return is_roomy;
+}
+
 /* --- pins ----------------------------------------------------------------------------------- */
 
 /* The slot's chunk, pinned, if it is there. REQUIRES(the slot's lock). */

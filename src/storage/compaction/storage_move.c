@@ -21,6 +21,8 @@
 
 /* How long a flush waits for a snapshot that is older than what it could move instead. */
 #define SNAPSHOT_WAIT_NS INT64_C(200000000)
+/* With a smaller columnar cache, there is no memory to spare for decoding new files. */
+#define PRELOAD_ROOM_MIN ((size_t)256 << 20)
 #define POLL_NS          INT64_C(2000000)
 /* A segment is written again when one in so many of its rows is new. */
 #define NEW_SHARE        8
@@ -123,6 +125,24 @@ done:
 }
 
 /* Writes the pending range, which becomes segments of their own. */
+/* Readers found these rows in memory until now, and would otherwise decode a page for each value.
+ */
+static Status preload(Ctx *ctx, RosFile *file)
+{
+    Status st = OK;
+    uint32_t columns = file->schema.columns_count + 1;
+    const Chunk *chunk;
+
+    for (uint32_t i = 0;
+         i < file->groups_count * columns && column_cache_is_roomy(file->store->cache); i++) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(ros_file_pin(ctx, file, i / columns, i % columns, &chunk));
+        column_cache_unpin(chunk);
+    }
+done:
+    return st;
+}
+
 static Status write_pending(Ctx *ctx, Move *move)
 {
     Status st = OK;
@@ -152,6 +172,8 @@ static Status write_pending(Ctx *ctx, Move *move)
             segment.low = files[i]->groups[0].first_key;
         array_push(move->scope, &move->segments, segment);
     }
+    for (uint32_t i = 0; i < count && column_cache_room(spec.store->cache) >= PRELOAD_ROOM_MIN; i++)
+        TRY(preload(ctx, files[i]));
     move->has_pending = false;
     move->changed = true;
 done:

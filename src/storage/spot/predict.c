@@ -4,6 +4,7 @@
 // encoded keys: a stride is a constant difference in their last bytes, a follow-up is a read whose
 // key begins with the key read before, and a next page is an index scan that starts inside the one
 // before. Only the thread that began the statement is observed.
+#include "base/fast_paths.h"
 #include "base/hash.h"
 #include "base/settings.h"
 #include "storage/spot/spot_int.h"
@@ -61,9 +62,15 @@ SpotReader *spot_reader_new(Scope *scope, Settings *const *settings)
     return reader;
 }
 
+bool spot_reader_has_fast_paths(const SpotReader *reader)
+{
+    return settings_int(*reader->settings, SETTING_FAST_PATHS) != FAST_PATHS_OFF;
+}
+
 SpotReader *spot_reader_begin(SpotReader *reader)
 {
-    if (reader == NULL || !settings_bool(*reader->settings, SETTING_SPOT))
+    if (reader == NULL || !settings_bool(*reader->settings, SETTING_SPOT) ||
+        !spot_reader_has_fast_paths(reader))
         return NULL;
     reader->thread = settings_bool(*reader->settings, SETTING_SPOT_PREFETCH) ? &this_thread : NULL;
     reader->history->phase = PHASE_FIRST_ACCESS;

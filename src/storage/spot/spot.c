@@ -9,7 +9,6 @@
 #include "storage/spot/spot_int.h"
 #include "storage/storage_core.h"
 
-#define ROOM_SHARE     2
 #define REPORT_SHARE   64
 #define JUDGED_LOOKUPS 512u
 /* A table is sampled once losing periods outnumber the others by so many. */
@@ -23,11 +22,17 @@
 #define MISS_SMOOTHING 32u
 #define IDLE_MINUTES   10
 
+/* What hot rows may take of the memory for caches. */
+static size_t share_of(size_t room)
+{
+    return room / 4 * 3;
+}
+
 Spot *spot_new(size_t room)
 {
     Spot *spot = mem_alloc_zero(sizeof *spot);
 
-    spot->cache = row_cache_new(room / ROOM_SHARE);
+    spot->cache = row_cache_new(share_of(room));
     mutex_init(&spot->mutex);
     condition_init(&spot->requested);
     return spot;
@@ -49,10 +54,10 @@ void spot_free(Spot *spot)
 
 size_t spot_share_room(Spot *spot, size_t room)
 {
-    row_cache_limit(spot->cache, room / ROOM_SHARE);
+    row_cache_limit(spot->cache, share_of(room));
     size_t bytes = row_cache_bytes(spot->cache);
     spot->reported_bytes = bytes;
-    return MIN(bytes, room / ROOM_SHARE);
+    return MIN(bytes, share_of(room));
 }
 
 /* Makes storage call spot_share_room, and give the other caches what is left. */

@@ -15,6 +15,7 @@ typedef struct SpotReader SpotReader;
 SpotReader *spot_reader_new(Scope *scope, struct Settings *const *settings);
 /* A statement starts on this thread. The result is for Snapshot.spot. `reader` may be NULL. */
 SpotReader *spot_reader_begin(SpotReader *reader);
+bool spot_reader_has_fast_paths(const SpotReader *reader);
 
 /* Why a row was put into the cache. */
 typedef enum SpotOrigin {

@@ -84,7 +84,8 @@ SpotRelation *spot_relation(Spot *spot, RelationId id);
 typedef struct SpotRead {
     const Snapshot *snapshot;
     uint32_t keys_count;
-    bool is_partial; /* it needs under half of the columns */
+    bool is_partial;      /* it needs under half of the columns */
+    bool prefers_columns; /* rows in files come faster from the columnar cache */
     SpotRelation *relation;
     uint32_t lookups, hits;
     int64_t miss_start_ns;

@@ -8,6 +8,9 @@
 
 #include "storage/relation.h"
 
+/* After so many entries without a live row, the cache is consulted. */
+#define DEAD_ENTRIES 32
+
 /* From `from` up to, but without, `to`, in the direction of the scan. */
 typedef struct DeadRun {
     RelationId relation;

@@ -53,7 +53,16 @@ typedef struct Snapshot {
     Timestamp cluster_ts;
     const SnapshotOverlay *overlays;
     struct SpotReader *spot; /* spot/spot.h; NULL: reads bypass the hot-row cache */
+    /* The relation_bit of each relation in which an own write hides another version than the one
+       it replaced (txn/hidden.h). */
+    uint64_t hidden;
+    bool no_fast_paths; /* dbaspot.fast_paths is off */
 } Snapshot;
+
+static inline uint64_t relation_bit(RelationId relation)
+{
+    return UINT64_C(1) << relation % 64;
+}
 
 typedef struct TableScan TableScan;
 

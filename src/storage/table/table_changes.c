@@ -68,3 +68,40 @@ Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, const KeyPlace *fr
 done:
     return st;
 }
+
+typedef struct Overlap {
+    const WriteSet *own;
+    RelationId relation;
+    bool is_found;
+} Overlap;
+
+static Status find_overlap(void *arg, const Str *keys, uint32_t count)
+{
+    Overlap *overlap = arg;
+    Str row;
+
+    for (uint32_t i = 0; i < count && !overlap->is_found; i++)
+        overlap->is_found =
+            writeset_get(overlap->own, overlap->relation, keys[i], &row) != WRITE_ABSENT;
+    return OK;
+}
+
+Status table_changes_meet_own(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Timestamp since,
+                              bool *may_meet)
+{
+    Status st = OK;
+    Snapshot committed = {.view = snapshot->view, .read_ts = snapshot->read_ts};
+    /* No snapshot is held at `since`, so only the delta store is sure to have all changes. */
+    Overlap overlap = {.own = snapshot->own, .is_found = view_asks_wos(snapshot->view, since)};
+    DeltaRelation **relations;
+    uint32_t count = delta_map_list(&snapshot->own->map, scope, &relations);
+
+    for (uint32_t i = 0; i < count && !overlap.is_found; i++) {
+        overlap.relation = relations[i]->id;
+        TRY(table_changed_keys(ctx, &committed, &(KeyPlace){.relation = overlap.relation}, since,
+                               find_overlap, &overlap));
+    }
+    *may_meet = overlap.is_found;
+done:
+    return st;
+}

@@ -16,5 +16,9 @@ typedef Status (*ChangedKeys)(void *arg, const Str *keys, uint32_t count);
  */
 Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, const KeyPlace *from, Timestamp since,
                           ChangedKeys each, void *arg);
+/* *may_meet is false if no commit after `since` that the snapshot sees wrote a key of its own
+ * writes. */
+Status table_changes_meet_own(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Timestamp since,
+                              bool *may_meet);
 
 #endif

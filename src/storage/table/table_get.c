@@ -90,7 +90,9 @@ static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace 
     WosVersion stored;
     RowProbe probe;
     RowCache *cache =
-        where->file_ts <= snapshot->read_ts ? spot_read_probe(read, at, &probe) : NULL;
+        where->file_ts <= snapshot->read_ts && (where->ask_wos || !read->prefers_columns)
+            ? spot_read_probe(read, at, &probe)
+            : NULL;
 
     where->file = NULL;
     if (where->ask_wos) {

@@ -8,6 +8,7 @@
 #include "storage/ros/rows.h"
 #include "storage/spot/spot_int.h"
 #include "storage/storage_int.h"
+#include "storage/table/dead_runs.h"
 #include "storage/table/table.h"
 #include "storage/write/writeset_int.h"
 
@@ -31,6 +32,11 @@ Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
 Status table_merge_next(Ctx *ctx, TableMerge *merge, Str *keys, Str *rows, uint32_t max,
                         uint32_t *count);
 
+/* Where a scan at `from` goes on: the end of a known run, or the first row written into it since.
+ */
+Status table_dead_run_end(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const DeadRun *known,
+                          Str from, Str *out);
+
 /* Rows of tier 5 as the bytes they would be in the tiers above; keys may be NULL. */
 Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows);
 
@@ -41,6 +47,20 @@ Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *a
 /* As storage_newest and storage_newer, in a view. */
 Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
                     Timestamp *newest, bool *live);
+
+/* The least key that is greater. */
+static inline Str key_behind(Scope *scope, Str key)
+{
+    char *bytes = scope_alloc(scope, key.len + 1);
+
+    return str_make(memcpy(bytes, key.ptr, key.len), key.len + 1);
+}
+
+/* NULL if the snapshot's scans do not skip runs of deleted rows. */
+static inline DeadRuns *snapshot_dead_runs(const Snapshot *snapshot)
+{
+    return snapshot->no_fast_paths ? NULL : snapshot->view->dead_runs;
+}
 
 /* What tier 5 has of a relation; NULL: nothing. */
 static inline const RosTable *snapshot_table(const Snapshot *snapshot, RelationId relation)

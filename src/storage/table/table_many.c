@@ -5,6 +5,7 @@
 // that each group's chunks are pinned once, looked into, and their values put where they belong.
 // Any thread.
 #include "storage/sharded/remote_table.h"
+#include "storage/storage_core.h"
 #include "storage/table/table_int.h"
 
 #include <stdlib.h>
@@ -330,6 +331,8 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
     } else if (count == 1) {
         TRY(get_one(ctx, snapshot, relation->id, &fetch, out));
     } else {
+        read.prefers_columns =
+            read.is_partial && column_cache_is_roomy(snapshot->view->storage->ros.cache);
         fetch.places = scope_new_array(scope, uint32_t, 2 * (size_t)count);
         fetch.rows_keys = fetch.places + count;
         fetch.wanted = scope_new_array(scope, Wanted, count + 1);

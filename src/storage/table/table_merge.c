@@ -4,23 +4,22 @@
 // tier 3), each at its next key. A step takes the source with the least key and emits all of its
 // block that lies before every other source's key, without comparing row by row; when several stand
 // at one key, the first in precedence that has a visible version decides. One thread a merge.
+#include "base/scratch.h"
 #include "storage/table/dead_runs.h"
 #include "storage/table/table_int.h"
 
 /* Versions are touched this far ahead: a miss costs as much as a dozen rows. */
 #define PREFETCH_AHEAD 8
-/* After so many entries without a live row, the cache of dead runs is consulted. */
-#define DEAD_ENTRIES   32
 
 typedef struct Source {
-    DeltaIter delta;  /* own writes and generations */
     uint32_t at;      /* in delta.block */
     Timestamp ts;     /* the newest version at or below it is seen */
     Timestamp floor;  /* if it is newer than this */
     WosCursor cursor; /* tier 3 */
     bool is_wos;
     bool at_end;
-    Str key; /* the next one; undefined at the end */
+    Str key;         /* the next one; undefined at the end */
+    DeltaIter delta; /* own writes and generations; last, because it is not cleared */
 } Source;
 
 struct TableMerge {
@@ -132,6 +131,11 @@ static void open_own(TableMerge *merge)
                            merge->spec.range, merge->spec.descending);
 }
 
+static Source *next_source(const TableMerge *merge)
+{
+    return memset(&merge->sources[merge->sources_count], 0, offsetof(Source, delta));
+}
+
 /* Forgets a source that has nothing. */
 static void keep_if_any(TableMerge *merge, const Source *source)
 {
@@ -152,9 +156,10 @@ Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
     merge->spec.range.low = str_copy(scope, spec->range.low);
     if (spec->range.has_high)
         merge->spec.range.high = str_copy(scope, spec->range.high);
-    merge->sources = scope_new_array(scope, Source, view->generations_count + 2);
+    merge->sources = scope_new_scratch(scope, Source, view->generations_count + 2);
     if (snapshot->own && writeset_has_relation(snapshot->own, spec->relation)) {
-        merge->own = &merge->sources[merge->sources_count++];
+        merge->own = next_source(merge);
+        merge->sources_count++;
         merge->own->ts = snapshot_own_mark(snapshot) - 1;
         strbuf_init_in(&merge->next_key, scope);
         open_own(merge);
@@ -163,7 +168,7 @@ Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
     for (uint32_t i = 0; i < view->generations_count; i++) {
         if (spec->floor && generation_last_ts(view->generations[i]) <= spec->floor)
             continue;
-        source = &merge->sources[merge->sources_count];
+        source = next_source(merge);
         delta_iter_open(&source->delta, view->generations[i], spec->relation, merge->spec.range,
                         spec->descending);
         source->ts = snapshot->read_ts;
@@ -172,7 +177,7 @@ Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
         keep_if_any(merge, source);
     }
     if (view_asks_wos(view, spec->floor)) {
-        source = &merge->sources[merge->sources_count];
+        source = next_source(merge);
         TRY(open_wos(ctx, scope, merge, source));
         merge->has_wos = !source->at_end;
         keep_if_any(merge, source);
@@ -347,14 +352,6 @@ done:
 
 /* --- runs of deleted rows ------------------------------------------------------------------- */
 
-/* The least key that is greater. */
-static Str key_behind(Scope *scope, Str key)
-{
-    char *bytes = scope_alloc(scope, key.len + 1);
-
-    return str_make(memcpy(bytes, key.ptr, key.len), key.len + 1);
-}
-
 /* Moves the sources that stand before the key to it. */
 static Status seek(Ctx *ctx, Scope *scope, TableMerge *merge, Str key)
 {
@@ -377,26 +374,35 @@ done:
     return st;
 }
 
-/* Seeks to the end of a known run, or to the first row that was written into it since. */
-static Status skip_known(Ctx *ctx, Scope *scope, TableMerge *merge, Str from, const DeadRun *known)
+Status table_dead_run_end(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const DeadRun *known,
+                          Str from, Str *out)
 {
     Status st = OK;
-    Snapshot unobserved = *merge->snapshot;
-    TableMergeSpec spec = merge->spec;
+    Snapshot uncounted = *snapshot;
+    TableMergeSpec spec = {
+        .relation = known->relation, .descending = known->descending, .floor = known->ts};
     TableMerge *newer;
     Str key, row;
     uint32_t count;
 
-    unobserved.observer = NULL;
-    unobserved.counts = NULL;
-    spec.floor = known->ts;
+    uncounted.counts = NULL;
     spec.range = spec.descending ? (KeyRange){known->to, key_behind(scope, from), true}
                                  : (KeyRange){from, known->to, true};
-    TRY(table_merge_open(ctx, scope, &unobserved, &spec, &newer));
+    TRY(table_merge_open(ctx, scope, &uncounted, &spec, &newer));
     TRY(table_merge_next(ctx, newer, &key, &row, 1, &count));
-    TRY(seek(ctx, scope, merge, count ? key : known->to));
+    *out = count ? key : known->to;
 done:
     return st;
+}
+
+static Status skip_known(Ctx *ctx, Scope *scope, TableMerge *merge, Str from, const DeadRun *known)
+{
+    Snapshot unobserved = *merge->snapshot;
+    Str end = {0};
+
+    unobserved.observer = NULL;
+    Status st = table_dead_run_end(ctx, scope, &unobserved, known, from, &end);
+    return st == OK ? seek(ctx, scope, merge, end) : st;
 }
 
 /* Steps on to the next live row, and remembers how far away it was. */
@@ -521,7 +527,8 @@ Status table_merge_next(Ctx *ctx, TableMerge *merge, Str *keys, Str *rows, uint3
     if (merge->has_wos)
         scope_reset(merge->copies);
     reread_own(merge);
-    bool skips = merge->snapshot->view->dead_runs && !merge->spec.floor && !merge->spec.tombstones;
+    bool skips =
+        snapshot_dead_runs(merge->snapshot) && !merge->spec.floor && !merge->spec.tombstones;
     while (out.count < max && !at_end) {
         uint32_t before = out.count;
         if (skips && out.passed >= DEAD_ENTRIES)

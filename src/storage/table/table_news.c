@@ -3,6 +3,7 @@
 // Reading news: what was gathered for a row group (table_gather.c), and among it, by key, what a
 // merge has that is newer. Without the one the other is given as it comes. One thread a reader.
 #include "storage/table/table_news.h"
+#include "base/scratch.h"
 
 /* A scan pays as much for so many gathered rows as for one that it merges. */
 #define GATHERED_PER_MERGED 8u
@@ -158,7 +159,7 @@ static Status merge_more(Ctx *ctx, NewsReader *reader, uint32_t max)
 
     if (reader->room < max) {
         reader->room = max;
-        reader->keys = scope_new_array(reader->scope, Str, 2 * (size_t)max);
+        reader->keys = scope_new_scratch(reader->scope, Str, 2 * (size_t)max);
         reader->rows = reader->keys + max;
         reader->woven_keys = NULL;
     }

@@ -4,6 +4,7 @@
 // pinned while their row group is being read; rows of the tiers above are decoded, or were once for
 // all scans (table_gather.c), and take their places among them. The first batches are small and
 // grow, so that a scan of a few rows does not pay for room for thousands. One thread a scan.
+#include "base/scratch.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
@@ -47,6 +48,8 @@ struct TableScan {
     TableWalk *walk;
     ColumnSet sets[2]; /* of table_scan_next and table_scan_rest */
     uint32_t rows_max, first_rows;
+    bool is_limited; /* few rows are wanted: a batch is no larger than all before it */
+    uint32_t rows_asked;
     WalkRows rows; /* of the last batch */
     uint32_t *picked_rows, *picked_at, *picked_gathered, *picked_gathered_at;
     Str *picked_new;
@@ -96,6 +99,7 @@ Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const S
 {
     TableScan *scan = scope_new(scope, TableScan);
 
+    scan->is_limited = spec->first_rows && !relation_is_sharded(spec->relation->id);
     scan->first_rows =
         spec->first_rows ? MIN(spec->first_rows, (uint32_t)BATCH_ROWS_MAX) : FIRST_ROWS;
     if (relation_is_sharded(spec->relation->id)) {
@@ -483,9 +487,11 @@ Status table_scan_next(Ctx *ctx, TableScan *scan, Batch *out)
 {
     Status st = OK;
 
-    if (scan->rows_max < BATCH_ROWS_MAX)
-        scan->rows_max = scan->rows_max ? MIN(scan->rows_max * ROWS_GROW, (uint32_t)BATCH_ROWS_MAX)
-                                        : scan->first_rows;
+    if (scan->rows_max < BATCH_ROWS_MAX) {
+        uint32_t grown = scan->is_limited ? scan->rows_asked : scan->rows_max * ROWS_GROW;
+        scan->rows_max = MIN(MAX(grown, scan->first_rows), (uint32_t)BATCH_ROWS_MAX);
+        scan->rows_asked += scan->rows_max;
+    }
     if (scan->remote)
         return remote_table_scan_next(ctx, scan->remote, scan->rows_max, out);
     TRY(table_walk_next(ctx, scan->walk, scan->rows_max, &scan->rows));
@@ -559,11 +565,11 @@ Status table_scan_rest(Ctx *ctx, TableScan *scan, const uint32_t *rows, uint32_t
     if (count == scan->rows.count)
         return read_set(ctx, scan, &scan->sets[1], &scan->rows, out);
     if (!scan->picked_rows) {
-        scan->picked_rows = scope_new_array(scan->scope, uint32_t, 4 * (size_t)BATCH_ROWS_MAX);
+        scan->picked_rows = scope_new_scratch(scan->scope, uint32_t, 4 * (size_t)BATCH_ROWS_MAX);
         scan->picked_at = scan->picked_rows + BATCH_ROWS_MAX;
         scan->picked_gathered = scan->picked_at + BATCH_ROWS_MAX;
         scan->picked_gathered_at = scan->picked_gathered + BATCH_ROWS_MAX;
-        scan->picked_new = scope_new_array(scan->scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
+        scan->picked_new = scope_new_scratch(scan->scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
         scan->picked_keys = scan->picked_new + BATCH_ROWS_MAX;
     }
     pick_rows(scan, rows, count, &picked);

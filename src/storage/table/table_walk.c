@@ -8,13 +8,16 @@
 // in tier 5 is its news alone. One thread a walk.
 #include "storage/table/table_walk.h"
 
+#include "base/scratch.h"
 #include "types/compare.h"
 
-#define BLOCK_FIRST 64
+#define BLOCK_FIRST   64
 /* A walk through less than one in so many of a row group's rows does not ask what was gathered. */
-#define WIDE_SHARE  8
+#define WIDE_SHARE    8
 /* So many rows are read out of single pages if their chunks are not cached. */
-#define FEW_ROWS    32
+#define FEW_ROWS      32
+/* A step ends after so many deletions in a row, so that the next can seek past the rest. */
+#define STEP_DEAD_MAX 512
 
 struct TableWalk {
     const Snapshot *snapshot;
@@ -32,6 +35,7 @@ struct TableWalk {
     uint32_t low, high;
     bool few;
     uint32_t checked_group; /* the zones let it pass; UINT32_MAX: none yet */
+    bool has_skipped_group;
     /* By row groups: the one that is read, and the ends of the segment's part. */
     bool by_group;
     uint32_t group, rows_end;
@@ -157,6 +161,7 @@ static bool has_next_group(const TableWalk *walk)
 static bool goes_by_group(const TableWalk *walk)
 {
     return walk->file && !walk->spec.descending && !walk->snapshot->manifest &&
+           !walk->snapshot->no_fast_paths &&
            walk->high - walk->low > walk->file->groups[0].rows_count / WIDE_SHARE;
 }
 
@@ -390,6 +395,7 @@ static Status find_group(Ctx *ctx, TableWalk *walk, uint32_t *group, uint32_t *l
         if (walk->checked_group != *group)
             TRY(is_excluded(ctx, walk, *group, &excluded));
         walk->checked_group = *group;
+        walk->has_skipped_group |= excluded;
         /* Of several walks through parts of a group one counts it. */
         snapshot_count(walk->snapshot, COUNT_SKIPPED_GROUPS, excluded && *low == rows->first_row);
         if (excluded && walk->spec.descending)
@@ -532,7 +538,8 @@ static Status take_entries(Ctx *ctx, TableWalk *walk, Step *step, WalkRows *out)
     uint32_t at;
     bool exact;
 
-    while (walk->block_at < end && step->rows < step->max) {
+    for (uint32_t dead = 0; walk->block_at < end && step->rows < step->max;) {
+        uint32_t rows = step->rows;
         TRY(find_place(ctx, walk, step, &at, &exact));
         uint32_t before = walk->spec.descending ? step->high - at - exact : at - step->low;
         if (before >= step->max - step->rows) {
@@ -541,6 +548,9 @@ static Status take_entries(Ctx *ctx, TableWalk *walk, Step *step, WalkRows *out)
         }
         take_file_rows(walk, step, before, out);
         take_entry(walk, step, exact, out);
+        dead = step->rows == rows ? dead + 1 : 0;
+        if (dead == STEP_DEAD_MAX)
+            step->max = step->rows;
     }
 done:
     return st;
@@ -592,6 +602,115 @@ done:
     return st;
 }
 
+/* --- runs of deleted rows ------------------------------------------------------------------- */
+
+/* The keys without a live row that one call of table_walk_next has passed. */
+typedef struct Crossing {
+    Scope *scope; /* NULL: none yet */
+    DeadRun run;
+    uint64_t passed; /* one by one */
+} Crossing;
+
+static bool is_at_deletions(const TableWalk *walk)
+{
+    if (walk->news.count - walk->block_at < DEAD_ENTRIES)
+        return false;
+    for (uint32_t i = 0; i < DEAD_ENTRIES; i++) {
+        if (walk->news.rows[walk->block_at + i].ptr)
+            return false;
+    }
+    return snapshot_dead_runs(walk->snapshot) && !walk->snapshot->manifest;
+}
+
+/* Passes up to `max` deletions of the block that no live row precedes. */
+static Status pass_deletions(Ctx *ctx, TableWalk *walk, uint32_t max)
+{
+    Status st = OK;
+    Step step = {0};
+    uint32_t at = 0;
+    bool in_file, exact = false;
+
+    TRY(find_group(ctx, walk, &step.group, &step.low, &step.high, &in_file));
+    uint32_t end = in_file ? entries_end(walk, &step) : walk->news.count;
+    uint32_t first_row = in_file ? walk->file->groups[step.group].first_row : 0;
+    step.low -= first_row;
+    step.high -= first_row;
+    for (; max && walk->block_at < end && !walk->news.rows[walk->block_at].ptr; max--) {
+        if (in_file)
+            TRY(find_place(ctx, walk, &step, &at, &exact));
+        if (in_file && at != (walk->spec.descending ? step.high - exact : step.low))
+            break;
+        walk->block_at++;
+        if (exact && walk->spec.descending)
+            walk->high = first_row + --step.high;
+        else if (exact)
+            walk->low = first_row + ++step.low;
+    }
+done:
+    return st;
+}
+
+static Status seek(Ctx *ctx, TableWalk *walk, Str key)
+{
+    if (walk->spec.descending)
+        cut_high(&walk->spec.range, key_behind(walk->scope, key));
+    else
+        cut_low(&walk->spec.range, str_copy(walk->scope, key));
+    walk->begun = false;
+    walk->block_max = walk->block_at = walk->news.count = 0;
+    return next_part(ctx, walk);
+}
+
+/* Seeks past a known run, or passes the block's deletions. REQUIRES: is_at_deletions. */
+static Status cross_deletions(Ctx *ctx, TableWalk *walk, Crossing *crossing, bool *has_moved)
+{
+    Status st = OK;
+    uint32_t first = walk->block_at;
+    DeadRun known, here = {.relation = walk->relation,
+                           .descending = walk->spec.descending,
+                           .ts = walk->snapshot->read_ts,
+                           .from = walk->news.keys[first]};
+
+    TRY(pass_deletions(ctx, walk, 1));
+    *has_moved = walk->block_at > first;
+    if (!*has_moved)
+        goto done;
+    if (crossing->scope == NULL) {
+        *crossing = (Crossing){.scope = scope_open(walk->scope, "dead run"), .run = here};
+        crossing->run.from = str_copy(crossing->scope, here.from);
+    }
+    if (dead_runs_find(snapshot_dead_runs(walk->snapshot), crossing->scope, &here, &known)) {
+        TRY(table_dead_run_end(ctx, crossing->scope, walk->snapshot, &known, here.from,
+                               &crossing->run.to));
+        /* The transaction may have written this key since the block was read. */
+        if (!str_equal(crossing->run.to, here.from))
+            return seek(ctx, walk, crossing->run.to);
+    }
+    TRY(pass_deletions(ctx, walk, UINT32_MAX));
+    crossing->passed += walk->block_at - first;
+    crossing->run.to = str_copy(crossing->scope, walk->news.keys[walk->block_at - 1]);
+done:
+    return st;
+}
+
+/* Others do not see this transaction's deletions, and may see rows that it skipped or that a later
+   commit loaded. */
+static void remember_run(const TableWalk *walk, const Crossing *crossing)
+{
+    const WriteSet *own = walk->snapshot->own;
+
+    if (crossing->passed < DEAD_ENTRIES || walk->has_skipped_group ||
+        crossing->run.ts == TIMESTAMP_MAX || (own && writeset_has_relation(own, walk->relation)))
+        return;
+    for (uint32_t i = 0; i < walk->table->segments_count; i++) {
+        if (walk->table->segments[i].since > crossing->run.ts)
+            return;
+    }
+    dead_runs_add(snapshot_dead_runs(walk->snapshot), &crossing->run);
+}
+
+/* --- the next rows -------------------------------------------------------------------------- */
+
 static Status next_merged(Ctx *ctx, TableWalk *walk, uint32_t max, WalkRows *out)
 {
     Status st = OK;
@@ -607,13 +726,13 @@ done:
 Status table_walk_next(Ctx *ctx, TableWalk *walk, uint32_t max, WalkRows *out)
 {
     Status st = OK;
+    Crossing crossing = {0};
     bool done;
 
     ASSERT(max <= BATCH_ROWS_MAX);
     *out = (WalkRows){0};
     if (!walk->table)
         return next_merged(ctx, walk, max, out);
-    TRY(ctx_check_cancel(ctx));
     TRY(reread(ctx, walk));
     if (walk->step_max < max) {
         walk->step_max = max;
@@ -621,13 +740,19 @@ Status table_walk_next(Ctx *ctx, TableWalk *walk, uint32_t max, WalkRows *out)
         walk->file_rows = walk->new_at + max;
         walk->gathered = walk->file_rows + max;
         walk->gathered_at = walk->gathered + max;
-        walk->runs = scope_new_array(walk->scope, WalkRun, max);
-        walk->new_keys = scope_new_array(walk->scope, Str, 2 * (size_t)max);
+        walk->runs = scope_new_scratch(walk->scope, WalkRun, max);
+        walk->new_keys = scope_new_scratch(walk->scope, Str, 2 * (size_t)max);
         walk->new_rows = walk->new_keys + max;
     }
     while (out->count == 0 && !walk->at_end) {
         *out = (WalkRows){0};
+        bool has_moved = false;
+        TRY(ctx_check_cancel(ctx));
         TRY(fill_block(ctx, walk));
+        if (is_at_deletions(walk))
+            TRY(cross_deletions(ctx, walk, &crossing, &has_moved));
+        if (has_moved)
+            continue;
         TRY(step_in_segment(ctx, walk, max, out, &done));
         if (done)
             TRY(next_part(ctx, walk));
@@ -641,6 +766,8 @@ Status table_walk_next(Ctx *ctx, TableWalk *walk, uint32_t max, WalkRows *out)
     snapshot_count(walk->snapshot, COUNT_CACHE, out->gathered_count);
     snapshot_count(walk->snapshot, COUNT_FILES, out->count - out->gathered_count - out->new_count);
     keep_next_key(walk);
+    remember_run(walk, &crossing);
 done:
+    scope_close(crossing.scope);
     return st;
 }
