@@ -210,7 +210,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     if (txn->serial)
         serial_mark(txn->serial);
     *snapshot = &txn->snapshot;
-    return OK;
+    return hidden_refresh(ctx, txn);
 }
 
 Status txn_insert_begin(Ctx *ctx, Txn *txn)
@@ -234,8 +234,10 @@ const Snapshot *txn_consequence_begin(Txn *txn, bool newest, Snapshot *outer)
         txn->read_from_ts = txn->snapshot.read_ts;
     }
     /* The newest state is read under locks that keep it as it is. */
-    if (newest)
+    if (newest) {
         txn->snapshot.observer = NULL;
+        txn->snapshot.hidden = txn->hidden.lost;
+    }
     txn->snapshot.view = storage_view_pin(txn->manager->storage);
     txn->snapshot.own = txn->writes;
     txn->snapshot.own_mark = 0;
@@ -621,6 +623,9 @@ Status txn_insert(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, boo
     *exists = live;
     if (live && observer) /* that there is one may decide what the client does next */
         observer->note(observer, relation, NULL, &key);
+    if (!live && newest > txn->snapshot.read_ts && one_snapshot(txn) &&
+        relation >= RELATION_ID_USER_MIN)
+        TRY(hidden_note_reinsert(ctx, txn, &(KeyPlace){relation, key}));
     if (!live)
         TRY(writeset_put(ctx, txn->writes, relation, key, row, MAX(newest, txn->snapshot.read_ts)));
 done:

@@ -112,6 +112,7 @@ void txn_restart(Txn *txn)
     txn->has_read = false;
     txn->is_stale = txn->runs_again = false;
     txn->late_count = 0;
+    txn->hidden = (HiddenVersions){0};
     txn->is_optimist = false;
 }
 

@@ -8,6 +8,7 @@
 #include "os/thread.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
+#include "txn/hidden.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 #include "txn/remote.h"
@@ -114,8 +115,9 @@ struct Txn {
     LockOwner owner;
     uint64_t releases; /* how often locks were given back before the end */
     HeldTable last_table;
-    uint64_t late_max;     /* how many rows may be written before they are locked */
-    uint64_t late_count;   /* how many were */
+    uint64_t late_max;   /* how many rows may be written before they are locked */
+    uint64_t late_count; /* how many were */
+    HiddenVersions hidden;
     bool is_optimist;      /* it has written where that was allowed */
     struct KeyGaps *gaps;  /* storage/write/gap.h; NULL: few keys were inserted */
     uint32_t absent_count; /* how many were not there */

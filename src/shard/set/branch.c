@@ -4,6 +4,7 @@
 // locks. It ends with its connection or with the leader's term, and is never reopened. A call that
 // only reads leaves nothing behind.
 #include "shard/set/participant.h"
+#include "txn/hidden.h"
 #include "txn/lock.h"
 
 /* A lock wait returns to the coordinator this often, for cancels and deadlock detection. */
@@ -180,7 +181,7 @@ Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapsho
     TRY(ensure_txn(ctx, call));
     *out = txn_branch_pin(call->branch->txn, call->header.read_ts, own_mark);
     if (*out)
-        goto done;
+        return hidden_refresh(ctx, call->branch->txn);
     st = error_raise(ctx, E_SERIALIZATION_FAILURE,
                      "a shard no longer keeps the transaction's snapshot");
     error_hint(ctx, "The transaction might succeed if retried.");

@@ -4,6 +4,7 @@
 // pauses while its output waits to be fetched. It ends with its branch.
 #include "exec/fragment/fragment.h"
 #include "shard/set/participant.h"
+#include "txn/hidden.h"
 
 #define QUEUED_BYTES_MAX ((size_t)4 << 20)
 #define FETCH_BYTES_MIN  ((size_t)256 << 10)
@@ -111,6 +112,7 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
         places[i].relation = bytes_take_u32(&ids);
     TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, places, count));
     TRY(branch_snapshot(ctx, call, 0, &snapshot));
+    TRY(hidden_check(ctx, snapshot, UINT64_MAX));
     FragmentRun *run = call->branch->fragment =
         run_new(call->participant->node, snapshot, pieces, call->body.rest);
     TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));

@@ -4,6 +4,7 @@
 // for the rest of its range, so it can go on at another leader.
 #include "shard/set/participant.h"
 #include "storage/table/table_changes.h"
+#include "txn/hidden.h"
 
 #define STEP_ROWS 64u
 
@@ -24,6 +25,7 @@ static Status open_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Pl
     TRY((has_written ? participant_await_installed : participant_await_reads)(
         ctx, call->participant, call->header.read_ts, places->data, places->count));
     TRY(branch_snapshot(ctx, call, own_mark, out));
+    TRY(hidden_check(ctx, *out, UINT64_MAX)); /* any piece may be an index */
 done:
     return st;
 }

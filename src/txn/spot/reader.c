@@ -9,4 +9,5 @@
 void txn_read_through(Txn *txn, SpotReader *reader)
 {
     txn->snapshot.spot = spot_reader_begin(reader);
+    txn->snapshot.no_fast_paths = reader && !spot_reader_has_fast_paths(reader);
 }
