@@ -4,6 +4,7 @@
 // order in which they must run. Here is the dispatch; each operator builds itself in its own file.
 #include "exec/exec_int.h"
 
+#include "exec/fast_paths.h"
 #include "exec/file_scan.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/node_time.h"
@@ -59,7 +60,7 @@ done:
 
 static Status build_node(Query *query, const Plan *plan, Stage *to)
 {
-    Stage *expansion = set_expand_new(query, plan, to);
+    Stage *expansion = query_has_fast_paths(query) ? set_expand_new(query, plan, to) : NULL;
 
     if (expansion)
         return build_plan(query, plan->children[0], expansion);
@@ -111,7 +112,7 @@ Status build_plan(Query *query, const Plan *plan, Stage *to)
     double above_cost = query->own_cost;
 
     query->own_cost = 0;
-    if (above && above->children[0] == plan)
+    if (above && above->children[0] == plan && query_has_fast_paths(query))
         to = top_filter_before(query, above, consumer, to);
     if (counters && plan->node_id < counters->count) {
         ExecCounter *counter = &counters->nodes[plan->node_id];

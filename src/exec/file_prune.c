@@ -5,6 +5,7 @@
 // is not understood here costs time only. Called by the thread that runs the query.
 #include "base/array.h"
 #include "exec/eval/eval.h"
+#include "exec/fast_paths.h"
 #include "exec/file_scan.h"
 #include "exec/join/join_filter.h"
 #include "types/cast.h"
@@ -151,6 +152,8 @@ Status file_bounds_new(Query *query, const Plan *plan, FileBounds *out)
     for (const JoinFilter *join = query->join_filters; join; join = join->next)
         room += 2;
     *out = (FileBounds){.data = scope_new_array(query->scope, FileBound, room)};
+    if (!query_has_fast_paths(query))
+        return OK;
     for (uint32_t i = 0; i < filters->count; i++)
         out->count += read_filter(query, plan, filters->data[i], &out->data[out->count]);
     for (const JoinFilter *join = query->join_filters; join; join = join->next) {

@@ -6,6 +6,7 @@
 
 #include "exec/key_int.h"
 #include "exec/scan.h"
+#include "txn/hidden.h"
 
 /* A key column's value. */
 typedef struct PointPart {
@@ -159,6 +160,9 @@ Status point_query_look(Ctx *ctx, Scope *scope, PointQuery *query, const Snapsho
     Str key;
 
     out->rows_count = 0;
+    if (query->uses_index)
+        TRY(hidden_check(ctx, snapshot,
+                         relation_bit(query->relation->id) | relation_bit(query->index)));
     TRY(find_key(ctx, scope, query, snapshot, params, &key));
     if (key.ptr)
         TRY(table_get_many(ctx, scope, snapshot, query->relation, query->codec, &key, 1, &found,

@@ -7,10 +7,12 @@
 // them; their order is kept.
 #include "exec/scan.h"
 
+#include "exec/fast_paths.h"
 #include "exec/index/key_cursor.h"
 #include "exec/index/term_search.h"
 #include "exec/limit.h"
 #include "exec/scan_bounds.h"
+#include "txn/hidden.h"
 
 #define MORSELS_PER_WORKER 16
 /* Smaller tables are read by one thread. */
@@ -61,6 +63,19 @@ BoundsSpec scan_bounds_spec(Scope *scope, const ScanPlan *scan, const Visible *v
 bool scan_uses_index(const ScanPlan *scan)
 {
     return scan->method == SCAN_INDEX && !scan->index->clustered;
+}
+
+Status scan_check_indexes(const Query *query, const ScanPlan *scan)
+{
+    const Snapshot *snapshot = query->env->snapshot;
+    uint64_t relations = relation_bit(scan->table->relation_id);
+
+    if (!snapshot->hidden || !(scan_uses_index(scan) || scan->terms ||
+                               (scan->method == SCAN_FULL && scan->branches.count)))
+        return OK;
+    for (uint32_t i = 0; i < scan->table->indexes_count; i++)
+        relations |= relation_bit(scan->table->indexes[i]->relation_id);
+    return hidden_check(query->ctx, snapshot, relations);
 }
 
 Oid scan_index_oid(const ScanPlan *scan)
@@ -370,7 +385,9 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
     } else if (scan_uses_index(scan) || (first->is_point && scan->method != SCAN_FULL)) {
         source = index_scan_new(query, self);
     } else {
-        self->source.ops = scan_split_columns(query, self) ? &scan_late_ops : &range_ops;
+        self->source.ops = query_has_fast_paths(query) && scan_split_columns(query, self)
+                               ? &scan_late_ops
+                               : &range_ops;
         scan_make_zones(query, self);
         if (scan->terms)
             source = term_scan_new(query, source);
@@ -379,5 +396,5 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
     }
     scan_count_usage(query, scan, scan->terms == NULL, 0);
     pipeline_add(query, source, to);
-    return OK;
+    return scan_check_indexes(query, scan);
 }

@@ -45,6 +45,8 @@ void scan_make_zones(const Query *query, ScanSource *self);
 const ScanZone *scan_zones_now(const Worker *worker, const ScanSource *self, Scope *scope,
                                uint32_t *count);
 
+/* 40001 if the scan reads an index that disagrees with its table (txn/hidden.h). */
+Status scan_check_indexes(const Query *query, const ScanPlan *scan);
 /* True if entries of a secondary index lead to the rows. */
 bool scan_uses_index(const ScanPlan *scan);
 KeyColumn *scan_index_columns(Scope *scope, const Index *index);

@@ -2,6 +2,7 @@
 //
 // Range scans with filters, their own, those of joins above (join_filter.h), and the limit of a
 // sort above: the columns that these read are read first, the others only for the rows that pass.
+#include "base/scratch.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
 
@@ -82,7 +83,7 @@ static void take_rows(Worker *worker, Batch *out, const uint32_t **kept, uint32_
 static void apply_joins(Worker *worker, LateState *state, Batch *out, const uint32_t **kept)
 {
     for (uint32_t i = 0; i < state->joins_count && out->rows_count; i++) {
-        uint32_t *rows = scope_new_array(worker->batch, uint32_t, out->rows_count), count;
+        uint32_t *rows = scope_new_scratch(worker->batch, uint32_t, out->rows_count), count;
         if (join_filter_select(&state->joins[i], out, rows, &count))
             take_rows(worker, out, kept, rows, count);
     }
@@ -96,7 +97,7 @@ static void apply_sort(Worker *worker, const ScanSource *self, Batch *out, const
 
     if (out->rows_count == 0 || stage_deciding(worker, to, &columns) == 0)
         return;
-    uint32_t *rows = scope_new_array(worker->batch, uint32_t, out->rows_count);
+    uint32_t *rows = scope_new_scratch(worker->batch, uint32_t, out->rows_count);
     uint32_t count = to->ops->admit(worker, to, to->states[worker->id], out, rows);
     take_rows(worker, out, kept, rows, count);
 }

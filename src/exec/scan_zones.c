@@ -4,6 +4,7 @@
 // the query begins. Storage passes over the row groups that lie outside; the filters are evaluated
 // on the rest all the same. Built once a query; any worker reads them. Joins above add the span of
 // the keys that they look for, and a sort with a limit what it has learnt, morsel by morsel.
+#include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
 
@@ -110,6 +111,9 @@ const ScanZone *scan_zones_now(const Worker *worker, const ScanSource *self, Sco
     ScanZone learnt;
     ARRAY(ScanZone) zones = {0};
 
+    *count = 0;
+    if (!query_has_fast_paths(worker->query))
+        return NULL;
     if (make_bound(worker, self, &learnt))
         array_push(scope, &zones, learnt);
     for (const JoinFilter *filter = filters; filter; filter = filter->next) {

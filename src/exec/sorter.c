@@ -5,6 +5,7 @@
 // a limit, rows beyond the best so far are dropped as they come, and now and then the rest is cut
 // and copied into fresh memory.
 #include "exec/sorter.h"
+#include "base/scratch.h"
 
 #define HEAP_BYTES      (64u << 10)
 #define RUN_ENTRIES     12
@@ -21,7 +22,7 @@ Sorter *sorter_new(Scope *scope, const SorterSpec *spec)
     sorter->scopes[1] = spec->limit ? scope_open(scope, "sort") : NULL;
     tuple_layout_init(&sorter->layout, scope, spec->types, spec->columns_count, 0, 0);
     tuple_buffer_init(&sorter->tuples, sorter->scopes[0], &sorter->layout);
-    sorter->batch_tuples = scope_new_array(scope, Tuple, BATCH_ROWS_MAX);
+    sorter->batch_tuples = scope_new_scratch(scope, Tuple, BATCH_ROWS_MAX);
     sorter->buffers = vector_buffers_new(scope, spec->columns_count);
     strbuf_init_in(&sorter->key, scope);
     return sorter;

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-# The SQL suite with fast paths off and forced, a quarter each (all with SOAK=1), and random queries that aim at them.
+# The SQL suite with fast paths off, a quarter of it (all with SOAK=1) with them forced, and random queries that aim at them.
 if(TARGET dbaspot)
   foreach(mode off force)
     add_test(NAME "paths/${mode}"
       COMMAND tests/tools/slt-wire $<TARGET_FILE:slt> $<TARGET_FILE:dbaspot> simple tests/sql
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("paths/${mode}" PROPERTIES LABELS sql TIMEOUT 600
-      ENVIRONMENT "CONFIG=tests/paths/${mode};QUARTER=1")
+      ENVIRONMENT "CONFIG=tests/paths/${mode}")
   endforeach()
+  set_property(TEST "paths/force" APPEND PROPERTY ENVIRONMENT "QUARTER=1")
+  add_test(NAME "paths/concurrent" COMMAND tests/paths/concurrent_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("paths/concurrent" PROPERTIES LABELS crash TIMEOUT 600)
   add_test(NAME "paths/random" COMMAND tests/random/paths_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "paths/sharded" COMMAND tests/random/paths_test.py $<TARGET_FILE:dbaspot>

@@ -6,11 +6,12 @@
 """
 
 import random
+import re
 import sys
 
 sys.dont_write_bytecode = True
 
-from wire import Client, Server, expect, main  # noqa: E402
+from wire import Client, Server, error_of, expect, main  # noqa: E402
 
 TABLE = """CREATE TABLE t (id int PRIMARY KEY, k int, s varchar(40), state text);
 INSERT INTO t SELECT g, g / 4, md5(g::text), CASE WHEN g % 2 = 0 THEN 'new' END FROM generate_series(1, 30000) g;
@@ -31,7 +32,8 @@ SELECTIVE = [
 ]
 CATALOG_KEYS = [("pg_attrdef", "adrelid"), ("pg_attribute", "attrelid"), ("pg_class", "oid"), ("pg_class", "relname"),
                 ("pg_constraint", "conrelid"), ("pg_description", "objoid"), ("pg_index", "indexrelid"),
-                ("pg_index", "indrelid"), ("pg_namespace", "oid"), ("pg_type", "oid"), ("pg_type", "typname")]
+                ("pg_index", "indrelid"), ("pg_namespace", "oid"), ("pg_type", "oid"), ("pg_type", "typname"),
+                ("pg_sequence", "seqrelid")]
 
 
 def selective_statements_read_few_rows(program):
@@ -65,8 +67,9 @@ def runs_of_deleted_rows_agree_with_a_model(program):
                 found = [int(row[0]) for row in client.rows(f"SELECT id FROM q ORDER BY {column} {order} LIMIT 3")]
                 expect(found == sorted(model, reverse=order == "DESC")[:3], f"{column} {order}: {found}")
 
+    flags = ("--dbaspot-fast-paths=force", "--row-group-rows=100", "--autovacuum=off")
     rng, committed, seen = random.Random(1), set(), set()
-    with Server(program, "--dbaspot-fast-paths=force") as server, Client(server) as c, Client(server) as old:
+    with Server(program, *flags) as server, Client(server) as c, Client(server) as old:
         c.rows("CREATE TABLE q (id int PRIMARY KEY, k int); CREATE INDEX ON q (k)")
         for step in range(120):
             low = rng.randrange(-300, 600)
@@ -84,12 +87,38 @@ def runs_of_deleted_rows_agree_with_a_model(program):
             committed = own if commits else committed
             if step % 7 == 0:
                 old.rows("COMMIT")
+                if step > 50 and committed:
+                    c.rows("VACUUM q")
                 old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ")
                 seen = committed
             if step % 40 == 39:
                 c.rows("CHECKPOINT")
             check(old, seen)
             check(c, committed)
+
+
+def a_skipped_run_counts_as_read(program):
+    with Server(program, "--autovacuum=off") as server, Client(server) as a, Client(server) as b:
+        for sql in TABLE, "VACUUM", "DELETE FROM t WHERE id < 3000", "SELECT min(id) FROM t":
+            a.rows(sql)
+        for client, key in (a, 1500), (b, 1600):
+            client.rows(f"BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT min(id) FROM t; INSERT INTO t VALUES ({key})")
+        a.rows("COMMIT")
+        expect(error_of(b.run("COMMIT")) == "40001", "write skew inside a run of deleted rows")
+
+
+def explain_shows_what_is_used(program):
+    with Server(program, "--row-group-rows=1000") as server, Client(server) as c:
+        c.rows(TABLE)
+        c.rows("CREATE INDEX ON t (abs(k))")
+        for condition in "abs(k) = 1", "abs(k) IN (1, 2)", "abs(k) = 1 OR id = 5", "abs(k) < 2 OR abs(k) = 9":
+            plan = str(c.rows(f"EXPLAIN SELECT * FROM t WHERE {condition}"))
+            expect(re.search(r"Index Cond[ 1]*: \(abs\(k\) ", plan), plan)
+        c.rows("CREATE TABLE sorted AS SELECT generate_series(1, 5000) n")
+        c.rows("VACUUM sorted")
+        for mode in "on", "off":
+            plan = str(c.rows(f"SET dbaspot.fast_paths = {mode}; EXPLAIN ANALYZE SELECT FROM sorted WHERE n = 1"))
+            expect(("Row Groups Skipped" in plan) == (mode == "on"), plan)
 
 
 def catalog_keys_find_every_row(program):
@@ -109,4 +138,5 @@ def catalog_keys_find_every_row(program):
 
 
 main([selective_statements_read_few_rows, a_statement_over_its_budget_takes_effect_once,
-      runs_of_deleted_rows_agree_with_a_model, catalog_keys_find_every_row])
+      runs_of_deleted_rows_agree_with_a_model, a_skipped_run_counts_as_read, explain_shows_what_is_used,
+      catalog_keys_find_every_row])

@@ -212,6 +212,25 @@ UNSUPPORTED = {
     "CREATE_TABLE": ["CREATE TABLE open.new () INHERITS (s.t)"],
 }
 
+# What PostgreSQL lacks, as statement: the roles that may run it and get a row from it. The others
+# get 42501 or no row. "read-only" is the owner in a read-only transaction.
+INCREMENTAL = "CREATE MATERIALIZED VIEW {} WITH (incremental = on) AS SELECT n, count(*) FROM s.t GROUP BY n"
+OWN_SETUP = ["SET ROLE owner", INCREMENTAL.format("s.live"), "GRANT ALL ON s.live TO grantee, outsider",
+             "GRANT SELECT ON s.live TO reader; RESET ROLE",
+             "INSERT INTO s.t SELECT generate_series(10, 2000)", "VACUUM s.t", "SELECT * FROM s.t WHERE id = 1"]
+OWNERS = {"owner", "heir"}
+READERS = OWNERS | {"grantee", "reader", "analyst", "read-only"}
+OWN_STATEMENTS = {
+    "TABLE s.live": READERS,
+    INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
+    "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},
+    **dict.fromkeys(each("{}; SELECT", "REFRESH MATERIALIZED VIEW s.live", "DROP MATERIALIZED VIEW s.live",
+                         "REFRESH MATERIALIZED VIEW CONCURRENTLY s.live", "CREATE INDEX ON s.live (n)",
+                         "ALTER MATERIALIZED VIEW s.live RENAME TO new"), OWNERS),
+    "SELECT FROM dbaspot.spot WHERE table_name = 't'": READERS | {"outsider"},
+    "TABLE dbaspot.identity_columns": {*ROLES, "read-only"},  # public, like pg_sequence
+}
+
 # Known differences, as statement: (dbaspot's error, the roles that get it). An entry can only
 # record a refusal, so none can hide access that PostgreSQL denies.
 NON_WRITERS = ["reader", "stranger", "analyst"]

@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 sys.path.append(str(ROOT / "tests/tools"))
 
 from postgres import Postgres  # noqa: E402
-from privilege_matrix import DIFFERENCES, ROLES, SETUP, STATEMENTS, UNSUPPORTED  # noqa: E402
+from privilege_matrix import DIFFERENCES, OWN_SETUP, OWN_STATEMENTS, ROLES, SETUP, STATEMENTS, UNSUPPORTED  # noqa: E402
 from wire import Client, Server, error_of, expect, main, message, query  # noqa: E402
 
 
@@ -41,14 +41,14 @@ def rolled_back(client, sql, mode=""):
     return result
 
 
-def outcomes(server, statements):
+def outcomes(server, statements, more_setup=()):
     """Maps (statement, role) to the outcome."""
     found = {}
     with Client(server) as admin:
         admin.rows("CREATE DATABASE matrix")
     with ExitStack() as stack:
         admin = stack.enter_context(Client(server, database="matrix"))
-        for sql in SETUP:
+        for sql in [*SETUP, *more_setup]:
             admin.rows(sql)
         clients = {r: stack.enter_context(Client(server, user=r, database="matrix")) for r in ROLES}
         for row in (row for rows in statements.values() for row in rows):
@@ -90,6 +90,15 @@ def unsupported_statements_are_refused(program):
     expect(not wrong, str(wrong))
 
 
+def own_features_check_privileges(program):
+    with Server(program, "--row-group-rows=1000") as server:
+        found = outcomes(server, {"own": OWN_STATEMENTS}, OWN_SETUP)
+    for (sql, role), got in found.items():
+        is_refused = got in ("25006" if role == "read-only" else "42501", (set(), []))
+        is_allowed = not isinstance(got, str) and got[1]
+        expect(is_allowed if role in OWN_STATEMENTS[sql] else is_refused, f"{sql} ({role}): {got}")
+
+
 if __name__ == "__main__":
     main([every_statement_kind_has_a_row, outcomes_match_postgresql,
-          unsupported_statements_are_refused])
+          unsupported_statements_are_refused, own_features_check_privileges])

@@ -116,8 +116,7 @@ def fold(server):
 @case
 def test_concurrent_writers(site):
     server = site.start("a")
-    # Through an index, a losing optimistic transaction sees its row under the winner's entry too.
-    sql(server, *schema(), "drop index a_g_idx")
+    sql(server, *schema())
     with ThreadPoolExecutor() as pool:
         list(pool.map(lambda seed: work(server, seed, 60 * ROUNDS), range(4)))
     check_server(server)
@@ -217,7 +216,7 @@ def test_errors_and_privileges(site):
         for statement, error in [*((statement, "0A000") for statement in refused),
                                  ("insert into a values (1, 1, 0), (2, 1, 5)", None), ("table m", "22012"),
                                  ("delete from a where n = 0", None), ("drop table a", "2BP01"),
-                                 ("delete from m", "42809"),
+                                 ("delete from m", "42809"), ("table m for share", "42809"),
                                  ("create role u; grant all on schema public to u; grant select on b to u", None),
                                  ("set role u; " + CREATE.format("w", "table b"), "42501"),
                                  ("grant trigger on b to u; set role u; " + CREATE.format("w", "table b"), None),
@@ -261,7 +260,7 @@ def test_own_writes_that_hide_other_versions(site):
 def test_types_and_query_forms(site):
     queries = [f"select {key} k, count(*), min({value}), max({value}) from t group by 1" for key, value in (
         ("e", "e"), ("i / 10.0", "m"), ("j", "array[i]"), ("repeat(s, 900)", "d"), ("s::varchar(4)", "w"),
-        ("date_trunc('month', d)", 's collate "en-x-icu"'), ("i > 5", "i::float4"))]
+        ("date_trunc('month', d)", 's collate "en-x-icu"'), ("s::char(4)", "s::char(3)"), ("i > 5", "i::float4"))]
     queries += ["select sum(w), avg(w), sum(i::int2) a, sum(i::float4) b, sum(m) c, sum(w * w) d from t",
                 "select from t", "select i, s, count(*) from t group by i",
                 "with q as (select i + 1 k, s from t) select s, sum(k) from q natural join t group by s",

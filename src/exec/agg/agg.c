@@ -3,6 +3,8 @@
 // GROUP BY and aggregates: a sink that finds each row's group in the worker's table and gives the
 // arguments to the aggregates' kernels, a batch at a time; and a source that reads the groups.
 #include "exec/agg/agg.h"
+#include "base/scratch.h"
+#include "exec/fast_paths.h"
 
 static AggStage *stage_of(Source *source)
 {
@@ -21,8 +23,11 @@ static Status compile_item(Worker *worker, AggStage *self, AggState *state, uint
     state->args[at] = scope_new_array(worker->scope, Eval *, expr->args_count + 1);
     for (uint32_t i = 0; i < expr->args_count; i++)
         TRY(eval_compile(worker, expr->args[i], &visible, &state->args[at][i]));
-    if (item->info->state_kind == AGG_STATE_SUM && !item->deferred)
+    if (item->info->state_kind == AGG_STATE_SUM && !item->deferred &&
+        query_has_fast_paths(worker->query)) {
         eval_may_narrow(state->args[at][0]);
+        TRY(agg_when_compile(worker, item, &visible, &state->whens[at]));
+    }
     if (expr->agg.filter)
         TRY(eval_compile(worker, expr->agg.filter, &visible, &state->filters[at]));
     state->orders[at] = scope_new_array(worker->scope, Eval *, expr->agg.order_count + 1);
@@ -66,6 +71,7 @@ Status agg_state_new(Worker *worker, AggStage *self, AggState **out)
     state->spilled.layout = &self->input_layout;
     state->args = scope_new_array(scope, Eval **, items);
     state->filters = scope_new_array(scope, Eval *, items);
+    state->whens = scope_new_array(scope, AggWhen *, items);
     state->orders = scope_new_array(scope, Eval **, items);
     state->calls = scope_new_array(scope, AggCall, items);
     state->distinct = scope_new_array(scope, AggTable *, items);
@@ -98,9 +104,11 @@ static void reserve_rows(AggState *state)
 {
     if (state->states)
         return;
-    state->states = scope_new_array(state->worker->scope, void *, BATCH_ROWS_MAX);
-    state->tuples = scope_new_array(state->worker->scope, Tuple, BATCH_ROWS_MAX);
-    state->few = scope_new(state->worker->scope, AggGroups);
+    state->states = scope_new_scratch(state->worker->scope, void *, BATCH_ROWS_MAX);
+    state->tuples = scope_new_scratch(state->worker->scope, Tuple, BATCH_ROWS_MAX);
+    state->few = scope_new_scratch(state->worker->scope, AggGroups, 1);
+    state->few->few = (AggFew){0};
+    state->few->misses = 0;
 }
 
 Status agg_update(AggState *state, const AggStage *self, uint32_t at, const Vector *const *args,
@@ -183,6 +191,8 @@ static Status push_item(AggState *state, AggStage *self, uint32_t at, const Batc
     ASSERT(item->expr->args_count <= ARRAY_COUNT(args));
     if (item->follows)
         goto done;
+    if (state->whens[at] && state->few->few.groups_count)
+        return agg_when_push(state, self, at, in);
     TRY(filter_rows(state, at, in, &passed, &rows));
     if (passed.rows_count == 0)
         goto done;
@@ -210,6 +220,8 @@ static Status find_groups(AggState *state)
     Status st = OK;
     Ctx *ctx = state->worker->ctx;
 
+    if (!query_has_fast_paths(state->worker->query))
+        return agg_table_find(ctx, state->table, &state->keys, NULL, state->tuples);
     TRY(agg_groups_find(ctx, state->worker->batch, state->few, state->table, &state->keys));
     if (state->few->few.groups_count == 0)
         TRY(agg_table_find_direct(ctx, state->worker->batch, state->table, &state->keys,
@@ -357,7 +369,7 @@ GroupReader *group_reader_new(Worker *worker, AggStage *self)
     reader->worker = worker;
     reader->columns = scope_new_array(worker->scope, Vector, columns + 1);
     reader->buffers = vector_buffers_new(worker->scope, columns);
-    reader->states = scope_new_array(worker->scope, void *, self->plain ? 1 : BATCH_ROWS_MAX);
+    reader->states = scope_new_scratch(worker->scope, void *, self->plain ? 1 : BATCH_ROWS_MAX);
     reader->calls = agg_calls_new(worker, self);
     for (uint32_t i = 0; i < self->items_count; i++)
         reader->calls[i].scope = worker->batch;
@@ -421,7 +433,7 @@ static Status read_begin(Worker *worker, Source *source, uint32_t morsel, void *
     if (state == NULL) {
         *arg = state = scope_new(worker->scope, ReadState);
         state->reader = group_reader_new(worker, self);
-        state->tuples = scope_new_array(worker->scope, Tuple, self->plain ? 1 : BATCH_ROWS_MAX);
+        state->tuples = scope_new_scratch(worker->scope, Tuple, self->plain ? 1 : BATCH_ROWS_MAX);
     }
     if (!self->plain)
         state->scan = agg_scan(self->tables[morsel]);
@@ -472,7 +484,7 @@ static Status read_next(Worker *worker, Source *source, void *arg, Batch *out)
     }
     do {
         rows = found = agg_scan_next(&state->scan, state->tuples, BATCH_ROWS_MAX);
-        if (found)
+        if (found && query_has_fast_paths(worker->query))
             TRY(admit_groups(worker, self, state, &rows));
         scope_reset(worker->batch);
         TRY(ctx_check_cancel(worker->ctx));
@@ -566,7 +578,7 @@ static Status init_items(Query *query, AggStage *self)
         for (uint32_t k = 0; k < expr->args_count; k++)
             item->arg_types[k] = expr->args[k]->type;
         item->deferred = expr->agg.distinct || expr->agg.order_count > 0;
-        if (agg_share_state(self, i))
+        if (query_has_fast_paths(query) && agg_share_state(self, i))
             continue;
         item->state_at = at;
         at += (uint32_t)align_up(item->info->state_bytes(item->arg_types), 16);
@@ -626,8 +638,9 @@ Status agg_stage_init(Query *query, const Plan *plan, AggStage *self)
     if (agg->sets_count)
         self->key_types[agg->groups.count] = sql_type(OID_INT4);
     TRY(init_items(query, self));
-    self->widest_set =
-        self->has_deferred || agg_order_matters(self) ? agg->sets_count : agg_widest_set(agg);
+    self->widest_set = self->has_deferred || agg_order_matters(self) || !query_has_fast_paths(query)
+                           ? agg->sets_count
+                           : agg_widest_set(agg);
 done:
     return st;
 }
@@ -650,9 +663,10 @@ Status build_aggregate(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
     AggStage *self = scope_new(query->scope, AggStage);
-    bool built;
+    bool built = false;
 
-    TRY(agg_build_clustered(query, plan, to, &built));
+    if (query_has_fast_paths(query))
+        TRY(agg_build_clustered(query, plan, to, &built));
     if (built)
         goto done;
     TRY(agg_stage_init(query, plan, self));
@@ -662,7 +676,7 @@ Status build_aggregate(Query *query, const Plan *plan, Stage *to)
     self->to = to;
     init_spilling(query, self);
     Stage *entry = stage_init(query, &self->stage, &agg_ops, NULL, agg_order_matters(self));
-    entry->extremes = wants_extremes(self);
+    entry->extremes = query_has_fast_paths(query) && wants_extremes(self);
     TRY(build_plan(query, plan->children[0], entry));
     query_add_step(query, agg_complete, self);
     if (self->can_spill)

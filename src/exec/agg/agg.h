@@ -61,6 +61,7 @@ typedef struct AggState {
     Eval **groups;
     Eval ***args;
     Eval **filters;            /* by item, NULL: none */
+    struct AggWhen **whens;    /* by item, NULL: it is no conditional sum */
     Eval ***orders;            /* by item: ORDER BY keys */
     AggCall *calls;            /* by item */
     AggTable *table;           /* NULL: plain */
@@ -93,6 +94,11 @@ bool agg_order_matters(const AggStage *self);
 Status agg_build_clustered(Query *query, const Plan *plan, Stage *to, bool *built);
 /* Gives an item the state of an earlier one, if it can be read from that. */
 bool agg_share_state(AggStage *self, uint32_t at);
+typedef struct AggWhen AggWhen;
+/* Sets *out if the item, a sum or average, is a conditional one (agg_when.c). */
+Status agg_when_compile(Worker *worker, const AggItem *item, const Visible *visible, AggWhen **out);
+/* REQUIRES: the batch has few groups. */
+Status agg_when_push(AggState *state, const AggStage *self, uint32_t at, const Batch *in);
 Status agg_state_new(Worker *worker, AggStage *self, AggState **out);
 Status agg_push_batch(AggState *state, AggStage *self, const Batch *in);
 /* Rows that were spilled: the last column is their grouping set, if there are such sets. */

@@ -6,6 +6,7 @@
 // with the next slot in the next pass.
 #include "exec/agg/agg_table.h"
 
+#include "base/scratch.h"
 #include "types/compare.h"
 
 #define SLOTS_MIN    64
@@ -110,11 +111,11 @@ static void reserve_batch(AggTable *table, uint32_t rows)
     if (rows <= table->batch_rows)
         return;
     rows = rows <= 16 ? 16 : MAX(rows, BATCH_ROWS_MAX);
-    table->hashes = scope_new_array(scope, uint64_t, rows);
-    table->at = scope_new_array(scope, uint64_t, rows);
-    table->rows = scope_new_array(scope, uint32_t, rows);
-    table->fresh = scope_new_array(scope, uint32_t, rows);
-    table->rejected = scope_new_array(scope, uint32_t, rows);
+    table->hashes = scope_new_scratch(scope, uint64_t, rows);
+    table->at = scope_new_scratch(scope, uint64_t, rows);
+    table->rows = scope_new_scratch(scope, uint32_t, rows);
+    table->fresh = scope_new_scratch(scope, uint32_t, rows);
+    table->rejected = scope_new_scratch(scope, uint32_t, rows);
     table->batch_rows = rows;
 }
 
@@ -273,7 +274,7 @@ static void sort_rows(uint32_t *rows, uint32_t count)
 Status agg_table_add(Ctx *ctx, AggTable *table, const Batch *keys)
 {
     if (table->found == NULL)
-        table->found = scope_new_array(table->tuples.scope, Tuple, BATCH_ROWS_MAX);
+        table->found = scope_new_scratch(table->tuples.scope, Tuple, BATCH_ROWS_MAX);
     return agg_table_find(ctx, table, keys, NULL, table->found);
 }
 

@@ -4,6 +4,7 @@
 // INTERSECT and EXCEPT count each row's appearances on both sides in one table, in the calling
 // thread, and then give each row as often as it is due. A table beyond its memory goes to files and
 // is begun anew; then the counts of a row are added up partition by partition.
+#include "base/scratch.h"
 #include "exec/agg/agg_files.h"
 #include "exec/agg/distinct.h"
 
@@ -197,7 +198,7 @@ static Status build_counted(Query *query, const Plan *plan, Stage *to)
     self->plan = plan;
     self->scope = scope_open(query->scope, "set operation");
     self->table = new_table(self, self->scope);
-    self->tuples = scope_new_array(query->scope, Tuple, BATCH_ROWS_MAX);
+    self->tuples = scope_new_scratch(query->scope, Tuple, BATCH_ROWS_MAX);
     self->source = (Source){.ops = &read_ops, .cheap = true};
     for (uint32_t i = 0; i < 2; i++) {
         SideStage *side = &self->sides[i];

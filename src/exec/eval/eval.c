@@ -5,6 +5,7 @@
 // enclosing query is a constant: nested plans are compiled anew for each outer row.
 #include "exec/eval/eval.h"
 
+#include "base/scratch.h"
 #include "sql/plan/effects.h"
 #include "types/cast.h"
 
@@ -60,7 +61,8 @@ void eval_indexes(Worker *worker, Eval *eval, uint32_t rows, uint32_t arrays, ui
 {
     if (rows > eval->select_rows) {
         eval->select_rows = roomy(rows);
-        eval->select = scope_new_array(worker->scope, uint32_t, (size_t)arrays * eval->select_rows);
+        eval->select =
+            scope_new_scratch(worker->scope, uint32_t, (size_t)arrays * eval->select_rows);
     }
     for (uint32_t i = 0; i < arrays; i++)
         out[i] = eval->select + (size_t)i * eval->select_rows;
@@ -542,7 +544,13 @@ uint32_t eval_select_true(const Vector *v, uint32_t rows, uint32_t *out)
         return eval_select_bytes(values, rows, out);
     if (v->form == VECTOR_DICT && v->validity == NULL)
         return select_codes(values, v->indexes, rows, out);
-    for (uint32_t row = 0; row < rows; row++) {
+    uint32_t row = 0, bytes;
+    for (; v->form == VECTOR_FLAT && row + 4 <= rows; row += 4) {
+        memcpy(&bytes, values + row, sizeof bytes);
+        uint32_t bits = (bytes & 0x01010101u) * 0x01020408u >> 24; /* a NULL has any byte */
+        count += select_4(row, bits & (uint32_t)(v->validity[row / 64] >> row % 64), out + count);
+    }
+    for (; row < rows; row++) {
         out[count] = row;
         count += eval_bool_at(v, row) == 1;
     }

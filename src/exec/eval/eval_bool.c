@@ -17,28 +17,17 @@ static uint32_t logic_take(const Logic *logic, const Vector *v, const uint32_t *
                            uint32_t *left)
 {
     uint32_t count = 0;
+    const Vector own = *v; /* byte stores could alias the original */
+    uint8_t *states = logic->rows, decisive = logic->decisive;
 
-    if (v->form == VECTOR_FLAT && v->validity == NULL) {
-        const uint8_t *values = v->values;
-        for (uint32_t i = 0; i < rows; i++) {
-            uint32_t row = at ? at[i] : i;
-            bool decided = values[i] == logic->decisive;
-            logic->rows[row] = decided ? logic->decisive : logic->rows[row];
-            left[count] = row;
-            count += !decided;
-        }
-        return count;
-    }
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t row = at ? at[i] : i;
-        int value = eval_bool_at(v, i);
-        if (value == logic->decisive) {
-            logic->rows[row] = logic->decisive;
-            continue;
-        }
-        if (value < 0)
-            logic->rows[row] = ROW_NULL;
-        left[count++] = row;
+        bool is_null = vector_is_null(&own, i);
+        uint8_t decided = !is_null & ((vector_at(&own, uint8_t, i) != 0) == decisive);
+        uint8_t state = is_null ? ROW_NULL : states[row];
+        states[row] = state ^ ((state ^ decisive) & -decided); /* a branch would be mispredicted */
+        left[count] = row;
+        count += !decided;
     }
     return count;
 }

@@ -7,6 +7,7 @@
 // users protect one condition by the one before it.
 #include "exec/eval/eval.h"
 
+#include "base/scratch.h"
 #include "os/clock.h"
 
 #define REORDER_BATCHES 64
@@ -93,7 +94,7 @@ static uint32_t *filter_indexes(Worker *worker, Filter *filter, uint32_t which, 
     if (rows <= 64)
         return scope_new_array(worker->batch, uint32_t, rows + 1);
     if (filter->select[which] == NULL)
-        filter->select[which] = scope_new_array(worker->scope, uint32_t, BATCH_ROWS_MAX + 1);
+        filter->select[which] = scope_new_scratch(worker->scope, uint32_t, BATCH_ROWS_MAX + 1);
     return filter->select[which];
 }
 

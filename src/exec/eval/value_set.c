@@ -4,6 +4,7 @@
 // one by one, a loop a value, which the compiler turns into SIMD.
 #include "exec/eval/value_set.h"
 
+#include "base/scratch.h"
 #include "types/compare.h"
 
 #define SCAN_VALUES_MAX 8
@@ -36,7 +37,7 @@ ValueSet *value_set_new(Scope *scope, SqlType type, const Datum *values, uint32_
     set->mask = slots - 1;
     set->slots = scope_new_array(scope, uint32_t, slots);
     set->hashes = scope_new_array(scope, uint64_t, MAX(set->count, 1));
-    set->probe_hashes = scope_new_array(scope, uint64_t, BATCH_ROWS_MAX);
+    set->probe_hashes = scope_new_scratch(scope, uint64_t, BATCH_ROWS_MAX);
     vector_hash(&set->values, set->count, set->hashes, false);
     for (uint32_t i = 0; i < set->count; i++) {
         uint32_t at = (uint32_t)set->hashes[i] & set->mask;

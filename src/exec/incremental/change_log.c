@@ -21,7 +21,8 @@ struct ChangeLog {
     uint8_t source;
     uint32_t table_width;
     Positions columns;
-    StrBuf *entry; /* shared with `next` */
+    bool is_like_next; /* they get the same entries */
+    StrBuf *entry;     /* shared with `next` */
 };
 
 static Positions logged_columns(Scope *scope, const Table *view, const Table *table)
@@ -98,6 +99,10 @@ ChangeLog *change_log_new(Scope *scope, const ExecEnv *env, const Table *table)
                            .table_width = table->columns_count,
                            .columns = logged_columns(scope, view, table),
                            .entry = first ? first->entry : scope_new(scope, StrBuf)};
+        log->is_like_next =
+            first && first->source == source && first->columns.count == log->columns.count;
+        for (uint32_t i = 0; log->is_like_next && i < log->columns.count; i++)
+            log->is_like_next = first->columns.data[i] == log->columns.data[i];
         if (!first)
             strbuf_init_in(log->entry, scope);
         first = log;
@@ -155,7 +160,9 @@ Status change_log_add(Ctx *ctx, Txn *txn, ChangeLog *log, ModifyKind kind, const
     Status st = OK;
     char key[KEY_BYTES];
 
-    for (; log; log = log->next) {
+    for (ChangeLog *last = log; log; log = last = last->next) {
+        while (last->is_like_next)
+            last = last->next;
         for (uint32_t row = 0; row < rows->rows_count;) {
             uint32_t count = 0;
             strbuf_clear(log->entry);
@@ -163,8 +170,8 @@ Status change_log_add(Ctx *ctx, Txn *txn, ChangeLog *log, ModifyKind kind, const
             while (row < rows->rows_count && log->entry->len < ENTRY_BYTES_MAX)
                 count += put_change(log, kind, rows, row++);
             memcpy(log->entry->ptr + 1, &count, sizeof count);
-            if (count)
-                TRY(txn_put_unlocked(ctx, txn, log->state, entry_key(key, txn_append_position(txn)),
+            for (const ChangeLog *to = log; count && to != last->next; to = to->next)
+                TRY(txn_put_unlocked(ctx, txn, to->state, entry_key(key, txn_append_position(txn)),
                                      strbuf_str(log->entry)));
         }
     }

@@ -3,6 +3,8 @@
 // Views with aggregation. The state of each changed group is loaded, updated, and passed through
 // the rest of the query (HAVING and the select list) to give the group's row. A stored state is the
 // row id (0 if HAVING hides the group), the number of input rows, and the accumulators.
+#include "base/scratch.h"
+#include "exec/agg/agg_table.h"
 #include "exec/incremental/accumulator.h"
 #include "exec/incremental/incremental_int.h"
 #include "os/crypto.h"
@@ -150,14 +152,27 @@ done:
     return st;
 }
 
+/* The batch is grouped first, so that each key is encoded and looked up once. */
 Status groups_add(Maintenance *m, const Batch *batch, const int8_t *signs)
 {
     Status st = OK;
-    Group *group = NULL;
+    Batch keys = {batch->rows_count, m->groups->keys_count, batch->columns};
+    SqlType *types = scope_new_array(m->scratch, SqlType, keys.columns_count + 1);
+    Tuple *tuples = scope_new_scratch(m->scratch, Tuple, keys.rows_count);
+    AggTable *table = NULL;
+    Group *total = NULL;
 
+    for (uint32_t i = 0; i < keys.columns_count; i++)
+        types[i] = keys.columns[i].type;
+    if (keys.columns_count) {
+        table = agg_table_new(m->scratch, types, keys.columns_count, sizeof(Group *));
+        TRY(agg_table_find(m->ctx, table, &keys, NULL, tuples));
+    }
     for (uint32_t row = 0; row < batch->rows_count; row++) {
-        TRY(find_group(m, batch, row, &group));
-        TRY(accumulate(m->groups, group, batch, row, signs[row]));
+        Group **group = table ? (void *)(tuples[row] + table->layout.extra_at) : &total;
+        if (*group == NULL)
+            TRY(find_group(m, batch, row, group));
+        TRY(accumulate(m->groups, *group, batch, row, signs[row]));
     }
 done:
     return st;

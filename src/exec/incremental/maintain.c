@@ -138,41 +138,17 @@ static bool rebuild_may_help(Status st)
            strncmp(code, "23", 2) == 0;
 }
 
-static bool is_source(const Maintenance *m, RelationId relation)
+/* An optimistic write that is going to lose hides another version than it logged as removed. */
+static bool has_hidden_versions(const Maintenance *m)
 {
     const View *definition = m->view->definition;
-    bool found = false;
+    uint64_t sources = 0;
 
-    for (uint32_t i = 0; i < definition->sources_count; i++)
-        found |= ((const Table *)catalog_by_oid(m->env.catalog, definition->sources[i].oid))
-                     ->relation_id == relation;
-    return found;
-}
-
-/* An optimistic write that is going to lose hides another version than it logged as removed. */
-static Status check_own_writes(Maintenance *m)
-{
-    Status st = OK;
-    const Snapshot *snapshot = m->env.snapshot;
-    const Txn *txn = m->env.txn;
-    Timestamp newest;
-    WriteItem item;
-    bool live;
-
-    if (!snapshot->own || !txn || !txn_is_optimist(txn))
-        return OK;
-    WriteIter *iter = writeset_iter_new(m->scope, snapshot->own);
-    while (!m->rebuilds && writeset_iter_next(iter, &item)) {
-        TRY(ctx_check_cancel(m->ctx));
-        if (item.seen_ts == TIMESTAMP_MAX || !is_source(m, item.relation))
-            continue;
-        Timestamp seen = MIN(item.seen_ts, snapshot->read_ts);
-        TRY(storage_newer(m->ctx, catalog_storage(m->env.catalog),
-                          &(KeyPlace){item.relation, item.key}, seen, &newest, &live));
-        m->rebuilds = newest > seen;
-    }
-done:
-    return st;
+    for (uint32_t i = 0; m->env.snapshot->hidden && i < definition->sources_count; i++)
+        sources |=
+            relation_bit(((const Table *)catalog_by_oid(m->env.catalog, definition->sources[i].oid))
+                             ->relation_id);
+    return m->env.snapshot->hidden & sources;
 }
 
 static Status maintain(Maintenance *m)
@@ -236,11 +212,10 @@ static Status open_view(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table 
     meta.bad = !found;
     m->floor = bytes_take_u64(&meta);
     m->last_row_id = bytes_take_u64(&meta);
-    m->rebuilds = meta.bad || !str_equal(meta.rest, signature(m));
+    m->rebuilds = meta.bad || !str_equal(meta.rest, signature(m)) || has_hidden_versions(m);
     TRY(table_raw_scan_open(ctx, scope, snapshot, m->state, change_log_range(scope, m->floor),
                             false, &scan));
     TRY(table_raw_scan_next(ctx, scan, &key, &value, 1, &count));
-    TRY(check_own_writes(m));
 done:
     *is_behind = m->rebuilds || count;
     return st;

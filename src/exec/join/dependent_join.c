@@ -3,6 +3,7 @@
 // Joins whose right side uses the left side's columns (LATERAL that could not be unnested): for
 // each left row the right side is run as a nested query, the row being the innermost frame of outer
 // columns, and the pairs are tested like those of any join.
+#include "base/scratch.h"
 #include "exec/join/join.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
@@ -45,7 +46,7 @@ static Status dependent_open(Worker *worker, Stage *stage, void **out)
         scope_new_array(worker->scope, Vector, left->columns_count + right->columns_count + 1);
     state->nulls = join_null_columns(worker->scope, right);
     state->matched = scope_alloc(worker->scope, BATCH_ROWS_MAX);
-    state->kept = scope_new_array(worker->scope, uint32_t, BATCH_ROWS_MAX);
+    state->kept = scope_new_scratch(worker->scope, uint32_t, BATCH_ROWS_MAX);
     *out = state;
 done:
     return st;

@@ -4,7 +4,9 @@
 // nothing, and are kept only where they still count (outer joins, NOT IN).
 #include "exec/join/hash_join.h"
 
+#include "base/scratch.h"
 #include "exec/agg/agg_table.h"
+#include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 
 typedef struct BuildState {
@@ -26,9 +28,9 @@ Status key_eval_new(Worker *worker, const HashJoin *self, bool build, KeyEval *o
 
     out->evals = scope_new_array(scope, Eval *, self->keys_count);
     out->columns = scope_new_array(scope, Vector, self->keys_count);
-    out->hashes = scope_new_array(scope, uint64_t, BATCH_ROWS_MAX);
-    out->rows = scope_new_array(scope, uint32_t, BATCH_ROWS_MAX);
-    out->null_rows = scope_new_array(scope, uint32_t, BATCH_ROWS_MAX);
+    out->hashes = scope_new_scratch(scope, uint64_t, BATCH_ROWS_MAX);
+    out->rows = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
+    out->null_rows = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
     for (uint32_t i = 0; i < self->keys_count; i++)
         TRY(eval_compile(worker, build ? self->build_keys[i] : self->probe_keys[i], &visible,
                          &out->evals[i]));
@@ -94,7 +96,7 @@ static Status build_open(Worker *worker, Stage *stage, void **out)
     tuple_buffer_init(&state->tuples, state->scope, &self->table.layout);
     tuple_buffer_init(&state->nulls, worker->scope, &self->table.layout);
     state->columns = scope_new_array(worker->scope, Vector, self->table.layout.fields_count + 1);
-    state->found = scope_new_array(worker->scope, Tuple, BATCH_ROWS_MAX);
+    state->found = scope_new_scratch(worker->scope, Tuple, BATCH_ROWS_MAX);
     self->table.buffers[worker->id] = &state->tuples;
     self->table.nulls[worker->id] = &state->nulls;
     *out = state;
@@ -278,7 +280,9 @@ static void init_keys(Query *query, HashJoin *self)
     }
     tuple_layout_init(&self->table.layout, query->scope, types, fields, BUILD_HEADER_BYTES, 0);
     self->table.key_field = self->key_fields[0];
-    self->notes_span = self->keys_count == 1 && !hash_join_null_safe(self, 0) &&
+    self->table.has_more_keys = self->keys_count > 1;
+    self->table.probes = self->probe_plan->rows_estimate;
+    self->notes_span = query_has_fast_paths(query) && !hash_join_null_safe(self, 0) &&
                        key_span_suits(self->build_keys[0]->type);
 }
 

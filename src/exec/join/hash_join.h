@@ -29,7 +29,7 @@ typedef struct HashJoin {
     uint32_t keys_count;
     Expr **build_keys, **probe_keys; /* of one type each */
     uint32_t *key_fields;            /* where the build's keys lie in its tuples */
-    bool notes_span;                 /* of the only key */
+    bool notes_span;                 /* of the first key */
     SqlType *key_types;
     Expr *condition; /* all conjuncts: for unknown answers */
     HashTable table;

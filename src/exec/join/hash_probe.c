@@ -4,6 +4,7 @@
 // a row and round, comparing hashes, then keys. Pairs are gathered until a batch is full (or the
 // input's end), tested against the rest of the condition, and pushed on: probe columns as a slice,
 // build columns copied out of the tuples.
+#include "base/scratch.h"
 #include "exec/join/hash_join.h"
 
 /* The buckets of a smaller table stay in the processor's cache. */
@@ -60,12 +61,12 @@ static Status probe_open(Worker *worker, Stage *stage, void **out)
         TRY(filter_new(worker, residual->data, residual->count, &visible, &state->residual));
     if (self->null_aware && self->condition)
         TRY(eval_compile(worker, self->condition, &visible, &state->condition));
-    state->current = scope_new_array(scope, Tuple, BATCH_ROWS_MAX);
-    state->active = scope_new_array(scope, uint32_t, BATCH_ROWS_MAX);
-    state->candidates = scope_new_array(scope, uint32_t, BATCH_ROWS_MAX);
-    state->rejected = scope_new_array(scope, uint32_t, (size_t)BATCH_ROWS_MAX * 2);
-    state->pair_rows = scope_new_array(scope, uint32_t, BATCH_ROWS_MAX);
-    state->pair_tuples = scope_new_array(scope, Tuple, BATCH_ROWS_MAX);
+    state->current = scope_new_scratch(scope, Tuple, BATCH_ROWS_MAX);
+    state->active = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
+    state->candidates = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
+    state->rejected = scope_new_scratch(scope, uint32_t, (size_t)BATCH_ROWS_MAX * 2);
+    state->pair_rows = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
+    state->pair_tuples = scope_new_scratch(scope, Tuple, BATCH_ROWS_MAX);
     state->matched = scope_alloc(scope, BATCH_ROWS_MAX);
     state->out = scope_new_array(
         scope, Vector, self->build_plan->columns_count + self->probe_plan->columns_count + 1);
@@ -277,7 +278,7 @@ static Status walk_chains(ProbeState *state, const Batch *in)
             TRY(add_pairs(state, in, state->candidates, count));
         if (leave && !eager)
             TRY(flush_pairs(state, in));
-        active = advance(state, active, leave);
+        active = state->self->table.is_unique ? 0 : advance(state, active, leave);
     }
     TRY(flush_pairs(state, in));
 done:

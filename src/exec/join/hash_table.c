@@ -13,6 +13,9 @@
 /* A bit for each value of a span then takes no more than the tuples do, or next to nothing. */
 #define BITS_MIN          262144
 #define BITS_PER_TUPLE    256
+/* Many probes pay for more. */
+#define BITS_PER_PROBE    16
+#define PROBED_BITS_MAX   (1u << 26)
 
 typedef struct Linking {
     HashTable *table;
@@ -129,7 +132,8 @@ static Status make_buckets(Query *query, Scope *scope, HashTable *table)
     uint64_t buckets = BUCKETS_MIN, values = key_span_values(&table->span);
     uint64_t *memory;
 
-    table->dense = values && values <= SPAN_VALUES_MIN + SPAN_PER_TUPLE * table->count;
+    table->dense = values && !table->has_more_keys &&
+                   values <= SPAN_VALUES_MIN + SPAN_PER_TUPLE * table->count;
     while (buckets < table->count * 2)
         buckets *= 2;
     if (table->count < BUCKETS_MIN / 8)
@@ -140,7 +144,12 @@ static Status make_buckets(Query *query, Scope *scope, HashTable *table)
     table->buckets = (_Atomic uint64_t *)memory;
     table->mask = table->dense ? UINT64_MAX : buckets - 1;
     table->present = NULL;
-    if (values && values / BITS_PER_TUPLE <= BITS_MIN / BITS_PER_TUPLE + table->count)
+    table->is_unique = false;
+    bool is_probed = values <= PROBED_BITS_MAX &&
+                     (double)values <= table->probes * BITS_PER_PROBE &&
+                     values / 8 <= query->env->work_mem / 4;
+    if (values &&
+        (is_probed || values / BITS_PER_TUPLE <= BITS_MIN / BITS_PER_TUPLE + table->count))
         TRY(hash_slots_alloc(query->ctx, scope, values / 64 + 1, &table->present));
 done:
     return st;
@@ -149,10 +158,13 @@ done:
 /* Of a dense table, whose buckets lie in the same order. */
 static void note_present(HashTable *table)
 {
-    uint64_t values = key_span_values(&table->span);
+    uint64_t values = key_span_values(&table->span), chains = 0;
 
     for (uint64_t i = 0; i < values; i++)
         table->present[i / 64] |= (uint64_t)(table->buckets[i] != 0) << (i % 64);
+    for (uint64_t i = 0; i <= values / 64; i++)
+        chains += (uint64_t)__builtin_popcountll(table->present[i]);
+    table->is_unique = chains == table->count;
 }
 
 Status hash_table_link(Query *query, Scope *scope, HashTable *table)

@@ -25,7 +25,10 @@ typedef struct HashTable {
     uint64_t mask;
     uint64_t count;      /* in the chains */
     uint64_t null_count; /* with a NULL key, in no chain */
-    KeySpan span;        /* of the tuples' only key, if that was noted; else none */
+    double probes;       /* expected */
+    bool has_more_keys;  /* so that the span serves only as a filter */
+    bool is_unique;      /* dense, and no chain has a second tuple */
+    KeySpan span;        /* of the tuples' first key, if that was noted; else none */
     uint32_t key_field;  /* where they have it */
     bool dense;          /* a bucket for each value of the span */
     uint64_t *present;   /* a bit for each value of the span, set where a tuple has it; or NULL */
@@ -60,7 +63,9 @@ static inline BuildTuple *build_tuple(Tuple tuple)
 
 static inline void build_tuple_set_matched(Tuple tuple)
 {
-    __atomic_store_n(&build_tuple(tuple)->matched, 1, __ATOMIC_RELAXED);
+    /* A store would take the cache line from the other probers. */
+    if (!__atomic_load_n(&build_tuple(tuple)->matched, __ATOMIC_RELAXED))
+        __atomic_store_n(&build_tuple(tuple)->matched, 1, __ATOMIC_RELAXED);
 }
 
 #endif

@@ -258,6 +258,9 @@ Status build_index_join(Query *query, const Plan *plan, Stage *to)
     if (right->kind != PLAN_SCAN || type == JOIN_RIGHT || type == JOIN_FULL ||
         type == JOIN_ANTI_NULL)
         return error_raise(query->ctx, E_INTERNAL, "this join cannot be made through an index");
+    Status st = scan_check_indexes(query, &right->scan);
+    if (st != OK)
+        return st;
     self->plan = plan;
     self->scan = right;
     self->snapshot = scan_snapshot(query, right);

@@ -6,8 +6,9 @@
 // one that the probe begins with: the 16-bit filter in the bucket of the row's hash.
 #include "exec/join/join_filter.h"
 
-#include "base/vectorize.h"
+#include "base/scratch.h"
 #include "exec/agg/agg_table.h"
+#include "exec/fast_paths.h"
 #include "exec/join/hash_join.h"
 
 #define ROWS_TO_JUDGE 16384
@@ -151,7 +152,7 @@ void join_filter_register(Query *query, const HashJoin *join)
     FilterSearch search = {.query = query, .join = join};
     ColumnId *ids = scope_new_array(query->scope, ColumnId, join->keys_count);
 
-    if (!drops_unmatched(join) || join->plan->join.null_safe)
+    if (!query_has_fast_paths(query) || !drops_unmatched(join) || join->plan->join.null_safe)
         return;
     for (uint32_t i = 0; i < join->keys_count; i++) {
         if (join->probe_keys[i]->kind != EXPR_COLUMN)
@@ -180,7 +181,7 @@ JoinFilterState *join_filters_of(Worker *worker, const Plan *scan, uint32_t *cou
         state->filter = filter;
         state->off = hash_join_spilled(filter->join) || filter->join->table.buckets == NULL;
         state->keys = scope_new_array(worker->scope, Vector, filter->keys_count);
-        state->hashes = scope_new_array(worker->scope, uint64_t, BATCH_ROWS_MAX);
+        state->hashes = scope_new_scratch(worker->scope, uint64_t, BATCH_ROWS_MAX);
     }
     return states;
 }
@@ -209,21 +210,6 @@ bool join_filter_span(const JoinFilter *filter, SqlType type, Datum *low, Datum 
     return true;
 }
 
-/* Rows whose distance has its bit set. */
-VECTORIZED static uint32_t select_present(const uint64_t *present, const uint64_t *distances,
-                                          uint32_t rows, uint32_t *out)
-{
-    uint32_t kept = 0;
-
-    for (uint32_t row = 0; row < rows; row++) {
-        uint64_t at = distances[row];
-
-        out[kept] = row;
-        kept += present[at / 64] >> (at % 64) & 1;
-    }
-    return kept;
-}
-
 /* Rows that may have a chain. */
 static uint32_t select_chained(const HashTable *from, const uint64_t *hashes, uint32_t rows,
                                uint32_t *out)
@@ -250,14 +236,20 @@ bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, 
         return false;
     for (uint32_t i = 0; i < filter->keys_count; i++)
         state->keys[i] = in->columns[filter->slots[i]];
-    if (table->present)
-        key_span_distances(&table->span, &keys.columns[0], in->rows_count, hashes);
-    else
+    bool uses_bits = table->present && !state->hashes_keys;
+    if (uses_bits) {
+        kept = key_span_select(&table->span, table->present, keys.columns, in->rows_count, out);
+    } else {
         batch_hash(&keys, filter->keys_count, hashes);
-    kept = table->present ? select_present(table->present, hashes, in->rows_count, out)
-                          : select_chained(table, hashes, in->rows_count, out);
+        kept = select_chained(table, hashes, in->rows_count, out);
+    }
     state->rows_in += in->rows_count;
     state->rows_out += kept;
+    if (uses_bits && filter->keys_count > 1 && state->rows_in > ROWS_TO_JUDGE &&
+        state->rows_out * 4 > state->rows_in) {
+        state->hashes_keys = true;
+        state->rows_in = state->rows_out = 0;
+    }
     state->off = state->rows_in > ROWS_TO_JUDGE && state->rows_out * 4 > state->rows_in * 3;
     *count = kept;
     return kept < in->rows_count;

@@ -26,6 +26,7 @@ void join_filter_register(Query *query, const struct HashJoin *join);
 typedef struct JoinFilterState {
     const JoinFilter *filter;
     bool off;
+    bool hashes_keys; /* the first key alone lets too many rows pass */
     uint64_t rows_in, rows_out;
     Vector *keys;
     uint64_t *hashes;

@@ -87,3 +87,37 @@ uint64_t key_span_distance(const KeySpan *span, const TupleField *field, const u
     }
     return (uint64_t)value - (uint64_t)span->low;
 }
+
+#define SELECT(T, row_at)                                                     \
+    _Pragma("GCC unroll 4") for (uint32_t row = 0; row < rows; row++)         \
+    {                                                                         \
+        uint64_t at = (uint64_t)(int64_t)((const T *)v.values)[row_at] - low; \
+        at = MIN(at, count);                                                  \
+        out[kept] = row;                                                      \
+        kept += present[at / 64] >> (at % 64) & 1;                            \
+    }
+
+VECTORIZED static uint32_t select_present(const KeySpan *span, const uint64_t *present, Vector v,
+                                          uint32_t rows, uint32_t *out)
+{
+    uint64_t low = (uint64_t)span->low, count = key_span_values(span), kept = 0;
+
+    if (v.phys == PHYS_INT32 && v.form == VECTOR_FLAT) {
+        SELECT(int32_t, row)
+    } else if (v.phys == PHYS_INT64 && v.form == VECTOR_FLAT) {
+        SELECT(int64_t, row)
+    } else if (v.phys == PHYS_INT32) {
+        SELECT(int32_t, vector_index(&v, row))
+    } else if (v.phys == PHYS_INT64) {
+        SELECT(int64_t, vector_index(&v, row))
+    } else {
+        SELECT(int16_t, vector_index(&v, row))
+    }
+    return (uint32_t)kept;
+}
+
+uint32_t key_span_select(const KeySpan *span, const uint64_t *present, const Vector *v,
+                         uint32_t rows, uint32_t *out)
+{
+    return select_present(span, present, *v, rows, out);
+}

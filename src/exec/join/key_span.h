@@ -23,6 +23,9 @@ void key_span_note(KeySpan *span, const Vector *v, const uint32_t *rows, uint32_
 uint64_t key_span_values(const KeySpan *span);
 /* Each row's distance from the least value; of those outside, the number of values. */
 void key_span_distances(const KeySpan *span, const Vector *v, uint32_t rows, uint64_t *out);
+/* The rows whose distance has its bit set in `present`, and how many they are. */
+uint32_t key_span_select(const KeySpan *span, const uint64_t *present, const Vector *v,
+                         uint32_t rows, uint32_t *out);
 /* The distance of a value that lies within. */
 uint64_t key_span_distance(const KeySpan *span, const TupleField *field, const uint8_t *tuple);
 

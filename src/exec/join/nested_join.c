@@ -3,6 +3,7 @@
 // Nested loops: the right side is kept in memory, and each left batch meets all of it. The shorter
 // of the two is taken row by row as constants against the other's batches, so that conditions are
 // evaluated on many pairs at once. All join types, any condition.
+#include "base/scratch.h"
 #include "exec/join/join.h"
 #include "exec/row_store.h"
 
@@ -42,7 +43,7 @@ static Status nested_open(Worker *worker, Stage *stage, void **out)
     state->out =
         scope_new_array(worker->scope, Vector, left->columns_count + right->columns_count + 1);
     state->nulls = join_null_columns(worker->scope, right);
-    state->kept = scope_new_array(worker->scope, uint32_t, BATCH_ROWS_MAX);
+    state->kept = scope_new_scratch(worker->scope, uint32_t, BATCH_ROWS_MAX);
     *out = state;
 done:
     return st;

@@ -8,6 +8,7 @@
 #include "exec/modify/row_writer.h"
 
 #include "catalog/table_layout.h"
+#include "exec/fast_paths.h"
 #include "storage/write/load.h"
 
 /* Fewer rows cost less as rows. */
@@ -41,7 +42,8 @@ Status row_load_begin(RowWriter *writer)
     const Table *table = writer->table;
 
     /* Other parts of the statement may look at single rows of this one. */
-    if (writer->inserted < LOAD_ROWS_MIN || writer->load.tried || worker->query->env->written)
+    if (writer->inserted < LOAD_ROWS_MIN || writer->load.tried || worker->query->env->written ||
+        !query_has_fast_paths(worker->query))
         return OK;
     writer->load.tried = true;
     StorageTable *columns = scope_new(worker->scope, StorageTable);

@@ -3,6 +3,7 @@
 // Window functions: a sink that spreads rows over sorters by their partition, and a source whose
 // morsels are these parts. Parts that were spilled are read back some whole partitions at a time.
 #include "exec/window/window.h"
+#include "base/scratch.h"
 #include "sql/plan/effects.h"
 #include "types/compare.h"
 
@@ -34,7 +35,7 @@ static Status window_open(Worker *worker, Stage *stage, void **out)
     input->sorters = scope_new_array(worker->scope, Sorter *, self->parts_count);
     for (uint32_t i = 0; i < self->parts_count; i++)
         input->sorters[i] = sorter_new(worker->scope, &self->sort);
-    input->hashes = scope_new_array(worker->scope, uint64_t, BATCH_ROWS_MAX);
+    input->hashes = scope_new_scratch(worker->scope, uint64_t, BATCH_ROWS_MAX);
     *out = input;
 done:
     return st;

@@ -4,6 +4,7 @@
 // them: rows enter at the end, into one state; rows leave at the front, where the states of all
 // suffixes are at hand. When these are used up they are made anew of what has entered since. So
 // each row is added at most twice, whatever the frame's size, and no aggregate needs an inverse.
+#include "base/scratch.h"
 #include "exec/window/window.h"
 
 typedef struct Slider {
@@ -33,8 +34,8 @@ WindowAgg *window_agg_new(Worker *worker, const WindowItem *item)
     agg->item = item;
     agg->state_bytes = (uint32_t)align_up(item->agg->state_bytes(item->arg_types), 16);
     agg->states = scope_alloc(worker->scope, (size_t)agg->state_bytes * BATCH_ROWS_MAX);
-    agg->pointers = scope_new_array(worker->scope, void *, BATCH_ROWS_MAX);
-    agg->state_at = scope_new_array(worker->scope, uint32_t, BATCH_ROWS_MAX);
+    agg->pointers = scope_new_scratch(worker->scope, void *, BATCH_ROWS_MAX);
+    agg->state_at = scope_new_scratch(worker->scope, uint32_t, BATCH_ROWS_MAX);
     agg->front.tail = scope_alloc(worker->scope, agg->state_bytes);
     agg->back.tail = scope_alloc(worker->scope, agg->state_bytes);
     for (uint32_t i = 0; i < BATCH_ROWS_MAX; i++)

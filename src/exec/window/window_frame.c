@@ -2,6 +2,7 @@
 //
 // Frames: for each row of a batch its partition, its peers, and the rows its frame holds. Bounds
 // only ever grow within a partition, so that each is found by going on from the last one.
+#include "base/scratch.h"
 #include "exec/window/window.h"
 
 void frame_init(Frame *frame, Scope *scope, const WindowStage *stage, uint32_t at)
@@ -13,7 +14,7 @@ void frame_init(Frame *frame, Scope *scope, const WindowStage *stage, uint32_t a
     frame->plan = &stage->plan->window.frames[at];
     frame->offsets = stage->offsets[at];
     for (uint32_t i = 0; i < ARRAY_COUNT(arrays); i++)
-        *arrays[i] = scope_new_array(scope, uint32_t, BATCH_ROWS_MAX);
+        *arrays[i] = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
 }
 
 static bool by_range(const WindowFrame *frame)

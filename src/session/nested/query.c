@@ -119,7 +119,8 @@ static Status make_plan(Execution *e)
     for (uint32_t i = 0; i < plan->variables.count; i++)
         statement->params[i] = plan->variables.data[i].type;
     plan->shape = routine_result_shape(scope, statement);
-    compile_scalars(plan, &env);
+    if (env.planner.fast_paths != FAST_PATHS_OFF)
+        compile_scalars(plan, &env);
     if (plan->scalars == NULL) {
         TRY(sql_optimise(&session->ctx, scope, &env, session->node->storage, statement));
         plan->point = point_query_new(scope, statement);

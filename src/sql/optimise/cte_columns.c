@@ -133,6 +133,6 @@ static void visit(Walk *walk, Plan *plan, bool uses_all)
 
 void cte_drop_columns(Optimiser *o, Plan *plan)
 {
-    if (!o->env->planner.as_written && o->cte_next > 1)
+    if (!o->env->planner.as_written && !paths_are_off(o) && o->cte_next > 1)
         visit(&(Walk){.o = o}, plan, true);
 }

@@ -115,6 +115,6 @@ static void visit(Walk *walk, Plan *plan, bool is_set)
 
 void drop_duplicates(Optimiser *o, Plan *plan)
 {
-    if (o->statement->joins_tried && !o->env->planner.as_written)
+    if (o->statement->joins_tried && !o->env->planner.as_written && !paths_are_off(o))
         visit(&(Walk){.o = o}, plan, false);
 }

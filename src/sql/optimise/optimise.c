@@ -351,7 +351,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     TRY(normalise(&o, &statement->plan));
     if (!env->planner.as_written)
         TRY(unnest(&o, &statement->plan));
-    if (!env->planner.as_written && o.cte_next > 1)
+    if (!env->planner.as_written && !paths_are_off(&o) && o.cte_next > 1)
         TRY(cte_filter(&o, &statement->plan));
     cte_drop_columns(&o, statement->plan);
     origins_note(&o, statement->plan);

@@ -200,7 +200,7 @@ static Plan *prune_scan(Optimiser *o, Plan *scan)
 
 Plan *prune_partitions(Optimiser *o, Plan *plan)
 {
-    if (plan->kind == PLAN_SCAN && plan->scan.partition)
+    if (plan->kind == PLAN_SCAN && plan->scan.partition && !paths_are_off(o))
         return prune_scan(o, plan);
     for (int side = 0; plan->kind == PLAN_SETOP && plan->setop.of_partitions && side < 2; side++) {
         const Plan *gone = plan->children[side];

@@ -4,6 +4,7 @@
 // it. Scans then decode only columns that are used, joins carry only what is read above them, and
 // projections that do nothing vanish. Where columns match by position (`exact`) they stay.
 #include "sql/optimise/access.h"
+#include "sql/optimise/join_operands.h"
 
 static void need_exprs(Optimiser *o, IdSet *need, const ExprList *list)
 {
@@ -174,6 +175,8 @@ static Plan *prune_join(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
     for (uint32_t i = 0; exact && i < plan->columns_count; i++)
         idset_add(o->scope, &used, plan->columns[i].id);
     bool by_index = plan->join.method == JOIN_INDEX;
+    if (!by_index && !exact)
+        join_precompute_operands(o, plan);
     need_exprs(o, &used, by_index ? &plan->join.residual : &plan->join.conditions);
     plan->children[1] = prune(o, plan->children[1], &used, false);
     if (!by_index)
