@@ -432,7 +432,7 @@ static Table *some_table(Scope *scope)
     columns[1].missing.is_null = false;
     columns[1].missing.string = strview_make("short", 5);
     for (int i = 0; i < 2; i++)
-        row_columns[i] = (RowColumn){columns[i].id, columns[i].type, columns[i].missing};
+        row_columns[i] = (RowColumn){columns[i].id, columns[i].type, columns[i].missing, false};
     *schema = (RowSchema){.version = 3, .columns_count = 2, .columns = row_columns};
     schemas[0] = schema;
     keys[0] = (KeyColumn){.type = {OID_INT4, -1}, .descending = true, .nulls_first = true};

@@ -37,6 +37,13 @@ typedef uint32_t RelationId;
 #define RELATION_ID_USER_MIN    1000u
 /* Set in the id of a relation whose rows are in shards, not in this storage. */
 #define RELATION_SHARDED_BIT    0x80000000u
+/* Set in the id of the relation that holds another's large values (overflow/overflow.h). */
+#define RELATION_OVERFLOW_BIT   0x40000000u
+
+static inline bool relation_can_overflow(RelationId relation)
+{
+    return relation >= RELATION_ID_USER_MIN && relation < RELATION_OVERFLOW_BIT;
+}
 
 static inline bool relation_is_sharded(RelationId relation)
 {
@@ -55,6 +62,7 @@ typedef struct RowColumn {
     SqlType type;
     /* The value for rows written before the column existed (ADD COLUMN … DEFAULT); NULL mostly. */
     Datum missing;
+    bool is_unread; /* in a plan's copy: a large value may come as OVERFLOW_PLACEHOLDER */
 } RowColumn;
 
 /* One shape of row. A row carries the version of the schema that wrote it. */

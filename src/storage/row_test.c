@@ -109,7 +109,7 @@ static void make_table(Table *table, uint64_t seed, uint32_t columns_count)
     table->scope = scope_open(NULL, "test");
     for (uint32_t i = 0; i < columns_count; i++) {
         SqlType type = types[random_below(&table->random, ARRAY_COUNT(types))];
-        table->columns[i] = (RowColumn){i * 3 + 1, type, datum_null(type)};
+        table->columns[i] = (RowColumn){i * 3 + 1, type, datum_null(type), false};
         if (random_below(&table->random, 2) == 0)
             continue;
         table->columns[i].missing.is_null = false;
@@ -296,7 +296,7 @@ static void test_one_column(void **state)
 
     (void)state;
     make_table(&table, 1, 3);
-    RowColumn column = {1, {OID_TEXT, -1}, datum_null((SqlType){OID_TEXT, -1})};
+    RowColumn column = {1, {OID_TEXT, -1}, datum_null((SqlType){OID_TEXT, -1}), false};
     RowSchema schema = {0, 1, &column};
     const RowSchema *list = &schema;
     Relation relation = {1001, &list, 1};

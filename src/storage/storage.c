@@ -11,6 +11,7 @@
 #include "os/sysinfo.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
+#include "storage/overflow/overflow.h"
 #include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
 #include "storage/write/appenders.h"
@@ -187,6 +188,7 @@ static Status open_wos(Ctx *ctx, Storage *storage)
 
     TRY(wos_open(ctx, &options, &storage->wos));
     TRY(check_format(ctx, scope, storage));
+    TRY(wos_each_relation(ctx, storage->wos, RELATION_OVERFLOW_BIT, overflow_note_relation));
     TRY(wos_meta_get(ctx, scope, storage->wos, META_FLUSHED, &bytes, &found));
     if (found && bytes.len != sizeof value)
         FAIL(ctx, E_DATA_CORRUPTED, "the flushed position has %zu bytes, not %zu", bytes.len,
@@ -524,6 +526,12 @@ void storage_relation_tiers(Storage *storage, RelationId relation, StorageTiers 
             out->files.files += table->segments[i].file != NULL;
     }
     storage_view_unpin(view);
+    if (overflow_may_exist(relation)) {
+        StorageTiers values;
+        storage_relation_tiers(storage, relation | RELATION_OVERFLOW_BIT, &values);
+        out->memory.bytes += values.memory.bytes;
+        out->store.bytes += values.store.bytes;
+    }
 }
 
 void storage_relation_size(Storage *storage, RelationId relation, uint64_t *rows, uint64_t *bytes)

@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
+#include "storage/overflow/overflow.h"
 #include "storage/write/gap.h"
 #include "storage/write/load.h"
 
@@ -591,6 +592,11 @@ Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation)
     return OK;
 }
 
+static Status write_row(Ctx *ctx, Txn *txn, OverflowWrite write)
+{
+    return overflow_write(ctx, txn->manager->storage, txn->writes, &write);
+}
+
 Status txn_insert(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, bool *exists,
                   TxnVerdict *verdict)
 {
@@ -622,7 +628,9 @@ Status txn_insert(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, boo
     if (live && observer) /* that there is one may decide what the client does next */
         observer->note(observer, relation, NULL, &key);
     if (!live)
-        TRY(writeset_put(ctx, txn->writes, relation, key, row, MAX(newest, txn->snapshot.read_ts)));
+        TRY(write_row(
+            ctx, txn,
+            (OverflowWrite){{relation, key}, &row, MAX(newest, txn->snapshot.read_ts), true}));
 done:
     return st;
 }
@@ -674,9 +682,11 @@ Status txn_update(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str row, Row
     Status st = OK;
 
     /* Late locks let those pass who only want the key to stay. */
-    TRY(own_row(ctx, txn, relation, key, mode, mode != ROW_UPDATE, verdict));
+    TRY(own_row(ctx, txn, relation, key, mode, mode != ROW_UPDATE && !overflow_is_stub(row),
+                verdict));
     if (*verdict == TXN_GRANTED)
-        TRY(writeset_put(ctx, txn->writes, relation, key, row, txn->snapshot.read_ts));
+        TRY(write_row(ctx, txn,
+                      (OverflowWrite){{relation, key}, &row, txn->snapshot.read_ts, false}));
 done:
     return st;
 }
@@ -690,7 +700,8 @@ Status txn_delete(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *
 
     TRY(own_row(ctx, txn, relation, key, ROW_UPDATE, true, verdict));
     if (*verdict == TXN_GRANTED)
-        TRY(writeset_delete(ctx, txn->writes, relation, key, txn->snapshot.read_ts));
+        TRY(write_row(ctx, txn,
+                      (OverflowWrite){{relation, key}, NULL, txn->snapshot.read_ts, false}));
 done:
     return st;
 }
@@ -710,7 +721,7 @@ Status txn_put_unlocked(Ctx *ctx, Txn *txn, RelationId relation, Str key, Str ro
     Status st = OK;
 
     TRY(txn_check_writable(ctx, txn, relation));
-    TRY(writeset_put(ctx, txn->writes, relation, key, row, TIMESTAMP_MAX));
+    TRY(write_row(ctx, txn, (OverflowWrite){{relation, key}, &row, TIMESTAMP_MAX, false}));
 done:
     return st;
 }
@@ -722,7 +733,7 @@ Status txn_delete_unlocked(Ctx *ctx, Txn *txn, RelationId relation, Str key)
     Status st = OK;
 
     TRY(txn_check_writable(ctx, txn, relation));
-    TRY(writeset_delete(ctx, txn->writes, relation, key, TIMESTAMP_MAX));
+    TRY(write_row(ctx, txn, (OverflowWrite){{relation, key}, NULL, TIMESTAMP_MAX, false}));
 done:
     return st;
 }

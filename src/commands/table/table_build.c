@@ -61,7 +61,7 @@ static Status add_row_schema(Ddl *d, TableDraft *draft)
         memcpy(schemas, relation->schemas, count * sizeof *schemas);
     for (uint32_t i = 0; i < draft->columns.count; i++) {
         const Column *column = &draft->columns.data[i];
-        columns[i] = (RowColumn){column->id, column->type, column->missing};
+        columns[i] = (RowColumn){column->id, column->type, column->missing, false};
     }
     *schema = (RowSchema){.version = count ? (uint16_t)(schemas[count - 1]->version + 1) : 1,
                           .columns_count = draft->columns.count,

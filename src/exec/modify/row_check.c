@@ -4,6 +4,7 @@
 // first row that breaks NOT NULL is reported, then the first that breaks a CHECK.
 #include "catalog/acl.h"
 #include "exec/modify/row_writer.h"
+#include "storage/overflow/overflow.h"
 
 #define FIELD_BYTES_MAX 64
 
@@ -12,6 +13,11 @@ static void append_field(StrBuf *out, const Vector *v, uint32_t row, const TypeI
     StrBuf text;
     size_t len;
 
+    if (v->phys == PHYS_STRING &&
+        str_equal(strview_str(&vector_at(v, StrView, row)), OVERFLOW_PLACEHOLDER)) {
+        strbuf_append_c(out, "...");
+        return;
+    }
     strbuf_init(&text);
     type_output(&text, v->type, v, row, io);
     len = text.len;

@@ -9,6 +9,7 @@
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
+#include "storage/overflow/overflow.h"
 #include "txn/spot/append.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
@@ -198,13 +199,17 @@ Status row_writer_encode_keys(RowWriter *writer, const Batch *rows)
     return OK;
 }
 
-static Status encode_rows(RowWriter *writer, const Batch *rows)
+static Status encode_rows(RowWriter *writer, const Batch *rows, size_t overflow_bytes)
 {
     Batch own = {rows->rows_count, writer->table->columns_count, rows->columns};
+    OverflowRows source = {&writer->table->relation, &own, overflow_bytes, NULL};
 
+    if (writer->plan && writer->plan->kind == MODIFY_UPDATE && !writer->plan->triggers &&
+        !writer->plan->is_leaf)
+        source.updated = writer->plan->updated;
     byte_list_clear(&writer->rows, writer->worker->scope, rows->rows_count);
-    return row_encode_batch(writer->worker->ctx, &writer->table->relation, &own, 0,
-                            rows->rows_count, &writer->rows.bytes, writer->rows.ends);
+    return overflow_encode(writer->worker->ctx, writer->worker->batch, &source, &writer->rows.bytes,
+                           writer->rows.ends);
 }
 
 Status row_writer_encode(RowWriter *writer, const Batch *rows)
@@ -212,7 +217,7 @@ Status row_writer_encode(RowWriter *writer, const Batch *rows)
     Status st = OK;
 
     TRY(row_writer_encode_keys(writer, rows));
-    TRY(encode_rows(writer, rows));
+    TRY(encode_rows(writer, rows, OVERFLOW_INSERT_BYTES));
 done:
     return st;
 }
@@ -520,7 +525,7 @@ Status row_writer_update(RowWriter *writer, const Batch *rows)
     const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
     ByteList old_row_keys = {0};
 
-    TRY(encode_rows(writer, rows));
+    TRY(encode_rows(writer, rows, OVERFLOW_UPDATE_BYTES));
     if (writer->key_touched)
         TRY(row_writer_encode_keys(writer, rows));
     else

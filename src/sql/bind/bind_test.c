@@ -83,7 +83,7 @@ static RowSchema *schema_of(Fixture *f, const Table *table)
 
     for (uint32_t i = 0; i < table->columns_count; i++)
         columns[i] = (RowColumn){table->columns[i].id, table->columns[i].type,
-                                 datum_null(table->columns[i].type)};
+                                 datum_null(table->columns[i].type), false};
     schema->columns_count = table->columns_count;
     schema->columns = columns;
     return schema;

@@ -8,6 +8,7 @@
 #include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/duplicates.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/unread.h"
 #include "sql/plan/effects.h"
 
 #include <math.h>
@@ -365,6 +366,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     if (o.distributed && env->planner.fragment_rows >= 0)
         distribute(&o, &statement->plan);
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
+    unread_mark_columns(scope, statement->plan);
     statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);
     statement->is_short = statement->is_small && !o.distributed;
     statement->no_fast_paths = paths_are_off(&o);

@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/memory.h"
+#include "storage/overflow/overflow.h"
 
 #include <stdlib.h>
 
@@ -58,6 +59,10 @@ void storage_relation_drop_at(Storage *storage, RelationId relation, Timestamp c
     DroppedRelation drop = {.relation = relation, .ts = commit_ts};
 
     add(storage, &drop);
+    if (overflow_may_exist(relation)) {
+        drop.relation |= RELATION_OVERFLOW_BIT;
+        add(storage, &drop);
+    }
     mutex_lock(&storage->structure_mutex);
     storage->nudged = true;
     condition_broadcast(&storage->changed);

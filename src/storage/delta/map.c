@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/hash.h"
+#include "storage/overflow/overflow.h"
 
 #include <stdlib.h>
 
@@ -34,6 +35,8 @@ DeltaRelation *delta_map_make(DeltaMap *map, DeltaArena *arena, RelationId id)
 
     if (LIKELY(found != NULL))
         return found;
+    if (id & RELATION_OVERFLOW_BIT)
+        overflow_note_relation(id);
     DeltaRelation *made = delta_arena_alloc(arena, sizeof *made);
     memset(made, 0, sizeof *made);
     made->id = id;

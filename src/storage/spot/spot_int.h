@@ -80,11 +80,12 @@ size_t spot_share_room(Spot *spot, size_t room);
 /* NULL if the relation was never looked up. */
 SpotRelation *spot_relation(Spot *spot, RelationId id);
 
-/* One call of table_get or table_get_many. The first three fields are the caller's. */
+/* One call of table_get or table_get_many. The first four fields are the caller's. */
 typedef struct SpotRead {
     const Snapshot *snapshot;
     uint32_t keys_count;
-    bool is_partial; /* it needs under half of the columns */
+    bool is_partial;       /* it needs under half of the columns */
+    const RowCodec *codec; /* which will decode the rows; may be NULL */
     SpotRelation *relation;
     uint32_t lookups, hits;
     int64_t miss_start_ns;

@@ -3,6 +3,7 @@
 // Rows by key: own writes, then the generations from the newest to the oldest, then tier 3, then
 // tier 5. The first that has a version at or below read_ts has the newest one (TABLE-1), so the
 // search ends there, also at a tombstone. Any thread.
+#include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_int.h"
 
@@ -160,6 +161,9 @@ Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *a
         TRY(get_stored(ctx, scope, read, at, &newest, row, found));
     *file = newest.file;
 done:
+    if (st == OK && *found && overflow_is_stub(*row))
+        st = overflow_expand(ctx, scope, &(OverflowReader){snapshot, at->relation, read->codec},
+                             &at->key, row, 1);
     return st;
 }
 

@@ -313,6 +313,7 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
     Status st = OK;
     Str *rows = scope_new_array(scope, Str, count + 1);
     SpotRead read = {.snapshot = snapshot,
+                     .codec = codec,
                      .keys_count = count,
                      .is_partial = 2 * row_codec_columns_count(codec) <
                                    relation_schema(relation)->columns_count};

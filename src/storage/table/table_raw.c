@@ -2,6 +2,7 @@
 //
 // Rows as bytes: raw scans, and rows of tier 5 put together again as the rows they were, for those
 // who ask by key. One thread a scan.
+#include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
@@ -47,7 +48,9 @@ struct RawScan {
     RemoteScan *remote;
     TableWalk *walk;
     const Snapshot *snapshot;
-    Scope *copies; /* rows of tier 5 that the last call gave */
+    Scope *copies; /* rows of tier 5 and expanded stubs that the last call gave */
+    RelationId relation;
+    uint32_t overflow_rows; /* the most rows of the next call; 0: the relation has no stubs */
 };
 
 Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation,
@@ -68,7 +71,9 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
     scan->snapshot = snapshot;
     if (snapshot->spot)
         spot_note_scan(snapshot, relation, &range, descending);
-    if (snapshot_table(snapshot, relation))
+    scan->relation = relation;
+    scan->overflow_rows = overflow_may_exist(relation);
+    if (scan->overflow_rows || snapshot_table(snapshot, relation))
         scan->copies = scope_open(scope, "raw scan");
     return table_walk_open(ctx, scope, snapshot, relation, &spec, &scan->walk);
 }
@@ -93,6 +98,8 @@ Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint
         return scan->remote->next(ctx, scan->remote, keys, values, max, count);
     if (scan->copies)
         scope_reset(scan->copies);
+    if (scan->overflow_rows)
+        max = MIN(max, scan->overflow_rows);
     TRY(table_walk_next(ctx, scan->walk, MIN(max, (uint32_t)BATCH_ROWS_MAX), &step));
     *count = step.count;
     if (step.count == 0)
@@ -110,5 +117,10 @@ Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint
         values[step.new_at[i]] = step.new_rows[i];
     }
 done:
+    if (st == OK && scan->overflow_rows) {
+        OverflowReader reader = {scan->snapshot, scan->relation, NULL};
+        st = overflow_expand(ctx, scan->copies, &reader, keys, values, *count);
+        scan->overflow_rows = overflow_next_batch(values, *count, max);
+    }
     return st;
 }

@@ -4,6 +4,7 @@
 // pinned while their row group is being read; rows of the tiers above are decoded, or were once for
 // all scans (table_gather.c), and take their places among them. The first batches are small and
 // grow, so that a scan of a few rows does not pay for room for thousands. One thread a scan.
+#include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
@@ -35,6 +36,10 @@ typedef struct ColumnSet {
     RowBuffer *rows;
     StrView *keys; /* of new rows */
     Vector *vectors;
+    /* Only for a relation with stubs: */
+    OverflowReader overflow;
+    Scope *expanded;
+    uint32_t rows_next; /* the most rows of the next batch */
     /* Where the pins are. */
     RosFile *file;
     uint32_t group;
@@ -120,6 +125,13 @@ Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const S
     if (spec->early_count)
         init_set(scope, &scan->sets[1], spec, early, spec->columns_count);
     scope_defer(scope, unpin_all, scan);
+    for (uint32_t i = 0; overflow_may_exist(spec->relation->id) && i < 2; i++) {
+        ColumnSet *set = &scan->sets[i];
+        set->overflow = (OverflowReader){snapshot, spec->relation->id, set->codec};
+        set->expanded = scope_open(scope, "expanded rows");
+        set->rows_next = i == 0 ? 1 : BATCH_ROWS_MAX;
+        walk.wanted = NULL; /* stubs cannot be gathered as columns */
+    }
     *out = scan;
     return table_walk_open(ctx, scope, snapshot, spec->relation->id, &walk, &scan->walk);
 }
@@ -252,9 +264,18 @@ static void read_run(const Column *column, const WalkRun *run, const ChunkBuffer
 static Status read_new_rows(Ctx *ctx, ColumnSet *set, const WalkRows *rows, Vector *out)
 {
     Status st = OK;
+    const Str *encoded = rows->new_rows;
     Batch batch;
 
-    TRY(row_decode_into(ctx, set->codec, rows->new_rows, rows->new_count, set->rows, &batch));
+    if (set->expanded) {
+        scope_reset(set->expanded);
+        Str *copies = scope_new_array(set->expanded, Str, rows->new_count);
+        encoded = memcpy(copies, encoded, rows->new_count * sizeof *copies);
+        TRY(overflow_expand(ctx, set->expanded, &set->overflow, rows->new_keys, copies,
+                            rows->new_count));
+        set->rows_next = overflow_next_batch(copies, rows->new_count, set->rows_next);
+    }
+    TRY(row_decode_into(ctx, set->codec, encoded, rows->new_count, set->rows, &batch));
     if (batch.columns_count)
         memcpy(out, batch.columns, batch.columns_count * sizeof *out);
     if (!set->with_key)
@@ -466,6 +487,8 @@ static Status read_set(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows
         TRY(read_few(ctx, scan->scope, set, rows));
     if (rows->new_count)
         TRY(read_new_rows(ctx, set, rows, set->vectors));
+    else if (set->expanded)
+        set->rows_next = overflow_next_batch(NULL, 0, set->rows_next);
     for (uint32_t i = 0; !walk_is_bytes(rows) && i < set->count; i++) {
         if (is_one_run(rows))
             read_run(&set->columns[i], rows->runs, &set->columns[i].buffer, &set->vectors[i]);
@@ -488,7 +511,10 @@ Status table_scan_next(Ctx *ctx, TableScan *scan, Batch *out)
                                         : scan->first_rows;
     if (scan->remote)
         return remote_table_scan_next(ctx, scan->remote, scan->rows_max, out);
-    TRY(table_walk_next(ctx, scan->walk, scan->rows_max, &scan->rows));
+    uint32_t max = scan->rows_max;
+    for (uint32_t i = 0; i < 2 && scan->sets[i].expanded; i++)
+        max = MIN(max, scan->sets[i].rows_next);
+    TRY(table_walk_next(ctx, scan->walk, max, &scan->rows));
     TRY(read_set(ctx, scan, &scan->sets[0], &scan->rows, out));
 done:
     return st;

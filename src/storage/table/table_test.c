@@ -38,9 +38,9 @@ static void make_schemas(Schemas *out)
     Datum missing = {.type = {OID_TEXT, -1}, .string = strview_make("missing", 7)};
 
     *out = (Schemas){0};
-    out->columns[0] = (RowColumn){1, {OID_INT8, -1}, datum_null((SqlType){OID_INT8, -1})};
-    out->columns[1] = (RowColumn){2, {OID_INT4, -1}, datum_null((SqlType){OID_INT4, -1})};
-    out->columns[2] = (RowColumn){5, {OID_TEXT, -1}, missing};
+    out->columns[0] = (RowColumn){1, {OID_INT8, -1}, datum_null((SqlType){OID_INT8, -1}), false};
+    out->columns[1] = (RowColumn){2, {OID_INT4, -1}, datum_null((SqlType){OID_INT4, -1}), false};
+    out->columns[2] = (RowColumn){5, {OID_TEXT, -1}, missing, false};
     out->old = (RowSchema){1, 2, out->columns};
     out->now = (RowSchema){2, 3, out->columns};
     out->list[0] = &out->old;

@@ -483,6 +483,36 @@ done:
     return st;
 }
 
+Status wos_each_relation(Ctx *ctx, Wos *wos, RelationId first, void (*each)(RelationId relation))
+{
+    char *error = NULL;
+    StrBuf from = {0};
+    VersionKey found;
+    size_t len;
+    Status st = rocks_enter(ctx, wos);
+
+    if (st != OK)
+        return st;
+    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_total_order_seek(options, 1);
+    rocksdb_iterator_t *iter =
+        rocksdb_create_iterator_cf(wos->db, options, wos->families[FAMILY_ROWS]);
+    for (RelationId next = first; next != 0; next = found.relation + 1) {
+        version_key_make(&from, next, STR(""), TIMESTAMP_MAX, 0);
+        rocksdb_iter_seek(iter, from.ptr, from.len);
+        const char *key = rocksdb_iter_valid(iter) ? rocksdb_iter_key(iter, &len) : NULL;
+        if (!key || !version_key_parse(key, len, &found))
+            break;
+        each(found.relation);
+    }
+    rocksdb_iter_get_error(iter, &error);
+    rocksdb_iter_destroy(iter);
+    rocksdb_readoptions_destroy(options);
+    rocks_leave(wos);
+    strbuf_free(&from);
+    return rocks_check(ctx, error);
+}
+
 /* Puts what `arg` says into a batch. */
 typedef void (*FillBatch)(const Wos *wos, rocksdb_writebatch_t *batch, const void *arg);
 

@@ -105,6 +105,9 @@ typedef Status (*WosEach)(Ctx *ctx, void *arg, RelationId relation, Str key, Tim
                           bool tombstone);
 Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg);
 
+/* Calls `each` for the relations from `first` on that have versions. */
+Status wos_each_relation(Ctx *ctx, Wos *wos, RelationId first, void (*each)(RelationId relation));
+
 /* Deletes a relation's rows by range. */
 Status wos_delete_relation(Ctx *ctx, Wos *wos, RelationId relation);
 /* Rewrites everything, so that what may go does, tombstones too. */

@@ -7,6 +7,7 @@
 #include "storage/write/writeset_int.h"
 
 #include "base/memory.h"
+#include "storage/overflow/overflow.h"
 #include "storage/write/appenders.h"
 #include "storage/write/load.h"
 
@@ -321,6 +322,8 @@ void writeset_drop_relation(WriteSet *set, RelationId relation)
     DeltaIter iter;
 
     writeset_drop_loads(set, 0, relation);
+    if (overflow_may_exist(relation))
+        writeset_drop_relation(set, relation | RELATION_OVERFLOW_BIT);
     if (found == NULL)
         return;
     delta_tree_iter_open(&iter, &found->tree, (KeyRange){0}, false);

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The target's scan gets a copy of its table in which such columns have RowColumn.is_unread. It
+// then gives placeholders (storage/overflow/overflow.h), which nothing but the row writer may look
+// at.
+#include "sql/optimise/unread.h"
+
+#include "catalog/incremental/incremental.h"
+#include "storage/overflow/overflow.h"
+
+typedef struct Uses {
+    ColumnId id;
+    uint32_t count;
+} Uses;
+
+static bool count_node(void *arg, Expr *expr)
+{
+    Uses *uses = arg;
+
+    uses->count += expr->kind == EXPR_COLUMN && expr->column.id == uses->id;
+    for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
+        uses->count += expr->subquery.outer[i] == uses->id;
+    return true;
+}
+
+static void count_expr(void *arg, Expr **expr)
+{
+    expr_walk(*expr, count_node, arg);
+}
+
+/* Projections that pass the column on under its own id do not count. */
+static uint32_t count_uses(Plan *plan, ColumnId id)
+{
+    Uses uses = {id, 0};
+
+    if (plan == NULL)
+        return 0;
+    plan_each_expr(plan, count_expr, &uses);
+    for (uint32_t i = 0; plan->kind == PLAN_PROJECT && i < plan->columns_count; i++) {
+        const Expr *expr = plan->project.exprs.data[i];
+        uses.count -=
+            plan->columns[i].id == id && expr->kind == EXPR_COLUMN && expr->column.id == id;
+    }
+    return uses.count + count_uses(plan->children[0], id) + count_uses(plan->children[1], id);
+}
+
+/* The scan that makes the column, if only nodes that do not compare whole rows lie above it. */
+static Plan *find_scan(Plan *plan, ColumnId id)
+{
+    for (uint32_t i = 0; plan && plan->kind == PLAN_SCAN && i < plan->columns_count; i++) {
+        if (plan->columns[i].id == id)
+            return plan;
+    }
+    if (!plan || (plan->kind != PLAN_PROJECT && plan->kind != PLAN_FILTER &&
+                  plan->kind != PLAN_JOIN && plan->kind != PLAN_LOCK_ROWS))
+        return NULL;
+    Plan *found = find_scan(plan->children[0], id);
+    return found ? found : find_scan(plan->children[1], id);
+}
+
+static bool is_in_key(const Table *table, uint32_t column_id)
+{
+    bool found = false;
+
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        for (uint32_t c = 0; c < table->indexes[i]->columns_count; c++)
+            found |= table->indexes[i]->columns[c].column == column_id;
+    }
+    for (uint32_t i = 0; i < table->foreign_keys_count; i++) {
+        for (uint32_t c = 0; c < table->foreign_keys[i].columns_count; c++)
+            found |= table->foreign_keys[i].columns[c] == column_id;
+    }
+    return found;
+}
+
+/* The rows keep their keys, and no trigger or incremental view sees them. */
+static bool is_plain_update(const ModifyPlan *modify)
+{
+    const Table *table = modify->table;
+    Str properties = table->object.properties;
+    Oid view;
+
+    if (modify->kind != MODIFY_UPDATE || !modify->updated || modify->triggers || modify->routing ||
+        (properties.len && incremental_next_view(&properties, &view)))
+        return false;
+    for (uint32_t i = 0; i < table->key_columns_count; i++) {
+        if (modify->updated[table->key_column_at[i]])
+            return false;
+    }
+    return true;
+}
+
+static void *copy_of(Scope *scope, const void *from, size_t bytes)
+{
+    return memcpy(scope_alloc(scope, bytes), from, bytes);
+}
+
+/* Returns the columns of the copy's current schema. */
+static RowColumn *copy_table(Scope *scope, ScanPlan *scan)
+{
+    Table *table = copy_of(scope, scan->table, sizeof *table);
+    Relation *relation = &table->relation;
+    RowSchema *schema = copy_of(scope, relation_schema(relation), sizeof *schema);
+    RowColumn *columns = copy_of(scope, schema->columns, schema->columns_count * sizeof *columns);
+    const RowSchema **schemas =
+        copy_of(scope, relation->schemas, relation->schemas_count * sizeof(void *));
+
+    schema->columns = columns;
+    schemas[relation->schemas_count - 1] = schema;
+    relation->schemas = schemas;
+    scan->table = table;
+    return columns;
+}
+
+void unread_mark_columns(Scope *scope, Plan *plan)
+{
+    if (plan->kind != PLAN_MODIFY || !overflow_may_exist(plan->modify.table->relation_id) ||
+        !is_plain_update(&plan->modify) || plan->children[0]->kind != PLAN_PROJECT)
+        return;
+    const Table *table = plan->modify.table;
+    Plan *rows = plan->children[0];
+    RowColumn *columns = NULL;
+
+    for (uint32_t c = 0; c < table->columns_count; c++) {
+        const Expr *value = rows->project.exprs.data[c];
+        if (plan->modify.updated[c] || value->kind != EXPR_COLUMN ||
+            type_phys(value->type) != PHYS_STRING || is_in_key(table, table->columns[c].id) ||
+            count_uses(plan, rows->columns[c].id) > 0 || count_uses(plan, value->column.id) > 1)
+            continue;
+        Plan *scan = find_scan(rows, value->column.id);
+        if (scan && !columns)
+            columns = copy_table(scope, &scan->scan);
+        if (scan)
+            columns[c].is_unread = true;
+    }
+}

@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Large values in rows: what an update of another column writes, and their versions across tiers and crashes."""
+
+import hashlib
+import os
+import random
+import tempfile
+
+from wire import Client, Server, expect, main
+
+VALUE_BYTES = 1 << 20
+UPDATES = ("UPDATE t SET n = n + 1 WHERE id = 1",
+           "UPDATE t SET n = n + 1, body = body || ''",
+           "INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET n = t.n + 1")
+
+
+def written(client):
+    """Bytes of the log and the delta store, and of the row store after a flush."""
+    before_flush = client.rows("SELECT log_bytes, memory_bytes FROM dbaspot.storage")[0]
+    client.rows("CHECKPOINT")
+    return [*map(int, before_flush), int(client.value("SELECT row_store_bytes FROM dbaspot.storage"))]
+
+
+def a_counter_does_not_rewrite_the_value(program):
+    body = random.randbytes(VALUE_BYTES)
+    with Server(program, "--row-group-rows", "3") as server, Client(server) as c:
+        c.rows("CREATE TABLE t (id int PRIMARY KEY, n int, body bytea)")
+        empty = written(c)
+        c.rows(f"INSERT INTO t VALUES (1, 0, '\\x{body.hex()}')")
+        expect(all(new - old > VALUE_BYTES / 2 for old, new in zip(empty, written(c))), "the counters miss the value")
+        for step in "SELECT", "VACUUM t", "ALTER TABLE t ADD note text":
+            c.rows(step)
+            before = written(c)
+            for statement in UPDATES * 2:
+                c.rows(statement)
+            growth = [new - old for old, new in zip(before, written(c))]
+            expect(max(growth) < VALUE_BYTES / 2, f"after {step}: {growth}")
+        expect(c.rows("SELECT n, md5(body) FROM t") == [["18", hashlib.md5(body).hexdigest()]], "wrong row")
+
+
+def change(c, rng, model):
+    key, kind = rng.randrange(6), rng.randrange(6)
+    word, times = str(rng.randrange(10, 13)), rng.choice([1, 3000, 20000])
+    if kind == 0:
+        c.rows(f"DELETE FROM t WHERE id = {key}")
+        model.pop(key, None)
+    elif kind <= 2:
+        c.rows(f"INSERT INTO t VALUES ({key}, 0, repeat('{word}', {times})) "
+               "ON CONFLICT (id) DO UPDATE SET n = 0, body = excluded.body")
+        model[key] = (0, hashlib.md5((word * times).encode()).hexdigest())
+    else:
+        c.rows(f"UPDATE t SET n = n + 1 WHERE id {'>=' if kind == 3 else '='} {key}")
+        model.update({k: (n + 1, digest) for k, (n, digest) in model.items() if k == key or (kind == 3 and k > key)})
+
+
+def expect_rows(c, model):
+    rows = {int(key): (int(n), digest) for key, n, digest in c.rows("SELECT id, n, md5(body) FROM t")}
+    expect(rows == model, f"{rows}, not {model}")
+
+
+def random_changes_match_a_model(program):
+    rng, model = random.Random(os.environ.get("DBASPOT_SEED", "1")), {}
+    with tempfile.TemporaryDirectory() as directory:
+        for _ in range(40 if os.environ.get("SOAK") else 3):
+            server = Server(program, "--row-group-rows", "3", "--cache-limit", "1kB", directory=directory)
+            try:
+                with Client(server) as c, Client(server) as old:
+                    c.rows("CREATE TABLE IF NOT EXISTS t (id int PRIMARY KEY, n int, body text)")
+                    for _ in range(6):
+                        old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ")
+                        expect_rows(old, seen := dict(model))
+                        for _ in range(6):
+                            change(c, rng, model)
+                        c.rows(rng.choice(["CHECKPOINT", "VACUUM t", "SELECT"]))
+                        expect_rows(old, seen)
+                        old.rows("COMMIT")
+            finally:
+                server.process.kill()
+                server.process.wait()
+
+
+if __name__ == "__main__":
+    main([a_counter_does_not_rewrite_the_value, random_changes_match_a_model])
