@@ -10,6 +10,10 @@
 #include "exec/row_store.h"
 #include "exec/trigger/trigger.h"
 #include "os/clock.h"
+#include "txn/frame.h"
+
+/* Then the whole statement restarts: the cause may be a stale plan. */
+#define NESTED_ATTEMPTS_MAX 100
 
 /* What one query may take in all where there are no files that the rest could go to. */
 #define QUERY_WORK_MEMS 4
@@ -87,7 +91,7 @@ static const ExecEnv *hide_writes(Scope *scope, const ExecEnv *env, bool parts,
     *hiding = *env;
     *snapshot = *env->snapshot;
     if (snapshot->own && snapshot->own_mark == 0)
-        snapshot->own_mark = writeset_mark(snapshot->own);
+        snapshot->own_mark = env->own_mark ? env->own_mark : writeset_mark(snapshot->own);
     snapshot->overlays = overlays;
     hiding->snapshot = snapshot;
     hiding->written = env->snapshot;
@@ -185,6 +189,40 @@ done:
     return st;
 }
 
+/* Fires the BEFORE STATEMENT triggers, then runs the plan as a nested statement, so that a newer
+ * row restarts only the plan. */
+static Status run_after_triggers(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
+                                 const ExecEnv *env, const ExecSink *sink, uint64_t *rows_affected)
+{
+    Status st = OK;
+    const Plan *plan = statement->plan;
+    ExecEnv nested = *env;
+    TxnFrame frame;
+
+    while (plan->kind == PLAN_CTE)
+        plan = plan->children[1];
+    if (plan->kind != PLAN_MODIFY || txn_isolation(env->txn) != ISOLATION_READ_COMMITTED)
+        return run_plan(ctx, scope, statement, env, sink, rows_affected);
+    nested.own_mark = env->snapshot->own ? writeset_mark(env->snapshot->own) : TXN_BEGINNING.writes;
+    TRY(triggers_fire_early(ctx, env, &plan->modify));
+    TriggerQueue before = *env->triggers;
+    if (before.targets == NULL)
+        return run_plan(ctx, scope, statement, env, sink, rows_affected);
+    txn_frame_push(env->txn, &frame);
+    st = STATUS_RETRY;
+    for (uint32_t i = 0; st == STATUS_RETRY && i < NESTED_ATTEMPTS_MAX; i++) {
+        error_clear(ctx);
+        trigger_queue_rewind(env->triggers, &before);
+        st = txn_statement_begin(ctx, env->txn, false, &nested.snapshot);
+        if (st == OK)
+            st = run_plan(ctx, scope, statement, &nested, sink, rows_affected);
+        (st == OK ? txn_statement_end : txn_statement_abort)(env->txn);
+    }
+    txn_frame_pop(env->txn, &frame);
+done:
+    return st;
+}
+
 Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const ExecEnv *env,
                 const ExecSink *sink, uint64_t *rows_affected)
 {
@@ -197,7 +235,8 @@ Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const
         own.triggers = &queue;
     if (statement->runs_routines)
         env->session->routines->enter(env->session->session, &active);
-    TRY(run_plan(ctx, scope, statement, &own, sink, rows_affected));
+    TRY((statement->runs_routines && !env->triggers ? run_after_triggers : run_plan)(
+        ctx, scope, statement, &own, sink, rows_affected));
     TRY(trigger_queue_run(&queue));
 done:
     if (statement->runs_routines)

@@ -69,8 +69,9 @@ typedef struct ExecEnv {
     const StatementPlanner *planner;
     struct DeferredKeys *deferred;        /* the transaction's; NULL: nothing is deferred */
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */
-    struct TriggerQueue *triggers;        /* likewise */
-    bool skips_foreign_keys;              /* session_replication_role = replica */
+    WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
+    struct TriggerQueue *triggers; /* likewise */
+    bool skips_foreign_keys;       /* session_replication_role = replica */
     bool has_parts; /* rows that another part of the statement has changed are left alone */
 } ExecEnv;
 

@@ -78,6 +78,22 @@ def test_a_lock_wait_repeats_no_side_effect(server):
         same(c.rows("SELECT n FROM held ORDER BY id"), [["3"], ["33"]])
 
 
+def test_a_restart_repeats_no_statement_trigger(server):
+    with Client(server) as holder, Client(server) as c:
+        c.rows("""CREATE TABLE once (id int PRIMARY KEY, n int); INSERT INTO once VALUES (1, 0), (2, 0);
+            CREATE TABLE firings (id serial, what text);
+            CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+              AS $$BEGIN INSERT INTO firings (what) VALUES (TG_WHEN); RETURN NULL; END$$;
+            CREATE TRIGGER early BEFORE UPDATE ON once EXECUTE FUNCTION note();
+            CREATE TRIGGER late AFTER UPDATE ON once FOR EACH ROW EXECUTE FUNCTION note()""")
+        holder.rows("SET session_replication_role = replica; BEGIN; UPDATE once SET n = 10 WHERE id = 2")
+        blocked(c, holder, "UPDATE once SET n = n + 1 + (SELECT count(*) FROM firings)")
+        holder.rows("COMMIT")
+        same(error_of(c.until_ready()), None)
+        same(c.rows("TABLE firings ORDER BY id"), [["1", "BEFORE"], ["2", "AFTER"], ["3", "AFTER"]])
+        same(c.rows("SELECT n FROM once ORDER BY id"), [["1"], ["11"]])
+
+
 def test_concurrent_triggers_lose_no_update(server):
     def work(_):
         with Client(server) as c:

@@ -202,6 +202,35 @@ done:
     return st;
 }
 
+Status triggers_fire_early(Ctx *ctx, const ExecEnv *env, const ModifyPlan *plan)
+{
+    Status st = OK;
+    Triggers *opened;
+
+    for (uint32_t i = 0; plan->triggers && i < plan->triggers->triggers.count; i++) {
+        if ((plan->triggers->triggers.data[i].trigger->type & TRIGGER_TIMING) == TRIGGER_BEFORE)
+            return triggers_open(ctx, env, plan->triggers, false, &opened);
+    }
+    for (uint32_t i = 0; i < plan->actions_count; i++) {
+        if (plan->actions[i].modify)
+            TRY(triggers_fire_early(ctx, env, plan->actions[i].modify));
+    }
+done:
+    return st;
+}
+
+void trigger_queue_rewind(TriggerQueue *queue, const TriggerQueue *before)
+{
+    *queue = *before;
+    for (TriggerTarget *target = queue->targets; target; target = target->next) {
+        target->rows_count = 0;
+        for (int side = 0; side < 2; side++) {
+            RowStore *rows = &target->rows[side];
+            row_store_init(rows, queue->scope, rows->types, rows->columns_count);
+        }
+    }
+}
+
 static Status replace_values(const Triggers *self, Scope *scope, const Datum *values, Batch *row)
 {
     Status st = OK;

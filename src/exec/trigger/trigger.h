@@ -22,6 +22,11 @@ typedef struct Triggers Triggers;
  * partition of the statement's target. */
 Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool rows_only,
                      Triggers **out);
+/* The same ahead of the statement, if it has such triggers. */
+Status triggers_fire_early(Ctx *ctx, const ExecEnv *env, const ModifyPlan *plan);
+/* Forgets the events of a failed attempt. `before` is a copy of the queue from when it had no rows.
+ */
+void trigger_queue_rewind(TriggerQueue *queue, const TriggerQueue *before);
 /* Batches hold the new row, the old row, or both in that order. */
 /* Fires BEFORE ROW or INSTEAD OF triggers on one row and replaces its new values, in `scope`.
  * rows_count becomes 0 if the row is to be skipped. */
