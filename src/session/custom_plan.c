@@ -11,6 +11,7 @@
 #define GENERIC_COST_ALWAYS 20000.0
 #define GAIN_MIN            3.0
 #define MISSES_MAX          5
+#define PARTITIONS_MIN      64 /* from here on, locking and skipping them costs more than planning */
 #define RETRY_RUNS          32
 
 enum { CACHE_MODE_AUTO, CACHE_MODE_GENERIC, CACHE_MODE_CUSTOM };
@@ -57,7 +58,8 @@ static bool is_due(Prepared *prepared)
 {
     double cost = prepared->plan.is_short ? 0 : total_cost(prepared->plan.plan);
 
-    if (cost < GENERIC_COST_MIN || adapts_itself(prepared->plan.plan))
+    if (prepared->plan.tables_count < PARTITIONS_MIN &&
+        (cost < GENERIC_COST_MIN || adapts_itself(prepared->plan.plan)))
         return false;
     uint32_t misses = prepared->custom_misses++;
     return misses < MISSES_MAX || misses % RETRY_RUNS == 0 || cost > GENERIC_COST_ALWAYS;
@@ -89,6 +91,7 @@ void custom_plan_try(Session *session, Run *run)
     if (sql_bind(&session->ctx, plan->scope, &env, prepared->statement->body, plan) == OK &&
         sql_optimise(&session->ctx, plan->scope, &env, session->node->storage, plan) == OK)
         run->has_plan = mode == CACHE_MODE_CUSTOM ||
+                        plan->tables_count * GAIN_MIN < prepared->plan.tables_count ||
                         total_cost(plan->plan) * GAIN_MIN < total_cost(prepared->plan.plan);
     error_clear(&session->ctx); /* the prepared plan serves then */
     if (run->has_plan)

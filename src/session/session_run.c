@@ -201,7 +201,7 @@ done:
 static Status lock_tables(Session *session, const Run *run)
 {
     Status st = OK;
-    Prepared *prepared = run->prepared;
+    Prepared *prepared = run->has_plan ? NULL : run->prepared; /* a custom plan may lock less */
 
     if (prepared && session_has_locks(prepared, session->txn))
         return OK;

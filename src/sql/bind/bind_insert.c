@@ -394,6 +394,8 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
                              "ON CONFLICT for a view with triggers or over partitions is"));
     if (ast->on_conflict)
         TRY(bind_conflict(b, ast, table, insert->view, &plan->modify.conflict));
+    if (child->kind == PLAN_VALUES) /* else bind_row_checks routes to all partitions */
+        TRY(bind_routing(b, &plan->modify, child));
     TRY(bind_row_checks(b, &plan->modify));
     if (insert->view)
         TRY(bind_view_checks(b, insert->view, &plan->modify));

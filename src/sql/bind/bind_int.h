@@ -138,6 +138,8 @@ struct Level {
     const char *no_sets_words;
     bool want_keys; /* scans give their rows' keys too: rows will be locked */
     AstList locking;
+    AstNode *where; /* with the items that it filters, for excluding partitions */
+    AstList filtered;
     struct InheritedLock *inherited; /* an enclosing query locks this one's rows */
     ARRAY(AggEntry) aggs;
     ARRAY(SetEntry) sets;

@@ -88,7 +88,7 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
     level->want_keys = true;
     m->target = bind_scan_table(b, level, m->table, ref->alias ? ref->alias->name : ref->name.name);
     level->want_keys = false;
-    TRY(bind_partitions(b, level, m->target, ref->only));
+    TRY(bind_partitions(b, level, m->target, ref));
     TRY(bind_apply_alias(b, m->target, ref->alias, ref->node.location));
     m->target->lateral_ok = false;
     TRY(bind_from_item(b, level, m->ast->source, &source));

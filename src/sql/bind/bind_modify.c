@@ -241,7 +241,7 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
         TRY(bind_partition_check(b, level, table, &checks));
     modify->checks_count = checks.count;
     modify->checks = checks.data;
-    TRY(bind_routing(b, modify));
+    TRY(bind_routing(b, modify, NULL));
 done:
     return st;
 }

@@ -34,6 +34,8 @@ static Status bind_clauses(Binder *b, Select *select)
     level->want_keys =
         ast->locking.count > 0 || level->inherited || (ast->for_cursor && ast->from.count == 1);
     level->locking = ast->locking;
+    level->where = ast->where;
+    level->filtered = ast->from;
     TRY(bind_from_list(b, level, &ast->from, &select->from));
     TRY(bind_targets(b, level, &ast->targets, CLAUSE_TARGETS, &select->tail.targets));
     if (ast->where)

@@ -198,7 +198,7 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     Str name = ast->alias ? ast->alias->name : ast->name.name;
     RangeItem *item = bind_scan_table(b, level, table, name);
 
-    if (bind_partitions(b, level, item, ast->only) != OK)
+    if (bind_partitions(b, level, item, ast) != OK)
         return b->ctx->error.status;
     *out = item->scan;
     if (ast->alias == NULL) {

@@ -21,10 +21,12 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     Str name = ref->alias ? ref->alias->name : table->object.name;
 
     level->want_keys = true;
+    level->filtered = (AstList){scope_new(b->scope, AstNode *), target->view ? 0 : 1};
+    level->filtered.items[0] = (AstNode *)ref;
     if (table->object.kind == OBJECT_VIEW)
         TRY(bind_instead_rows(b, level, ref, table, out));
     else
-        TRY(bind_partitions(b, level, bind_scan_table(b, level, table, name), ref->only));
+        TRY(bind_partitions(b, level, bind_scan_table(b, level, table, name), ref));
     RangeItem *item = array_last(&level->items);
     level->want_keys = false;
     *out = item->scan;
@@ -205,6 +207,7 @@ Status bind_update(Binder *b, const AstUpdate *ast, BoundQuery *out)
     if (ast->with)
         TRY(bind_with(b, level, ast->with));
     TRY(bind_system_condition(b, ast->table, ast->where));
+    level->where = ast->where;
     TRY(bind_target_table(b, ast->table, "update", &ast->set, &target.table, &target.view));
     TRY(bind_sources(b, level, ast->table, &target, &ast->from, &child));
     if (ast->where) {
@@ -234,6 +237,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     if (ast->with)
         TRY(bind_with(b, level, ast->with));
     TRY(bind_system_condition(b, ast->table, ast->where));
+    level->where = ast->where;
     TRY(bind_target_table(b, ast->table, "delete from", NULL, &target.table, &target.view));
     const Table *table = target.table;
     TRY(bind_sources(b, level, ast->table, &target, &ast->from, &child));

@@ -59,6 +59,7 @@ typedef struct Expansion {
     PlanColumn *columns;
     uint32_t columns_count;
     ARRAY(Plan *) arms;
+    KnownRows known;
 } Expansion;
 
 static Plan *new_node(Expansion *e, PlanKind kind)
@@ -119,9 +120,11 @@ static Status add_scans(Expansion *e, Oid table, const ScanPartition *above)
         return add_leaf_scan(e, (const Table *)catalog_by_oid(b->env->catalog, table), above);
     bind_use_table(b, table, TABLE_ACCESS_SHARE);
     step.siblings = catalog_partitions(b->env->catalog, b->scope, table);
+    const bool *needed = partitions_needed(b, &e->known, step.key, step.siblings);
     for (uint32_t i = 0; i < step.siblings.count; i++) {
         step.partition = (const Partition *)step.siblings.data[i];
-        TRY(add_scans(e, step.partition->table, &step));
+        if (!needed || needed[i])
+            TRY(add_scans(e, step.partition->table, &step));
     }
 done:
     return st;
@@ -140,18 +143,19 @@ static Plan *union_of(Expansion *e, Plan **arms, uint32_t count)
     return plan;
 }
 
-Status bind_partitions(Binder *b, Level *level, RangeItem *item, bool only)
+Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableRef *ref)
 {
     Status st = OK;
     uint32_t count = item->scan->columns_count;
     Oid table = item->table->object.oid;
 
-    if (only || (b->env->defines && !b->env->reads_rows) ||
+    if (ref->only || (b->env->defines && !b->env->reads_rows) ||
         !catalog_partition_key(b->env->catalog, b->scope, table))
         return OK;
     Expansion e = {.b = b,
                    .level = level,
                    .item = item,
+                   .known = partition_rows_wanted(b, level, item, ref),
                    .columns = scope_new_array(b->scope, PlanColumn, count + 1),
                    .columns_count = count + 1};
     for (uint32_t i = 0; i < count; i++)
@@ -185,7 +189,18 @@ typedef struct Routing {
     Binder *b;
     const ModifyPlan *root;
     PartitionRouting *routing;
+    KnownRows known;
+    bool only_scanned; /* rows stay in the partitions where they were found */
 } Routing;
+
+static bool is_scanned(const Binder *b, Oid table)
+{
+    for (uint32_t i = 0; i < b->tables.count; i++) {
+        if (b->tables.data[i] == table)
+            return true;
+    }
+    return false;
+}
 
 static bool note_key_column(void *arg, Expr *expr)
 {
@@ -219,9 +234,12 @@ static Status add_node(Routing *r, Oid table, RoutingNode **out)
     TRY(bind_keys(b, node->key, r->root->table, &node->keys));
     for (uint32_t i = 0; i < node->key->columns_count; i++)
         expr_walk(node->keys[i], note_key_column, r);
+    const bool *needed = partitions_needed(b, &r->known, node->key, all);
     for (uint32_t i = 0; i < all.count; i++) {
         const Partition *partition = (const Partition *)all.data[i];
         uint32_t first = node->spans.count;
+        if ((needed && !needed[i]) || (r->only_scanned && !is_scanned(b, partition->table)))
+            continue;
         TRY(add_node(r, partition->table, &child));
         if (partition->is_default)
             node->otherwise = child;
@@ -297,22 +315,43 @@ done:
     return st;
 }
 
-Status bind_routing(Binder *b, ModifyPlan *modify)
+static Status add_leaves(Routing *r)
 {
     Status st = OK;
-    uint32_t accesses = b->accesses.count;
+    Binder *b = r->b;
+    const ModifyPlan *modify = r->root;
+    PartitionRouting *routing = r->routing;
 
-    if (!catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid))
-        return OK;
-    PartitionRouting *routing = scope_new(b->scope, PartitionRouting);
-    routing->by_relation = u64map_new(b->scope);
-    TRY(add_node(&(Routing){b, modify, routing}, modify->table->object.oid, &routing->root));
+    *routing = (PartitionRouting){.by_relation = u64map_new(b->scope)};
+    TRY(add_node(r, modify->table->object.oid, &routing->root));
     for (uint32_t i = 0; i < routing->leaves.count; i++) {
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], modify->kind));
         const TriggerSet *triggers = routing->leaves.data[i].plans[modify->kind]->triggers;
         routing->has_before_row |= triggers && triggers->before_row;
     }
     routing->moves_rows |= modify->kind == MODIFY_UPDATE && routing->has_before_row;
+done:
+    return st;
+}
+
+Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values)
+{
+    Status st = OK;
+    uint32_t accesses = b->accesses.count;
+
+    if (modify->routing ||
+        !catalog_partition_key(b->env->catalog, b->scope, modify->table->object.oid))
+        return OK;
+    PartitionRouting *routing = scope_new(b->scope, PartitionRouting);
+    Routing r = {b,
+                 modify,
+                 routing,
+                 {.table = modify->table, .values = values},
+                 modify->kind != MODIFY_INSERT};
+    TRY(add_leaves(&r));
+    r.only_scanned = false;
+    if (routing->moves_rows)
+        TRY(add_leaves(&r));
     for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_DELETE));
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_INSERT));

@@ -10,10 +10,25 @@
 
 /* Replaces the item's scan of a partitioned table by the scans of its leaves, followed by a
  * tableoid column. */
-Status bind_partitions(Binder *b, Level *level, RangeItem *item, bool only);
+Status bind_partitions(Binder *b, Level *level, RangeItem *item, const AstTableRef *ref);
 /* Adds a partition's bound to the checks of a new row, which `level` shows. */
 Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckList *checks);
-Status bind_routing(Binder *b, ModifyPlan *modify);
+/* `values`: the VALUES node that has all of an INSERT's rows, or NULL. */
+Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *values);
+
+/* What is known, while binding, about the rows of a partitioned table that a statement touches. */
+typedef struct KnownRows {
+    const Table *table;
+    ColumnId *ids; /* of its columns in `conditions` */
+    ExprList conditions;
+    const Plan *values; /* or the rows themselves */
+} KnownRows;
+
+KnownRows partition_rows_wanted(Binder *b, const Level *level, const RangeItem *item,
+                                const AstTableRef *ref);
+/* For each partition, whether it can hold such a row; NULL: all can. */
+const bool *partitions_needed(Binder *b, const KnownRows *known, const PartitionKey *key,
+                              ClassObjects partitions);
 
 /* Whether the statement may name ctid, for which scans must give their keys. */
 bool bind_may_use_ctid(const Binder *b);
