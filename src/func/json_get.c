@@ -5,12 +5,37 @@
 #include "func/elements.h"
 #include "func/rows.h"
 #include "types/jsonb.h"
+#include "types/numeric.h"
 
 #include <stdlib.h>
 
 static JsonValue value_at(const Vector *v, uint32_t row)
 {
     return json_value(strview_str(&vector_at(v, StrView, row)), v->type.oid == OID_JSONB);
+}
+
+/* A jsonb string or short integer as text, without a buffer. False for other values. */
+static inline bool put_scalar(Vector *out, uint32_t row, Str value)
+{
+    StrView *view = &vector_flat(out, StrView)[row];
+    char *inline_bytes = (char *)view + sizeof view->len, digits[24];
+    int64_t integer;
+    Str text;
+
+    if (jsonb_kind(value) == JSON_STRING)
+        text = jsonb_string(value);
+    else if (jsonb_integer(value, &integer) && integer >= INT32_MIN && integer <= INT32_MAX)
+        text = str_make(digits, int64_format(digits, integer));
+    else
+        return false;
+    if (text.len > STRVIEW_INLINE_MAX) {
+        kernel_share_text(out, row, jsonb_string(value));
+        return true;
+    }
+    *view = (StrView){.len = (uint32_t)text.len}; /* in place: a copy would wait for the stores */
+    for (size_t i = 0; i < text.len; i++)
+        inline_bytes[i] = text.ptr[i];
+    return true;
 }
 
 /* Sets the row to the value as text, or NULL for null. */
@@ -20,6 +45,8 @@ static Status put_plain(FuncCall *call, Vector *out, uint32_t row, uint32_t rows
     StrBuf text;
 
     strbuf_init(&text);
+    if (value.binary && put_scalar(out, row, value.bytes))
+        return OK;
     if (json_kind(value) == JSON_NULL) {
         kernel_set_null(call, out, row, rows);
         goto done;
@@ -62,7 +89,43 @@ static bool element_of(JsonValue from, int32_t at, JsonValue *out)
     return json_element(from, at, out);
 }
 
-PART_KERNELS(func_json_field, TRY(json_member(call->ctx, from, KERNEL_STR(1), &value, &found)))
+static ALWAYS_INLINE Status take_fields(KERNEL_PARAMS, bool as_text)
+{
+    Status st = OK;
+    uint32_t hint = 0;
+
+    for (uint32_t i = 0; i < rows; i++) {
+        JsonValue value = {.binary = args[0]->type.oid == OID_JSONB};
+        bool found;
+        if (!kernel_row_valid(out, i))
+            continue;
+        if (value.binary) {
+            value.bytes = jsonb_member(KERNEL_STR(0), KERNEL_STR(1), &hint);
+            found = value.bytes.ptr != NULL;
+        } else {
+            TRY(json_member(call->ctx, value_at(args[0], i), KERNEL_STR(1), &value, &found));
+        }
+        if (!found)
+            KERNEL_NULL(i);
+        else if (!as_text)
+            kernel_share_text(out, i, value.bytes);
+        else if (!value.binary || !put_scalar(out, i, value.bytes))
+            TRY(put_plain(call, out, i, rows, value));
+    }
+done:
+    return st;
+}
+
+Status func_json_field(KERNEL_PARAMS)
+{
+    return take_fields(call, args, rows, out, false);
+}
+
+Status func_json_field_text(KERNEL_PARAMS)
+{
+    return take_fields(call, args, rows, out, true);
+}
+
 PART_KERNELS(func_json_element, found = element_of(from, KERNEL_ARG(int32_t, 1), &value))
 
 /* One step of a path: a member's name or an element's place. */
@@ -141,11 +204,47 @@ COMPARE(func_jsonb_le, <=)
 COMPARE(func_jsonb_gt, >)
 COMPARE(func_jsonb_ge, >=)
 
-KERNEL_ROWS(func_jsonb_contains, {
-    KERNEL_RESULT(uint8_t) = jsonb_contains(call->ctx, KERNEL_STR(0), KERNEL_STR(1));
-    if (call->ctx->error.status != OK)
-        return call->ctx->error.status;
-})
+/* The path to the first member of a constant pattern, which rules out most documents. */
+typedef struct Probe {
+    Str keys[4], string; /* `string` has an address if the path ends at one */
+    uint32_t hints[4], depth;
+} Probe;
+
+static Probe probe_of(Str pattern)
+{
+    Probe probe = {0};
+
+    while (probe.depth < ARRAY_COUNT(probe.keys) && jsonb_kind(pattern) == JSON_OBJECT &&
+           jsonb_count(pattern)) {
+        probe.keys[probe.depth++] = jsonb_key_at(pattern, 0);
+        pattern = jsonb_at(pattern, 0);
+    }
+    if (probe.depth && jsonb_kind(pattern) == JSON_STRING)
+        probe.string = pattern;
+    return probe;
+}
+
+static bool probe_passes(Probe *probe, Str value)
+{
+    for (uint32_t i = 0; i < probe->depth && value.ptr; i++)
+        value = jsonb_member(value, probe->keys[i], &probe->hints[i]);
+    return value.ptr && (!probe->string.ptr || str_equal(value, probe->string));
+}
+
+Status func_jsonb_contains(KERNEL_PARAMS)
+{
+    Probe probe = {0};
+
+    if (args[1]->form == VECTOR_CONST && !vector_is_null(args[1], 0))
+        probe = probe_of(strview_str(&vector_at(args[1], StrView, 0)));
+    for (uint32_t i = 0; i < rows && call->ctx->error.status == OK; i++) {
+        if (kernel_row_valid(out, i))
+            KERNEL_RESULT(uint8_t) = probe_passes(&probe, KERNEL_STR(0)) &&
+                                     jsonb_contains(call->ctx, KERNEL_STR(0), KERNEL_STR(1));
+    }
+    return call->ctx->error.status;
+}
+
 KERNEL_ROWS(func_jsonb_contained, {
     KERNEL_RESULT(uint8_t) = jsonb_contains(call->ctx, KERNEL_STR(1), KERNEL_STR(0));
     if (call->ctx->error.status != OK)

@@ -179,6 +179,25 @@ done:
 
 /* --- value by value --- */
 
+/* Up to nine digits and nothing else: what most casts of text to an integer get. */
+static inline bool put_plain_digits(Str text, Vector *out, uint32_t row)
+{
+    int32_t value = 0;
+
+    if (text.len == 0 || text.len > 9)
+        return false;
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] < '0' || text.ptr[i] > '9')
+            return false;
+        value = value * 10 + (text.ptr[i] - '0');
+    }
+    if (out->phys == PHYS_INT32)
+        vector_flat(out, int32_t)[row] = value;
+    else
+        vector_flat(out, int64_t)[row] = value;
+    return true;
+}
+
 /* The target's text form of each value, or the value that each text is. */
 static Status through_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out)
 {
@@ -186,6 +205,7 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
     bool later = needs_typmod(sql_type(OID_INVALID), call->target);
     SqlType base = {call->target.oid, later ? -1 : call->target.typmod};
     TypeOutput output = type_output_function(in->type);
+    bool to_integer = in->type.oid == OID_TEXT && (base.oid == OID_INT4 || base.oid == OID_INT8);
     size_t bytes = phys_size[out->phys];
     StrBuf text;
     Datum datum;
@@ -193,6 +213,8 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
     strbuf_init(&text);
     for (uint32_t row = 0; row < rows; row++) {
         if (!cast_row_valid(in, row))
+            continue;
+        if (to_integer && put_plain_digits(strview_str(&vector_at(in, StrView, row)), out, row))
             continue;
         strbuf_clear(&text);
         output(&text, in->type, in, row, call->io);

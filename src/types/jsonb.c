@@ -18,7 +18,11 @@ static inline uint32_t get(const char *at, uint32_t width)
 {
     uint32_t value = 0;
 
-    memcpy(&value, at, width);
+    if (LIKELY(width == 1))
+        return (uint8_t)*at;
+    if (width == 2)
+        return (uint8_t)at[0] | (uint32_t)(uint8_t)at[1] << 8;
+    memcpy(&value, at, sizeof value);
     return value;
 }
 
@@ -28,7 +32,7 @@ static inline JsonTag tag_of(Str value)
     return (JsonTag)(value.ptr[0] & 15);
 }
 
-static Container open_container(Str value)
+static ALWAYS_INLINE Container open_container(Str value)
 {
     Container c = {.width = 1u << ((unsigned char)value.ptr[0] >> 4)};
     uint32_t ends;
@@ -41,7 +45,7 @@ static Container open_container(Str value)
 }
 
 /* Part number `at`, keys and values counted together. */
-static Str part(const Container *c, uint32_t at)
+static ALWAYS_INLINE Str part(const Container *c, uint32_t at)
 {
     uint32_t start = at ? get(c->ends + (size_t)(at - 1) * c->width, c->width) : 0;
 
@@ -121,6 +125,36 @@ bool jsonb_find(Str object, Str key, uint32_t *at)
             high = middle;
     }
     return false;
+}
+
+/* Keys are short: two overlapping loads are faster than a call of memcmp. */
+static ALWAYS_INLINE bool same_bytes(Str a, Str b)
+{
+    if (a.len != b.len || a.len < 4 || a.len > 8)
+        return str_equal(a, b);
+    return memcmp(a.ptr, b.ptr, 4) == 0 && memcmp(a.ptr + a.len - 4, b.ptr + a.len - 4, 4) == 0;
+}
+
+Str jsonb_member(Str value, Str key, uint32_t *hint)
+{
+    if (tag_of(value) != TAG_OBJECT)
+        return (Str){0};
+    Container c = open_container(value);
+    if ((*hint < c.count && same_bytes(part(&c, *hint), key)) || jsonb_find(value, key, hint))
+        return part(&c, c.count + *hint);
+    return (Str){0};
+}
+
+bool jsonb_integer(Str value, int64_t *out)
+{
+    uint64_t bits = (int8_t)value.ptr[value.len - 1] < 0 ? UINT64_MAX : 0;
+
+    if (tag_of(value) != TAG_NUMBER || value.len > 2 + sizeof bits || value.ptr[1] != 0)
+        return false;
+    for (size_t i = value.len; i > 2; i--)
+        bits = bits << 8 | (uint8_t)value.ptr[i - 1];
+    *out = (int64_t)bits;
+    return true;
 }
 
 /* --- order, hashes --- */
@@ -218,6 +252,8 @@ static bool contains_nested(Ctx *ctx, Str a, Str b)
 {
     uint32_t at;
 
+    if (tag_of(b) == TAG_STRING)
+        return same_bytes(a, b);
     if (jsonb_kind(a) != jsonb_kind(b))
         return false;
     if (jsonb_kind(a) < JSON_ARRAY)

@@ -35,6 +35,11 @@ uint32_t jsonb_count(Str value);
 Str jsonb_at(Str value, uint32_t at);
 Str jsonb_key_at(Str object, uint32_t at);
 bool jsonb_find(Str object, Str key, uint32_t *at);
+/* The member's value; without an address if there is none, or no object. *hint is the place to try
+   first, and becomes the place found: a column's documents tend to have the same keys. */
+Str jsonb_member(Str value, Str key, uint32_t *hint);
+/* False unless it is a number without a fraction's digits that fits. */
+bool jsonb_integer(Str value, int64_t *out);
 
 /* PostgreSQL's order: objects, arrays, booleans, numbers, strings, null, from the last to the
    first; more elements behind fewer; a scalar alone sorts as an array of one. */

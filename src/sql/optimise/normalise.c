@@ -4,6 +4,7 @@
 // of conjuncts, there are no RIGHT joins, and no two subquery expressions share a plan (the binder
 // copies expressions, but not the plans in them).
 #include "sql/optimise/optimise_int.h"
+#include "sql/optimise/single_row.h"
 
 typedef struct Normaliser {
     Optimiser *o;
@@ -86,12 +87,14 @@ static void normalise_plan(Normaliser *n, Plan **slot)
     plan_each_expr(plan, normalise_expr, n);
     if (plan->kind == PLAN_JOIN) {
         split_conditions(n->o, &plan->join.conditions);
+        single_row_inline(n->o, plan, &plan->join.conditions);
         if (plan->join.type == JOIN_RIGHT)
             turn_round(plan);
     }
     if (plan->kind != PLAN_FILTER)
         return;
     split_conditions(n->o, &plan->filter.conditions);
+    single_row_inline(n->o, plan->children[0], &plan->filter.conditions);
     for (uint32_t i = 0; i < plan->filter.conditions.count; i++) {
         if (expr_is_false(plan->filter.conditions.data[i])) {
             *slot = plan_empty(n->o->scope, plan);
