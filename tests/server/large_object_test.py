@@ -4,14 +4,16 @@
 
 import os
 import random
+import re
 import subprocess
 import tempfile
+from pathlib import Path
 
 from wire import Client, Server, error_of, expect, int16, int32, kinds, main, message, query, wait_for
 
 LOREAD, LOWRITE = 954, 955
 PIECE_BYTES = 256 << 10
-PIECES = (1 << 30 if os.environ.get("SOAK") else 16 << 20) // PIECE_BYTES
+PIECES = (4 << 30 if os.environ.get("SOAK") else 16 << 20) // PIECE_BYTES
 
 
 def call(client, function, *arguments):
@@ -22,6 +24,14 @@ def call(client, function, *arguments):
 
 def piece(number):
     return random.Random(number).randbytes(PIECE_BYTES)
+
+
+def expect_bounded_memory(server, phase):
+    """The peak resident size, which includes mapped spill files. Sanitizers add their own."""
+    process = Path(f"/proc/{server.process.pid}")
+    peak_mib = int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1]) >> 10
+    print(f"{phase}: peak of {peak_mib} MiB")
+    expect(peak_mib <= 256 or "san.so" in (process / "maps").read_text(), "more than memory_limit")
 
 
 def a_stream_survives_a_crash(program):
@@ -35,6 +45,7 @@ def a_stream_survives_a_crash(program):
                     answer = call(c, LOWRITE, int32(0), piece(number))
                     expect(kinds(answer) == "VZ", answer)
                 c.rows("COMMIT")
+            expect_bounded_memory(server, "writing")
         finally:
             server.process.kill()
             server.process.wait()
@@ -42,6 +53,7 @@ def a_stream_survives_a_crash(program):
             c.rows("BEGIN READ ONLY; SELECT lo_open(1, 262144)")
             for number in range(PIECES):
                 expect(call(c, LOREAD, int32(0), int32(PIECE_BYTES))[0].body[4:] == piece(number), f"piece {number}")
+            expect_bounded_memory(server, "recovery and reading")
 
 
 def malformed_calls_are_errors(program):
