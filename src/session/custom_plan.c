@@ -11,7 +11,7 @@
 #define GENERIC_COST_ALWAYS 20000.0
 #define GAIN_MIN            3.0
 #define MISSES_MAX          5
-#define PARTITIONS_MIN      64 /* from here on, locking and skipping them costs more than planning */
+#define PARTITIONS_MIN      64 /* so many cost more to lock and skip than a new plan */
 #define RETRY_RUNS          32
 
 enum { CACHE_MODE_AUTO, CACHE_MODE_GENERIC, CACHE_MODE_CUSTOM };
