@@ -372,6 +372,9 @@ void driver_tick(Cluster *cluster)
     cluster->rounds.started = 0; /* requests and answers can be dropped */
     if (!cluster->status.is_leader)
         return;
+    Outbox *outbox = engine_outbox(cluster->engine);
+    if (outbox)
+        outbox_release(outbox);
     start_round(cluster); /* renews the lease */
     cluster->compact_index = cluster->status.commit;
     for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {

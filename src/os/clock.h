@@ -35,5 +35,7 @@ void sim_clock_jump_us(SimClock *clock, int64_t us);
 
 /* As clock_mono_ns, but it also counts while the machine is suspended: for leases. */
 int64_t clock_boot_ns(void);
+/* The processor time that this process has used. */
+int64_t clock_processor_ns(void);
 
 #endif

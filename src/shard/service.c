@@ -4,6 +4,7 @@
 // See shard.h and shard_int.h.
 #include <stdarg.h>
 
+#include "os/sysinfo.h"
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 #include "shard/set/replicas.h"
@@ -18,6 +19,7 @@ ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
     service->settings = settings;
     service->home = home;
     service->host = *host;
+    service->cores = sysinfo_cores();
     service->timeout_ns = settings_int(settings, SETTING_CLUSTER_TIMEOUT) * SHARD_MS_NS;
     service->channels = channel_pool_new();
     service->endpoints = endpoints_new();

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "session/node_state.h"
+#include "shard/balance/load.h"
 #include "shard/balance/set_table.h"
 #include "shard/shard.h"
 #include "storage/sharded/shard_storage.h"
@@ -23,9 +24,13 @@ struct ShardService {
     Cluster *const *home;
     ClusterHost host;
     int64_t timeout_ns; /* cluster_timeout */
+    uint32_t cores;
     _Atomic bool retiring, stopping;
-    _Atomic Timestamp horizon; /* no snapshot of the cluster is older */
-    _Atomic Timestamp tick_ts; /* of the last directive */
+    _Atomic Timestamp horizon;            /* no snapshot of the cluster is older */
+    _Atomic Timestamp tick_ts;            /* of the last directive */
+    _Atomic NodeId set_leaders[SETS_MAX]; /* the same */
+    _Atomic Timestamp set_durable_ts[SETS_MAX];
+    _Atomic uint32_t fragments_count; /* running here */
     struct ChannelPool *channels;
     struct Endpoints *endpoints;
     struct Replicas *replicas;
@@ -34,6 +39,8 @@ struct ShardService {
     Condition returned;
     Coordinator *coordinator; /* of the attached node */
     uint32_t borrowers;
+    LoadMeter meter;
+    NodeLoads loads; /* of the last directive */
 };
 
 static inline ClusterView shard_home_view(const ShardService *service)

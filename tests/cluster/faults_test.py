@@ -177,6 +177,10 @@ def run(cluster, arguments):
         for node in cluster.nodes:
             node.ready()
         cluster.settle(lag=500)
+        if arguments.sharded:  # or the next fault could take a set's second replica
+            text = ("SELECT bool_and(state <> 'reconfiguring' AND replicas @> "
+                    f"'{{{','.join(node.id() for node in cluster.nodes[:3])}}}') FROM dbaspot.shards")
+            wait_for(lambda t=text: cluster.leader().local(t) == [["t"]], "the repair of the sets")
     print(work.finish())
     if arguments.sharded:
         wait_for(lambda: cluster.leader().local("SELECT bool_and(state = 'ready') FROM dbaspot.shards") == [["t"]],

@@ -6,10 +6,12 @@ participant take turns; with it, each is killed at every step.
     tests/shard/crash_test.py PROGRAM [TEST...]"""
 
 import os
+import time
 
 from sharded import ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
 
 COORDINATOR, PARTICIPANT, FOLLOWER = 0, 1, 2
+ANCHOR = 0
 FLAGS = ("--cluster-election-timeout", "2s")
 # The step, where it happens, and whether the transaction commits if the coordinator or the participant dies there.
 COMMIT_STEPS = (("prepare-received", PARTICIPANT, (False, False)),
@@ -20,10 +22,16 @@ COMMIT_STEPS = (("prepare-received", PARTICIPANT, (False, False)),
                 ("commit-logged", PARTICIPANT, (True, True)),
                 ("commit-received", PARTICIPANT, (False, False)))
 # When a follower coordinates: the step, where it happens, who dies there, and whether the transaction commits.
-DELEGATED_STEPS = (("all-prepared", FOLLOWER, FOLLOWER, False), ("decision-logged", COORDINATOR, COORDINATOR, True),
+DELEGATED_STEPS = (("decision-logged", COORDINATOR, COORDINATOR, True), ("all-prepared", FOLLOWER, FOLLOWER, False),
                    ("decision-received", FOLLOWER, FOLLOWER, True), ("all-prepared", FOLLOWER, COORDINATOR, False),
                    ("decision-logged", COORDINATOR, FOLLOWER, True), ("decision-received", FOLLOWER, PARTICIPANT, True),
                    ("prepare-logged", PARTICIPANT, PARTICIPANT, False), ("prepare-received", PARTICIPANT, FOLLOWER, False))
+# The same with an anchor. Without a victim, the commit is delayed until the anchor's window has passed.
+ANCHORED_STEPS = (("commit-logged", ANCHOR, ANCHOR, True), ("all-prepared", FOLLOWER, FOLLOWER, False),
+                  ("commit-received", ANCHOR, None, True), ("commit-received", ANCHOR, ANCHOR, False),
+                  ("decision-received", FOLLOWER, FOLLOWER, True), ("decision-received", FOLLOWER, ANCHOR, True),
+                  ("commit-logged", ANCHOR, FOLLOWER, True), ("commit-logged", ANCHOR, PARTICIPANT, True),
+                  ("all-prepared", FOLLOWER, ANCHOR, False), ("prepare-logged", PARTICIPANT, PARTICIPANT, False))
 MOVE_STEPS = ("move-recorded", "move-copied", "move-locked", "move-drained", "move-switched")
 
 
@@ -40,7 +48,7 @@ def crash_commit(cluster, keys, step, victim):
     text = f"UPDATE t SET v = 1 WHERE k IN ({','.join(map(str, written))})"
     cluster.rows("UPDATE t SET v = 0")
     with nodes[FOLLOWER].connect(options="-c dbaspot.coordinate_locally=off") as client, nodes[COORDINATOR].connect() as other:
-        client.rows(f"BEGIN; {text}")
+        client.rows(f"BEGIN; {text}" + ("" if is_alone else "; INSERT INTO ticks DEFAULT VALUES"))  # no anchor
 
         def commit():
             other.rows("INSERT INTO ticks DEFAULT VALUES")  # an idle cluster commits in two phases
@@ -60,22 +68,30 @@ def crash_commit(cluster, keys, step, victim):
     cluster.settle(lag=50)
 
 
-def crash_delegated_commit(cluster, step):
+def crash_delegated_commit(cluster, step, is_anchored):
     failpoint, place, victim, commits = step
     cluster.await_shards()
     nodes = cluster.roles()
+    if is_anchored:
+        anchor = cluster.value("SELECT leader FROM dbaspot.shards WHERE table_name = 't' ORDER BY set_id")
+        nodes.sort(key=lambda node: node.id() != anchor)
     cluster.rows("UPDATE t SET v = 0")
     with nodes[FOLLOWER].connect() as client:
         begin_locally(nodes[FOLLOWER], client, "t")
-        client.rows("UPDATE t SET v = 1")
+        client.rows("UPDATE t SET v = 1" + ("" if is_anchored else "; INSERT INTO other_policy DEFAULT VALUES"))
         with cluster.stopped_at(nodes[place], failpoint, lambda: client.run("COMMIT")) as outcome:
-            nodes[victim].kill()
+            if victim is None:
+                time.sleep(0.3)
+                expect_equal(cluster.value("SELECT sum(v) FROM t"), "0")
+            else:
+                nodes[victim].kill()
         if victim != FOLLOWER:
             error = wire.error_of(outcome.result())
             expect(error in ("08007", None if commits else "40001"), f"{step}: {error}")
     cluster.rows("BEGIN; LOCK t; SELECT FROM t FOR UPDATE; COMMIT")  # a dead coordinator blocks nothing
     expect_equal((step, cluster.value("SELECT sum(v) FROM t")), (step, str(commits * 40)))
-    nodes[victim].start().ready()
+    if victim is not None:
+        nodes[victim].start().ready()
     cluster.settle(lag=50)
 
 
@@ -87,8 +103,11 @@ def commits_are_atomic(program):
         for turn, step in enumerate(COMMIT_STEPS):
             for victim in victims(turn):
                 crash_commit(cluster, keys, step, victim)
-        for step in DELEGATED_STEPS[:None if os.environ.get("SOAK") else 3]:
-            crash_delegated_commit(cluster, step)
+        for step in ANCHORED_STEPS[:None if os.environ.get("SOAK") else 3]:
+            crash_delegated_commit(cluster, step, True)
+        cluster.rows("CREATE TABLE other_policy () WITH (replicas = 5)")
+        for step in DELEGATED_STEPS[:None if os.environ.get("SOAK") else 1]:
+            crash_delegated_commit(cluster, step, False)
 
 
 def moves_resume(program):
@@ -113,21 +132,27 @@ def moves_resume(program):
 
 
 def one_survivor_is_recovered(program):
-    """With a transaction that has committed, but that its sets have only prepared."""
+    """With transactions that have committed, but that their sets have only prepared."""
     with ShardedCluster(program, flags=FLAGS) as cluster:
         leader = cluster.leader()
         leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int UNIQUE) WITH (shards = 3)")
         cluster.await_shards()
         leader.rows("INSERT INTO t SELECT g, g FROM generate_series(1, 100) g")
-        with cluster.stopped_at(leader, "decision-logged", lambda: leader.rows("UPDATE t SET v = -v")):
+        leader.rows("CREATE TABLE ticks (); CREATE TABLE u (v int) WITH (shards = 3)")
+        anchored, at_home = leader.connect(), leader.connect()
+        anchored.rows("BEGIN; UPDATE t SET v = -v")
+        at_home.rows("BEGIN; INSERT INTO ticks DEFAULT VALUES; INSERT INTO u SELECT generate_series(1, 100)")
+        with cluster.stopped_at(leader, "decision-logged", lambda: at_home.run("COMMIT")), \
+                cluster.stopped_at(leader, "decision-received", lambda: anchored.run("COMMIT")):
             for node in cluster.nodes:
                 node.kill()
         result = cluster.run("cluster", "recover", "--data", leader.data, "--force")
         expect(result.returncode == 0, result.stderr)
         cluster.expect_equal([leader])
         leader.start(join=False).ready()
-        wait_for(lambda: leader.local("SELECT count(*) FROM dbaspot.shards") == [["3"]], "new shards")
+        wait_for(lambda: leader.local("SELECT count(*) FROM dbaspot.shards") == [["6"]], "new shards")
         expect_equal(cluster.value("SELECT sum(v) FROM t"), "-5050")
+        expect_equal(cluster.value("SELECT sum(v) FROM u"), "5050")
 
 
 if __name__ == "__main__":

@@ -4,6 +4,8 @@
 
     tests/shard/tables_test.py PROGRAM [TEST...]"""
 
+import contextlib
+
 from sharded import BACKGROUND, ShardedServer, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
 
 
@@ -86,6 +88,8 @@ def lock_waits_span_the_sets(server):
 QUERIES = {  # with what the plan has, and what it must not have
     "SELECT count(*), avg(price), min(part) FROM items": (["Partial Aggregate", "Nodes: 3"], []),
     "SELECT sum(price) FROM items WHERE o = 77": (["Shards: 1\n"], []),
+    "SELECT c, part FROM orders LEFT JOIN items ON o = id WHERE id = 77 ORDER BY 2 DESC OFFSET 1": (["Shards: 1\n"], ["->  Gather"]),
+    "SELECT count(DISTINCT part) FROM orders, items WHERE id = 5 AND o = 6": (["->  Gather"], []),
     "SELECT o, sum(price) FROM items GROUP BY o ORDER BY 2 DESC, 1 LIMIT 3": (["Nodes: 3"], ["Partial"]),
     "SELECT sum(price * c) FROM orders JOIN items ON o = id": (["Partial"], ["Broadcast", "Shuffle"]),
     "SELECT sum(price) FROM items JOIN small ON part = k": (["Broadcast"], []),
@@ -114,8 +118,25 @@ def fragments_give_the_rows_of_unsharded_tables(server):
             expect(all(word in plan for word in wanted) and not any(word in plan for word in unwanted), plan)
         expect_error(client, "SELECT sum(1 / (o - 500)) FROM items", "22012")
         expect_equal(client.rows("BEGIN; DELETE FROM items WHERE o > 0; SELECT count(*) FROM items; ROLLBACK"), [["2"]])
+        client.rows("SET work_mem = '64kB'")  # the shuffled input no longer fits, so the coordinator joins and spills
+        text = "SELECT count(*), max(a.pad) FROM (SELECT o, repeat(o::text, 99) pad FROM {0}.items ORDER BY price) a JOIN {0}.orders ON id = o + 1"
+        expect_equal(client.rows(f"SET dbaspot.fragment_rows = 0; {text.format('parted')}"), client.rows(text.format("whole")))
         client.rows("SET statement_timeout = 300")
         expect_error(client, "SELECT sum(length(md5(repeat(o::text, 1000000)))) FROM items", "57014")
+
+
+def fragments_avoid_a_busy_node(server):
+    with connect(server) as client, contextlib.ExitStack() as stack:
+        client.rows("CREATE TABLE spread (k int, v int DEFAULT 0) WITH (shard_key = 'k', shards = 3);"
+                    "INSERT INTO spread SELECT least(g, 30) FROM generate_series(1, 20000) g; ANALYZE spread;"
+                    "SET dbaspot.fragment_rows = 1")
+        for _ in range(4):  # their fragments stay on one node, since nobody reads the output
+            reader = stack.enter_context(connect(server))
+            reader.send(wire.query("SELECT repeat(v::text, 3000) FROM spread WHERE k = 30"))
+        wait_for(lambda: "Nodes: 2" in str(client.rows("EXPLAIN ANALYZE SELECT sum(v) FROM spread")), "another placement")
+        for turn in range(1, 6):
+            client.rows("UPDATE spread SET v = v + 1 WHERE k < 30")
+            expect_equal(client.value("SELECT sum(v) FROM spread"), str(29 * turn))
 
 
 def shards_need_privileges(server):
@@ -131,4 +152,4 @@ def shards_need_privileges(server):
 
 if __name__ == "__main__":
     wire.main([options_are_checked_and_shown, keys_hold_off_the_shard_key, lock_waits_span_the_sets,
-               fragments_give_the_rows_of_unsharded_tables, shards_need_privileges], ShardedServer)
+               fragments_give_the_rows_of_unsharded_tables, fragments_avoid_a_busy_node, shards_need_privileges], ShardedServer)

@@ -22,6 +22,7 @@ typedef struct FragmentTask {
     StrBuf request;
     uint32_t node; /* set by `start`, as is the rest */
     void *call;
+    bool has_output; /* from its start, not yet fetched */
 } FragmentTask;
 
 typedef struct FragmentOps {

@@ -235,6 +235,9 @@ static void code_scan(Coder *c, ScanPlan *scan, uint32_t columns_count)
         scan->index = code_object(c, scan->index, OBJECT_INDEX);
     scan->with_key = code_flag(c, scan->with_key);
     scan->unique_match = code_flag(c, scan->unique_match);
+    scan->is_ordered = code_flag(c, scan->is_ordered);
+    scan->descending = code_flag(c, scan->descending);
+    scan->stops_early = code_flag(c, scan->stops_early);
     CODE(c, scan->rows_read);
     uint32_t count = columns_count - scan->with_key;
     uint32_t *column_at = code_array(c, scan->column_at, &count, sizeof *column_at);
@@ -277,7 +280,8 @@ static void code_sort(Coder *c, Plan *plan)
         CODE(c, plan->sort.keys[i].descending);
         CODE(c, plan->sort.keys[i].nulls_first);
     }
-    code_expr(c, &plan->sort.limit);
+    code_optional(c, &plan->sort.limit);
+    code_optional(c, &plan->sort.offset);
 }
 
 /* Returns the number of its children in the fragment. */
@@ -290,7 +294,10 @@ static int code_node(Coder *c, Plan *plan)
     case PLAN_FILTER: code_list(c, &plan->filter.conditions); break;
     case PLAN_PROJECT: code_list(c, &plan->project.exprs); break;
     case PLAN_SORT: code_sort(c, plan); break;
-    case PLAN_LIMIT: code_expr(c, &plan->limit.limit); break;
+    case PLAN_LIMIT:
+        code_optional(c, &plan->limit.limit);
+        code_optional(c, &plan->limit.offset);
+        break;
     case PLAN_AGGREGATE:
         code_list(c, &plan->aggregate.groups);
         code_list(c, &plan->aggregate.aggs);

@@ -1,26 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Recovery of a sharded cluster from one survivor. Each of its replicas is recovered by itself, its
-// prepared transactions are decided by the home group's records, and all are merged. One thread.
+// prepared transactions are decided by the records of the home group and of the sets before it
+// (SHARD-10), and all are merged. One thread.
 #include "node/node.h"
 #include "shard/backup/merge.h"
 #include "shard/set/participant.h"
 
 static const _Atomic Timestamp keeps_everything;
 
-static Status decide_prepares(Ctx *ctx, Storage *home, Node *node)
+static Status add_record(Ctx *ctx, void *records, Str key, Str row)
+{
+    return writeset_put(ctx, records, RELATION_SHARD_OUTCOMES, key, row, TIMESTAMP_MAX);
+}
+
+static Status add_records(Ctx *ctx, Storage *storage, WriteSet *records)
+{
+    return rows_each(ctx, storage, &(KeyPlace){.relation = RELATION_SHARD_OUTCOMES}, add_record,
+                     records);
+}
+
+static Status decide_prepares(Ctx *ctx, const WriteSet *records, Node *node)
 {
     Participant participant = {.node = node};
     Status st = prepares_restore(ctx, &participant);
 
     while (participant.order.entries) {
         Prepare *prepare = (Prepare *)participant.order.entries;
-        bool commits = false;
         Timestamp ts;
-        if (st == OK && prepare->txn)
-            st = storage_newest(ctx, home, RELATION_SHARD_OUTCOMES,
-                                txn_name_key(&prepare->entry.name), &ts, &commits);
-        if (st == OK && commits)
+        Str row;
+
+        if (st == OK && prepare->txn &&
+            writeset_get(records, RELATION_SHARD_OUTCOMES, txn_name_key(&prepare->entry.name),
+                         &row) == WRITE_ROW)
             st = storage_commit(ctx, node->storage, txn_branch_writes(prepare->txn), 0, NULL, NULL,
                                 &ts);
         order_remove(&participant.order, &prepare->entry);
@@ -29,7 +41,7 @@ static Status decide_prepares(Ctx *ctx, Storage *home, Node *node)
     return st;
 }
 
-static Status copy_set(Ctx *ctx, const Node *home, Merge *merge, SetId id)
+static Status copy_set(Ctx *ctx, const Node *home, Merge *merge, SetId id, WriteSet *records)
 {
     Status st = OK;
     Settings *settings = settings_copy(home->settings);
@@ -45,7 +57,8 @@ static Status copy_set(Ctx *ctx, const Node *home, Merge *merge, SetId id)
     TRY(node_open(ctx, &(NodeOptions){.dir = dir, .settings = settings, .replica = true}, &node));
     TRY(node_promote(ctx, node));
     txn_manager_follow_horizon(node->txns, &keeps_everything);
-    TRY(decide_prepares(ctx, home->storage, node));
+    TRY(decide_prepares(ctx, records, node));
+    TRY(add_records(ctx, node->storage, records));
     TRY(merge_copy_set(ctx, merge, id, node->storage));
 done:
     node_close_fast(node);
@@ -75,13 +88,15 @@ static Status check_replica(Ctx *ctx, const char *home_dir, SetId id)
 static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table UNUSED,
                         const bool *is_used)
 {
-    Status st = OK;
     const Node *home = arg;
+    WriteSet *records = writeset_new();
+    Status st = add_records(ctx, home->storage, records);
 
     for (SetId id = 1; st == OK && id < SETS_MAX; id++)
         st = is_used[id] ? check_replica(ctx, home->dir, id) : OK;
     for (SetId id = 1; st == OK && id < SETS_MAX; id++)
-        st = is_used[id] ? copy_set(ctx, home, merge, id) : OK;
+        st = is_used[id] ? copy_set(ctx, home, merge, id, records) : OK;
+    writeset_free(records);
     return st;
 }
 

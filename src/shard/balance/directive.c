@@ -41,9 +41,11 @@ void directive_encode(StrBuf *out, const Directive *directive)
     bytes_put_u64(out, directive->tick_ts);
     bytes_put_u64(out, directive->reach_ts);
     node_set_encode(out, &directive->unreachable);
+    loads_encode(out, &directive->loads);
     bytes_put_str(out, directive->sizes);
     set_table_encode(out, &directive->table);
     strbuf_append(out, directive->leaders + 1, directive->table.last * sizeof(NodeId));
+    strbuf_append(out, directive->durable_ts + 1, directive->table.last * sizeof(Timestamp));
 }
 
 void directive_decode(ByteReader *reader, Directive *out)
@@ -52,10 +54,13 @@ void directive_decode(ByteReader *reader, Directive *out)
     out->tick_ts = bytes_take_u64(reader);
     out->reach_ts = bytes_take_u64(reader);
     node_set_decode(reader, &out->unreachable);
+    loads_decode(reader, &out->loads);
     out->sizes = bytes_take_str(reader);
     set_table_decode(reader, &out->table);
     for (SetId id = 1; !reader->bad && id <= out->table.last; id++)
         out->leaders[id] = bytes_take_u32(reader);
+    for (SetId id = 1; !reader->bad && id <= out->table.last; id++)
+        out->durable_ts[id] = bytes_take_u64(reader);
 }
 
 // --- sending ------------------------------------------------------------------------------------
@@ -202,8 +207,18 @@ Status directive_serve(Ctx *ctx, Served *call)
     bytes_put_u64(&answer, follows ? follow(self, directive) : TIMESTAMP_MAX);
     if (self)
         shard_return_coordinator(service);
+    for (SetId id = 1; id <= directive->table.last; id++) {
+        service->set_leaders[id] = directive->leaders[id];
+        shard_raise(&service->set_durable_ts[id], directive->durable_ts[id]);
+    }
     shard_raise(&service->horizon, directive->horizon);
     shard_raise(&service->tick_ts, directive->tick_ts);
+    mutex_lock(&service->mutex);
+    service->loads = directive->loads;
+    bytes_put_u32(&answer,
+                  load_measure(&service->meter, clock_mono_ns(),
+                               clock_processor_ns() / service->cores, service->fragments_count));
+    mutex_unlock(&service->mutex);
     bytes_put_u8(&answer, settings_int(service->settings, SETTING_NODE_ROLE) == 0);
     replicas_direct(service->replicas, directive, &answer);
     bytes_put_u32(call->reply, shard_home_view(service).self);

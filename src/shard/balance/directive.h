@@ -18,16 +18,18 @@ typedef struct Directive {
     Timestamp tick_ts;  /* every set should log a record at or above it */
     Timestamp reach_ts; /* the node should first catch up with the home group until there */
     NodeSet unreachable;
+    NodeLoads loads;
     SetTable table;
     NodeId leaders[SETS_MAX];
+    Timestamp durable_ts[SETS_MAX];
     Str sizes; /* see status_encode_sizes; may be empty */
 } Directive;
 
 bool node_set_has(const NodeSet *set, NodeId id);
 void directive_encode(StrBuf *out, const Directive *directive);
 void directive_decode(ByteReader *reader, Directive *out);
-/* Appends (node, answer) for each node that answers. An answer is the node's horizon, whether it
-   stores shards, and (set, SetReport) for the sets that it leads. */
+/* Appends (node, answer) for each node that answers. An answer is the node's horizon, its load,
+   whether it stores shards, and (set, SetReport) for the sets that it leads. */
 void directive_broadcast(Coordinator *self, const Directive *directive, StrBuf *answers);
 
 #endif

@@ -18,6 +18,7 @@ typedef struct KnownNode {
     NodeId id;
     Timestamp horizon;
     int64_t answered_ns;
+    uint32_t load;
     bool is_unreachable; /* from here */
 } KnownNode;
 
@@ -140,6 +141,7 @@ static void take_answers(Director *director, Str answers, bool takes_reports)
         KnownNode *known = known_locked(director, i);
         known->is_unreachable |= !is_live;
         known->horizon = is_live ? bytes_take_u64(&answer) : known->horizon;
+        known->load = is_live ? bytes_take_u32(&answer) : 0;
         known->answered_ns = is_live ? clock_mono_ns() : known->answered_ns;
         if ((is_live || director->health[i] >= HEALTH_BEHIND) &&
             clock_mono_ns() - known->answered_ns < self->service->timeout_ns)
@@ -165,6 +167,16 @@ static Director *director_new(Scope *scope, Coordinator *self)
     return director;
 }
 
+/* The position of the first member in the same region. */
+static uint32_t region_number(const MemberTable *table, uint32_t at)
+{
+    uint32_t first = 0;
+
+    while (strcmp(table->members[first].profile.region, table->members[at].profile.region) != 0)
+        first++;
+    return first;
+}
+
 static Str direct_nodes(Scope *scope, const Director *director, Timestamp reach_ts, bool with_sizes)
 {
     Coordinator *self = director->coordinator;
@@ -181,13 +193,18 @@ static Str direct_nodes(Scope *scope, const Director *director, Timestamp reach_
     directive->tick_ts = storage_durable_ts(self->node->storage);
     delegation_clock(self, directive->tick_ts);
     directive->table = *director->table;
-    for (SetId id = 1; id <= director->table->last; id++)
-        directive->leaders[id] = self->leaders[id];
     mutex_lock(&self->mutex);
+    for (SetId id = 1; id <= director->table->last; id++) {
+        directive->leaders[id] = self->leaders[id];
+        directive->durable_ts[id] = self->reports[id].durable_ts;
+    }
     for (uint32_t i = 0; i < director->members.count; i++) {
         const KnownNode *known = known_locked(director, i);
         if (known->is_unreachable)
             directive->unreachable.ids[directive->unreachable.count++] = known->id;
+        else if (director->health[i] == HEALTH_GOOD)
+            directive->loads.nodes[directive->loads.count++] =
+                (NodeLoad){known->id, known->load, region_number(&director->members, i)};
     }
     mutex_unlock(&self->mutex);
     directive_broadcast(self, directive, answers);

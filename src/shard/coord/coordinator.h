@@ -102,6 +102,7 @@ typedef struct SetCall {
     Call call;
     Coordinator *coordinator;
     SetId set;
+    NodeId replica;  /* to ask first if any replica will do; 0: the nearest */
     bool was_open;   /* when the request was sent */
     uint8_t flags;   /* of its header */
     bool is_pending; /* begun and not finished */
@@ -127,6 +128,18 @@ Status outcomes_record(Ctx *ctx, Coordinator *self, Txn *txn, OpenCommit *commit
                        Timestamp bound_ts, Str participants);
 /* What a push would learn about the open commits, for CALL_DECIDE. */
 void outcomes_put_news(Coordinator *self, StrBuf *out);
+Str outcomes_row(char row[SETS_MAX], Str participants);
+typedef struct PushAnswer {
+    Outcome outcome;
+    Timestamp ts;
+} PushAnswer;
+/* Answers from the record, or with `unrecorded` if there is none. */
+Status outcomes_answer(Ctx *ctx, Storage *storage, Str name, PushAnswer unrecorded,
+                       Timestamp wanted_ts, StrBuf *out);
+/* Adds the records that no set needs any more to `deletions`, and lowers *kept to the first other
+ * one. */
+Status outcomes_find_obsolete(Ctx *ctx, const ShardService *service, Storage *storage,
+                              const TxnName *from, TxnName *kept, WriteSet *deletions);
 /* Deletes the records that no set needs any more. *from, zeros at first, is where the rest begin.
  */
 Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commit records. A distributed transaction has committed if and only if its record is durable in
-// the home group, and the record's timestamp is its commit timestamp (SHARD-6). One that is neither
-// open nor recorded is presumed aborted.
+// the home group or its anchor, and the record's timestamp is its commit timestamp (SHARD-6). One
+// that is neither open nor recorded is presumed aborted.
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 
@@ -35,18 +35,24 @@ static void note_timestamp(void *commit, Timestamp ts)
     ((OpenCommit *)commit)->ts = ts;
 }
 
+Str outcomes_row(char row[SETS_MAX], Str participants)
+{
+    row[0] = FORMAT;
+    memcpy(row + 1, participants.ptr, participants.len);
+    return str_make(row, participants.len + 1);
+}
+
 Status outcomes_record(Ctx *ctx, Coordinator *self, Txn *txn, OpenCommit *commit,
                        Timestamp bound_ts, Str participants)
 {
-    char row[SETS_MAX] = {FORMAT};
+    char row[SETS_MAX];
 
     storage_raise_clock(self->node->storage, delegation_clock(self, bound_ts));
-    memcpy(row + 1, participants.ptr, participants.len);
     txn_on_end(txn, note_timestamp, commit);
     txn_take_mark(txn);
     /* Past the READ ONLY check: a transaction may turn read-only after it has written. */
     return writeset_put(ctx, (WriteSet *)txn_profile(txn).writes, RELATION_SHARD_OUTCOMES,
-                        txn_name_key(&commit->name), str_make(row, participants.len + 1),
+                        txn_name_key(&commit->name), outcomes_row(row, participants),
                         TIMESTAMP_MAX);
 }
 
@@ -65,6 +71,7 @@ void outcomes_put_news(Coordinator *self, StrBuf *out)
     Timestamp durable_ts = storage_durable_ts(self->node->storage), bound_ts = raise_bound(self, 0);
     uint32_t count = 0;
 
+    bytes_put_u64(out, TIMESTAMP_MAX); /* it says nothing about the others */
     mutex_lock(&self->mutex);
     for (const OpenCommit *commit = self->commits; commit && count++ < NEWS_MAX;
          commit = commit->next) {
@@ -78,9 +85,24 @@ void outcomes_put_news(Coordinator *self, StrBuf *out)
 
 // --- answering the sets -------------------------------------------------------------------------
 
-static bool is_before(TxnName a, TxnName b)
+Status outcomes_answer(Ctx *ctx, Storage *storage, Str name, PushAnswer unrecorded,
+                       Timestamp wanted_ts, StrBuf *out)
 {
-    return memcmp(&a, &b, sizeof a) < 0;
+    Status st = OK;
+    PushAnswer answer = unrecorded;
+    Timestamp commit_ts;
+    bool is_recorded;
+
+    TRY(storage_newest(ctx, storage, RELATION_SHARD_OUTCOMES, name, &commit_ts, &is_recorded));
+    if (is_recorded && commit_ts <= wanted_ts)
+        TRY(storage_wait_durable(ctx, storage, commit_ts));
+    if (is_recorded)
+        answer = (PushAnswer){
+            commit_ts <= storage_durable_ts(storage) ? OUTCOME_COMMITTED : OUTCOME_OPEN, commit_ts};
+    bytes_put_u8(out, (uint8_t)answer.outcome);
+    bytes_put_u64(out, answer.ts);
+done:
+    return st;
 }
 
 static bool is_open(Coordinator *self, TxnName name)
@@ -97,26 +119,14 @@ static bool is_open(Coordinator *self, TxnName name)
 static Status answer(Ctx *ctx, Coordinator *self, Served *call, Timestamp wanted_ts,
                      Timestamp bound_ts)
 {
-    Status st = OK;
-    Storage *storage = self->node->storage;
     TxnName name = txn_name_decode(&call->body);
     /* Looked at before the record, which is installed before the commit is closed. */
     Outcome outcome = is_open(self, name) ? OUTCOME_OPEN : OUTCOME_ABORTED;
-    Timestamp commit_ts;
-    bool is_recorded;
 
-    if (!is_before(name, txn_name(self->term + 1, 0)))
+    if (!txn_name_is_before(name, txn_name(self->term + 1, 0)))
         return storage_leader_changed(ctx);
-    TRY(storage_newest(ctx, storage, RELATION_SHARD_OUTCOMES, txn_name_key(&name), &commit_ts,
-                       &is_recorded));
-    if (is_recorded && commit_ts <= wanted_ts)
-        TRY(storage_wait_durable(ctx, storage, commit_ts));
-    if (is_recorded)
-        outcome = commit_ts <= storage_durable_ts(storage) ? OUTCOME_COMMITTED : OUTCOME_OPEN;
-    bytes_put_u8(call->reply, (uint8_t)outcome);
-    bytes_put_u64(call->reply, is_recorded ? commit_ts : bound_ts);
-done:
-    return st;
+    return outcomes_answer(ctx, self->node->storage, txn_name_key(&name),
+                           (PushAnswer){outcome, bound_ts}, wanted_ts, call->reply);
 }
 
 Status outcomes_serve_push(Ctx *ctx, Served *call)
@@ -139,7 +149,7 @@ typedef struct Collection {
     Storage *storage;
     WriteSet *deletions;
     TxnName kept; /* the least name that may still have a record */
-    Timestamp durable_ts[UINT8_MAX + 1];
+    const ShardService *service;
 } Collection;
 
 /* A set logs in timestamp order, so one that is durable past the commit has installed it. */
@@ -154,35 +164,44 @@ static Status collect_record(Ctx *ctx, void *arg, Str key, Str row)
     TRY(storage_newest(ctx, collection->storage, RELATION_SHARD_OUTCOMES, key, &commit_ts,
                        &is_done));
     for (size_t i = 1; i < row.len; i++)
-        is_done = is_done && collection->durable_ts[(uint8_t)row.ptr[i]] >= commit_ts;
+        is_done = is_done &&
+                  collection->service->set_durable_ts[(uint8_t)row.ptr[i] % SETS_MAX] >= commit_ts;
     if (is_done)
         TRY(writeset_delete(ctx, collection->deletions, RELATION_SHARD_OUTCOMES, key,
                             TIMESTAMP_MAX));
-    else if (is_before(name, collection->kept))
+    else if (txn_name_is_before(name, collection->kept))
         collection->kept = name;
 done:
     return st;
 }
 
+Status outcomes_find_obsolete(Ctx *ctx, const ShardService *service, Storage *storage,
+                              const TxnName *from, TxnName *kept, WriteSet *deletions)
+{
+    Collection collection = {storage, deletions, *kept, service};
+    Status st = rows_each(ctx, storage, &(KeyPlace){RELATION_SHARD_OUTCOMES, txn_name_key(from)},
+                          collect_record, &collection);
+
+    *kept = collection.kept;
+    return st;
+}
+
 Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from)
 {
-    Collection collection = {.storage = self->node->storage, .deletions = writeset_new()};
+    WriteSet *deletions = writeset_new();
 
     mutex_lock(&self->mutex);
-    collection.kept = txn_name(self->term, self->commits_count + 1);
+    TxnName kept = txn_name(self->term, self->commits_count + 1);
     for (const OpenCommit *commit = self->commits; commit; commit = commit->next)
-        collection.kept = commit->name; /* the oldest is last */
-    for (SetId id = 1; id < SETS_MAX; id++)
-        collection.durable_ts[id] = self->reports[id].durable_ts;
+        kept = commit->name; /* the oldest is last */
     mutex_unlock(&self->mutex);
     Status st =
-        rows_each(ctx, collection.storage, &(KeyPlace){RELATION_SHARD_OUTCOMES, txn_name_key(from)},
-                  collect_record, &collection);
-    if (st == OK && !writeset_is_empty(collection.deletions))
-        st = rows_commit(ctx, collection.storage, collection.deletions);
+        outcomes_find_obsolete(ctx, self->service, self->node->storage, from, &kept, deletions);
+    if (st == OK && !writeset_is_empty(deletions))
+        st = rows_commit(ctx, self->node->storage, deletions);
     else
-        writeset_free(collection.deletions);
+        writeset_free(deletions);
     if (st == OK)
-        *from = collection.kept;
+        *from = kept;
     return st;
 }

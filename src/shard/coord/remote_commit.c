@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Committing the branches. One that is alone commits in one phase. Otherwise all that hold writes
-// or locks prepare, the home leader logs the outcome, and the branches are told.
-// tests/shard/commit.pml is the model of this protocol.
+// Committing the branches. One that is alone commits in one phase. If one can be the anchor, the
+// others prepare, and it commits with the record. Otherwise all that hold writes or locks prepare,
+// and the home leader logs the record; an anchor whose window has passed commits in that way too.
+// tests/shard/commit.pml and anchor.pml are the models.
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
 
@@ -31,7 +32,7 @@ static void end_branches(RemoteTxn *self, Timestamp commit_ts, Str news)
             continue;
         StrBuf *body = set_call_begin(branch->call, branch->is_prepared ? CALL_DECIDE : CALL_END,
                                       (SetHeader){0});
-        strbuf_append_str(body, txn_name_key(&self->commit.name));
+        strbuf_append_str(body, txn_name_key(&branch->name));
         bytes_put_u64(body, commit_ts);
         strbuf_append_str(body, news);
         remote_block(self);
@@ -83,7 +84,9 @@ static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_commi
     /* After a pause the window has passed; the commit record then raises the ceiling. */
     if (is_delegated ? !delegated_begin_commit(self, &window) : window.now_ts > window.limit_ts)
         return OK;
-    static_assert(sizeof window == 3 * sizeof(uint64_t), "sent as it is");
+    window.floor_ts = MAX(window.floor_ts, self->bound_ts);
+    window.anchor = self->bound_ts ? set : 0;
+    static_assert(sizeof window == 4 * sizeof(uint64_t), "sent as it is");
     strbuf_append(remote_request(self, set, CALL_COMMIT, 0, NULL), &window, sizeof window);
     st = remote_exchange(ctx, self);
     bool is_in_doubt = st == E_OUTCOME_UNKNOWN || self->branches[set]->call->result == CALL_LOST;
@@ -95,6 +98,12 @@ static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_commi
     } else {
         txn_manager_publish(coordinator->node->txns, is_in_doubt ? window.limit_ts : commit_ts);
     }
+    if (window.anchor && (is_in_doubt || commit_ts))
+        self->phase = COMMIT_RECORDED;
+    if (window.anchor && commit_ts) {
+        failpoint(self, "decision-received");
+        end_branches(self, commit_ts, remote_reply(self, set)->rest);
+    }
     if (is_in_doubt) {
         error_clear(ctx);
         return outbox_outcome_unknown(ctx);
@@ -103,20 +112,22 @@ done:
     return st;
 }
 
-static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, Timestamp *bound_ts)
+static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnName name)
 {
     self->phase = COMMIT_PREPARING;
     for (uint32_t i = 0; i < sets->count; i++)
         strbuf_append_str(remote_request(self, sets->ids[i], CALL_PREPARE, 0, NULL),
-                          txn_name_key(&self->commit.name));
+                          txn_name_key(&name));
     Status st = remote_exchange(ctx, self);
-    for (uint32_t i = 0; i < sets->count; i++)
-        self->branches[sets->ids[i]]->is_prepared =
-            self->branches[sets->ids[i]]->call->result == CALL_OK;
+    for (uint32_t i = 0; i < sets->count; i++) {
+        RemoteBranch *branch = self->branches[sets->ids[i]];
+        branch->is_prepared = branch->call->result == CALL_OK;
+        branch->name = name;
+    }
     for (uint32_t i = 0; st == OK && i < sets->count; i++) {
         ByteReader *reply = remote_reply(self, sets->ids[i]);
         Timestamp ts = bytes_take_u64(reply);
-        *bound_ts = MAX(*bound_ts, ts);
+        self->bound_ts = MAX(self->bound_ts, ts);
         st = call_check(ctx, reply);
     }
     if (st == OK)
@@ -124,16 +135,63 @@ static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, Timest
     return st;
 }
 
+/* An anchor without a quorum stops the other participants, so it must be as available as they are,
+ * and survive the loss of a node. */
+static bool can_anchor(Coordinator *coordinator, const SetList *sets)
+{
+    const SetInfo *all = coordinator->table.sets;
+
+    mutex_lock(&coordinator->mutex);
+    bool can = all[sets->ids[0]].policy.replicas >= 3;
+    for (uint32_t i = 1; i < sets->count; i++)
+        can &= shard_policy_equal(&all[sets->ids[0]].policy, &all[sets->ids[i]].policy);
+    mutex_unlock(&coordinator->mutex);
+    return can;
+}
+
+/* Leaves only the anchor in the list: its first set (SHARD-10). */
+static Status prepare_others(Ctx *ctx, RemoteTxn *self, SetList *sets)
+{
+    TxnName name = self->branches[sets->ids[0]]->name;
+    SetList others = {.count = sets->count - 1};
+    char bytes[SETS_MAX];
+
+    memcpy(others.ids, sets->ids + 1, others.count);
+    sets->count = 1;
+    Status st = prepare_all(ctx, self, &others, name);
+    Str row = outcomes_row(bytes, str_make((const char *)others.ids, others.count));
+    remote_put(self, sets->ids[0], RELATION_SHARD_OUTCOMES, txn_name_key(&name), &row);
+    return st;
+}
+
+/* So that the next call is never repeated, and an anchor's name is known. */
+static Status open_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, bool is_anchored)
+{
+    RemoteBranch *first = self->branches[sets->ids[0]];
+    bool needs_name = is_anchored && !txn_name_anchor(first->name);
+    RowsResult result;
+
+    for (uint32_t i = 0; i < sets->count; i++) {
+        if (!self->branches[sets->ids[i]]->call->call.is_open || (i == 0 && needs_name))
+            remote_request(self, sets->ids[i], CALL_ROWS, 0, NULL);
+    }
+    Status st = remote_exchange(ctx, self);
+    if (st != OK || !needs_name)
+        return st;
+    rows_result_decode(&first->call->call.reply, &result);
+    first->name = result.name;
+    return call_check(ctx, &first->call->call.reply);
+}
+
 /* The transaction's local commit logs the record, and remote_complete follows. */
 static Status prepare_on_leader(Ctx *ctx, RemoteTxn *self, const SetList *sets)
 {
-    Timestamp bound_ts = 0;
-
     outcomes_open(self->coordinator, &self->commit);
-    Status st = prepare_all(ctx, self, sets, &bound_ts);
-    return st != OK ? st
-                    : outcomes_record(ctx, self->coordinator, self->txn, &self->commit, bound_ts,
-                                      str_make((const char *)sets->ids, sets->count));
+    Status st = prepare_all(ctx, self, sets, self->commit.name);
+    return st != OK
+               ? st
+               : outcomes_record(ctx, self->coordinator, self->txn, &self->commit, self->bound_ts,
+                                 str_make((const char *)sets->ids, sets->count));
 }
 
 static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
@@ -148,10 +206,10 @@ static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     TRY(delegated_call(ctx, self, NULL));
     self->commit.name = txn_name_decode(reply);
     TRY(call_check(ctx, reply));
-    TRY(prepare_all(ctx, self, sets, &ts));
+    TRY(prepare_all(ctx, self, sets, self->commit.name));
     StrBuf *request = delegated_request(self, CALL_RECORD);
     strbuf_append_str(request, txn_name_key(&self->commit.name));
-    bytes_put_u64(request, ts);
+    bytes_put_u64(request, self->bound_ts);
     strbuf_append(request, sets->ids, sets->count);
     st = delegated_call(ctx, self, &result);
     if (result == CALL_REFUSED)
@@ -191,11 +249,10 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self)
         return OK;
     TRY(remote_enter(ctx, self));
     remote_block(self);
-    for (uint32_t i = 0; i < sets.count; i++) { /* so that the next call is never repeated */
-        if (!self->branches[sets.ids[i]]->call->call.is_open)
-            remote_request(self, sets.ids[i], CALL_ROWS, 0, NULL);
-    }
-    TRY(remote_exchange(ctx, self));
+    bool is_anchored = sets.count > 1 && !commits_locally && can_anchor(self->coordinator, &sets);
+    TRY(open_branches(ctx, self, &sets, is_anchored));
+    if (is_anchored)
+        TRY(prepare_others(ctx, self, &sets));
     if (sets.count == 1 && !commits_locally)
         TRY(commit_alone(ctx, self, sets.ids[0], &has_committed));
     if (!has_committed)
@@ -236,6 +293,7 @@ void remote_abort(RemoteTxn *self)
     mutex_lock(&self->mutex);
     end_branches(self, 0, STR(""));
     self->phase = COMMIT_NONE;
+    self->bound_ts = 0;
     self->has_lost_branch = false;
     (void)remote_leave(self, OK);
 }

@@ -42,7 +42,6 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
             goto done;
         }
     }
-    TRY(read_time_prepare(ctx, self, READ_UNCHECKED));
     for (uint32_t i = 0; snapshot->observer && i < count; i++)
         snapshot->observer->note(snapshot->observer, relations[i], &(KeyRange){0}, NULL);
 done:
@@ -63,38 +62,104 @@ static void stop_task(void *arg)
         error_clear(&ctx);
 }
 
+/* Sets `replica` in the calls that are cheaper on a follower. */
+static void choose_replicas(RemoteTxn *self, FragmentTask *tasks, uint32_t count)
+{
+    Coordinator *coordinator = self->coordinator;
+    TaskPlace *places = scope_new_array(self->scratch, TaskPlace, count);
+
+    mutex_lock(&coordinator->service->mutex);
+    NodeLoads loads = coordinator->service->loads;
+    mutex_unlock(&coordinator->service->mutex);
+    mutex_lock(&coordinator->mutex);
+    for (uint32_t i = 0; i < count; i++)
+        places[i] = (TaskPlace){coordinator->table.sets[tasks[i].set].members,
+                                coordinator->leaders[tasks[i].set]};
+    mutex_unlock(&coordinator->mutex);
+    load_place(&loads, shard_home_view(coordinator->service).self, places, count);
+    for (uint32_t i = 0; i < count; i++)
+        ((SetCall *)tasks[i].call)->replica =
+            places[i].node == coordinator->leaders[tasks[i].set] ? 0 : places[i].node;
+}
+
+static void send_task(FragmentTask *task, SetHeader header)
+{
+    StrBuf *body = set_call_begin(task->call, CALL_FRAGMENT, header);
+
+    bytes_put_str(body, strbuf_str(&task->pieces));
+    bytes_put_u8(body, task->has_output);
+    strbuf_append_str(body, strbuf_str(&task->request));
+    set_call_send(task->call);
+}
+
+/* For a follower, its leader is first asked how far it must have come. */
+static Status send_tasks(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, FragmentTask *tasks,
+                         uint32_t count)
+{
+    SetHeader header = {0};
+
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        SetCall *call = task->call;
+        header = (SetHeader){.read_ts = snapshot->cluster_ts};
+        read_time_stamp(self, task->set, &header);
+        if (call->replica) {
+            strbuf_append_str(set_call_begin(call, CALL_SYNC, header), strbuf_str(&task->pieces));
+            set_call_send(call);
+        } else {
+            send_task(task, header);
+        }
+    }
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        SetCall *call = task->call;
+        if (call->replica && set_call_finish(ctx, call) == OK)
+            send_task(task, (SetHeader){.flags = HEADER_ANY_REPLICA,
+                                        .read_ts = header.read_ts,
+                                        .synced_ts = bytes_take_u64(&call->call.reply)});
+    }
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        SetCall *call = task->call;
+        if (call->is_pending && set_call_finish(ctx, call) == OK)
+            task->node = call->call.node;
+    }
+    return ctx->error.status;
+}
+
 static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
                     uint32_t count)
 {
-    Coordinator *coordinator = snapshot_remote(snapshot)->coordinator;
-    bool is_ok = true;
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(snapshot);
 
+    TRY(remote_enter(ctx, self));
+    TRY(read_time_prepare(ctx, self, count == 1 ? READ_ONE_SET : READ_UNCHECKED));
     for (FragmentTask *task = tasks; task < tasks + count; task++) {
-        task->call = set_call_new(scope, coordinator, task->set);
+        task->call = set_call_new(scope, self->coordinator, task->set);
+        task->has_output = count == 1;
         scope_defer(scope, stop_task, task->call);
-        SetHeader header = {.read_ts = snapshot->cluster_ts};
-        read_time_stamp(snapshot_remote(snapshot), task->set, &header);
-        StrBuf *body = set_call_begin(task->call, CALL_FRAGMENT, header);
-        bytes_put_str(body, strbuf_str(&task->pieces));
-        strbuf_append_str(body, strbuf_str(&task->request));
-        set_call_send(task->call);
     }
-    for (FragmentTask *task = tasks; task < tasks + count; task++) {
-        is_ok &= set_call_finish(ctx, task->call) == OK;
-        task->node = ((SetCall *)task->call)->call.node;
-    }
-    return is_ok ? OK : ctx->error.status;
+    if (count > 1 && self->role != REMOTE_REPLICA_READER)
+        choose_replicas(self, tasks, count);
+    remote_block(self);
+    TRY(send_tasks(ctx, self, snapshot, tasks, count));
+    if (count == 1)
+        TRY(read_time_accept_reply(ctx, self, tasks->set, &((SetCall *)tasks->call)->call.reply));
+done:
+    return remote_leave(self, st);
 }
 
 static Status fetch(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last)
 {
     SetCall *call = task->call;
     WorkerPool *pool = call->coordinator->node->pool;
+    Status st = OK;
 
-    set_call_begin(call, CALL_FETCH, (SetHeader){0});
-    exec_pool_wait_begin(pool);
-    Status st = set_call_run(ctx, call);
-    exec_pool_wait_end(pool);
+    if (!task->has_output) {
+        set_call_begin(call, CALL_FETCH, (SetHeader){0});
+        exec_pool_wait_begin(pool);
+        st = set_call_run(ctx, call);
+        exec_pool_wait_end(pool);
+    }
+    task->has_output = false;
     *is_last = bytes_take_u8(&call->call.reply);
     *out = call->call.reply.rest;
     return st;

@@ -149,6 +149,8 @@ static bool finish(Ctx *ctx, RemoteTxn *self, RemoteBranch *branch)
     self->has_lost_branch |=
         !is_ok && !branch->call->call.is_open && (branch->call->was_open || branch->certain_bytes);
     branch->ops.len = branch->certain_bytes = 0;
+    if (!branch->call->call.is_open)
+        branch->name = (TxnName){0};
     return is_ok;
 }
 

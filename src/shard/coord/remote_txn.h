@@ -16,6 +16,7 @@ typedef struct RemoteBranch {
     size_t certain_bytes;           /* of those, the leading ones that cannot be refused */
     WriteMark first_write, last_op; /* 0: none */
     bool is_prepared;
+    TxnName name;        /* that it is prepared under; until then its own, or zeros */
     bool has_replied;    /* in the last exchange */
     uint64_t checked_in; /* the last statement for which it was not ahead (read_time.c) */
 } RemoteBranch;
@@ -67,6 +68,7 @@ struct RemoteTxn {
     RowOp fetched;
     StrBuf fetched_key;
 
+    Timestamp bound_ts; /* the greatest of its prepared branches */
     OpenCommit commit;
     enum { COMMIT_NONE, COMMIT_PREPARING, COMMIT_RECORDED } phase;
 };
@@ -98,6 +100,7 @@ typedef enum ReadSpread { READ_ONE_SET, READ_SEVERAL_SETS, READ_UNCHECKED } Read
 Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread);
 void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header);
 Status read_time_accept(Ctx *ctx, RemoteTxn *self);
+Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetId set, ByteReader *reply);
 
 /* maps.c */
 MapEntry *maps_entry(RemoteTxn *self, RelationId relation);

@@ -73,6 +73,7 @@ static Status note_wait(Ctx *ctx, RemoteTxn *self, RemoteWait *wait, const RowsR
 static Status take_result(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *result)
 {
     rows_result_decode(remote_reply(self, set), result);
+    self->branches[set]->name = result->name;
     txn_note_remote_commit(self->txn, result->met_ts);
     if (self->role == REMOTE_DELEGATED) {
         shard_raise(&self->coordinator->holder->floor_ts, result->met_ts);

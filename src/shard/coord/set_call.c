@@ -42,7 +42,9 @@ StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header)
 
 void set_call_send(SetCall *self)
 {
-    NodeId nearest = self->flags & HEADER_ANY_REPLICA ? self->coordinator->nearest[self->set] : 0;
+    NodeId nearest = !(self->flags & HEADER_ANY_REPLICA) ? 0
+                     : self->replica                     ? self->replica
+                                                         : self->coordinator->nearest[self->set];
 
     self->was_open = self->call.is_open;
     call_send(&self->call, self->was_open ? self->call.node

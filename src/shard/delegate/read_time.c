@@ -119,30 +119,37 @@ void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header)
     header->home_term = delegated->claim.term;
     header->owner = delegated->claim.number;
     header->read_ts = delegated->read_ts;
-    if (!delegated->is_exact && self->branches[set]->checked_in != delegated->statements_count)
+    if (!delegated->is_exact &&
+        (!self->branches[set] || self->branches[set]->checked_in != delegated->statements_count))
         header->flags |= HEADER_LATEST;
+}
+
+Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetId set, ByteReader *reply)
+{
+    Status st = OK;
+    Delegated *delegated = &self->delegated;
+    Timestamp ts = bytes_take_u64(reply);
+
+    TRY(call_check(ctx, reply));
+    if (self->role != REMOTE_DELEGATED || delegated->is_exact)
+        return OK;
+    if (!delegated->is_fixed)
+        TRY(fix(self, ts));
+    delegated->was_behind |= ts != delegated->read_ts;
+    if (delegated->was_behind)
+        return STATUS_RETRY;
+    remote_branch(self, set)->checked_in = delegated->statements_count;
+done:
+    return st;
 }
 
 Status read_time_accept(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
-    Delegated *delegated = &self->delegated;
 
-    for (SetId set = 1; set <= self->last_set; set++) {
-        RemoteBranch *branch = self->branches[set];
-        if (!branch || !branch->has_replied)
-            continue;
-        Timestamp ts = bytes_take_u64(remote_reply(self, set));
-        TRY(call_check(ctx, remote_reply(self, set)));
-        if (self->role != REMOTE_DELEGATED || delegated->is_exact)
-            continue;
-        if (!delegated->is_fixed)
-            TRY(fix(self, ts));
-        delegated->was_behind |= ts != delegated->read_ts;
-        if (delegated->was_behind)
-            return STATUS_RETRY;
-        branch->checked_in = delegated->statements_count;
+    for (SetId set = 1; st == OK && set <= self->last_set; set++) {
+        if (self->branches[set] && self->branches[set]->has_replied)
+            st = read_time_accept_reply(ctx, self, set, remote_reply(self, set));
     }
-done:
     return st;
 }

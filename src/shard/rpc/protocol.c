@@ -60,6 +60,7 @@ void set_header_encode(StrBuf *out, const SetHeader *header)
     bytes_put_u8(out, header->keeps_snapshot);
     bytes_put_u64(out, header->late_max);
     bytes_put_u64(out, header->read_ts);
+    bytes_put_u64(out, header->synced_ts);
     bytes_put_str(out, header->ops);
 }
 
@@ -73,6 +74,7 @@ void set_header_decode(ByteReader *reader, SetHeader *out)
     out->keeps_snapshot = bytes_take_u8(reader);
     out->late_max = bytes_take_u64(reader);
     out->read_ts = bytes_take_u64(reader);
+    out->synced_ts = bytes_take_u64(reader);
     out->ops = bytes_take_str(reader);
     reader->bad |= !set_id_is_valid(out->set);
 }
@@ -103,6 +105,7 @@ void rows_result_encode(StrBuf *out, const RowsResult *result)
     bytes_put_u8(out, (uint8_t)result->stop);
     bytes_put_u64(out, result->applied_bytes);
     bytes_put_u64(out, result->met_ts);
+    strbuf_append_str(out, txn_name_key(&result->name));
     bytes_put_str(out, result->row);
     strbuf_append(out, result->blockers, result->blockers_count * sizeof *result->blockers);
 }
@@ -112,6 +115,7 @@ void rows_result_decode(ByteReader *reader, RowsResult *out)
     out->stop = (RowsStop)bytes_take_u8(reader);
     out->applied_bytes = bytes_take_u64(reader);
     out->met_ts = bytes_take_u64(reader);
+    out->name = txn_name_decode(reader);
     out->row = bytes_take_str(reader);
     for (out->blockers_count = 0; reader->rest.len && out->blockers_count < BLOCKERS_MAX;)
         out->blockers[out->blockers_count++] = (int32_t)bytes_take_u32(reader);

@@ -11,7 +11,7 @@
 #include "txn/lock.h"
 #include "txn/remote.h"
 
-#define CALL_VERSION      2u
+#define CALL_VERSION      3u
 /* Replies and queued operations are cut at about this size. */
 #define CALL_BYTES_TARGET ((size_t)1 << 20)
 #define BLOCKERS_MAX      64u
@@ -44,7 +44,9 @@ typedef struct SetHeader {
     bool keeps_snapshot; /* above READ COMMITTED */
     uint64_t late_max;
     Timestamp read_ts;
-    Str ops; /* applied before the call; only CALL_ROWS has some that can be refused */
+    Timestamp
+        synced_ts; /* from CALL_SYNC: a replica that has applied it can serve read_ts; 0: none */
+    Str ops;       /* applied before the call; only CALL_ROWS has some that can be refused */
 } SetHeader;
 
 /* Operations beside those of RowOpKind; both end a lock wait. */
@@ -57,7 +59,8 @@ typedef struct RowsResult {
     RowsStop stop;
     uint64_t applied_bytes; /* of the operations, without the one that stopped */
     Timestamp met_ts;
-    Str row; /* of a fetch that was not flagged as missing */
+    TxnName name; /* of the branch, for its use as an anchor */
+    Str row;      /* of a fetch that was not flagged as missing */
     uint32_t blockers_count;
     int32_t blockers[BLOCKERS_MAX];
 } RowsResult;

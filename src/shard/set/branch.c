@@ -28,8 +28,8 @@ void branch_reset(Branch *branch)
     if (branch->txn)
         txn_abort(branch->txn);
     branch->txn = NULL;
-    branch->participant->transactions -= branch->has_operated;
-    branch->has_operated = false;
+    branch->participant->transactions -= branch->number != 0;
+    branch->number = 0;
     strbuf_free(&branch->savepoints);
 }
 
@@ -64,8 +64,7 @@ void branch_leave(Served *call, bool aborts)
 {
     Participant *self = call->participant;
     Branch *branch = call->branch;
-    bool ends =
-        aborts || !(branch->has_operated || branch->watch || branch->fragment || branch->backup);
+    bool ends = aborts || !(branch->number || branch->watch || branch->fragment || branch->backup);
 
     scope_reset(branch->scope);
     if (ends)
@@ -112,16 +111,16 @@ Status branch_serve_adopt(Ctx *ctx, Served *call)
 
     mutex_lock(&self->mutex);
     Branch *old = branch->txn ? NULL : self->branches;
-    while (old && (old->is_in_call || !old->has_operated || old->pid != branch->pid ||
+    while (old && (old->is_in_call || !old->number || old->pid != branch->pid ||
                    old->owner != branch->owner))
         old = old->next;
     if (old) {
         branch->txn = old->txn;
         branch->savepoints = old->savepoints;
-        branch->has_operated = true;
+        branch->number = old->number;
         old->txn = NULL;
         old->savepoints = (StrBuf){0};
-        old->has_operated = false;
+        old->number = 0;
         txn_cancel_wait(branch->txn);
         txn_branch_set_wake_arg(branch->txn, branch);
     }
@@ -299,8 +298,12 @@ static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
     if (ops.rest.len == 0)
         goto done;
     TRY(ensure_txn(ctx, call));
-    call->participant->transactions += !branch->has_operated;
-    branch->has_operated = true;
+    if (!branch->number) {
+        mutex_lock(&call->participant->mutex);
+        call->participant->transactions++;
+        branch->number = ++call->participant->branches_count;
+        mutex_unlock(&call->participant->mutex);
+    }
     txn_lock_late(branch->txn, call->header.late_max);
     result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
     do {
@@ -325,6 +328,7 @@ Status branch_serve_rows(Ctx *ctx, Served *call)
         result.blockers_count = lock_blockers(txn_manager_locks(call->participant->node->txns),
                                               call->header.pid, result.blockers, BLOCKERS_MAX);
     result.met_ts = call->participant->met_ts;
+    result.name = anchor_name(call->participant, call->branch->number);
     rows_result_encode(call->reply, &result);
     return st;
 }
@@ -343,7 +347,7 @@ Status branch_serve_blockers(Ctx *ctx UNUSED, Served *call)
 
 static Status validate(Ctx *ctx, Served *call)
 {
-    call->body.bad |= !call->branch->has_operated;
+    call->body.bad |= !call->branch->number;
     Status st = call_check(ctx, &call->body);
     return st == OK ? txn_branch_validate(ctx, call->branch->txn) : st;
 }
@@ -357,14 +361,20 @@ Status branch_serve_commit(Ctx *ctx, Served *call)
 
     window.now_ts = bytes_take_u64(&call->body);
     window.limit_ts = bytes_take_u64(&call->body);
+    window.anchor = bytes_take_u64(&call->body);
+    call->body.bad |= window.anchor && window.anchor != self->set;
+    TxnName name = anchor_name(self, call->branch->number);
     TRY(validate(ctx, call));
     shard_failpoint(self->service, "commit-received", &self->is_serving);
-    TRY(participant_write(ctx, self, txn_branch_writes(call->branch->txn), &window, &ts));
+    TRY(participant_write(ctx, self, txn_branch_writes(call->branch->txn), &window,
+                          window.anchor ? &name : NULL, &ts));
     bytes_put_u64(call->reply, ts);
     if (ts == 0)
         goto done;
     branch_reset(call->branch);
     TRY(storage_wait_durable(ctx, self->node->storage, ts));
+    if (window.anchor)
+        anchor_put_news(self, ts, call->reply);
     shard_failpoint(self->service, "commit-logged", &self->is_serving);
 done:
     return st;
@@ -377,6 +387,7 @@ Status branch_serve_prepare(Ctx *ctx, Served *call)
     Txn *txn = call->branch->txn;
     Timestamp bound_ts;
 
+    call->body.bad |= txn_name_anchor(name) >= call->participant->set; /* SHARD-10 */
     TRY(validate(ctx, call));
     call->branch->txn = NULL;
     st = prepares_add(ctx, call->participant, name, txn, &bound_ts);

@@ -65,6 +65,7 @@ void fragment_run_end(Branch *branch)
     mutex_unlock(&run->mutex);
     thread_join(&run->thread);
     branch->fragment = NULL;
+    branch->participant->service->fragments_count--;
     ctx_free(&run->ctx);
     strbuf_free(&run->queued);
     condition_free(&run->changed);
@@ -96,24 +97,49 @@ static FragmentRun *run_new(Node *node, const Snapshot *snapshot, Str pieces, St
     return run;
 }
 
+static Status await_pieces(Ctx *ctx, Served *call, Str pieces)
+{
+    uint32_t count = (uint32_t)(pieces.len / sizeof(RelationId));
+    KeyPlace *places = scope_new_array(call->scope, KeyPlace, count + 1);
+    ByteReader ids = {.rest = pieces};
+
+    for (uint32_t i = 0; i < count; i++)
+        places[i].relation = bytes_take_u32(&ids);
+    return participant_await_reads(ctx, call->participant, call->header.read_ts, places, count);
+}
+
+Status fragment_serve_sync(Ctx *ctx, Served *call)
+{
+    Storage *storage = call->participant->node->storage;
+    Status st = await_pieces(ctx, call, call->body.rest);
+    Timestamp ts = storage_installed_ts(storage);
+
+    bytes_put_u64(call->reply, ts);
+    if (st != OK || storage_wait_durable(ctx, storage, ts) == OK)
+        return st;
+    error_clear(ctx);
+    return storage_leader_changed(ctx);
+}
+
 Status fragment_serve_start(Ctx *ctx, Served *call)
 {
     Status st = OK;
     Str pieces = bytes_take_str(&call->body);
-    uint32_t count = (uint32_t)(pieces.len / sizeof(RelationId));
-    KeyPlace *places = scope_new_array(call->scope, KeyPlace, count + 1);
-    ByteReader ids = {.rest = pieces};
+    bool awaits_output = bytes_take_u8(&call->body);
     const Snapshot *snapshot;
 
     call->body.bad |= call->branch->txn != NULL;
     TRY(call_check(ctx, &call->body));
-    for (uint32_t i = 0; i < count; i++)
-        places[i].relation = bytes_take_u32(&ids);
-    TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, places, count));
+    reads_choose_timestamp(call);
+    if (!call->participant->is_reader || !call->header.synced_ts)
+        TRY(await_pieces(ctx, call, pieces));
     TRY(branch_snapshot(ctx, call, 0, &snapshot));
     FragmentRun *run = call->branch->fragment =
         run_new(call->participant->node, snapshot, pieces, call->body.rest);
+    call->service->fragments_count++;
     TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
+    if (awaits_output)
+        TRY(fragment_serve_fetch(ctx, call));
 done:
     return st;
 }

@@ -4,6 +4,8 @@
 // See order.h.
 #include "shard/set/order.h"
 
+#include "storage/sharded/shard_storage.h"
+
 Timestamp order_next_ts(const CommitOrder *order, const CommitWindow *window)
 {
     Timestamp ts = order->last_ts + 1;
@@ -14,6 +16,8 @@ Timestamp order_next_ts(const CommitOrder *order, const CommitWindow *window)
     ts = MAX(ts, window->floor_ts + 1);
     if (!order_blocker(order, NULL, window->now_ts + ORDER_ROOM))
         ts = MAX(ts, window->now_ts);
+    if (window->anchor) /* SHARD-11 */
+        ts += (TIMESTAMP_RESERVED_BIT + window->anchor - ts) % ORDER_ROOM;
     return ts <= window->limit_ts ? ts : 0; /* SHARD-3 */
 }
 
@@ -76,4 +80,15 @@ void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts
     ASSERT(outcome != OUTCOME_COMMITTED || ts >= entry->ts); /* SHARD-1 */
     entry->outcome = outcome;
     entry->ts = MAX(entry->ts, ts);
+}
+
+void order_learn_rest(CommitOrder *order, uint32_t anchor, Timestamp after_ts, Timestamp ts)
+{
+    Timestamp next_ts = ts - ts % ORDER_ROOM + ORDER_ROOM; /* SHARD-11 */
+
+    for (OrderEntry *entry = order->entries; entry; entry = entry->next) {
+        if (entry->outcome == OUTCOME_OPEN && txn_name_anchor(entry->name) == anchor &&
+            entry->ts > after_ts)
+            entry->ts = MAX(entry->ts, next_ts);
+    }
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rules that keep a set's log in commit timestamp order although the home group chooses the
-// timestamps of distributed transactions. A prepared transaction has a lower bound for its
-// timestamp, and nothing is logged at or above that bound before it (SHARD-1). Pure state, which
-// order_test.c drives through seeded schedules.
+// The rules that keep a set's log in commit timestamp order although the home group or an anchor
+// chooses the timestamps of distributed transactions. A prepared transaction has a lower bound for
+// its timestamp, and nothing is logged at or above that bound before it (SHARD-1). Pure state,
+// which order_test.c drives through seeded schedules.
 #ifndef DBASPOT_SHARD_SET_ORDER_H
 #define DBASPOT_SHARD_SET_ORDER_H
 
@@ -12,7 +12,8 @@
 /* Timestamps that a new bound leaves for other commits. */
 #define ORDER_ROOM ((Timestamp)1 << TIMESTAMP_COUNTER_BITS)
 
-/* The home group's term and a number within it, big-endian, so that names sort as keys. */
+/* The group that decides (a byte; 0: the home group), its term, and a number within that.
+   Big-endian, so that names sort as keys. */
 typedef struct TxnName {
     uint64_t parts[2];
 } TxnName;
@@ -25,6 +26,21 @@ static inline TxnName txn_name(uint64_t term, uint64_t number)
 static inline Str txn_name_key(const TxnName *name)
 {
     return str_make((const char *)name, sizeof *name);
+}
+
+static inline TxnName txn_name_anchored(uint32_t anchor, uint64_t term, uint64_t number)
+{
+    return txn_name((uint64_t)anchor << 56 | term, number);
+}
+
+static inline uint32_t txn_name_anchor(TxnName name)
+{
+    return (uint32_t)(__builtin_bswap64(name.parts[0]) >> 56);
+}
+
+static inline bool txn_name_is_before(TxnName a, TxnName b)
+{
+    return memcmp(&a, &b, sizeof a) < 0;
 }
 
 typedef enum Outcome { OUTCOME_OPEN = 0, OUTCOME_COMMITTED = 1, OUTCOME_ABORTED = 2 } Outcome;
@@ -47,6 +63,7 @@ typedef struct CommitWindow {
     Timestamp floor_ts; /* exclusive */
     Timestamp now_ts;   /* preferred */
     Timestamp limit_ts; /* inclusive */
+    uint64_t anchor;    /* the set itself, if others will commit at the same timestamp; else 0 */
 } CommitWindow;
 
 /* The next record's timestamp. `window` NULL: the record has no rows that readers see. 0: the
@@ -63,5 +80,9 @@ void order_remove(CommitOrder *order, const OrderEntry *entry);
 OrderEntry *order_find(const CommitOrder *order, TxnName name);
 /* Takes in what the coordinator says; repeated, late and unknown answers are harmless. */
 void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts);
+
+/* After order_learn of everything that the anchor has decided above `after_ts` and up to `ts`, one
+   of its commits: its other transactions come later. */
+void order_learn_rest(CommitOrder *order, uint32_t anchor, Timestamp after_ts, Timestamp ts);
 
 #endif

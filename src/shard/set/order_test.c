@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "base/hash.h"
+#include "storage/sharded/shard_storage.h"
 
 enum { SETS = 3, TXNS = 10, MESSAGES = 64, READS = 256, STEPS = 600 };
 #define CEILING (16 * ORDER_ROOM)
@@ -27,10 +28,13 @@ typedef enum Bug {
     BUG_DECIDE_UNDURABLE,
     BUG_TAKEOVER_BELOW_CEILING,
     BUG_INHERITED_BOUND_RAISED,
+    BUG_ANCHOR_SHARES_TIMESTAMPS,
+    BUG_ANCHOR_IGNORES_BOUNDS,
+    BUG_NEWS_INCOMPLETE,
     BUGS,
 } Bug;
 
-typedef enum Kind { PREPARE, PREPARED, DECIDE, COMMIT, COMMITTED, PUSH } Kind;
+typedef enum Kind { PREPARE, PREPARED, DECIDE, COMMIT, COMMITTED, PUSH, NEWS } Kind;
 
 typedef struct Message {
     Kind kind;
@@ -45,6 +49,9 @@ typedef struct SimTxn {
     uint32_t set_terms[SETS];
     bool is_alone, is_open, is_acknowledged;
     Timestamp recorded_ts;
+    uint32_t anchor;      /* its first set, from 1; 0: none */
+    bool has_left_anchor; /* its branch there has ended */
+    Timestamp bound_ts;
 } SimTxn;
 
 typedef struct SimSet {
@@ -88,8 +95,29 @@ static void post(Sim *sim, Message message)
 
 static Timestamp home_commit(Sim *sim)
 {
-    sim->clock_ts = MAX(sim->clock_ts + 1, sim->wall_ts);
+    sim->clock_ts = timestamp_unreserved(MAX(sim->clock_ts + 1, sim->wall_ts));
     return sim->last_ts = sim->clock_ts;
+}
+
+static TxnName name_of(const Sim *sim, uint32_t txn)
+{
+    return txn_name_anchored(sim->txns[txn].anchor, 0, txn);
+}
+
+static void post_commit(Sim *sim, uint32_t at, uint32_t set)
+{
+    const SimTxn *txn = &sim->txns[at];
+    Timestamp floor_ts = MAX(sim->published_ts, sim->last_ts);
+
+    sim->durable_ts = sim->last_ts;
+    post(sim,
+         (Message){.kind = COMMIT,
+                   .txn = at,
+                   .set = set,
+                   .window = {sim->bug == BUG_ANCHOR_IGNORES_BOUNDS ? floor_ts
+                                                                    : MAX(floor_ts, txn->bound_ts),
+                              sim->wall_ts, sim->durable_ts + CEILING,
+                              sim->bug == BUG_ANCHOR_SHARES_TIMESTAMPS ? 0 : txn->anchor}});
 }
 
 static void begin_commit(Sim *sim)
@@ -100,33 +128,50 @@ static void begin_commit(Sim *sim)
     *txn = (SimTxn){.sets = is_alone ? 1u << below(sim, SETS) : 1 + below(sim, (1u << SETS) - 1),
                     .is_alone = is_alone,
                     .is_open = true};
-    if (is_alone)
-        sim->durable_ts = sim->last_ts;
+    if (__builtin_popcount(txn->sets) > 1 && below(sim, 3))
+        txn->anchor = 1 + (uint32_t)__builtin_ctz(txn->sets);
     for (uint32_t set = 0; set < SETS; set++) {
         txn->set_terms[set] = sim->sets[set].term;
-        if (txn->sets >> set & 1)
-            post(sim, (Message){.kind = is_alone ? COMMIT : PREPARE,
-                                .txn = sim->txns_count,
-                                .set = set,
-                                .window = {MAX(sim->published_ts, sim->last_ts), sim->wall_ts,
-                                           sim->durable_ts + CEILING}});
+        if (txn->sets >> set & 1 && is_alone)
+            post_commit(sim, sim->txns_count, set);
+        else if (txn->sets >> set & 1 && set + 1 != txn->anchor)
+            post(sim, (Message){.kind = PREPARE, .txn = sim->txns_count, .set = set});
     }
     sim->txns_count++;
+}
+
+static bool has_branch(const Sim *sim, const SimTxn *txn, uint32_t set)
+{
+    return txn->set_terms[set] == sim->sets[set].term &&
+           !(txn->has_left_anchor && set + 1 == txn->anchor);
+}
+
+static Timestamp record_of(const Sim *sim, uint32_t at)
+{
+    const SimTxn *txn = &sim->txns[at];
+
+    return txn->anchor ? sim->sets[txn->anchor - 1].installed_ts[at] : txn->recorded_ts;
 }
 
 static Message answer(Sim *sim, Message push)
 {
     const SimTxn *txn = &sim->txns[push.txn];
-    bool is_durable = txn->recorded_ts <= sim->durable_ts || sim->bug == BUG_DECIDE_UNDURABLE;
+    SimSet *anchor = txn->anchor ? &sim->sets[txn->anchor - 1] : NULL;
+    Timestamp recorded_ts = record_of(sim, push.txn),
+              *clock_ts = anchor ? &anchor->order.read_ts : &sim->clock_ts;
+    bool is_durable = recorded_ts <= (anchor ? anchor->durable_ts : sim->durable_ts) ||
+                      sim->bug == BUG_DECIDE_UNDURABLE;
 
     push.kind = DECIDE;
     push.ts += ORDER_ROOM;
     if (sim->bug != BUG_PUSH_LEAVES_CLOCK)
-        sim->clock_ts = MAX(sim->clock_ts, push.ts);
-    push.outcome = txn->is_open ? OUTCOME_OPEN : OUTCOME_ABORTED;
-    if (txn->recorded_ts) {
+        *clock_ts = MAX(*clock_ts, push.ts);
+    push.outcome = (anchor ? has_branch(sim, txn, txn->anchor - 1) : txn->is_open)
+                       ? OUTCOME_OPEN
+                       : OUTCOME_ABORTED;
+    if (recorded_ts) {
         push.outcome = is_durable ? OUTCOME_COMMITTED : OUTCOME_OPEN;
-        push.ts = txn->recorded_ts;
+        push.ts = recorded_ts;
     }
     return push;
 }
@@ -137,14 +182,19 @@ static void take_reply(Sim *sim, const Message *reply)
 
     if (!txn->is_open)
         return;
-    sim->clock_ts =
-        MAX(sim->clock_ts, reply->kind == PREPARED ? reply->window.floor_ts : reply->ts);
+    txn->bound_ts = MAX(txn->bound_ts, reply->window.floor_ts);
     txn->prepared |= 1u << reply->set;
     txn->is_open = txn->prepared != txn->sets;
     if (reply->kind == COMMITTED) {
         sim->published_ts = MAX(sim->published_ts, reply->ts);
         txn->is_acknowledged = true;
+        sim->clock_ts = MAX(sim->clock_ts, reply->ts);
+        for (uint32_t set = txn->anchor; txn->anchor && set < SETS; set++)
+            post(sim, (Message){.kind = NEWS, .txn = reply->txn, .set = set, .ts = reply->ts});
+    } else if (txn->anchor && __builtin_popcount(txn->sets ^ txn->prepared) == 1) {
+        post_commit(sim, reply->txn, txn->anchor - 1);
     } else if (!txn->is_open) {
+        sim->clock_ts = MAX(sim->clock_ts, txn->bound_ts);
         txn->recorded_ts = home_commit(sim);
     }
 }
@@ -196,7 +246,7 @@ static bool serve(Sim *sim, Message request)
         set->installed_ts[request.txn] = append(sim, set, request.ts);
     } else {
         set->prepared_ts[request.txn] = append(sim, set, request.ts);
-        entry->name = txn_name(0, request.txn);
+        entry->name = name_of(sim, request.txn);
         order_add(&set->order, entry, false);
         request.window.floor_ts = entry->ts;
     }
@@ -208,12 +258,28 @@ static bool serve(Sim *sim, Message request)
 static void learn(Sim *sim, Message decision)
 {
     CommitOrder *order = &sim->sets[decision.set].order;
-    const OrderEntry *entry = order_find(order, txn_name(0, decision.txn));
+    const OrderEntry *entry = order_find(order, name_of(sim, decision.txn));
 
     if (entry && decision.outcome == OUTCOME_COMMITTED && decision.ts < entry->ts)
         sim->has_failed = true;
     else
-        order_learn(order, txn_name(0, decision.txn), decision.outcome, decision.ts);
+        order_learn(order, name_of(sim, decision.txn), decision.outcome, decision.ts);
+}
+
+/* The anchor remembers only its latest records. */
+static void learn_news(Sim *sim, Message news)
+{
+    uint32_t anchor = sim->txns[news.txn].anchor;
+    Timestamp age = 1 + below(sim, 8) * ORDER_ROOM, after_ts = news.ts - MIN(age, news.ts);
+
+    for (uint32_t i = 0; i < sim->txns_count; i++) {
+        Timestamp ts = record_of(sim, i);
+        if (sim->txns[i].anchor == anchor && ts > after_ts && ts <= news.ts)
+            learn(sim,
+                  (Message){.txn = i, .set = news.set, .outcome = OUTCOME_COMMITTED, .ts = ts});
+    }
+    order_learn_rest(&sim->sets[news.set].order, anchor,
+                     sim->bug == BUG_NEWS_INCOMPLETE ? 0 : after_ts, news.ts);
 }
 
 static void finish_prepares(Sim *sim, uint32_t at)
@@ -263,7 +329,7 @@ static void try_read(Sim *sim, Read *read)
         }
     }
     read->has_seen = installed_ts && installed_ts <= read->ts;
-    read->is_done = !read->has_seen || !sim->txns[read->txn].is_alone ||
+    read->is_done = !read->has_seen || set->prepared_ts[read->txn] ||
                     installed_ts <= set->durable_ts || sim->bug == BUG_READ_UNDURABLE;
 }
 
@@ -273,7 +339,7 @@ static void deliver(Sim *sim, uint32_t at)
 {
     Message message = sim->messages[at];
     const SimSet *set = &sim->sets[message.set];
-    bool has_branch = sim->txns[message.txn].set_terms[message.set] == set->term;
+    bool is_live = has_branch(sim, &sim->txns[message.txn], message.set);
     bool is_request = message.kind == PREPARE || message.kind == COMMIT;
 
     sim->messages[at] = sim->messages[--sim->messages_count];
@@ -283,9 +349,11 @@ static void deliver(Sim *sim, uint32_t at)
         post(sim, answer(sim, message));
     else if (message.kind == DECIDE)
         learn(sim, message);
-    else if (has_branch && (is_request ? !serve(sim, message) : message.ts > set->durable_ts))
+    else if (message.kind == NEWS)
+        learn_news(sim, message);
+    else if (is_live && (is_request ? !serve(sim, message) : message.ts > set->durable_ts))
         post(sim, message);
-    else if (has_branch && !is_request)
+    else if (is_live && !is_request)
         take_reply(sim, &message);
 }
 
@@ -298,6 +366,7 @@ static void step(Sim *sim)
 
     sim->wall_ts += below(sim, 2) * ORDER_ROOM / 8;
     chosen->is_acknowledged |= chosen->recorded_ts && chosen->recorded_ts <= sim->durable_ts;
+    chosen->has_left_anchor |= !chosen->is_open && below(sim, 8) == 0;
     if (choice < 2)
         fail_home_over(sim);
     else if (choice < 6)
@@ -331,6 +400,10 @@ static void step(Sim *sim)
 /* Once everything is resolved: atomicity, durability, and that each read saw its snapshot. */
 static bool is_correct(Sim *sim)
 {
+    for (uint32_t i = 0; i < sim->txns_count; i++)
+        sim->txns[i].has_left_anchor = true;
+    for (uint32_t at = 0; at < SETS; at++)
+        sim->sets[at].durable_ts = sim->sets[at].order.last_ts;
     fail_home_over(sim);
     for (uint32_t at = 0; at < SETS; at++) {
         for (uint32_t i = 0; i < sim->txns_count; i++)
@@ -342,7 +415,7 @@ static bool is_correct(Sim *sim)
             Timestamp ts = sim->sets[at].installed_ts[i];
             if (txn->sets >> at & 1)
                 sim->has_failed |=
-                    (txn->is_acknowledged && !ts) || (!txn->is_alone && ts != txn->recorded_ts);
+                    (txn->is_acknowledged && !ts) || (!txn->is_alone && ts != record_of(sim, i));
         }
     }
     for (const Read *read = sim->reads; read < sim->reads + sim->reads_count; read++) {

@@ -37,6 +37,9 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
     self->is_serving = self->is_reader;
     if (self->is_reader)
         goto done;
+    self->term = cluster_view(group).term;
+    self->outcomes_after_ts = self->order.last_ts;
+    memset(self->outcomes, 0, sizeof self->outcomes);
     TRY(prepares_restore(ctx, self));
     self->is_serving = true;
     TRY(thread_start(ctx, &self->resolver, "shard-resolver", prepares_resolver_main, self));
@@ -73,7 +76,8 @@ void participant_stop(Participant *self)
     mutex_unlock(&self->mutex);
 }
 
-static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp ts, bool has_rows)
+static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp ts, bool has_rows,
+                           bool is_lazy)
 {
     ASSERT(!self->is_writing && ts >= self->order.last_ts); /* SHARD-1 */
     self->is_writing = true;
@@ -83,7 +87,7 @@ static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp
         watch_note_locked(self, set);
     }
     mutex_unlock(&self->mutex);
-    Status st = storage_commit_at(ctx, self->node->storage, set, ts);
+    Status st = storage_commit_at(ctx, self->node->storage, set, ts, is_lazy);
     mutex_lock(&self->mutex);
     self->is_writing = false;
     self->installing_ts = 0;
@@ -93,7 +97,12 @@ static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp
 
 static Status install_locked(Ctx *ctx, Participant *self, Prepare *prepare)
 {
-    Status st = write_locked(ctx, self, txn_branch_writes(prepare->txn), prepare->entry.ts, true);
+    WriteSet *writes = txn_branch_writes(prepare->txn);
+
+    if (writeset_has_relation(writes, RELATION_SHARD_OUTCOMES))
+        anchor_note_locked(self, NULL, prepare->entry.ts);
+    /* Lazily: its prepare and its record are durable already. */
+    Status st = write_locked(ctx, self, writes, prepare->entry.ts, true, true);
 
     if (st == OK) {
         order_remove(&self->order, &prepare->entry);
@@ -126,13 +135,13 @@ Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int
         return error_raise(ctx, E_CANNOT_CONNECT_NOW,
                            "a shard could not learn the outcome of a prepared transaction");
     if (self->is_writing || self->is_pushing || !has_open_blocker(&self->order, ts) ||
-        !prepares_push_locked(self, ts))
+        !push_locked(self, ts))
         condition_wait_until(&self->changed, &self->mutex, clock_mono_ns() + RETRY_NS);
     return OK;
 }
 
 Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
-                         Timestamp *out)
+                         const TxnName *recorded, Timestamp *out)
 {
     Status st = OK;
     int64_t deadline_ns = 0;
@@ -143,7 +152,9 @@ Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const Commi
         TRY(participant_advance_locked(ctx, self, *out, &deadline_ns));
     if (*out == 0)
         goto done;
-    TRY(write_locked(ctx, self, set, *out, window != NULL));
+    TRY(write_locked(ctx, self, set, *out, window != NULL, false));
+    if (recorded)
+        anchor_note_locked(self, recorded, *out);
     if (window)
         self->recent[self->recent_count++ % RECENT_COMMITS] = *out;
 done:
@@ -165,8 +176,8 @@ static bool writes_into(const Prepare *prepare, const KeyPlace *places, uint32_t
     return false;
 }
 
-static bool must_wait_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
-                             uint32_t count)
+bool participant_is_pending_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
+                                   uint32_t count)
 {
     const OrderEntry *entry = NULL;
 
@@ -198,7 +209,7 @@ static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPl
 
     mutex_lock(&self->mutex);
     self->order.read_ts = MAX(self->order.read_ts, ts); /* SHARD-2 */
-    while (st == OK && must_wait_locked(self, ts, places, count))
+    while (st == OK && participant_is_pending_locked(self, ts, places, count))
         st = participant_advance_locked(ctx, self, ts, &deadline_ns);
     *needed_ts = recent_through_locked(self, ts);
     mutex_unlock(&self->mutex);
@@ -246,7 +257,7 @@ Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_ter
     while (self->is_pushing && self->is_serving)
         condition_wait_until(&self->changed, &self->mutex, clock_mono_ns() + RETRY_NS);
     if (self->synced_term < home_term && self->is_serving)
-        prepares_push_locked(self, 0);
+        push_locked(self, 0);
     mutex_unlock(&self->mutex);
     if (self->synced_term > home_term) /* no other node would take the call either */
         return error_raise(ctx, E_SERIALIZATION_FAILURE, "the cluster's leader has changed");

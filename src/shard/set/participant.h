@@ -8,7 +8,13 @@
 #include "shard/rpc/call.h"
 #include "txn/branch.h"
 
-#define RECENT_COMMITS 256u
+#define RECENT_COMMITS  256u
+#define RECENT_OUTCOMES 16u
+
+typedef struct RecentOutcome {
+    TxnName name;
+    Timestamp ts;
+} RecentOutcome;
 
 /* A prepared transaction. It has left its branch, and belongs to whichever thread finishes it. */
 typedef struct Prepare {
@@ -21,6 +27,8 @@ typedef struct Prepare {
 /* Lives as long as the service; the pointers are valid while it serves. */
 typedef struct Participant {
     ShardService *service;
+    SetId set;
+    uint64_t term;
     Cluster *group;
     Node *node;
     bool is_reader; /* it serves only reads of the past, in any role */
@@ -42,6 +50,12 @@ typedef struct Participant {
     /* From the first answer of the latest home leader (SHARD-8). */
     _Atomic uint64_t synced_term;
     Timestamp synced_ts;
+    NodeId silent_node; /* an anchor's leader that did not answer a push */
+    int64_t silent_until_ns;
+    /* As an anchor. */
+    uint64_t branches_count, outcomes_count;
+    RecentOutcome outcomes[RECENT_OUTCOMES];
+    Timestamp outcomes_after_ts; /* they are all of its records above this */
 } Participant;
 
 /* What one connection holds in a set. */
@@ -55,9 +69,9 @@ struct Branch {
     uint64_t owner;
     bool is_in_call;
     Txn *txn;
-    bool has_operated;
-    StrBuf savepoints; /* TxnSavepoint, by mark */
-    Mutex mutex;       /* with the two below, for lock waits */
+    _Atomic uint64_t number; /* 0 until its first operation */
+    StrBuf savepoints;       /* TxnSavepoint, by mark */
+    Mutex mutex;             /* with the two below, for lock waits */
     Condition granted;
     bool is_granted;
     struct Watch *watch;
@@ -72,9 +86,13 @@ void participant_free(Participant *self);
 Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node);
 /* Returns when nothing uses the node any more. */
 void participant_stop(Participant *self);
-/* Logs the set as its turn comes; see order_next_ts. Does not wait until it is durable. */
+/* Logs the set as its turn comes; see order_next_ts. Does not wait until it is durable.
+   `recorded`: the commit record that it has, or NULL. */
 Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
-                         Timestamp *out);
+                         const TxnName *recorded, Timestamp *out);
+/* Whether a transaction that writes into the places may yet be installed at or below `ts`. */
+bool participant_is_pending_locked(const Participant *self, Timestamp ts, const KeyPlace *places,
+                                   uint32_t count);
 /* Waits until the places hold exactly the commits up to `ts`. A key with a NULL pointer stands for
    its whole relation. */
 Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
@@ -94,10 +112,20 @@ Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int
 Status prepares_restore(Ctx *ctx, Participant *self);
 /* Takes the validated transaction over, also on failure. */
 Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timestamp *bound_ts);
-/* Asks the coordinator about the open ones; releases the mutex meanwhile. False: no answer. */
-bool prepares_push_locked(Participant *self, Timestamp ts);
 void prepares_resolver_main(void *participant);
 void prepare_free(Prepare *prepare);
+
+/* push.c. About open blockers of `ts`; releases the mutex meanwhile. False: no answer. */
+bool push_locked(Participant *self, Timestamp ts);
+
+/* anchor.c */
+TxnName anchor_name(const Participant *self, uint64_t branch_number);
+/* When a record is installed; `name` NULL: not known. */
+void anchor_note_locked(Participant *self, const TxnName *name, Timestamp ts);
+/* The rest of CALL_DECIDE, after its commit at `durable_ts`. */
+void anchor_put_news(Participant *self, Timestamp durable_ts, StrBuf *out);
+/* As outcomes_collect; releases the mutex meanwhile. */
+Status anchor_collect_locked(Ctx *ctx, Participant *self, TxnName *from);
 
 /* branch.c */
 Branch *branch_new(void);
@@ -111,6 +139,9 @@ void branch_reset(Branch *branch);
 Status branch_apply_queued(Ctx *ctx, Served *call);
 /* The snapshot at the header's timestamp; pinned until the call ends. */
 Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out);
+
+/* reads.c. Applies HEADER_LATEST, and begins the reply with the timestamp. */
+void reads_choose_timestamp(Served *call);
 
 /* watch.c */
 void watch_note_locked(Participant *self, const WriteSet *set);

@@ -5,11 +5,10 @@
 // are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
 #include "shard/set/participant.h"
 
-#define FORMAT           1u
-#define ROW_BYTES        ((size_t)200 << 10)
-#define RESOLVE_NS       (100 * SHARD_MS_NS)
-#define PUSH_NS          (2000 * SHARD_MS_NS)
-#define PUSHED_NAMES_MAX 256u
+#define FORMAT         1u
+#define ROW_BYTES      ((size_t)200 << 10)
+#define RESOLVE_NS     (100 * SHARD_MS_NS)
+#define COLLECT_ROUNDS 10u
 
 typedef struct RowKey {
     TxnName name;
@@ -68,7 +67,7 @@ static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp 
         TRY(writeset_put(ctx, set, RELATION_SHARD_PREPARES,
                          row_key(prepare, prepare->rows_count++, &key), strbuf_str(&row),
                          TIMESTAMP_MAX));
-        TRY(participant_write(ctx, self, set, NULL, ts));
+        TRY(participant_write(ctx, self, set, NULL, NULL, ts));
     }
     TRY(delete_rows(ctx, prepare, txn_branch_writes(prepare->txn)));
 done:
@@ -151,52 +150,6 @@ Status prepares_restore(Ctx *ctx, Participant *self)
 
 // --- finishing ----------------------------------------------------------------------------------
 
-bool prepares_push_locked(Participant *self, Timestamp ts)
-{
-    Call call = {.service = self->service,
-                 .active = &self->is_serving,
-                 .deadline_ns = clock_mono_ns() + PUSH_NS};
-    StrBuf *request = call_begin(&call, CALL_PUSH);
-    TxnName names[PUSHED_NAMES_MAX];
-    const OrderEntry *entry = NULL;
-    uint32_t count = 0;
-    Ctx ctx;
-
-    while (count < PUSHED_NAMES_MAX && (entry = order_blocker(&self->order, entry, ts)) != NULL) {
-        if (entry->outcome == OUTCOME_OPEN)
-            names[count++] = entry->name;
-    }
-    bytes_put_u64(request, ts);
-    bytes_put_u64(request, MAX(self->order.last_ts, self->order.read_ts));
-    strbuf_append(request, names, count * sizeof *names);
-    self->is_pushing = true;
-    mutex_unlock(&self->mutex);
-    ctx_init(&ctx);
-    call_send(&call, shard_home_view(self->service).leader);
-    bool is_answered = call_receive(&ctx, &call) == CALL_OK;
-    mutex_lock(&self->mutex);
-    uint64_t term = is_answered ? bytes_take_u64(&call.reply) : 0;
-    Timestamp clock_ts = bytes_take_u64(&call.reply);
-    if (term >
-        self->synced_term) { /* above all reads that earlier leaders of the set have served */
-        self->synced_ts = clock_ts;
-        self->order.read_ts = MAX(self->order.read_ts, clock_ts);
-        self->synced_term = term;
-    }
-    for (uint32_t i = 0; is_answered && i < count; i++) {
-        Outcome outcome = (Outcome)bytes_take_u8(&call.reply);
-        Timestamp answer_ts = bytes_take_u64(&call.reply);
-        if (!call.reply.bad && outcome <= OUTCOME_ABORTED)
-            order_learn(&self->order, names[i], outcome, answer_ts);
-    }
-    self->is_pushing = false;
-    if (is_answered)
-        condition_broadcast(&self->changed);
-    call_close(&call);
-    ctx_free(&ctx);
-    return is_answered;
-}
-
 /* Its locks stay until its rows are deleted, or a new leader could find two holders. */
 static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
 {
@@ -207,7 +160,7 @@ static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
     mutex_unlock(&self->mutex);
     Status st = delete_rows(ctx, prepare, set);
     if (st == OK)
-        st = participant_write(ctx, self, set, NULL, &ts);
+        st = participant_write(ctx, self, set, NULL, NULL, &ts);
     writeset_free(set);
     mutex_lock(&self->mutex);
     if (st == OK) {
@@ -239,6 +192,7 @@ Status prepares_serve_decide(Ctx *ctx, Served *call)
     Participant *self = call->participant;
     TxnName name = txn_name_decode(&call->body);
     Timestamp ts = bytes_take_u64(&call->body);
+    Timestamp after_ts = ts ? bytes_take_u64(&call->body) : TIMESTAMP_MAX;
 
     TRY(call_check(ctx, &call->body));
     mutex_lock(&self->mutex);
@@ -246,10 +200,12 @@ Status prepares_serve_decide(Ctx *ctx, Served *call)
     while (call->body.rest.len && !call->body.bad) {
         TxnName other = txn_name_decode(&call->body);
         Outcome outcome = (Outcome)bytes_take_u8(&call->body);
-        ts = bytes_take_u64(&call->body);
+        Timestamp other_ts = bytes_take_u64(&call->body);
         if (!call->body.bad && outcome <= OUTCOME_ABORTED)
-            order_learn(&self->order, other, outcome, ts);
+            order_learn(&self->order, other, outcome, other_ts);
     }
+    if (!call->body.bad)
+        order_learn_rest(&self->order, txn_name_anchor(name), after_ts, ts);
     condition_broadcast(&self->changed);
     st = finish_locked(ctx, self, name);
     mutex_unlock(&self->mutex);
@@ -271,7 +227,7 @@ static Status resolve_locked(Ctx *ctx, Participant *self)
             ts = MAX(ts, entry->ts);
     }
     if (ts && !self->is_pushing)
-        prepares_push_locked(self, ts);
+        push_locked(self, ts);
     for (const OrderEntry *entry = self->order.entries; entry;) {
         if (entry->outcome == OUTCOME_OPEN) {
             entry = entry->next;
@@ -296,7 +252,7 @@ static Status tick_locked(Ctx *ctx, Participant *self)
         return OK;
     mutex_unlock(&self->mutex);
     WriteSet *nothing = writeset_new();
-    Status st = participant_write(ctx, self, nothing, &window, &ts);
+    Status st = participant_write(ctx, self, nothing, &window, NULL, &ts);
     writeset_free(nothing);
     mutex_lock(&self->mutex);
     return st;
@@ -305,12 +261,15 @@ static Status tick_locked(Ctx *ctx, Participant *self)
 void prepares_resolver_main(void *participant)
 {
     Participant *self = participant;
+    TxnName collected = {0};
     Ctx ctx;
 
     ctx_init(&ctx);
     mutex_lock(&self->mutex);
-    while (self->is_serving) {
-        if (resolve_locked(&ctx, self) != OK || tick_locked(&ctx, self) != OK)
+    for (uint64_t round = 1; self->is_serving; round++) {
+        if (resolve_locked(&ctx, self) != OK ||
+            (round % COLLECT_ROUNDS == 0 && anchor_collect_locked(&ctx, self, &collected) != OK) ||
+            tick_locked(&ctx, self) != OK)
             error_clear(&ctx); /* the next round tries again */
         if (self->is_serving)
             condition_wait_until(&self->stopped, &self->mutex, clock_mono_ns() + RESOLVE_NS);

@@ -9,17 +9,22 @@
 
 typedef ARRAY(KeyPlace) PlaceList;
 
+void reads_choose_timestamp(Served *call)
+{
+    if (call->header.flags & HEADER_LATEST) {
+        Timestamp latest_ts = participant_latest_ts(call->participant);
+        call->header.read_ts = MAX(call->header.read_ts, latest_ts);
+    }
+    bytes_put_u64(call->reply, call->header.read_ts);
+}
+
 static Status open_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const PlaceList *places,
                             const Snapshot **out)
 {
     Status st = OK;
 
     TRY(call_check(ctx, &call->body));
-    if (call->header.flags & HEADER_LATEST) {
-        Timestamp latest_ts = participant_latest_ts(call->participant);
-        call->header.read_ts = MAX(call->header.read_ts, latest_ts);
-    }
-    bytes_put_u64(call->reply, call->header.read_ts);
+    reads_choose_timestamp(call);
     bool has_written = call->branch->txn && txn_has_written(call->branch->txn);
     TRY((has_written ? participant_await_installed : participant_await_reads)(
         ctx, call->participant, call->header.read_ts, places->data, places->count));

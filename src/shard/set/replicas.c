@@ -11,6 +11,7 @@
 
 #define ROUND_NS         (100 * SHARD_MS_NS)
 #define REOPEN_NS        (2000 * SHARD_MS_NS)
+#define CATCH_UP_POLLS   100u
 /* A node has about as many replicas as its tables have copies, beside the home group. */
 #define MEMORY_SHARE     4
 #define MEMORY_BYTES_MIN ((size_t)64 << 20)
@@ -318,9 +319,13 @@ Timestamp replicas_applied_ts(Replicas *self)
 Participant *replicas_participant(Replicas *self, const SetHeader *header)
 {
     Replica *replica = &self->all[header->set];
-    bool is_past =
-        (header->flags & HEADER_ANY_REPLICA) && header->read_ts <= applied_ts(&replica->reader);
+    Timestamp needed_ts = header->synced_ts ? header->synced_ts : header->read_ts;
 
+    for (uint32_t i = 0;
+         header->synced_ts && i < CATCH_UP_POLLS && applied_ts(&replica->reader) < needed_ts; i++)
+        shard_sleep(SHARD_MS_NS);
+    bool is_past =
+        (header->flags & HEADER_ANY_REPLICA) && needed_ts <= applied_ts(&replica->reader);
     return is_past ? &replica->reader : &replica->participant;
 }
 
@@ -335,7 +340,7 @@ Replicas *replicas_new(ShardService *service)
     self->dir = files_absolute(
         self->scope, scope_printf(self->scope, "%.*s/" NODE_SETS_DIR, (int)data.len, data.ptr));
     for (SetId id = 0; id < SETS_MAX; id++) {
-        self->all[id].id = id;
+        self->all[id].id = self->all[id].participant.set = id;
         participant_init(&self->all[id].participant, service);
         participant_init(&self->all[id].reader, service);
         self->all[id].reader.is_reader = true;

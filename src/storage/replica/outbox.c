@@ -9,6 +9,7 @@
 #include "storage/write/writeset_int.h"
 
 #define QUEUE_BYTES_MAX ((size_t)2 << 20)
+#define HELD_BYTES_MAX  ((size_t)8 << 10)
 
 typedef struct OutboxChunk {
     struct OutboxChunk *next;
@@ -25,6 +26,7 @@ struct Outbox {
     Wal *wal;
     OutboxChunk *first, *last;
     size_t queued_bytes;
+    Timestamp held_ts; /* of the first queued commit, if all are held back; else 0 */
     DurableWaiter *waiters;
 };
 
@@ -46,6 +48,7 @@ void outbox_free(Outbox *outbox)
     if (!outbox)
         return;
     ASSERT(outbox->waiters == NULL);
+    outbox->held_ts = 0;
     while (outbox_take(outbox, false, &rest))
         strbuf_free(&rest);
     condition_free(&outbox->changed);
@@ -73,11 +76,26 @@ bool outbox_is_empty(Outbox *outbox)
     return is_empty;
 }
 
+static void release_locked(Outbox *outbox, Timestamp ts)
+{
+    if (outbox->held_ts == 0 || outbox->held_ts > ts)
+        return;
+    outbox->held_ts = 0;
+    outbox->consumer.ready(outbox->consumer.arg);
+}
+
+void outbox_release(Outbox *outbox)
+{
+    mutex_lock(&outbox->mutex);
+    release_locked(outbox, TIMESTAMP_MAX);
+    mutex_unlock(&outbox->mutex);
+}
+
 bool outbox_take(Outbox *outbox, bool only_full, StrBuf *out)
 {
     mutex_lock(&outbox->mutex);
     OutboxChunk *chunk = outbox->first;
-    if (chunk && only_full && !chunk->next)
+    if (chunk && (outbox->held_ts || (only_full && !chunk->next)))
         chunk = NULL;
     if (chunk) {
         outbox->first = chunk->next;
@@ -157,6 +175,7 @@ Timestamp outbox_confirmed_ts(const Outbox *outbox)
 bool outbox_on_confirmed(Outbox *outbox, DurableWaiter *waiter)
 {
     mutex_lock(&outbox->mutex);
+    release_locked(outbox, waiter->ts);
     bool confirmed = outbox_confirmed_ts(outbox) >= waiter->ts;
     bool closed = atomic_load(&outbox->closed);
     if (!confirmed && !closed) {
@@ -169,18 +188,29 @@ bool outbox_on_confirmed(Outbox *outbox, DurableWaiter *waiter)
     return confirmed;
 }
 
+typedef struct BlockedWaiter {
+    DurableWaiter waiter; /* first */
+    Event woken;
+} BlockedWaiter;
+
+static void unblock(DurableWaiter *waiter, Status status UNUSED)
+{
+    event_set(&((BlockedWaiter *)waiter)->woken);
+}
+
 Status outbox_wait_confirmed(Ctx *ctx, Outbox *outbox, Timestamp ts)
 {
-    mutex_lock(&outbox->mutex);
-    while (outbox_confirmed_ts(outbox) < ts && !atomic_load(&outbox->closed))
-        condition_wait(&outbox->changed, &outbox->mutex);
-    mutex_unlock(&outbox->mutex);
+    BlockedWaiter blocked = {.waiter = {.ts = ts, .wake = unblock}};
+
+    event_init(&blocked.woken);
+    if (!outbox_on_confirmed(outbox, &blocked.waiter))
+        event_wait(&blocked.woken);
     return outbox_confirmed_ts(outbox) >= ts ? OK : outbox_outcome_unknown(ctx);
 }
 
 // --- the producers ------------------------------------------------------------------------------
 
-static void enqueue(Outbox *outbox, const StreamRecord *record)
+static void enqueue(Outbox *outbox, const StreamRecord *record, bool is_lazy)
 {
     size_t bytes = STREAM_HEADER_BYTES + record->payload.len;
 
@@ -195,8 +225,11 @@ static void enqueue(Outbox *outbox, const StreamRecord *record)
     }
     stream_record_encode(&outbox->last->records, record);
     outbox->queued_bytes += bytes;
+    bool was_idle = was_empty || outbox->held_ts;
+    bool holds = was_idle && is_lazy && outbox->queued_bytes <= HELD_BYTES_MAX;
+    outbox->held_ts = !holds ? 0 : was_empty ? record->commit_ts : outbox->held_ts;
     mutex_unlock(&outbox->mutex);
-    if (was_empty)
+    if (was_idle && !holds)
         outbox->consumer.ready(outbox->consumer.arg);
 }
 
@@ -215,7 +248,7 @@ static Status enqueue_piece(Ctx *ctx, void *arg, const StreamRecord *record)
         condition_wait(&outbox->changed, &outbox->mutex);
     mutex_unlock(&outbox->mutex);
     TRY(check_open(ctx, outbox));
-    enqueue(outbox, record);
+    enqueue(outbox, record, false);
 done:
     return st;
 }
@@ -287,7 +320,7 @@ void shipment_commit_locked(Shipment *shipment, Timestamp commit_ts)
     shipment->last.kind = shipment->is_large ? STREAM_END : STREAM_COMMIT;
     shipment->last.commit_ts = commit_ts;
     shipment->committed = true;
-    enqueue(shipment->outbox, &shipment->last);
+    enqueue(shipment->outbox, &shipment->last, shipment->is_lazy && !shipment->is_large);
 }
 
 void shipment_end(Shipment *shipment, const Error *error)
@@ -295,7 +328,7 @@ void shipment_end(Shipment *shipment, const Error *error)
     Outbox *outbox = shipment->outbox;
 
     if (shipment->is_large && !shipment->committed)
-        enqueue(outbox, &(StreamRecord){.kind = STREAM_ABORT});
+        enqueue(outbox, &(StreamRecord){.kind = STREAM_ABORT}, false);
     if (shipment->is_large)
         mutex_unlock(&outbox->large_mutex);
     if (!shipment->committed && (error->status == E_DISK_FULL || error->status == E_IO))

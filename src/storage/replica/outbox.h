@@ -26,6 +26,9 @@ void outbox_free(Outbox *outbox);
 /* Replaces the contents of `out` by the oldest chunk of whole records; false: there is none. */
 bool outbox_take(Outbox *outbox, bool only_full, StrBuf *out);
 bool outbox_is_empty(Outbox *outbox);
+/* Small lazy commits are held back to share a chunk with the next commit, until one is awaited or
+   this is called. */
+void outbox_release(Outbox *outbox);
 /* Commits up to this one, which was taken, are durable. */
 void outbox_confirm(Outbox *outbox, Timestamp commit_ts);
 /* Nothing more will be confirmed: waiting commits get E_OUTCOME_UNKNOWN, later ones

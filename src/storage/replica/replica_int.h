@@ -26,6 +26,7 @@ void receiver_free(Receiver *receiver);
 typedef struct Shipment {
     Outbox *outbox;
     bool is_large;  /* it has begun a multi-record transaction */
+    bool is_lazy;   /* see outbox_release */
     bool committed; /* its last record is queued */
     StreamRecord last;
 } Shipment;

@@ -7,10 +7,21 @@
 
 #include "storage/storage.h"
 
+/* storage_commit never chooses a timestamp with this bit, so callers of storage_commit_at can have
+   unique ones. */
+#define TIMESTAMP_RESERVED_BIT ((Timestamp)1 << (TIMESTAMP_COUNTER_BITS - 1))
+
+/* The least timestamp from `ts` on without it. */
+static inline Timestamp timestamp_unreserved(Timestamp ts)
+{
+    return ts & TIMESTAMP_RESERVED_BIT ? (ts | (TIMESTAMP_RESERVED_BIT - 1)) + 1 : ts;
+}
+
 /* Later commits get timestamps above `ts`. Returns the newest commit so far, which is installed. */
 Timestamp storage_raise_clock(Storage *storage, Timestamp ts);
-/* As storage_commit. REQUIRES: `ts` is above all earlier commits, and no other is under way. */
-Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts);
+/* As storage_commit, but with `is_lazy` its replication can wait for the next commit.
+   REQUIRES: `ts` is above all earlier commits, and no other is under way. */
+Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts, bool is_lazy);
 
 /* Fills `out` with the last known sum over a relation's shards. Must not block. */
 typedef void (*ShardedSize)(void *arg, RelationId relation, StorageTiers *out);

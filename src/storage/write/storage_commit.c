@@ -7,6 +7,7 @@
 #include "storage/storage_core.h"
 
 #include "os/clock.h"
+#include "storage/sharded/shard_storage.h"
 #include "storage/write/load.h"
 #include "storage/write/writeset_int.h"
 
@@ -254,7 +255,7 @@ static Timestamp next_ts_locked(const Storage *storage)
 
     Timestamp floor_ts = MAX(storage->last_ts, storage->clock_ts);
 
-    return MAX(now, floor_ts + 1);
+    return timestamp_unreserved(MAX(now, floor_ts + 1));
 }
 
 /* It looks now and then at what is being written, but not while nothing is. */
@@ -414,9 +415,11 @@ Status storage_apply(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp commit
     return st;
 }
 
-Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts)
+Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts, bool is_lazy)
 {
-    Commit commit = {.ts = ts, .shipment.outbox = atomic_load(&storage->replication.outbox)};
+    Commit commit = {.ts = ts,
+                     .shipment.is_lazy = is_lazy,
+                     .shipment.outbox = atomic_load(&storage->replication.outbox)};
 
     ASSERT(!storage_is_replica(storage) && ts > storage_installed_ts(storage));
     return run_commit(ctx, storage, set, &(CommitHook){0}, &commit);

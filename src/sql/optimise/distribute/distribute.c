@@ -249,6 +249,8 @@ static void distribute_subqueries(void *arg, Expr **expr)
 
 Spread distribute_plan(Optimiser *o, Plan **slot)
 {
+    if ((*slot)->kind == PLAN_EXCHANGE)
+        return (Spread){0};
     if (is_large_scan(o, *slot))
         lift_filters(o, slot);
     Plan *plan = *slot;
@@ -268,6 +270,7 @@ Spread distribute_plan(Optimiser *o, Plan **slot)
 
 void distribute(Optimiser *o, Plan **slot)
 {
+    distribute_to_one_shard(o, slot);
     Spread spread = distribute_plan(o, slot);
 
     distribute_gather(o, slot, &spread);

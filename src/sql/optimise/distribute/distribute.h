@@ -19,6 +19,8 @@ typedef struct Spread {
 
 void distribute(Optimiser *o, Plan **slot);
 
+/* Puts a gather above as much of the plan as fits a fragment, if it all reads one shard. */
+void distribute_to_one_shard(Optimiser *o, Plan **slot);
 Spread distribute_plan(Optimiser *o, Plan **slot);
 void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread);
 /* Whether the node's own expressions can run on a data node. */
@@ -30,6 +32,8 @@ ExprList distribute_bound_key(Optimiser *o, const ScanPlan *scan);
 /* The column, also behind a cast that keeps its slot; 0: another expression. */
 ColumnId distribute_column(const Expr *expr);
 
+/* The values of the other side that the join requires of this scan's shard key; may be empty. */
+ExprList distribute_implied_key(Optimiser *o, const Plan *join, int side);
 Spread distribute_join(Optimiser *o, Plan *join);
 /* Replaces the aggregate by a partial one, a gather and a final one; false: it cannot be split. */
 bool distribute_split_aggregate(Optimiser *o, Plan **slot, const Spread *below);

@@ -57,6 +57,17 @@ static ExprList partners(Optimiser *o, const JoinPlan *join, int side, const Col
     return found.count == length ? found : (ExprList){0};
 }
 
+ExprList distribute_implied_key(Optimiser *o, const Plan *join, int side)
+{
+    Plan *scan = join->children[side];
+    Spread spread = scan->kind == PLAN_SCAN ? distribute_scan(o, scan) : (Spread){0};
+
+    if (!spread.keys.count || spread.pinned.count || is_preserved(join->join.type, side) ||
+        join->join.null_safe)
+        return (ExprList){0};
+    return partners(o, &join->join, side, spread.keys.data[0], spread.key_length);
+}
+
 /* True if each row of the spread is on the shard of `table` that these values belong to. */
 static bool lies_by(const Spread *spread, const Table *table, const ExprList *values)
 {
