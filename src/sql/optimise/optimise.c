@@ -363,7 +363,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
                                  statement->table_modes[i] > TABLE_ROW_SHARE))
             o.distributed = u64map_new(scope);
     }
-    if (o.distributed && env->planner.fragment_rows >= 0)
+    if (o.distributed && env->planner.fragment_rows >= 0 && !paths_are_off(&o))
         distribute(&o, &statement->plan);
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
     unread_mark_columns(scope, statement->plan);
