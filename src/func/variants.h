@@ -48,6 +48,7 @@ enum {
     SESSION_SERVER_ADDRESS,
     SESSION_QUERY,
     SESSION_CALL_DATA,
+    SESSION_METRICS,
     SESSION_CURSOR_KEY
 };
 /* pg_trgm: bits. */

@@ -77,6 +77,7 @@ Status config_load(Ctx *ctx, const Settings *settings, Config **out)
     config->settings = settings_copy(settings);
     config->log_min_duration_ms = settings_int(settings, SETTING_LOG_MIN_DURATION_STATEMENT);
     config->authentication_ms = settings_int(settings, SETTING_AUTHENTICATION_TIMEOUT);
+    config->tracks_metrics = settings_bool(settings, SETTING_TRACK_METRICS);
     TRY(load_hba(ctx, config));
     TRY(load_tls(ctx, config));
     *out = config;

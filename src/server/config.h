@@ -18,6 +18,7 @@ typedef struct Config {
     TlsContext *tls;             /* NULL: none */
     int64_t log_min_duration_ms; /* -1: none is logged */
     int64_t authentication_ms;
+    bool tracks_metrics;
 } Config;
 
 /* Reads the files that the settings name. E_CONFIG_FILE and the like: nothing has changed. */

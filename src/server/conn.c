@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/socket.h"
+#include "server/inner/inner.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
 
@@ -124,6 +125,7 @@ static void close_now(Conn *conn)
 {
     ASSERT(!conn->is_closing && !is_busy(conn));
     conn->is_closing = true;
+    inner_detach(conn);
     end_tls(conn);
     if (conn->session)
         log_end(conn);
@@ -140,6 +142,7 @@ void conn_lose(Conn *conn)
     if (conn->is_closing)
         return;
     conn->is_lost = true;
+    inner_detach(conn);
     conn->wants_close = true;
     mutex_lock(&conn->mutex);
     conn->gone = true;
@@ -173,13 +176,11 @@ static void count_unsent(Conn *conn)
 
 static void pause_or_resume(Conn *conn);
 
-static void after_write(uv_write_t *request, int status)
+void conn_sent(Conn *conn, bool succeeded)
 {
-    Conn *conn = request->data;
-
     conn->is_sending = false;
     give_back(&conn->sending);
-    if (status < 0) {
+    if (!succeeded) {
         conn_lose(conn);
         return;
     }
@@ -191,6 +192,11 @@ static void after_write(uv_write_t *request, int status)
         conn_process(conn);
     if (!conn->is_closing)
         pause_or_resume(conn);
+}
+
+static void after_write(uv_write_t *request, int status)
+{
+    conn_sent(request->data, status >= 0);
 }
 
 /* Encrypts `sending`. What TLS itself had to say goes first. */
@@ -227,6 +233,11 @@ static bool gather(Conn *conn)
 void conn_flush(Conn *conn)
 {
     while (!conn->is_closing && !conn->is_sending && gather(conn)) {
+        if (conn->inner) {
+            conn->is_sending = true;
+            conn->inner->wake(conn->inner);
+            return;
+        }
         uv_buf_t buf = uv_buf_init(conn->sending.ptr, (unsigned)conn->sending.len);
         int sent = conn->is_lost ? (int)buf.len : uv_try_write(&conn->stream, &buf, 1);
         if (sent == (int)conn->sending.len) {
@@ -351,6 +362,17 @@ static void serve(Conn *conn)
     conn_process(conn);
 }
 
+void conn_received(Conn *conn)
+{
+    if (conn->in_at) {
+        conn->in.len -= conn->in_at;
+        memmove(conn->in.ptr, conn->in.ptr + conn->in_at, conn->in.len);
+        conn->in_at = 0;
+    }
+    conn->loop->served = NULL; /* one inner connection may stand for many clients */
+    serve(conn);
+}
+
 static void after_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
 {
     Conn *conn = stream->data;
@@ -390,7 +412,7 @@ static void pause_or_resume(Conn *conn)
     bool waits = is_busy(conn) || conn_is_clogged(conn) || (conn->route && route_is_waiting(conn));
     bool full = waits && conn->in.len - conn->in_at > INPUT_BYTES_MAX;
 
-    if (conn->at_eof)
+    if (conn->at_eof || !uv_is_readable(&conn->stream))
         return;
     if (full && conn->is_reading) {
         uv_read_stop(&conn->stream);
@@ -448,6 +470,8 @@ static int open_stream(Conn *conn, int fd)
         return uv_pipe_open(&conn->pipe, fd);
     }
     uv_tcp_init(uv, &conn->tcp);
+    if (fd == CONN_NO_SOCKET)
+        return 0;
     int failed = uv_tcp_open(&conn->tcp, fd);
     if (!failed) {
         uv_tcp_nodelay(&conn->tcp, 1);

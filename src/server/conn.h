@@ -12,6 +12,7 @@
 
 #define PARAMS_MAX        65535
 #define ADDRESS_BYTES_MAX 64
+#define CONN_NO_SOCKET    (-1)
 /* One read of a socket takes no more. */
 #define READ_BYTES_MAX    ((size_t)256 << 10)
 
@@ -57,7 +58,9 @@ struct Conn {
     };
     uv_timer_t timer;
     Config *config;
-    bool is_call; /* the running query stands for a FunctionCall message */
+    InnerClient *inner; /* instead of a socket; NULL once it has left */
+    int64_t query_ns;   /* when the query or pipeline began, for the metrics; 0: none runs */
+    bool is_call;       /* the running query stands for a FunctionCall message */
     int16_t call_format;
     StrBuf call_data; /* its bytea argument, which would be slow to parse as a literal */
     char client[ADDRESS_BYTES_MAX]; /* its address; empty: a Unix socket */
@@ -123,6 +126,9 @@ struct Conn {
 
 /* conn.c: bytes. Takes over a connected socket; NULL if it could not be set up (it is closed). */
 Conn *conn_open(Loop *loop, int fd, bool is_pipe);
+/* For inner clients: `in` has grown; `sending` has been taken. */
+void conn_received(Conn *conn);
+void conn_sent(Conn *conn, bool succeeded);
 /* After the loop was woken for it. */
 void conn_woken(Conn *conn);
 /* Handles input after something other than input has let it go on. */

@@ -5,6 +5,7 @@
 // does. Loop's thread.
 #include "os/socket.h"
 #include "server/conn.h"
+#include "server/inner/inner.h"
 #include "server/log.h"
 #include "server/scram.h"
 
@@ -68,6 +69,11 @@ static HbaRule rule_by_setting(const Conn *conn, const struct sockaddr *address)
     return (HbaRule){.method = local && trusted ? HBA_TRUST : HBA_SCRAM};
 }
 
+static bool is_encrypted(const Conn *conn)
+{
+    return conn->tls || (conn->inner && conn->inner->origin.tls_version);
+}
+
 static HbaRule find_rule(Conn *conn, Str user, Str database)
 {
     struct sockaddr_storage storage;
@@ -77,12 +83,14 @@ static HbaRule find_rule(Conn *conn, Str user, Str database)
 
     if (conn->is_pipe)
         address = NULL;
+    else if (conn->inner)
+        address = (const struct sockaddr *)&conn->inner->origin.address;
     else if (uv_tcp_getpeername(&conn->tcp, (struct sockaddr *)&storage, &length) != 0)
         return (HbaRule){.method = HBA_REJECT}; /* it has gone */
     if (conn->config->hba == NULL)
         return rule_by_setting(conn, address);
     return hba_find(conn->config->hba, &(HbaClient){.address = address,
-                                                    .encrypted = conn->tls != NULL,
+                                                    .encrypted = is_encrypted(conn),
                                                     .replication = conn->is_replication,
                                                     .database = database,
                                                     .user = user,
@@ -98,7 +106,7 @@ static Status refuse(Ctx *ctx, const Conn *conn, HbaMethod method, Str user, Str
             ? "pg_hba.conf rejects connection for host \"%s\", user \"%.*s\", database \"%.*s\", %s"
             : "no pg_hba.conf entry for host \"%s\", user \"%.*s\", database \"%.*s\", %s",
         conn->is_pipe ? "[local]" : conn->client, (int)user.len, user.ptr, (int)database.len,
-        database.ptr, conn->tls ? "SSL encryption" : "no encryption");
+        database.ptr, is_encrypted(conn) ? "SSL encryption" : "no encryption");
 }
 
 static Status check_certificate(Ctx *ctx, const Conn *conn, const Auth *auth)
@@ -235,9 +243,11 @@ Status conn_auth_begin(Ctx *ctx, Conn *conn, Str user, Str database, bool *done)
     auth->user = str_copy(scope, user);
     auth->rule = find_rule(conn, user, database);
     HbaMethod method = auth->rule.method;
-    *done = method != HBA_SCRAM;
+    *done = method != HBA_SCRAM || conn->inner;
     if (method == HBA_NONE || method == HBA_REJECT)
         TRY(refuse(ctx, conn, method, user, database));
+    if (conn->inner)
+        return conn->inner->authenticate(ctx, conn->inner, auth->rule);
     if (auth->rule.client_cert || auth->rule.verify_ca)
         TRY(check_certificate(ctx, conn, auth));
     if (method == HBA_PEER)
@@ -267,5 +277,7 @@ const char *conn_auth_method(const Conn *conn)
                                         [HBA_CERT] = "cert",
                                         [HBA_PEER] = "peer"};
 
+    if (conn->inner)
+        return "http";
     return conn->auth ? names[conn->auth->rule.method] : "";
 }

@@ -72,6 +72,8 @@ static void send_error(Conn *conn)
     bool fatal =
         ctx->error.status == E_ADMIN_SHUTDOWN || ctx->error.status == E_TRANSACTION_TIMEOUT;
 
+    metrics_add(conn->loop, METRIC_ERRORS, 1);
+    metrics_add(conn->loop, METRIC_CONFLICTS, strncmp(error_code(&ctx->error), "40", 2) == 0);
     conn_log_error(conn, fatal ? LOG_LEVEL_FATAL : LOG_LEVEL_ERROR, &ctx->error,
                    session_statement(conn->session));
     size_t start = conn->out.len;
@@ -112,6 +114,9 @@ static void send_ready(Conn *conn)
     if (status == 'I')
         conn_formats_drop_named(conn);
     conn->idle_ns = clock_mono_ns();
+    if (conn->query_ns)
+        metrics_note_query(conn->loop, conn->idle_ns - conn->query_ns);
+    conn->query_ns = 0;
 }
 
 void conn_fail_request(Conn *conn, Ctx *ctx, bool is_complete)
@@ -130,6 +135,8 @@ static void begin_statement(Conn *conn, Str text)
 {
     int64_t slow_ms = conn->config->log_min_duration_ms;
 
+    if (conn->query_ns == 0 && conn->config->tracks_metrics)
+        conn->query_ns = clock_mono_ns();
     session_keep_slow_plans(conn->session, slow_ms < 0 ? INT64_MAX : slow_ms * 1000000);
     if (slow_ms < 0)
         return;
@@ -547,6 +554,8 @@ static bool process_one(Conn *conn)
     Str payload;
     Gate gate = conn->route ? route_gate(conn) : GATE_PASS;
 
+    if (conn->phase == CONN_RELAYED) /* the leader counts it */
+        conn->query_ns = 0;
     if (gate != GATE_PASS)
         return gate == GATE_AGAIN;
     switch (conn->phase) {

@@ -5,6 +5,7 @@
 // chapter 55.2.1 and 55.2.7. Loop's thread.
 #include "os/clock.h"
 #include "server/conn.h"
+#include "server/inner/inner.h"
 #include "server/replication/protocol.h"
 #include "server/route/route.h"
 #include "session/monitor/replication.h"
@@ -179,6 +180,10 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database)
         .wake_arg = conn,
     };
 
+    if (conn->inner) {
+        options.tls_version = conn->inner->origin.tls_version;
+        options.tls_cipher = conn->inner->origin.tls_cipher;
+    }
     if (atomic_load(&server->stopping))
         return error_raise(ctx, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
     TRY(session_open(ctx, server->node, &options, &conn->session));

@@ -79,6 +79,14 @@ static Status parse_address(Ctx *ctx, Str text, struct sockaddr_storage *out)
     return error_raise(ctx, E_CONFIG_FILE, "invalid listen address \"%s\"", host);
 }
 
+Status server_parse_address(Ctx *ctx, Str text, struct sockaddr_storage *out, bool *loopback)
+{
+    Status st = parse_address(ctx, text, out);
+
+    *loopback = st == OK && is_loopback(out);
+    return st;
+}
+
 static int port_of(const struct sockaddr_storage *address)
 {
     return ntohs(((const struct sockaddr_in *)address)->sin_port);

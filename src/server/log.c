@@ -17,11 +17,14 @@
 /* Of a statement's text. */
 #define STATEMENT_BYTES_MAX ((size_t)8 << 10)
 
+/* The choices of log_format. */
+enum { FORMAT_TEXT, FORMAT_JSON, FORMAT_ECS };
+
 struct Log {
     void (*write)(void *arg, Str line);
     void *arg;
     _Atomic int level;
-    _Atomic bool json;
+    _Atomic int format;
     Mutex mutex; /* guards the file */
     File *file;
     uint64_t at;
@@ -59,7 +62,7 @@ Status log_configure(Ctx *ctx, Log *log, const Settings *settings)
         TRY(file_size(ctx, file, &at));
     }
     atomic_store(&log->level, (int)settings_int(settings, SETTING_LOG_MIN_MESSAGES));
-    atomic_store(&log->json, settings_int(settings, SETTING_LOG_FORMAT) == 1);
+    atomic_store(&log->format, (int)settings_int(settings, SETTING_LOG_FORMAT));
     mutex_lock(&log->mutex);
     File *old = log->file;
     log->file = file;
@@ -78,16 +81,22 @@ bool log_wants(const Log *log, LogLevel level)
 
 // --- lines --------------------------------------------------------------------------------------
 
-static void append_time(StrBuf *out)
+static void append_time_as(StrBuf *out, char separator, const char *zone)
 {
     int64_t now_us = clock_wall_us() - EPOCH_2000_US;
     char text[40];
     DateTime t;
 
     timestamp_split(now_us, &t);
-    snprintf(text, sizeof text, "%04d-%02d-%02d %02d:%02d:%02d.%03d UTC", (int)t.year, (int)t.month,
-             (int)t.day, (int)t.hour, (int)t.minute, (int)t.second, (int)(t.us / 1000));
+    snprintf(text, sizeof text, "%04d-%02d-%02d%c%02d:%02d:%02d.%03d%s", (int)t.year, (int)t.month,
+             (int)t.day, separator, (int)t.hour, (int)t.minute, (int)t.second, (int)(t.us / 1000),
+             zone);
     strbuf_append_c(out, text);
+}
+
+static void append_time(StrBuf *out)
+{
+    append_time_as(out, ' ', " UTC");
 }
 
 /* A record is one line: what would end it is a blank. */
@@ -167,6 +176,30 @@ static void append_json(StrBuf *out, const LogRecord *record)
     strbuf_append_char(out, '}');
 }
 
+/* What the Elastic Common Schema has no field for goes under "dbaspot". */
+static void append_ecs(StrBuf *out, const LogRecord *record)
+{
+    strbuf_append_c(out, "{\"@timestamp\":\"");
+    append_time_as(out, 'T', "Z\"");
+    append_field(
+        out, "log.level",
+        str_from(level_names[record->level == LOG_LEVEL_LOG ? LOG_LEVEL_INFO : record->level]));
+    append_field(out, "ecs.version", STR("8.11.0"));
+    append_field(out, "service.name", STR("dbaspot"));
+    append_field(out, "message", str_from(record->message));
+    append_field(out, "user.name", record->user);
+    append_field(out, "client.address", record->client);
+    append_field(out, "error.code", str_from(record->sqlstate));
+    if (record->pid)
+        strbuf_printf(out, ",\"dbaspot.pid\":%d", record->pid);
+    append_field(out, "dbaspot.database", record->database);
+    append_field(out, "dbaspot.detail", str_from(record->detail));
+    append_field(out, "dbaspot.hint", str_from(record->hint));
+    append_field(out, "dbaspot.statement", record->statement);
+    append_field(out, "dbaspot.plan", record->plan);
+    strbuf_append_char(out, '}');
+}
+
 /* A file that cannot be written has nobody to be told to: the line is lost. */
 static void write_line(Log *log, Str line)
 {
@@ -196,7 +229,10 @@ void log_write(Log *log, const LogRecord *record)
     if (!str_utf8_valid(copy.statement, &bad_at))
         copy.statement.len = bad_at;
     strbuf_init(&line);
-    if (atomic_load(&log->json))
+    int format = atomic_load(&log->format);
+    if (format == FORMAT_ECS)
+        append_ecs(&line, &copy);
+    else if (format == FORMAT_JSON)
         append_json(&line, &copy);
     else
         append_text(&line, &copy);

@@ -10,6 +10,7 @@
 #include "os/waker.h"
 #include "server/config.h"
 #include "server/log.h"
+#include "server/metrics/metrics.h"
 #include "server/server.h"
 #include "session/session.h"
 
@@ -23,6 +24,7 @@ typedef struct Loop Loop;
 typedef struct Server Server;
 typedef struct BindParams BindParams;
 typedef struct ConnRoute ConnRoute;
+typedef struct InnerClient InnerClient;
 typedef struct LoopCluster LoopCluster;
 typedef struct ServerCluster ServerCluster;
 
@@ -52,6 +54,9 @@ struct Loop {
     bool has_node;             /* it may use server->node, which a cluster replaces at times */
     uint32_t sessions_count;
     LoopCluster *cluster; /* NULL: a lone server */
+    void *front_end;
+    uint32_t holds; /* handles of the front end that must close before the loop ends */
+    LoopMetrics metrics;
 };
 
 typedef struct Listener {
@@ -92,6 +97,10 @@ struct Server {
     Mutex cancel_mutex;
     Conn *cancellable; /* linked by next_cancellable */
     _Atomic bool stopping;
+    void *front_end;
+    MetricHistory *history;
+    int64_t started_s;        /* Unix time, like the next */
+    _Atomic int64_t backup_s; /* when the last backup began */
 };
 
 /* server.c. Any thread. */
@@ -119,6 +128,8 @@ void server_give_socket(Server *server, int fd);
 
 /* listen.c: opens what the settings ask for on the first loop. E_CONFIG_FILE, E_IO. */
 Status server_listen(Ctx *ctx, Server *server);
+/* ADDR:PORT, as in the setting `listen`. */
+Status server_parse_address(Ctx *ctx, Str text, struct sockaddr_storage *out, bool *loopback);
 
 /* Who has been served so often in a row has the loop for himself. */
 #define ALONE_TIMES 16

@@ -11,6 +11,7 @@
 #include "os/random.h"
 #include "os/sysinfo.h"
 #include "server/conn.h"
+#include "server/inner/inner.h"
 #include "server/replication/services.h"
 #include "server/route/route.h"
 
@@ -259,7 +260,7 @@ static void take_socket(Loop *loop, int fd)
 
 void loop_stop_if_empty(Loop *loop)
 {
-    if (loop->stopping && loop->conns == NULL)
+    if (loop->stopping && loop->conns == NULL && loop->holds == 0)
         uv_stop(&loop->uv);
 }
 
@@ -271,6 +272,8 @@ static void begin_stopping(Loop *loop)
         next = conn->next;
         conn_shutdown(conn);
     }
+    if (loop->front_end)
+        loop->server->options->front_end->stop(loop);
     loop_stop_if_empty(loop);
 }
 
@@ -444,6 +447,9 @@ static Status serve(Ctx *ctx, Server *server)
         signals[i].data = server;
         uv_signal_start(&signals[i], on_signal, numbers[i]);
     }
+    if (server->options->front_end)
+        TRY(server->options->front_end->open(ctx, server));
+    metric_history_start(server->history, &server->loops[0]);
     TRY(server_listen(ctx, server));
     if (is_clustered(server))
         TRY(server_cluster_open(ctx, server));
@@ -460,6 +466,8 @@ done:
     }
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_close(&server->loops[i]); /* while the signals' handles still exist */
+    if (server->front_end)
+        server->options->front_end->release(server);
     return st;
 }
 
@@ -478,6 +486,11 @@ static void set_limits(Server *server)
                    server->sockets_max, (unsigned long long)files);
 }
 
+static void write_metrics(void *arg, int32_t seconds, StrBuf *out)
+{
+    metric_history_write(((Server *)arg)->history, seconds, out);
+}
+
 Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl cluster)
 {
     NodeControl control = {
@@ -485,6 +498,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .reload = reload_from_sql,
         .rotate_log = reload_from_sql, /* which opens the log anew */
         .stop = stop_connection,
+        .metrics = write_metrics,
         .cluster = cluster,
     };
 
@@ -568,6 +582,8 @@ Status server_run(Ctx *ctx, const ServerOptions *options)
     server->options = options;
     server->settings = options->settings;
     server->log = log_new(options->log, options->arg);
+    server->history = metric_history_new();
+    server->started_s = clock_wall_us() / 1000000;
     atomic_store(&server->next_pid, 1000);
     mutex_init(&server->quiesce_mutex);
     mutex_init(&server->cancel_mutex);
@@ -584,6 +600,7 @@ done:
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_free(&server->loops[i]);
     config_unref(server->config);
+    metric_history_free(server->history);
     log_free(server->log);
     mutex_free(&server->config_mutex);
     mutex_free(&server->cancel_mutex);

@@ -7,6 +7,8 @@
 
 #include "node/node.h"
 
+typedef struct ServerFrontEnd ServerFrontEnd;
+
 typedef struct ServerOptions {
     const Settings *settings;
     /* Gets the log's lines while the settings name no file. */
@@ -15,6 +17,7 @@ typedef struct ServerOptions {
        never change. */
     Status (*reload)(void *arg, Ctx *ctx, Settings **out);
     void *arg;
+    const ServerFrontEnd *front_end; /* see inner/inner.h; may be NULL */
 } ServerOptions;
 
 /* Opens the node, serves, closes the node. Errors before serving are returned. */

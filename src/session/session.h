@@ -50,6 +50,8 @@ typedef struct NodeControl {
     bool (*rotate_log)(void *arg);
     /* A connection by its backend_pid: its statement, or all of it. */
     bool (*stop)(void *arg, int32_t pid, bool terminate);
+    /* Appends the recent metrics as a JSON object. */
+    void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
     ClusterControl cluster;
 } NodeControl;
 /* Before the first session is opened. */

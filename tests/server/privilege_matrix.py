@@ -70,7 +70,7 @@ STATEMENTS = {
         *each("SELECT FROM {} WHERE false", "s.t", "pg_authid", "pg_shadow"),
         *each("SELECT {} IS NULL", "nextval('s.q')", "setval('s.q', 5)", "'s.t'::regclass",
               "pg_sequence_last_value('s.q')", "'a'::s.e", "1::s.d", "(SELECT n FROM s.t)",
-              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')",
+              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')", "dbaspot_metrics(1)",
               "to_regclass('s.t')", "'s.e'::regtype", "pg_get_serial_sequence('s.serial', 'id')"),
         *each("SELECT has_table_privilege('s.t', '{}')", "SELECT", "UPDATE WITH GRANT OPTION"),
         "SELECT has_schema_privilege('s', 'CREATE'), has_database_privilege('db', 'CREATE')",

@@ -86,6 +86,8 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
         TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[0]), 0, &held_ts));
     TRY(shard_backup_open(ctx, sender->checkpoint, shards, sender->storage, &sender->parts));
     sender->source = sender->parts.data[0];
+    if (args[0] == 0)
+        atomic_store(&sender->conn->loop->server->backup_s, clock_wall_us() / 1000000);
     TRY(run_part(ctx, sender, &(uint64_t){0}));
 done:
     return st;

@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "func/datum_kernel.h"
 #include "os/file.h"
+#include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "session/session_cursor.h"
 #include "storage/export/retention.h"
@@ -127,6 +128,16 @@ done:
     return st;
 }
 
+static Status metrics(Session *session, FuncCall *call, int32_t seconds, Datum *out)
+{
+    if (!acl_has_role(session->catalog, session->role, ROLE_MONITOR))
+        return error_raise(call->ctx, E_INSUFFICIENT_PRIVILEGE,
+                           "permission denied for function dbaspot_metrics");
+    if (session->request.on_loop)
+        return STATUS_TO_POOL;
+    return kernel_return(cluster_activity_metrics(call->scope, session->node, seconds), out);
+}
+
 Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
 {
     Session *session = call->session->session;
@@ -142,6 +153,7 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
         return session->options.call_data && session->options.call_data->len
                    ? kernel_return(strbuf_str(session->options.call_data), out)
                    : kernel_return_null(out);
+    case SESSION_METRICS: return metrics(session, call, arg[0].int32, out);
     case SESSION_CURSOR_KEY: return cursor_key(session, call, arg, out);
     default: return large_call(session, call, arg, out);
     }

@@ -9,7 +9,8 @@
 #include "txn/lock.h"
 #include "txn/remote.h"
 
-typedef enum Question { ASK_ROWS = 1, ASK_CANCEL = 2, ASK_TERMINATE = 3 } Question;
+/* ASK_METRICS has negated seconds in place of a pid, so that no version takes them for one. */
+typedef enum Question { ASK_ROWS = 1, ASK_CANCEL = 2, ASK_TERMINATE = 3, ASK_METRICS = 4 } Question;
 
 static const bool is_text[COLUMNS_COUNT] = {
     [COLUMN_APPLICATION] = true, [COLUMN_STATE] = true,      [COLUMN_QUERY] = true,
@@ -29,6 +30,11 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
     uint32_t count = 0;
     Datum *values = NULL;
 
+    if (question == ASK_METRICS && node->control.metrics && pid > INT32_MIN) {
+        strbuf_append_char(answer, ',');
+        node->control.metrics(node->control.arg, -pid, answer);
+        return;
+    }
     if (question == ASK_ROWS)
         values = activity_list_rows(scope, node->activity, &(Datum){.is_null = !pid, .int32 = pid},
                                     &count);
@@ -161,4 +167,18 @@ Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminat
 done:
     scope_close(scope);
     return st;
+}
+
+Str cluster_activity_metrics(Scope *scope, Node *node, int32_t seconds)
+{
+    StrBuf *json = scope_new(scope, StrBuf);
+
+    strbuf_init_in(json, scope);
+    strbuf_append_char(json, '[');
+    if (node->control.metrics) {
+        node->control.metrics(node->control.arg, seconds, json);
+        strbuf_append_str(json, ask(scope, node, ASK_METRICS, -MAX(seconds, 1)));
+    }
+    strbuf_append_char(json, ']');
+    return strbuf_str(json);
 }

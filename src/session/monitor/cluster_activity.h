@@ -18,5 +18,7 @@ Status cluster_activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum 
 Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate, bool *found);
 /* On a follower. */
 void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBuf *answer);
+/* dbaspot_metrics(): a JSON array with this node and, on the leader, the live followers. */
+Str cluster_activity_metrics(Scope *scope, Node *node, int32_t seconds);
 
 #endif

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The server's metrics (metrics.def) and their history. Each loop counts in memory of its own,
+// without locked instructions; everything else is read when a sample is taken.
+#ifndef DBASPOT_SERVER_METRICS_METRICS_H
+#define DBASPOT_SERVER_METRICS_METRICS_H
+
+#include "base/str.h"
+
+#include <stdatomic.h>
+
+/* Upper bounds double from 16 us to 67 s; the last bucket has none. */
+#define LATENCY_BUCKETS  24
+#define LATENCY_FIRST_NS 16000
+
+typedef enum MetricId {
+#define METRIC(id, name, kind, source, help) id,
+#include "server/metrics/metrics.def"
+#undef METRIC
+    METRICS_COUNT
+} MetricId;
+
+typedef struct MetricInfo {
+    const char *name, *help;
+    enum { METRIC_KIND_COUNTER, METRIC_KIND_GAUGE } kind;
+} MetricInfo;
+
+extern const MetricInfo metric_infos[METRICS_COUNT];
+
+/* Written by one loop, read by any. */
+typedef struct LoopMetrics {
+    _Atomic int64_t values[METRICS_COUNT];
+    _Atomic int64_t latency[LATENCY_BUCKETS], latency_ns;
+} LoopMetrics;
+
+typedef struct MetricSample {
+    double time_s; /* Unix time */
+    uint32_t node; /* 0 outside a cluster */
+    double values[METRICS_COUNT];
+    int64_t latency[LATENCY_BUCKETS], latency_ns;
+} MetricSample;
+
+typedef struct Loop Loop;
+typedef struct MetricHistory MetricHistory;
+
+/* These run on the loop's thread. */
+void metrics_add(Loop *loop, MetricId id, int64_t amount);
+void metrics_note_query(Loop *loop, int64_t ns);
+void metrics_sample(Loop *loop, MetricSample *out);
+/* Appends Prometheus's text format. */
+void metrics_expose(Loop *loop, StrBuf *out);
+/* Why the node cannot run statements; NULL if it can. */
+const char *metrics_unready_reason(const Loop *loop);
+
+MetricHistory *metric_history_new(void);
+/* Samples until the loop closes its handles. */
+void metric_history_start(MetricHistory *history, Loop *loop);
+void metric_history_free(MetricHistory *history);
+/* Appends a JSON object with an array per metric; counters become rates. Any thread. */
+void metric_history_write(MetricHistory *history, int32_t seconds, StrBuf *out);
+
+#endif
