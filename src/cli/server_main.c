@@ -4,6 +4,7 @@
 // again, with the files that it names, when the server is asked to reload.
 // One thread, from start to end.
 #include "cli/cli.h"
+#include "http/http.h"
 #include "server/server.h"
 
 #include <signal.h>
@@ -85,9 +86,11 @@ int server_main(int argc, char **argv)
     }
     TRY(read_settings(&ctx, &command, settings));
     signal(SIGPIPE, SIG_IGN); /* a client that has gone is an error of a write */
-    TRY(server_run(&ctx,
-                   &(ServerOptions){
-                       .settings = settings, .log = log_line, .reload = reload, .arg = &command}));
+    TRY(server_run(&ctx, &(ServerOptions){.settings = settings,
+                                          .log = log_line,
+                                          .reload = reload,
+                                          .arg = &command,
+                                          .front_end = &http_front_end}));
 done:
     if (st != OK)
         code = cli_fail(&ctx);

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// node dashboard/build.mjs OUTPUT.c VERSION
+// Bundles the dashboard, and writes it with the OpenAPI document as the table of src/http/assets.h.
+import { createHash } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { parse } from "yaml";
+
+const [output, version] = process.argv.slice(2);
+
+const openapi = parse(readFileSync("src/http/openapi.yaml", "utf8"), { merge: true, maxAliasCount: -1 });
+openapi.info.version = version;
+
+const assets = [
+  ["/v1/openapi.json", "application/json", JSON.stringify(openapi)],
+];
+
+function row([path, mediaType, content]) {
+  const bytes = Buffer.from(content);
+  const etag = createHash("sha256").update(bytes).digest("hex").slice(0, 16);
+  const literal = bytes
+    .toString("latin1")
+    .replace(/[^ -~]|["\\?]/g, (byte) => "\\" + byte.charCodeAt(0).toString(8).padStart(3, "0"));
+  return `{"${path}", "${mediaType}", "\\"${etag}\\"", "${literal}", ${bytes.length}},\n`;
+}
+
+writeFileSync(output, `#include "http/assets.h"\nconst HttpAsset http_assets[] = {\n${assets.map(row).join("")}{0}};\n`);

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The REST routes. A handler either fails, responds, or starts the call's query, whose result
+// becomes the response. The loop's thread.
+#ifndef DBASPOT_HTTP_API_API_H
+#define DBASPOT_HTTP_API_API_H
+
+#include "http/query/fields.h"
+#include "http/response.h"
+
+typedef struct ApiCall ApiCall;
+
+/* Lives in the request's scope. */
+struct ApiCall {
+    Query query;
+    QueryEvents events;
+    HttpConnection *connection;
+    Str segment; /* the variable part of the path */
+    int status;  /* on success */
+    bool is_streaming;
+    /* Optional: runs before the response, and may replace the output or set the failure. */
+    void (*finish)(ApiCall *call);
+    void *state; /* the handler's */
+};
+
+/* call.c */
+ApiCall *api_call_new(HttpConnection *connection, Str segment);
+/* Reads the body, and applies the members that choose the session and the format. */
+Status api_read_body(Ctx *ctx, ApiCall *call, uint32_t required, uint32_t optional, Fields *out);
+/* A body with one statement, which is added to the query. */
+Status api_read_statement(Ctx *ctx, ApiCall *call, uint32_t optional);
+void api_negotiate_format(ApiCall *call);
+void api_run(ApiCall *call);
+/* The query's output, emptied. */
+StrBuf *api_replace_output(ApiCall *call);
+
+/* sql.c */
+Status api_sql(Ctx *ctx, ApiCall *call);
+Status api_batch(Ctx *ctx, ApiCall *call);
+
+/* login.c */
+Status api_login(Ctx *ctx, ApiCall *call);
+Status api_logout(Ctx *ctx, ApiCall *call);
+
+/* transactions.c */
+Status api_begin(Ctx *ctx, ApiCall *call);
+Status api_continue(Ctx *ctx, ApiCall *call);
+Status api_commit(Ctx *ctx, ApiCall *call);
+Status api_rollback(Ctx *ctx, ApiCall *call);
+void api_expire_transactions(HttpLoop *loop);
+
+/* rows.c */
+Status api_select_rows(Ctx *ctx, ApiCall *call);
+Status api_insert_rows(Ctx *ctx, ApiCall *call);
+Status api_update_rows(Ctx *ctx, ApiCall *call);
+Status api_delete_rows(Ctx *ctx, ApiCall *call);
+
+#endif

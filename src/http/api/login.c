@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A login opens a session with the password, so it passes every check that a wire client's does.
+// A logout records the token's id with its role, which replicates like any DDL. See api.h.
+#include "http/api/api.h"
+
+#define PASSWORD_BYTES_MAX 1024
+
+static void put_token(ApiCall *call)
+{
+    if (call->query.failure == NULL)
+        strbuf_printf(api_replace_output(call), "{\"token\":\"%s\",\"expires_at\":%lld}\n",
+                      call->query.access.token.ptr, (long long)call->query.lease.until_s);
+}
+
+Status api_login(Ctx *ctx, ApiCall *call)
+{
+    Status st = OK;
+    Access *access = &call->query.access;
+    Fields fields;
+
+    TRY(api_read_body(ctx, call, WITH(USER) | WITH(PASSWORD), WITH(DATABASE), &fields));
+    access->user = fields.text[FIELD_USER];
+    access->password = fields.text[FIELD_PASSWORD];
+    if (access->password.len > PASSWORD_BYTES_MAX)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "a password has at most %d bytes", PASSWORD_BYTES_MAX);
+    if (access->database.len == 0)
+        access->database = STR("postgres");
+    call->finish = put_token;
+    api_run(call);
+done:
+    return st;
+}
+
+static void put_nothing(ApiCall *call)
+{
+    strbuf_append_c(api_replace_output(call), "{}\n");
+}
+
+Status api_logout(Ctx *ctx, ApiCall *call)
+{
+    Status st = OK;
+    Query *query = &call->query;
+    Token token;
+
+    TRY(token_parse(ctx, query->scope, query->access.token, &token));
+    query->is_script = true; /* the role's defaults may make it read-only, or another role */
+    query_add(query, str_from(scope_printf(
+                         query->scope,
+                         "BEGIN READ WRITE; SET LOCAL ROLE NONE; ALTER ROLE SESSION_USER "
+                         "SET dbaspot.revoke_token = '%.*s'; COMMIT",
+                         (int)token.id.len, token.id.ptr)));
+    call->finish = put_nothing;
+    api_run(call);
+done:
+    return st;
+}

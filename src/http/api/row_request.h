@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The URL of a row route as pieces of SQL. Names are always quoted and values are always
+// parameters, so no text of the client's is ever parsed as SQL. No I/O; any thread.
+#ifndef DBASPOT_HTTP_API_ROW_REQUEST_H
+#define DBASPOT_HTTP_API_ROW_REQUEST_H
+
+#include "base/str.h"
+
+typedef struct RowRequest {
+    Scope *scope;
+    Str schema, table; /* without a schema, the search path applies */
+    Str select, order, limit, after, database, consistency;
+    const char *relation, *columns; /* as SQL; the table's alias is t */
+    StrBuf *where;                  /* empty, or " WHERE ..." */
+    StrBuf *params;                 /* as in QueryStatement */
+    uint32_t params_count;
+} RowRequest;
+
+Status row_request_parse(Ctx *ctx, Scope *scope, Str table, Str query, RowRequest *out);
+const char *row_request_quote(const RowRequest *request, Str name);
+/* Adds a parameter, and returns its number. */
+uint32_t row_request_bind(RowRequest *request, Str value);
+/* Appends WHERE or AND, and returns the buffer for the condition. */
+StrBuf *row_request_and(RowRequest *request);
+
+#endif

@@ -1,0 +1,264 @@
+# SPDX-License-Identifier: Apache-2.0
+# Served as /v1/openapi.json. The build expands the anchors and adds info.version.
+openapi: 3.1.0
+info:
+  title: dbaspot
+  description: SQL over HTTP. Each request runs with the privileges of its token's role.
+  license: {name: Apache-2.0, identifier: Apache-2.0}
+security: [{token: []}]
+
+components:
+  securitySchemes:
+    token: {type: http, scheme: bearer, description: From /v1/login.}
+  schemas:
+    Error:
+      type: object
+      required: [sqlstate, message]
+      properties:
+        sqlstate: {type: string, minLength: 5, maxLength: 5}
+        message: {type: string}
+        detail: {type: string}
+        hint: {type: string}
+        context: {type: string}
+        schema: {type: string}
+        table: {type: string}
+        column: {type: string}
+        constraint: {type: string}
+        position: {type: integer, description: "The character of the SQL text, from 1."}
+        statement: {type: integer, description: "The statement of a batch, from 0."}
+    Result:
+      type: object
+      required: [columns, rows]
+      properties:
+        columns:
+          type: array
+          items:
+            type: object
+            required: [name, type]
+            properties: {name: {type: string}, type: {type: string, examples: [int8, "text[]"]}}
+        rows:
+          description: Values in column order. bigint and numeric are strings.
+          type: array
+          items: {type: array, items: {}}
+        command: {type: string}
+        row_count: {type: integer, description: Rows that the statement produced or changed.}
+        next: {type: [string, "null"], description: The cursor of the next page.}
+        error: &late_error
+          $ref: "#/components/schemas/Error"
+          description: Present if the request failed after its response had begun.
+    Statement: &statement
+      type: object
+      required: [sql]
+      additionalProperties: false
+      properties: &statement_members
+        sql: {type: string, examples: ["SELECT 1"]}
+        params: {type: array, maxItems: 65535, items: {}, description: "Values for $1, $2 and so on."}
+    Row: {type: object, minProperties: 1, description: Values by column name.}
+  responses:
+    Error:
+      description: The status follows from the SQLSTATE.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [error]
+            properties: {error: {$ref: "#/components/schemas/Error"}}
+    Result:
+      description: The result, in the format that the request or its Accept header chose.
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/Result"}}
+        application/x-ndjson: {}
+        text/csv: {}
+    Done:
+      description: Success.
+      content: {application/json: {schema: {type: object}}}
+
+paths:
+  /v1/login:
+    post:
+      operationId: login
+      summary: Exchange a password for a token that is valid on every node
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [user, password]
+              additionalProperties: false
+              properties:
+                user: &name {type: string, minLength: 1, maxLength: 63}
+                password: {type: string, maxLength: 1024}
+                database: {<<: *name, default: postgres, description: The token's default database.}
+      responses:
+        "200":
+          description: The token.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [token, expires_at]
+                properties: {token: {type: string}, expires_at: {type: integer, description: Unix time.}}
+        default: &error {$ref: "#/components/responses/Error"}
+  /v1/logout:
+    post:
+      operationId: logout
+      summary: Revoke the request's token
+      responses: &done {"200": {$ref: "#/components/responses/Done"}, default: *error}
+  /v1/sql:
+    post:
+      operationId: sql
+      summary: Run one statement
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              <<: *statement
+              properties:
+                <<: *statement_members
+                database: *name
+                consistency: &consistency {type: string, enum: [eventual, read_committed, linearizable]}
+                read_only: {type: boolean}
+                format: &format {type: string, enum: [json, jsonl, csv, spreadsheet]}
+                max_rows: &max_rows {type: integer, minimum: 0, description: Further rows are only counted.}
+      responses: &result {"200": {$ref: "#/components/responses/Result"}, default: *error}
+  /v1/batch:
+    post:
+      operationId: batch
+      summary: Run several statements as one transaction
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              oneOf: [{required: [statements]}, {required: [script]}]
+              properties:
+                statements: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/Statement"}}
+                script: {type: string, description: Statements separated by semicolons.}
+                database: *name
+                consistency: *consistency
+                read_only: {type: boolean}
+                max_rows: *max_rows
+      responses:
+        "200":
+          description: A result for each statement.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [results]
+                properties:
+                  results: {type: array, items: {$ref: "#/components/schemas/Result"}}
+                  error: *late_error
+        default: *error
+  /v1/transactions:
+    post:
+      operationId: begin
+      summary: Begin a transaction, which belongs to this node and token
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                database: *name
+                consistency: *consistency
+                isolation: {type: string, enum: [read committed, repeatable read, serializable]}
+                read_only: {type: boolean}
+      responses:
+        "201":
+          description: The transaction.
+          content:
+            application/json: {schema: {type: object, required: [id], properties: {id: {type: string}}}}
+          links:
+            sql: {operationId: transactionSql, parameters: &link {id: "$response.body#/id"}}
+            commit: {operationId: commit, parameters: *link}
+            rollback: {operationId: rollback, parameters: *link}
+        default: *error
+  /v1/transactions/{id}/sql:
+    parameters: &id [{name: id, in: path, required: true, schema: {type: string}}]
+    post:
+      operationId: transactionSql
+      summary: Run one statement in the transaction
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {<<: *statement, properties: {<<: *statement_members, format: *format, max_rows: *max_rows}}
+      responses: *result
+  /v1/transactions/{id}/commit:
+    parameters: *id
+    post: {operationId: commit, summary: Commit the transaction, responses: *result}
+  /v1/transactions/{id}/rollback:
+    parameters: *id
+    post: {operationId: rollback, summary: Roll the transaction back, responses: *result}
+  /v1/tables/{table}/rows:
+    parameters:
+      - {name: table, in: path, required: true, schema: *name, example: item}
+      - {name: schema, in: query, schema: *name}
+      - {name: database, in: query, schema: *name}
+      - {name: consistency, in: query, schema: *consistency}
+      - {name: select, in: query, schema: {type: string}, description: Comma-separated columns to return.}
+    get:
+      operationId: selectRows
+      summary: Read a page of rows in primary key order
+      parameters:
+        - &filters
+          name: filters
+          in: query
+          description: COLUMN=OPERATOR.VALUE; all must hold.
+          example: {id: eq.1}
+          schema:
+            type: object
+            additionalProperties: {type: string, pattern: '^(not\.)?(eq|neq|lte?|gte?|i?like|in|contains|is)\.'}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 100}}
+        - {name: order, in: query, schema: {type: string, enum: [asc, desc]}}
+        - {name: after, in: query, schema: {type: string}, description: The previous page's "next".}
+      responses: *result
+    post:
+      operationId: insertRows
+      summary: Insert rows, and return them
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {oneOf: [&row {$ref: "#/components/schemas/Row"}, {type: array, minItems: 1, items: *row}]}
+      responses: {"201": {$ref: "#/components/responses/Result"}, default: *error}
+    patch:
+      operationId: updateRows
+      summary: Update the matching rows, and return them
+      parameters: &required_filters [{<<: *filters, required: true}]
+      requestBody: {required: true, content: {application/json: {schema: *row}}}
+      responses: *result
+    delete:
+      operationId: deleteRows
+      summary: Delete the matching rows, and return them
+      parameters: *required_filters
+      responses: *result
+  /v1/ws:
+    get:
+      operationId: openSocket
+      summary: Open a WebSocket for streams, notifications and live queries
+      description: >-
+        Messages are JSON objects with a "type". Send hello (token, database) and wait for ready. Then send
+        query (id, sql, params, window), live (id, sql, params), listen (id, channel), ack (id) or cancel (id).
+        The answers are columns, rows, complete, result, listening, notification and error, with the same id.
+      security: []
+      responses: {"101": {description: The socket is open.}, default: *error}
+  /v1/openapi.json:
+    get: {operationId: describe, summary: This document, security: [], responses: *done}
+  /healthz:
+    get: {operationId: health, summary: The process serves requests, security: [], responses: *done}
+  /readyz:
+    get: {operationId: readiness, summary: The node can run statements, security: [], responses: *done}
+  /metrics:
+    get:
+      operationId: metrics
+      summary: Metrics for Prometheus
+      security: []
+      responses: {"200": {description: Prometheus's text format., content: {text/plain: {}}}, default: *error}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The client's side of the protocol: sends the statements as one pipeline with a single Sync, and
+// feeds the answers to the encoder. See query.h.
+#include "http/query/backend.h"
+#include "http/text.h"
+
+static void put_execution(StrBuf *out, const char *name, const QueryStatement *statement)
+{
+    size_t start = wire_begin(out, 'B');
+
+    wire_put_string(out, "");
+    wire_put_string(out, name);
+    wire_put_int16(out, 0);
+    wire_put_int16(out, (int16_t)statement->params_count);
+    strbuf_append_str(out, statement->params);
+    wire_put_int16(out, 0);
+    wire_end(out, start);
+    start = wire_begin(out, 'D');
+    wire_put_string(out, "P");
+    wire_end(out, start);
+    start = wire_begin(out, 'E');
+    wire_put_string(out, "");
+    wire_put_int32(out, 0);
+    wire_end(out, start);
+}
+
+static void put_statements(Query *query, StrBuf *out)
+{
+    const QueryStatement *statements = query->statements.data;
+    bool caches = query->statements.count == 1 && !query->keeps_backend;
+    const char *name = "";
+
+    if (query->is_script) {
+        size_t start = wire_begin(out, 'Q');
+        wire_put_text(out, statements[0].sql);
+        wire_end(out, start);
+        return;
+    }
+    for (uint32_t i = 0; i < query->statements.count; i++) {
+        if (i == 0 || !str_equal(statements[i].sql, statements[i - 1].sql))
+            name = backend_prepare(query->backend, statements[i].sql, caches);
+        put_execution(out, name, &statements[i]);
+    }
+    wire_empty(out, 'S');
+}
+
+static void drop_backend(Query *query)
+{
+    if (query->backend)
+        backend_close(query->backend);
+    query->backend = NULL;
+}
+
+/* A new session has no cached plans, and on a follower it waits for the current catalog. */
+static void connect_anew(Query *query)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    drop_backend(query);
+    strbuf_clear(query->encoder.out);
+    query->is_sent = query->is_ready = query->encoder.in_result = false;
+    query->failure =
+        backend_open(&ctx, query) == OK ? NULL : failure_of_error(query->scope, &ctx.error);
+    http_schedule_first(query->loop, &query->task);
+    ctx_free(&ctx);
+}
+
+static Status prepare(Ctx *ctx, Query *query)
+{
+    Session *session = query->backend->client.conn->session;
+
+    if (query->events->prepare == NULL || query->statements.count)
+        return OK;
+    if (session == NULL)
+        return error_raise(ctx, E_CANNOT_CONNECT_NOW, "the node is reopening its database");
+    return query->events->prepare(ctx, query, session);
+}
+
+static void send_statements(Query *query)
+{
+    Backend *backend = query->backend;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    query->lease = backend->lease;
+    if (prepare(&ctx, query) == OK) {
+        query->is_sent = true;
+        put_statements(query, &backend->client.conn->in);
+        inner_send(&backend->client);
+    } else if (backend->is_reused) {
+        connect_anew(query);
+    } else {
+        query->failure = failure_of_error(query->scope, &ctx.error);
+        drop_backend(query);
+        http_schedule(query->loop, &query->task);
+    }
+    ctx_free(&ctx);
+}
+
+void query_abort(Query *query, Status status, const char *message)
+{
+    if (query->failure == NULL)
+        query->failure = failure_new(query->scope, status, message);
+    drop_backend(query);
+    http_schedule(query->loop, &query->task);
+}
+
+static void take_message(Query *query, char type, Str payload)
+{
+    bool in_batch = query->encoder.format == RESULT_BATCH && query->is_sent;
+
+    if (type == 'Z') {
+        query->backend->status = payload.ptr[0];
+        query->is_ready = query->is_sent;
+    } else if (type == 'E' && query->failure == NULL) {
+        query->failure =
+            failure_of_message(query->scope, payload, in_batch ? query->encoder.results_count : -1);
+    } else if (type == 'G' || type == 'H') {
+        query_abort(query, E_FEATURE_NOT_SUPPORTED,
+                    "COPY with STDIN or STDOUT is not supported over HTTP");
+    } else if (type == 'S' && str_is(http_split(&payload, 0), "client_encoding") &&
+               !str_is(http_split(&payload, 0), "UTF8")) {
+        query_abort(query, E_FEATURE_NOT_SUPPORTED, "client_encoding must be UTF8 over HTTP");
+    } else if (type == 'D' && query->is_cancelled) { /* nobody reads, and nothing has committed */
+        query_abort(query, E_QUERY_CANCELED, "canceling statement due to user request");
+    } else if (query->listens == (type == 'A')) {
+        encoder_put(&query->encoder, type, payload);
+    }
+}
+
+static void take_output(Query *query)
+{
+    WireReader reader = {.rest = inner_output(&query->backend->client)};
+
+    while (query->backend && reader.rest.len) {
+        char type = (char)wire_read_byte(&reader);
+        Str payload = wire_read_bytes(&reader, (uint32_t)wire_read_int32(&reader) - 4);
+
+        ASSERT(!reader.bad);
+        take_message(query, type, payload);
+    }
+    encoder_flush(&query->encoder);
+    if (query->backend)
+        inner_consume(&query->backend->client);
+    if (query->backend && !query->backend->client.conn && (!query->is_ready || query->listens))
+        query_abort(query, query->is_sent ? E_OUTCOME_UNKNOWN : E_ADMIN_SHUTDOWN,
+                    "the session has ended");
+}
+
+static void finish(Query *query)
+{
+    Backend *backend = query->backend;
+
+    if (backend)
+        backend->query = NULL;
+    if (backend && !query->keeps_backend) {
+        if (backend->status != 'I' && query->failure == NULL)
+            query->failure = failure_new(
+                query->scope, E_ACTIVE_SQL_TRANSACTION,
+                "the request left a transaction open, which was rolled back; use /v1/transactions");
+        query->backend = NULL;
+        if (query->failure || query->is_cancelled)
+            backend_close(backend);
+        else
+            backend_release(backend);
+    }
+    query->is_done = true;
+    http_unschedule(query->loop, &query->task);
+    encoder_finish(&query->encoder, query->failure);
+    query->events->done(query);
+}
+
+static void advance(HttpTask *task)
+{
+    Query *query = OWNER_OF(task, Query, task);
+    const Encoder *encoder = &query->encoder;
+
+    if (query->backend && !query->is_cancelled && query->events->is_blocked &&
+        query->events->is_blocked(query))
+        return;
+    if (query->backend)
+        take_output(query);
+    if (query->backend && query->backend->is_reused && !query->keeps_backend &&
+        !query->is_cancelled && query->failure && query->failure->is_stale_plan &&
+        !encoder->rows_count && !encoder->results_count)
+        connect_anew(query);
+    else if (!query->backend || (query->is_ready && (!query->listens || query->failure)))
+        finish(query);
+    else if (query->is_sent)
+        query->events->progress(query);
+    else if (query->backend->status)
+        send_statements(query);
+}
+
+static void stop(void *arg)
+{
+    Query *query = arg;
+
+    http_unschedule(query->loop, &query->task);
+    drop_backend(query);
+}
+
+void query_init(Query *query, Scope *scope, HttpLoop *loop, const QueryEvents *events)
+{
+    *query = (Query){.scope = scope,
+                     .loop = loop,
+                     .events = events,
+                     .task.run = advance,
+                     .encoder = {.scope = scope, .out = http_buffer(scope)}};
+}
+
+void query_add(Query *query, Str sql)
+{
+    array_push(query->scope, &query->statements, (QueryStatement){.sql = sql});
+}
+
+void query_start(Query *query)
+{
+    scope_defer(query->scope, stop, query);
+    if (query->backend == NULL)
+        query->backend = backend_take_idle(query);
+    if (query->backend == NULL) {
+        connect_anew(query);
+        return;
+    }
+    query->backend->query = query;
+    http_schedule_first(query->loop, &query->task);
+}
+
+void query_resume(Query *query)
+{
+    if (!query->is_done && query->backend &&
+        (inner_output(&query->backend->client).len || !query->is_sent ||
+         !query->backend->client.conn))
+        http_schedule(query->loop, &query->task);
+}
+
+void query_cancel(Query *query)
+{
+    query->is_cancelled = true;
+    if (query->is_sent && query->backend)
+        inner_cancel(&query->backend->client);
+    else
+        query_abort(query, E_QUERY_CANCELED, "canceling statement due to user request");
+    query_resume(query);
+}
