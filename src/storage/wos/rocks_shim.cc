@@ -227,6 +227,9 @@ class WritableFile : public rocksdb::FSWritableFile {
 
         if (status.ok())
             bytes_ += data.size();
+        /* One sync of a whole table file would keep the disk from the WAL for too long. */
+        if (status.ok() && bytes_ % SYNC_BYTES < data.size())
+            status = doubt(handle_.sync(true));
         return status;
     }
 
@@ -263,6 +266,8 @@ class WritableFile : public rocksdb::FSWritableFile {
     }
 
   private:
+    static constexpr uint64_t SYNC_BYTES = 4 << 20;
+
     IOStatus doubt(IOStatus status)
     {
         if (!status.ok() && manifest_)

@@ -9,8 +9,10 @@
 #include "os/clock.h"
 #include "storage/sharded/shard_storage.h"
 #include "storage/write/load.h"
+#include "storage/write/pressure.h"
 #include "storage/write/writeset_int.h"
 
+#define CANCEL_POLL_NS       INT64_C(50000000)
 #define OWN_GENERATION_BYTES ((size_t)8 << 20)
 
 enum { DELAY_MAX_US = 4000, DELAY_UNIT_BYTES = 16384 };
@@ -58,6 +60,27 @@ static Status throttle(Ctx *ctx, Storage *storage, size_t bytes)
     }
     mutex_unlock(&storage->structure_mutex);
     return OK;
+}
+
+size_t storage_own_generation_bytes(const StorageView *view)
+{
+    return MIN(OWN_GENERATION_BYTES, view->storage->options.generation_bytes);
+}
+
+Status storage_yield_to_flush(Ctx *ctx, const StorageView *view)
+{
+    Status st = OK;
+    Storage *storage = view->storage;
+
+    mutex_lock(&storage->structure_mutex);
+    while (st == OK && storage->flush_status == OK && !storage->stopping &&
+           atomic_load(&storage->unflushed_bytes) > storage->unflushed_bytes_max / 4) {
+        condition_wait_until(&storage->changed, &storage->structure_mutex,
+                             clock_mono_ns() + CANCEL_POLL_NS);
+        st = ctx_check_cancel(ctx);
+    }
+    mutex_unlock(&storage->structure_mutex);
+    return st;
 }
 
 typedef struct CommitHook {
