@@ -4,6 +4,7 @@
 // pauses while its output waits to be fetched. It ends with its branch.
 #include "exec/fragment/fragment.h"
 #include "shard/set/participant.h"
+#include "txn/hidden.h"
 
 #define QUEUED_BYTES_MAX ((size_t)4 << 20)
 #define FETCH_BYTES_MIN  ((size_t)256 << 10)
@@ -134,6 +135,7 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
     if (!call->participant->is_reader || !call->header.synced_ts)
         TRY(await_pieces(ctx, call, pieces));
     TRY(branch_snapshot(ctx, call, 0, &snapshot));
+    TRY(hidden_check(ctx, snapshot, UINT64_MAX));
     FragmentRun *run = call->branch->fragment =
         run_new(call->participant->node, snapshot, pieces, call->body.rest);
     call->service->fragments_count++;

@@ -85,6 +85,7 @@ typedef struct SpotRead {
     const Snapshot *snapshot;
     uint32_t keys_count;
     bool is_partial;       /* it needs under half of the columns */
+    bool prefers_columns;  /* rows in files come faster from the columnar cache */
     const RowCodec *codec; /* which will decode the rows; may be NULL */
     SpotRelation *relation;
     uint32_t lookups, hits;
