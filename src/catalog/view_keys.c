@@ -3,6 +3,7 @@
 // The key columns of system views, and how each leads to catalog objects: by oid, by name in
 // each schema, or through the table. See view_keys.h.
 #include "catalog/view_keys.h"
+#include "catalog/types/domain.h"
 
 typedef enum KeyKind {
     KEY_NONE,
@@ -86,6 +87,8 @@ static bool search_oid(const Search *search, KeyKind kind, Oid oid)
 {
     if (kind == KEY_TYPE && type_is_user(oid))
         oid &= ~(Oid)1;
+    if (kind == KEY_TYPE)
+        oid = domain_without_array(oid);
     const Object *object = catalog_by_oid(search->catalog, oid);
     if (object == NULL && kind == KEY_TYPE && type_is_composite(oid))
         object = catalog_by_oid(search->catalog, type_relation(oid));

@@ -7,6 +7,7 @@
 #include "catalog/external/external.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
+#include "catalog/types/text_search.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 #include "types/search/config.h"
@@ -444,6 +445,17 @@ static void write_column_descriptions(RowWriter *w, Oid relation, const Column *
                           columns[i].comment);
 }
 
+static void write_type_descriptions(RowWriter *w, const UserType *type)
+{
+    for (uint32_t i = 0; i < type->columns_count; i++)
+        write_description(w,
+                          (Part){CLASS_RELATION, type_relation(type->object.oid), view_attnum(i)},
+                          type->columns[i].comment);
+    for (uint32_t i = 0; i < type->checks_count; i++)
+        write_description(w, (Part){CLASS_CONSTRAINT, type->checks[i].oid, 0},
+                          type->checks[i].comment);
+}
+
 static bool write_object_descriptions(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
@@ -455,6 +467,8 @@ static bool write_object_descriptions(void *arg, const Object *object)
     write_description(w, (Part){class, object->oid, 0}, object->comment);
     if (object->kind == OBJECT_VIEW)
         write_column_descriptions(w, object->oid, view->columns, view->columns_count);
+    if (object->kind == OBJECT_TYPE)
+        write_type_descriptions(w, (const UserType *)object);
     if (object->kind != OBJECT_TABLE)
         return true;
     write_column_descriptions(w, object->oid, table->columns, table->columns_count);
@@ -470,37 +484,52 @@ static bool write_object_descriptions(void *arg, const Object *object)
     return true;
 }
 
+const char *text_search_comment(Scope *scope, Oid oid)
+{
+    uint32_t count;
+    const TsConfig *configs = ts_configs(&count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_simple = strcmp(configs[i].name, "simple") == 0;
+        if (oid == configs[i].oid)
+            return is_simple
+                       ? "simple configuration"
+                       : scope_printf(scope, "configuration for %s language", configs[i].name);
+        if (oid == configs[i].dictionary_oid)
+            return is_simple
+                       ? "simple dictionary: just lower case and check for stopword"
+                       : scope_printf(scope, "snowball stemmer for %s language", configs[i].name);
+    }
+    return oid == OID_DEFAULT_PARSER ? "default word parser" : "";
+}
+
+static void write_search_description(RowWriter *w, Oid class, Oid oid)
+{
+    write_description(w, (Part){.class = class, .oid = oid},
+                      str_from(text_search_comment(writer_scope(w), oid)));
+}
+
 /* The built-in objects that psql lists by default. */
 static void write_builtin_descriptions(RowWriter *w)
 {
     enum {
         PG_LANGUAGE = 2612,
+        PG_EXTENSION = 3079,
         PG_TS_DICT = 3600,
         PG_TS_PARSER,
         PG_TS_CONFIG,
-        DEFAULT_PARSER = 3722
     };
     uint32_t count;
     const TsConfig *configs = ts_configs(&count);
 
     write_description(w, (Part){.class = PG_LANGUAGE, .oid = LANGUAGE_PLPGSQL},
                       STR("PL/pgSQL procedural language"));
-    write_description(w, (Part){.class = PG_TS_PARSER, .oid = DEFAULT_PARSER},
-                      STR("default word parser"));
+    write_description(w, (Part){.class = PG_EXTENSION, .oid = OID_EXTENSION_PLPGSQL},
+                      STR("PL/pgSQL procedural language"));
+    write_search_description(w, PG_TS_PARSER, OID_DEFAULT_PARSER);
     for (uint32_t i = 0; i < count; i++) {
-        const char *config = "simple configuration";
-        const char *dictionary = "simple dictionary: just lower case and check for stopword";
-
-        if (strcmp(configs[i].name, "simple") != 0) {
-            config =
-                scope_printf(writer_scope(w), "configuration for %s language", configs[i].name);
-            dictionary =
-                scope_printf(writer_scope(w), "snowball stemmer for %s language", configs[i].name);
-        }
-        write_description(w, (Part){.class = PG_TS_CONFIG, .oid = configs[i].oid},
-                          str_from(config));
-        write_description(w, (Part){.class = PG_TS_DICT, .oid = configs[i].dictionary_oid},
-                          str_from(dictionary));
+        write_search_description(w, PG_TS_CONFIG, configs[i].oid);
+        write_search_description(w, PG_TS_DICT, configs[i].dictionary_oid);
     }
 }
 

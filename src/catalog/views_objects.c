@@ -14,6 +14,7 @@
 #include "catalog/view_keys.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 Status view_empty(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
@@ -170,7 +171,10 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
         row->has_triggers ||
             catalog_parts(walk->catalog, writer_scope(w), OBJECT_TRIGGER, row->object->oid).count);
     writer_bool(w, row->kind != 'm' || ((const Table *)row->object)->definition->populated);
-    writer_c(w, row->kind == 'r' || row->kind == 'm' ? "d" : "n");
+    const char *identity = property_get(row->object, PROPERTY_REPLICA_IDENTITY);
+    writer_c(w, row->kind == 'r' && identity           ? identity
+                : row->kind == 'r' || row->kind == 'm' ? "d"
+                                                       : "n");
     writer_acl(w, row->object);
     write_options(w, row->object->kind == OBJECT_TABLE ? (const Table *)row->object : NULL,
                   row->options);
@@ -310,6 +314,21 @@ typedef struct AttributeRow {
     Oid collation;
 } AttributeRow;
 
+static void write_tuning(RowWriter *w, const AttributeRow *row)
+{
+    static const char *const names[] = {"attstattarget", "attstorage", "attcompression"};
+    const Object *table = catalog_by_oid(writer_catalog(w), row->relation);
+
+    for (size_t i = 0; table && table->properties.len && i < ARRAY_COUNT(names); i++) {
+        const char *value = property_get(table, scope_printf(writer_scope(w), PROPERTY_COLUMN,
+                                                             (uint32_t)row->number - 1, names[i]));
+        if (value && i == 0)
+            writer_int(writer_override(w, names[i]), strtol(value, NULL, 10));
+        else if (value)
+            writer_c(writer_override(w, names[i]), value);
+    }
+}
+
 static void write_attribute_row(RowWriter *w, const AttributeRow *row)
 {
     const TypeInfo *info = type_info(row->type.oid);
@@ -330,6 +349,7 @@ static void write_attribute_row(RowWriter *w, const AttributeRow *row)
     writer_c(w, row->generated ? "s" : "");
     writer_bool(w, row->dropped);
     writer_int(w, row->collation ? row->collation : info ? view_type_collation(info) : 0);
+    write_tuning(w, row);
     view_partition_attribute(w, row->relation);
     writer_column_acl(w, row->relation, row->number);
     writer_end(w);
@@ -426,6 +446,9 @@ static Str expression_name(RowWriter *w, const Index *index, uint32_t at)
     size_t length = 0;
     uint32_t before = 0;
 
+    const char *dot = sql.len > 2 && sql.ptr[1] == '#' ? memchr(sql.ptr, '.', sql.len) : NULL;
+    if (dot) /* "#oid".routine(...) */
+        sql = (Str){dot + 1, sql.len - (size_t)(dot + 1 - sql.ptr)};
     while (length < sql.len && (sql.ptr[length] == '_' || isalnum((unsigned char)sql.ptr[length])))
         length++;
     if (length > 0 && length < sql.len && sql.ptr[length] == '(')
@@ -433,6 +456,20 @@ static Str expression_name(RowWriter *w, const Index *index, uint32_t at)
     for (uint32_t i = 0; i < at; i++)
         before += index->columns[i].column == UINT32_MAX;
     return before ? str_from(scope_printf(writer_scope(w), "expr%u", before)) : STR("expr");
+}
+
+/* The type that PostgreSQL stores in such an index. */
+static SqlType entry_type(const Index *index, uint32_t at)
+{
+    SqlType type = index->columns[at].key.type;
+    const OpClass *opclass = index->method == METHOD_GIN ? index_opclass(index, at) : NULL;
+
+    if (index->method == METHOD_HASH ||
+        (opclass && (strstr(opclass->name, "path") || strstr(opclass->name, "trgm"))))
+        return sql_type(OID_INT4);
+    if (opclass == NULL || opclass->terms == &scalar_terms)
+        return type;
+    return sql_type(type_info(type.oid)->element ? type_info(type.oid)->element : OID_TEXT);
 }
 
 static bool write_index_attributes(void *arg, const Object *object)
@@ -447,7 +484,8 @@ static bool write_index_attributes(void *arg, const Object *object)
             walk->writer,
             &(AttributeRow){.relation = object->oid,
                             .name = column ? column->name : expression_name(walk->writer, index, i),
-                            .type = index->columns[i].key.type,
+                            .type = entry_type(index, i),
+                            .domain = column && index->method == METHOD_BTREE ? column->domain : 0,
                             .number = (int)i + 1});
     }
     for (uint32_t i = 0; i < index->included_count; i++) {
@@ -565,6 +603,10 @@ static bool write_index(void *arg, const Object *object)
     writer_bool(w, index->primary);
     writer_bool(w, index->exclusion);
     writer_bool(w, !index->deferrable);
+    writer_bool(writer_override(w, "indisclustered"),
+                property_is_true(object, PROPERTY_CLUSTER_ON));
+    writer_bool(writer_override(w, "indisreplident"),
+                property_is_true(object, PROPERTY_REPLICA_IDENTITY));
     write_index_vectors(w, index);
     write_index_exprs(w, index);
     if (index->predicate_sql.len)

@@ -4,6 +4,7 @@
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
 #include "catalog/routine/views.h"
+#include "catalog/types/domain.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 #include "func/func.h"
@@ -80,6 +81,24 @@ static Oid io_function(const TypeInfo *type, const char *what)
     return 0;
 }
 
+/* typdefault is for people, so it has names in place of the stored oids. */
+static Str shown_default(RowWriter *w, Str sql)
+{
+    const SessionInfo *session = catalog_session(writer_catalog(w));
+    Datum args[] = {datum_string(OID_TEXT, sql), {.type = sql_type(OID_OID)}};
+    Str shown = sql;
+    bool is_null;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (session && session->hooks &&
+        session->hooks->catalog_text(session->session, &ctx, writer_scope(w), "pg_get_expr", args,
+                                     2, &shown, &is_null) != OK)
+        shown = sql;
+    ctx_free(&ctx);
+    return shown;
+}
+
 static void write_domain_part(RowWriter *w, const UserType *domain)
 {
     writer_bool(w, domain && domain->not_null);
@@ -92,7 +111,8 @@ static void write_domain_part(RowWriter *w, const UserType *domain)
 void view_write_type(RowWriter *w, const TypeRow *row)
 {
     const TypeInfo *t = row->info;
-    const UserType *domain = row->oid != t->oid ? (const UserType *)row->user : NULL;
+    const UserType *domain =
+        row->oid != t->oid && !domain_is_array(row->oid) ? (const UserType *)row->user : NULL;
     char kind = domain               ? 'd'
                 : t->category == 'E' ? 'e'
                 : t->category == 'C' ? 'c'
@@ -111,8 +131,10 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_bool(w, t->preferred && kind != 'd');
     writer_int(w, kind == 'c' ? type_relation(t->oid) : 0);
     writer_int(w, t->element && kind != 'd' ? ARRAY_SUBSCRIPT_HANDLER : 0);
-    writer_int(w, kind == 'd' ? 0 : t->element);
-    writer_int(w, kind == 'd' ? 0 : t->array);
+    writer_int(w, kind == 'd'                 ? 0
+                  : domain_is_array(row->oid) ? domain_without_array(row->oid)
+                                              : t->element);
+    writer_int(w, kind == 'd' && t->array ? row->oid | DOMAIN_ARRAY_BIT : t->array);
     writer_int(w, kind == 'd' ? FUNC_DOMAIN_IN : io_function(t, "in"));
     writer_int(w, io_function(t, "out"));
     writer_int(w, kind == 'd' ? FUNC_DOMAIN_RECV : io_function(t, "recv"));
@@ -123,7 +145,7 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_int(w, domain && domain->collation ? domain->collation : view_type_collation(t));
     for (int i = 0; i < 2; i++) {
         if (domain && domain->default_sql.len)
-            writer_text(w, domain->default_sql);
+            writer_text(w, i ? shown_default(w, domain->default_sql) : domain->default_sql);
         else
             writer_null(w);
     }

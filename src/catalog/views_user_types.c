@@ -3,6 +3,7 @@
 // What users' types add to the system views: enums and domains are rows of pg_type, their labels
 // are pg_enum, their conditions are in pg_constraint. The rows of built-in types are
 // views_types.c's.
+#include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
@@ -15,10 +16,11 @@ static bool write_user_type(void *arg, const Object *object)
         type_info(type_is_user(oid) ? oid : ((const UserType *)object)->base.oid);
 
     view_write_type(w, &(TypeRow){oid, object->name, info, object});
-    if (type_is_user(oid)) {
+    if (info->array) {
         Str name = str_from(
             scope_printf(writer_scope(w), "_%.*s", (int)object->name.len, object->name.ptr));
-        view_write_type(w, &(TypeRow){info->array, name, type_info(info->array), object});
+        view_write_type(w, &(TypeRow){type_is_user(oid) ? info->array : oid | DOMAIN_ARRAY_BIT,
+                                      name, type_info(info->array), object});
     }
     return true;
 }

@@ -7,6 +7,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
+#include "commands/types/composite.h"
 
 static Str comment_text(const AstComment *ast)
 {
@@ -41,7 +42,13 @@ static Status comment_column(Ddl *d, const AstComment *ast)
     const Object *object;
     TableDraft draft;
     uint32_t at;
+    const UserType *type = NULL;
 
+    if (!ddl_find(d, &ast->object->name) &&
+        ddl_find_type(d, &ast->object->name, false, &type) == OK &&
+        type_is_composite(type->object.oid))
+        return ddl_comment_attribute(d, ast);
+    error_clear(d->ctx);
     TRY(ddl_open(d, &ast->object->name, spec, &object));
     if (object->kind == OBJECT_TABLE) {
         TRY(ddl_table_column(d, (const Table *)object, name, &at));
@@ -110,6 +117,8 @@ static Status comment_type(Ddl *d, const AstComment *ast)
     Status st = OK;
     const UserType *type;
 
+    if (ast->object->member.ptr)
+        return ddl_edit_domain_check(d, ast->object, NULL, &ast->text);
     TRY(ddl_find_type(d, &ast->object->name, false, &type));
     TRY(put_comment(d, &type->object, ast));
 done:

@@ -4,6 +4,7 @@
 // columns they read); a table's indexes and owned sequences, which go with it unasked; a sequence's
 // defaults. A DropSet is the closure of what a DROP names; what is in it only because it depends on
 // something named needs CASCADE. One thread.
+#include "catalog/types/domain.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -230,7 +231,7 @@ static bool is_of_type(const Column *column, const Object *type)
         const TypeInfo *info = type_info(column->type.oid);
         return str_is(type->name, (info->element ? type_info(info->element) : info)->extension);
     }
-    return oid && (column->domain == oid || column->type.oid == oid ||
+    return oid && (domain_without_array(column->domain) == oid || column->type.oid == oid ||
                    type_info(column->type.oid)->element == oid);
 }
 

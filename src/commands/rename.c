@@ -341,7 +341,9 @@ Status ddl_rename(Ddl *d, const AstRename *ast)
         return rename_class_object(d, ast);
     switch (ast->type) {
     case AST_OBJ_TYPE:
-    case AST_OBJ_DOMAIN: return rename_type(d, ast);
+    case AST_OBJ_DOMAIN:
+        return ast->object->member.ptr ? ddl_edit_domain_check(d, ast->object, &ast->new_name, NULL)
+                                       : rename_type(d, ast);
     case AST_OBJ_COLUMN: return ddl_rename_hierarchy(d, ast, rename_column);
     case AST_OBJ_TABLE_CONSTRAINT: return ddl_rename_hierarchy(d, ast, rename_constraint);
     case AST_OBJ_MATVIEW:

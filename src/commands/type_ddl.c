@@ -4,6 +4,9 @@
 // a number between those of its neighbours, so that one can be added anywhere without touching
 // rows. One thread.
 #include "commands/type_ddl.h"
+#include "base/map.h"
+#include "catalog/types/domain.h"
+#include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
@@ -316,11 +319,77 @@ done:
     return st;
 }
 
+Status ddl_edit_domain_check(Ddl *d, const AstObject *ast, const Str *name, const Str *comment)
+{
+    Status st = OK;
+    UserType type;
+
+    TRY(open_type(d, &ast->name, true, &type));
+    if (!has_check(&type, ast->member))
+        FAIL(d->ctx, E_UNDEFINED_OBJECT, "constraint \"%.*s\" for domain %.*s does not exist",
+             STR_ARGS(ast->member), STR_ARGS(type.object.name));
+    if (name && has_check(&type, *name))
+        FAIL(d->ctx, E_DUPLICATE_OBJECT, "constraint \"%.*s\" for domain %.*s already exists",
+             STR_ARGS(*name), STR_ARGS(type.object.name));
+    CheckConstraint *checks = scope_new_array(d->scope, CheckConstraint, type.checks_count);
+    type.checks = memcpy(checks, type.checks, type.checks_count * sizeof *checks);
+    while (!str_equal(checks->name, ast->member))
+        checks++;
+    checks->name = name ? *name : checks->name;
+    checks->comment = comment ? *comment : checks->comment;
+    TRY(catalog_put(d->ctx, d->catalog, &type.object));
+done:
+    return st;
+}
+
 typedef struct DomainUsers {
     Ddl *d;
     Oid domain;
     OidList tables;
 } DomainUsers;
+
+/* Whether values of `domain` must satisfy the altered one, or their elements must. */
+static bool builds_on(const DomainUsers *users, Oid domain)
+{
+    while (domain && domain_without_array(domain) != users->domain) {
+        const Object *below = catalog_by_oid(users->d->catalog, domain_without_array(domain));
+        domain = below ? ((const UserType *)below)->base_domain : OID_INVALID;
+    }
+    return domain != OID_INVALID;
+}
+
+static bool is_in_attribute(const DomainUsers *users, Oid type)
+{
+    ARRAY(Oid) pending = {0};
+    U64Map *seen = type >= OID_ROW_TYPE_MIN ? u64map_new(users->d->scope) : NULL;
+
+    array_push(users->d->scope, &pending, type);
+    for (uint32_t next = 0; seen && next < pending.count; next++) {
+        Oid oid = pending.data[next];
+        if (oid < OID_ROW_TYPE_MIN || u64map_get(seen, oid))
+            continue;
+        u64map_put(seen, oid, seen);
+        RowType row = catalog_row_type(users->d->catalog,
+                                       type_is_composite(oid) ? oid : type_info(oid)->element);
+        for (uint32_t i = 0; i < row.count; i++) {
+            if (builds_on(users, row.columns[i].domain))
+                return true;
+            array_push(users->d->scope, &pending, row.columns[i].type.oid);
+        }
+    }
+    return false;
+}
+
+static Status validate_column(const DomainUsers *users, const Table *table, const Column *column)
+{
+    if (is_in_attribute(users, column->type.oid)) /* PostgreSQL refuses this too */
+        return error_raise(users->d->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "cannot alter type \"%.*s\" because column \"%.*s.%.*s\" uses it",
+                           STR_ARGS(catalog_by_oid(users->d->catalog, users->domain)->name),
+                           STR_ARGS(table->object.name), STR_ARGS(column->name));
+    return builds_on(users, column->domain) ? ddl_validate_domain(users->d, table, column->domain)
+                                            : OK;
+}
 
 static bool add_domain_user(void *arg, const Object *object)
 {
@@ -328,7 +397,8 @@ static bool add_domain_user(void *arg, const Object *object)
     const Table *table = (const Table *)object;
     uint32_t at = 0;
 
-    while (at < table->columns_count && table->columns[at].domain != users->domain)
+    while (at < table->columns_count && !builds_on(users, table->columns[at].domain) &&
+           !is_in_attribute(users, table->columns[at].type.oid))
         at++;
     if (at < table->columns_count)
         array_push(users->d->scope, &users->tables, object->oid);
@@ -346,8 +416,8 @@ static Status validate_users(Ddl *d, const UserType *type)
         TRY(ddl_lock(d, users.tables.data[i], TABLE_SHARE));
         const Table *table = (const Table *)catalog_by_oid(d->catalog, users.tables.data[i]);
         ddl_permit(d, users.tables.data[i]);
-        if (table)
-            TRY(ddl_validate_domain(d, table, type->object.oid));
+        for (uint32_t c = 0; table && c < table->columns_count; c++)
+            TRY(validate_column(&users, table, &table->columns[c]));
     }
 done:
     return st;

@@ -12,6 +12,8 @@ Status ddl_create_enum(Ddl *d, const AstCreateEnum *ast);
 Status ddl_alter_enum(Ddl *d, const AstAlterEnum *ast);
 Status ddl_create_domain(Ddl *d, const AstCreateDomain *ast);
 Status ddl_alter_domain(Ddl *d, const AstAlterDomain *ast);
+/* Gives a constraint a new name or comment; NULL keeps the old one. */
+Status ddl_edit_domain_check(Ddl *d, const AstObject *ast, const Str *name, const Str *comment);
 /* The table of one column, "value", over which a domain's checks are bound. */
 const Table *ddl_value_table(Scope *scope, const UserType *type);
 

@@ -218,6 +218,7 @@ void *paged_alloc(void *arg, size_t bytes)
     *(Piece **)at = piece;
     mutex_lock(&paged->mutex);
     link_locked(paged, piece);
+    trim_locked(paged); /* on a busy machine the thread may come too late */
     mutex_unlock(&paged->mutex);
     return (char *)at + HEAD_BYTES;
 }

@@ -10,6 +10,7 @@
 #include "catalog/external/column_acl.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
+#include "catalog/types/domain.h"
 #include "commands/introspect/describe.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
@@ -486,7 +487,9 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
         return session_enum_output(session, type, value, out);
     if (type == OID_REGTYPE) {
         BindEnv env;
-        object = session->catalog ? catalog_by_oid(session->catalog, (Oid)value) : NULL;
+        object = session->catalog
+                     ? catalog_by_oid(session->catalog, domain_without_array((Oid)value))
+                     : NULL;
         if (type_info((Oid)value) == NULL && (object == NULL || object->kind != OBJECT_TYPE))
             return false;
         Scope *scope = scope_open(NULL, "reg output");

@@ -106,7 +106,8 @@ typedef enum AstAlterKind {
     AST_ALTER_SET_ACCESS_METHOD,   /* name */
     AST_ALTER_SET_LOGGED,
     AST_ALTER_SET_UNLOGGED,
-    AST_ALTER_CLUSTER_ON, /* name */
+    AST_ALTER_REPLICA_IDENTITY, /* number: the letter in pg_class; name: the index */
+    AST_ALTER_CLUSTER_ON,       /* name */
     AST_ALTER_SET_WITHOUT_CLUSTER,
     AST_ALTER_SET_WITHOUT_OIDS,
     AST_ALTER_TRIGGER_MODE, /* name (absent: all), value: as in pg_trigger.tgenabled */

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import wire
 from wire import Client, Server, error_of, expect, int16, int32, kinds, main, message, query, wait_for
 
 LOREAD, LOWRITE = 954, 955
@@ -35,6 +36,7 @@ def expect_bounded_memory(server, phase):
 
 
 def a_stream_survives_a_crash(program):
+    wire.START_SECONDS_MAX += PIECES // 16  # recovery replays the whole object
     with tempfile.TemporaryDirectory() as directory:
         server = Server(program, "--memory-limit", "256MB", directory=directory)
         try:

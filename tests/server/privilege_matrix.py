@@ -147,6 +147,7 @@ STATEMENTS = {
     "DROP": each("DROP {} CASCADE", *OBJECTS),
     "ALTER_TABLE": [
         *each("ALTER TYPE s.pair {}", "ADD ATTRIBUTE c int", "DROP ATTRIBUTE b", "RENAME ATTRIBUTE a TO z"),
+        *each("ALTER TABLE s.t {}", "REPLICA IDENTITY FULL", "ALTER x SET STATISTICS 5"),
         *each("ALTER TABLE s.t {}", "ADD y int", "DROP x", "ALTER x TYPE bigint", "DROP CONSTRAINT c",
               "ALTER x SET DEFAULT 1", "ALTER x SET STATISTICS 5", "SET (fillfactor = 50)",
               "ADD UNIQUE (x)", "VALIDATE CONSTRAINT c"),

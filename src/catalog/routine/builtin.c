@@ -6,7 +6,7 @@
 
 #include "os/thread.h"
 
-enum { PARAMS_MAX = 8 };
+enum { PARAMS_MAX = 17 };
 
 typedef struct Definition {
     Oid oid, result;

@@ -4,15 +4,19 @@
 // See shape.h.
 #include "catalog/routine/shape.h"
 
+#include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "types/record.h"
 
 DeclaredType catalog_declared_type(const Catalog *catalog, Oid type)
 {
-    const Object *object = type >= OID_USER_MIN ? catalog_by_oid(catalog, type) : NULL;
+    const Object *object =
+        type >= OID_USER_MIN ? catalog_by_oid(catalog, domain_without_array(type)) : NULL;
 
     if (object && object->kind == OBJECT_TYPE && ((const UserType *)object)->is_domain)
-        return (DeclaredType){((const UserType *)object)->base, type};
+        return (DeclaredType){domain_is_array(type) ? domain_array_base((const UserType *)object)
+                                                    : ((const UserType *)object)->base,
+                              type};
     return (DeclaredType){.base = sql_type(type)};
 }
 

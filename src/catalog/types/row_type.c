@@ -3,6 +3,7 @@
 // Finds the objects behind user-defined types and the attributes of row types; see row_type.h.
 // Only reads the catalog.
 #include "catalog/types/row_type.h"
+#include "catalog/types/domain.h"
 
 Oid catalog_object_type(const Object *object)
 {
@@ -18,7 +19,7 @@ static Oid without_array(Oid type)
 
 const Object *catalog_type_object(const Catalog *catalog, Oid type)
 {
-    type = without_array(type);
+    type = without_array(domain_without_array(type));
     const Object *object = catalog_by_oid(catalog, type);
 
     if (object == NULL && type_is_composite(type))

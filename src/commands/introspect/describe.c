@@ -9,6 +9,8 @@
 #include "catalog/external/external.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
+#include "catalog/types/row_type.h"
+#include "catalog/types/text_search.h"
 #include "commands/ddl_int.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
@@ -519,6 +521,12 @@ static void give_comment(Describe *call, Str comment)
     strbuf_append_str(&call->out, comment);
 }
 
+static Status describe_built_in(Describe *call, Oid oid)
+{
+    give_comment(call, str_from(text_search_comment(call->scope, oid)));
+    return OK;
+}
+
 static Status describe_object(Describe *call)
 {
     Oid oid = (Oid)arg_number(call, 0);
@@ -529,7 +537,11 @@ static Status describe_object(Describe *call)
         give_comment(call, object->comment);
         return OK;
     }
+    if (oid < OID_USER_MIN)
+        return describe_built_in(call, oid);
     search_constraint(call->catalog, &search);
+    if (!search.check && !search.key && !search.index)
+        catalog_each(call->catalog, OBJECT_TYPE, find_domain_check, &search);
     if (search.check)
         give_comment(call, search.check->comment);
     if (search.key)
@@ -546,6 +558,11 @@ static Status describe_column(Describe *call)
     const Column *columns = NULL;
     uint32_t count = 0;
 
+    if (object == NULL) {
+        RowType row = catalog_row_type(call->catalog, type_of_relation((Oid)arg_number(call, 0)));
+        if (id < row.count)
+            give_comment(call, row.columns[id].comment);
+    }
     if (object && object->kind == OBJECT_TABLE) {
         columns = ((const Table *)object)->columns;
         count = ((const Table *)object)->columns_count;

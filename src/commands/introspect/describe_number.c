@@ -6,6 +6,7 @@
 #include "commands/introspect/describe.h"
 
 #include "catalog/acl.h"
+#include "catalog/external/external.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "catalog/types/row_type.h"
@@ -84,6 +85,8 @@ static Status type_is_visible(Measure *m)
     const TypeInfo *info = type_info(arg_oid(m, 0));
     const Object *type = catalog_type_object(m->catalog, arg_oid(m, 0));
 
+    if (!type && info && info->extension)
+        type = catalog_extension(m->catalog, info->extension);
     if (type)
         give(m, ddl_is_visible(m->env, type));
     else if (info && !type_is_user(info->oid))

@@ -268,10 +268,9 @@ static Status describe_trigger(DefinitionRequest *r, const Trigger *trigger)
     if (trigger->when_sql.len) {
         TRY(trigger_named_condition(r->ctx, r->scope, catalog, trigger, &when));
         ddl_display_tree(r->env, r->scope, &when);
-        Str text = stored_text(r->scope, when);
-        bool has_parentheses = when->kind >= AST_OP && when->kind <= AST_LIKE;
-        strbuf_printf(out, pretty && has_parentheses ? "WHEN %.*s " : "WHEN (%.*s) ",
-                      STR_ARGS(text));
+        Str text =
+            trigger_show_condition(r->scope, r->env, trigger, stored_text(r->scope, when), pretty);
+        strbuf_printf(out, "WHEN (%.*s) ", STR_ARGS(text));
     }
     strbuf_append_c(out, "EXECUTE FUNCTION ");
     if (function)

@@ -7,6 +7,7 @@
 #include "commands/routine/routine_ddl.h"
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
+#include "sql/stored/show.h"
 #include "sql/stored/trace.h"
 
 /* The first schema of the body's path in which the name has the meaning that `error` misses. */
@@ -59,6 +60,23 @@ done:
     return st;
 }
 
+/* A RETURN body in PostgreSQL's layout; any other as it was written. */
+static Str show_return(const BindEnv *reader, Scope *scope, const Routine *routine)
+{
+    Lexer lexer = {.text = routine->body};
+    VariableRefs refs = {0};
+    BindEnv env = *reader;
+
+    if (routine->body_path_count == 0 || !token_is(lexer_next(&lexer), "return"))
+        return routine->body;
+    Arguments args =
+        routine_null_arguments(scope, routine_plain_call(reader->catalog, scope, routine));
+    routine_use_variables(&env, &args.variables, &refs);
+    Str value = str_trim(str_make(routine->body.ptr + lexer.at, routine->body.len - lexer.at));
+    value = show_expr(scope, &env, &(Table){0}, str_copy(scope, value), false);
+    return str_from(scope_printf(scope, "RETURN %.*s", STR_ARGS(value)));
+}
+
 Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
 {
     Routine shown = *routine;
@@ -83,7 +101,7 @@ Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
                                            strbuf_c(&name), shown.body.ptr + at));
         strbuf_free(&name);
     }
-    return shown.body;
+    return show_return(env, scope, &shown);
 }
 
 void ddl_depend_on_calls(Ddl *d, Routine *routine)

@@ -20,6 +20,11 @@ Status alter_set_default(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_set_not_null(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_drop_not_null(Ddl *d, Oid table, const AstAlterCommand *command);
 Status alter_identity(Ddl *d, Oid table, const AstAlterCommand *command);
+/* alter_marks.c */
+Status alter_drop_expression(Ddl *d, Oid table, const AstAlterCommand *command);
+Status alter_constraint_timing(Ddl *d, Oid table, const AstConstraint *ast);
+Status alter_column_tuning(Ddl *d, Oid table, const AstAlterCommand *command);
+Status alter_mark_index(Ddl *d, Oid table, const AstAlterCommand *command);
 /* alter_type.c */
 Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command);
 /* alter_constraint.c */

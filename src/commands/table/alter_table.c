@@ -2,12 +2,14 @@
 //
 // ALTER TABLE, VIEW, INDEX, SEQUENCE: the list of actions is run in PostgreSQL's order (what drops
 // first, then types, columns, constraints), each as a step of its own. One thread.
+#include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/properties.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/index_method.h"
 #include "commands/table/online.h"
 #include "commands/table/sharding.h"
 #include "commands/types/composite.h"
@@ -80,13 +82,36 @@ static void keep_options(StrBuf *out, Str stored, const AstList *options)
     }
 }
 
+static Status alter_index_options(Ddl *d, Index index, const AstAlterCommand *command)
+{
+    Status st = OK;
+    IndexSpec added = {0};
+    StrBuf text = {0};
+
+    keep_options(&text, index.options, &command->options);
+    if (command->kind == AST_ALTER_SET_OPTIONS)
+        TRY(ddl_index_method(d, str_from(index_methods[index.method].name), &command->options,
+                             &added));
+    strbuf_append_c(&text, added.options.len && text.len ? "," : "");
+    strbuf_append_str(&text, added.options);
+    index.options = str_copy(d->scope, strbuf_str(&text));
+    TRY(ddl_lock(d, index.table, TABLE_SHARE_UPDATE_EXCLUSIVE));
+    TRY(catalog_put(d->ctx, d->catalog, &index.object));
+done:
+    strbuf_free(&text);
+    return st;
+}
+
 static Status alter_options(Ddl *d, Oid oid, const AstAlterCommand *command)
 {
     Status st = OK;
     TableDraft draft;
     StrBuf text;
+    const Object *object = catalog_by_oid(d->catalog, oid);
     Str added = {0};
 
+    if (object->kind == OBJECT_INDEX)
+        return alter_index_options(d, *(const Index *)object, command);
     strbuf_init(&text);
     ddl_draft_from(d, alter_table_now(d, oid), &draft);
     keep_options(&text, draft.table.options, &command->options);
@@ -130,6 +155,7 @@ static AlterPass pass_of(AstAlterKind kind)
     case AST_ALTER_DROP_CONSTRAINT:
     case AST_ALTER_DROP_NOT_NULL:
     case AST_ALTER_DROP_DEFAULT:
+    case AST_ALTER_DROP_EXPRESSION:
     case AST_ALTER_DROP_IDENTITY: return PASS_DROP;
     case AST_ALTER_COLUMN_TYPE: return PASS_TYPE;
     case AST_ALTER_ADD_COLUMN: return PASS_ADD_COLUMN;
@@ -178,20 +204,18 @@ static Status run_setting(Ddl *d, Oid oid, const AstAlterCommand *command)
     switch (command->kind) {
     case AST_ALTER_SET_STATISTICS:
     case AST_ALTER_SET_STORAGE:
-    case AST_ALTER_SET_COMPRESSION:
+    case AST_ALTER_SET_COMPRESSION: return alter_column_tuning(d, oid, command);
+    case AST_ALTER_CLUSTER_ON:
+    case AST_ALTER_SET_WITHOUT_CLUSTER:
+    case AST_ALTER_REPLICA_IDENTITY: return alter_mark_index(d, oid, command);
     case AST_ALTER_SET_COLUMN_OPTIONS:
     case AST_ALTER_RESET_COLUMN_OPTIONS:
         TRY(ddl_table_column(d, alter_table_now(d, oid), command->name, &at));
         if (command->kind == AST_ALTER_SET_COLUMN_OPTIONS)
             TRY(options_check(d->ctx, d->scope, &command->options, OPTION_COLUMN));
-        if (command->kind == AST_ALTER_SET_STORAGE)
-            TRY(options_check_storage(d->ctx, command->value));
-        if (command->kind == AST_ALTER_SET_COMPRESSION)
-            TRY(options_check_compression(d->ctx, command->value));
         break;
     case AST_ALTER_SET_TABLESPACE:
     case AST_ALTER_SET_ACCESS_METHOD:
-    case AST_ALTER_SET_WITHOUT_CLUSTER:
     case AST_ALTER_SET_WITHOUT_OIDS: TRY(alter_nothing(d, command)); break;
     default: TRY(unsupported_action(d, command)); break;
     }
@@ -223,6 +247,8 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
         return alter_add_constraint(d, oid, command->constraint, (Str){0});
     case AST_ALTER_DROP_CONSTRAINT: return alter_drop_constraint(d, oid, command);
     case AST_ALTER_VALIDATE_CONSTRAINT: return alter_validate_constraint(d, oid, command);
+    case AST_ALTER_ALTER_CONSTRAINT: return alter_constraint_timing(d, oid, command->constraint);
+    case AST_ALTER_DROP_EXPRESSION: return alter_drop_expression(d, oid, command);
     case AST_ALTER_ATTACH:
         return ddl_attach_partition(d, oid, (const AstPartitionBound *)command->expr);
     case AST_ALTER_DETACH:
@@ -272,9 +298,12 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
 
     if (object->kind == OBJECT_TABLE || command->kind == AST_ALTER_OWNER ||
         ddl_alters_property(object, command) ||
-        (object->kind == OBJECT_INDEX && command->kind == AST_ALTER_ATTACH))
+        (object->kind == OBJECT_INDEX &&
+         (command->kind == AST_ALTER_ATTACH || command->kind == AST_ALTER_SET_OPTIONS ||
+          command->kind == AST_ALTER_RESET_OPTIONS)))
         return OK;
-    if (words == NULL || object->kind == OBJECT_INDEX)
+    if (words == NULL || object->kind == OBJECT_INDEX || is_foreign_table(object) ||
+        (object->kind == OBJECT_VIEW && command->kind == AST_ALTER_SET_DEFAULT))
         return unsupported_action(d, command);
     Status st = error_raise(d->ctx, E_WRONG_OBJECT_TYPE,
                             "ALTER action %s cannot be performed on relation \"%.*s\"", words,

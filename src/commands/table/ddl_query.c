@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/types/domain.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/online.h"
 #include "commands/table/sharding.h"
@@ -256,7 +257,7 @@ done:
 Status ddl_validate_domain(Ddl *d, const Table *table, Oid domain)
 {
     Status st = OK;
-    const Object *object = domain ? catalog_by_oid(d->catalog, domain) : NULL;
+    const Object *object = domain ? catalog_by_oid(d->catalog, domain_without_array(domain)) : NULL;
     bool found;
     AstNode *expr;
     StrBuf text;
@@ -267,7 +268,8 @@ Status ddl_validate_domain(Ddl *d, const Table *table, Oid domain)
             continue;
         strbuf_clear(&text);
         sql_quote_identifier(&text, table->columns[i].name);
-        strbuf_printf(&text, "::%.*s IS DISTINCT FROM ", STR_ARGS(ddl_qualified_name(d, object)));
+        strbuf_printf(&text, "::%.*s%s IS DISTINCT FROM ", STR_ARGS(ddl_qualified_name(d, object)),
+                      domain_is_array(domain) ? "[]" : "");
         sql_quote_identifier(&text, table->columns[i].name);
         TRY(sql_parse_expr(d->ctx, d->scope, str_copy(d->scope, strbuf_str(&text)), &expr));
         TRY(ddl_any_row(d, table, expr, &found));

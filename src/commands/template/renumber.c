@@ -7,6 +7,7 @@
 #include "catalog/external/external.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/routine/routine.h"
+#include "catalog/types/domain.h"
 #include "commands/template/template.h"
 #include "sql/lex/lexer.h"
 
@@ -15,7 +16,7 @@
 static Oid number_of(Oid oid)
 {
     return !type_is_user(oid)
-               ? oid
+               ? domain_without_array(oid)
                : (oid - (oid >= OID_ROW_TYPE_MIN ? OID_ROW_TYPE_MIN : OID_USER_TYPE_MIN)) / 2;
 }
 
@@ -36,7 +37,8 @@ static void renumber(const Renumbering *r, const void *field)
     const Oid *number = number_of(oid) ? u64map_get(r->oids, number_of(oid)) : NULL;
     if (number == NULL)
         return;
-    oid = type_is_user(oid) ? oid + 2 * (*number - number_of(oid)) : *number;
+    oid = type_is_user(oid) ? oid + 2 * (*number - number_of(oid))
+                            : *number | (oid & DOMAIN_ARRAY_BIT);
     memcpy((void *)field, &oid, sizeof oid);
 }
 

@@ -170,3 +170,17 @@ Status ddl_rename_attribute(Ddl *d, const AstRename *ast)
 done:
     return st;
 }
+
+Status ddl_comment_attribute(Ddl *d, const AstComment *ast)
+{
+    Status st = OK;
+    UserType type;
+    uint32_t at;
+
+    TRY(open_composite(d, &ast->object->name, &type));
+    TRY(find_attribute(d, &type, ast->object->member, &at));
+    edit_columns(d, &type)[at].comment = ast->text;
+    TRY(catalog_put(d->ctx, d->catalog, &type.object));
+done:
+    return st;
+}

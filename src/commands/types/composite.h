@@ -11,6 +11,7 @@
 Status ddl_create_composite(Ddl *d, const AstCreateComposite *ast);
 Status ddl_alter_composite(Ddl *d, const AstAlterTable *ast);
 Status ddl_rename_attribute(Ddl *d, const AstRename *ast);
+Status ddl_comment_attribute(Ddl *d, const AstComment *ast);
 /* REQUIRES: the type is locked, and the call is within a RowChange. */
 Status ddl_drop_attribute(Ddl *d, Oid type, uint32_t id);
 

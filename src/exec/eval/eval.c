@@ -7,6 +7,7 @@
 
 #include "base/scratch.h"
 #include "sql/plan/effects.h"
+#include "types/array.h"
 #include "types/cast.h"
 
 /* So many rows a buffer is made for that must hold `rows`. */
@@ -349,12 +350,43 @@ static Status run_operand(Worker *worker UNUSED, Eval *eval UNUSED, const Batch 
     return OK;
 }
 
+static Status run_each_element(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = OK;
+    const Vector *arrays, *passed;
+    Vector element;
+
+    TRY(eval_run(worker, eval->args[0], in, &arrays));
+    eval_result_flat(worker, eval, in->rows_count);
+    *out = &eval->result;
+    for (uint32_t row = 0; row < in->rows_count; row++) {
+        ArrayView array = {0};
+        bool holds = true;
+        if (!vector_is_null(arrays, row))
+            array_view(strview_str(&vector_at(arrays, StrView, row)), &array);
+        for (uint32_t i = 0; holds && i < array.count; i++) {
+            Datum value = array_get(&array, i);
+            TRY(ctx_check_cancel(worker->ctx));
+            datum_to_vector(&value, worker->batch, &element);
+            TRY(eval_run(worker, eval->args[1], &(Batch){1, 1, &element}, &passed));
+            holds = eval_bool_at(passed, 0) != 0;
+        }
+        vector_flat(&eval->result, uint8_t)[row] = holds;
+    }
+done:
+    return st;
+}
+
 Status eval_init_func(Worker *worker, Eval *eval)
 {
     const FuncInfo *info = eval->expr->func.info;
 
     if (expr_is_with_operand(eval->expr) || expr_is_operand(eval->expr)) {
         eval->fn = eval->args_count ? run_with_operand : run_operand;
+        return OK;
+    }
+    if (expr_is_each_element(eval->expr)) {
+        eval->fn = run_each_element;
         return OK;
     }
     if (info->kernel == NULL)

@@ -2,6 +2,7 @@
 //
 // Caches compiled bodies per session. The whole cache belongs to one catalog version; running calls
 // keep an outdated one alive by reference.
+#include "catalog/types/domain.h"
 #include "session/routine/routine_int.h"
 #include "sql/parse/parse.h"
 
@@ -99,7 +100,9 @@ Status routine_domain_query(Session *session, Scope *scope, Oid domain, NestedQu
     *out = u64map_get(cache->domains, domain);
     if (*out)
         return OK;
-    Str text = str_from(scope_printf(cache->scope, "SELECT $1::\"#%u\"", domain));
+    Str text =
+        str_from(scope_printf(cache->scope, "SELECT $1::\"#%u\"%s", domain_without_array(domain),
+                              domain_is_array(domain) ? "[]" : ""));
     TRY(sql_parse(&session->ctx, cache->scope, text, &parsed));
     *out = scope_new(cache->scope, NestedQuery);
     nested_query_init(*out, cache->scope, text, ((AstStatement *)parsed.items[0])->body);

@@ -4,6 +4,7 @@
 // statement's file, and fills in what a finished statement tells besides its plan.
 #include "catalog/external/external.h"
 #include "catalog/types/collation.h"
+#include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -75,7 +76,7 @@ void sql_append_extension_schema(StrBuf *out, const BindEnv *env, const char *ex
 char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
 {
     const TypeInfo *info = type_info(type.oid);
-    Oid oid = info && info->element ? info->element : type.oid;
+    Oid oid = info && info->element ? info->element : domain_without_array(type.oid);
     const Object *object =
         info && !type_is_user(oid) ? NULL : catalog_type_object(env->catalog, oid);
     StrBuf name;

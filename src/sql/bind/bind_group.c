@@ -136,16 +136,17 @@ static void find_use_in_plan(UseSearch *search, Plan *plan)
     }
 }
 
+static bool is_in_any_set(const Grouping *grouping, ColumnId id)
+{
+    return is_grouped(&(Grouping){.groups = grouping->groups}, id);
+}
+
 static Status check_subquery(Binder *b, Grouping *grouping, const Expr *expr)
 {
     for (uint32_t i = 0; i < expr->subquery.outer_count; i++) {
         ColumnId id = expr->subquery.outer[i];
         UseSearch use = {.id = id, .location = -1};
-        const ColumnInfo *info = bind_column_info(b, id);
-        if (grouping->sets.count && info->level == grouping->level && !info->computed)
-            return bind_unsupported(b, expr->location,
-                                    "subqueries that use columns of grouping sets are");
-        if (may_stand(b, grouping, id))
+        if (is_in_any_set(grouping, id) || may_stand(b, grouping, id))
             continue;
         find_use_in_plan(&use, expr->subquery.plan);
         return bind_at(b, use.location,
@@ -172,6 +173,41 @@ static Expr *as_group(Binder *b, const Grouping *grouping, const Expr *expr)
     return NULL;
 }
 
+typedef struct Regrouping {
+    Binder *b;
+    const Grouping *grouping;
+} Regrouping;
+
+static void regroup_plan(Regrouping *r, Plan *plan);
+
+/* With grouping sets, groups have ids of their own, which a subquery must use too. */
+static Expr *regroup_outer(void *arg, Expr *expr)
+{
+    Regrouping *r = arg;
+    Expr *group = expr->kind == EXPR_COLUMN ? as_group(r->b, r->grouping, expr) : NULL;
+    ColumnList outer = {0};
+
+    if (expr->kind == EXPR_SUBQUERY) {
+        regroup_plan(r, expr->subquery.plan);
+        plan_outer_columns(r->b->scope, expr->subquery.plan, &outer);
+        expr->subquery.outer = outer.data;
+        expr->subquery.outer_count = outer.count;
+    }
+    return group ? group : expr;
+}
+
+static void regroup_expr(void *arg, Expr **expr)
+{
+    *expr = expr_rewrite(((Regrouping *)arg)->b->scope, *expr, regroup_outer, arg);
+}
+
+static void regroup_plan(Regrouping *r, Plan *plan)
+{
+    plan_each_expr(plan, regroup_expr, r);
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        regroup_plan(r, plan->children[i]);
+}
+
 Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
 {
     Status st = OK;
@@ -193,6 +229,8 @@ Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
     }
     if ((*expr)->kind == EXPR_SUBQUERY)
         TRY(check_subquery(b, grouping, *expr));
+    if ((*expr)->kind == EXPR_SUBQUERY && grouping->sets.count)
+        *expr = regroup_outer(&(Regrouping){b, grouping}, expr_copy(b->scope, *expr));
     if ((*expr)->args_count == 0)
         goto done;
     Expr *copy = scope_new(b->scope, Expr);

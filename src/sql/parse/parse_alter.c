@@ -25,6 +25,10 @@ static AstObject *convert_object(Parse *p, ObjectType type, const Node *node)
 {
     AstObject *out = PARSE_NEW(p, AST_OBJECT, AstObject, -1);
 
+    if (type == OBJECT_DOMCONSTRAINT && IsA(linitial((const List *)node), TypeName)) {
+        out->member = parse_str(p, strVal(lsecond((const List *)node)));
+        node = linitial((const List *)node);
+    }
     switch (nodeTag(node)) {
     case T_String: out->name.name = parse_str(p, strVal(node)); break;
     case T_Integer: out->name.name = str_from(scope_printf(p->scope, "%d", intVal(node))); break;
@@ -115,6 +119,8 @@ static AstNode *convert_rename(Parse *p, const RenameStmt *rename)
         return parse_unsupported_statement(p, parse_statement_name((const Node *)rename));
     out->object =
         object_of(p, rename->renameType, rename->relation, rename->object, rename->subname);
+    if (renamed == OBJECT_DOMCONSTRAINT)
+        out->object->member = parse_str(p, rename->subname);
     out->new_name = parse_str(p, rename->newname);
     out->if_exists = rename->missing_ok;
     out->cascade = rename->behavior == DROP_CASCADE;
@@ -208,7 +214,7 @@ static const struct {
     {AT_DropInherit, AST_ALTER_UNSUPPORTED, "NO INHERIT"},
     {AT_AddOf, AST_ALTER_UNSUPPORTED, "OF"},
     {AT_DropOf, AST_ALTER_UNSUPPORTED, "NOT OF"},
-    {AT_ReplicaIdentity, AST_ALTER_UNSUPPORTED, "REPLICA IDENTITY"},
+    {AT_ReplicaIdentity, AST_ALTER_REPLICA_IDENTITY, "REPLICA IDENTITY"},
     {AT_EnableRowSecurity, AST_ALTER_UNSUPPORTED, "ENABLE ROW LEVEL SECURITY"},
     {AT_DisableRowSecurity, AST_ALTER_UNSUPPORTED, "DISABLE ROW LEVEL SECURITY"},
     {AT_ForceRowSecurity, AST_ALTER_UNSUPPORTED, "FORCE ROW LEVEL SECURITY"},
@@ -259,6 +265,10 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
         out->expr = &parse_partition_bound(p, ((const PartitionCmd *)def)->name,
                                            ((const PartitionCmd *)def)->bound)
                          ->node;
+        break;
+    case AST_ALTER_REPLICA_IDENTITY:
+        out->number = ((const ReplicaIdentityStmt *)def)->identity_type;
+        out->name = parse_str(p, ((const ReplicaIdentityStmt *)def)->name);
         break;
     case AST_ALTER_SET_STATISTICS: out->number = intVal(def); break;
     case AST_ALTER_SET_STORAGE:

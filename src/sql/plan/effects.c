@@ -131,3 +131,23 @@ bool expr_is_operand(const Expr *expr)
 {
     return expr->kind == EXPR_FUNC && expr->func.info == &operand_func;
 }
+
+static const FuncInfo each_element_func = {.name = "each_element", .volatility = VOLATILE};
+
+Expr *expr_each_element(Scope *scope, Expr *array, Expr *test)
+{
+    Expr *expr = expr_with_operand(scope, array, test);
+
+    expr->func.info = &each_element_func;
+    return expr;
+}
+
+Expr *expr_element(Scope *scope, SqlType type)
+{
+    return expr_operand(scope, &(Expr){.type = type, .location = -1});
+}
+
+bool expr_is_each_element(const Expr *expr)
+{
+    return expr->kind == EXPR_FUNC && expr->func.info == &each_element_func;
+}

@@ -34,4 +34,10 @@ Expr *expr_operand(Scope *scope, const Expr *operand);
 bool expr_is_with_operand(const Expr *expr);
 bool expr_is_operand(const Expr *expr);
 
+/* False if `test` is false for an element of the array. In it, expr_element stands for that
+   element, and is an operand. */
+Expr *expr_each_element(Scope *scope, Expr *array, Expr *test);
+Expr *expr_element(Scope *scope, SqlType type);
+bool expr_is_each_element(const Expr *expr);
+
 #endif

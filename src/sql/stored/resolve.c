@@ -3,6 +3,7 @@
 // Resolves definitions: binds a private copy of the tree with a BindTrace, then writes the binder's
 // decisions back into that copy. See stored.h.
 #include "catalog/external/external.h"
+#include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
@@ -95,7 +96,8 @@ static bool resolve_cast(Resolver *r, AstNode **node)
     if (r->status != OK)
         return false;
     if (domain || type_is_user(type.oid)) {
-        Oid oid = domain ? domain->object.oid : catalog_type_object(r->env.catalog, type.oid)->oid;
+        Oid oid = domain ? domain_without_array(domain->object.oid)
+                         : catalog_type_object(r->env.catalog, type.oid)->oid;
         cast->type->name = (AstName){.name = str_from(scope_printf(r->scope, "#%u", oid))};
         if (!domain && type_info(type.oid)->element &&
             cast->type->bounds.count == 0) /* written as _name */

@@ -50,6 +50,46 @@ static AstNode *expand_between(Show *s, AstBetween *between)
     return &both->node;
 }
 
+static AstNode *expand_similar(Show *s, AstLike *like)
+{
+    AstFuncCall *call = ast_new(s->scope, AST_FUNC_CALL, AstFuncCall, -1);
+
+    call->name.name = STR("similar_to_escape");
+    call->args =
+        ast_list(s->scope, (AstNode *[]){like->pattern, like->escape}, like->escape ? 2 : 1);
+    return make_op(s, like->negated ? "!~" : "~", like->arg, &call->node);
+}
+
+static bool find_column(void *found, AstNode **node)
+{
+    *(bool *)found |= (*node)->kind == AST_COLUMN_REF;
+    return true;
+}
+
+/* PostgreSQL makes an array only of two or more constants. */
+static bool is_list_of_columns(AstInList *in)
+{
+    uint32_t constants = 0;
+
+    for (uint32_t i = 0; i < in->items.count; i++) {
+        bool has_column = false;
+        ast_walk(&in->items.items[i], find_column, &has_column);
+        constants += !has_column;
+    }
+    return in->items.count > 1 && constants < 2 && ast_is(in->arg, AST_COLUMN_REF);
+}
+
+static AstNode *expand_in_list(Show *s, AstInList *in)
+{
+    AstBoolExpr *all = ast_new(s->scope, AST_BOOL_EXPR, AstBoolExpr, -1);
+
+    all->op = in->negated ? AST_AND : AST_OR;
+    all->args = ast_list(s->scope, in->items.items, in->items.count);
+    for (uint32_t i = 0; i < in->items.count; i++)
+        all->args.items[i] = make_op(s, in->negated ? "<>" : "=", in->arg, in->items.items[i]);
+    return &all->node;
+}
+
 /* The arms of a set operation are shown with the first one's column names. */
 static void name_arms(const AstList *arms)
 {
@@ -73,7 +113,11 @@ static bool expand_syntax(void *arg, AstNode **node)
 {
     Show *s = arg;
 
-    if (ast_is(*node, AST_LIKE)) {
+    if (ast_is(*node, AST_LIKE) && ((AstLike *)*node)->kind == AST_LIKE_SIMILAR) {
+        *node = expand_similar(s, (AstLike *)*node);
+    } else if (ast_is(*node, AST_IN_LIST) && is_list_of_columns((AstInList *)*node)) {
+        *node = expand_in_list(s, (AstInList *)*node);
+    } else if (ast_is(*node, AST_LIKE)) {
         *node = stored_like_as_operator(s->scope, (AstLike *)*node);
     } else if (ast_is(*node, AST_BETWEEN)) {
         *node = expand_between(s, (AstBetween *)*node);
@@ -320,6 +364,10 @@ static Status make_explicit(Show *s, Str sql, AstNode **out)
     TRY(bind_copy(s, out));
     ast_walk(out, annotate, s);
     TRY(bind_copy(s, out));
+    if (s->is_query) {
+        show_unique_aliases(s->scope, out);
+        TRY(bind_copy(s, out));
+    }
 done:
     return st;
 }

@@ -22,6 +22,8 @@ Str show_print_expr(ShowStyle style, AstNode *expr);
 Str show_print_query(ShowStyle style, AstNode *query);
 /* Replaces the expressions below `node` by their printed text, for the plain deparser. */
 void show_print_children(ShowStyle style, AstNode *node);
+/* REQUIRES: columns are qualified, and no node is shared. */
+void show_unique_aliases(Scope *scope, AstNode **query);
 StrBuf *show_buffer(ShowStyle style);
 void show_line(StrBuf *out, int indent, const char *words);
 /* Appends text that may start with a line break. */

@@ -2,6 +2,7 @@
 //
 // Domains: a value of one is a value of the type below it, for which conditions were checked. A
 // cast checks them at once; columns have them among the table's (bind_row_checks). One thread.
+#include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
@@ -19,6 +20,19 @@ static void value_level(Binder *b, Level *level, const Expr *value)
     item->columns[0] = (RangeColumn){.name = STR("value"), .expr = (Expr *)value};
 }
 
+static Expr *element_of(Binder *b, const Expr *array)
+{
+    return expr_element(b->scope, sql_type(type_info(array->type.oid)->element));
+}
+
+/* The checks from `first` on, which are about one element, are made for all of the array's. */
+static void check_each_element(Binder *b, const Expr *array, uint32_t first, CheckList *checks)
+{
+    for (uint32_t i = first; i < checks->count; i++)
+        checks->data[i].expr =
+            expr_each_element(b->scope, expr_copy(b->scope, array), checks->data[i].expr);
+}
+
 /* Those of the domains below come first, told as the outermost one's. */
 static Status add_checks(Binder *b, Oid domain, const char *name, const Expr *value, CheckList *out)
 {
@@ -27,6 +41,11 @@ static Status add_checks(Binder *b, Oid domain, const char *name, const Expr *va
         domain ? (const UserType *)catalog_by_oid(b->env->catalog, domain) : NULL;
     Level *level = scope_new(b->scope, Level);
 
+    if (domain_is_array(domain)) {
+        uint32_t first = out->count;
+        TRY(add_checks(b, domain_without_array(domain), NULL, element_of(b, value), out));
+        check_each_element(b, value, first, out);
+    }
     if (type == NULL)
         return OK;
     name = name ? name : bind_type_name(b, type->object.oid);
@@ -48,7 +67,7 @@ done:
     return st;
 }
 
-/* The domains of a composite value's attributes. They do not apply if the value is NULL. */
+/* The domains of a composite value's attributes, also in an array. They do not apply to NULL. */
 static Status add_field_checks(Binder *b, Expr *row, uint32_t *visited, CheckList *out)
 {
     RowType type = catalog_row_type(b->env->catalog, row->type.oid);
@@ -57,6 +76,10 @@ static Status add_field_checks(Binder *b, Expr *row, uint32_t *visited, CheckLis
 
     if (st != OK)
         return st;
+    if (type_is_composite(type_info(row->type.oid)->element)) {
+        TRY(add_field_checks(b, element_of(b, row), visited, out));
+        check_each_element(b, row, first, out);
+    }
     *visited += type.count;
     if (*visited > FIELDS_MAX)
         FAIL(b->ctx, E_PROGRAM_LIMIT_EXCEEDED, "composite type has more than %d nested attributes",
@@ -80,7 +103,7 @@ done:
 
 Status bind_domain_checks(Binder *b, Oid domain, const Expr *value, CheckList *out)
 {
-    Status st = type_is_composite(value->type.oid)
+    Status st = value->type.oid >= OID_ROW_TYPE_MIN
                     ? add_field_checks(b, (Expr *)value, &(uint32_t){0}, out)
                     : OK;
 
@@ -96,18 +119,18 @@ static Expr *text_const(Binder *b, const char *text)
     return expr_const(b->scope, &datum);
 }
 
-Status bind_domain_value(Binder *b, const UserType *domain, Expr *value, Expr **out)
+Status bind_domain_value(Binder *b, Oid domain, Expr *value, Expr **out)
 {
     Status st = OK;
     CheckList checks = {0};
     int32_t location = value->location;
 
-    TRY(bind_domain_checks(b, domain->object.oid, value, &checks));
+    TRY(bind_domain_checks(b, domain, value, &checks));
     Expr *once = checks.count && expr_is_volatile(value) ? value : NULL;
     if (once) {
         value = expr_operand(b->scope, once);
         checks.count = 0;
-        TRY(bind_domain_checks(b, domain->object.oid, value, &checks));
+        TRY(bind_domain_checks(b, domain, value, &checks));
     }
     for (uint32_t i = 0; i < checks.count; i++) {
         Expr *call = expr_new(b->scope, EXPR_FUNC, value->type, 4);

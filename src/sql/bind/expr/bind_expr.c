@@ -51,11 +51,13 @@ static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
         TRY(bind_array(b, level, (const AstArray *)ast->arg, target.oid, &arg));
     else
         TRY(bind_expr(b, level, ast->arg, &arg));
+    bool is_parsed = target.oid >= OID_ROW_TYPE_MIN &&
+                     (arg->type.oid == OID_UNKNOWN || type_info(arg->type.oid)->category == 'S');
     TRY(bind_coerce(b, arg, target, CAST_EXPLICIT, ast->node.location, out));
     if (*out == arg && target.typmod < 0)
         undeclare(b, out);
-    if (domain)
-        TRY(bind_domain_value(b, domain, *out, out));
+    if (domain || is_parsed)
+        TRY(bind_domain_value(b, domain ? domain->object.oid : OID_INVALID, *out, out));
 done:
     return st;
 }

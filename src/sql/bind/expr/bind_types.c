@@ -2,6 +2,7 @@
 //
 // Types as written, and the types that several expressions have in common (PostgreSQL 15, chapter
 // 10.5: UNION, CASE, ARRAY, GREATEST …).
+#include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
@@ -131,6 +132,21 @@ done:
     return st;
 }
 
+/* Replaces a domain by a stand-in for its array type. */
+static Status array_of_domain(Binder *b, int32_t location, const UserType **domain)
+{
+    UserType *array = scope_new(b->scope, UserType);
+
+    *array = (UserType){.object = (*domain)->object,
+                        .is_domain = true,
+                        .base = domain_array_base(*domain),
+                        .collation = (*domain)->collation};
+    array->object.oid |= DOMAIN_ARRAY_BIT;
+    *domain = array;
+    return array->base.oid ? OK
+                           : bind_unsupported(b, location, "arrays of domains over arrays are");
+}
+
 Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const UserType **domain)
 {
     Status st = OK;
@@ -154,9 +170,9 @@ Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const U
     if (info == NULL && user == NULL)
         TRY(unknown_type(b, ast));
     if (user && !type_is_user(catalog_object_type(user))) {
-        if (ast->bounds.count)
-            TRY(bind_unsupported(b, ast->node.location, "arrays of domains are"));
         *domain = (const UserType *)user;
+        if (ast->bounds.count)
+            TRY(array_of_domain(b, ast->node.location, domain));
         *out = (*domain)->base;
         goto done;
     }

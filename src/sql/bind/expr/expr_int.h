@@ -13,7 +13,7 @@ Status bind_type(Binder *b, const AstTypeName *ast, SqlType *out);
 /* A domain gives the type it rests on, and itself in *domain (else NULL). */
 Status bind_type_domain(Binder *b, const AstTypeName *ast, SqlType *out, const UserType **domain);
 /* bind_domain.c: the value, checked as the domain wants it. */
-Status bind_domain_value(Binder *b, const UserType *domain, Expr *value, Expr **out);
+Status bind_domain_value(Binder *b, Oid domain, Expr *value, Expr **out);
 /* The domain's conditions on `value`, and those of domains that it rests on, outermost last. */
 Status bind_domain_checks(Binder *b, Oid domain, const Expr *value, CheckList *out);
 bool bind_can_coerce(Oid from, Oid to, CastContext context);

@@ -256,7 +256,7 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     if (windows && ast->over)
         return OK;
     TRY(bind_site(b, level, ast, &site));
-    if (!site.arg_names && !ast->name.schema.ptr)
+    if (!site.arg_names && (!ast->name.schema.ptr || str_is(ast->name.schema, "pg_catalog")))
         bind_built_in_candidates(b, &site);
     TRY(bind_choose_routine(b, &site, routines, &match));
     if (match == NULL && site.built_in.count)

@@ -78,4 +78,8 @@ Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundT
 Status trigger_named_condition(Ctx *ctx, Scope *scope, const Catalog *catalog,
                                const Trigger *trigger, AstNode **out);
 
+/* The text of its WHEN condition as pg_get_triggerdef prints it. */
+Str trigger_show_condition(Scope *scope, const BindEnv *env, const Trigger *trigger, Str sql,
+                           bool pretty);
+
 #endif

@@ -7,6 +7,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/partition.h"
+#include "sql/stored/show.h"
 #include "sql/stored/stored.h"
 
 typedef struct TriggerRows {
@@ -62,6 +63,17 @@ Status trigger_named_condition(Ctx *ctx, Scope *scope, const Catalog *catalog,
     ast_walk(out, translate_column, &rows);
 done:
     return st;
+}
+
+Str trigger_show_condition(Scope *scope, const BindEnv *env, const Trigger *trigger, Str sql,
+                           bool pretty)
+{
+    TriggerRows rows = rows_of(scope, env->catalog, trigger);
+    VariableRefs refs = {0};
+    BindEnv own = *env;
+
+    routine_use_variables(&own, &rows.variables, &refs);
+    return show_expr(scope, &own, &(Table){0}, sql, pretty);
 }
 
 Status trigger_bind_condition(Ctx *ctx, Scope *scope, const BindEnv *env, BoundTrigger *bound,

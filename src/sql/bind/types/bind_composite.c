@@ -14,9 +14,7 @@ bool bind_is_row_constructor(const Expr *expr)
 
 Status bind_column_domain(Binder *b, const Column *column, Expr **value)
 {
-    const Object *domain = column->domain ? catalog_by_oid(b->env->catalog, column->domain) : NULL;
-
-    return domain ? bind_domain_value(b, (const UserType *)domain, *value, value) : OK;
+    return column->domain ? bind_domain_value(b, column->domain, *value, value) : OK;
 }
 
 static Status cannot_cast(Binder *b, Oid type, int32_t location, const char *detail)
