@@ -70,7 +70,7 @@ STATEMENTS = {
         *each("SELECT FROM {} WHERE false", "s.t", "pg_authid", "pg_shadow"),
         *each("SELECT {} IS NULL", "nextval('s.q')", "setval('s.q', 5)", "'s.t'::regclass",
               "pg_sequence_last_value('s.q')", "'a'::s.e", "1::s.d", "(SELECT n FROM s.t)",
-              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')",
+              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')", "dbaspot_metrics(1)",
               "to_regclass('s.t')", "'s.e'::regtype", "pg_get_serial_sequence('s.serial', 'id')"),
         *each("SELECT has_table_privilege('s.t', '{}')", "SELECT", "UPDATE WITH GRANT OPTION"),
         "SELECT has_schema_privilege('s', 'CREATE'), has_database_privilege('db', 'CREATE')",
@@ -146,6 +146,8 @@ STATEMENTS = {
     "DROP_ROLE": each("DROP ROLE {}", "spare", "boss", "typist", "reader", "pg_monitor"),
     "DROP": each("DROP {} CASCADE", *OBJECTS),
     "ALTER_TABLE": [
+        "COMMENT ON COLUMN s.pair.a IS 'x'", "COMMENT ON CONSTRAINT c ON DOMAIN s.d IS 'x'",
+        "ALTER DOMAIN s.d RENAME CONSTRAINT c TO z",
         *each("ALTER TYPE s.pair {}", "ADD ATTRIBUTE c int", "DROP ATTRIBUTE b", "RENAME ATTRIBUTE a TO z"),
         *each("ALTER TABLE s.t {}", "REPLICA IDENTITY FULL", "ALTER x SET STATISTICS 5"),
         *each("ALTER TABLE s.t {}", "ADD y int", "DROP x", "ALTER x TYPE bigint", "DROP CONSTRAINT c",
