@@ -146,7 +146,10 @@ STATEMENTS = {
     "DROP_ROLE": each("DROP ROLE {}", "spare", "boss", "typist", "reader", "pg_monitor"),
     "DROP": each("DROP {} CASCADE", *OBJECTS),
     "ALTER_TABLE": [
+        "COMMENT ON COLUMN s.pair.a IS 'x'", "COMMENT ON CONSTRAINT c ON DOMAIN s.d IS 'x'",
+        "ALTER DOMAIN s.d RENAME CONSTRAINT c TO z",
         *each("ALTER TYPE s.pair {}", "ADD ATTRIBUTE c int", "DROP ATTRIBUTE b", "RENAME ATTRIBUTE a TO z"),
+        *each("ALTER TABLE s.t {}", "REPLICA IDENTITY FULL", "ALTER x SET STATISTICS 5"),
         *each("ALTER TABLE s.t {}", "ADD y int", "DROP x", "ALTER x TYPE bigint", "DROP CONSTRAINT c",
               "ALTER x SET DEFAULT 1", "ALTER x SET STATISTICS 5", "SET (fillfactor = 50)",
               "ADD UNIQUE (x)", "VALIDATE CONSTRAINT c"),
