@@ -2,8 +2,17 @@
 #
 # The HTTP layer and its clients.
 
-foreach(test rest limits socket cluster)
+foreach(test rest limits socket cluster driver)
   add_test(NAME "http/${test}" COMMAND tests/http/${test}_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("http/${test}" PROPERTIES LABELS client TIMEOUT 300)
+endforeach()
+
+add_test(NAME http/lint COMMAND npm run --silent lint WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+set_tests_properties(http/lint PROPERTIES LABELS tidy TIMEOUT 300)
+
+foreach(test dashboard)
+  add_test(NAME "integration/${test}" COMMAND tests/http/${test}_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/${test}" PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()

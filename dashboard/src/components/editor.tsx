@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The adapter for CodeMirror: PostgreSQL syntax, and completion of tables and columns.
+import { PostgreSQL, sql } from "@codemirror/lang-sql";
+import { syntaxHighlighting } from "@codemirror/language";
+import { Compartment } from "@codemirror/state";
+import { keymap } from "@codemirror/view";
+import { classHighlighter } from "@lezer/highlight";
+import { basicSetup, EditorView } from "codemirror";
+import { useLayoutEffect, useRef } from "preact/hooks";
+
+export interface EditorProps {
+    value: string;
+    onChange: (value: string) => void;
+    /** Column names by "schema.table". */
+    schema?: Record<string, string[]>;
+}
+
+const language = new Compartment();
+
+export function Editor(props: EditorProps & { onRun: () => void; onSelect: (text: string) => void }) {
+    const element = useRef<HTMLDivElement>(null);
+    const view = useRef<EditorView | null>(null);
+    const current = useRef(props);
+    current.current = props;
+
+    useLayoutEffect(() => {
+        function run() {
+            current.current.onRun();
+            return true;
+        }
+        const editor = (view.current = new EditorView({
+            parent: element.current!,
+            doc: props.value,
+            extensions: [
+                keymap.of([{ key: "Mod-Enter", run }]),
+                basicSetup,
+                language.of([]),
+                syntaxHighlighting(classHighlighter),
+                EditorView.contentAttributes.of({ "aria-label": "SQL" }),
+                EditorView.updateListener.of(({ docChanged, state }) => {
+                    if (docChanged) current.current.onChange(state.doc.toString());
+                    current.current.onSelect(state.sliceDoc(state.selection.main.from, state.selection.main.to));
+                }),
+            ],
+        }));
+        return () => editor.destroy();
+    }, []);
+    useLayoutEffect(() => {
+        const { doc } = view.current!.state;
+        if (doc.toString() !== props.value)
+            view.current!.dispatch({ changes: { from: 0, to: doc.length, insert: props.value } });
+    }, [props.value]);
+    useLayoutEffect(() => {
+        const support = sql({
+            dialect: PostgreSQL,
+            schema: props.schema,
+            defaultSchema: "public",
+            upperCaseKeywords: true,
+        });
+        view.current!.dispatch({ effects: language.reconfigure(support) });
+    }, [JSON.stringify(props.schema)]);
+    return <div class="editor" ref={element} />;
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One statement's result as a grid, a chart or a plan.
+import type { Result } from "dbaspot";
+import { useState } from "preact/hooks";
+import { count, isNumeric, spreadsheet, text } from "../format";
+import { Chart } from "./chart";
+import { Plan, planOf } from "./plan";
+
+const PAGE_ROWS = 200;
+
+function download(result: Result) {
+    const href = URL.createObjectURL(new Blob(["\ufeff", spreadsheet(result)], { type: "text/csv" }));
+    Object.assign(document.createElement("a"), { href, download: "result.csv" }).click();
+    URL.revokeObjectURL(href);
+}
+
+export function Grid({ result: { columns, values } }: { result: Result }) {
+    const [shown, setShown] = useState(PAGE_ROWS);
+    const classes = columns.map((column) => (isNumeric(column) ? "number" : ""));
+    return (
+        <div class="scroll result">
+            <table>
+                <thead>
+                    <tr>
+                        {columns.map(({ name, type }, at) => (
+                            <th class={classes[at]}>
+                                {name}
+                                <small>{type}</small>
+                            </th>
+                        ))}
+                    </tr>
+                </thead>
+                <tbody>
+                    {values.slice(0, shown).map((row) => (
+                        <tr>
+                            {row.map((value, at) => (
+                                <td class={classes[at]}>{value === null ? <i>NULL</i> : text(value)}</td>
+                            ))}
+                        </tr>
+                    ))}
+                </tbody>
+            </table>
+            {shown < values.length && <button onClick={() => setShown(shown * 2)}>Show more rows</button>}
+        </div>
+    );
+}
+
+/** The first column names the points, and each further numeric column is a series. */
+function ResultChart({ result: { columns, values } }: { result: Result }) {
+    const lines = columns.flatMap((column, at) =>
+        at > 0 && isNumeric(column)
+            ? {
+                  label: column.name,
+                  values: values.map((row) => Number(row[at] ?? NaN)).map((value) => (isFinite(value) ? value : null)),
+              }
+            : [],
+    );
+    if (!lines.length || !values.length)
+        return <p class="empty">A chart needs rows with a label, then at least one number.</p>;
+    return (
+        <Chart x={values.map((_, at) => at)} labels={values.map((row) => text(row[0]))} lines={lines} format={count} />
+    );
+}
+
+export function ResultView({ result }: { result: Result }) {
+    const [showsChart, setShowsChart] = useState(false);
+    const { command, rowCount, columns, values } = result;
+    const plan = planOf(result);
+    const rows = `${rowCount.toLocaleString("en")} ${rowCount === 1 ? "row" : "rows"}`;
+    if (plan)
+        return (
+            <section class="panel">
+                <Plan root={plan} />
+            </section>
+        );
+    if (!columns.length)
+        return (
+            <section class="panel">
+                {command || "Empty statement"}
+                {/^(INSERT|UPDATE|DELETE|MERGE)/.test(command) && `: ${rows}`}
+            </section>
+        );
+    return (
+        <section class="panel">
+            <div class="bar">
+                <h2>
+                    {values.length < rowCount && `The first ${values.length.toLocaleString("en")} of `}
+                    {rows}
+                </h2>
+                <button aria-pressed={!showsChart} onClick={() => setShowsChart(false)}>
+                    Grid
+                </button>
+                <button aria-pressed={showsChart} onClick={() => setShowsChart(true)}>
+                    Chart
+                </button>
+                <button onClick={() => download(result)}>Export CSV</button>
+            </div>
+            {showsChart ? <ResultChart result={result} /> : <Grid result={result} />}
+        </section>
+    );
+}

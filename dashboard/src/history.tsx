@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The nodes' metrics over time, from dbaspot_metrics(), and their charts.
+import { sql } from "dbaspot";
+import { useRef } from "preact/hooks";
+import { Chart } from "./components/chart";
+import { Panel } from "./components/panel";
+import type { Format } from "./format";
+import { useRows } from "./session";
+
+/** With an array as long as `time` for each metric. */
+export interface History {
+    node: number;
+    time: number[];
+}
+
+const series = (history: History, metric: string) =>
+    (history as unknown as Record<string, (number | null)[]>)[metric] ?? [];
+
+export const latest = (history: History | undefined, metric: string) => history && series(history, metric).at(-1);
+export const nodeName = (id: number) => (id ? `Node ${id}` : "Server");
+
+/** `current` has the nodes that answered, and `all` also those that have stopped answering. */
+export function useHistory(seconds: number) {
+    const { data, error } = useRows<{ nodes: History[] }>(sql`SELECT dbaspot_metrics(${seconds}) AS nodes`);
+    const known = useRef(new Map<number, History>()).current;
+    const current = data?.[0]?.nodes ?? [];
+    for (const history of current) known.set(history.node, history);
+    return { current, all: [...known.values()].sort((a, b) => a.node - b.node), error };
+}
+
+interface Props {
+    title: string;
+    metric: string;
+    format: Format;
+    nodes: History[];
+    seconds: number;
+}
+
+export function HistoryChart({ title, metric, format, nodes, seconds }: Props) {
+    const times = [...new Set(nodes.flatMap(({ time }) => time))].sort((a, b) => a - b);
+    const x = times.filter((time) => time > times.at(-1)! - seconds);
+    const lines = nodes.map((history) => ({
+        label: nodeName(history.node),
+        values: x.map((time) => series(history, metric)[history.time.indexOf(time)] ?? null),
+    }));
+    return (
+        <Panel title={title}>
+            {x.length > 1 ? <Chart x={x} lines={lines} format={format} /> : <p class="empty">No samples yet.</p>}
+        </Panel>
+    );
+}

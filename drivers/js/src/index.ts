@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The package's public interface.
+export { Client, type QueryOptions, type TransactionOptions } from "./client.js";
+export { DatabaseError } from "./error.js";
+export type { Column, Result, Row } from "./result.js";
+export { sql, Statement } from "./sql.js";
+export type { Subscription, SubscriptionOptions } from "./subscription.js";
+export type { Transaction } from "./transaction.js";
+export type { ClientOptions, Consistency } from "./transport.js";

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Statements from tagged templates. Values become parameters; only other statements become text.
+
+function encode(value: unknown): unknown {
+    if (value === undefined || typeof value === "function" || typeof value === "symbol") {
+        throw new TypeError(`a parameter cannot be ${typeof value}`);
+    }
+    if (value instanceof Statement) throw new TypeError("combine statements with sql.join");
+    if (typeof value === "bigint" || typeof value === "number") return String(value);
+    if (value instanceof Date) return value.toISOString();
+    if (value instanceof Uint8Array) {
+        return "\\x" + Array.from(value, (byte) => byte.toString(16).padStart(2, "0")).join("");
+    }
+    return Array.isArray(value) ? value.map(encode) : value;
+}
+
+export class Statement {
+    constructor(
+        private readonly texts: readonly string[],
+        private readonly values: readonly unknown[],
+    ) {}
+
+    toJSON(): { sql: string; params: unknown[] } {
+        const params: unknown[] = [];
+        return { sql: this.render(params), params };
+    }
+
+    private render(params: unknown[]): string {
+        return this.texts.reduce((text, next, at) => {
+            const value = this.values[at - 1];
+            const inserted = value instanceof Statement ? value.render(params) : `$${params.push(encode(value))}`;
+            return text + inserted + next;
+        });
+    }
+}
+
+export function sql(texts: TemplateStringsArray, ...values: unknown[]): Statement {
+    if (!Array.isArray(texts.raw)) throw new TypeError("sql is a template tag: write sql`...`");
+    if (texts.some((text) => typeof text !== "string")) throw new SyntaxError("invalid escape in sql`...`");
+    return new Statement(texts, values);
+}
+
+/** Text that is inserted as it is. Never give it untrusted input. */
+sql.unsafe = (text: string): Statement => new Statement([text], []);
+
+/** A quoted name, such as "schema"."table". */
+sql.identifier = (...parts: string[]): Statement =>
+    sql.unsafe(parts.map((part) => `"${part.replaceAll('"', '""')}"`).join("."));
+
+/** Values or statements, separated by commas. */
+sql.join = (items: readonly unknown[]): Statement =>
+    new Statement([...items.map((_, at) => (at ? ", " : "")), ""], items);
+
+/** A parameter for json or jsonb, needed for arrays and strings. */
+sql.json = (value: unknown): Statement => sql`${JSON.stringify(value)}`;

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An interactive transaction. The server takes one request at a time, so statements are queued.
+import { decodeResult, type RawResult, type Result, type Row } from "./result.js";
+import { sql, type Statement } from "./sql.js";
+
+export class Transaction {
+    #last: Promise<unknown> = Promise.resolve();
+
+    constructor(private readonly post: (statement: Statement) => Promise<RawResult>) {}
+
+    async query<T = Row>(statement: Statement): Promise<Result<T>> {
+        const answer = this.#last.then(() => this.post(statement));
+        this.#last = answer.catch(() => undefined);
+        return decodeResult(await answer);
+    }
+
+    async sql<T = Row>(texts: TemplateStringsArray, ...values: unknown[]): Promise<T[]> {
+        return (await this.query<T>(sql(texts, ...values))).rows;
+    }
+
+    /** Waits for the statements that have been queued. */
+    async settled(): Promise<void> {
+        await this.#last;
+    }
+}

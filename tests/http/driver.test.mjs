@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The installed driver against a cluster. driver_test.py passes the nodes, the leader first.
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { Client, sql } from "dbaspot";
+
+const { urls, leaderPid, password } = JSON.parse(process.env.CLUSTER);
+
+function withClient(name, body) {
+    test(name, { timeout: 120_000 }, async () => {
+        const db = new Client({ url: urls, user: "postgres", password, retries: 30 });
+        await body(db).finally(() => db.close());
+    });
+}
+
+async function until(condition) {
+    while (!(await condition())) await pause(10);
+}
+
+withClient("values survive a round trip", async (db) => {
+    const values = {
+        int8: 2n ** 63n - 1n,
+        numeric: "0.10000000000000000000000001",
+        float8: -Infinity,
+        text: "'; DROP TABLE t; --",
+        bytea: Uint8Array.of(0, 255),
+        "int8[]": [1n, null],
+        jsonb: { a: ["1"] },
+        bool: true,
+    };
+    for (const [type, value] of Object.entries(values)) {
+        assert.deepEqual(await db.sql`SELECT ${value}::${sql.unsafe(type)} AS value`, [{ value }]);
+    }
+    assert.deepEqual(
+        await db.sql`SELECT ${sql.json([1])}::json AS ${sql.identifier('a"b')}
+      WHERE 2 IN (${sql.join([1, sql`${2}`])}) AND ${new Date(0)} = timestamptz 'epoch'`,
+        [{ 'a"b': [1] }],
+    );
+    await assert.rejects(db.sql`SELECT ${undefined}`, TypeError);
+    await assert.rejects(db.sql("SELECT 1"), TypeError);
+});
+
+withClient("errors and tokens", async (db) => {
+    await assert.rejects(db.batch([sql`SELECT 1`, sql`SELECT 1 / 0`]), { sqlstate: "22012", statement: 1 });
+    await assert.rejects(new Client({ url: urls, user: "clerk", password: "" }).login(), { sqlstate: "28P01" });
+    await assert.rejects(db.live(sql`TABLE nothing`, assert.fail), { sqlstate: "42P01" });
+    const borrower = new Client({ url: urls, token: await db.login() });
+    let ended, restored;
+    await borrower.listen("a", assert.fail, { onError: (error) => (ended = error) });
+    await db.listen("a", assert.fail, { onReconnect: () => (restored = true) });
+    await borrower.logout();
+    await until(() => ended && restored);
+    assert.equal(ended.sqlstate, "28P01");
+    assert.deepEqual(await db.sql`SELECT 1 AS n`, [{ n: 1 }]);
+});
+
+withClient("transactions retry conflicts and roll back", async (db) => {
+    await db.sql`CREATE TABLE counter AS SELECT 0 AS n`;
+    let runs = 0;
+    async function increment(tx) {
+        const [{ n }] = await tx.sql`TABLE counter`;
+        if (runs++ === 0) await db.sql`UPDATE counter SET n = 10`;
+        await Promise.all([tx.sql`UPDATE counter SET n = ${n + 1}`, tx.sql`SELECT 1`]);
+    }
+    await db.transaction(increment, { isolation: "serializable" });
+    await assert.rejects(
+        db.transaction((tx) => increment(tx).then(() => assert.fail("mine"))),
+        /mine/,
+    );
+    assert.deepEqual([runs, await db.sql`TABLE counter`], [3, [{ n: 11 }]]);
+});
+
+withClient("streams end when their reader does", async (db) => {
+    let count = 0;
+    for await (const { n } of db.stream(sql`SELECT n, repeat('x', 200) FROM generate_series(1, 1000000000) n`)) {
+        assert.equal(n, ++count);
+        if (count === 20_000) break;
+    }
+    const soon = () => ({ signal: AbortSignal.timeout(100) });
+    await assert.rejects(db.stream(sql`SELECT pg_sleep(600)`, soon()).next(), { name: "TimeoutError" });
+    await assert.rejects(db.query(sql`SELECT pg_sleep(600)`, soon()), { name: "TimeoutError" });
+    await until(async () => (await db.sql`SELECT pid FROM pg_stat_activity WHERE state = 'active'`).length === 1);
+});
+
+test("a write without an answer is not sent again", async () => {
+    let requests = 0;
+    const server = createServer((request) => {
+        requests++;
+        request.socket.destroy();
+    });
+    await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
+    const db = new Client({ url: `http://127.0.0.1:${server.address().port}`, token: "any", retries: 2 });
+    await assert.rejects(db.sql`DELETE FROM t`, { sqlstate: "08007" });
+    assert.equal(requests, 1);
+    await assert.rejects(db.query(sql`TABLE t`, { readOnly: true }));
+    assert.equal(requests, 4);
+});
+
+withClient("transactions and subscriptions move to another node", async (db) => {
+    await db.sql`CREATE TABLE event (run int)`;
+    let latest,
+        heard,
+        restored,
+        runs = 0;
+    await db.live(sql`TABLE event`, ({ rows }) => (latest = rows));
+    await db.listen("news", (payload) => (heard = payload), { onReconnect: () => (restored = true) });
+    await db.transaction(async (tx) => {
+        await tx.sql`INSERT INTO event VALUES (${++runs})`;
+        if (runs === 1) process.kill(leaderPid, "SIGKILL");
+        await tx.sql`SELECT pg_sleep(0.1)`;
+    });
+    await until(() => latest.length && restored);
+    assert.ok(runs > 1);
+    assert.deepEqual(latest, [{ run: runs }]);
+    await db.sql`NOTIFY news, 'back'`;
+    await until(() => heard === "back");
+});
