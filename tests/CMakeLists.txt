@@ -166,7 +166,7 @@ endif()
 
 # The shell, beside psql, through pipes and at a terminal.
 if(TARGET dbaspot)
-  foreach(test check history psql shell terminal)
+  foreach(test admin check history psql shell terminal)
     add_test(NAME "cli/${test}" COMMAND tests/cli/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cli/${test}" PROPERTIES LABELS client TIMEOUT 300)

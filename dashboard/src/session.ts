@@ -42,7 +42,7 @@ export function useRows<T>(statement: Statement, options: PollOptions = {}): Pol
         async function load() {
             try {
                 const signal = AbortSignal.timeout(POLL_TIMEOUT_MS);
-                const { rows } = await client.query<T>(sql`${sql.unsafe(OWN_MARK)} ${statement}`, {
+                const { rows } = await client.query<T>(sql`(${sql.unsafe(OWN_MARK)} ${statement})`, {
                     ...options,
                     signal,
                 });

@@ -2,6 +2,7 @@
 //
 // The program: finds the subcommand and runs it.
 // One thread, from start to end.
+#include "cli/admin/admin.h"
 #include "cli/cli.h"
 #include "cli/workload/workload.h"
 
@@ -16,6 +17,9 @@ static const Subcommand subcommands[] = {
     {"server", server_main, "serve a data directory to PostgreSQL clients"},
     {"shell", shell_main, "run SQL on a data directory or a server"},
     {"cluster", cluster_main, "show and administer a replicated cluster"},
+    {"top", top_main, "watch the nodes and queries of a running server"},
+    {"migrate", migrate_main, "create, apply and revert schema migrations"},
+    {"import", import_main, "copy a PostgreSQL database and verify the copy"},
     {"check", check_main, "read all of a data directory and say what is wrong in it"},
     {"backup", backup_main, "back up a running server; list, verify and prune backups"},
     {"restore", restore_main, "restore a backup, to the last commit or to a point in time"},
@@ -32,7 +36,9 @@ static void usage(FILE *out)
         fprintf(out, "  dbaspot %-9s %s\n", subcommands[i].name, subcommands[i].help);
     fprintf(out, "  dbaspot %-9s %s\n", "help",
             "tell about a command; --man prints the manual page");
-    fprintf(out, "\n\"dbaspot COMMAND --help\" tells more.\n");
+    fprintf(
+        out,
+        "\n\"dbaspot COMMAND --help\" tells more. Any other NAME runs dbaspot-NAME from PATH.\n");
 }
 
 static const Subcommand *find(const char *name)
@@ -70,6 +76,9 @@ int main(int argc, char **argv)
         }
         if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0)
             return help(argc, argv);
+        int code = plugin_exec(argv + 1);
+        if (code)
+            return code;
         fprintf(stderr, "dbaspot: there is no command \"%s\"\n\n", argv[1]);
     }
     usage(stderr);

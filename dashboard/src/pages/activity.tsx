@@ -26,10 +26,10 @@ export function Activity() {
     const running = useRows<Backend>(sql`
     SELECT pid, usename, datname, state, query, query_start, wait_event, pg_blocking_pids(pid) AS blockers,
       extract(epoch FROM now() - query_start)::float8 AS seconds
-    FROM pg_stat_activity WHERE state <> 'idle' AND NOT starts_with(query, ${OWN_MARK}) ORDER BY query_start`);
+    FROM pg_stat_activity WHERE state <> 'idle' AND strpos(query, ${OWN_MARK}) = 0 ORDER BY query_start`);
     const top = useRows<Row & { query: string }>(sql`
     SELECT query, calls, rows, total_exec_time / 1000 AS total, mean_exec_time / 1000 AS mean, max_exec_time / 1000 AS max
-    FROM pg_stat_statements WHERE NOT starts_with(query, ${OWN_MARK}) ORDER BY total DESC LIMIT 100`);
+    FROM pg_stat_statements WHERE strpos(query, ${OWN_MARK}) = 0 ORDER BY total DESC LIMIT 100`);
     const waits = running.data?.flatMap((waiter) =>
         waiter.blockers.map((holder): Backend => ({
             ...waiter,

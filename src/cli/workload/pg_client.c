@@ -155,3 +155,17 @@ Status pg_client_copy_end(Ctx *ctx, PgClient *client, const char *abandon)
     }
     return st;
 }
+
+Status pg_client_copy_out(Ctx *ctx, PgClient *client, const char *sql,
+                          void (*receive)(void *arg, Str row), void *arg)
+{
+    PGresult *result = PQexec(client->conn, sql);
+    char *row;
+
+    if (PQresultStatus(result) != PGRES_COPY_OUT)
+        return take(ctx, client, result);
+    PQclear(result);
+    for (int bytes; (bytes = PQgetCopyData(client->conn, &row, 0)) > 0; PQfreemem(row))
+        receive(arg, str_make(row, (size_t)bytes));
+    return take(ctx, client, PQgetResult(client->conn));
+}

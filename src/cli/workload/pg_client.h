@@ -29,5 +29,8 @@ const char *pg_client_value(const PgClient *client, int row, int column);
 Status pg_client_copy_begin(Ctx *ctx, PgClient *client, const char *sql);
 Status pg_client_copy_put(Ctx *ctx, PgClient *client, Str data);
 Status pg_client_copy_end(Ctx *ctx, PgClient *client, const char *abandon);
+/* Runs a COPY … TO STDOUT, and passes on each row. */
+Status pg_client_copy_out(Ctx *ctx, PgClient *client, const char *sql,
+                          void (*receive)(void *arg, Str row), void *arg);
 
 #endif

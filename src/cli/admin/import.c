@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `dbaspot import`: pipes pg_dump into psql, then compares each table on both sides. The dump and
+// the comparison read the same exported snapshot, so the source may go on changing.
+#include "base/array.h"
+#include "base/hash.h"
+#include "cli/admin/admin.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { EXIT_DIFFERENT = 3 };
+
+static const char usage[] =
+    "Usage: dbaspot import SOURCE_URL [--to URL] [--keep-owners] [--verify-only] [--json]\n\n"
+    "Copies a PostgreSQL database into an empty one, and compares the columns, indexes,\n"
+    "constraints and rows of each table. Needs psql, and a pg_dump as new as the source.\n\n"
+    "  --to URL        " ADMIN_URL_HELP
+    "  --keep-owners   also copy owners and privileges; their roles must exist\n"
+    "  --verify-only   only compare\n"
+    "  --json          print the result as JSON\n\n"
+    "Exit codes: 0 equal, 1 failed, 2 wrong usage, 3 a table differs.\n";
+
+/* So that equal values have equal text, and no row is hidden. */
+static const char settings[] =
+    "SET client_encoding = UTF8; SET search_path = ''; SET DateStyle = ISO; SET TimeZone = UTC; "
+    "SET IntervalStyle = postgres; SET extra_float_digits = 3; SET bytea_output = hex; SET "
+    "row_security = off; "
+    "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0";
+
+static const char list_tables[] =
+    "SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
+    "relnamespace "
+    "WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)' ORDER BY 1";
+
+static const char describe_table[] =
+    "SELECT concat_ws(';', (SELECT string_agg(concat_ws(' ', attname, format_type(atttypid, "
+    "atttypmod), attnotnull), ',' ORDER BY attnum) "
+    "FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped), "
+    "(SELECT count(*) FROM pg_index WHERE indrelid = c.oid AND indisvalid), "
+    "(SELECT count(*) FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('c', 'f') AND "
+    "conparentid = 0 AND NOT c.relispartition)) "
+    "FROM pg_class c WHERE c.oid = to_regclass($1)";
+
+// --- copying ------------------------------------------------------------------------------------
+
+static Status start(Ctx *ctx, const char *const *argv, int fd, int as_fd, pid_t *out)
+{
+    posix_spawn_file_actions_t actions;
+
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, fd, as_fd);
+    int failed = posix_spawnp(out, argv[0], &actions, NULL, (char *const *)argv, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    return failed ? error_raise(ctx, E_IO, "could not run %s: %s", argv[0], strerror(failed)) : OK;
+}
+
+static bool succeeds(pid_t child)
+{
+    int status;
+
+    return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+/* COMMIT is sent only if pg_dump has succeeded; psql's own -1 would commit a truncated dump. */
+static Status copy(Admin *admin, const char *snapshot, bool keeps_owners)
+{
+    const char *restore[] = {
+        "psql",     "-Xqw", "--output=/dev/null", "--set=ON_ERROR_STOP=1", "--dbname",
+        admin->url, NULL};
+    const char *dump[] = {"pg_dump",
+                          "--no-password",
+                          "--encoding=UTF8",
+                          "--no-tablespaces",
+                          "--no-publications",
+                          "--no-subscriptions",
+                          "--snapshot",
+                          snapshot,
+                          "--dbname",
+                          admin->words[0],
+                          keeps_owners ? NULL : "--no-owner",
+                          "--no-privileges",
+                          NULL};
+    pid_t reader = 0, writer = 0;
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return error_raise(admin->ctx, E_IO, "could not create a pipe: %s", strerror(errno));
+    dprintf(ends[1], "BEGIN;\n");
+    Status st = start(admin->ctx, restore, ends[0], STDIN_FILENO, &reader);
+    close(ends[0]);
+    if (st == OK)
+        st = start(admin->ctx, dump, ends[1], STDOUT_FILENO, &writer);
+    signal(SIGPIPE, SIG_IGN);
+    bool is_sent = succeeds(writer) && dprintf(ends[1], "COMMIT;\n") > 0;
+    close(ends[1]);
+    if ((succeeds(reader) && is_sent) || st != OK)
+        return st;
+    return error_raise(admin->ctx, E_IO, "the import has failed; see the message above");
+}
+
+// --- comparing ----------------------------------------------------------------------------------
+
+typedef struct Fingerprint {
+    const char *definition; /* NULL: there is no such table */
+    uint64_t rows;
+    uint128_t sum; /* of the rows' hashes, so their order does not matter */
+} Fingerprint;
+
+static void add_row(void *arg, Str row)
+{
+    Fingerprint *print = arg;
+
+    print->rows++;
+    print->sum += hash_xxh128(row.ptr, row.len, 0);
+}
+
+static Status take_fingerprint(Admin *admin, PgClient *client, const char *table, Fingerprint *out)
+{
+    Status st = pg_client_run(admin->ctx, client, "describe", &table, 1);
+
+    *out = (Fingerprint){0};
+    if (st != OK || pg_client_rows_count(client) == 0)
+        return st;
+    out->definition = scope_strdup(admin->scope, pg_client_value(client, 0, 0));
+    return pg_client_copy_out(
+        admin->ctx, client,
+        scope_printf(admin->scope, "COPY (SELECT * FROM ONLY %s) TO STDOUT", table), add_row, out);
+}
+
+/* NULL if there is none. */
+static const char *difference(const Fingerprint *source, const Fingerprint *target)
+{
+    if (source->definition == NULL || target->definition == NULL)
+        return "missing";
+    if (strcmp(source->definition, target->definition) != 0)
+        return "definition differs";
+    return source->rows == target->rows && source->sum == target->sum ? NULL : "rows differ";
+}
+
+static Status compare(Admin *admin, PgClient *source, PgClient *target, bool json)
+{
+    Status st = OK;
+    ARRAY(const char *) tables = {0};
+    uint32_t different = 0;
+    StrBuf report = {0};
+
+    TRY(pg_client_execute(admin->ctx, source, list_tables));
+    for (int row = 0; row < pg_client_rows_count(source); row++)
+        array_push(admin->scope, &tables,
+                   scope_strdup(admin->scope, pg_client_value(source, row, 0)));
+    for (uint32_t i = 0; i < tables.count; i++) {
+        Fingerprint original, copied;
+
+        TRY(take_fingerprint(admin, source, tables.data[i], &original));
+        TRY(take_fingerprint(admin, target, tables.data[i], &copied));
+        const char *problem = difference(&original, &copied), *result = problem ? problem : "equal";
+        unsigned long long rows = original.rows;
+        different += problem != NULL;
+        if (json)
+            strbuf_printf(&report, "%s{\"table\": %s, \"rows\": %llu, \"result\": \"%s\"}",
+                          i ? ", " : "", admin_json(admin, tables.data[i]), rows, result);
+        else
+            printf("%-40s %12llu rows  %s\n", tables.data[i], rows, result);
+    }
+    if (json)
+        printf("[%s]\n", strbuf_c(&report));
+    else
+        printf("%u of %u tables are equal\n", tables.count - different, tables.count);
+    admin->exit_code = different ? EXIT_DIFFERENT : 0;
+done:
+    strbuf_free(&report);
+    return st;
+}
+
+static Status open_side(Admin *admin, const char *url, PgClient **out)
+{
+    Status st = OK;
+
+    TRY(pg_client_open(admin->ctx, admin->scope, url, out));
+    TRY(pg_client_execute(admin->ctx, *out, settings));
+    TRY(pg_client_prepare(admin->ctx, *out, "describe", describe_table));
+done:
+    return st;
+}
+
+static Status run(Admin *admin)
+{
+    Status st = OK;
+    Ctx *ctx = admin->ctx;
+    bool keeps_owners = false, only_verifies = false, json = false;
+    const Flag flags[] = {{"--to", .text = &admin->url},
+                          {"--url", .text = &admin->url},
+                          {"--keep-owners", .is_given = &keeps_owners},
+                          {"--verify-only", .is_given = &only_verifies},
+                          {"--json", .is_given = &json}};
+    PgClient *source, *target;
+
+    TRY(admin_parse(admin, flags, ARRAY_COUNT(flags), 1));
+    if (admin->words[0] == NULL)
+        return admin_misuse(admin, "SOURCE_URL is missing");
+    TRY(open_side(admin, admin->words[0], &source));
+    TRY(open_side(admin, admin->url, &target));
+    /* The default URL is also where a local PostgreSQL listens. */
+    TRY(pg_client_execute(ctx, target, "SHOW server_version"));
+    if (strstr(pg_client_value(target, 0, 0), "dbaspot") == NULL)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+             "the target is not a dbaspot server; name one with --to");
+    TRY(pg_client_execute(
+        ctx, source,
+        "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot()"));
+    if (!only_verifies) {
+        TRY(pg_client_execute(ctx, target, list_tables));
+        if (pg_client_rows_count(target))
+            FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "the target database is not empty: it has %s",
+                 pg_client_value(target, 0, 0));
+        TRY(copy(admin, pg_client_value(source, 0, 0), keeps_owners));
+        TRY(pg_client_execute(ctx, target, "ANALYZE"));
+    }
+    TRY(compare(admin, source, target, json));
+done:
+    return st;
+}
+
+int import_main(int argc UNUSED, char **argv)
+{
+    return admin_run(argv, usage, run);
+}

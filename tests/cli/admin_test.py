@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""dbaspot migrate, import and top, and plugins."""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for name in ("http", "tools")]
+sys.dont_write_bytecode = True
+
+import web
+from postgres import Postgres
+from web import equal, expect, wire
+
+
+class Project:
+    """A database, and a working directory for commands."""
+
+    def __init__(self, server, name):
+        server.rows(f"CREATE DATABASE {name}")
+        self.server, self.name = server, name
+        self.home = pathlib.Path(server.directory, name)
+        self.home.mkdir()
+
+    def run(self, code, *arguments):
+        result = subprocess.run(
+            [self.server.program, *arguments], cwd=self.home, capture_output=True, text=True, timeout=120, check=False,
+            env={**os.environ, "DBASPOT_URL": f"{self.server.url}?dbname={self.name}", "PATH": f"{self.home}:{os.environ['PATH']}"})
+        expect(result.returncode == code, result)
+        return result.stdout or result.stderr
+
+    def write(self, name, text):
+        (self.home / "migrations").mkdir(exist_ok=True)
+        (self.home / "migrations" / name).write_text(text)
+
+    def states(self, code, *arguments):
+        return " ".join(m["state"] for m in json.loads(self.run(code, "migrate", *arguments, "--json"))["migrations"])
+
+    def rows(self, text):
+        return self.server.rows(text, database=self.name)
+
+
+def test_up_and_down(server):
+    project = Project(server, "plain")
+    up, down = (project.home / path for path in project.run(0, "migrate", "new", "fill").split())
+    project.write("9_create.up.sql", "CREATE TABLE t (n int);\nSET search_path = ''; SET ROLE clerk")
+    project.write("9_create.down.sql", "DROP TABLE t")
+    expect("no statements" in project.run(1, "migrate", "up"), "an empty file was applied")
+    up.write_text("INSERT INTO t VALUES (1); SELECT 1 / 0")
+    expect("INSERT INTO t" in project.run(0, "migrate", "up", "--dry-run"), "no SQL is shown")
+    equal(project.rows("SELECT tablename FROM pg_tables WHERE schemaname = 'public'"), [])
+    equal(project.states(3, "status"), "pending pending")
+    equal(project.states(1, "up"), "applied pending")
+    up.write_text("INSERT INTO t VALUES (2);\nSELECT pg_sleep(0.2)")
+    with ThreadPoolExecutor() as pool:
+        equal(list(pool.map(lambda _: project.states(0, "up"), range(3))), ["applied applied"] * 3)
+    equal(project.rows("TABLE t"), [["2"]])
+    up.write_text("\ufeff" + up.read_text().replace("\n", "\r\n"))
+    down.write_text("DELETE FROM t")
+    equal(project.states(1, "down", "--to", "8"), "applied applied")
+    equal(project.states(0, "down"), "applied pending")
+    equal(project.states(0, "down", "--to", "0"), "pending pending")
+    equal(project.states(0, "up"), "applied applied")
+
+
+def test_disagreements(server):
+    project = Project(server, "drift")
+    project.write("2_b.up.sql", "-- dbaspot:no-transaction\nCREATE TABLE t (n int); CREATE INDEX CONCURRENTLY ON t (n)")
+    with wire.Client(server, database="drift") as other:
+        other.rows("SELECT pg_advisory_lock(7233451108169053261)")
+        project.run(5, "migrate", "up", "--lock-timeout", "0")
+    equal(project.states(0, "up"), "applied")
+    project.write("1_a.up.sql", "SELECT 1; COMMIT")
+    equal(project.states(4, "up"), "skipped applied")
+    equal(project.states(1, "up", "--out-of-order"), "pending applied")
+    project.write("1_a.up.sql", "SELECT 1")
+    project.write("3_c.up.sql", "-- dbaspot:no-transaction\nSELECT 1 / 0")
+    equal(project.states(1, "up", "--out-of-order"), "applied applied incomplete")
+    project.write("2_b.up.sql", "SELECT 2")
+    (project.home / "migrations/1_a.up.sql").unlink()
+    equal(project.states(4, "status"), "missing changed incomplete")
+    project.write("4-d.sql", "SELECT 1")
+    project.run(1, "migrate", "status")
+    project.run(2, "migrate", "new", "../x")
+
+
+SOURCE = r"""
+CREATE SCHEMA "Odd"; CREATE TYPE mood AS ENUM ('up', 'down');
+CREATE TABLE item (id serial PRIMARY KEY, gone int, name text UNIQUE, mood mood, doc jsonb, at timestamptz, x float8 CHECK (x > 0),
+                   twice int GENERATED ALWAYS AS (id * 2) STORED);
+ALTER TABLE item DROP gone;
+INSERT INTO item (name, mood, doc, at, x) SELECT E'\t\\\u20ac' || n, 'up', '{"a": [1.50]}', now(), 1.0 / n FROM generate_series(1, 500) n;
+CREATE TABLE part (item int REFERENCES item, data bytea) PARTITION BY LIST (item);
+CREATE TABLE "Odd"."a'b" PARTITION OF part DEFAULT; CREATE INDEX ON part (data);
+INSERT INTO part VALUES (1, '\x00'), (1, '\x00'), (NULL, NULL);
+CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM item;
+CREATE TEXT SEARCH PARSER unsupported (START = prsd_start, GETTOKEN = prsd_nexttoken, END = prsd_end, LEXTYPES = prsd_lextype);
+"""
+
+
+def test_import(server):
+    project = Project(server, "imported")
+    with Postgres() as source:
+        url = f"host={source.directory} port=5432 user=postgres"
+        subprocess.run(["psql", "-Xq", url, "-c", SOURCE], check=True)
+        project.run(1, "import", url)
+        equal(project.rows("SELECT to_regtype('mood')"), [[None]])
+        subprocess.run(["psql", "-Xq", url, "-c", "DROP TEXT SEARCH PARSER unsupported; SELECT lo_from_bytea(7, 'large')"], check=True)
+        equal({t["rows"]: t["result"] for t in json.loads(project.run(0, "import", url, "--json"))}, {3: "equal", 500: "equal"})
+        equal(project.rows("SELECT nextval('item_id_seq'), length(lo_get(7)), * FROM total"), [["501", "5", "500"]])
+        expect("not empty" in project.run(1, "import", url), "a second import")
+        expect("not a dbaspot server" in project.run(1, "import", server.url, "--to", url), "swapped URLs")
+        project.rows("UPDATE item SET x = x + 1e-15 WHERE id = 9; DROP INDEX part_data_idx")
+        equal({t["rows"]: t["result"] for t in json.loads(project.run(3, "import", url, "--verify-only", "--json"))},
+              {3: "definition differs", 500: "rows differ"})
+
+
+def test_top_and_plugins(server):
+    project = Project(server, "watched")
+    with wire.Client(server) as client:
+        client.rows("BEGIN; SELECT '\x1b[2J\x9b'")
+        screen = project.run(0, "top")
+        expect(all(part in screen for part in ("single", f"\n{client.pid} ", "'?[2J?'", "TOP STATEMENT")), screen)
+    project.run(1, "top", server.url.replace("postgres@", "clerk@"))
+    plugin = project.home / "dbaspot-hello"
+    plugin.write_text('#!/bin/sh\necho "$# $1"; exit 7\n')
+    plugin.chmod(0o755)
+    equal(project.run(7, "hello", "a b", "--help"), "2 a b\n")
+    project.run(2, "goodbye")
+
+
+web.run(globals(), web.Server)
