@@ -47,7 +47,7 @@ check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev bu
 	@tools/run_tests.py build/dev --label unit --label sql --label tidy
 
 .PHONY: integration
-integration: | build  ## tests with ORMs, and with real services on loopback (SeaweedFS); needs micromamba
+integration: package  ## tests with ORMs, S3, Chromium, Prometheus, Helm and the packages; needs micromamba
 	@tools/setup integration
 	@$(call build_preset,asan,--target dbaspot)
 	@tools/run_tests.py build/asan --label integration
@@ -85,8 +85,9 @@ slt-verify:  ## replay the SQL tests on PostgreSQL 15, which must give the same 
 	@tests/tools/slt-verify
 
 .PHONY: fmt
-fmt:  ## format the C and C++ sources
+fmt:  ## format the C, C++ and web sources
 	@tools/format
+	@tools/npm-install && npm run --silent format
 
 .PHONY: install
 install: release  ## program, library, headers and manual below PREFIX (/usr/local)
@@ -94,6 +95,12 @@ install: release  ## program, library, headers and manual below PREFIX (/usr/loc
 		{ echo "make install: $(PREFIX) is not yours; sudo make install, or PREFIX=\$$HOME/.local"; exit 1; }
 	@cmake --install build/release --prefix "$(PREFIX)"
 	@if [ "$$(id -u)" -eq 0 ] && command -v ldconfig >/dev/null; then ldconfig; fi
+
+.PHONY: package
+package: release  ## a .deb, a Python wheel and the JavaScript driver, in build/packages
+	@tools/setup package
+	@rm -rf build/packages
+	@tools/package build/release build/packages
 
 .PHONY: clean
 clean:  ## remove what was built; data/ stays

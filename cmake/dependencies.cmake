@@ -41,20 +41,23 @@ endif()
 
 # libpg_query has no pkg-config file. The static library is linked and its symbols are hidden: they are PostgreSQL's own
 # names (palloc, equal, errcode ...), which no embedding program may see.
-find_library(PG_QUERY_LIBRARY NAMES libpg_query.a)
-find_path(PG_QUERY_INCLUDE pg_query.h)
+set(grammar "${CMAKE_SOURCE_DIR}/build/pg15") # from tools/fetch-grammar
+find_library(PG_QUERY_LIBRARY NAMES libpg_query.a HINTS "${grammar}/lib/${CMAKE_LIBRARY_ARCHITECTURE}" "${grammar}/lib")
+find_path(PG_QUERY_INCLUDE pg_query.h HINTS "${grammar}/include")
 if(NOT PG_QUERY_LIBRARY OR NOT PG_QUERY_INCLUDE)
   list(APPEND DBASPOT_MISSING libpg_query)
 else()
   # Its parse nodes are read with the struct layouts of PostgreSQL 15's headers.
   file(STRINGS "${PG_QUERY_INCLUDE}/pg_query.h" pg_query_version REGEX "define PG_MAJORVERSION ")
   if(NOT pg_query_version MATCHES "\"15\"")
-    message(FATAL_ERROR "libpg_query 15 is required; ${PG_QUERY_INCLUDE}/pg_query.h has: ${pg_query_version}")
+    unset(PG_QUERY_LIBRARY CACHE)
+    unset(PG_QUERY_INCLUDE CACHE)
+    message(FATAL_ERROR "libpg_query 15 is required, but pg_query.h has: ${pg_query_version}\nRun tools/setup.")
   endif()
 endif()
 
 # PostgreSQL 15's parse nodes, for sql/parse/ alone.
-find_path(PG_SERVER_INCLUDE postgres.h
+find_path(PG_SERVER_INCLUDE postgres.h HINTS "${grammar}/include/postgresql/15/server"
   PATHS /usr/include/postgresql/15/server /usr/lib/postgresql/15/include/server NO_DEFAULT_PATH)
 if(NOT PG_SERVER_INCLUDE)
   find_program(PG_CONFIG pg_config PATHS /usr/lib/postgresql/15/bin)
@@ -69,6 +72,11 @@ if(NOT PG_SERVER_INCLUDE)
 endif()
 if(NOT PG_SERVER_INCLUDE)
   list(APPEND DBASPOT_MISSING "postgresql-server-dev-15 (headers)")
+else()
+  file(STRINGS "${PG_SERVER_INCLUDE}/pg_config.h" headers_version REGEX "define PG_MAJORVERSION ")
+  if(NOT headers_version MATCHES "\"15\"")
+    message(FATAL_ERROR "PostgreSQL 15's headers are required, but ${PG_SERVER_INCLUDE} has: ${headers_version}")
+  endif()
 endif()
 
 if(DBASPOT_MISSING)

@@ -11,3 +11,4 @@ install(FILES "${CMAKE_BINARY_DIR}/dbaspot.service" DESTINATION lib/systemd/syst
 install(FILES packaging/dbaspot.sysusers DESTINATION lib/sysusers.d RENAME dbaspot.conf)
 install(FILES packaging/dbaspot.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/dbaspot)
 install(FILES docs/server.md DESTINATION ${DBASPOT_DOC_DIR})
+install(DIRECTORY packaging/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/dbaspot)

@@ -54,13 +54,16 @@ is_taken() {
 }
 
 start_server() {
-    local deadline port=$wanted_port
+    local deadline port=$wanted_port http_port=$((wanted_port + 3000))
+    if [ "$http_port" -gt 65535 ] || is_taken "$http_port"; then
+        http_port=0
+    fi
     if is_taken "$port"; then
         echo "Port $port is taken: the server gets a free one."
         port=0
     fi
     mkdir -p "$home"
-    setsid "$dbaspot" server --data "$PWD/$home/db" --listen "127.0.0.1:$port" "$@" \
+    setsid "$dbaspot" server --data "$PWD/$home/db" --listen "127.0.0.1:$port" --http-listen "127.0.0.1:$http_port" "$@" \
         </dev/null >"$home/server.log" 2>&1 &
     echo $! >"$home/server.pid"
     deadline=$(($(date +%s) + start_seconds_max))
@@ -80,6 +83,21 @@ url() {
 
 sql() {
     psql --no-psqlrc --quiet --set ON_ERROR_STOP=1 "$(url "$1")" "${@:2}"
+}
+
+# Prints where and how to sign in; $1 keeps the password. The role is no superuser, because a superuser's password
+# would end the trust in local clients.
+show_dashboard() {
+    if [ ! -s "$1" ] || [ -z "$(sql postgres -Atc "SELECT to_regrole('demo')")" ]; then
+        (umask 077 && od -An -N8 -tx8 /dev/urandom | tr -d ' ' >"$1")
+        sql postgres <<SQL
+SELECT 'CREATE ROLE demo LOGIN CREATEDB IN ROLE pg_monitor, pg_signal_backend, pg_read_all_data, pg_write_all_data'
+WHERE to_regrole('demo') IS NULL \gexec
+ALTER ROLE demo PASSWORD '$(<"$1")';
+SQL
+    fi
+    echo "  dashboard $(sed -n 's/.*LOG:  serving \(http[^ ]*\)$/\1/p' "$home/server.log")/?database=$database"
+    echo "            user demo, password $(<"$1")"
 }
 
 # The marker is written after the last row, so a load that was interrupted begins anew.

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: Apache-2.0
+apiVersion: v2
+name: dbaspot
+description: A dbaspot cluster
+version: 0.1.0
+appVersion: 0.1.0
+kubeVersion: ">=1.27.0-0"
