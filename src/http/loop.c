@@ -6,6 +6,7 @@
 #include "http/api/api.h"
 #include "http/auth/throttle.h"
 #include "http/http.h"
+#include "http/query/admission.h"
 #include "http/query/backend.h"
 #include "http/socket/topic.h"
 #include "os/clock.h"
@@ -69,6 +70,7 @@ static void on_tick(uv_timer_t *tick)
         http_connection_tick(connection);
     api_expire_transactions(loop);
     backend_expire_idle(loop);
+    admission_tick(loop);
 }
 
 void http_hand_over(HttpLoop *loop, HttpConnection *connection)
@@ -127,6 +129,7 @@ static void open_loop(HttpServer *http, HttpLoop *loop, Loop *base)
     TAILQ_INIT(&loop->arrivals);
     TAILQ_INIT(&loop->connections);
     TAILQ_INIT(&loop->idle_backends);
+    TAILQ_INIT(&loop->waiting);
     TAILQ_INIT(&loop->transactions);
     uv_check_init(&base->uv, &loop->runner);
     uv_idle_init(&base->uv, &loop->awake);

@@ -25,6 +25,14 @@ def check_every_node(cluster, token):
         web.await_running(node, "SELECT pg_sleep(600)", 0)
 
 
+def check_burst(node, token):
+    """More requests at once than max_connections."""
+    apis = [Api(node, token=token) for _ in range(300)]
+    for api in apis:
+        api.send("POST /v1/sql", {"sql": "SELECT pg_sleep(0.002)"})
+    equal({api.receive()[0] for api in apis}, {200})
+
+
 def test_cluster(program):
     with web.Cluster(program) as cluster:
         first, second, third = cluster.roles()
@@ -36,6 +44,7 @@ def test_cluster(program):
         for node in (first, third):
             Api(node, token=revoked.token).sql_fails(401, "28P01")
         check_every_node(cluster, api.token)
+        check_burst(third, api.token)
 
         def insert(table, value):
             api.ok(f"POST /v1/tables/{table}/rows", {"id": value})

@@ -71,7 +71,7 @@ await scenario("the tutorial", single, async () => {
     await signIn("postgres");
     await open("Tutorial");
     await click("Create sandbox");
-    for (const result of ["100,000 rows", "4 rows", "99000", "pg_size_prettytext", "Seq Scan"]) {
+    for (const result of ["100,000 rows", "4 rows", "99000", "pg_size_prettytext", "expected"]) {
         await click("Run");
         await see(result);
         await click("Next");
@@ -130,7 +130,7 @@ await scenario("a lock wait", nodes[2].url, async () => {
     await see("LOCK pgbench_history", panel("Lock waits"));
     await see("pgbench_accounts", panel("Top statements"));
     await shot("activity");
-  assert.equal(await panel("Top statements").getByText("dbaspot_metrics").count(), 0, "own polling is listed");
+    assert.equal(await panel("Top statements").getByText("dbaspot_metrics").count(), 0, "own polling is listed");
     await panel("Running queries").getByRole("row", { name: MARKUP }).getByRole("button").click();
     assert.equal((await waiter).error.sqlstate, "57014");
     page.once("dialog", (dialog) => dialog.accept());

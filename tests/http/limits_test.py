@@ -131,7 +131,7 @@ def test_restart(program):
         web.await_running(server, "SELECT pg_sleep(600)", 1)
         server.stop()
         equal(api.receive()[0], 503)
-        client.expect("close", code=1001)
+        client.expect("close", ("error",), code=1001)
         with Server(program, directory=server.directory) as again:
             equal(Api(again, token=api.token).rows("SELECT 1"), [[1]])
             Api(again, token=revoked.token).sql_fails(401, "28P01")

@@ -19,7 +19,10 @@ interface Step {
 const DETAILS = /Cond|Filter|Key|Index Name|Join Type|Rows from|Skipped|Nodes|Shards/;
 
 export function planOf({ command, values }: Result): Step | undefined {
-    return command === "EXPLAIN" ? (values[0]?.[0] as { Plan?: Step }[] | undefined)?.[0]?.Plan : undefined;
+    const output = text(values[0]?.[0]);
+    return command === "EXPLAIN" && output.startsWith("[")
+        ? (JSON.parse(output) as { Plan: Step }[])[0]?.Plan
+        : undefined;
 }
 
 const sumBelow = (step: Step, measure: (step: Step) => number) =>

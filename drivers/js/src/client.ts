@@ -85,14 +85,14 @@ export class Client {
             );
             try {
                 const value = await work(transaction);
-        await transaction.settled();
+                await transaction.settled();
                 options.signal?.throwIfAborted();
                 isCommitting = true;
                 await transport.post(target, `${path}/commit`, {});
                 return value;
             } catch (error) {
                 await transaction.settled();
-        // If the rollback fails too, the server's timeout ends the transaction.
+                // If the rollback fails too, the server's timeout ends the transaction.
                 await transport.post(target, `${path}/rollback`, {}).catch(() => undefined);
                 throw error;
             }

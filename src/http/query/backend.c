@@ -229,7 +229,7 @@ void backend_release(Backend *backend)
         backend_close(TAILQ_LAST(&loop->idle_backends, BackendList));
 }
 
-Backend *backend_take_idle(Query *query)
+bool backend_take_idle(Query *query)
 {
     StrBuf *key = http_buffer(query->scope);
 
@@ -238,11 +238,14 @@ Backend *backend_take_idle(Query *query)
         if (backend->key.len != key->len || !crypto_equal(backend->key.ptr, key->ptr, key->len))
             continue;
         leave_pool(backend);
-        if (is_usable(backend) && token_lease_holds(query->loop, &backend->lease)) /* HTTP-2 */
-            return backend;
+        if (is_usable(backend) && token_lease_holds(query->loop, &backend->lease)) { /* HTTP-2 */
+            query->backend = backend;
+            backend->query = query;
+            return true;
+        }
         backend_close(backend);
     }
-    return NULL;
+    return false;
 }
 
 void backend_expire_idle(HttpLoop *loop)

@@ -31,8 +31,8 @@ struct Backend {
 
 /* Sets query->backend and begins the start-up, which authenticates. */
 Status backend_open(Ctx *ctx, Query *query);
-/* NULL if the pool has none for the query's access. */
-Backend *backend_take_idle(Query *query);
+/* Sets query->backend, if the pool has one for the query's access. */
+bool backend_take_idle(Query *query);
 /* Queues a Parse unless the statement is cached, and returns its name. */
 const char *backend_prepare(Backend *backend, Str sql, bool caches);
 /* Puts it in the pool, or closes it. */

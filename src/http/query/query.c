@@ -2,8 +2,10 @@
 //
 // The client's side of the protocol: sends the statements as one pipeline with a single Sync, and
 // feeds the answers to the encoder. See query.h.
+#include "http/query/admission.h"
 #include "http/query/backend.h"
 #include "http/text.h"
+#include "os/clock.h"
 
 static void put_execution(StrBuf *out, const char *name, const QueryStatement *statement)
 {
@@ -87,6 +89,7 @@ static void send_statements(Query *query)
     query->lease = backend->lease;
     if (prepare(&ctx, query) == OK) {
         query->is_sent = true;
+        query->sent_ns = clock_mono_ns();
         put_statements(query, &backend->client.conn->in);
         inner_send(&backend->client);
     } else if (backend->is_reused) {
@@ -123,9 +126,7 @@ static void take_message(Query *query, char type, Str payload)
     } else if (type == 'S' && str_is(http_split(&payload, 0), "client_encoding") &&
                !str_is(http_split(&payload, 0), "UTF8")) {
         query_abort(query, E_FEATURE_NOT_SUPPORTED, "client_encoding must be UTF8 over HTTP");
-    } else if (type == 'D' && query->is_cancelled) { /* nobody reads, and nothing has committed */
-        query_abort(query, E_QUERY_CANCELED, "canceling statement due to user request");
-    } else if (query->listens == (type == 'A')) {
+    } else if (query->listens == (type == 'A') && !(type == 'D' && query->is_cancelled)) {
         encoder_put(&query->encoder, type, payload);
     }
 }
@@ -167,6 +168,7 @@ static void finish(Query *query)
             backend_release(backend);
     }
     query->is_done = true;
+    admission_leave(query);
     http_unschedule(query->loop, &query->task);
     encoder_finish(&query->encoder, query->failure);
     query->events->done(query);
@@ -177,6 +179,8 @@ static void advance(HttpTask *task)
     Query *query = OWNER_OF(task, Query, task);
     const Encoder *encoder = &query->encoder;
 
+    if (!query->backend && !query->failure && !backend_take_idle(query))
+        connect_anew(query);
     if (query->backend && !query->is_cancelled && query->events->is_blocked &&
         query->events->is_blocked(query))
         return;
@@ -198,8 +202,9 @@ static void stop(void *arg)
 {
     Query *query = arg;
 
-    http_unschedule(query->loop, &query->task);
+    admission_leave(query);
     drop_backend(query);
+    http_unschedule(query->loop, &query->task);
 }
 
 void query_init(Query *query, Scope *scope, HttpLoop *loop, const QueryEvents *events)
@@ -219,14 +224,10 @@ void query_add(Query *query, Str sql)
 void query_start(Query *query)
 {
     scope_defer(query->scope, stop, query);
-    if (query->backend == NULL)
-        query->backend = backend_take_idle(query);
-    if (query->backend == NULL) {
-        connect_anew(query);
-        return;
-    }
-    query->backend->query = query;
-    http_schedule_first(query->loop, &query->task);
+    if (query->backend)
+        query->backend->query = query;
+    if (query->backend || admission_enter(query))
+        http_schedule_first(query->loop, &query->task);
 }
 
 void query_resume(Query *query)

@@ -60,8 +60,11 @@ struct Query {
 
     const Failure *failure;
     TokenLease lease;
+    int64_t sent_ns;
     HttpTask task;
-    bool is_sent, is_ready, is_cancelled, is_done;
+    TAILQ_ENTRY(Query) link;
+    int64_t slot_ends; /* at this tick; 0: it has none */
+    bool is_waiting, is_sent, is_ready, is_cancelled, is_done;
 };
 
 void query_init(Query *query, Scope *scope, HttpLoop *loop, const QueryEvents *events);

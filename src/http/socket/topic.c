@@ -18,7 +18,7 @@
 /* A query rests for a multiple of its duration: after a commit, and without one. */
 #define REST_FACTOR         2
 #define POLL_REST_FACTOR    20
-#define RUNNING_MAX         16
+#define PAUSE_TICKS_MAX     25
 #define STATEMENT_BYTES_MAX ((size_t)64 << 10)
 #define RESULTS_BYTES_MAX   ((size_t)256 << 20)
 /* Notifications cannot be skipped, so a listener that is this far behind is dropped. */
@@ -33,7 +33,7 @@ typedef struct Topic {
     bool is_due;
     uint64_t runs, result_run;
     uint64_t stamp; /* of the commits before the last run; 0: run again anyway */
-    int64_t started_ns, rested_ns, poll_ns, last_duration_ns;
+    int64_t rested_ns, poll_ns, last_duration_ns;
     StrBuf result;
     uint64_t version;
 } Topic;
@@ -41,8 +41,8 @@ typedef struct Topic {
 struct Topics {
     HttpLoop *loop;
     TAILQ_HEAD(, Topic) all, due;
-    uint32_t running; /* live queries */
     size_t results_bytes;
+    int pause_ticks; /* as many as the queue was busy, so that it takes half of the loop */
     uv_timer_t watch;
     HttpTask starter;
 };
@@ -116,15 +116,8 @@ static void fail_subscribers(Topic *topic, const Failure *failure, const Str *to
 
 static void end_run(Topic *topic)
 {
-    Topics *topics = topic->topics;
-
-    if (topic->query.scope == NULL)
-        return;
     scope_close(topic->query.scope);
     topic->query.scope = NULL;
-    topics->running -= !topic->query.listens;
-    if (!TAILQ_EMPTY(&topics->due))
-        http_schedule(topics->loop, &topics->starter);
 }
 
 static void check_size(Query *query)
@@ -144,9 +137,10 @@ static void plan_next_run(Topic *topic)
 {
     Node *node = http_node(topic->topics->loop);
     int64_t now_ns = clock_mono_ns();
-    int64_t cost_ns = MIN(now_ns - topic->started_ns, topic->last_duration_ns);
+    int64_t duration_ns = topic->query.is_sent ? now_ns - topic->query.sent_ns : 0;
+    int64_t cost_ns = MIN(duration_ns, topic->last_duration_ns);
 
-    topic->last_duration_ns = now_ns - topic->started_ns;
+    topic->last_duration_ns = duration_ns;
     topic->rested_ns = now_ns + (topic->query.failure ? RETRY_NS : cost_ns * REST_FACTOR);
     topic->poll_ns =
         now_ns + (node && node_has_shards(node) ? SHARDED_POLL_NS
@@ -205,8 +199,6 @@ static void start_run(Topic *topic)
                                 statement->params_count});
     topic->runs++;
     topic->stamp = commit_stamp(query->loop);
-    topic->started_ns = clock_mono_ns();
-    topic->topics->running += !query->listens;
     query_start(query);
 }
 
@@ -216,7 +208,7 @@ static void start_next(HttpTask *task)
     Topics *topics = OWNER_OF(task, Topics, starter);
     Topic *topic = TAILQ_FIRST(&topics->due);
 
-    if (topic == NULL || topics->running >= RUNNING_MAX)
+    if (topic == NULL)
         return;
     TAILQ_REMOVE(&topics->due, topic, due_link);
     topic->is_due = false;
@@ -230,8 +222,13 @@ static void on_watch(uv_timer_t *watch)
     uint64_t stamp = commit_stamp(topics->loop);
     int64_t now_ns = clock_mono_ns();
 
+    if (!TAILQ_EMPTY(&topics->due) || topics->pause_ticks > 0) {
+        topics->pause_ticks +=
+            TAILQ_EMPTY(&topics->due) ? -1 : topics->pause_ticks < PAUSE_TICKS_MAX;
+        return;
+    }
     EACH_SAFELY(Topic, topic, &topics->all) {
-        if (topic->is_due || topic->query.scope || now_ns < topic->rested_ns ||
+        if (topic->query.scope || now_ns < topic->rested_ns ||
             (topic->stamp == stamp && now_ns < topic->poll_ns))
             continue;
         topic->is_due = true;

@@ -55,10 +55,20 @@ static Str number_after(Str text, const char *label)
     return (Str){rest.ptr, length};
 }
 
+/* Like find, but not inside quoted names. */
+static size_t find_unquoted(Str text, const char *what)
+{
+    size_t at = 0;
+
+    for (bool quoted = false; at < text.len && (quoted || !starts(from(text, at), what)); at++)
+        quoted ^= text.ptr[at] == '"';
+    return at;
+}
+
 /* "Index Scan Backward using i on t x": the node's type, and what it reads. */
 static void read_title(ExplainNode *node, Str title)
 {
-    size_t on = find(title, " on "), using = find(title, " using ");
+    size_t on = find_unquoted(title, " on "), using = find_unquoted(title, " using ");
 
     node->type = (Str){title.ptr, MIN(on, using)};
     if (using < on)
@@ -66,7 +76,7 @@ static void read_title(ExplainNode *node, Str title)
     if (on == title.len)
         return;
     Str relation = from(title, on + 4);
-    size_t blank = find(relation, " ");
+    size_t blank = find_unquoted(relation, " ");
     node->relation = (Str){relation.ptr, blank};
     node->alias = blank < relation.len ? from(relation, blank + 1) : node->relation;
 }
