@@ -7,6 +7,10 @@
 #include "base/crc32.h"
 #include "base/memory.h"
 
+/* Interpolation leaves a random key within so many rows of its place. */
+#define NEAR_ROWS             6u
+#define INTERPOLATED_ROWS_MIN 256u
+
 char *ros_file_path(Scope *scope, const RosStore *store, RelationId relation, uint64_t id)
 {
     return scope_printf(scope, "%s/%08x-%012llx.parquet", store->dir, relation,
@@ -426,6 +430,36 @@ bool ros_file_dense_row(const RosFile *file, uint32_t group, Str key, uint32_t *
     return at < file->groups[group].rows_count;
 }
 
+uint32_t ros_keys_interpolate(const Chunk *keys, Str key, uint32_t row)
+{
+    const KeySpread *spread = &keys->spread;
+    uint64_t to = head_of(key, spread->shared);
+    uint64_t from = row ? head_of(chunk_string(keys, row), spread->shared) : spread->first;
+    double at = row + ((double)to - (double)from) * spread->rows_per_step + 0.5;
+
+    row = (uint32_t)MIN(MAX(at, 0), keys->rows_count - 1);
+    __builtin_prefetch(keys->ends ? (const char *)&keys->ends[row] : chunk_string(keys, row).ptr);
+    return row;
+}
+
+/* Each probe of a large chunk misses the processor's cache, and interpolation needs the fewest. */
+static void narrow(const Chunk *keys, Str key, uint32_t *low, uint32_t *high)
+{
+    uint32_t row = 0;
+
+    for (uint32_t i = 0; i < ROS_INTERPOLATIONS; i++)
+        row = ros_keys_interpolate(keys, key, row);
+    uint32_t probes[] = {row - MIN(row, NEAR_ROWS), row + NEAR_ROWS};
+    for (size_t i = 0; i < ARRAY_COUNT(probes); i++) {
+        if (probes[i] < *low || probes[i] >= *high)
+            continue;
+        if (str_compare(chunk_string(keys, probes[i]), key) < 0)
+            *low = probes[i] + 1;
+        else
+            *high = probes[i] + 1;
+    }
+}
+
 uint32_t ros_keys_find(const Chunk *keys, Str key, uint32_t low, uint32_t high, bool *exact)
 {
     const KeySpread *spread = &keys->spread;
@@ -442,5 +476,7 @@ uint32_t ros_keys_find(const Chunk *keys, Str key, uint32_t low, uint32_t high, 
         *exact = true;
         return (uint32_t)at;
     }
+    if (high - low >= INTERPOLATED_ROWS_MIN)
+        narrow(keys, key, &low, &high);
     return search(keys, key, low, high, exact);
 }

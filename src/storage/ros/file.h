@@ -121,5 +121,9 @@ bool ros_file_dense_row(const RosFile *file, uint32_t group, Str key, uint32_t *
 /* In a chunk of keys: the first of the rows [low, high) whose key is not below `key`, else `high`.
  *exact: it is that key. */
 uint32_t ros_keys_find(const Chunk *keys, Str key, uint32_t low, uint32_t high, bool *exact);
+/* A row nearer to the key than `row`, if keys are spread evenly; it is prefetched. ros_keys_find
+ * takes ROS_INTERPOLATIONS such steps from row 0. */
+#define ROS_INTERPOLATIONS 4u
+uint32_t ros_keys_interpolate(const Chunk *keys, Str key, uint32_t row);
 
 #endif

@@ -66,6 +66,15 @@ static uint32_t run_of(const Fetch *fetch, uint32_t first)
     return end - first;
 }
 
+/* Takes the first steps of all searches side by side, so that their cache misses overlap. */
+static void prefetch_keys(const Fetch *fetch, const Chunk *keys, Wanted *run, uint32_t count)
+{
+    for (uint32_t step = 0; step < ROS_INTERPOLATIONS; step++) {
+        for (uint32_t i = 0; i < count; i++)
+            run[i].row = ros_keys_interpolate(keys, fetch->keys[run[i].key], step ? run[i].row : 0);
+    }
+}
+
 /* Looks a group's keys up; neighbours in order are found from each other in few steps. */
 static Status find_run(Ctx *ctx, const Fetch *fetch, Wanted *run, uint32_t count)
 {
@@ -82,6 +91,8 @@ static Status find_run(Ctx *ctx, const Fetch *fetch, Wanted *run, uint32_t count
     if (i == count)
         goto done;
     TRY(ros_rows_pin(ctx, run->file, run->group, ROS_KEY_COLUMN, count - i, &keys));
+    if (keys && count - i > 1)
+        prefetch_keys(fetch, keys, run + i, count - i);
     for (low = 0; i < count; i++) {
         Str key = fetch->keys[run[i].key];
 
