@@ -469,7 +469,7 @@ static void collect(const Catalog *catalog, const CatalogVersion *version, Objec
     uint64_t oid;
     void *value;
 
-    if (kind == OBJECT_SCHEMA) {
+    if (kind_has_group(kind)) {
         const GroupMember *member =
             u64map_get(version->groups, group_key(kind, GROUP_ALL, STR("")));
         for (; member; member = member->next) {

@@ -25,8 +25,14 @@ typedef struct GroupMember {
     struct GroupMember *next;
 } GroupMember;
 
-/* As a parent: all objects of the kind. Only schemas have this group. */
+/* As a parent: all objects of the kind. */
 #define GROUP_ALL UINT32_MAX
+
+/* Kinds that can be listed without a pass over all tables and indexes. */
+static inline bool kind_has_group(ObjectKind kind)
+{
+    return kind == OBJECT_SCHEMA || kind > OBJECT_ANY_CLASS;
+}
 
 static inline uint64_t group_key(ObjectKind kind, Oid parent, Str name)
 {
@@ -147,7 +153,7 @@ static inline void version_add(CatalogVersion *version, Entry *entry)
 {
     u64map_put(version->by_oid, entry->object->oid, entry);
     strmap_put(version->by_name, object_key(version->scope, entry->object), entry);
-    if (entry->object->kind == OBJECT_SCHEMA)
+    if (kind_has_group(entry->object->kind))
         group_add(version, entry->object, GROUP_ALL);
     if (entry->object->kind > OBJECT_ANY_CLASS) {
         const ClassObject *object = (const ClassObject *)entry->object;

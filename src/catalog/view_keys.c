@@ -23,8 +23,8 @@ static const struct {
     {"pg_constraint", "conrelid", KEY_OID}, {"pg_description", "objoid", KEY_PART},
     {"pg_index", "indexrelid", KEY_OID},    {"pg_index", "indrelid", KEY_TABLE},
     {"pg_namespace", "oid", KEY_OID},       {"pg_type", "oid", KEY_TYPE},
-    {"pg_type", "typname", KEY_NAME},       {"pg_sequence", "seqrelid", KEY_OID},
-    {"identity_columns", "relid", KEY_OID},
+    {"pg_type", "typname", KEY_NAME},       {"pg_collation", "oid", KEY_OID},
+    {"pg_sequence", "seqrelid", KEY_OID},   {"identity_columns", "relid", KEY_OID},
 };
 
 typedef struct Search {

@@ -33,7 +33,7 @@ SELECTIVE = [
 CATALOG_KEYS = [("pg_attrdef", "adrelid"), ("pg_attribute", "attrelid"), ("pg_class", "oid"), ("pg_class", "relname"),
                 ("pg_constraint", "conrelid"), ("pg_description", "objoid"), ("pg_index", "indexrelid"),
                 ("pg_index", "indrelid"), ("pg_namespace", "oid"), ("pg_type", "oid"), ("pg_type", "typname"),
-                ("pg_sequence", "seqrelid")]
+                ("pg_collation", "oid"), ("pg_sequence", "seqrelid")]
 
 
 def selective_statements_read_few_rows(program):

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "base/map.h"
 #include "catalog/view_int.h"
+#include "catalog/view_keys.h"
 #include "os/thread.h"
 #include "types/collation/icu.h"
 
@@ -112,8 +113,11 @@ static bool write_collation(void *writer, const Object *object)
 Status view_pg_collation(Ctx *ctx UNUSED, RowWriter *writer, const Catalog *catalog)
 {
     once_run(&built_in.once, list_built_in);
-    for (uint32_t i = 0; i < built_in.all.count; i++)
-        write_collation(writer, &built_in.all.data[i]->head.object);
+    for (uint32_t i = 0; i < built_in.all.count; i++) {
+        const Object *object = &built_in.all.data[i]->head.object;
+        if (view_wants(writer, object->oid, object->name.ptr))
+            write_collation(writer, object);
+    }
     catalog_each(catalog, OBJECT_COLLATION, write_collation, writer);
     return OK;
 }
