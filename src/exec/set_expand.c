@@ -138,8 +138,11 @@ static Status expand_array(ExpansionState *state, const Vector *arrays, uint32_t
         return OK;
     array_view(strview_str(&vector_at(arrays, StrView, row)), &view);
     for (uint32_t i = 0; i < view.count; i++) {
-        Datum element = array_get(&view, i);
-        put(state, 0, &element);
+        if (state->results->phys != PHYS_STRING ||
+            !array_get_string(&view, i, &vector_flat(state->results, StrView)[state->count])) {
+            Datum element = array_get(&view, i);
+            put(state, 0, &element);
+        }
         TRY(end_row(state, row, ++*made));
     }
 done:

@@ -180,6 +180,19 @@ Datum array_get(const ArrayView *array, uint32_t at)
     return datum;
 }
 
+bool array_get_string(const ArrayView *array, uint32_t at, StrView *out)
+{
+    Str bytes = element_bytes(array, at);
+
+    if (bytes.len > STRVIEW_INLINE_MAX) {
+        *out = strview_make(bytes.ptr, bytes.len);
+    } else { /* in place: copying a view that was just written in pieces stalls the processor */
+        *out = (StrView){.len = (uint32_t)bytes.len};
+        memcpy((char *)out + offsetof(StrView, prefix), bytes.ptr, bytes.len);
+    }
+    return !element_is_null(array, at);
+}
+
 static Str variable_bytes(const Datum *element)
 {
     if (element->is_null || element->type.oid == OID_NUMERIC)

@@ -34,6 +34,8 @@ void array_view(Str bytes, ArrayView *out);
 Status array_check(Ctx *ctx, Str bytes);
 /* Element `at`, row-major from 0; string bytes shared. */
 Datum array_get(const ArrayView *array, uint32_t at);
+/* The same for elements that are held as strings, straight into a vector. False for a NULL. */
+bool array_get_string(const ArrayView *array, uint32_t at, StrView *out);
 
 /* Packs elements (all of type `element`) into `scope`. dimensions 0 needs count 0. `lower` NULL:
    all

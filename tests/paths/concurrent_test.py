@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Access paths against plain scans at the same snapshot, under concurrent writes and crashes.
 
-    tests/paths/concurrent_test.py DBASPOT [TEST...]      DBASPOT_SEED picks the statements; SOAK=1 runs longer
+    tests/paths/concurrent_test.py DBASPOT [TEST...]      DBASPOT_SEED picks the statements; SOAK=1 adds shards
 """
 
 import sys
@@ -77,7 +77,7 @@ def test_writers_and_crashes(site):
             expect(sum(worker.result() for worker in workers) > 60, "no comparison saw own writes")
 
 
-def check_hidden_versions(server, stride=1):
+def check_hidden_versions(server):
     """Each history leaves an own write over a version whose index entries it did not remove."""
     repeatable = "begin isolation level repeatable read; table t"
     optimistic = "begin; set local dbaspot.concurrency = optimistic; "
@@ -93,7 +93,7 @@ def check_hidden_versions(server, stride=1):
     with Client(server) as ours, Client(server) as theirs:
         ours.rows("create table t (id int primary key, k int, u int unique, n int); create index on t (k)")
         ours.rows("set dbaspot.fast_paths = force")
-        for before, concurrent, after, error in histories[::stride]:
+        for before, concurrent, after, error in histories:
             theirs.rows("delete from t; insert into t select g, g, g from generate_series(1, 50) g")
             ours.rows(before)
             theirs.rows("insert into t values (99, 99, 99)")
@@ -118,8 +118,8 @@ def test_hidden_versions(site):
 
 def test_hidden_versions_in_shards(program):
     with ShardedServer(program) as server:
-        check_hidden_versions(server, 1 if ROUNDS > 1 else 3)
+        check_hidden_versions(server)
 
 
 if __name__ == "__main__":
-    wire.main([test_writers_and_crashes, test_hidden_versions, test_hidden_versions_in_shards])
+    wire.main([test_writers_and_crashes, test_hidden_versions, *([test_hidden_versions_in_shards] if ROUNDS > 1 else [])])

@@ -183,6 +183,22 @@ done:
 
 typedef ARRAY(Str) Entries;
 
+/* Integers of 4 and 8 bytes, the most common values, without a call. False for anything else. */
+static ALWAYS_INLINE bool take_integer(Str *rest, const Vector *v, uint32_t row)
+{
+    size_t size = v->phys == PHYS_INT32 ? sizeof(int32_t) : sizeof(int64_t);
+
+    if ((v->phys != PHYS_INT32 && v->phys != PHYS_INT64) || rest->len <= size ||
+        (uint8_t)*rest->ptr != size + 1)
+        return false;
+    if (v->phys == PHYS_INT32)
+        memcpy((int32_t *)v->values + row, rest->ptr + 1, sizeof(int32_t));
+    else
+        memcpy((int64_t *)v->values + row, rest->ptr + 1, sizeof(int64_t));
+    *rest = str_make(rest->ptr + size + 1, rest->len - size - 1);
+    return true;
+}
+
 static void take_value(Scope *scope, ByteReader *in, const Batch *delta, Vector *v, uint32_t row)
 {
     uint32_t length = bytes_take_u8(in);
@@ -218,8 +234,11 @@ static Status decode(Maintenance *m, Scope *scope, const Table *table, const Ent
         ByteReader in = {.rest = entries->data[e]};
         for (; in.rest.len && !in.bad && row < delta->rows_count; row++) {
             vector_flat(&delta->columns[width], uint8_t)[row] = bytes_take_u8(&in) != 0;
-            for (uint32_t i = 0; i < logged.count; i++)
-                take_value(scope, &in, delta, &delta->columns[logged.data[i]], row);
+            for (uint32_t i = 0; i < logged.count; i++) {
+                Vector *v = &delta->columns[logged.data[i]];
+                if (!take_integer(&in.rest, v, row))
+                    take_value(scope, &in, delta, v, row);
+            }
         }
         if (in.bad || in.rest.len)
             return incremental_corrupt(m->ctx);

@@ -30,8 +30,14 @@ Status extremes_add(Ctx *ctx, Scope *scope, Extremes **self, Str key, uint32_t v
 
     if (set->bound.key.len && str_compare(key, set->bound.key) >= 0)
         return OK;
-    while (at < set->kept.count && (order = str_compare(key, set->kept.data[at].key)) > 0)
-        at++;
+    for (uint32_t end = set->kept.count; at < end && order != 0;) {
+        uint32_t middle = (at + end) / 2;
+        order = str_compare(key, set->kept.data[middle].key);
+        if (order < 0)
+            end = middle;
+        else
+            at = middle + (order > 0);
+    }
     if (order == 0) {
         Extreme *found = &set->kept.data[at];
         found->count += sign;

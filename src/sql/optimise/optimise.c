@@ -87,6 +87,21 @@ static bool is_small_constant(const Expr *expr)
             strview_str(&expr->constant.string).len <= SHORT_FACTOR_BYTES);
 }
 
+/* A match with a short pattern that has no repetition, alternative or escape cannot backtrack. */
+static bool is_simple_match(const Expr *expr)
+{
+    if (expr->kind != EXPR_FUNC || strcmp(expr->func.info->name, "textregexeq") != 0 ||
+        expr->args_count != 2 || expr->args[1]->type.oid != OID_TEXT ||
+        !is_small_constant(expr->args[1]) || expr->args[1]->constant.is_null)
+        return false;
+    Str pattern = datum_str(&expr->args[1]->constant);
+    for (size_t i = 0; i < pattern.len; i++) {
+        if (strchr("*+?{|(\\", pattern.ptr[i]))
+            return false;
+    }
+    return true;
+}
+
 static bool is_superlinear(const Expr *expr)
 {
     const FuncInfo *info =
@@ -96,7 +111,7 @@ static bool is_superlinear(const Expr *expr)
         if (!is_small_constant(expr->args[i]))
             return true;
     }
-    return info && info->growth == GROWTH_UNBOUNDED;
+    return info && info->growth == GROWTH_UNBOUNDED && !is_simple_match(expr);
 }
 
 static bool note_long(void *arg, Expr *expr)
