@@ -16,6 +16,8 @@ from fixture import ROUNDS, SEED, Client, Cluster, case, expect, kill, sql, wait
 
 TINY = ("--cache-limit", "1MB")
 ROWS = 12000
+# Pushes earlier changes out of memory, even if large values are compressed.
+FILL = "update filler set x = (select string_agg(md5(random()::text), '') from generate_series(1, 40000))"
 # Wide enough that reading a row from a file is worth prefetching, even in an optimized build.
 WIDE = (f"create table t (id int primary key, parent int, rank int, {', '.join(f'c{i} text' for i in range(6))})",
         f"insert into t select i, i * 7919 % 1500, i * 7919 % {ROWS}{', md5(i::text)' * 6}"
@@ -77,6 +79,19 @@ def run_model(site, name, options):
 def test_model(site):
     run_model(site, "columns", "")
     run_model(site, "rows", "with (tier = 'rows')")
+
+
+@case
+def test_deletion_survives_merges_in_memory(site):
+    server = site.start("a", *TINY)
+    sql(server, "create table t (id int primary key, n int) with (tier = 'rows'); insert into t values (1, 1)",
+        "create table filler as select '' x", FILL, "checkpoint")
+    with Client(server) as client:
+        wait_for(lambda: read(client, [1]) or figure(client, "hits"), "caching the row")
+        client.rows("delete from t")
+        for key in range(2, 14):
+            sql(server, f"insert into t values ({key})", "checkpoint")
+            expect(client.rows("select * from t where id = 1") == [], "a deleted row came back")
 
 
 @case
@@ -167,6 +182,6 @@ def test_warming_after_failover(program):
 
 
 if __name__ == "__main__":
-    wire.main([test_model, test_differential_under_writes,
+    wire.main([test_model, test_deletion_survives_merges_in_memory, test_differential_under_writes,
                test_admission_and_restart, test_predictors,
                test_warming_after_failover])

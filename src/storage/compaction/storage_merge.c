@@ -302,7 +302,8 @@ static bool join_some_locked(Storage *storage)
         generations[i] = storage->layers[first + i].generation;
         storage->layers[first + i].busy = true;
     }
-    bool oldest = first + count == storage->layers_count && !storage->loading;
+    /* While reads go on to tier 3, a tombstone here is what hides a cached row (SPOT-1). */
+    bool oldest = first + count == storage->layers_count && !storage->loading && storage->complete;
     mutex_unlock(&storage->structure_mutex);
 
     joined.generation = generation_new();
