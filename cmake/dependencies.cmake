@@ -56,6 +56,10 @@ else()
   endif()
 endif()
 
+if(NOT PG_QUERY_INCLUDE IN_LIST CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES)
+  set(PG_QUERY_OPTIONS "-isystem${PG_QUERY_INCLUDE}")
+endif()
+
 # PostgreSQL 15's parse nodes, for sql/parse/ alone.
 find_path(PG_SERVER_INCLUDE postgres.h HINTS "${grammar}/include/postgresql/15/server"
   PATHS /usr/include/postgresql/15/server /usr/lib/postgresql/15/include/server NO_DEFAULT_PATH)

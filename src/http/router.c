@@ -13,9 +13,8 @@
 /* The editor injects style elements; scripts come only from this server. */
 #define ASSET_HEADERS                                                                         \
     "Cache-Control: no-cache\r\nContent-Security-Policy: default-src 'self'; img-src 'self' " \
-    "data:; "                                                                                 \
-    "style-src 'self' 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'; form-action " \
-    "'none'\r\n"
+    "data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'; "      \
+    "form-action 'none'\r\n"
 
 static Status serve_health(Ctx *ctx UNUSED, ApiCall *call)
 {

@@ -42,9 +42,9 @@ bool http_list_has(Str list, Str item)
 /* -1 unless both are lower-case digits. */
 static int hex_byte(char high, char low)
 {
-    const char *first = memchr(digits, high, 16), *second = memchr(digits, low, 16);
+    const char *first = strchr(digits, high), *second = strchr(digits, low);
 
-    return first && second ? (int)((first - digits) * 16 + (second - digits)) : -1;
+    return high && low && first && second ? (int)((first - digits) * 16 + (second - digits)) : -1;
 }
 
 Status http_unescape(Ctx *ctx, Scope *scope, Str text, bool in_query, Str *out)

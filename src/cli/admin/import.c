@@ -30,22 +30,19 @@ static const char usage[] =
 static const char settings[] =
     "SET client_encoding = UTF8; SET search_path = ''; SET DateStyle = ISO; SET TimeZone = UTC; "
     "SET IntervalStyle = postgres; SET extra_float_digits = 3; SET bytea_output = hex; SET "
-    "row_security = off; "
-    "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0";
+    "row_security = off; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0";
 
 static const char list_tables[] =
     "SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
-    "relnamespace "
-    "WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)' ORDER BY 1";
+    "relnamespace WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)' ORDER BY 1";
 
 static const char describe_table[] =
     "SELECT concat_ws(';', (SELECT string_agg(concat_ws(' ', attname, format_type(atttypid, "
-    "atttypmod), attnotnull), ',' ORDER BY attnum) "
-    "FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped), "
-    "(SELECT count(*) FROM pg_index WHERE indrelid = c.oid AND indisvalid), "
-    "(SELECT count(*) FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('c', 'f') AND "
-    "conparentid = 0 AND NOT c.relispartition)) "
-    "FROM pg_class c WHERE c.oid = to_regclass($1)";
+    "atttypmod), attnotnull), ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND "
+    "attnum > 0 AND NOT attisdropped), (SELECT count(*) FROM pg_index WHERE indrelid = c.oid AND "
+    "indisvalid), (SELECT count(*) FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('c', "
+    "'f') AND conparentid = 0 AND NOT c.relispartition)) FROM pg_class c WHERE c.oid = "
+    "to_regclass($1)";
 
 // --- copying ------------------------------------------------------------------------------------
 

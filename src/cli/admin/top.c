@@ -10,7 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#define OWN_SELECT "SELECT /* top */ "
+#define OWN_SELECT  "SELECT /* top */ "
 #define COLUMNS_MAX 10
 
 static const char usage[] =
@@ -27,22 +27,22 @@ typedef struct Section {
 
 static const Section sections[] = {
     {{"NODE", "ROLE", "QUERIES/S", "ERRORS/S", "P99 MS", "CPU %", "MEMORY", "SESSIONS", "LAG"},
-     OWN_SELECT "id, CASE WHEN NOT live THEN 'down' ELSE coalesce(role, 'single') END, "
-         "round((m->'queries'->>0)::numeric), round((m->'errors'->>0)::numeric), "
-         "round((m->'p99_seconds'->>0)::numeric * 1000, 2), round((m->'cpu_seconds'->>0)::numeric "
-         "* 100), "
-         "pg_size_pretty((m->'memory_bytes'->>0)::bigint), m->'connections'->>0, lag "
-         "FROM json_array_elements(dbaspot_metrics(1)) m "
-         "FULL JOIN dbaspot.nodes ON id = (m->>'node')::int ORDER BY id"},
+     OWN_SELECT
+     "id, CASE WHEN NOT live THEN 'down' ELSE coalesce(role, 'single') END, "
+     "round((m->'queries'->>0)::numeric), round((m->'errors'->>0)::numeric), "
+     "round((m->'p99_seconds'->>0)::numeric * 1000, 2), round((m->'cpu_seconds'->>0)::numeric * "
+     "100), pg_size_pretty((m->'memory_bytes'->>0)::bigint), m->'connections'->>0, lag FROM "
+     "json_array_elements(dbaspot_metrics(1)) m FULL JOIN dbaspot.nodes ON id = (m->>'node')::int "
+     "ORDER BY id"},
     {{"PID", "USER", "SECONDS", "STATE", "BLOCKED BY", "RUNNING QUERY"},
      OWN_SELECT "pid, usename, round(extract(epoch FROM now() - query_start), 1), state, "
-         "array_to_string(pg_blocking_pids(pid), ','), regexp_replace(query, '\\s+', ' ', 'g') "
-         "FROM pg_stat_activity WHERE state <> 'idle' AND pid <> pg_backend_pid() ORDER BY "
-         "query_start LIMIT 10"},
+                "array_to_string(pg_blocking_pids(pid), ','), regexp_replace(query, '\\s+', ' ', "
+                "'g') FROM pg_stat_activity WHERE state <> 'idle' AND pid <> pg_backend_pid() "
+                "ORDER BY query_start LIMIT 10"},
     {{"CALLS", "TOTAL MS", "MEAN MS", "TOP STATEMENT"},
      OWN_SELECT "calls, round(total_exec_time::numeric), round(mean_exec_time::numeric, 2), "
-         "regexp_replace(query, '\\s+', ' ', 'g') FROM pg_stat_statements "
-         "WHERE query !~ '/[*] (top|dashboard) ' ORDER BY total_exec_time DESC LIMIT 10"},
+                "regexp_replace(query, '\\s+', ' ', 'g') FROM pg_stat_statements WHERE query !~ "
+                "'/[*] (top|dashboard) ' ORDER BY total_exec_time DESC LIMIT 10"},
 };
 
 typedef struct Screen {

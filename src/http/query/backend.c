@@ -21,13 +21,16 @@
 
 static void put_key(StrBuf *key, const Access *access)
 {
-    wire_put_text(key, access->token);
+    strbuf_append_char(key, (char)access->is_shared);
+    wire_put_text(key, access->is_shared ? access->user : access->token);
     wire_put_text(key, access->database);
     wire_put_text(key, access->consistency);
+    strbuf_append_char(key, (char)access->is_read_only);
+    if (access->is_shared) /* each subscriber passed the access rules with its "hello" */
+        return;
     wire_put_string(key, access->peer->host);
     wire_put_string(key, access->peer->certificate_name);
     strbuf_append_char(key, (char)access->peer->has_certificate);
-    strbuf_append_char(key, (char)access->is_read_only);
 }
 
 static Status log_in(Ctx *ctx, Query *query)

@@ -28,6 +28,7 @@ typedef struct Access {
     Str database;       /* empty: the token's */
     Str consistency;    /* empty: the role's default */
     bool is_read_only;
+    bool is_shared; /* a topic's: any session of a topic with the same `user` will do */
 } Access;
 
 typedef struct QueryStatement {

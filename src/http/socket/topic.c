@@ -193,6 +193,8 @@ static void start_run(Topic *topic)
         .database = str_copy(scope, model->access.database),
         .consistency = str_copy(scope, model->access.consistency),
         .is_read_only = !model->listens,
+        .is_shared = true,
+        .user = str_copy(scope, model->access.user),
     };
     array_push(scope, &query->statements,
                (QueryStatement){str_copy(scope, statement->sql), str_copy(scope, statement->params),
