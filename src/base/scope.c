@@ -267,9 +267,23 @@ void *scope_alloc_scratch(Scope *scope, size_t bytes)
     return ptr;
 }
 
-void *scope_alloc(Scope *scope, size_t bytes)
+static NOINLINE void *alloc_zeroed(Scope *scope, size_t bytes)
 {
     return memset(take_structure(scope, bytes), 0, bytes);
+}
+
+void *scope_alloc(Scope *scope, size_t bytes)
+{
+    /* Most requests are small. Zeroing a fixed length, into the free space, needs no call. */
+    enum { SMALL_BYTES = 64 };
+    Block *block = scope->block;
+    char *at = block->bytes + block->used;
+
+    if (LIKELY(bytes - 1 < BLOCK_BYTES_MAX && block->size - block->used >= bytes + SMALL_BYTES)) {
+        block->used += align_up(bytes, 16);
+        return bytes <= SMALL_BYTES ? memset(at, 0, SMALL_BYTES) : memset(at, 0, bytes);
+    }
+    return alloc_zeroed(scope, bytes);
 }
 
 Status scope_alloc_data(Ctx *ctx, Scope *scope, size_t bytes, void **out)

@@ -97,7 +97,7 @@ Status build_filter(Query *query, const Plan *plan, Stage *to)
 // --- project ------------------------------------------------------------------------------------
 
 typedef struct ProjectState {
-    Eval **evals;
+    Eval **evals; /* NULL for a column of the input */
     Vector *columns;
 } ProjectState;
 
@@ -108,7 +108,12 @@ static Status project_open(Worker *worker, Stage *stage, void **out)
     Visible visible = visible_of(plan->children[0]);
     ProjectState *state = scope_new(worker->scope, ProjectState);
 
-    TRY(eval_compile_list(worker, &plan->project.exprs, &visible, &state->evals));
+    state->evals = scope_new_array(worker->scope, Eval *, plan->project.exprs.count + 1);
+    for (uint32_t i = 0; i < plan->project.exprs.count; i++) {
+        const Expr *expr = plan->project.exprs.data[i];
+        if (expr->kind != EXPR_COLUMN || expr->column.slot < 0)
+            TRY(eval_compile(worker, expr, &visible, &state->evals[i]));
+    }
     state->columns = scope_new_array(worker->scope, Vector, plan->project.exprs.count + 1);
     *out = state;
 done:
@@ -124,7 +129,10 @@ static Status project_part(Worker *worker, Stage *stage, void *arg, const Batch 
     const Vector *v;
 
     for (uint32_t i = 0; i < count; i++) {
-        TRY(eval_run(worker, state->evals[i], in, &v));
+        if (state->evals[i])
+            TRY(eval_run(worker, state->evals[i], in, &v));
+        else
+            v = &in->columns[plan->project.exprs.data[i]->column.slot];
         state->columns[i] = *v;
     }
     Batch out = {in->rows_count, count, state->columns};

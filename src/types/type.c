@@ -85,13 +85,20 @@ const TypeInfo *type_by_name(Str name)
     return info && info->array ? type_info(info->array) : NULL;
 }
 
-PhysType type_phys(SqlType type)
+static NOINLINE PhysType uncommon_phys(SqlType type)
 {
     if (type_is_scaled(type))
         return type_numeric_precision(type) <= 18 ? PHYS_INT64 : PHYS_INT128;
     const TypeInfo *info = type_info(type.oid);
     ASSERT(info != NULL);
     return info->phys;
+}
+
+PhysType type_phys(SqlType type)
+{
+    const TypeInfo *info = type.oid < OID_NUMERIC ? type_info(type.oid) : NULL;
+
+    return info ? info->phys : uncommon_phys(type); /* without a stack frame */
 }
 
 /* The fields of an interval type, by the mask that its typmod carries. */

@@ -4,12 +4,14 @@
 // exceeds it counts as matching every row. So a conjunction costs about as much as its rarest
 // terms, without statistics; the scan's filters remove the extra candidates. See term_search.h.
 #include "exec/index/term_search.h"
+#include "base/scratch.h"
 #include "exec/spill.h"
 
 #include <stdlib.h>
 
 #define ENTRIES_PER_READ 64
 #define FIRST_LIMIT      128
+#define RESERVED_MAX     UINT64_C(65536)
 #define LIMIT_GROWTH     4
 /* Fetching and rechecking a row costs about as much as reading so many entries. */
 #define ENTRIES_PER_ROW  16
@@ -92,6 +94,16 @@ static void keep_frequent(Candidates *c, uint32_t needed)
     c->keys.count = kept;
 }
 
+/* Growing by doubling would zero and copy the list many times. */
+static void reserve_keys(Scope *scope, Candidates *c, uint32_t count)
+{
+    if (c->keys.count == 0 || c->keys.cap >= count)
+        return;
+    c->keys.data =
+        memcpy(scope_new_scratch(scope, Str, count), c->keys.data, c->keys.count * sizeof(Str));
+    c->keys.cap = count;
+}
+
 static Status read_postings(Search *s, Postings *p)
 {
     Status st = OK;
@@ -102,6 +114,8 @@ static Status read_postings(Search *s, Postings *p)
 
     TRY(table_raw_scan_open(s->call.ctx, s->scratch, s->query->env->snapshot, p->relation, p->rest,
                             false, &scan));
+    reserve_keys(s->call.scope, &p->found,
+                 (uint32_t)MIN(s->limit, RESERVED_MAX) + ENTRIES_PER_READ);
     do {
         size_t bytes = 1;
         TRY(ctx_check_cancel(s->call.ctx));
@@ -130,16 +144,33 @@ static bool is_full(const Search *s)
     return s->entries * 4 * sizeof(Str) > spill_threshold(s->query);
 }
 
+/* The first position from `low` on whose key is not less, expected about `stride` keys ahead. */
+static uint32_t seek_key(const Candidates *list, uint32_t low, uint32_t stride, Str key)
+{
+    const Str *keys = list->keys.data;
+
+    while (list->keys.count - low >= stride && str_compare(keys[low + stride - 1], key) < 0)
+        low += stride;
+    for (uint32_t high = MIN(low + stride - 1, list->keys.count); low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (str_compare(keys[middle], key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static Candidates intersect(Scope *scope, Candidates a, Candidates b)
 {
     Candidates both = {0};
 
-    for (uint32_t i = 0, k = 0; i < a.keys.count && k < b.keys.count;) {
-        int order = str_compare(a.keys.data[i], b.keys.data[k]);
-        if (order == 0)
-            array_push(scope, &both.keys, a.keys.data[i]);
-        i += order <= 0;
-        k += order >= 0;
+    if (a.keys.count > b.keys.count)
+        return intersect(scope, b, a);
+    for (uint32_t i = 0, k = 0; i < a.keys.count; i++) {
+        k = seek_key(&b, k, b.keys.count / a.keys.count, a.keys.data[i]);
+        if (k < b.keys.count && str_equal(a.keys.data[i], b.keys.data[k]))
+            array_push(scope, &both.keys, b.keys.data[k++]);
     }
     return both;
 }

@@ -179,7 +179,7 @@ static bool has_join(const Plan *plan)
 
 static void note_subquery(void *arg, Expr **expr)
 {
-    *(bool *)arg |= expr_has_subquery(*expr);
+    *(bool *)arg |= (*expr)->kind != EXPR_COLUMN && expr_has_subquery(*expr);
 }
 
 /* One batch that is complete before it is written, or rows that come from no table. */

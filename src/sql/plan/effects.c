@@ -79,8 +79,10 @@ bool exprs_share_sequence(const ExprList *exprs)
 {
     SequenceUse use = {0};
 
-    for (uint32_t i = 0; i < exprs->count; i++)
-        expr_walk(exprs->data[i], note_sequence, &use);
+    for (uint32_t i = 0; i < exprs->count; i++) {
+        if (exprs->data[i]->kind != EXPR_COLUMN)
+            expr_walk(exprs->data[i], note_sequence, &use);
+    }
     return use.shared;
 }
 

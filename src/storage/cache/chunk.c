@@ -424,6 +424,7 @@ static ALWAYS_INLINE void make_view(const char *bytes, uint32_t len, StrView *ou
 static void read_strings(const Chunk *chunk, const Pick *from, StrView *out)
 {
     const Pick pick = *from;
+    enum { LINE_BYTES = 64, PREFETCH_ROWS = 32 };
     const uint32_t *ends = chunk->ends;
     const char *bytes = chunk->bytes;
     uint32_t length = chunk->length;
@@ -433,6 +434,11 @@ static void read_strings(const Chunk *chunk, const Pick *from, StrView *out)
 
         if (ends) {
             uint32_t start = row ? ends[row - 1] : 0;
+            /* Long values are too far apart for the processor's own prefetching. */
+            if (ends[row] - start >= LINE_BYTES && !pick.rows && i + PREFETCH_ROWS < pick.count) {
+                __builtin_prefetch(bytes + ends[row + PREFETCH_ROWS]);
+                __builtin_prefetch(bytes + ends[row + PREFETCH_ROWS] + LINE_BYTES);
+            }
             make_view(bytes + start, ends[row] - start, &out[i]);
         } else {
             make_view(bytes + (size_t)row * length, length, &out[i]);

@@ -24,7 +24,11 @@ static bool mentions(const Binder *b, Str word)
 
 bool bind_may_use_ctid(const Binder *b)
 {
-    return mentions(b, STR("ctid")) || mentions(b, STR("xmin")) || mentions(b, STR("xmax"));
+    Str text = b->view ? b->view->query_sql : b->env->text;
+    bool has_x = text.len && (memchr(text.ptr, 'x', text.len) || memchr(text.ptr, 'X', text.len));
+
+    return mentions(b, STR("ctid")) ||
+           (has_x && (mentions(b, STR("xmin")) || mentions(b, STR("xmax"))));
 }
 
 static Expr *add_column(Binder *b, Level *level, Plan *insert, Oid type, const char *name)
