@@ -2,6 +2,7 @@
 """asyncpg with its default options: binary values, type introspection, statement cache, pools."""
 
 import asyncio
+import contextlib
 import functools
 from decimal import Decimal
 
@@ -35,4 +36,20 @@ async def cached_statements_survive_a_migration(conn):
     expect(dict(await conn.fetchrow("TABLE migrated")), {"a": 1, "b": 2})
 
 
-main([values_make_a_round_trip, cached_statements_survive_a_migration])
+@pooled
+async def relations_and_nested_transactions(conn):
+    await conn.execute("""CREATE DOMAIN tag AS text CHECK (VALUE <> '');
+        CREATE TABLE author (id serial PRIMARY KEY, name text);
+        CREATE TABLE book (author int REFERENCES author ON DELETE CASCADE, tags tag[], pages int4range)""")
+    async with conn.transaction(isolation="serializable"):
+        author = await conn.fetchval("INSERT INTO author (name) VALUES ($1) RETURNING id", "Ada")
+        await conn.executemany("INSERT INTO book VALUES ($1, $2, $3)", [(author, ["a"], asyncpg.Range(1, 9))])
+        with contextlib.suppress(asyncpg.ForeignKeyViolationError):
+            async with conn.transaction():
+                await conn.execute("DELETE FROM author")
+                await conn.execute("INSERT INTO book VALUES ($1)", author)
+        rows = [row async for row in conn.cursor("SELECT a, tags, pages FROM author a JOIN book ON author = a.id")]
+    expect([(row["a"]["name"], row["tags"], row["pages"].upper) for row in rows], [("Ada", ["a"], 9)])
+
+
+main([values_make_a_round_trip, cached_statements_survive_a_migration, relations_and_nested_transactions])

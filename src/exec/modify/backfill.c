@@ -7,7 +7,6 @@
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_changes.h"
 #include "storage/write/pressure.h"
-#include "txn/branch.h"
 #include "types/cast.h"
 
 Status backfill_write(Ctx *ctx, TxnManager *txns, Txn **txn, Status (*fn)(void *arg), void *arg)
@@ -31,45 +30,6 @@ done:
     return st;
 }
 
-typedef struct Filling {
-    RowWriter *writer;
-    Status (*fn)(void *arg, bool *is_done);
-    void *arg;
-    size_t commit_bytes;
-    bool is_done;
-} Filling;
-
-static Status fill_transaction(void *arg)
-{
-    Status st = OK;
-    Filling *filling = arg;
-    const WriteSet *writes;
-
-    do {
-        TRY(filling->fn(filling->arg, &filling->is_done));
-        writes = txn_branch_writes(filling->writer->txn);
-    } while (!filling->is_done && writes && writeset_bytes(writes) < filling->commit_bytes);
-done:
-    return st;
-}
-
-Status backfill_write_all(TxnManager *txns, RowWriter *writer,
-                          Status (*fn)(void *arg, bool *is_done), void *arg)
-{
-    Status st = OK;
-    const StorageView *view = writer->worker->query->env->snapshot->view;
-    Filling filling = {.writer = writer, .fn = fn, .arg = arg};
-
-    if (!relation_is_sharded(writer->table->relation_id))
-        filling.commit_bytes = storage_own_generation_bytes(view);
-    while (!filling.is_done) {
-        TRY(storage_yield_to_flush(writer->worker->ctx, view));
-        TRY(backfill_write(writer->worker->ctx, txns, &writer->txn, fill_transaction, &filling));
-    }
-done:
-    return st;
-}
-
 typedef struct Pass {
     TxnManager *txns;
     RowWriter *writer;
@@ -78,7 +38,6 @@ typedef struct Pass {
     const Snapshot *snapshot;
     BackfillRows each;
     void *arg;
-    TableScan *scan; /* of the first round */
     Batch rows;
 } Pass;
 
@@ -125,19 +84,20 @@ done:
     return st;
 }
 
-static Status write_next(void *arg, bool *is_done)
+static Status write_all(Pass *pass, const ScanSpec *spec)
 {
     Status st = OK;
-    Pass *pass = arg;
     Worker *worker = pass->writer->worker;
+    TableScan *scan;
 
-    TRY(ctx_check_cancel(worker->ctx));
-    TRY(table_scan_next(worker->ctx, pass->scan, &pass->rows));
-    *is_done = pass->rows.rows_count == 0;
-    if (!*is_done)
-        TRY(call_with_rows(pass));
+    TRY(table_scan_open(worker->ctx, worker->scope, pass->snapshot, spec, &scan));
+    do {
+        TRY(ctx_check_cancel(worker->ctx));
+        TRY(storage_yield_to_flush(worker->ctx, pass->snapshot->view));
+        TRY(table_scan_next(worker->ctx, scan, &pass->rows));
+        TRY(write_batch(pass));
+    } while (pass->rows.rows_count);
 done:
-    scope_reset(worker->batch);
     return st;
 }
 
@@ -169,10 +129,8 @@ Status backfill_round(const Backfill *backfill, RowWriter *writer, const ScanSpe
         .arg = arg};
     Pass removing = adding;
 
-    if (since == NULL) {
-        TRY(table_scan_open(worker->ctx, worker->scope, now, scan, &adding.scan));
-        return backfill_write_all(backfill->txns, writer, write_next, &adding);
-    }
+    if (since == NULL)
+        return write_all(&adding, scan);
     removing.snapshot = since;
     removing.each = remove;
     TRY(write_changes(&removing, since, now));

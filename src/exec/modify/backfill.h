@@ -2,7 +2,7 @@
 //
 // Fills a relation that no other session knows yet, while its source table is being written. The
 // first round reads all rows, and each later one the changes since the previous round. Writes are
-// committed in transactions of their own, so the commit that publishes the relation is short.
+// committed in small transactions of their own, so the commit that publishes the relation is short.
 #ifndef DBASPOT_EXEC_MODIFY_BACKFILL_H
 #define DBASPOT_EXEC_MODIFY_BACKFILL_H
 
@@ -17,11 +17,6 @@ typedef struct Backfill {
 
 /* Runs `fn` with a new transaction in *txn, commits it, and restores *txn. */
 Status backfill_write(Ctx *ctx, TxnManager *txns, Txn **txn, Status (*fn)(void *arg), void *arg);
-
-/* The same, calling `fn` until it sets *is_done, with a commit every few megabytes. Later commits
- * wait while one is installed, which takes longer for a small write set than for these. */
-Status backfill_write_all(TxnManager *txns, RowWriter *writer,
-                          Status (*fn)(void *arg, bool *is_done), void *arg);
 
 /* The batch has the scan's columns and then the key. */
 typedef Status (*BackfillRows)(void *arg, const Batch *rows);

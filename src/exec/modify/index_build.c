@@ -10,6 +10,7 @@
 #include "exec/modify/backfill.h"
 #include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
+#include "storage/write/pressure.h"
 #include "txn/remote.h"
 
 typedef struct Build {
@@ -238,30 +239,17 @@ static Status put_batched(void *arg)
     return put_entries(arg);
 }
 
-typedef struct SortedEntries {
-    Build *build;
-    RunMerge *merge; /* NULL: all are in memory */
-    uint64_t next;
-} SortedEntries;
-
-static Status write_entries(void *arg, bool *is_done)
+static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
 {
-    Status st = OK;
-    SortedEntries *sorted = arg;
-    const Sorter *sorter = sorted->build->sorter;
-    Tuple tuples[BATCH_ROWS_MAX];
-    uint32_t count = 0;
+    Entries entries = {build, tuples, count};
 
-    if (sorted->merge)
-        TRY(run_merge_next(sorted->build->writer.worker->ctx, sorted->merge, tuples, BATCH_ROWS_MAX,
-                           &count));
-    while (!sorted->merge && count < BATCH_ROWS_MAX && sorted->next < sorter->count)
-        tuples[count++] = sorter->entries[sorted->next++].tuple;
-    *is_done = count == 0;
-    if (count)
-        TRY(put_batched(&(Entries){sorted->build, tuples, count}));
-done:
-    return st;
+    if (build->spec->backfill == NULL)
+        return put_batched(&entries);
+    Worker *worker = build->writer.worker;
+    Status st = storage_yield_to_flush(worker->ctx, worker->query->env->snapshot->view);
+    return st == OK ? backfill_write(worker->ctx, build->spec->backfill->txns, &build->writer.txn,
+                                     put_batched, &entries)
+                    : st;
 }
 
 static Status write_sorted(Build *build)
@@ -269,20 +257,28 @@ static Status write_sorted(Build *build)
     Status st = OK;
     Worker *worker = build->writer.worker;
     Sorter *sorter = build->sorter;
-    SortedEntries sorted = {.build = build};
+    Tuple tuples[BATCH_ROWS_MAX];
+    uint32_t count = 0;
+    RunMerge *merge;
 
     if (sorter->runs.count == 0) {
         TRY(sorter_sort(worker->ctx, sorter));
-    } else {
-        TRY(sorter_spill(worker, sorter));
-        TRY(run_merge_open(worker->ctx, worker->scope, &sorter->layout, sorter->runs.data,
-                           sorter->runs.count, &sorted.merge));
+        for (uint64_t i = 0; i < sorter->count; i++) {
+            tuples[count++] = sorter->entries[i].tuple;
+            if (count < BATCH_ROWS_MAX && i + 1 < sorter->count)
+                continue;
+            TRY(write_entries(build, tuples, count));
+            count = 0;
+        }
+        goto done;
     }
-    if (build->spec->backfill)
-        return backfill_write_all(build->spec->backfill->txns, &build->writer, write_entries,
-                                  &sorted);
-    for (bool is_done = false; !is_done;)
-        TRY(write_entries(&sorted, &is_done));
+    TRY(sorter_spill(worker, sorter));
+    TRY(run_merge_open(worker->ctx, worker->scope, &sorter->layout, sorter->runs.data,
+                       sorter->runs.count, &merge));
+    do {
+        TRY(run_merge_next(worker->ctx, merge, tuples, BATCH_ROWS_MAX, &count));
+        TRY(write_entries(build, tuples, count));
+    } while (count);
 done:
     return st;
 }

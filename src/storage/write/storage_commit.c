@@ -62,11 +62,6 @@ static Status throttle(Ctx *ctx, Storage *storage, size_t bytes)
     return OK;
 }
 
-size_t storage_own_generation_bytes(const StorageView *view)
-{
-    return MIN(OWN_GENERATION_BYTES, view->storage->options.generation_bytes);
-}
-
 Status storage_yield_to_flush(Ctx *ctx, const StorageView *view)
 {
     Status st = OK;
