@@ -6,6 +6,8 @@
 """
 
 import gzip
+import os
+import random
 import sys
 from pathlib import Path
 
@@ -67,6 +69,18 @@ def ambiguous_and_damaged_files_name_the_cause(server):
                                (gzip.compress(PLAIN.encode())[:-9], "truncated")]:
             fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
         fails(c, f"SELECT * FROM read_csv({write(server, PLAIN)}, nonsense => 1)", "42883")
+
+
+def mutated_json_lines_are_read_or_refused(server):
+    rng = random.Random(1)
+    with Client(server) as c:
+        for _ in range(20000 if os.environ.get("SOAK") else 200):
+            text = bytearray(b'[{"a": 1, "b": "x\\"\\u00e4"},\n{"a": -2.5e3, "c": {"d": [true, null]}}]\n')
+            for _ in range(rng.randint(1, 3)):
+                at = rng.randrange(len(text))
+                text[at:at + rng.randrange(4)] = rng.choices(b'{}[]",:\\\n\0\xff1e', k=rng.randrange(3))
+            answer = c.run(f"SELECT * FROM read_json({write(server, bytes(text))})")
+            expect(all(m.fields()["C"].startswith("22") for m in answer if m.kind == "E"), (text, answer))
 
 
 def columns_are_detected_or_declared(server):
@@ -151,7 +165,8 @@ def outside_data_needs_a_privilege(server):
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "42501")
 
 
-main([spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
+main([mutated_json_lines_are_read_or_refused,
+      spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
       columns_are_detected_or_declared, records_and_characters_span_blocks, json_objects_are_rows,
       remote_tables_get_conditions_and_columns, foreign_tables_take_their_columns_from_the_data,
       outside_data_needs_a_privilege], Server)

@@ -24,6 +24,7 @@ SLOW = [
     "ltrim(repeat('a', 500000), repeat('b', 500000) || 'a')",
     "array_fill(1, ARRAY[200000]) && array_fill(2, ARRAY[200000])",
     "to_jsonb(array_fill(1, ARRAY[100000]) || 2) @> to_jsonb(array_fill(2, ARRAY[100000]))",
+    "(repeat('[', 100) || repeat(']', 100))::jsonb @? ('$' || repeat('.**', 20) || '.x')::jsonpath",
     "count(*) FROM generate_series(1, 90000) i WHERE i < ALL (SELECT generate_series(1e5, 6e5))",
     "count(*) FROM generate_series(1, 90000) i WHERE "
     "i = ANY (ARRAY(SELECT generate_series(-1000000, 0)))",
