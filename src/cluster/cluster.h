@@ -72,6 +72,8 @@ typedef struct ClusterView {
 
 ClusterView cluster_view(const Cluster *cluster);
 bool cluster_is_live(Cluster *cluster, NodeId id);
+/* And not only through other nodes. */
+bool cluster_is_reachable(Cluster *cluster, NodeId id);
 void cluster_members(Cluster *cluster, MemberTable *out, Health health[MEMBERS_MAX]);
 
 static inline bool cluster_role_leads(ClusterRole role)

@@ -27,7 +27,8 @@ typedef struct Peer {
     char address[MEMBER_ADDRESS_BYTES];
     Link *links[PEER_CHANNELS]; /* outgoing */
     bool is_welcome[PEER_CHANNELS];
-    bool is_absent; /* its address refuses connections, or answers as another node */
+    bool is_absent;          /* its address refuses connections, or answers as another node */
+    _Atomic bool is_cut_off; /* the last connection to it failed without being refused */
     bool lost_appends;
     bool needs_snapshot;
     int64_t live_ns; /* when it was last live */

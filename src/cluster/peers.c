@@ -112,6 +112,7 @@ static Status on_received(Ctx *ctx, Link *link)
     link_limit_retransmission(link);
     peer->is_welcome[channel_of(peer, link)] = true;
     peer->is_absent = false;
+    peer->is_cut_off = false;
 done:
     return st;
 }
@@ -126,6 +127,7 @@ static void on_failed(Link *link, const Error *error)
     hang_up(peer, channel);
     if (channel == LINK_APPEND || atomic_load(&cluster->failed))
         return;
+    peer->is_cut_off = !link->is_refused;
     cluster_complain(cluster, "no connection to node %u at %s: %s", peer->id, peer->address,
                      error->message);
     if (was_welcome) {
@@ -183,4 +185,13 @@ void peers_flush(Cluster *cluster)
                 link_flush(cluster->peers[i].links[channel]);
         }
     }
+}
+
+bool cluster_is_reachable(Cluster *cluster, NodeId id)
+{
+    mutex_lock(&cluster->shared.mutex);
+    const Peer *peer = peers_find(cluster, id);
+    bool is_cut_off = peer && peer->is_cut_off;
+    mutex_unlock(&cluster->shared.mutex);
+    return !is_cut_off && cluster_is_live(cluster, id);
 }

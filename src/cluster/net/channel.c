@@ -36,6 +36,29 @@ void channel_close(Channel *channel)
     mem_free(channel);
 }
 
+typedef struct Dial {
+    uv_timer_t timer; /* first */
+    Patience patience;
+    Link *link; /* NULL once it is closed */
+    Channel *channel;
+} Dial;
+
+static void end_dial(Dial *dial)
+{
+    link_close(dial->link);
+    dial->link = NULL;
+    if (!uv_is_closing((uv_handle_t *)&dial->timer))
+        uv_close((uv_handle_t *)&dial->timer, NULL);
+}
+
+static void on_poll(uv_timer_t *timer)
+{
+    Dial *dial = (Dial *)timer;
+
+    if (!dial->patience.holds(dial->patience.arg))
+        end_dial(dial);
+}
+
 static Status on_answer(Ctx *ctx, Link *link)
 {
     LinkSocket socket;
@@ -47,28 +70,31 @@ static Status on_answer(Ctx *ctx, Link *link)
         return st;
     link_limit_retransmission(link);
     if (frame.kind == FRAME_WELCOME && link_detach(link, &socket))
-        *(Channel **)link->owner = channel_adopt(socket);
-    link_close(link);
+        ((Dial *)link->owner)->channel = channel_adopt(socket);
+    end_dial(link->owner);
     return OK;
 }
 
-static void on_failed(Link *link UNUSED, const Error *error UNUSED)
+static void on_failed(Link *link, const Error *error UNUSED)
 {
+    end_dial(link->owner);
 }
 
-Channel *channel_connect(Cluster *cluster, NodeId to)
+Channel *channel_connect(Cluster *cluster, NodeId to, Patience patience)
 {
     static const LinkEvents events = {.received = on_answer, .failed = on_failed};
-    Channel *channel = NULL;
+    Dial dial = {.patience = patience};
     uv_loop_t loop;
 
     if (uv_loop_init(&loop) != 0)
         return NULL;
-    cluster_connect(cluster, &loop, to, LINK_CALLS, &events, &channel);
+    uv_timer_init(&loop, &dial.timer);
+    uv_timer_start(&dial.timer, on_poll, POLL_MS, POLL_MS);
+    dial.link = cluster_connect(cluster, &loop, to, LINK_CALLS, &events, &dial);
     uv_run(&loop, UV_RUN_DEFAULT);
     int busy = uv_loop_close(&loop);
     ASSERT(busy == 0);
-    return channel;
+    return dial.channel;
 }
 
 static bool send_plain(Channel *channel, Str plain, Patience patience)

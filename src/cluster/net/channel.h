@@ -16,7 +16,7 @@ typedef struct Patience {
 } Patience;
 
 /* NULL: the node cannot be reached. */
-Channel *channel_connect(Cluster *cluster, NodeId to);
+Channel *channel_connect(Cluster *cluster, NodeId to, Patience patience);
 Channel *channel_adopt(LinkSocket socket);
 /* NULL allowed. */
 void channel_close(Channel *channel);

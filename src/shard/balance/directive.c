@@ -143,7 +143,7 @@ static NodeId nearest_replica(Coordinator *self, MemberTable *members, const Nod
         return own;
     for (uint32_t i = 0; i < replicas->count; i++) {
         NodeId id = replicas->ids[(i + own) % replicas->count];
-        if (share_region(members, own, id) && cluster_is_live(*self->service->home, id))
+        if (share_region(members, own, id) && cluster_is_reachable(*self->service->home, id))
             return id;
     }
     return 0;
@@ -161,6 +161,8 @@ static void learn_placement(Coordinator *self, const Directive *directive)
     for (SetId id = 1; id <= directive->table.last; id++) {
         if (directive->leaders[id])
             self->leaders[id] = directive->leaders[id];
+        if (coordinator_is_cut_off(self, self->leaders[id]))
+            holder_suspend(self->holder);
         self->is_led_nearby[id] = share_region(&members, view.self, self->leaders[id]);
         self->nearest[id] = nearest_replica(self, &members, &directive->table.sets[id].members);
     }

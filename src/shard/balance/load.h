@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How busy the nodes are, and which replica should run each part of a query. Pure functions.
+// How busy the nodes are, and which replica should run each part of a query. Each node measures
+// its own load, and the directives spread the figures. Pure functions.
 #ifndef DBASPOT_SHARD_BALANCE_LOAD_H
 #define DBASPOT_SHARD_BALANCE_LOAD_H
 

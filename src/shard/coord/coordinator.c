@@ -96,6 +96,12 @@ bool coordinator_confirm(const Coordinator *self)
     return shard_confirm_leadership(self->service, *self->service->home);
 }
 
+bool coordinator_is_cut_off(const Coordinator *self, NodeId node)
+{
+    return !cluster_is_reachable(*self->service->home, node) &&
+           cluster_is_live(*self->service->home, node);
+}
+
 uint64_t coordinator_term(const Coordinator *self)
 {
     return self->is_leading ? self->term : shard_home_view(self->service).term;

@@ -84,6 +84,8 @@ void coordinator_stop(Coordinator *self);
 Status coordinator_check(Ctx *ctx, const Coordinator *self);
 /* Whether it is still the only leader. */
 bool coordinator_confirm(const Coordinator *self);
+/* The node is live, but only others reach it. */
+bool coordinator_is_cut_off(const Coordinator *self, NodeId node);
 uint64_t coordinator_term(const Coordinator *self);
 /* A call that is given up after `ns`, or when the coordinator stops. */
 Call coordinator_call(Coordinator *self, int64_t ns);

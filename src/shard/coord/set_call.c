@@ -91,7 +91,11 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
         if (self->result == CALL_LOST && (self->flags & HEADER_DELEGATED) &&
             attempt >= SUSPENDING_ATTEMPTS)
             holder_suspend(coordinator->holder);
-        if (self->was_open || ctx->error.status != OK ||
+        /* The cluster's leader reaches every set, and gets the client's next attempt. */
+        bool is_cut_off = (self->flags & HEADER_DELEGATED) &&
+                          attempt > SUSPENDING_ATTEMPTS + NODE_LIST_MAX &&
+                          coordinator_is_cut_off(coordinator, coordinator->leaders[self->set]);
+        if (is_cut_off || self->was_open || ctx->error.status != OK ||
             !coordinator_rest(coordinator, attempt ? RETRY_NS : 0))
             return storage_leader_changed(ctx);
         TRY(ctx_check_cancel(ctx));

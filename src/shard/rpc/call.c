@@ -79,7 +79,7 @@ static bool is_worth_waiting(void *arg)
 
     return !call->service->stopping && (!call->active || *call->active) &&
            (!call->deadline_ns || clock_mono_ns() < call->deadline_ns) &&
-           cluster_is_live(*call->service->home, call->node);
+           cluster_is_reachable(*call->service->home, call->node);
 }
 
 static bool is_local(const Call *call)
@@ -104,7 +104,8 @@ void call_send(Call *call, NodeId to)
     if (!call->is_open)
         call->channel = take_idle(call->service->channels, to);
     if (!call->is_open && !call->channel && is_worth_waiting(call))
-        call->channel = channel_connect(*call->service->home, to);
+        call->channel =
+            channel_connect(*call->service->home, to, (Patience){is_worth_waiting, call});
     if (call->channel && !channel_send(call->channel, strbuf_str(&call->request),
                                        (Patience){is_worth_waiting, call}))
         lose_channel(call);

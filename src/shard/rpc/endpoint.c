@@ -112,7 +112,7 @@ static bool is_wanted(void *arg)
     const Endpoint *endpoint = arg;
     const ShardService *service = endpoint->service;
 
-    return !service->stopping && cluster_is_live(*service->home, endpoint->from) &&
+    return !service->stopping && cluster_is_reachable(*service->home, endpoint->from) &&
            !(endpoint->branch->participant &&
              endpoint->branch->home_term < shard_home_view(service).term);
 }
