@@ -85,7 +85,7 @@ if(DBASPOT_MISSING)
 endif()
 
 # The library needs only libpq's headers: it loads libpq when a remote table is first read.
-set_property(SOURCE src/foreign/postgres.c APPEND PROPERTY INCLUDE_DIRECTORIES ${LIBPQ_INCLUDE_DIRS})
+set_property(SOURCE src/foreign/connection.c APPEND PROPERTY INCLUDE_DIRECTORIES ${LIBPQ_INCLUDE_DIRS})
 
 # Later versions of RocksDB drop an argument of rocksdb_slicetransform_create.
 find_file(ROCKSDB_C_HEADER rocksdb/c.h HINTS ${ROCKSDB_INCLUDE_DIRS} REQUIRED)

@@ -140,6 +140,15 @@ if(TARGET dbaspot)
   set_tests_properties("shard/isolation" "shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
+# Logical replication, beside PostgreSQL.
+if(TARGET dbaspot)
+  foreach(test decode slots chain)
+    add_test(NAME "stream/${test}" COMMAND tests/stream/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("stream/${test}" PROPERTIES LABELS client TIMEOUT 600)
+  endforeach()
+endif()
+
 # Everything at once, for a few seconds.
 if(TARGET dbaspot)
   add_test(NAME "chaos" COMMAND tests/chaos/chaos_test.py $<TARGET_FILE:dbaspot>

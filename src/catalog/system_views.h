@@ -66,6 +66,9 @@ void writer_interval(RowWriter *writer, Interval value);
 void writer_text(RowWriter *writer, Str text); /* text, name, "char", arrays already packed */
 void writer_c(RowWriter *writer, const char *text);
 void writer_null(RowWriter *writer);
+/* These two write NULL for 0. */
+void writer_lsn(RowWriter *writer, uint64_t lsn);
+void writer_nonzero(RowWriter *writer, int64_t value);
 void writer_oids(RowWriter *writer, Oid element, const int64_t *values, uint32_t count);
 void writer_array(RowWriter *writer, Oid element, const Datum *items, uint32_t count);
 /* The object's list of privileges (aclitem[]); NULL if it has the defaults. */

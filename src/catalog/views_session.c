@@ -87,3 +87,13 @@ Status view_dbaspot_index_shards(Ctx *ctx, RowWriter *writer, const Catalog *cat
 {
     return ask(ctx, writer, catalog, "index_shards");
 }
+
+Status view_dbaspot_logical_slots(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "logical_slots");
+}
+
+Status view_dbaspot_subscriptions(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "subscriptions");
+}

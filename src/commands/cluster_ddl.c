@@ -5,6 +5,7 @@
 #include "catalog/external/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/large_ddl.h"
+#include "commands/stream/stream_ddl.h"
 #include "commands/template/template.h"
 #include "sql/ast_routine.h"
 #include "types/encoding.h"
@@ -288,6 +289,7 @@ Status ddl_drop_database(Ddl *d, const AstDropDatabase *ast)
     if (oid == d->bind->database)
         FAIL(d->ctx, E_OBJECT_IN_USE, "cannot drop the currently open database");
     TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
+    TRY(ddl_check_unsubscribed(d, &database->object));
     TRY(d->env->hooks->vacate_database(d->bind->session->session, &database->object,
                                        ast_option_find(&ast->options, "force") != NULL));
     TRY(ddl_drop_large_objects(d, oid));

@@ -13,6 +13,7 @@
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/stored/stored.h"
+#include "commands/stream/stream_ddl.h"
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 #include "commands/types/composite.h"
@@ -43,6 +44,7 @@ bool ddl_handles(AstKind kind)
     case AST_ALTER_ROLE_SET:
     case AST_CREATE_EXTENSION:
     case AST_EXTERNAL:
+    case AST_REPLICATION:
     case AST_DEFAULT_PRIVILEGES:
     case AST_DROP_ROLE:
     case AST_DROP:
@@ -201,6 +203,10 @@ static Status execute_shared(Ddl *d, const AstNode *ast)
     }
     case AST_CREATE_EXTENSION: return ddl_create_extension(d, (const AstCreateExtension *)ast);
     case AST_EXTERNAL: return ddl_external(d, (const AstExternal *)ast);
+    case AST_REPLICATION:
+        return (((const AstReplication *)ast)->action <= AST_ALTER_PUBLICATION
+                    ? ddl_publication
+                    : ddl_subscription)(d, (const AstReplication *)ast);
     case AST_DEFAULT_PRIVILEGES:
         return ddl_alter_default_privileges(d, (const AstDefaultPrivileges *)ast);
     case AST_GRANT: return ddl_grant(d, (const AstGrant *)ast);
@@ -254,6 +260,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
 
     if (st == OK && after)
         st = incremental_ddl_guard(d, before, after);
+    if (st == OK && after)
+        st = ddl_guard_published(d, before, after);
     return st == OK && after ? sharding_place(d, after) : st;
 }
 

@@ -8,6 +8,7 @@
 #include "commands/materialized.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/stream/stream_ddl.h"
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 
@@ -315,14 +316,15 @@ done:
     return st;
 }
 
-static Status empty_tables(Ddl *d, const OidList *tables, bool restart)
+static Status empty_tables(Ddl *d, const OidList *tables, const AstTruncate *ast)
 {
     Status st = OK;
 
     for (uint32_t i = 0; i < tables->count; i++) {
         const Table *table = (const Table *)catalog_by_oid(d->catalog, tables->data[i]);
+        TRY(ddl_publish_truncate(d, table, ast));
         TRY(ddl_empty_table(d, table));
-        if (restart)
+        if (ast->restart_identity)
             TRY(restart_owned(d, table));
     }
 done:
@@ -359,7 +361,7 @@ Status ddl_truncate(Ddl *d, const AstTruncate *ast)
             TRY(ddl_check_privilege(d, &table->object, ACL_TRUNCATE));
         ddl_permit(d, table->object.oid);
     }
-    TRY(ddl_with_truncate_triggers(d, &tables, empty_tables, ast->restart_identity));
+    TRY(ddl_with_truncate_triggers(d, &tables, empty_tables, ast));
 done:
     return st;
 }

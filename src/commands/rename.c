@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
@@ -72,6 +73,7 @@ static Status rename_table_column(Ddl *d, const Table *table, Str from, Str to)
     }
     TRY(alter_put(d, &draft, false));
     TRY(rename_in_indexes(d, table->object.oid, from, to));
+    TRY(ddl_rename_in_publications(d, table->object.oid, from, to));
 done:
     return st;
 }

@@ -13,6 +13,7 @@
 #include "node/piece.h"
 #include "node/spot/prefetcher.h"
 #include "node/spot/upkeep.h"
+#include "node/stream_upkeep.h"
 #include "node/upgrade.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -21,6 +22,8 @@
 #include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "session/notify/notify.h"
+#include "session/stream/slots.h"
+#include "session/stream/workers.h"
 #include "sql/sql.h"
 #include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
@@ -132,6 +135,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->notify = notify_hub_new(node->scope);
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
+    node->slots = slots_new(node->scope);
+    node->subscriptions = workers_new(node->scope, node);
     node->usage = usage_stats_new(node->scope);
     node->configured_us = node->started_us = clock_wall_us() - EPOCH_2000_US;
     node->statements =
@@ -156,6 +161,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     if (!options->read_only && !options->replica) {
         TRY(auto_analyze_start(ctx, node, &node->statistics));
         TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
+        TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
     }
     if (node->dir)
         TRY(prefetcher_start(ctx, node, &node->prefetcher));
@@ -185,6 +191,7 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
     TRY(auto_analyze_start(ctx, node, &node->statistics));
     TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
+    TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
     prefetcher_warm(node->prefetcher);
 done:
     return st;
@@ -195,10 +202,12 @@ Status node_promote(Ctx *ctx, Node *node)
     return node_lead(ctx, node, NULL);
 }
 
-static void stop_spot_upkeep(Node *node, bool saves_keys)
+static void stop_upkeep(Node *node, bool saves)
 {
+    stream_upkeep_stop(node->stream_upkeep, saves);
+    node->stream_upkeep = NULL;
     spot_upkeep_stop(node->spot_upkeep);
-    if (node->spot_upkeep && saves_keys)
+    if (node->spot_upkeep && saves)
         prefetcher_save_keys(node);
     node->spot_upkeep = NULL;
 }
@@ -207,7 +216,7 @@ Status node_quiesce(Ctx *ctx, Node *node)
 {
     auto_analyze_stop(node->statistics);
     node->statistics = NULL;
-    stop_spot_upkeep(node, true);
+    stop_upkeep(node, true);
     Status st = sequences_release(ctx, node->catalogs);
     return st == OK ? storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage))
                     : st;
@@ -230,7 +239,7 @@ static void close_node(Node *node, bool flushes)
     if (node == NULL)
         return;
     auto_analyze_stop(node->statistics);
-    stop_spot_upkeep(node, flushes);
+    stop_upkeep(node, flushes);
     prefetcher_stop(node->prefetcher);
     exec_pool_close(node->pool);
     if (flushes)

@@ -10,6 +10,7 @@
 #include "server/fastpath/fastpath.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
+#include "session/stream/stream.h"
 
 #include <stdio.h>
 
@@ -542,6 +543,10 @@ static bool process_copy(Conn *conn)
 
     while (!work && conn_next_message(conn, &type, &payload))
         work = handle_copy_message(conn, type, payload, &gathered);
+    if (!work && !conn->wants_close && !conn->at_eof && session_is_streaming(conn->session)) {
+        conn_flush(conn);
+        work = !conn->is_closing && !conn_is_clogged(conn);
+    }
     if (work)
         step_request(conn, conn->request);
     return work;

@@ -8,6 +8,7 @@
 #include "server/conn_encoding.h"
 #include "server/fastpath/fastpath.h"
 #include "session/notify/notify.h"
+#include "session/stream/stream.h"
 
 /* A pool thread hands results over when it has this much. */
 #define OUT_PIECE_BYTES  ((size_t)64 << 10)
@@ -141,7 +142,7 @@ static Status sink_copy_in(void *arg, Ctx *ctx, int format, uint32_t columns_cou
     Conn *conn = arg;
 
     (void)ctx;
-    wire_copy(&conn->out, 'G', format, columns_count);
+    wire_copy(&conn->out, session_is_streaming(conn->session) ? 'W' : 'G', format, columns_count);
     return OK;
 }
 

@@ -9,6 +9,7 @@
 #include "server/replication/protocol.h"
 #include "server/route/route.h"
 #include "session/monitor/replication.h"
+#include "session/stream/stream.h"
 
 #include <stdio.h>
 
@@ -23,6 +24,7 @@ typedef struct Startup {
     Str database;
     Str options;
     bool replication;
+    bool logical_replication;
     bool own_replication; /* of the kind in replication/protocol.h */
     int unknown_count;    /* _pq_.… parameters: protocol options that we do not know */
     WireReader params;
@@ -53,6 +55,8 @@ static Status read_startup(Ctx *ctx, WireReader reader, Startup *out)
             out->options = value;
         else if (str_is(name, "replication") && str_is(value, REPLICATION_PROTOCOL))
             out->own_replication = true;
+        else if (str_is(name, "replication") && str_is(value, "database"))
+            out->logical_replication = true;
         else if (str_is(name, "replication"))
             out->replication = !str_is(value, "false") && !str_is(value, "0") &&
                                !str_is(value, "off") && !str_is(value, "no");
@@ -118,6 +122,8 @@ static Status apply_parameters(Ctx *ctx, Scope *scope, Session *session, const S
     Status st = OK;
     WireReader params = startup->params;
 
+    if (startup->logical_replication)
+        TRY(session_allow_replication(ctx, session));
     TRY(apply_options(ctx, scope, session, startup->options));
     while (params.rest.len > 1) {
         Str name = wire_read_string(&params);

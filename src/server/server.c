@@ -226,6 +226,11 @@ void server_want_reload(Server *server)
     waker_set(&server->loops[0].waker);
 }
 
+static void warn(void *arg, const char *message)
+{
+    log_write(((Server *)arg)->log, &(LogRecord){.level = LOG_LEVEL_LOG, .message = message});
+}
+
 static bool reload_from_sql(void *arg)
 {
     server_want_reload(arg);
@@ -499,6 +504,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .rotate_log = reload_from_sql, /* which opens the log anew */
         .stop = stop_connection,
         .metrics = write_metrics,
+        .warn = warn,
         .cluster = cluster,
     };
 

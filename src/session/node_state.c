@@ -49,6 +49,13 @@ void node_set_settings(Node *node, const Settings *settings)
 void node_set_control(Node *node, const NodeControl *control)
 {
     node->control = *control;
+    node->is_served = true;
+}
+
+void node_warn(const Node *node, const char *message)
+{
+    if (node->is_served && node->control.warn)
+        node->control.warn(node->control.arg, message);
 }
 
 bool node_is_replica(const Node *node)

@@ -32,10 +32,15 @@ struct Node {
     int64_t started_us;            /* since 2000 */
     _Atomic int64_t configured_us; /* when the settings were last loaded */
     struct ReplicationMonitor *replication;
-    struct AutoAnalyze *statistics; /* NULL: nobody keeps them fresh */
-    struct Prefetcher *prefetcher;  /* NULL: nothing is on disk */
-    struct SpotUpkeep *spot_upkeep; /* NULL: the node accepts no writes */
-    _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
+    struct Slots *slots;
+    struct SubscriptionWorkers *subscriptions;
+    struct StreamUpkeep *stream_upkeep; /* NULL: the node accepts no writes */
+    _Atomic uint64_t journal_bytes;     /* of the whole cluster, as last measured */
+    _Atomic bool is_served;             /* `control` is set */
+    struct AutoAnalyze *statistics;     /* NULL: nobody keeps them fresh */
+    struct Prefetcher *prefetcher;      /* NULL: nothing is on disk */
+    struct SpotUpkeep *spot_upkeep;     /* NULL: the node accepts no writes */
+    _Atomic int32_t sessions_count;     /* ever opened without a backend_pid: theirs */
 };
 
 #endif

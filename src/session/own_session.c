@@ -58,6 +58,25 @@ static void wait_for_wake(OwnSession *own)
         event_wait(&own->woken);
 }
 
+Status own_session_finish(OwnSession *own)
+{
+    SessionStep step;
+
+    do {
+        event_init(&own->woken);
+        step = session_step(own->session, true);
+        if (step == STEP_WAIT)
+            wait_for_wake(own);
+    } while (step != STEP_DONE && step != STEP_COPY_IN);
+    return session_ctx(own->session)->error.status;
+}
+
+Status own_session_query(OwnSession *own, const char *sql)
+{
+    session_start_query(own->session, str_from(sql));
+    return own_session_finish(own);
+}
+
 Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
                        const Object *object)
 {
@@ -67,7 +86,6 @@ Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
 Status own_session_run_with(OwnSession *own, const char *verb, const Object *schema,
                             const Object *object, const char *rest)
 {
-    SessionStep step;
     StrBuf sql;
 
     strbuf_init(&sql);
@@ -76,13 +94,7 @@ Status own_session_run_with(OwnSession *own, const char *verb, const Object *sch
     strbuf_append_char(&sql, '.');
     sql_quote_identifier(&sql, object->name);
     strbuf_append_c(&sql, rest);
-    session_start_query(own->session, strbuf_str(&sql));
-    do {
-        event_init(&own->woken);
-        step = session_step(own->session, true);
-        if (step == STEP_WAIT)
-            wait_for_wake(own);
-    } while (step != STEP_DONE);
+    Status st = own_session_query(own, strbuf_c(&sql));
     strbuf_free(&sql);
-    return session_ctx(own->session)->error.status;
+    return st;
 }

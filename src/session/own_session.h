@@ -26,4 +26,8 @@ Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
 Status own_session_run_with(OwnSession *own, const char *verb, const Object *schema,
                             const Object *object, const char *rest);
 
+/* Steps the request that was started, until it has ended or waits for COPY data. */
+Status own_session_finish(OwnSession *own);
+Status own_session_query(OwnSession *own, const char *sql);
+
 #endif

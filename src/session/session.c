@@ -16,6 +16,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "session/notify/notify.h"
+#include "session/stream/slots.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
 #include "txn/replica.h"
@@ -170,6 +171,9 @@ void session_close(Session *session)
     while (atomic_load(&session->durable_wakes)) /* API-2: the log's thread is about to finish */
         thread_yield();
     end_request(session);
+    stream_end_export(session);
+    if (session->stream.has_temporary_slots)
+        slots_release(session, true);
     statement_stats_tell(session);
     session_usage_flush(&session->usage);
     activity_leave(session);
@@ -307,6 +311,8 @@ bool session_awaits_log(const Session *session)
 
 static void start(Session *session, RequestKind kind)
 {
+    if (UNLIKELY(session->stream.exported))
+        stream_end_export(session);
     if (session->request.kind != REQUEST_NONE || session->request.running)
         end_request(session);
     if (session->failed.len)
@@ -626,8 +632,12 @@ static SessionStep step_query(Session *session, bool on_pool)
         if (is_long(request) && !on_pool)
             return STEP_POOL;
         if (type_check_utf8(&session->ctx, request->text) != OK ||
-            sql_parse_lazily(&session->ctx, request->scope, request->text, &request->statements) !=
-                OK)
+            (session->stream.takes_commands &&
+             stream_parse_command(&session->ctx, request->scope, request->text,
+                                  &request->statements) != OK) ||
+            (request->statements.count == 0 &&
+             sql_parse_lazily(&session->ctx, request->scope, request->text, &request->statements) !=
+                 OK))
             return fail(session);
         request->parsed = true;
         if (request->statements.count == 0 && tell_empty(session) != OK)

@@ -52,10 +52,13 @@ typedef struct NodeControl {
     bool (*stop)(void *arg, int32_t pid, bool terminate);
     /* Appends the recent metrics as a JSON object. */
     void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
+    void (*warn)(void *arg, const char *message);
     ClusterControl cluster;
 } NodeControl;
 /* Before the first session is opened. */
 void node_set_control(Node *node, const NodeControl *control);
+/* Into the server's log, if there is one. */
+void node_warn(const Node *node, const char *message);
 
 typedef enum NoticeLevel {
     NOTICE_DEBUG,

@@ -299,6 +299,13 @@ static uint32_t hook_blocking_pids(void *arg, int32_t pid, int32_t *out, uint32_
 static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *what,
                                const Datum *args, Datum **out, uint32_t *count)
 {
+    if (stream_is_function(what)) {
+        StreamRows rows;
+        Status st = stream_function_rows(arg, ctx, scope, what, args, &rows);
+        *out = rows.values;
+        *count = rows.count;
+        return st;
+    }
     if (strcmp(what, "pg_ls_waldir") == 0)
         return session_log_files(arg, ctx, scope, out, count);
     if (strcmp(what, "pg_lock_status") == 0)

@@ -5,9 +5,7 @@
 #ifndef DBASPOT_API_SESSION_INT_H
 #define DBASPOT_API_SESSION_INT_H
 
-#include "base/map.h"
 #include "commands/ddl.h"
-#include "os/thread.h"
 #include "session/monitor/session_usage.h"
 #include "session/nested/state.h"
 #include "session/node_state.h"
@@ -18,6 +16,7 @@
 #include "session/session_report.h"
 #include "session/session_role.h"
 #include "session/session_txn.h"
+#include "session/stream/stream.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
 
@@ -205,6 +204,7 @@ struct Session {
     StrBuf slow_plan;
     Routing routing;
     NestedState nested;
+    StreamState stream;
     struct LargeDescriptors *large;
     struct NotifyState *notify; /* NULL until LISTEN or NOTIFY */
 };

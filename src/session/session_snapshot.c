@@ -14,6 +14,12 @@ static void release_pin(void *txn)
     txn_abort(txn);
 }
 
+const char *session_snapshot_name(Scope *scope, const Txn *txn)
+{
+    return scope_printf(scope, "%08llX-%016llX", (unsigned long long)txn_id(txn),
+                        (unsigned long long)txn_snapshot_ts(txn));
+}
+
 Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *out)
 {
     Status st = OK;
@@ -27,8 +33,7 @@ Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *ou
     TRY(txn_begin(ctx, atomic_load(&session->node->txns), &(TxnOptions){.read_only = true}, &pin));
     scope_defer(session->txn_scope, release_pin, pin);
     TRY(txn_read_past(ctx, pin, read_ts));
-    *out = str_from(scope_printf(scope, "%08llX-%016llX", (unsigned long long)txn_id(session->txn),
-                                 (unsigned long long)read_ts));
+    *out = str_from(session_snapshot_name(scope, session->txn));
 done:
     return st;
 }

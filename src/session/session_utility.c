@@ -487,6 +487,11 @@ RunAnswer session_utility(Session *session, Run *run, bool on_pool)
         return RUN_POOL;
     if (run->phase == RUN_PREPARE)
         catalog_refresh(session->catalog); /* privileges may have been revoked */
+    if (ast->kind == AST_SENDER_COMMAND) {
+        RunAnswer answer = session_answer(session, stream_run_command(session, run));
+        run->phase = RUN_EXECUTE;
+        return answer == RUN_OK && session_is_streaming(session) ? RUN_COPY_IN : answer;
+    }
     if (ast->kind == AST_COPY)
         return session_copy(session, run);
     return session_answer(session, utility(session, run));

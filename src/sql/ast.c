@@ -373,6 +373,8 @@ const char *ast_command_tag(const AstNode *statement)
     case AST_DROP: return drop_tags[((const AstDrop *)statement)->type];
     case AST_ALTER_TABLE: return alter_tags[((const AstAlterTable *)statement)->type];
     case AST_EXTERNAL: return ((const AstExternal *)statement)->tag;
+    case AST_REPLICATION: return ((const AstReplication *)statement)->tag;
+    case AST_SENDER_COMMAND: return ((const AstSenderCommand *)statement)->tag;
     case AST_RENAME: return rename_tag((const AstRename *)statement);
     case AST_SET_SCHEMA: return alter_tags[((const AstSetSchema *)statement)->type];
     case AST_SET_OWNER: return alter_tags[((const AstSetOwner *)statement)->type];

@@ -13,6 +13,7 @@
 #include "sql/ast_merge.h"
 #include "sql/ast_node.h"
 #include "sql/ast_query.h"
+#include "sql/ast_replication.h"
 #include "sql/ast_types.h"
 #include "sql/ast_utility.h"
 

@@ -34,6 +34,9 @@ typedef uint32_t RelationId;
 #define RELATION_SHARD_OUTCOMES 22u
 #define RELATION_SHARD_PIECES   23u
 #define RELATION_SHARD_PREPARES 24u
+#define RELATION_JOURNAL        25u /* these three are described in session/stream/README.md */
+#define RELATION_SLOTS          26u
+#define RELATION_PROGRESS       27u
 #define RELATION_ID_USER_MIN    1000u
 /* Set in the id of a relation whose rows are in shards, not in this storage. */
 #define RELATION_SHARDED_BIT    0x80000000u

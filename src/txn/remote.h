@@ -75,6 +75,9 @@ typedef struct RemoteOps {
     Status (*complete)(Ctx *ctx, RemoteTxn *remote, Timestamp commit_ts);
     /* As lock_blockers, for a session that waits in a shard. */
     uint32_t (*blockers)(void *arg, int32_t pid, int32_t *out, uint32_t max);
+    /* See journal/journal.h. */
+    Status (*journal)(Ctx *ctx, RemoteTxn *remote, const KeyPlace *near, const RowOp *op);
+    uint64_t (*trim_journals)(void *arg, Timestamp floor_ts);
 } RemoteOps;
 
 /* Before the first session. */

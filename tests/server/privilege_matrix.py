@@ -29,7 +29,7 @@ SETUP = [
     CREATE TABLE s.serial (id serial); CREATE TABLE s.identity (id int GENERATED ALWAYS AS IDENTITY);
     CREATE VIEW s.v AS SELECT id, n FROM s.t; CREATE MATERIALIZED VIEW s.m AS SELECT id FROM s.t;
     CREATE VIEW s.vm AS TABLE s.m; CREATE SEQUENCE s.q;
-    CREATE TYPE s.pair AS (a int, b int);
+    CREATE TYPE s.pair AS (a int, b int); CREATE PUBLICATION pub;
     CREATE TYPE s.e AS ENUM ('a'); CREATE DOMAIN s.d AS int CONSTRAINT c CHECK (VALUE > 0);
     GRANT ALL ON SCHEMA s TO grantee, team; GRANT USAGE ON SCHEMA s TO reader, stranger;
     GRANT ALL ON ALL TABLES IN SCHEMA s TO grantee, outsider; GRANT ALL ON s.q TO grantee, outsider;
@@ -207,6 +207,14 @@ STATEMENTS = {
     "DEFAULT_PRIVILEGES": each("ALTER DEFAULT PRIVILEGES {} GRANT SELECT ON TABLES TO spare", "IN SCHEMA s", "FOR ROLE owner"),
     "ALTER_DATABASE_SET": ["ALTER DATABASE db SET work_mem = '8MB'"],
     "ALTER_ROLE_SET": each("ALTER ROLE {}", "owner SET work_mem = '8MB'", "boss RESET ALL", "owner SET app.x = 1"),
+    "REPLICATION": [
+        *each("CREATE PUBLICATION new {}", "", "FOR TABLE s.t", "FOR ALL TABLES", "FOR TABLES IN SCHEMA s"),
+        *each("ALTER PUBLICATION pub {}", "ADD TABLE s.t", "SET (publish = 'insert')", "RENAME TO new", "OWNER TO team"),
+        "DROP PUBLICATION pub", "CREATE SUBSCRIPTION new CONNECTION '' PUBLICATION p WITH (connect = false)",
+        "SELECT pg_create_logical_replication_slot('new', 'pgoutput')", "SELECT pg_replication_slot_advance('x', '0/1')",
+        *each("SELECT pg_logical_slot_{}_binary_changes('x', NULL, NULL)", "get", "peek"),
+    ],
+    "SENDER_COMMAND": ["DROP_REPLICATION_SLOT x"],  # only for replication connections; see tests/stream
     "SET_CONSTRAINTS": ["SET CONSTRAINTS ALL DEFERRED"],
 }
 

@@ -17,7 +17,7 @@ def is_installed():
 class Postgres:
     """A cluster in a temporary directory, on a Unix socket, with collation C as ours; a context manager."""
 
-    def __init__(self):
+    def __init__(self, options=""):
         self.directory = tempfile.mkdtemp(prefix="dbaspot-postgres-")
         self.where = (self.directory, 5432)  # what PGHOST and PGPORT are
         self.url = f"postgresql://postgres@/postgres?host={self.directory}&port=5432"
@@ -26,8 +26,15 @@ class Postgres:
             shutil.chown(self.directory, "postgres")
         self._run("initdb", "-U", "postgres", "--auth=trust", "--encoding=UTF8", "--locale=C.UTF-8",
                   "--lc-collate=C", "--no-sync")
+        self.options = options
+        self.start()
+
+    def kill(self):
+        self._run("pg_ctl", "-m", "immediate", "-s", "stop")
+
+    def start(self):
         self._run("pg_ctl", "-w", "-s", "-l", os.path.join(self.directory, "log"), "start", "-o",
-                  f"-k '{self.directory}' -p 5432 -h '' -c fsync=off -c timezone=UTC")
+                  f"-k '{self.directory}' -p 5432 -h '' -c fsync=off -c timezone=UTC {self.options}")
 
     def _run(self, program, *arguments):
         """One of the cluster's programs, which refuse to run as root."""
@@ -41,5 +48,5 @@ class Postgres:
         return self
 
     def __exit__(self, *_):
-        self._run("pg_ctl", "-m", "immediate", "-s", "stop")
+        self.kill()
         shutil.rmtree(self.directory, ignore_errors=True)

@@ -69,3 +69,27 @@ const ClassObject *catalog_same_identity(const Catalog *catalog, Scope *scope,
     }
     return NULL;
 }
+
+typedef struct DependentSearch {
+    Scope *scope;
+    Oid on;
+    ClassObjects found;
+} DependentSearch;
+
+static bool collect_dependent(void *arg, const Object *object)
+{
+    DependentSearch *search = arg;
+    const ClassObject *candidate = (const ClassObject *)object;
+
+    if (candidate->depends_count && candidate->depends[0].oid == search->on)
+        array_push(search->scope, &search->found, candidate);
+    return true;
+}
+
+ClassObjects class_dependents(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid on)
+{
+    DependentSearch search = {.scope = scope, .on = on};
+
+    catalog_each(catalog, kind, collect_dependent, &search);
+    return search.found;
+}

@@ -84,4 +84,7 @@ ClassObjects catalog_parts(const Catalog *catalog, Scope *scope, ObjectKind kind
 const ClassObject *catalog_same_identity(const Catalog *catalog, Scope *scope,
                                          const ClassObject *like);
 
+/* The objects of a kind whose first dependency is `on`. Goes through all of that kind. */
+ClassObjects class_dependents(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid on);
+
 #endif

@@ -131,12 +131,6 @@ static Status unknown(Measure *m UNUSED)
     return OK;
 }
 
-static Status never(Measure *m)
-{
-    give(m, 0);
-    return OK;
-}
-
 // --- sizes --------------------------------------------------------------------------------------
 
 static int64_t relation_bytes(const Measure *m, RelationId relation)
@@ -399,7 +393,6 @@ static const struct {
     {"pg_indexes_size", indexes_size},
     {"pg_database_size", database_size},
     {"pg_tablespace_size", tablespace_size},
-    {"pg_relation_is_publishable", never},
     {"pg_relation_is_updatable", is_updatable},
     {"pg_column_is_updatable", is_updatable},
     {"pg_relation_filenode", relation_filenode},

@@ -19,8 +19,9 @@ Status ddl_create_trigger(Ddl *d, const AstCreateTrigger *ast);
 Status ddl_enable_triggers(Ddl *d, Oid table, const AstAlterCommand *command);
 /* Runs `action` between the BEFORE and AFTER TRUNCATE triggers of the tables. */
 Status ddl_with_truncate_triggers(Ddl *d, const OidList *tables,
-                                  Status (*action)(Ddl *d, const OidList *tables, bool restart),
-                                  bool restart);
+                                  Status (*action)(Ddl *d, const OidList *tables,
+                                                   const AstTruncate *ast),
+                                  const AstTruncate *ast);
 /* 0A000 if a trigger's definition names the column. */
 Status ddl_check_trigger_columns(Ddl *d, Oid table, Str column);
 

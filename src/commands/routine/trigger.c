@@ -304,8 +304,9 @@ done:
 }
 
 Status ddl_with_truncate_triggers(Ddl *d, const OidList *tables,
-                                  Status (*action)(Ddl *d, const OidList *tables, bool restart),
-                                  bool restart)
+                                  Status (*action)(Ddl *d, const OidList *tables,
+                                                   const AstTruncate *ast),
+                                  const AstTruncate *ast)
 {
     Status st = OK;
     const SessionInfo *session = d->bind->session;
@@ -318,7 +319,7 @@ Status ddl_with_truncate_triggers(Ddl *d, const OidList *tables,
     session->routines->enter(session->session, &active);
     for (uint32_t i = 0; i < tables->count; i++)
         TRY(open_truncate_triggers(d, &env, catalog_by_oid(d->catalog, tables->data[i])));
-    TRY(action(d, tables, restart));
+    TRY(action(d, tables, ast));
     TRY(trigger_queue_run(&queue));
 done:
     session->routines->leave(session->session);

@@ -17,6 +17,7 @@
 #include "exec/row_store.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
+#include "sql/plan/published.h"
 #include "storage/write/load.h"
 #include "txn/remote.h"
 #include "types/cast.h"
@@ -448,6 +449,7 @@ Status ddl_copy_sink(Ddl *d, const Table *table, ExecSink *out)
     *exec = d->env->exec;
     exec->snapshot = ddl_fresh_snapshot(d);
     exec->counters = NULL;
+    target->published = published_new(d->catalog, d->scope, table); /* CREATE TABLE AS */
     copying->d = d;
     copying->table = target->table;
     copying->scratch = scope_open(d->scope, "copied batch");

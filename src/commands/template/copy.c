@@ -26,7 +26,8 @@ static bool collect(void *arg, const Object *object)
 {
     DatabaseCopy *c = arg;
 
-    if (object->database == c->source->oid && !catalog_is_temp(c->d->catalog, object))
+    if (object->database == c->source->oid && object->kind != OBJECT_SUBSCRIPTION &&
+        object->kind != OBJECT_SUBSCRIBED_TABLE && !catalog_is_temp(c->d->catalog, object))
         array_push(c->d->scope, &c->objects, (Copied){.from = object});
     return true;
 }

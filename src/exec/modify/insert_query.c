@@ -74,7 +74,8 @@ Status insert_query_new(Ctx *ctx, Scope *scope, const ExecEnv *env,
     query->nulls = scope_new(scope, uint64_t);
     query->values = scope_new_array(scope, const Expr *, count + 1);
     query->row = (Batch){1, count, scope_new_array(scope, Vector, count + 1)};
-    query->is_plain = plan->checks_count == 0 && !plan->index_exprs && !plan->index_predicates;
+    query->is_plain = plan->checks_count == 0 && !plan->index_exprs && !plan->index_predicates &&
+                      !plan->published;
     for (uint32_t i = 0; i < count; i++) {
         query->values[i] = find_value(statement->plan->children[0], i);
         query->is_plain = query->is_plain && (query->values[i]->kind == EXPR_PARAM ||

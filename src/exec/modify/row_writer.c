@@ -6,6 +6,7 @@
 #include "exec/modify/row_writer.h"
 #include "exec/incremental/incremental.h"
 #include "exec/index/exclusion.h"
+#include "exec/modify/capture.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
@@ -124,6 +125,8 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     strbuf_init_in(&writer->rows.bytes, worker->scope);
     TRY(init_indexes(writer));
     writer->changes = change_log_new(worker->scope, worker->query->env, table);
+    if (plan->published)
+        TRY(capture_open(writer));
     if (writer->key_touched)
         writer->update_mode = ROW_UPDATE;
     writer->checks = scope_new_array(worker->scope, Eval *, plan->checks_count + 1);
@@ -312,9 +315,11 @@ static void count_rows(const RowWriter *writer, UsageCounter counter, uint32_t r
     usage_add(writer->worker->query->env->usage, writer->table->object.oid, counter, rows);
 }
 
-static Status log_changes(const RowWriter *writer, ModifyKind kind, const Batch *rows)
+static Status log_changes(RowWriter *writer, ModifyKind kind, const Batch *rows)
 {
-    return change_log_add(writer->worker->ctx, writer->txn, writer->changes, kind, rows);
+    Status st = change_log_add(writer->worker->ctx, writer->txn, writer->changes, kind, rows);
+
+    return st == OK && writer->capture ? capture_rows(writer, kind, rows) : st;
 }
 
 Status row_writer_insert(RowWriter *writer, const Batch *rows)

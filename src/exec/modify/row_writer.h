@@ -66,6 +66,7 @@ typedef struct RowWriter {
     RowLoad load;
     struct Triggers *triggers; /* NULL: none */
     struct ChangeLog *changes; /* NULL: no incremental view reads the table */
+    struct Capture *capture;   /* NULL: it is not published */
     struct Router *router;     /* of a partitioned table */
     struct RowWriter *root;    /* of a leaf: the writer whose transition tables get its rows */
     const uint32_t *to_root;   /* see PartitionLeaf */

@@ -157,7 +157,7 @@ static Status answer(Ctx *ctx, Conn *conn, Str message)
         conn->wants_close = conn->wants_close || str_is(wire_read_string(&payload), "SFATAL");
     } else if (message.ptr[0] == 'G' && relay->copies_ended) {
         relay->copies_ended--;
-    } else if (message.ptr[0] == 'G') {
+    } else if (message.ptr[0] == 'G' || message.ptr[0] == 'W') {
         relay->is_copying = true;
         relay->awaited = relay->awaited == 'S' ? 0 : relay->awaited; /* COPY swallows that Sync */
     }

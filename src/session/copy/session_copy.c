@@ -734,6 +734,8 @@ static CopyIn *current_copy(Session *session)
 
 void session_copy_data(Session *session, Str data)
 {
+    if (session_is_streaming(session))
+        stream_receive(session, 'd', data);
     CopyIn *copy = current_copy(session);
     if (copy)
         copy_parser_feed(copy->parser, data);
@@ -748,6 +750,8 @@ void session_copy_batch(Session *session, const Batch *rows)
 
 void session_copy_done(Session *session)
 {
+    if (session_is_streaming(session))
+        stream_receive(session, 'c', STR(""));
     CopyIn *copy = current_copy(session);
     if (copy)
         copy->client_done = true;
@@ -755,6 +759,8 @@ void session_copy_done(Session *session)
 
 void session_copy_fail(Session *session, Str reason)
 {
+    if (session_is_streaming(session))
+        stream_receive(session, 'f', reason);
     CopyIn *copy = current_copy(session);
     if (copy)
         copy->fail_reason = str_copy(copy->scope, reason);

@@ -11,13 +11,14 @@
 #include "session/monitor/replication.h"
 #include "session/session_cursor.h"
 #include "storage/export/retention.h"
+#include "txn/remote.h"
 #include "types/scalar/lsn.h"
 
 static Status log_position(const Node *node, FuncCall *call, Datum *out)
 {
     int variant = call->func->variant;
     bool is_standby = node->replication->is_standby;
-    Timestamp ts = variant == SESSION_WAL_INSERT ? storage_installed_ts(node->storage)
+    Timestamp ts = variant == SESSION_WAL_INSERT ? txn_manager_cluster_ts(node->txns)
                                                  : storage_durable_ts(node->storage);
 
     if (variant == SESSION_WAL_REPLAY)

@@ -9,6 +9,7 @@
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/session_int.h"
+#include "session/stream/slots.h"
 #include "storage/export/retention.h"
 
 #define PROMOTION_WAIT_NS INT64_C(60000000000)
@@ -238,7 +239,7 @@ done:
     return st;
 }
 
-static Status drop_slot(Ctx *ctx, const Session *session, Str name)
+static Status drop_slot(Ctx *ctx, Session *session, Str name)
 {
     Status st = OK;
     char text[RETENTION_NAME_SIZE] = "";
@@ -248,7 +249,7 @@ static Status drop_slot(Ctx *ctx, const Session *session, Str name)
     if (str_is(name, ARCHIVE_SLOT))
         FAIL(ctx, E_OBJECT_IN_USE, "the archive's slot is dropped by a restart without --archive");
     if (!retention_release(session->node->storage, text))
-        FAIL(ctx, E_UNDEFINED_OBJECT, "replication slot \"%s\" does not exist", text);
+        TRY(slot_drop(ctx, session, name));
 done:
     return st;
 }

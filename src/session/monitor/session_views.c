@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "session/functions/functions.h"
 #include "session/monitor/replication.h"
+#include "session/stream/workers.h"
 
 /* --- pg_settings --- */
 
@@ -183,6 +184,10 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return activity_write_running(arg, writer);
     if (strncmp(name, "pg_largeobject", strlen("pg_largeobject")) == 0)
         return large_write_view(arg, ctx, name, writer);
+    if (strcmp(name, "logical_slots") == 0)
+        return stream_write_slots(arg, ctx, writer);
+    if (strcmp(name, "subscriptions") == 0)
+        return workers_write_view(arg, writer);
     if (replication_write_view(arg, name, writer))
         return OK;
     ASSERT(strcmp(name, "pg_cursors") == 0);

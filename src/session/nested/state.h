@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SESSION_NESTED_STATE_H
 #define DBASPOT_SESSION_NESTED_STATE_H
 
+#include "base/map.h"
 #include "session/nested/nested.h"
 
 struct Run;

@@ -107,8 +107,10 @@ static void search_plan(Plan *plan, bool *found);
 /* Functions that write nothing, but whose state only the leader has. */
 static bool search_node(void *arg, Expr *expr)
 {
-    static const char *const prefixes[] = {"pg_advisory_", "pg_try_advisory_",   "pg_prepared_xact",
-                                           "pg_notify",    "dbaspot_rebalance_", "txid_"};
+    static const char *const prefixes[] = {
+        "pg_advisory_", "pg_try_advisory_",   "pg_prepared_xact",
+        "pg_notify",    "dbaspot_rebalance_", "txid_",
+        "pg_logical_",  "pg_create_logical_", "pg_replication_slot_"};
     bool *found = arg;
 
     if (expr->kind == EXPR_SUBQUERY)
@@ -190,7 +192,8 @@ bool session_is_bound(const Session *session)
         if (((const Portal *)portal)->cursor && ((const Portal *)portal)->cursor->kept)
             return true;
     }
-    return catalog_has_temp_objects(session->catalog) || advisory_holds_any(session->advisory) ||
+    return session->stream.has_temporary_slots || session->stream.exported ||
+           catalog_has_temp_objects(session->catalog) || advisory_holds_any(session->advisory) ||
            notify_is_listening(session);
 }
 

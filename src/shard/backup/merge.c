@@ -110,7 +110,8 @@ static Status delete_row(Ctx *ctx, void *arg, Str key, Str row UNUSED)
 static Status merge_all(Ctx *ctx, Merge *merge, const SetTable *table)
 {
     static const RelationId obsolete[] = {RELATION_SHARD_MAP, RELATION_SHARD_STATE,
-                                          RELATION_SHARD_OUTCOMES};
+                                          RELATION_SHARD_OUTCOMES,
+                                          RELATION_SLOTS /* the sets' journals are not merged */};
     Status st = OK;
     const Snapshot *snapshot;
     Timestamp ts = 0;

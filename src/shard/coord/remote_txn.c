@@ -46,6 +46,7 @@ const RemoteOps remote_txn_ops = {
               .scan = remote_scan,
               .split = remote_split,
               .changes = remote_changes,
+              .scan_sets = remote_scan_sets,
               .fragments = &remote_fragment_ops},
     .delegation = &delegation_ops,
     .start = start,
@@ -56,6 +57,8 @@ const RemoteOps remote_txn_ops = {
     .undo = remote_undo,
     .prepare = remote_prepare,
     .complete = remote_complete,
+    .journal = remote_journal,
+    .trim_journals = remote_trim_journals,
     .blockers = deadlock_blockers,
 };
 

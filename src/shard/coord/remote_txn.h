@@ -138,6 +138,11 @@ RemoteScan *remote_scan_of(const RemoteRead *request, const Shard *shards, uint3
 Status remote_changes(Ctx *ctx, const RemoteRead *request, Timestamp since, ChangedKeys each,
                       void *arg);
 
+/* remote_journal.c */
+Status remote_journal(Ctx *ctx, RemoteTxn *self, const KeyPlace *near, const RowOp *op);
+RemoteScan *remote_scan_sets(const RemoteRead *request);
+uint64_t remote_trim_journals(void *arg, Timestamp floor_ts);
+
 /* remote_commit.c */
 Status remote_prepare(Ctx *ctx, RemoteTxn *self);
 Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts);

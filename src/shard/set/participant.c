@@ -37,6 +37,7 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
     self->is_serving = self->is_reader;
     if (self->is_reader)
         goto done;
+    self->journal = (JournalMeter){0};
     self->term = cluster_view(group).term;
     self->outcomes_after_ts = self->order.last_ts;
     memset(self->outcomes, 0, sizeof self->outcomes);

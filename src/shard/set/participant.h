@@ -6,6 +6,7 @@
 #define DBASPOT_SHARD_SET_PARTICIPANT_H
 
 #include "shard/rpc/call.h"
+#include "storage/journal/journal.h"
 #include "txn/branch.h"
 
 #define RECENT_COMMITS  256u
@@ -52,6 +53,8 @@ typedef struct Participant {
     Timestamp synced_ts;
     NodeId silent_node; /* an anchor's leader that did not answer a push */
     int64_t silent_until_ns;
+    _Atomic bool is_trimming;
+    JournalMeter journal;
     /* As an anchor. */
     uint64_t branches_count, outcomes_count;
     RecentOutcome outcomes[RECENT_OUTCOMES];

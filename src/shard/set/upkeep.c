@@ -39,3 +39,26 @@ Status upkeep_serve_measure(Ctx *ctx, Served *call)
     return rows_each(ctx, call->participant->node->storage,
                      &(KeyPlace){.relation = RELATION_SHARD_PIECES}, put_size, call);
 }
+
+Status upkeep_serve_trim(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Participant *self = call->participant;
+    Timestamp floor_ts = bytes_take_u64(&call->body), ts;
+
+    if (atomic_exchange(&self->is_trimming, true)) /* an earlier call is still at it */
+        return storage_leader_changed(ctx);
+    WriteSet *deletions = writeset_new();
+    ctx->cancel = &self->is_stopping;
+    while ((st = journal_trim(ctx, self->node->storage, &self->journal, floor_ts, deletions)) ==
+               OK &&
+           !writeset_is_empty(deletions))
+        TRY(participant_write(ctx, self, deletions, NULL, NULL, &ts));
+done:
+    if (st != OK)
+        self->journal = (JournalMeter){0};
+    bytes_put_u64(call->reply, self->journal.bytes);
+    self->is_trimming = false;
+    writeset_free(deletions);
+    return st;
+}

@@ -8,6 +8,7 @@
 #include "sql/bind/access.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/stream/published.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
 
@@ -235,6 +236,7 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
         TRY(bind_coerce_bool(b, check.expr, "CHECK", &check.expr));
         array_push(b->scope, &checks, check);
     }
+    TRY(bind_published(b, level, modify));
     TRY(bind_triggers(b, modify));
     /* Routing has checked the bound, unless the row can change afterwards. */
     if (checked && (!modify->is_leaf || modify->triggers || modify->conflict))

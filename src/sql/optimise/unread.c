@@ -73,7 +73,7 @@ static bool is_in_key(const Table *table, uint32_t column_id)
     return found;
 }
 
-/* The rows keep their keys, and no trigger or incremental view sees them. */
+/* The rows keep their keys, and no trigger, publication or incremental view sees them. */
 static bool is_plain_update(const ModifyPlan *modify)
 {
     const Table *table = modify->table;
@@ -81,7 +81,7 @@ static bool is_plain_update(const ModifyPlan *modify)
     Oid view;
 
     if (modify->kind != MODIFY_UPDATE || !modify->updated || modify->triggers || modify->routing ||
-        (properties.len && incremental_next_view(&properties, &view)))
+        modify->published || (properties.len && incremental_next_view(&properties, &view)))
         return false;
     for (uint32_t i = 0; i < table->key_columns_count; i++) {
         if (modify->updated[table->key_column_at[i]])

@@ -211,6 +211,8 @@ static AstNode *convert_statement(Parse *p, const Node *node)
         return out;
     if ((out = parse_ddl_statement(p, node)) != NULL || p->status != OK)
         return out;
+    if ((out = parse_replication_statement(p, node)) != NULL || p->status != OK)
+        return out;
     if ((out = parse_external_statement(p, node)) != NULL || p->status != OK)
         return out;
     if ((out = parse_alter_statement(p, node)) != NULL || p->status != OK)

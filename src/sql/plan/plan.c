@@ -5,6 +5,7 @@
 #include "sql/plan/plan.h"
 
 #include "base/map.h"
+#include "sql/plan/published.h"
 
 typedef void (*VisitExpr)(void *arg, Expr **expr);
 
@@ -81,6 +82,8 @@ static void each_of_modify(ModifyPlan *modify, VisitExpr visit, void *arg)
         if (modify->index_predicates)
             each_one(&modify->index_predicates[i], visit, arg);
     }
+    if (modify->published)
+        each_in_list(&modify->published->filters, visit, arg);
     if (modify->conflict) {
         each_in_list(&modify->conflict->new_row, visit, arg);
         each_one(&modify->conflict->where, visit, arg);

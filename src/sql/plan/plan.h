@@ -111,9 +111,10 @@ typedef struct ModifyPlan {
     Expr **index_predicates;
     ConflictPlan *conflict; /* NULL: none */
     bool has_returning;
-    ExprList returning; /* over new_columns (DELETE: old) and the child's extra columns */
-    bool *updated;      /* UPDATE: which table columns may change */
-    bool in_with;       /* a common table expression: its rows are not the statement's */
+    ExprList returning;          /* over new_columns (DELETE: old) and the child's extra columns */
+    struct Published *published; /* published.h; NULL: no publication has the table */
+    bool *updated;               /* UPDATE: which table columns may change */
+    bool in_with;                /* a common table expression: its rows are not the statement's */
     MergeAction *actions;
     uint32_t actions_count;
     const struct TriggerSet *triggers;      /* NULL: none can fire */

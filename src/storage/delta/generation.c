@@ -7,6 +7,7 @@
 #include "storage/write/writeset_int.h"
 
 #include "base/memory.h"
+#include "storage/journal/journal.h"
 
 #define BUCKETS_COUNT     256
 #define FIRST_BLOCK_BYTES ((size_t)64 << 10)
@@ -182,6 +183,8 @@ void generation_put(DeltaGeneration *generation, GenerationHint *hint, RelationI
     DeltaVersion *version = delta_arena_alloc(&generation->arena, bytes);
     delta_version_init(version, write->key, write->row, write->tombstone);
     version->commit_ts = write->commit_ts;
+    if (UNLIKELY(relation == RELATION_JOURNAL))
+        journal_stamp(version->bytes, write->key.len, write->commit_ts);
     note_time(generation, write->commit_ts);
     DeltaInsert result =
         delta_tree_insert(&hint->relation->tree, &generation->arena, version, &hint->leaf);
@@ -210,6 +213,8 @@ static DeltaVersion *take_version(Install *install, const DeltaVersion *version,
         memcpy(taken->bytes, version->bytes, bytes - sizeof *version);
     }
     taken->commit_ts = install->commit_ts;
+    if (UNLIKELY(install->to->id == RELATION_JOURNAL))
+        journal_stamp(taken->bytes, delta_version_key(taken).len, install->commit_ts);
     return taken;
 }
 
@@ -277,7 +282,7 @@ void generation_install(DeltaGeneration *generation, WriteSet *set, Timestamp co
             if (atomic_load_explicit(&from->keys_count, memory_order_relaxed) == 0)
                 continue;
             install.to = delta_map_make(&generation->map, &generation->arena, from->id);
-            if (!adopt || !install_tree(&install, from))
+            if (!adopt || from->id == RELATION_JOURNAL || !install_tree(&install, from))
                 install_versions(&install, &from->tree);
         }
     }

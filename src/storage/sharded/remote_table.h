@@ -34,6 +34,8 @@ typedef struct RemoteReadOps {
      */
     Status (*changes)(Ctx *ctx, const RemoteRead *request, Timestamp since,
                       Status (*each)(void *arg, const Str *keys, uint32_t count), void *arg);
+    /* A system relation of all sets; NULL if there is no set. */
+    RemoteScan *(*scan_sets)(const RemoteRead *request);
     const struct FragmentOps *fragments; /* for the executor */
 } RemoteReadOps;
 

@@ -22,7 +22,7 @@ StrView lsn_value(uint64_t number)
     return strview_make((const char *)&number, sizeof number);
 }
 
-static Status input(TYPE_READ_PARAMS)
+Status lsn_parse(Ctx *ctx, Scope *scope, Str text, uint64_t *out)
 {
     static const char digits[] = "0123456789abcdefABCDEF";
     const char *high = str_to_c(scope, text);
@@ -33,8 +33,22 @@ static Status input(TYPE_READ_PARAMS)
     if (high_length < 1 || high_length > 8 || low_length < 1 || low_length > 8 || low[low_length])
         return error_raise(ctx, E_INVALID_TEXT, "invalid input syntax for type pg_lsn: \"%s\"",
                            high);
-    out->string = lsn_value(strtoull(high, NULL, 16) << 32 | strtoull(low, NULL, 16));
+    *out = strtoull(high, NULL, 16) << 32 | strtoull(low, NULL, 16);
     return OK;
+}
+
+const char *lsn_text(Scope *scope, uint64_t number)
+{
+    return scope_printf(scope, "%X/%X", (uint32_t)(number >> 32), (uint32_t)number);
+}
+
+static Status input(TYPE_READ_PARAMS)
+{
+    uint64_t number = 0;
+    Status st = lsn_parse(ctx, scope, text, &number);
+
+    out->string = lsn_value(number);
+    return st;
 }
 
 static void output(TYPE_WRITE_PARAMS)

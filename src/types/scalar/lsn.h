@@ -9,5 +9,7 @@
 
 uint64_t lsn_number(Str value);
 StrView lsn_value(uint64_t number);
+Status lsn_parse(Ctx *ctx, Scope *scope, Str text, uint64_t *out);
+const char *lsn_text(Scope *scope, uint64_t number);
 
 #endif

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A connection to another PostgreSQL or dbaspot server, through libpq, which is loaded on first
+// use. It ends with its scope. All waits can be cancelled. One thread at a time.
+#ifndef DBASPOT_FOREIGN_CONNECTION_H
+#define DBASPOT_FOREIGN_CONNECTION_H
+
+#include "func/func.h"
+
+typedef struct Connection Connection;
+
+typedef struct ConnectionOptions {
+    Str info;                /* a connection string */
+    const char *application; /* unless that names one */
+    int64_t timeout_seconds; /* for connecting; 0: none */
+    bool needs_password, replicates;
+    const SessionInfo *session; /* whose pool thread waits; may be NULL */
+} ConnectionOptions;
+
+#define CONNECT_SECONDS 30
+
+Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out);
+/* Keeps the last result. `sql` must stay while the rows of a COPY are read. */
+Status connection_execute(Ctx *ctx, Connection *self, const char *sql);
+int connection_server_version(const Connection *self);
+uint32_t connection_rows(const Connection *self);
+uint32_t connection_columns(const Connection *self);
+Str connection_column(const Connection *self, uint32_t column, SqlType *type);
+/* Empty for NULL, and outside the result. */
+const char *connection_value(const Connection *self, uint32_t row, uint32_t column);
+/* The next CopyData, valid until the next call; empty if none comes by the deadline. STATUS_ENOUGH
+   at the end. */
+Status connection_receive(Ctx *ctx, Connection *self, int64_t deadline_ns, Str *out);
+Status connection_send(Ctx *ctx, Connection *self, Str data);
+
+/* An identifier, or with `quote` ' a literal that is safe under any setting. */
+void connection_append_quoted(StrBuf *sql, const char *before, Str text, char quote);
+
+#endif

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The sets' change journals. An entry stays in the set where it was written, whatever becomes of
+// its rows' shards, so the journals of all sets are read.
+#include "os/clock.h"
+#include "shard/coord/remote_txn.h"
+#include "storage/journal/journal.h"
+
+#define TRIM_NS (2000 * SHARD_MS_NS)
+
+Status remote_journal(Ctx *ctx, RemoteTxn *self, const KeyPlace *near, const RowOp *op)
+{
+    Status st = OK;
+    char key[sizeof(JournalKey) + 1];
+    const ShardMap *map = NULL;
+    RowOp routed = *op;
+
+    TRY(remote_enter(ctx, self));
+    TRY(writeset_check_size(ctx, op->key, op->row));
+    TRY(maps_lock(ctx, self, near->relation, &map));
+    ASSERT(map && op->key.len == sizeof(JournalKey));
+    SetId set = shard_map_at_key(self->scratch, map, near->key)->set;
+    memcpy(key, op->key.ptr, op->key.len);
+    key[op->key.len] = (char)set;
+    routed.key = str_make(key, sizeof key);
+    remote_queue(self, set, &routed, txn_profile(self->txn).mark); /* undone with the row */
+done:
+    return remote_leave(self, st);
+}
+
+static uint32_t list_sets(Coordinator *coordinator, RelationId relation, Shard out[SETS_MAX])
+{
+    uint32_t count = 0;
+
+    mutex_lock(&coordinator->mutex);
+    for (SetId id = 1; id <= coordinator->table.last; id++) {
+        if (coordinator->table.sets[id].is_ready)
+            out[count++] = (Shard){.set = id, .piece = relation};
+    }
+    mutex_unlock(&coordinator->mutex);
+    return count;
+}
+
+RemoteScan *remote_scan_sets(const RemoteRead *request)
+{
+    Shard sets[SETS_MAX];
+    uint32_t count =
+        list_sets(snapshot_remote(request->snapshot)->coordinator, request->relation, sets);
+
+    return count ? remote_scan_of(request, sets, count) : NULL;
+}
+
+uint64_t remote_trim_journals(void *arg, Timestamp floor_ts)
+{
+    Coordinator *coordinator = arg;
+    Scope *scope = scope_open(NULL, "journals");
+    Shard sets[SETS_MAX];
+    SetCall *calls[SETS_MAX];
+    uint32_t count = coordinator->is_leading ? list_sets(coordinator, RELATION_JOURNAL, sets) : 0;
+    uint64_t bytes = 0;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (uint32_t i = 0; i < count; i++) {
+        calls[i] = set_call_new(scope, coordinator, sets[i].set);
+        calls[i]->call.deadline_ns = clock_mono_ns() + TRIM_NS;
+        bytes_put_u64(set_call_begin(calls[i], CALL_TRIM, (SetHeader){0}), floor_ts);
+        set_call_send(calls[i]);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        bytes += call_receive(&ctx, &calls[i]->call) == CALL_OK
+                     ? bytes_take_u64(&calls[i]->call.reply)
+                     : 0;
+    ctx_free(&ctx);
+    scope_close(scope);
+    return bytes;
+}

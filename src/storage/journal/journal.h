@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The change journal: a relation whose keys begin with the timestamp of the commit that wrote them.
+// Writers leave that part zero, and it is filled in when the commit is installed. A scan at a
+// snapshot therefore gives exactly the entries up to it, in commit order.
+#ifndef DBASPOT_STORAGE_JOURNAL_JOURNAL_H
+#define DBASPOT_STORAGE_JOURNAL_JOURNAL_H
+
+#include "storage/storage.h"
+
+/* Big-endian. A set appends its id, since two sets can commit at one timestamp. */
+typedef struct JournalKey {
+    uint64_t ts, number;
+} JournalKey;
+
+static inline Str journal_key(JournalKey *key, Timestamp ts, uint64_t number)
+{
+    *key = (JournalKey){__builtin_bswap64(ts), __builtin_bswap64(number)};
+    return str_make((const char *)key, sizeof *key);
+}
+
+/* Fills in the timestamp of a key of RELATION_JOURNAL, unless it has one. */
+void journal_stamp(char *key, size_t key_bytes, Timestamp commit_ts);
+
+/* The size of one storage's journal, kept up to date by journal_trim. Zeros at first, and again
+   after a failure. One thread at a time. */
+typedef struct JournalMeter {
+    JournalKey first; /* no entry is before it */
+    Timestamp counted_ts;
+    uint64_t bytes;
+} JournalMeter;
+
+/* Adds some entries up to `floor_ts` to `deletions`, which the caller commits; none: all are gone.
+ */
+Status journal_trim(Ctx *ctx, Storage *storage, JournalMeter *meter, Timestamp floor_ts,
+                    WriteSet *deletions);
+
+#endif
