@@ -486,6 +486,9 @@ static Status describe_serial(Describe *call)
     Str name = arg_text(call, 1);
 
     TRY(find_named(call, 0, &object));
+    const View *view = object->kind == OBJECT_VIEW ? (const View *)object : NULL;
+    if (view && ddl_column_at(view->columns, view->columns_count, name) != UINT32_MAX)
+        return OK;
     const Table *table = (const Table *)object;
     uint32_t at = object->kind == OBJECT_TABLE
                       ? ddl_column_at(table->columns, table->columns_count, name)
