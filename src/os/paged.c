@@ -26,6 +26,8 @@
 #define HEAD_BYTES     64
 /* As much stays whatever else takes memory: less would go out and in again all the time. */
 #define RESIDENT_MIN   ((uint64_t)8 << 20)
+/* Left for what is mapped or allocated between two looks. */
+#define HEADROOM_SHARE 8
 #define PATH_BYTES     4096
 /* Left free on the disk. */
 #define ROOM_SHARE     64
@@ -38,6 +40,7 @@ typedef struct Piece {
 } Piece;
 
 struct Paged {
+    Paged *next; /* of all in the process */
     char *dir;
     _Atomic size_t resident_max;
     uint64_t process_max;
@@ -50,6 +53,9 @@ struct Paged {
     Thread thread;
 };
 
+static Mutex all_mutex = MUTEX_INIT;
+static Paged *all_paged;
+
 void paged_set_resident_max(Paged *paged, size_t bytes)
 {
     atomic_store_explicit(&paged->resident_max, bytes, memory_order_relaxed);
@@ -60,6 +66,12 @@ void paged_close(Paged *paged)
     if (paged == NULL)
         return;
     ASSERT(paged->hand == NULL);
+    mutex_lock(&all_mutex);
+    Paged **link = &all_paged;
+    while (*link != paged)
+        link = &(*link)->next;
+    *link = paged->next;
+    mutex_unlock(&all_mutex);
     mutex_lock(&paged->mutex);
     paged->stopping = true;
     condition_broadcast(&paged->changed);
@@ -92,7 +104,7 @@ static bool is_too_much(const Paged *paged, uint64_t max)
 static uint64_t room_for_pages(const Paged *paged)
 {
     uint64_t files = sysinfo_resident_file_bytes(), all = sysinfo_resident_bytes();
-    uint64_t rest = all - MIN(files, all) + paged->others;
+    uint64_t rest = all - MIN(files, all) + paged->others + paged->process_max / HEADROOM_SHARE;
     uint64_t left = paged->process_max - MIN(rest, paged->process_max);
 
     return MIN(paged->resident_max, MAX(left, RESIDENT_MIN));
@@ -112,6 +124,23 @@ static void trim_locked(Paged *paged)
         (void)!madvise(paged->hand->at, paged->hand->bytes, MADV_DONTNEED);
         paged->hand = paged->hand->next;
     } while (paged->hand != first && (++turn % LOOK_PIECES || is_too_much(paged, max / 2)));
+}
+
+void paged_count_visit(size_t bytes)
+{
+    static _Thread_local size_t visited;
+
+    visited += bytes;
+    if (visited < RESIDENT_MIN)
+        return;
+    visited = 0;
+    mutex_lock(&all_mutex);
+    for (Paged *paged = all_paged; paged; paged = paged->next) {
+        mutex_lock(&paged->mutex);
+        trim_locked(paged);
+        mutex_unlock(&paged->mutex);
+    }
+    mutex_unlock(&all_mutex);
 }
 
 static void trimmer_main(void *arg)
@@ -143,6 +172,10 @@ Paged *paged_new(const char *dir, size_t resident_max, uint64_t process_max)
     if (thread_start(&ctx, &paged->thread, "paged memory", trimmer_main, paged) != OK)
         error_clear(&ctx); /* all works, with more memory */
     ctx_free(&ctx);
+    mutex_lock(&all_mutex);
+    paged->next = all_paged;
+    all_paged = paged;
+    mutex_unlock(&all_mutex);
     return paged;
 }
 

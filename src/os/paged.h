@@ -23,4 +23,13 @@ void paged_free(void *arg, void *at);
 /* Bytes that were handed out. */
 size_t paged_bytes(const Paged *paged);
 
+void paged_count_visit(size_t bytes);
+/* For a pass over items that may lie in such memory. With large ones it maps pages faster than the
+   trimming thread releases them, so it takes a turn at trimming every few megabytes. */
+static inline void paged_visit(size_t item_bytes)
+{
+    if (UNLIKELY(item_bytes >= 1024))
+        paged_count_visit(item_bytes);
+}
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/paged.h"
 #include "storage/export/retention.h"
 #include "storage/spot/spot_int.h"
 
@@ -125,6 +126,7 @@ static Status put_version(Ctx *ctx, void *arg, RelationId relation, const DeltaV
         note_relation(flush, relation);
     flush->relation_versions++;
     flush->versions++;
+    paged_visit(version->row_len);
     flush->tombstones += tombstone;
     return wos_loader_put(ctx, flush->loader, relation, delta_version_key(version),
                           version->commit_ts, delta_version_row(version), tombstone);

@@ -7,6 +7,7 @@
 #include "storage/write/writeset_int.h"
 
 #include "base/memory.h"
+#include "os/paged.h"
 #include "storage/journal/journal.h"
 
 #define BUCKETS_COUNT     256
@@ -236,6 +237,7 @@ static void install_versions(Install *install, const DeltaTree *tree)
             keys += delta_tree_insert(&install->to->tree, &install->generation->arena, taken,
                                       &hint) == DELTA_NEW_KEY;
             bytes_all += bytes;
+            paged_visit(version->row_len);
         }
         versions += iter.count;
     }

@@ -4,6 +4,7 @@
 // only a write set does (rollback to a savepoint). A descent holds no lock: it reads a node, then
 // checks that the parent did not change meanwhile, and begins at the root again if it did.
 // Iteration is in tree_iter.c, inserts are in tree_insert.c.
+#include "os/paged.h"
 #include "storage/delta/node.h"
 
 /* Versions are touched this far ahead. */
@@ -152,6 +153,7 @@ void delta_tree_stamp(DeltaTree *tree, Timestamp commit_ts)
             DeltaVersion *version = (DeltaVersion *)load_relaxed(&leaf->slots[i]);
             store_relaxed(&version->next, NULL);
             version->commit_ts = commit_ts;
+            paged_visit(version->row_len);
         }
     }
 }

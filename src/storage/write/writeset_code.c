@@ -8,6 +8,7 @@
 #include "storage/write/writeset_int.h"
 
 #include "base/memory.h"
+#include "os/paged.h"
 
 enum { ENTRY_ROW = 0, ENTRY_TOMBSTONE = 1, ENTRY_RELATION = 2 };
 
@@ -146,6 +147,7 @@ static bool next_entry(WriteEncoder *encoder)
     if (!tombstone)
         bytes += varint_put(encoder->head + bytes, version->row_len);
     encoder->parts[0] = (Str){encoder->head, bytes};
+    paged_visit(version->row_len);
     encoder->parts[1] = (Str){version->bytes, key_len + version->row_len};
     return true;
 }
