@@ -178,7 +178,9 @@ void row_cache_limit(RowCache *cache, size_t bytes_max)
 {
     cache->part_bytes_max = bytes_max / ROW_CACHE_PARTS;
     for (uint32_t i = 0; i < ROW_CACHE_PARTS && cache->bytes > bytes_max; i++) {
-        mutex_lock(&cache->parts[i].mutex);
+        /* Any allocation can lead here, also one under this lock. The part then shrinks later. */
+        if (!mutex_try_lock(&cache->parts[i].mutex))
+            continue;
         shrink(cache, &cache->parts[i], bytes_max / ROW_CACHE_PARTS);
         mutex_unlock(&cache->parts[i].mutex);
     }
