@@ -28,13 +28,14 @@ def a_counter_does_not_rewrite_the_value(program):
         c.rows("CREATE TABLE t (id int PRIMARY KEY, n int, body bytea)")
         empty = written(c)
         c.rows(f"INSERT INTO t VALUES (1, 0, '\\x{body.hex()}')")
-        expect(all(new - old > VALUE_BYTES / 2 for old, new in zip(empty, written(c))), "the counters miss the value")
+        expect(all(new - old > VALUE_BYTES / 2 for old, new in zip(empty, written(c), strict=True)),
+               "the counters miss the value")
         for step in "SELECT", "VACUUM t", "ALTER TABLE t ADD note text":
             c.rows(step)
             before = written(c)
             for statement in UPDATES * 2:
                 c.rows(statement)
-            growth = [new - old for old, new in zip(before, written(c))]
+            growth = [new - old for old, new in zip(before, written(c), strict=True)]
             expect(max(growth) < VALUE_BYTES / 2, f"after {step}: {growth}")
         expect(c.rows("SELECT n, md5(body) FROM t") == [["18", hashlib.md5(body).hexdigest()]], "wrong row")
 
