@@ -342,7 +342,7 @@ Str settings_show(const Settings *settings, Scope *scope, SettingId id)
     const SettingValue *value = &settings->values[id];
     const char *at = info->choices;
 
-    if (id == SETTING_STANDBY_OF && settings_string(settings, id).len)
+    if ((id == SETTING_STANDBY_OF || id == SETTING_EDGE_OF) && settings_string(settings, id).len)
         return STR("********");
     switch (info->kind) {
     case SETTING_BOOL: return value->number ? STR("on") : STR("off");

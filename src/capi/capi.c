@@ -175,7 +175,7 @@ int dbaspot_open_with(const char *path, const dbaspot_setting *settings, size_t 
     Status st = OK;
     Ctx ctx;
     Settings *values = settings_new();
-    NodeOptions options = {.dir = path, .settings = values};
+    NodeOptions options = {.dir = path, .settings = values, .embedded = true};
     Node *node = NULL;
 
     ctx_init(&ctx);

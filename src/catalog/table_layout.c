@@ -33,10 +33,28 @@ static bool read_tier(Str text, TableTier *out)
     return false;
 }
 
+/* Returns a hint if the value is invalid. */
+static const char *read_conflict_policy(TableLayout *layout, Str name, Str value)
+{
+    if (str_is(name, "multi_writer")) {
+        if (!str_is(value, "last_writer") && !str_is(value, "columns") &&
+            !str_is(value, "function"))
+            return "It is last_writer, columns or function.";
+        layout->multi_writer = value;
+    } else if (str_is(name, "conflict_function")) {
+        for (size_t i = 0; i < value.len; i++) {
+            if (strchr(",=.", value.ptr[i]))
+                return "It is the plain name of a function in the table's schema.";
+        }
+        layout->conflict_function = value;
+    }
+    return NULL;
+}
+
 Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
 {
     Status st = OK;
-    const char *hint = NULL;
+    const char *hint = read_conflict_policy(layout, name, value);
 
     if (str_is(name, "tier") && !read_tier(value, &layout->tier))
         hint = "It is auto, rows or columns.";

@@ -26,6 +26,7 @@ typedef struct TableLayout {
     Str regions;               /* with blanks between them */
     bool is_reference;         /* it is never sharded */
     bool is_incremental;       /* of a materialized view */
+    Str multi_writer, conflict_function;
 } TableLayout;
 
 /* Takes one option in; E_INVALID_PARAMETER_VALUE if the value makes no sense. */

@@ -97,3 +97,18 @@ Status view_dbaspot_subscriptions(Ctx *ctx, RowWriter *writer, const Catalog *ca
 {
     return ask(ctx, writer, catalog, "subscriptions");
 }
+
+Status view_dbaspot_conflicts(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "conflicts");
+}
+
+Status view_dbaspot_edge(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "edge");
+}
+
+Status view_dbaspot_sites(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "sites");
+}

@@ -262,6 +262,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
         st = incremental_ddl_guard(d, before, after);
     if (st == OK && after)
         st = ddl_guard_published(d, before, after);
+    if (st == OK)
+        st = ddl_guard_multi_writer(d, before, after);
     return st == OK && after ? sharding_place(d, after) : st;
 }
 
@@ -277,6 +279,8 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     Ddl *outer = catalog_guard_arg(d.catalog); /* DDL may call a routine that runs DDL */
     catalog_set_guard(d.catalog, before_change, &d);
     st = execute(&d, statement);
+    if (st == OK)
+        st = ddl_finish_multi_writers(&d);
     catalog_set_guard(d.catalog, outer ? before_change : NULL, outer);
 done:
     return st;

@@ -20,8 +20,9 @@ typedef struct Ddl {
     Catalog *catalog;
     Txn *txn;
     ARRAY(Oid) permitted; /* see ddl_permit */
-    bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
-    bool defers_copy;     /* table/online.h will place and fill the new relations */
+    ARRAY(Oid) multi_writers;
+    bool cascading;   /* dependents of authorized objects are dropped, whoever owns them */
+    bool defers_copy; /* table/online.h will place and fill the new relations */
 } Ddl;
 
 typedef ARRAY(Str) StrList;

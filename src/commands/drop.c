@@ -322,6 +322,7 @@ static Status empty_tables(Ddl *d, const OidList *tables, const AstTruncate *ast
 
     for (uint32_t i = 0; i < tables->count; i++) {
         const Table *table = (const Table *)catalog_by_oid(d->catalog, tables->data[i]);
+        TRY(ddl_refuse_multi_writer(d, table, "be truncated; use DELETE"));
         TRY(ddl_publish_truncate(d, table, ast));
         TRY(ddl_empty_table(d, table));
         if (ast->restart_identity)

@@ -35,6 +35,8 @@ static const OptionInfo known_options[] = {
     {"regions", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"reference", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"incremental", OPTION_TABLE, VALUE_BOOL, 0, 0},
+    {"multi_writer", OPTION_TABLE, VALUE_TEXT, 0, 0},
+    {"conflict_function", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},
     {"deduplicate_items", OPTION_INDEX, VALUE_BOOL, 0, 0},
     {"fastupdate", OPTION_INDEX, VALUE_BOOL, 0, 0},

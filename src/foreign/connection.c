@@ -20,7 +20,7 @@
     X(connectionUsedPassword) X(setNoticeProcessor) X(sendQuery) X(consumeInput) X(isBusy)        \
     X(getResult) X(resultStatus) X(resultErrorField) X(nfields) X(fname) X(ftype) X(fmod)         \
     X(getCopyData) X(freemem) X(setnonblocking) X(flush) X(ntuples) X(getvalue) X(putCopyData)    \
-    X(serverVersion)
+    X(serverVersion) X(sendQueryParams) X(getlength)
 // clang-format on
 
 static struct {
@@ -128,6 +128,19 @@ Status connection_execute(Ctx *ctx, Connection *self, const char *sql)
     return pq.sendQuery(self->conn, sql) ? read_results(ctx, self) : lost(ctx, self);
 }
 
+Status connection_call(Ctx *ctx, Connection *self, const char *sql, Str argument, Str *out)
+{
+    const int length = (int)argument.len, binary = 1;
+
+    self->sql = sql;
+    Status st =
+        pq.sendQueryParams(self->conn, sql, 1, NULL, &argument.ptr, &length, &binary, binary)
+            ? read_results(ctx, self)
+            : lost(ctx, self);
+    *out = str_make(connection_value(self, 0, 0), (size_t)pq.getlength(self->result, 0, 0));
+    return st;
+}
+
 static void release(void *arg)
 {
     Connection *self = arg;
@@ -143,12 +156,20 @@ static void ignore_notice(void *arg UNUSED, const char *message UNUSED)
 
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out)
 {
-    static const char *const keys[] = {"dbname", "client_encoding", "fallback_application_name",
-                                       "replication", NULL};
+    /* The connection string can override what precedes it. */
+    static const char *const keys[] = {
+        "keepalives_idle", "keepalives_interval",       "tcp_user_timeout", "dbname",
+        "client_encoding", "fallback_application_name", "replication",      NULL};
     static Once once = ONCE_INIT;
     Status st = OK;
-    const char *values[] = {str_to_c(scope, options->info), "UTF8", options->application,
-                            options->replicates ? "database" : NULL, NULL};
+    const char *values[] = {"30",
+                            "10",
+                            "60000",
+                            str_to_c(scope, options->info),
+                            "UTF8",
+                            options->application,
+                            options->replicates ? "database" : NULL,
+                            NULL};
     int64_t seconds = options->timeout_seconds;
     Connection *self = *out = scope_new(scope, Connection);
 

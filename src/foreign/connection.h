@@ -22,6 +22,8 @@ typedef struct ConnectionOptions {
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out);
 /* Keeps the last result. `sql` must stay while the rows of a COPY are read. */
 Status connection_execute(Ctx *ctx, Connection *self, const char *sql);
+/* A query from one bytea to another, which is valid until the next. */
+Status connection_call(Ctx *ctx, Connection *self, const char *sql, Str argument, Str *out);
 int connection_server_version(const Connection *self);
 uint32_t connection_rows(const Connection *self);
 uint32_t connection_columns(const Connection *self);

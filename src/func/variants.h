@@ -49,6 +49,8 @@ enum {
     SESSION_QUERY,
     SESSION_CALL_DATA,
     SESSION_METRICS,
+    SESSION_SYNC,
+    SESSION_CLEAR_CONFLICTS,
     SESSION_CURSOR_KEY
 };
 /* pg_trgm: bits. */

@@ -24,6 +24,7 @@
 #include "session/notify/notify.h"
 #include "session/stream/slots.h"
 #include "session/stream/workers.h"
+#include "session/sync/edge.h"
 #include "sql/sql.h"
 #include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
@@ -141,6 +142,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->configured_us = node->started_us = clock_wall_us() - EPOCH_2000_US;
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
+    node->is_embedded = options->embedded;
+    TRY(edge_new(ctx, node->scope, node, &node->edge));
     sql_set_evaluator(exec_evaluate);
     TRY(plugins_load(ctx, settings_string(node->settings, SETTING_PLUGINS)));
     routine_register_plpgsql(&plpgsql_language);

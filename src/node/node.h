@@ -19,6 +19,7 @@ typedef struct NodeOptions {
     bool read_only;           /* the directory stays as it is, changes live in memory */
     bool replica;             /* sessions only read; changes come through node_apply */
     bool clustered; /* the cluster opens it; nobody else may change a member's directory */
+    bool embedded;  /* an application opens it, not a server or a tool */
 } NodeOptions;
 
 Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out);

@@ -9,8 +9,11 @@
 #include "session/node_state.h"
 #include "session/stream/slots.h"
 #include "session/stream/workers.h"
+#include "session/sync/edge.h"
+#include "session/sync/sync.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/journal.h"
+#include "txn/journal/sync.h"
 
 #define ROUND_NS     INT64_C(500000000)
 #define SUPERVISE_NS (ROUND_NS / 5)
@@ -23,7 +26,8 @@ struct StreamUpkeep {
     uint64_t catalog_version;
     uint64_t bytes_max;
     bool has_published; /* at some time since the start */
-    JournalMeter meter;
+    JournalMeter meter, hints;
+    int64_t retention_us;
 };
 
 static bool note_publication(void *arg, const Object *object UNUSED)
@@ -83,6 +87,16 @@ done:
     return st;
 }
 
+static Status keep_sync(Ctx *ctx, Scope *scope, StreamUpkeep *self)
+{
+    Node *node = self->node;
+    Status st = node->is_served || node->is_embedded ? edge_start(ctx, node->edge) : OK;
+
+    return st == OK && txn_manager_is_site(node->txns)
+               ? sites_trim_hints(ctx, scope, node, &self->hints, self->retention_us)
+               : st;
+}
+
 static void run(void *arg)
 {
     StreamUpkeep *self = arg;
@@ -99,9 +113,10 @@ static void run(void *arg)
         if (clock_mono_ns() < due_ns)
             continue;
         due_ns = clock_mono_ns() + ROUND_NS;
-        if (keep_journal(&ctx, scope, self) != OK)
+        if (keep_journal(&ctx, scope, self) != OK || keep_sync(&ctx, scope, self) != OK)
             error_clear(&ctx); /* the next round tries again */
     }
+    edge_stop(self->node->edge);
     workers_stop(self->node->subscriptions);
     scope_close(scope);
 }
@@ -114,6 +129,7 @@ Status stream_upkeep_start(Ctx *ctx, Node *node, StreamUpkeep **out)
     self->catalog_version = UINT64_MAX;
     mutex_lock(&node->settings_mutex);
     self->bytes_max = (uint64_t)settings_int(node->settings, SETTING_MAX_SLOT_WAL_KEEP_SIZE);
+    self->retention_us = settings_int(node->settings, SETTING_HINT_RETENTION) * 1000;
     mutex_unlock(&node->settings_mutex);
     event_init(&self->stopping);
     Status st = slots_load(ctx, node);

@@ -34,6 +34,9 @@ struct Node {
     struct ReplicationMonitor *replication;
     struct Slots *slots;
     struct SubscriptionWorkers *subscriptions;
+    struct Edge *edge;
+    _Atomic uint64_t sync_conflicts;
+    bool is_embedded;
     struct StreamUpkeep *stream_upkeep; /* NULL: the node accepts no writes */
     _Atomic uint64_t journal_bytes;     /* of the whole cluster, as last measured */
     _Atomic bool is_served;             /* `control` is set */

@@ -98,3 +98,16 @@ Status own_session_run_with(OwnSession *own, const char *verb, const Object *sch
     strbuf_free(&sql);
     return st;
 }
+
+/* A session forgets a cancel when its next request starts, so it is repeated. */
+void own_session_cancel_until(Event *ended, Mutex *mutex, Session *const *session)
+{
+    const int64_t repeat_ns = 10000000;
+
+    while (!event_wait_until(ended, clock_mono_ns() + repeat_ns)) {
+        mutex_lock(mutex);
+        if (*session)
+            session_cancel(*session, CANCEL_SHUTDOWN);
+        mutex_unlock(mutex);
+    }
+}

@@ -30,4 +30,7 @@ Status own_session_run_with(OwnSession *own, const char *verb, const Object *sch
 Status own_session_finish(OwnSession *own);
 Status own_session_query(OwnSession *own, const char *sql);
 
+/* Cancels another thread's session, which the mutex guards, until that thread has ended. */
+void own_session_cancel_until(Event *ended, Mutex *mutex, Session *const *session);
+
 #endif

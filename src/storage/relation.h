@@ -37,6 +37,8 @@ typedef uint32_t RelationId;
 #define RELATION_JOURNAL        25u /* these three are described in session/stream/README.md */
 #define RELATION_SLOTS          26u
 #define RELATION_PROGRESS       27u
+#define RELATION_SYNC           28u /* these two: catalog/sync/versions.h */
+#define RELATION_HINTS          29u
 #define RELATION_ID_USER_MIN    1000u
 /* Set in the id of a relation whose rows are in shards, not in this storage. */
 #define RELATION_SHARDED_BIT    0x80000000u

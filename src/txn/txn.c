@@ -11,6 +11,7 @@
 #include "storage/overflow/overflow.h"
 #include "storage/write/gap.h"
 #include "storage/write/load.h"
+#include "txn/journal/sync.h"
 
 /* A bulk writer trades its row locks of a relation for one escalated lock at this many. */
 #define ESCALATE_ROWS 50000
@@ -709,6 +710,11 @@ Status txn_delete(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *
                       (OverflowWrite){{relation, key}, NULL, txn->snapshot.read_ts, false}));
 done:
     return st;
+}
+
+Status txn_lock_key(Ctx *ctx, Txn *txn, const KeyPlace *place, TxnVerdict *verdict)
+{
+    return lock_key(ctx, txn, place->relation, place->key, ROW_UPDATE, verdict);
 }
 
 Status txn_claim_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *verdict)

@@ -68,6 +68,7 @@ struct TxnManager {
     SerialRing *serial;
     RemoteManager remote;
     KeyWatch watch;
+    _Atomic uint64_t site; /* 0 until txn_site has found it */
     Mutex prepared_mutex;
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
@@ -98,6 +99,7 @@ struct Txn {
     TxnOptions options;
     uint64_t id;
     WriteSet *writes; /* NULL until the first write */
+    Str synced_key;
     SnapshotSlot *slot;
     Snapshot snapshot;
     bool has_snapshot;      /* slot published, view pinned */

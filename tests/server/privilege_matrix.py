@@ -233,6 +233,9 @@ OWNERS = {"owner", "heir"}
 READERS = OWNERS | {"grantee", "reader", "analyst", "read-only"}
 OWN_STATEMENTS = {
     "TABLE s.live": READERS,
+    "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,
+    "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
+    "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},
     **dict.fromkeys(each("{}; SELECT", "REFRESH MATERIALIZED VIEW s.live", "DROP MATERIALIZED VIEW s.live",

@@ -23,4 +23,11 @@ Status ddl_guard_published(Ddl *d, const Object *before, const Object *after);
 /* 55006 if the database has a subscription. */
 Status ddl_check_unsubscribed(Ddl *d, const Object *database);
 
+/* multi_writer.c. The guard notes changed tables, which are checked when the statement ends. */
+Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after);
+Status ddl_check_multi_writer_action(Ddl *d, Oid oid, const AstAlterCommand *command);
+Status ddl_finish_multi_writers(Ddl *d);
+/* 0A000 "... cannot `what`" for a multi-writer table. */
+Status ddl_refuse_multi_writer(Ddl *d, const Table *table, const char *what);
+
 #endif

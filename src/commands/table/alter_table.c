@@ -8,6 +8,7 @@
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
@@ -265,6 +266,7 @@ static Status alter_one(Ddl *d, Oid oid, const AstAlterCommand *command)
     Status st = OK;
     RowChange change = ddl_row_change_begin(d, oid);
 
+    TRY(ddl_check_multi_writer_action(d, oid, command));
     TRY(run_action(d, oid, command));
     TRY(ddl_row_change_end(d, &change));
 done:

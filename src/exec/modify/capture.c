@@ -5,6 +5,7 @@
 #include "exec/modify/capture.h"
 
 #include "base/network_bytes.h"
+#include "catalog/sync/versions.h"
 #include "sql/plan/published.h"
 #include "txn/journal/journal.h"
 
@@ -16,6 +17,7 @@ typedef struct Capture {
     TypeIoContext io;
     uint32_t columns_count; /* that are published */
     Eval **filters;
+    const Versions *versions;
     StrBuf rows, entry;
 } Capture;
 
@@ -65,6 +67,9 @@ Status capture_open(RowWriter *writer)
         .reg_output = io->reg_output, .row_field = io->row_field, .reg_arg = io->reg_arg};
     for (uint32_t i = 0; i < self->table->columns_count; i++)
         self->columns_count += column_is_published(&self->table->columns[i]);
+    if (self->published->versioned)
+        self->versions =
+            versions_open(worker->ctx, worker->scope, writer->txn, self->published->versioned, io);
     strbuf_init_in(&self->rows, worker->scope);
     strbuf_init_in(&self->entry, worker->scope);
     Status st = check_identity(worker->ctx, self, kind_of(writer->plan->kind));
@@ -154,6 +159,8 @@ Status capture_rows(RowWriter *writer, ModifyKind kind, const Batch *rows)
                          .kind = kind_of(kind),
                          .shape = self->published->shape};
 
+    if (self->versions)
+        TRY(versions_write(self->versions, old.columns, new.columns, count));
     if (!(self->published->kinds & entry.kind))
         return OK;
     uint8_t *bits = filters ? scope_alloc(writer->worker->batch, count * filters + 1) : NULL;

@@ -7,6 +7,8 @@
 #include "os/sysinfo.h"
 #include "server/route/route_int.h"
 #include "session/monitor/replication.h"
+#include "session/node_state.h"
+#include "session/sync/edge.h"
 
 #define HISTOGRAM "dbaspot_query_duration_seconds"
 
@@ -22,6 +24,9 @@ typedef struct Sources {
     uint64_t memory_limit, term, lag;
     uint32_t node, nodes, live_nodes;
     double standby_lag_s, archive_lag_s;
+    EdgeStatus edge;
+    int64_t edge_lag_s;
+    uint64_t sync_conflicts, journal_bytes;
     DiskSpace disk;
     StorageStats storage;
 } Sources;
@@ -105,6 +110,12 @@ static void read_sources(Loop *loop, Sources *out)
     out->is_leader = !node_is_replica(server->node);
     if (server->cluster)
         read_cluster(server->cluster->cluster, out);
+    out->edge = node_edge_status(server->node);
+    out->sync_conflicts = server->node->sync_conflicts;
+    out->journal_bytes = server->node->journal_bytes;
+    if (out->edge.state && out->is_leader)
+        out->edge_lag_s =
+            (clock_wall_us() - MAX(out->edge.synced_us, out->started_s * 1000000)) / 1000000;
     if (out->is_leader)
         out->archive_lag_s = lag_seconds(
             &replication->archive, storage_durable_ts(node_storage(server->node)), out->started_s);

@@ -10,6 +10,7 @@
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "session/session_cursor.h"
+#include "session/sync/sync.h"
 #include "storage/export/retention.h"
 #include "txn/remote.h"
 #include "types/scalar/lsn.h"
@@ -155,6 +156,8 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
                    ? kernel_return(strbuf_str(session->options.call_data), out)
                    : kernel_return_null(out);
     case SESSION_METRICS: return metrics(session, call, arg[0].int32, out);
+    case SESSION_SYNC: return session_sync_call(session, call, arg, out);
+    case SESSION_CLEAR_CONFLICTS: return conflicts_clear(session, call, arg, out);
     case SESSION_CURSOR_KEY: return cursor_key(session, call, arg, out);
     default: return large_call(session, call, arg, out);
     }

@@ -8,6 +8,8 @@
 #include "session/functions/functions.h"
 #include "session/monitor/replication.h"
 #include "session/stream/workers.h"
+#include "session/sync/edge.h"
+#include "session/sync/sync.h"
 
 /* --- pg_settings --- */
 
@@ -188,6 +190,12 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return stream_write_slots(arg, ctx, writer);
     if (strcmp(name, "subscriptions") == 0)
         return workers_write_view(arg, writer);
+    if (strcmp(name, "conflicts") == 0)
+        return conflicts_write_view(arg, ctx, writer);
+    if (strcmp(name, "sites") == 0)
+        return sites_write_view(arg, ctx, writer);
+    if (strcmp(name, "edge") == 0)
+        return edge_write_view(arg, writer);
     if (replication_write_view(arg, name, writer))
         return OK;
     ASSERT(strcmp(name, "pg_cursors") == 0);

@@ -18,7 +18,8 @@ typedef struct NestedState {
     TxnWaiter waiter;
     uint64_t last_txn; /* the last transaction in which a routine ran */
     uint32_t cursors_named;
-    StrMap *epochs; /* role, search path and planner settings -> plan_epoch */
+    Oid synced_table; /* it is being written on behalf of another site */
+    StrMap *epochs;   /* role, search path and planner settings -> plan_epoch */
     struct RoutineCache *cache;
     struct DeferredTriggers *deferred;
 } NestedState;

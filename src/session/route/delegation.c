@@ -6,6 +6,7 @@
 
 #include "catalog/partition/partition.h"
 #include "catalog/replica.h"
+#include "catalog/sync/versions.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "catalog/types/index_method.h"
@@ -123,7 +124,8 @@ static bool is_readable(const Table *table)
 /* Checks that run further statements, or at the commit, stay with the leader. */
 static bool constraints_suit(const Survey *survey, const Table *table)
 {
-    bool suit = !survey->removes_keys || table->referrers_count == 0;
+    bool suit = (!survey->removes_keys || table->referrers_count == 0) &&
+                !table_is_versioned(&table->object);
 
     for (uint32_t i = 0; suit && i < table->indexes_count; i++)
         suit = !index_is_checked_later(table->indexes[i]);

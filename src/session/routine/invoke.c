@@ -191,8 +191,12 @@ Status routine_fire_now(Session *session, Scope *scope, TriggerFiring *firing)
 
 static bool is_enabled(void *arg, const Trigger *trigger)
 {
+    const Session *session = arg;
+    bool is_replica =
+        session_is_replica_role(session) || session->nested.synced_table == trigger->head.parent;
+
     return trigger->mode == TRIGGER_ALWAYS ||
-           trigger->mode == (session_is_replica_role(arg) ? TRIGGER_ON_REPLICA : TRIGGER_ON_ORIGIN);
+           trigger->mode == (is_replica ? TRIGGER_ON_REPLICA : TRIGGER_ON_ORIGIN);
 }
 
 static Status validate(void *arg, const Routine *routine)

@@ -146,16 +146,11 @@ done:
 
 // --- supervising --------------------------------------------------------------------------------
 
-/* A session forgets a cancel when its next request starts, so it is repeated. */
 static void stop(ApplyWorker *worker)
 {
     worker->is_cancelled = true;
-    while (worker->scope && !event_wait_until(&worker->ended, clock_mono_ns() + RETRY_NS / 100)) {
-        mutex_lock(&worker->all->mutex);
-        if (worker->session)
-            session_cancel(worker->session, CANCEL_SHUTDOWN);
-        mutex_unlock(&worker->all->mutex);
-    }
+    if (worker->scope)
+        own_session_cancel_until(&worker->ended, &worker->all->mutex, &worker->session);
     thread_join(&worker->thread);
     scope_close(worker->scope);
     worker->thread = (Thread){0};

@@ -5,12 +5,13 @@
 #include "sql/plan/published.h"
 
 #include "catalog/partition/partition.h"
+#include "catalog/sync/versions.h"
 
 Published *published_new(const Catalog *catalog, Scope *scope, const Table *table)
 {
     PublishedIn list = table_memberships(catalog, scope, table);
 
-    if (list.count == 0)
+    if (list.count == 0 && !table_is_versioned(&table->object))
         return NULL;
     const Table *stored = (const Table *)catalog_by_oid(catalog, table->object.oid);
     /* A rewrite fills another relation, and a partitioned table's rows are written by its leaves.
@@ -24,6 +25,7 @@ Published *published_new(const Catalog *catalog, Scope *scope, const Table *tabl
         is_identity[i] = table_identity_has(table, &table->columns[i]);
     for (uint32_t i = 0; i < list.count; i++)
         published->kinds |= list.data[i].publication->kinds;
+    published->versioned = table_is_versioned(&table->object) ? table : NULL;
     published->memberships = list;
     published->shape = shape_encode(catalog, scope, table, &list);
     published->is_identity = is_identity;

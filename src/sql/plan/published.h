@@ -10,7 +10,8 @@
 
 typedef struct Published {
     PublishedIn memberships;
-    uint8_t kinds; /* ChangeKind, of any publication */
+    const Table *versioned; /* NULL unless it is a multi-writer table */
+    uint8_t kinds;          /* ChangeKind, of any publication */
     Str shape;
     const bool *is_identity; /* by column */
     bool has_identity, is_full;
@@ -19,7 +20,7 @@ typedef struct Published {
     uint8_t bad_filter_kinds, bad_list_kinds;
 } Published;
 
-/* Without its filters. NULL if the writes are not published. */
+/* Without its filters. NULL if the writes are neither published nor versioned. */
 Published *published_new(const Catalog *catalog, Scope *scope, const Table *table);
 
 #endif

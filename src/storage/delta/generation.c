@@ -184,7 +184,7 @@ void generation_put(DeltaGeneration *generation, GenerationHint *hint, RelationI
     DeltaVersion *version = delta_arena_alloc(&generation->arena, bytes);
     delta_version_init(version, write->key, write->row, write->tombstone);
     version->commit_ts = write->commit_ts;
-    if (UNLIKELY(relation == RELATION_JOURNAL))
+    if (UNLIKELY(relation_is_journal(relation)))
         journal_stamp(version->bytes, write->key.len, write->commit_ts);
     note_time(generation, write->commit_ts);
     DeltaInsert result =
@@ -214,7 +214,7 @@ static DeltaVersion *take_version(Install *install, const DeltaVersion *version,
         memcpy(taken->bytes, version->bytes, bytes - sizeof *version);
     }
     taken->commit_ts = install->commit_ts;
-    if (UNLIKELY(install->to->id == RELATION_JOURNAL))
+    if (UNLIKELY(relation_is_journal(install->to->id)))
         journal_stamp(taken->bytes, delta_version_key(taken).len, install->commit_ts);
     return taken;
 }
@@ -284,7 +284,7 @@ void generation_install(DeltaGeneration *generation, WriteSet *set, Timestamp co
             if (atomic_load_explicit(&from->keys_count, memory_order_relaxed) == 0)
                 continue;
             install.to = delta_map_make(&generation->map, &generation->arena, from->id);
-            if (!adopt || from->id == RELATION_JOURNAL || !install_tree(&install, from))
+            if (!adopt || relation_is_journal(from->id) || !install_tree(&install, from))
                 install_versions(&install, &from->tree);
         }
     }

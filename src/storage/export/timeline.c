@@ -70,7 +70,7 @@ done:
 
 Status timeline_read(Ctx *ctx, Scope *scope, Storage *storage, TimelineHistory *out)
 {
-    Status st = read_at(ctx, scope, storage, wal_durable_ts(storage->wal), out);
+    Status st = read_at(ctx, scope, storage, storage->dir ? wal_durable_ts(storage->wal) : 0, out);
 
     if (st == OK && out->count == 0)
         return error_raise(ctx, E_CANNOT_CONNECT_NOW, "the database system is starting up");

@@ -26,9 +26,10 @@ static Status walk(Ctx *ctx, Storage *storage, JournalMeter *meter, KeyRange ran
     Scope *scope = scope_open(NULL, "journal");
     Snapshot snapshot = {.read_ts = TIMESTAMP_MAX, .view = storage_view_pin(storage)};
     Str keys[STEP_ENTRIES], rows[STEP_ENTRIES];
+    RelationId relation = meter->is_of_hints ? RELATION_HINTS : RELATION_JOURNAL;
     RawScan *scan;
 
-    TRY(table_raw_scan_open(ctx, scope, &snapshot, RELATION_JOURNAL, range, false, &scan));
+    TRY(table_raw_scan_open(ctx, scope, &snapshot, relation, range, false, &scan));
     for (uint32_t count = 1; count && (!deletions || writeset_rows(deletions) < DELETIONS_MAX);) {
         TRY(ctx_check_cancel(ctx));
         TRY(table_raw_scan_next(ctx, scan, keys, rows, STEP_ENTRIES, &count));
@@ -39,7 +40,7 @@ static Status walk(Ctx *ctx, Storage *storage, JournalMeter *meter, KeyRange ran
             if (!deletions)
                 continue;
             memcpy(&meter->first, keys[i].ptr, MIN(keys[i].len, sizeof meter->first));
-            TRY(writeset_delete(ctx, deletions, RELATION_JOURNAL, keys[i], TIMESTAMP_MAX));
+            TRY(writeset_delete(ctx, deletions, relation, keys[i], TIMESTAMP_MAX));
         }
     }
 done:

@@ -19,12 +19,18 @@ static inline Str journal_key(JournalKey *key, Timestamp ts, uint64_t number)
     return str_make((const char *)key, sizeof *key);
 }
 
-/* Fills in the timestamp of a key of RELATION_JOURNAL, unless it has one. */
+static inline bool relation_is_journal(RelationId relation)
+{
+    return relation == RELATION_JOURNAL || relation == RELATION_HINTS;
+}
+
+/* Fills in the timestamp of such a relation's key, unless it has one. */
 void journal_stamp(char *key, size_t key_bytes, Timestamp commit_ts);
 
 /* The size of one storage's journal, kept up to date by journal_trim. Zeros at first, and again
    after a failure. One thread at a time. */
 typedef struct JournalMeter {
+    bool is_of_hints;
     JournalKey first; /* no entry is before it */
     Timestamp counted_ts;
     uint64_t bytes;

@@ -275,7 +275,8 @@ Status target_open_engine(Ctx *ctx, const char *dir, const TargetAddress *addres
     target_set_string(&engine->target.port, "");
     target_set_string(&engine->target.place, dir);
     target_set_string(&engine->target.server, "dbaspot " DBASPOT_VERSION);
-    NodeOptions options = {.dir = in_memory ? NULL : dir, .settings = engine->settings};
+    NodeOptions options = {
+        .dir = in_memory ? NULL : dir, .settings = engine->settings, .embedded = true};
     TRY(cli_settings(ctx, engine->settings, NULL, &arguments_count, (char *[]){"shell", NULL}));
     TRY(node_open(ctx, &options, &engine->node));
     TRY(connect_session(ctx, &engine->target, address));

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rows of RELATION_SYNC and RELATION_HINTS, and how a local write changes them.
+//
+// A key of the first is a SyncRowKind, an oid, and the rest. A record's own key is the text of
+// each primary key column, after its length. A hint is a tag, a table and such a key. All values
+// begin with their format. The transaction's thread.
+#ifndef DBASPOT_CATALOG_SYNC_VERSIONS_H
+#define DBASPOT_CATALOG_SYNC_VERSIONS_H
+
+#include "catalog/catalog.h"
+#include "sync/message.h"
+#include "types/io.h"
+
+#define SYNC_ROW_FORMAT    1u
+/* Of a table whose writes get versions: it has the option multi_writer and a primary key. */
+#define PROPERTY_VERSIONED "versioned"
+
+typedef enum SyncRowKind {
+    SYNC_ROW_CONFLICT = 'c', /* table, hash: time, key, record, rejection */
+    SYNC_ROW_LINK = 'l',     /* database: an edge's cursors */
+    SYNC_ROW_RECORD = 'r',   /* table, key */
+    SYNC_ROW_SITE = 's',     /* database, role, site: time, position, name */
+    SYNC_ROW_TRIMMED = 't',  /* the position of the last deleted hint */
+} SyncRowKind;
+
+enum { SYNC_KEY_HEAD = 1 + sizeof(Oid) };
+
+Str sync_row_key(Scope *scope, SyncRowKind kind, Oid oid, Str rest);
+/* `oid` 0: all of the kind. */
+KeyRange sync_row_range(Scope *scope, SyncRowKind kind, Oid oid);
+/* A reader after the format; `bad` if that is unknown. */
+ByteReader sync_row_reader(Str row);
+
+typedef Status (*SyncRowVisitor)(void *arg, Str key, Str row);
+Status sync_rows_scan(Ctx *ctx, const Snapshot *snapshot, RelationId relation, KeyRange range,
+                      SyncRowVisitor visit, void *arg);
+
+bool table_is_versioned(const Object *object);
+/* NULL if there is none. */
+const Index *versioned_key(const Table *table);
+
+typedef struct Versions {
+    Ctx *ctx;
+    Txn *txn;
+    const Table *table;
+    TypeIoContext io;
+    bool by_column;
+    uint32_t key_count, *key_at;
+    bool *is_stored; /* by column: neither in the key nor generated */
+    Scope *scratch;
+} Versions;
+
+Versions *versions_open(Ctx *ctx, Scope *scope, Txn *txn, const Table *table,
+                        const TypeIoContext *io);
+Str versions_key(const Versions *self, Scope *scope, const Vector *columns, uint32_t row);
+/* Stores the item's record with a hint; an empty one is deleted. */
+Status versions_put(const Versions *self, Scope *scope, const SyncItem *item, uint64_t tag);
+/* Records local writes. `old` is NULL for inserts, `new` for deletes. May be STATUS_LOCK_WAIT. */
+Status versions_write(const Versions *self, const Vector *old, const Vector *new, uint32_t rows);
+
+#endif

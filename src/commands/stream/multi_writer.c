@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Schema changes of multi-writer tables. A table's rows get their first versions when it has both
+// the option and a primary key; a dump adds the key last. See stream_ddl.h.
+#include "catalog/external/property.h"
+#include "catalog/partition/partition.h"
+#include "catalog/sync/versions.h"
+#include "catalog/table_layout.h"
+#include "commands/acl/privilege.h"
+#include "commands/stream/stream_ddl.h"
+
+static bool opts_in(const Object *object)
+{
+    return object && object->kind == OBJECT_TABLE &&
+           table_layout(((const Table *)object)->options).multi_writer.len;
+}
+
+static Status refuse(Ddl *d, const Table *table, const char *what)
+{
+    return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED, "multi-writer table \"%.*s\" cannot %s",
+                       STR_ARGS(table->object.name), what);
+}
+
+Status ddl_refuse_multi_writer(Ddl *d, const Table *table, const char *what)
+{
+    return table_is_versioned(&table->object) ? refuse(d, table, what) : OK;
+}
+
+Status ddl_check_multi_writer_action(Ddl *d, Oid oid, const AstAlterCommand *command)
+{
+    const Table *table = (const Table *)catalog_by_oid(d->catalog, oid);
+
+    if (!table_is_versioned((const Object *)table) ||
+        (command->kind != AST_ALTER_COLUMN_TYPE && versioned_key(table)))
+        return OK;
+    return refuse(d, table, "change its key or the type of a column");
+}
+
+static Status check_change(Ddl *d, const Table *old, const Table *table)
+{
+    TableLayout before = table_layout(old->options), after = table_layout(table->options);
+    bool keeps_columns = table->columns_count >= old->columns_count;
+
+    if (after.multi_writer.len && !(str_equal(before.multi_writer, after.multi_writer) &&
+                                    str_equal(before.conflict_function, after.conflict_function)))
+        return refuse(d, old, "change its policy");
+    if (!str_equal(old->object.name, table->object.name) ||
+        old->object.schema != table->object.schema)
+        return refuse(d, old, "be renamed or moved");
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+        if (i < old->columns_count)
+            keeps_columns &= str_equal(column->name, old->columns[i].name) &&
+                             column->generated == old->columns[i].generated;
+        else if (column->generated != GENERATED_STORED &&
+                 (column->not_null || column->default_sql.len || !column->missing.is_null))
+            return refuse(
+                d, old, "add a column with a value; add it plain, then use SET DEFAULT and UPDATE");
+    }
+    return keeps_columns ? OK : refuse(d, old, "drop, rename or redefine a column");
+}
+
+static Status delete_row(void *arg, Str key, Str row UNUSED)
+{
+    const Ddl *d = arg;
+
+    return txn_delete_unlocked(d->ctx, d->txn, RELATION_SYNC, key);
+}
+
+static Status forget(Ddl *d, Oid table)
+{
+    Status st = OK;
+    Snapshot snapshot = *ddl_fresh_snapshot(d);
+
+    snapshot.own_mark = txn_savepoint(d->txn).writes;
+    TRY(sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC,
+                       sync_row_range(d->scope, SYNC_ROW_RECORD, table), delete_row, d));
+    TRY(sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC,
+                       sync_row_range(d->scope, SYNC_ROW_CONFLICT, table), delete_row, d));
+done:
+    return st;
+}
+
+Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
+{
+    const Object *table = after ? after : before;
+
+    if (table->kind == OBJECT_INDEX)
+        table = catalog_by_oid(d->catalog, ((const Index *)table)->table);
+    if (opts_in(table) || table_is_versioned(table))
+        array_push(d->scope, &d->multi_writers, table->oid);
+    if (!table_is_versioned(before))
+        return OK;
+    return table_is_versioned(after) ? check_change(d, (const Table *)before, (const Table *)after)
+                                     : forget(d, before->oid);
+}
+
+/* Equal keys must have equal text. */
+static bool can_be_key(const Column *column)
+{
+    static const Oid types[] = {OID_INT2,    OID_INT4, OID_INT8,      OID_TEXT,
+                                OID_VARCHAR, OID_UUID, OID_BOOL,      OID_BYTEA,
+                                OID_DATE,    OID_TIME, OID_TIMESTAMP, OID_TIMESTAMPTZ};
+    bool found = (column->type.oid == OID_NUMERIC || column->type.oid == OID_BPCHAR) &&
+                 column->type.typmod > 0;
+
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++)
+        found |= column->type.oid == types[i];
+    return found && column->generated != GENERATED_STORED;
+}
+
+/* What cannot hold across sites; NULL if there is nothing. */
+static const char *find_obstacle(Ddl *d, const Table *table)
+{
+    TableLayout layout = table_layout(table->options);
+    const Index *key = versioned_key(table);
+
+    if (table->definition || catalog_is_temp(d->catalog, &table->object))
+        return "be temporary or a materialized view";
+    if (catalog_partition_key(d->catalog, d->scope, table->object.oid))
+        return "be partitioned; set the option on its partitions";
+    if (table->foreign_keys_count || table->referrers_count)
+        return "take part in a foreign key";
+    if (str_is(layout.multi_writer, "function") != (layout.conflict_function.len > 0))
+        return "have only one of multi_writer = function and conflict_function";
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        const Index *index = table->indexes[i];
+        if (index->exclusion || index->deferrable || (index->unique && index != key))
+            return "have a second unique key, a deferrable key or an exclusion constraint";
+    }
+    for (const Column *column = table->columns; column < table->columns + table->columns_count;
+         column++) {
+        if (column->sequence || strstr(str_to_c(d->scope, column->default_sql), "nextval("))
+            return "use a sequence; use a UUID, or put the site into the key";
+        for (uint32_t i = 0; key && i < key->columns_count; i++) {
+            if (key->columns[i].column == column->id && !can_be_key(column))
+                return scope_printf(d->scope, "have a column like \"%.*s\" in its key",
+                                    STR_ARGS(column->name));
+        }
+    }
+    return NULL;
+}
+
+static Status fill(Ddl *d, const Table *table)
+{
+    Status st = OK;
+    const Versions *versions = versions_open(d->ctx, d->scope, d->txn, table, d->env->exec.io);
+    uint32_t *all = scope_new_array(d->scope, uint32_t, table->columns_count);
+    TableScan *scan;
+    Batch batch;
+
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        all[i] = i;
+    TRY(table_scan_open(d->ctx, d->scope, ddl_fresh_snapshot(d),
+                        &(ScanSpec){.relation = &table->relation,
+                                    .columns = all,
+                                    .columns_count = table->columns_count},
+                        &scan));
+    do {
+        TRY(ctx_check_cancel(d->ctx));
+        TRY(table_scan_next(d->ctx, scan, &batch));
+        TRY(versions_write(versions, NULL, batch.columns, batch.rows_count));
+    } while (batch.rows_count);
+done:
+    return st;
+}
+
+static Status finish_table(Ddl *d, Table table)
+{
+    Status st = OK;
+    bool wants = opts_in(&table.object);
+    const char *obstacle = wants ? find_obstacle(d, &table) : NULL;
+
+    if (obstacle)
+        return refuse(d, &table, obstacle);
+    if (wants && !versioned_key(&table)) {
+        TRY(ddl_refuse_multi_writer(d, &table, "drop its primary key"));
+        ddl_notice(d, "00000", "table \"%.*s\" is not synced until it has a primary key",
+                   STR_ARGS(table.object.name));
+    } else if (wants != table_is_versioned(&table.object)) {
+        TRY(ddl_lock(d, table.object.oid, TABLE_ACCESS_EXCLUSIVE));
+        TRY(wants ? fill(d, &table) : OK);
+        property_set(d->scope, &table.object, "",
+                     (Property){PROPERTY_VERSIONED, wants ? "true" : NULL});
+        ddl_permit(d, table.object.oid);
+        TRY(catalog_put(d->ctx, d->catalog, &table.object));
+    }
+done:
+    return st;
+}
+
+Status ddl_finish_multi_writers(Ddl *d)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0, count = d->multi_writers.count; st == OK && i < count; i++) {
+        const Object *table = catalog_by_oid(d->catalog, d->multi_writers.data[i]);
+        if (table && (i == 0 || d->multi_writers.data[i - 1] != table->oid))
+            st = finish_table(d, *(const Table *)table);
+    }
+    return st;
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An edge's link to its centre: it reads pages from each site and merges them into the other.
+// It reaches both only through `call`. One thread at a time.
+#ifndef DBASPOT_SYNC_LINK_H
+#define DBASPOT_SYNC_LINK_H
+
+#include "sync/message.h"
+
+typedef enum SyncSide { SIDE_EDGE, SIDE_CENTRE } SyncSide;
+
+/* How far one site has been read. */
+typedef struct SyncCursor {
+    StrBuf position; /* in its hints; empty: a repair must begin */
+    uint32_t table;  /* of the repair; past the tables: there is none */
+    StrBuf key;
+} SyncCursor;
+
+typedef struct SyncLink SyncLink;
+
+struct SyncLink {
+    /* Given. */
+    Ctx *ctx;
+    Scope *scope; /* reset by each step */
+    Status (*call)(SyncLink *link, SyncSide side, const SyncMessage *request, SyncMessage *reply);
+    SyncTables tables;
+    uint64_t tag; /* random, and new for each connection */
+
+    uint64_t sites[2], schemas[2]; /* by side; the schemas as of the last replies */
+    uint64_t signature, saved_hash;
+    SyncCursor cursors[2];
+    /* Of the last step. */
+    bool has_more;
+    uint32_t records[2], rejections;
+};
+
+/* Resumes where the last link was if the sites and `selection` are the same; else it repairs. */
+Status sync_link_start(SyncLink *self, uint64_t selection);
+/* One page each way. After an error the link must be started again. */
+Status sync_link_step(SyncLink *self);
+bool sync_link_is_repairing(const SyncLink *self);
+void sync_link_free(SyncLink *self);
+
+#endif
