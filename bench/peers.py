@@ -228,6 +228,11 @@ class Postgres(ServerPeer):
         if result.returncode:
             raise RuntimeError(f"{program} failed with {result.returncode}")
 
+    def restart_with(self, setting):
+        self.execute(f"ALTER SYSTEM SET {setting}")
+        self.disconnect()
+        self._run("pg_ctl", "-D", self.data, "-w", "-l", os.path.join(self.directory, "log"), "restart")
+
     def pid(self):
         with open(os.path.join(self.data, "postmaster.pid"), encoding="ascii") as file:
             return int(file.readline())

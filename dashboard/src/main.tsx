@@ -13,10 +13,11 @@ import { Console } from "./pages/console";
 import { Metrics } from "./pages/metrics";
 import { Overview } from "./pages/overview";
 import { Storage } from "./pages/storage";
+import { Streams } from "./pages/streams";
 import { Tutorial } from "./pages/tutorial";
 import { BASE_URL, type Login, SessionContext, useAction, useRows, useSession, useStored } from "./session";
 
-const PAGES = Object.entries({ Overview, Metrics, Activity, Storage, Backups, Console, Tutorial });
+const PAGES = Object.entries({ Overview, Metrics, Activity, Storage, Backups, Streams, Console, Tutorial });
 
 function SignIn({ onLogin }: { onLogin: (login: Login) => void }) {
     const action = useAction();

@@ -119,6 +119,21 @@ def test_import(server):
               {3: "definition differs", 500: "rows differ"})
 
 
+def test_import_follows(server):
+    project = Project(server, "following")
+    with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
+        client.rows("CREATE TABLE t (id serial); INSERT INTO t DEFAULT VALUES")
+        expect("public.t" in project.run(1, "import", source.url, "--follow"), "a table without an identity")
+        client.rows("ALTER TABLE t ADD PRIMARY KEY (id)")
+        project.run(0, "import", source.url, "--follow")
+        expect("not empty" in project.run(1, "import", source.url, "--follow"), "a second import")
+        client.rows("SET synchronous_commit = off; DELETE FROM t; INSERT INTO t DEFAULT VALUES")
+        project.run(0, "import", source.url, "--finish")
+        equal(project.rows("SELECT id, nextval('t_id_seq') FROM t"), [["2", "3"]])
+        equal(client.rows("SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots"), [])
+        project.run(1, "import", source.url, "--finish")
+
+
 def test_top_and_plugins(server):
     project = Project(server, "watched")
     with wire.Client(server) as client:

@@ -115,6 +115,12 @@ await scenario("the console", nodes[2].url, async () => {
     await shot("storage");
     await open("Backups");
     await see(`Node ${nodes[0].id}`, panel("Latest backups"));
+    await open("Console");
+    await run("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')");
+    await see("1 row");
+    await open("Streams");
+    await see("feed", panel("Logical slots"));
+    for (const text of ["no subscription", "not an edge", "No other site", "No conflict"]) await see(text);
 });
 
 await scenario("a lock wait", nodes[2].url, async () => {

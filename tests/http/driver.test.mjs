@@ -101,6 +101,21 @@ test("a write without an answer is not sent again", async () => {
 
 withClient("transactions and subscriptions move to another node", async (db) => {
     await db.sql`CREATE TABLE event (run int)`;
+    await db.batch(`CREATE TABLE item (k int PRIMARY KEY, v text); CREATE PUBLICATION "P" FOR TABLE item, event`);
+    await db.sql`SELECT pg_create_logical_replication_slot('s', 'pgoutput')`;
+    await db.batch(
+        "INSERT INTO item VALUES (1, 'é'); UPDATE item SET k = 2, v = NULL; DELETE FROM item; TRUNCATE item",
+    );
+    const slot = { slot: "s", publications: ["P"] },
+        item = { schema: "public", table: "item" };
+    const { value: first } = await db.changes(slot).next();
+    assert.deepEqual(first.changes, [
+        { ...item, type: "insert", after: { k: "1", v: "é" } },
+        { ...item, type: "update", before: { k: "1" }, after: { k: "2", v: null } },
+        { ...item, type: "delete", before: { k: "2" } },
+        { ...item, type: "truncate" },
+    ]);
+    const second = db.changes({ ...slot, after: first.position }).next();
     let latest,
         heard,
         restored,
@@ -115,6 +130,7 @@ withClient("transactions and subscriptions move to another node", async (db) => 
     await until(() => latest.length && restored);
     assert.ok(runs > 1);
     assert.deepEqual(latest, [{ run: runs }]);
+    assert.deepEqual((await second).value.changes[0].after, { run: `${runs}` });
     await db.sql`NOTIFY news, 'back'`;
     await until(() => heard === "back");
 });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The client. It repeats a request only if the request is known to have committed nothing.
+import { type ChangeOptions, type Commit, readChanges } from "./changes.js";
 import { CLIENT_CLOSED, DatabaseError, hasState, isConflict, isNodeFailure } from "./error.js";
 import { type Column, decodeResult, type RawResult, type Result, type Row } from "./result.js";
 import { Socket } from "./socket.js";
@@ -101,11 +102,14 @@ export class Client {
     }
 
     /** Yields rows at the reader's pace. Leaving the loop cancels the statement. */
-    async *stream<T = Row>(statement: Statement, { signal }: { signal?: AbortSignal } = {}): AsyncGenerator<T, void> {
+    async *stream<T = Row>(
+        statement: Statement,
+        { signal, consistency = this.#defaults.consistency }: Pick<SessionOptions, "signal" | "consistency"> = {},
+    ): AsyncGenerator<T, void> {
         const request = {
             type: "query",
             ...statement.toJSON(),
-            consistency: this.#defaults.consistency,
+            consistency,
             window: STREAM_WINDOW,
         };
         let columns: Column[] = [];
@@ -113,6 +117,12 @@ export class Client {
             if (message.type === "columns") columns = message.columns;
             else yield* decodeResult<T>({ ...message, columns }).rows;
         }
+    }
+
+    /** Yields a slot's transactions in commit order. One is confirmed only after the next is asked for. */
+    changes(options: ChangeOptions): AsyncGenerator<Commit, void> {
+        const { signal } = options;
+        return readChanges((statement) => this.stream(statement, { signal, consistency: "read_committed" }), options);
     }
 
     /** Passes on the query's result now, and whenever it has changed. */

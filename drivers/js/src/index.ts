@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The package's public interface.
+export type { Change, ChangeOptions, Commit } from "./changes.js";
 export { Client, type QueryOptions, type TransactionOptions } from "./client.js";
 export { DatabaseError } from "./error.js";
 export type { Column, Result, Row } from "./result.js";

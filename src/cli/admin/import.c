@@ -4,7 +4,7 @@
 // the comparison read the same exported snapshot, so the source may go on changing.
 #include "base/array.h"
 #include "base/hash.h"
-#include "cli/admin/admin.h"
+#include "cli/admin/follow.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,12 +17,14 @@
 enum { EXIT_DIFFERENT = 3 };
 
 static const char usage[] =
-    "Usage: dbaspot import SOURCE_URL [--to URL] [--keep-owners] [--verify-only] [--json]\n\n"
+    "Usage: dbaspot import SOURCE_URL [--to URL] [OPTION...]\n\n"
     "Copies a PostgreSQL database into an empty one, and compares the columns, indexes,\n"
     "constraints and rows of each table. Needs psql, and a pg_dump as new as the source.\n\n"
     "  --to URL        " ADMIN_URL_HELP
     "  --keep-owners   also copy owners and privileges; their roles must exist\n"
     "  --verify-only   only compare\n"
+    "  --follow        afterwards keep applying the source's changes\n"
+    "  --finish        catch up, copy sequences, compare, and if all is equal stop following\n"
     "  --json          print the result as JSON\n\n"
     "Exit codes: 0 equal, 1 failed, 2 wrong usage, 3 a table differs.\n";
 
@@ -190,17 +192,23 @@ static Status run(Admin *admin)
 {
     Status st = OK;
     Ctx *ctx = admin->ctx;
-    bool keeps_owners = false, only_verifies = false, json = false;
+    bool keeps_owners = false, only_verifies = false, follows = false, finishes = false,
+         json = false;
     const Flag flags[] = {{"--to", .text = &admin->url},
                           {"--url", .text = &admin->url},
                           {"--keep-owners", .is_given = &keeps_owners},
                           {"--verify-only", .is_given = &only_verifies},
+                          {"--follow", .is_given = &follows},
+                          {"--finish", .is_given = &finishes},
                           {"--json", .is_given = &json}};
     PgClient *source, *target;
+    Following following = {0};
 
     TRY(admin_parse(admin, flags, ARRAY_COUNT(flags), 1));
     if (admin->words[0] == NULL)
         return admin_misuse(admin, "SOURCE_URL is missing");
+    if (only_verifies + follows + finishes > 1)
+        return admin_misuse(admin, "give only one of --verify-only, --follow and --finish");
     TRY(open_side(admin, admin->words[0], &source));
     TRY(open_side(admin, admin->url, &target));
     /* The default URL is also where a local PostgreSQL listens. */
@@ -208,10 +216,12 @@ static Status run(Admin *admin)
     if (strstr(pg_client_value(target, 0, 0), "dbaspot") == NULL)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "the target is not a dbaspot server; name one with --to");
+    following = (Following){.admin = admin, .source = source, .target = target};
+    TRY(follows ? follow_begin(&following) : finishes ? follow_catch_up(&following) : OK);
     TRY(pg_client_execute(
         ctx, source,
         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot()"));
-    if (!only_verifies) {
+    if (!only_verifies && !finishes) {
         TRY(pg_client_execute(ctx, target, list_tables));
         if (pg_client_rows_count(target))
             FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "the target database is not empty: it has %s",
@@ -220,7 +230,10 @@ static Status run(Admin *admin)
         TRY(pg_client_execute(ctx, target, "ANALYZE"));
     }
     TRY(compare(admin, source, target, json));
+    if (admin->exit_code == 0)
+        TRY(follows ? follow_subscribe(&following) : finishes ? follow_end(&following) : OK);
 done:
+    follow_undo(&following);
     return st;
 }
 
