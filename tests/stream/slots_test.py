@@ -48,6 +48,30 @@ def replication_connections(program):
         expect(b"second" in output, output)
 
 
+def resuming_matches_only_a_seen_change(program):
+    """Debezium drops messages up to the one that has its start position."""
+    def text(lsn):
+        return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
+
+    def insert_positions(start):
+        reader.send(wire.query(START.replace("0/0", text(start))))
+        reader.until("W")
+        bodies = [reader.receive().body for _ in "BRIIIC"]
+        reader.send(wire.message("c"))
+        reader.until_ready()
+        return [int.from_bytes(body[1:9], "big") for body in bodies if body[25:26] == b"I"]
+
+    with lone_node(program) as node, node.connect(replication="database") as reader:
+        node.rows(SETUP)
+        node.rows("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        node.rows("INSERT INTO t VALUES (1), (2), (3)")
+        first, middle, last = insert_positions(0)
+        expect_equal(insert_positions(middle), [first, middle, last])
+        node.rows(f"SELECT pg_replication_slot_advance('s', '{text(middle)}')")  # as if another commit were there
+        first, second, last = insert_positions(middle)
+        expect(first < second < middle < last, (first, second, middle, last))
+
+
 def a_stalled_slot_is_lost(program):
     with lone_node(program, "--max-slot-wal-keep-size", "1MB") as node:
         node.rows(SETUP)
@@ -110,4 +134,5 @@ def a_subscription_reports_errors(program):
 
 
 if __name__ == "__main__":
-    wire.main([replication_connections, a_stalled_slot_is_lost, a_subscription_reports_errors])
+    wire.main([replication_connections, resuming_matches_only_a_seen_change,
+               a_stalled_slot_is_lost, a_subscription_reports_errors])

@@ -32,6 +32,7 @@ struct Output {
     uint64_t lsn;     /* of the change at hand */
     StrBuf truncated; /* the oids of a Truncate message that may still grow */
     char truncate_options;
+    uint64_t avoided_lsn;
 };
 
 static void clear_cache(Output *self)
@@ -78,6 +79,11 @@ Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "publication_names parameter missing");
 done:
     return st;
+}
+
+void pgoutput_avoid(Output *self, uint64_t lsn)
+{
+    self->avoided_lsn = lsn;
 }
 
 static Status damaged(Ctx *ctx)
@@ -135,7 +141,7 @@ done:
 
 static void begin_message(Output *self, char type)
 {
-    bytes_put_u64(self->out, self->lsn);
+    bytes_put_u64(self->out, self->lsn - (self->lsn <= self->avoided_lsn));
     bytes_put_u32(self->out, 0);
     self->start = self->out->len;
     strbuf_append_char(self->out, type);

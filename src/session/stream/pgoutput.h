@@ -15,6 +15,8 @@ typedef struct Output Output;
    `catalog` NULL: the publications need not exist. */
 Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
                      const AstSenderCommand *options, StrBuf *messages, Output **out);
+/* No change gets this position; those up to it move down by one. */
+void pgoutput_avoid(Output *self, uint64_t lsn);
 /* `rows_after`: at least as many as follow the entry in its transaction. */
 Status pgoutput_entry(Ctx *ctx, Output *self, const ChangeEntry *entry, Timestamp ts,
                       uint64_t rows_after);

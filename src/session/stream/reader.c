@@ -33,12 +33,33 @@ Status slot_reader_open(Ctx *ctx, Scope *scope, Session *session, const AstSende
     SlotReader *self = *out = scope_new(scope, SlotReader);
 
     self->session = session;
+    self->start_lsn = start->lsn;
     strbuf_init_in(&self->messages, scope);
     strbuf_init_in(&self->next_key, scope);
     scope_defer(scope, release, session);
     TRY(slot_acquire(ctx, session, start->slot, start->lsn, &self->slot));
     TRY(pgoutput_open(ctx, scope, session->catalog, start, &self->messages, &self->output));
     finish_through(self, MAX(start->lsn, self->slot.confirmed_ts));
+done:
+    return st;
+}
+
+/* STREAM-4. Debezium resumes by dropping messages up to the one with its start position. Close
+   commits have overlapping positions, so that could match a change which it has never seen. */
+static Status protect_start(Ctx *ctx, Scope *scope, SlotReader *self, const Snapshot *snapshot)
+{
+    Status st = OK;
+    uint64_t lsn = self->start_lsn;
+    JournalEntry entry = {0};
+    JournalScan *scan;
+    JournalKey low, high;
+    KeyRange commit = {journal_key(&low, lsn, 0), journal_key(&high, lsn + 1, 0), true};
+
+    TRY(journal_scan_open(ctx, scope, snapshot, commit, false, &scan));
+    TRY(journal_scan_next(ctx, scan, &entry));
+    if (entry.ts || lsn <= self->slot.confirmed_ts)
+        pgoutput_avoid(self->output, lsn);
+    self->start_lsn = 0;
 done:
     return st;
 }
@@ -121,6 +142,8 @@ Status slot_reader_step(Ctx *ctx, SlotReader *self, Timestamp limit_ts)
     Timestamp ts = MIN(snapshot->cluster_ts, limit_ts);
     if (ts <= self->done_ts)
         goto done;
+    if (self->start_lsn)
+        TRY(protect_start(ctx, scope, self, snapshot));
     TRY(collect(ctx, scope, self, snapshot, ts, &entries));
     TRY(decode(ctx, self, &entries));
     if (!self->has_more) {

@@ -18,6 +18,7 @@ typedef struct SlotReader {
     StrBuf next_key;
     Timestamp open_ts;    /* of the last entry */
     uint64_t last_number; /* of that transaction's last entry */
+    uint64_t start_lsn;   /* as the consumer named it; 0 after the first read */
 } SlotReader;
 
 /* The slot is released with the scope. */
