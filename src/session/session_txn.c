@@ -306,7 +306,8 @@ static RunAnswer begin_block(Session *session, const AstTransaction *statement)
     if (session->block == BLOCK_EXPLICIT) {
         session_notice(session, NOTICE_WARNING, "25001",
                        "there is already a transaction in progress");
-        return RUN_OK;
+        AstSet set = {.kind = AST_SET_TRANSACTION, .modes = statement->modes};
+        return session_answer(session, session_set_modes(session, &set));
     }
     session->block = BLOCK_EXPLICIT;
     set_modes(session, &statement->modes);

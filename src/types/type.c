@@ -5,6 +5,7 @@
 #include "types/type.h"
 
 #include "types/ops.h"
+#include "types/scalar/lsn.h"
 
 const uint8_t phys_size[PHYS_COUNT] = {
     [PHYS_BOOL] = 1,    [PHYS_INT16] = 2,    [PHYS_INT32] = 4,   [PHYS_INT64] = 8,

@@ -33,6 +33,7 @@ EDGES = {
     "oid": words("0|1|23|2147483648|4294967295"),
     "pg_lsn": words("0/0|0/FFFFFFFF|1/0|FFFFFFFF/FFFFFFFF"),
     "xid": words("0|3|4294967295"),
+    "xid8": words("0|3|4294967296|18446744073709551615"),
     "oidvector": words("|1|1 2|2"),
     "float4": FLOATS + words("3.4e38|1e-38|16777217"),
     "float8": FLOATS + words("1.7e308|-1e300|5e-324|9223372036854775807|2147483647.5|710"),

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Input and output of pg_lsn.
+// Input and output of pg_lsn and xid8.
 // See lsn.h.
 #include "types/scalar/lsn.h"
 
 #include <endian.h>
+#include <errno.h>
 #include <stdlib.h>
 
 uint64_t lsn_number(Str value)
@@ -66,3 +67,27 @@ static Status receive(TYPE_READ_PARAMS)
 }
 
 const TypeOps lsn_ops = {.io = {input, output, receive, type_write_bytes}};
+
+/* Rejects bad input like PostgreSQL 16; version 15 reads it as zero. */
+static Status xid8_input(TYPE_READ_PARAMS)
+{
+    const char *digits = str_to_c(scope, str_trim(text));
+    char *end;
+
+    errno = 0;
+    out->string = lsn_value(strtoull(digits, &end, 0));
+    if (end == digits || *end)
+        return error_raise(ctx, E_INVALID_TEXT, "invalid input syntax for type xid8: \"%s\"",
+                           digits);
+    if (errno)
+        return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE,
+                           "value \"%s\" is out of range for type xid8", digits);
+    return OK;
+}
+
+static void xid8_output(TYPE_WRITE_PARAMS)
+{
+    strbuf_printf(out, "%llu", (unsigned long long)lsn_number(vector_str(v, row)));
+}
+
+const TypeOps xid8_ops = {.io = {xid8_input, xid8_output, receive, type_write_bytes}};
