@@ -142,7 +142,7 @@ endif()
 
 # Logical replication, beside PostgreSQL.
 if(TARGET dbaspot)
-  foreach(test decode slots chain edge)
+  foreach(test decode slots statements chain edge)
     add_test(NAME "stream/${test}" COMMAND tests/stream/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("stream/${test}" PROPERTIES LABELS client TIMEOUT 600)
@@ -166,6 +166,11 @@ if(TARGET dbaspot)
   add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)
+  foreach(test kafka spark)
+    add_test(NAME "integration/${test}" COMMAND env build/spark/venv/bin/python tests/stream/${test}_test.py
+      $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("integration/${test}" PROPERTIES LABELS integration TIMEOUT 900)
+  endforeach()
   foreach(orm alembic django hibernate sequelize typeorm)
     add_test(NAME "integration/${orm}" COMMAND tests/clients/run.py $<TARGET_FILE:dbaspot> tests/orm/run ${orm}
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
