@@ -3,6 +3,7 @@
 // Dispatch to the RemoteTxn, and cluster-wide snapshots. A snapshot's cluster_ts is the greater of
 // its local read_ts and the published timestamp; no local commit lies between the two (TXN-8).
 // See remote.h.
+#include "storage/overflow/overflow.h"
 #include "storage/sharded/shard_storage.h"
 #include "txn/txn_int.h"
 
@@ -177,6 +178,8 @@ Status txn_remote_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
     if (writes)
         TRY(txn_check_writable(ctx, txn, op->relation));
     WriteMark mark = txn_take_mark(txn);
+    if (writes) /* the shard may need more numbers, for large values */
+        writeset_skip_to(txn->writes, mark + OVERFLOW_WRITES_MAX);
     if (txn->remote.batch != BATCH_QUEUES)
         txn->remote.mark = mark;
     txn->is_optimist |= writes && txn->late_max;

@@ -21,7 +21,7 @@ def main():
     program = pathlib.Path(sys.argv[1]).resolve()
     files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
              if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES
-             and (os.environ.get("SOAK") or zlib.crc32(path.name.encode()) % 8 == 0)]
+             and (os.environ.get("SOAK") or path.name == "large_values.slt" or zlib.crc32(path.name.encode()) % 8 == 0)]
     with ShardedServer(str(program), "--dbaspot-fragment-rows=-1") as server:
         return subprocess.run([program.parent / "tests" / "slt", "--url", server.url,
                                *files], check=False).returncode

@@ -39,6 +39,10 @@ typedef struct OverflowRows {
  * overflow_write can store it. */
 Status overflow_encode(Ctx *ctx, Scope *scope, const OverflowRows *rows, StrBuf *out, size_t *ends);
 
+/* What one overflow_write can add to a set: the row, its directory, and 1,600 new and old values.
+ */
+#define OVERFLOW_WRITES_MAX 4096
+
 typedef struct OverflowWrite {
     KeyPlace at;
     const Str *row; /* NULL: a deletion */
