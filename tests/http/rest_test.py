@@ -189,6 +189,9 @@ def test_rows(server):
     api.fails(400, "22023", f"POST {path}", [{"a": "z", "b": 1}, {"a": "z"}])
     api.fails(400, "42703", f"GET {path}?select=a%22;--")
     api.fails(404, "42P01", "GET /v1/tables/v/rows")
+    server.rows("CREATE TABLE line (id int GENERATED ALWAYS AS IDENTITY, t bigint, given text[])")
+    equal(api.ok("POST /v1/tables/line/rows", {"t": 2**63 - 1})["rows"], [[1, str(2**63 - 1), None]])
+    equal(api.ok("PATCH /v1/tables/line/rows?id=eq.1", {"t": "5", "given": ["a"]})["rows"], [[1, "5", ["a"]]])
 
 
 def test_http_details(server):

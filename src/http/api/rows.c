@@ -8,6 +8,8 @@
 #include "session/gateway/gateway.h"
 
 #define PAGE_ROWS 100
+/* A cast would find the built-in type if the table is named like one. */
+#define NULL_ROW  "(SELECT \"*row\" FROM %s \"*row\" LIMIT 0)"
 
 static Status read_url(Ctx *ctx, ApiCall *call, RowRequest **out)
 {
@@ -205,7 +207,7 @@ Status api_insert_rows(Ctx *ctx, ApiCall *call)
     run_write(call, request,
               scope_printf(request->scope,
                            "INSERT INTO %s AS t (%s) SELECT %s FROM "
-                           "pg_catalog.json_populate_record%s(NULL::%s, $%u)",
+                           "pg_catalog.json_populate_record%s(" NULL_ROW ", $%u)",
                            request->relation, columns, columns, is_array ? "set" : "",
                            request->relation, row_request_bind(request, body.bytes)));
 done:
@@ -226,12 +228,12 @@ Status api_update_rows(Ctx *ctx, ApiCall *call)
     for (uint32_t i = 0; i < names.quoted.count; i++)
         strbuf_printf(list, "%s%s = given.%s", i ? ", " : "", names.quoted.data[i],
                       names.quoted.data[i]);
-    run_write(
-        call, request,
-        scope_printf(request->scope,
-                     "UPDATE %s t SET %s FROM pg_catalog.json_populate_record(NULL::%s, $%u) given",
-                     request->relation, strbuf_c(list), request->relation,
-                     row_request_bind(request, body.bytes)));
+    run_write(call, request,
+              scope_printf(request->scope,
+                           "UPDATE %s t SET %s FROM pg_catalog.json_populate_record(" NULL_ROW
+                           ", $%u) given",
+                           request->relation, strbuf_c(list), request->relation,
+                           row_request_bind(request, body.bytes)));
 done:
     return st;
 }
