@@ -231,7 +231,8 @@ class Postgres(ServerPeer):
     def restart_with(self, setting):
         self.execute(f"ALTER SYSTEM SET {setting}")
         self.disconnect()
-        self._run("pg_ctl", "-D", self.data, "-w", "-l", os.path.join(self.directory, "log"), "restart")
+        log = os.path.join(self.directory, "log")
+        self._run("pg_ctl", "-D", self.data, "-w", "-l", log, "restart")
 
     def pid(self):
         with open(os.path.join(self.data, "postmaster.pid"), encoding="ascii") as file:

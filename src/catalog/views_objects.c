@@ -6,6 +6,7 @@
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
 #include "catalog/external/property.h"
+#include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/views.h"
 #include "catalog/table_layout.h"
@@ -605,6 +606,8 @@ static bool write_index(void *arg, const Object *object)
     writer_bool(w, !index->deferrable);
     writer_bool(writer_override(w, "indisclustered"),
                 property_is_true(object, PROPERTY_CLUSTER_ON));
+    writer_bool(writer_override(w, "indisvalid"),
+                partition_index_is_valid(writer_catalog(w), writer_scope(w), index));
     writer_bool(writer_override(w, "indisreplident"),
                 property_is_true(object, PROPERTY_REPLICA_IDENTITY));
     write_index_vectors(w, index);

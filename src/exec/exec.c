@@ -172,6 +172,8 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
         (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
         query->workers_max = 1;
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);
+    query->below_limit = env->wants_first_rows && !parts;
+    query->early_end = query->below_limit ? entry : NULL;
     if (parts)
         TRY(build_parts(query, statement->plan, entry));
     else if (query->budget)

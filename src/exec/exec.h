@@ -72,7 +72,8 @@ typedef struct ExecEnv {
     WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
     struct TriggerQueue *triggers; /* likewise */
     bool skips_foreign_keys;       /* session_replication_role = replica */
-    bool has_parts; /* rows that another part of the statement has changed are left alone */
+    bool has_parts;        /* rows that another part of the statement has changed are left alone */
+    bool wants_first_rows; /* the sink ends the query after a row or two */
 } ExecEnv;
 
 /* Gets the result batch by batch, in the calling thread; vectors live until it returns. After

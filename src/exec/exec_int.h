@@ -88,6 +88,7 @@ struct Query {
     struct ExecCounter *counted;     /* its counter; NULL: not counted */
     struct JoinFilter *join_filters; /* for scans yet to be built */
     bool below_limit;                /* so is what is built now: not all rows may be wanted */
+    const struct Stage *early_end;   /* a last stage that wants only a row or two; or NULL */
     int64_t *budget;                 /* see budget.h; NULL: unlimited */
     uint64_t rows_modified;
     Mutex lock; /* of the two below, which any worker may add to */

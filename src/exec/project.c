@@ -26,6 +26,15 @@ static PlanStage *plan_stage_new(Query *query, const Plan *plan, const ExprList 
 
 typedef Status (*PushPart)(Worker *worker, Stage *stage, void *state, const Batch *in);
 
+static uint64_t rows_wanted(const Worker *worker, const Stage *stage)
+{
+    uint64_t wanted = limit_rows_wanted(stage->next);
+
+    while (stage->next)
+        stage = stage->next;
+    return stage == worker->query->early_end ? wanted && !worker->pipeline->stop : wanted;
+}
+
 /* Evaluates no more rows at once than are certain to be needed. */
 static Status push_in_parts(Worker *worker, Stage *stage, void *state, const Batch *in,
                             PushPart push)
@@ -37,7 +46,7 @@ static Status push_in_parts(Worker *worker, Stage *stage, void *state, const Bat
     if (LIKELY(!self->paced && !self->row_by_row))
         return push(worker, stage, state, in);
     for (uint32_t row = 0; row < in->rows_count; row += part.rows_count) {
-        uint64_t wanted = limit_rows_wanted(stage->next);
+        uint64_t wanted = rows_wanted(worker, stage);
         if (wanted == 0) {
             atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
             break;

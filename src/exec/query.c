@@ -216,6 +216,8 @@ Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out)
     if (parent->env->counters)
         query->counted = node_time_current();
     store_new(query, out, &entry)->rows_max = run->rows_max;
+    query->below_limit = run->rows_max > 0;
+    query->early_end = query->below_limit ? entry : NULL;
     st = build_plan(query, run->plan, entry);
     if (st == OK)
         st = query_execute(query);

@@ -214,7 +214,6 @@ STATEMENTS = {
         "SELECT pg_create_logical_replication_slot('new', 'pgoutput')", "SELECT pg_replication_slot_advance('x', '0/1')",
         *each("SELECT pg_logical_slot_{}_binary_changes('x', NULL, NULL)", "get", "peek"),
     ],
-    "SENDER_COMMAND": ["DROP_REPLICATION_SLOT x"],  # only for replication connections; see tests/stream
     "SET_CONSTRAINTS": ["SET CONSTRAINTS ALL DEFERRED"],
 }
 

@@ -330,3 +330,17 @@ bool partition_is_referenced(const Catalog *catalog, Scope *scope, const Table *
         table = catalog_partition_parent(catalog, scope, table->object.oid);
     return table != NULL;
 }
+
+bool partition_index_is_valid(const Catalog *catalog, Scope *scope, const Index *index)
+{
+    const Table *table = (const Table *)catalog_by_oid(catalog, index->table);
+    ClassObjects all = catalog_parts(catalog, scope, OBJECT_PARTITION, index->table);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Object *part = catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
+        const Index *own = partition_matching_index(table, index, (const Table *)part);
+        if (!own || !partition_index_is_valid(catalog, scope, own))
+            return false;
+    }
+    return true;
+}

@@ -84,6 +84,8 @@ Str partition_condition(const Catalog *catalog, Scope *scope, const Partition *p
 Str partition_constraint(const Catalog *catalog, Scope *scope, Oid table);
 /* The index of `to` that corresponds to an index of its parent or partition; NULL if none does. */
 const Index *partition_matching_index(const Table *from, const Index *index, const Table *to);
+/* False for an index ON ONLY a partitioned table, until every partition has its own. */
+bool partition_index_is_valid(const Catalog *catalog, Scope *scope, const Index *index);
 /* The oid of the parent's constraint from which the named one is inherited; else 0. */
 Oid partition_inherited_constraint(const Catalog *catalog, Scope *scope, const Table *table,
                                    Str name);

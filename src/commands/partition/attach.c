@@ -2,6 +2,7 @@
 //
 // Defines partition keys and attaches partitions: bounds are evaluated once, must not overlap, and
 // are checked against the rows of the new and the default partition.
+#include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/foreign_key.h"
@@ -119,6 +120,10 @@ static Status bound_value(Ddl *d, const PartitionKey *key, SqlType type, const A
     sql_quote_literal(&sql, strbuf_str(&text));
     if (type_is_user(type.oid))
         strbuf_printf(&sql, "::\"#%u=\"", type.oid);
+    else if (type_info(type.oid)->extension)
+        strbuf_printf(&sql, "::\"#%u\".%s",
+                      catalog_extension(d->catalog, type_info(type.oid)->extension)->oid,
+                      type_format(d->scope, type));
     else
         strbuf_printf(&sql, "::%s", type_format(d->scope, type));
     out->bytes = str_copy(d->scope, datum_flat_bytes(&value));

@@ -5,6 +5,7 @@
 // references; the referenced one lists that table among its referrers. What keeps them when rows
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
+#include "catalog/partition/partition.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/alter_int.h"
@@ -182,7 +183,8 @@ static Status find_index(KeyDraft *k)
         }
     }
     for (uint32_t i = 0; i < table->indexes_count; i++) {
-        if (covers(table->indexes[i], k->referenced_columns, k->key.columns_count)) {
+        if (covers(table->indexes[i], k->referenced_columns, k->key.columns_count) &&
+            partition_index_is_valid(k->d->catalog, k->d->scope, table->indexes[i])) {
             k->key.index = table->indexes[i]->object.oid;
             return OK;
         }

@@ -374,6 +374,18 @@ done:
 
 // --- rows that are referenced -------------------------------------------------------------------
 
+/* CASCADE also passes on a value that is equal but looks different, such as a citext's case. */
+static bool is_unchanged(const Referrer *referrer, const Vector *old, const Vector *now,
+                         uint32_t row)
+{
+    if (vector_compare(old, row, now, row) != 0)
+        return false;
+    if (referrer->key->on_update != FOREIGN_KEY_CASCADE)
+        return true;
+    Datum a = datum_from_vector(old, row), b = datum_from_vector(now, row);
+    return str_equal(datum_flat_bytes(&a), datum_flat_bytes(&b));
+}
+
 /* The rows whose key went: it is not NULL, and not the same now. */
 static uint32_t gone_rows(const Referrer *referrer, const Batch *old, const Batch *now,
                           uint32_t *rows)
@@ -386,7 +398,7 @@ static uint32_t gone_rows(const Referrer *referrer, const Batch *old, const Batc
             uint32_t at = referrer->column_at[i];
             null = null || vector_is_null(&old->columns[at], row);
             same = same && !null && !vector_is_null(&now->columns[at], row) &&
-                   vector_compare(&old->columns[at], row, &now->columns[at], row) == 0;
+                   is_unchanged(referrer, &old->columns[at], &now->columns[at], row);
         }
         if (!null && !same)
             rows[count++] = row;

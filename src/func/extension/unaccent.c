@@ -4,6 +4,7 @@
 // ASCII transform; this applies ICU's copy of both, one character at a time.
 #include "base/map.h"
 #include "func/datum_kernel.h"
+#include "types/search/config.h"
 
 #include <unicode/uchar.h>
 #include <unicode/ustring.h>
@@ -58,17 +59,12 @@ static const char *replacement(FuncCall *call, UChar32 code)
 DATUM_KERNEL(func_unaccent)
 {
     Status st = OK;
-    Str dictionary = strview_str(&arg[0].string),
-        text = strview_str(&arg[call->args_count - 1].string);
-    const char *dot = call->args_count == 2 ? memrchr(dictionary.ptr, '.', dictionary.len) : NULL;
+    Str text = strview_str(&arg[call->args_count - 1].string);
     StrBuf *plain = kernel_buffer(call);
     UChar32 code;
 
-    if (dot)
-        dictionary = str_make(dot + 1, dictionary.len - (size_t)(dot + 1 - dictionary.ptr));
-    if (call->args_count == 2 && !str_is(dictionary, "unaccent"))
-        FAIL(call->ctx, E_UNDEFINED_OBJECT, "text search dictionary \"%.*s\" does not exist",
-             (int)dictionary.len, dictionary.ptr);
+    if (call->args_count == 2 && arg[0].int64 != TS_DICTIONARY_UNACCENT)
+        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED, "unaccent() supports only its own dictionary");
     for (size_t at = 0, start = 0; at < text.len; start = at) {
         U8_NEXT_UNSAFE(text.ptr, at, code);
         if (code < 0x80 || u_isUWhiteSpace(code)) {

@@ -310,6 +310,8 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         return nested_keep_rows(result, &session->ctx, &found);
     }
     session_exec_env(session, snapshot, params, plan->variables.count, &env);
+    env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) &&
+                           (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY);
     TRY(exec_run(&session->ctx, e->scope, &plan->statement, &env, &sink, &result->count));
 done:
     return st;

@@ -54,6 +54,10 @@ static Status config_input(TYPE_READ_PARAMS)
         if (str_equal_nocase(name, str_from(is_config ? configs[i].name : configs[i].dictionary)))
             return OK;
     }
+    const char *dot = memrchr(name.ptr, '.', name.len), *base = dot ? dot + 1 : name.ptr;
+    out->int64 = TS_DICTIONARY_UNACCENT;
+    if (!is_config && str_is(str_make(base, name.len - (size_t)(base - name.ptr)), "unaccent"))
+        return OK;
     return error_raise(ctx, E_UNDEFINED_OBJECT, "text search %s \"%.*s\" does not exist",
                        is_config ? "configuration" : "dictionary", (int)text.len, text.ptr);
 }
@@ -65,6 +69,8 @@ static void config_output(TYPE_WRITE_PARAMS)
 
     if (config && (config->oid == oid) == (type.oid == OID_REGCONFIG))
         strbuf_append_c(out, config->oid == oid ? config->name : config->dictionary);
+    else if (oid == TS_DICTIONARY_UNACCENT && type.oid != OID_REGCONFIG)
+        strbuf_append_c(out, "unaccent");
     else
         strbuf_printf(out, "%u", (Oid)oid);
 }

@@ -14,7 +14,9 @@ typedef struct TsConfig {
     const char *dictionary;
 } TsConfig;
 
-#define TS_CONFIG_SIMPLE 3748
+#define TS_CONFIG_SIMPLE       3748
+/* Only a name for the first argument of unaccent(). */
+#define TS_DICTIONARY_UNACCENT 9399
 
 const TsConfig *ts_configs(uint32_t *count);
 /* By its own oid or its dictionary's; NULL if there is none. */
