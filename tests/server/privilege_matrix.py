@@ -70,7 +70,7 @@ STATEMENTS = {
         *each("SELECT FROM {} WHERE false", "s.t", "pg_authid", "pg_shadow"),
         *each("SELECT {} IS NULL", "nextval('s.q')", "setval('s.q', 5)", "'s.t'::regclass",
               "pg_sequence_last_value('s.q')", "'a'::s.e", "1::s.d", "(SELECT n FROM s.t)",
-              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')", "dbaspot_metrics(1)",
+              "pg_reload_conf()", "pg_stat_reset()", "current_setting('data_directory')",
               "to_regclass('s.t')", "'s.e'::regtype", "pg_get_serial_sequence('s.serial', 'id')"),
         *each("SELECT has_table_privilege('s.t', '{}')", "SELECT", "UPDATE WITH GRANT OPTION"),
         "SELECT has_schema_privilege('s', 'CREATE'), has_database_privilege('db', 'CREATE')",
@@ -214,7 +214,6 @@ STATEMENTS = {
         "SELECT pg_create_logical_replication_slot('new', 'pgoutput')", "SELECT pg_replication_slot_advance('x', '0/1')",
         *each("SELECT pg_logical_slot_{}_binary_changes('x', NULL, NULL)", "get", "peek"),
     ],
-    "SENDER_COMMAND": ["DROP_REPLICATION_SLOT x"],  # only for replication connections; see tests/stream
     "SET_CONSTRAINTS": ["SET CONSTRAINTS ALL DEFERRED"],
 }
 
@@ -235,6 +234,7 @@ OWN_STATEMENTS = {
     "TABLE s.live": READERS,
     "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
+    "SELECT dbaspot_metrics(1) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},
