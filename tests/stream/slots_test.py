@@ -7,7 +7,7 @@
 import re
 import subprocess
 
-from streams import changes, changes_query, expect, expect_equal, expect_error, lone_node, postgres, wait_for, wire
+from streams import ShardedCluster, changes, changes_query, expect, expect_equal, expect_error, lone_node, postgres, wait_for, wire
 
 TABLE = "CREATE TABLE t (k int PRIMARY KEY, v text)"
 SETUP = f"{TABLE}; CREATE PUBLICATION p FOR TABLE t"
@@ -72,6 +72,15 @@ def resuming_matches_only_a_seen_change(program):
         expect(first < second < middle < last, (first, second, middle, last))
 
 
+def a_follower_serves_consumers(program):
+    """What Debezium asks before it updates its publication and takes a snapshot."""
+    with ShardedCluster(program) as cluster:
+        leader, follower, _ = cluster.roles()
+        [(position,)] = leader.rows("SELECT pg_current_wal_lsn()")
+        expect_equal(follower.rows("SELECT pg_is_in_recovery()", replication="database"), [["f"]])
+        wait_for(lambda: follower.rows(f"SELECT pg_last_wal_receive_lsn() >= '{position}'") == [["t"]], "its position")
+
+
 def a_stalled_slot_is_lost(program):
     with lone_node(program, "--max-slot-wal-keep-size", "1MB") as node:
         node.rows(SETUP)
@@ -134,5 +143,5 @@ def a_subscription_reports_errors(program):
 
 
 if __name__ == "__main__":
-    wire.main([replication_connections, resuming_matches_only_a_seen_change,
+    wire.main([replication_connections, resuming_matches_only_a_seen_change, a_follower_serves_consumers,
                a_stalled_slot_is_lost, a_subscription_reports_errors])

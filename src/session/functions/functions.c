@@ -15,15 +15,17 @@
 #include "txn/remote.h"
 #include "types/scalar/lsn.h"
 
-static Status log_position(const Node *node, FuncCall *call, Datum *out)
+static Status log_position(const Session *session, FuncCall *call, Datum *out)
 {
+    const Node *node = session->node;
     int variant = call->func->variant;
     bool is_standby = node->replication->is_standby;
-    Timestamp ts = variant == SESSION_WAL_INSERT ? txn_manager_cluster_ts(node->txns)
-                                                 : storage_durable_ts(node->storage);
+    bool follows = variant == SESSION_WAL_REPLAY && !is_standby && session_in_recovery(session);
+    Timestamp ts = variant == SESSION_WAL_INSERT || follows ? txn_manager_cluster_ts(node->txns)
+                                                            : storage_durable_ts(node->storage);
 
     if (variant == SESSION_WAL_REPLAY)
-        out->is_null = !is_standby;
+        out->is_null = !is_standby && !follows;
     else if (is_standby != (variant == SESSION_WAL_PAUSED))
         return error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "recovery is %sin progress",
                            is_standby ? "" : "not ");
@@ -148,7 +150,7 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
     case SESSION_WAL_INSERT:
     case SESSION_WAL_FLUSH:
     case SESSION_WAL_REPLAY:
-    case SESSION_WAL_PAUSED: return log_position(session->node, call, out);
+    case SESSION_WAL_PAUSED: return log_position(session, call, out);
     case SESSION_SERVER_ADDRESS: return server_address(&session->options, call, out);
     case SESSION_QUERY: return kernel_return(session->request.run.text, out);
     case SESSION_CALL_DATA:

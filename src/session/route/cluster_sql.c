@@ -4,6 +4,7 @@
 // functions, which are for superusers. Called through the session's hooks.
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
+#include "session/monitor/replication.h"
 #include "session/session_int.h"
 
 enum { REBALANCE_PAUSE = CLUSTER_TRANSFER_LEADER + 1, REBALANCE_RESUME };
@@ -54,7 +55,9 @@ Status session_cluster_function(Session *session, Ctx *ctx, const char *name, co
 
     *handled = true;
     if (strcmp(name, "pg_is_in_recovery") == 0) {
-        *out = session_in_recovery(session);
+        /* A relayed replication connection can change publications; Debezium asks first. */
+        *out = session->stream.takes_commands ? session->node->replication->is_standby
+                                              : session_in_recovery(session);
         return OK;
     }
     if (strcmp(name, "dbaspot_cluster_node") == 0) {
