@@ -411,16 +411,33 @@ static bool has_element(const ArrayView *view, const Datum *wanted)
     return false;
 }
 
+static bool has_integer(const ArrayView *view, const uint8_t *wanted)
+{
+    for (size_t k = 0; k < view->count; k++) {
+        if (view->width == 4 ? memcmp(view->values + 4 * k, wanted, 4) == 0
+                             : memcmp(view->values + 8 * k, wanted, 8) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* All (or any) of `part`'s elements are in `whole`; a NULL is in nothing. */
 static Status covers(Ctx *ctx, const ArrayView *whole, const ArrayView *part, bool all,
                      uint8_t *out)
 {
     Status st = OK;
+    Oid type = whole->element.oid;
+    bool are_integers = (type == OID_INT4 || type == OID_INT8) && part->element.oid == type &&
+                        !whole->validity && !part->validity;
 
     *out = all;
     for (uint32_t k = 0; k < part->count && *out == all; k++) {
+        TRY(ctx_charge(ctx, (uint64_t)whole->count * sizeof(Datum)));
+        if (are_integers) {
+            *out = has_integer(whole, part->values + (size_t)k * part->width);
+            continue;
+        }
         Datum element = array_get(part, k);
-        TRY(ctx_charge(ctx, (uint64_t)whole->count * sizeof element));
         *out = !element.is_null && has_element(whole, &element);
     }
 done:

@@ -109,12 +109,11 @@ static void describe_named(Session *session, Prepared *prepared)
         describe_as(session, prepared, &target->plan);
 }
 
-/* The parameters of a DECLARE are those of its query. */
-static Status describe_declare(Session *session, Prepared *prepared)
+/* The parameters of DECLARE and EXPLAIN are those of their query. */
+static Status infer_params(Session *session, Prepared *prepared, const AstNode *query)
 {
-    const AstDeclareCursor *ast = (const AstDeclareCursor *)prepared->statement->body;
     PlannedStatement plan;
-    Status st = session_plan(session, ast->query, prepared->text, &prepared->params,
+    Status st = session_plan(session, query, prepared->text, &prepared->params,
                              &prepared->params_count, &plan);
 
     if (st != OK)
@@ -122,7 +121,8 @@ static Status describe_declare(Session *session, Prepared *prepared)
     SqlType *params = scope_new_array(prepared->scope, SqlType, MAX(prepared->params_count, 1));
     for (uint32_t i = 0; i < prepared->params_count; i++)
         params[i] = prepared->params[i];
-    prepared->params = params;
+    prepared->plan.params = prepared->params = params;
+    prepared->plan.params_count = prepared->params_count;
     session_plan_free(&plan);
     return OK;
 }
@@ -141,14 +141,21 @@ Status session_describe_utility(Session *session, Prepared *prepared)
     } else if (ast->kind == AST_CALL) {
         return routine_describe_call(session, prepared);
     } else if (ast->kind == AST_DECLARE_CURSOR) {
-        return describe_declare(session, prepared);
+        return infer_params(session, prepared, ((const AstDeclareCursor *)ast)->query);
     } else if (ast->kind != AST_EXPLAIN) {
         return OK;
+    } else if (prepared->statement->params_max &&
+               session_is_planned(((const AstExplain *)ast)->statement->kind)) {
+        Status st = infer_params(session, prepared, ((const AstExplain *)ast)->statement);
+        if (st != OK)
+            return st;
     }
     if (ast->kind == AST_SHOW && str_is(((const AstShow *)ast)->name, "all"))
         show_all_statement(prepared->scope, &prepared->plan);
     else
         text_statement(prepared->scope, column, &prepared->plan);
+    prepared->plan.params = prepared->params;
+    prepared->plan.params_count = prepared->params_count;
     prepared->plan.scope = scope_open(session->scope, "plan");
     return OK;
 }
@@ -376,8 +383,10 @@ Status session_explain(Session *session, Run *run)
     TRY(read_options(session, (const AstExplain *)run->ast, &options));
     TRY(session_txn_ensure(session));
     TRY(explained(session, run, &what));
-    SqlType *params = what.held ? what.held->params : NULL;
-    uint32_t params_count = what.held ? what.held->params_count : 0;
+    uint32_t params_count = what.held ? what.held->params_count : what.params_count;
+    SqlType *params = scope_new_array(run->scope, SqlType, params_count + 1);
+    for (uint32_t i = 0; i < params_count; i++)
+        params[i] = what.held ? what.held->params[i] : what.params[i].type;
     int64_t planning_ns = clock_mono_ns();
     TRY(session_plan(session, what.ast, what.text, &params, &params_count, &plan));
     planning_ns = clock_mono_ns() - planning_ns;

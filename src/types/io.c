@@ -169,18 +169,18 @@ static NOINLINE void set_null(ColumnReader *reader, uint32_t row)
     bitmap_clear(vector_make_validity(reader->out, reader->scope, reader->rows), row);
 }
 
-/* Up to 18 digits with a sign; everything else is left to the careful way. */
+/* Up to 19 digits with a sign; everything else is left to the careful way. */
 static inline bool plain_int(Str text, int64_t *out)
 {
     const char *p = text.ptr;
     const char *end = p + text.len;
     uint64_t value = 0;
 
-    if (text.len == 0 || text.len > 18)
+    if (text.len == 0)
         return false;
     bool negative = *p == '-';
     p += negative;
-    if (p == end)
+    if (p == end || end - p > 19)
         return false;
     for (; p < end; p++) {
         unsigned digit = (unsigned)(*p - '0');
@@ -188,8 +188,8 @@ static inline bool plain_int(Str text, int64_t *out)
             return false;
         value = value * 10 + digit;
     }
-    *out = negative ? -(int64_t)value : (int64_t)value;
-    return true;
+    *out = negative ? (int64_t)-value : (int64_t)value;
+    return value <= INT64_MAX;
 }
 
 #define READ_INTEGERS(name, T, low, high, sql_name)                                    \

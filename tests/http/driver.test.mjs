@@ -108,6 +108,8 @@ withClient("transactions and subscriptions move to another node", async (db) => 
     );
     const slot = { slot: "s", publications: ["P"] },
         item = { schema: "public", table: "item" };
+    await assert.rejects(db.changes({ ...slot, after: "1" }).next(), TypeError);
+    await assert.rejects(db.changes({ ...slot, after: 2n ** 63n }).next(), RangeError);
     const { value: first } = await db.changes(slot).next();
     assert.deepEqual(first.changes, [
         { ...item, type: "insert", after: { k: "1", v: "é" } },

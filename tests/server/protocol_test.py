@@ -21,6 +21,15 @@ def expect_kinds(messages, expected):
     expect(kinds(messages) == expected, f"{kinds(messages)} instead of {expected}: {messages}")
 
 
+def test_explain_infers_parameters(server):
+    with Client(server) as c:
+        c.send(parse("EXPLAIN ANALYZE SELECT $1 + 1, $2", types=(0, 701)), describe("S"),
+               bind([b"1", b"2.5"]), execute(), SYNC)
+        answer = c.until_ready()
+        expect(error_of(answer) is None and answer[1].body == int16(2) + int32(23) + int32(701),
+               answer)
+
+
 def test_greeting(server):
     """Authentication ok, settings, key, ready."""
     with Client(server, application_name="me") as c:

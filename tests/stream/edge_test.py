@@ -89,6 +89,11 @@ def rejections_filters_and_columns(program):
         embedded = subprocess.check_output([program, "shell", ":memory:", "-Atq", *(f"-c{line}" for line in script)],
                                            env={**os.environ, "DBASPOT_EDGE_OF": centre.url}, timeout=60)
         expect_equal(embedded, b"3\n")
+        centre.rows("ALTER TABLE t ENABLE ALWAYS TRIGGER no; CREATE OR REPLACE FUNCTION no() RETURNS trigger LANGUAGE plpgsql "
+                    "AS 'BEGIN IF TG_WHEN = ''AFTER'' THEN UPDATE t SET c = 0 WHERE k = NEW.k; END IF; NEW.a = 1; RETURN NEW; END';"
+                    "CREATE TRIGGER later AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION no(); ALTER TABLE t ENABLE ALWAYS TRIGGER later")
+        edge.rows("INSERT INTO t VALUES (4, 1), (6, 2)")
+        expect_equal(shown(sync(edge)), "(2,4,,2,-4)(4,1,new,0,-1)")
         centre.rows("REVOKE SELECT ON t FROM shop")
         wait_for(lambda: edge.rows("SELECT state FROM dbaspot.edge") == [["failing"]], "the state failing")
 

@@ -137,6 +137,9 @@ export async function* readChanges(
         'proto_version', '1', 'publication_names', ${names})`;
     const now = sql`SELECT greatest(pg_current_wal_lsn(), confirmed_flush_lsn) AS lsn
         FROM pg_replication_slots WHERE slot_name = ${slot}`;
+    if (typeof after !== "bigint") throw new TypeError("after must be a bigint");
+    const future = sql`SELECT 1 WHERE ${after}::numeric > pg_current_wal_lsn() - '0/0'`;
+    if ((await fetchAll(run, future, signal)).length) throw new RangeError("after is past the database's last commit");
     for (let confirmedAt = Date.now(); ;) {
         const idle =
             Date.now() - confirmedAt > IDLE_CONFIRM_MS ? await fetchAll<{ lsn: string }>(run, now, signal) : [];

@@ -133,7 +133,7 @@ Status versions_put(const Versions *self, Scope *scope, const SyncItem *item, ui
     if (item->record.len == 0)
         return txn_delete_unlocked(self->ctx, self->txn, RELATION_SYNC, key);
     Status st = txn_put_unlocked(self->ctx, self->txn, RELATION_SYNC, key, item->record);
-    if (st != OK)
+    if (st != OK || tag == SYNC_TAG_NO_HINT)
         return st;
     bytes_put_u8(&hint, SYNC_ROW_FORMAT);
     bytes_put_u64(&hint, tag);
@@ -155,8 +155,10 @@ static Status write_key(const Versions *self, Str key, const Vector *columns, ui
     SyncRecord record;
     TxnVerdict verdict;
 
-    if (str_equal(place.key, *txn_synced_key(self->txn)))
+    if (str_equal(place.key, *txn_synced_key(self->txn))) {
+        *txn_synced_key(self->txn) = STR(""); /* a trigger's further write is this site's own */
         return OK;
+    }
     TRY(txn_lock_key(self->ctx, self->txn, &place, &verdict));
     if (verdict != TXN_GRANTED)
         return STATUS_LOCK_WAIT;

@@ -13,6 +13,7 @@
 #include "types/io.h"
 
 #define SYNC_ROW_FORMAT    1u
+#define SYNC_TAG_NO_HINT   UINT64_MAX
 /* Of a table whose writes get versions: it has the option multi_writer and a primary key. */
 #define PROPERTY_VERSIONED "versioned"
 

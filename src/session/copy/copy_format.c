@@ -400,13 +400,16 @@ static bool split_fast(CopyParser *parser, Str record, Str *fields, uint32_t str
     fields[(size_t)count * stride] = (Str){record.ptr + start, record.len - start};
     if (count != last)
         return false;
+    const char *quote = parser->plain ? NULL : memchr(record.ptr, options->quote, record.len);
     for (uint32_t i = 0; i <= last; i++) {
         Str *field = &fields[(size_t)i * stride];
         size_t from = (size_t)(field->ptr - record.ptr);
+        if (quote && quote < field->ptr)
+            quote = memchr(field->ptr, options->quote, record.len - from);
         if (UNLIKELY(field->len == options->null.len) && may_be_null(parser, i) &&
             str_equal(*field, options->null))
             *field = (Str){0};
-        else if (!parser->plain && memchr(field->ptr, options->quote, field->len))
+        else if (quote && quote < field->ptr + field->len)
             *field = csv_field(parser, record, &from, i);
     }
     return true;
@@ -485,8 +488,8 @@ static uint64_t count_lines(Str record, char newline)
 {
     uint64_t lines = 1;
 
-    for (size_t i = 0; i < record.len; i++)
-        lines += record.ptr[i] == newline;
+    for (size_t at = 0; at < record.len; at += 64)
+        lines += (uint64_t)__builtin_popcountll(record_marks(record, at, newline));
     return lines;
 }
 

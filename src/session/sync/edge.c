@@ -17,11 +17,11 @@
 
 #define MS_NS    INT64_C(1000000)
 #define RETRY_NS (1000 * MS_NS)
-#define CALL     "SELECT dbaspot_sync($1)"
-#define SETUP                                                                                      \
-    "SET search_path = ''; SET synchronous_commit = on; SET timezone = UTC; SET datestyle = ISO; " \
-    "SET intervalstyle = postgres; SET dbaspot.concurrency = pessimistic; SET "                    \
-    "dbaspot.consistency = read_committed; "                                                       \
+#define CALL     "SELECT pg_catalog.dbaspot_sync($1)"
+#define SETUP                                                                   \
+    "SET synchronous_commit = on; SET timezone = UTC; SET datestyle = ISO; "    \
+    "SET intervalstyle = postgres; SET dbaspot.concurrency = pessimistic; SET " \
+    "dbaspot.consistency = read_committed; "                                    \
     "SET default_transaction_isolation = 'read committed'; SELECT current_database()::text"
 
 struct Edge {
@@ -158,6 +158,14 @@ done:
     return st;
 }
 
+static Status run_at_both(Edge *self, Scope *scope, const char *sql)
+{
+    Status st = connection_execute(self->link.ctx, self->centre, sql);
+
+    return st == OK ? run(self, scope, sql) : st;
+}
+
+/* Definitions need qualified names, but the bodies of triggers and functions their usual path. */
 static Status start_link(Edge *self, Scope *scope)
 {
     Status st = OK;
@@ -165,6 +173,7 @@ static Status start_link(Edge *self, Scope *scope)
     EdgeSchemas schemas = {.wanted = self->wanted};
     EdgePlan plan = {0};
 
+    TRY(run_at_both(self, scope, "SET search_path = ''; SET check_function_bodies = off"));
     TRY(connection_execute(ctx, self->centre, edge_schema_query));
     for (uint32_t i = 0, width = connection_columns(self->centre);
          i < connection_rows(self->centre) * width; i++)
@@ -176,6 +185,7 @@ static Status start_link(Edge *self, Scope *scope)
         schemas.rows[SIDE_EDGE] = self->result;
         TRY(edge_plan(ctx, scope, &schemas, &plan));
     }
+    TRY(run_at_both(self, scope, "RESET search_path"));
     self->link.tables = plan.tables;
     TRY(random_entropy(ctx, &self->link.tag, sizeof self->link.tag));
     TRY(sync_link_start(&self->link, plan.selection));

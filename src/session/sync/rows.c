@@ -43,6 +43,7 @@ Status synced_table_open(Session *session, const SyncStore *store, const SyncTab
                          .table = (const Table *)table,
                          .privileges = privileges};
     out->versions = versions_open(ctx, store->scope, session->txn, out->table, &session->io);
+    out->has_triggers = catalog_parts(catalog, store->scope, OBJECT_TRIGGER, oid).count > 0;
     out->function = table_layout(out->table->options).conflict_function;
 done:
     return st;
@@ -163,6 +164,8 @@ static Status prepare(SyncedTable *self, SyncedQuery kind)
         put_insert(sql, self);
     else
         put_change(sql, self, kind == SYNCED_UPDATE);
+    if (self->has_triggers && kind <= SYNCED_UPDATE)
+        strbuf_append_c(sql, " RETURNING *");
     TRY(sql_parse(&self->session->ctx, self->scope, strbuf_str(sql), &statements));
     nested_query_init(&self->queries[kind], self->scope, strbuf_str(sql),
                       ((const AstStatement *)statements.items[0])->body);
@@ -205,7 +208,13 @@ Status synced_table_passes(SyncedTable *self, Str key, bool *out)
     TRY(synced_table_parse_key(self, key, &row));
     self->filter_arguments = routine_arguments(NULL, row, self->table->columns_count);
     self->filter_arguments.variables.find = find_key_column;
-    TRY(run(self, SYNCED_FILTER, &self->filter_arguments, &result));
+    st = run(self, SYNCED_FILTER, &self->filter_arguments, &result);
+    if (st == E_UNDEFINED_COLUMN) {
+        error_clear(&self->session->ctx);
+        FAIL(&self->session->ctx, st, "the filter of table \"%s\" can only use its key columns",
+             self->table->object.name.ptr);
+    }
+    TRY(st);
     *out = result.first && result.first->type.oid == OID_BOOL && !result.first->is_null &&
            result.first->boolean;
 done:
@@ -269,6 +278,26 @@ static uint32_t privileges_for(const SyncChange *change)
     return needed ? needed : writing;
 }
 
+static bool is_same_row(const SyncedTable *self, const Datum *a, const Datum *b)
+{
+    StrBuf texts[2] = {0};
+    bool is_same = true;
+
+    for (uint32_t i = 0; is_same && i < self->table->columns_count; i++) {
+        if (self->table->columns[i].generated == GENERATED_STORED)
+            continue;
+        if (!a[i].is_null && !b[i].is_null) {
+            type_output_datum(&texts[0], &a[i], &self->versions->io);
+            type_output_datum(&texts[1], &b[i], &self->versions->io);
+        }
+        is_same = a[i].is_null == b[i].is_null && texts[0].len == texts[1].len;
+    }
+    is_same = is_same && str_equal(strbuf_str(&texts[0]), strbuf_str(&texts[1]));
+    strbuf_free(&texts[0]);
+    strbuf_free(&texts[1]);
+    return is_same;
+}
+
 Status synced_table_apply(SyncedTable *self, const SyncChange *change)
 {
     Status st = OK;
@@ -297,9 +326,9 @@ Status synced_table_apply(SyncedTable *self, const SyncChange *change)
              &arguments, &result);
     session->nested.synced_table = 0;
     *txn_synced_key(session->txn) = STR("");
-    if (st == OK && result.count != 1)
-        FAIL(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "a trigger of table \"%s\" skipped the write",
-             table->name.ptr);
+    if (st == OK && (result.count != 1 || (result.first && !is_same_row(self, row, result.first))))
+        FAIL(&session->ctx, E_INSUFFICIENT_PRIVILEGE,
+             "a trigger of table \"%s\" skipped or changed a synced row", table->name.ptr);
 done:
     return st;
 }

@@ -25,6 +25,7 @@ typedef struct SyncedTable {
     const Table *table;
     const Versions *versions;
     Str function;
+    bool has_triggers;
     uint32_t privileges;
     NestedQuery queries[SYNCED_FILTER + 1];
 } SyncedTable;

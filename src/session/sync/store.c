@@ -164,10 +164,13 @@ static Status change(SyncStore *store, const SyncChange *change)
 {
     Status st = OK;
     SyncedTable *table = table_of(store, &change->item);
+    /* Only the centre reads an edge's hints; no caller may suppress the centre's. */
+    uint64_t tag =
+        store->is_edge && change->tag ? SYNC_TAG_NO_HINT : change->tag % SYNC_TAG_NO_HINT;
     Savepoint savepoint;
 
     nested_savepoint(table->session, &savepoint);
-    TRY(versions_put(table->versions, store->scratch, &change->item, change->tag));
+    TRY(versions_put(table->versions, store->scratch, &change->item, tag));
     TRY(synced_table_apply(table, change));
 done:
     nested_release(table->session, &savepoint, st != OK);
