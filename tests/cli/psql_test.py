@@ -69,7 +69,7 @@ FLAGS = (
     ["-c", "bad", "-c", "select 1"], ["-c", "select 1", "-c", "bad"],
     ["-v", "ON_ERROR_STOP=1", "-c", "bad", "-c", "select 1"], ["-c", r"\bad"],
     ["-f", "script.sql"], ["-f", "-"], ["-v", "ON_ERROR_STOP=1", "-f", "script.sql"],
-    ["-v", "ON_ERROR_STOP=1"], ["-f", "/nonexistent"], ["-1", "-f", "script.sql"],
+    ["-v", "ON_ERROR_STOP=1"], ["-f", "/proc/absent"], ["-1", "-f", "script.sql"],
     ["-1", "-v", "ON_ERROR_STOP=1", "-f", "script.sql"], ["-q", "-f", "script.sql"],
     ["-a", "-f", "script.sql"], ["-e", "-f", "script.sql"], ["-b", "-f", "script.sql"],
     ["--csv", "-c", "select 1 as a, 'x,y' as b"], ["-x", "-c", "select 1 as a"],

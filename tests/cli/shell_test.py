@@ -21,7 +21,7 @@ sys.dont_write_bytecode = True
 from wire import Server, expect, main  # noqa: E402
 
 
-def run(program, *flags, source=b"", code=0, home="/nonexistent", cwd=None, settings=()):
+def run(program, *flags, source=b"", code=0, home="/proc/absent", cwd=None, settings=()):
     """Runs the shell; returns what it writes on standard output and standard error."""
     if isinstance(source, str):
         source = source.encode()

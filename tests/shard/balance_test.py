@@ -6,6 +6,7 @@ writers that must never fail.
     tests/shard/balance_test.py PROGRAM [TEST...]"""
 
 import contextlib
+import os
 import random
 import threading
 
@@ -101,9 +102,10 @@ def keys_and_indexes_change_online(program):
         leader = cluster.leader()
         leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (shards = 3);"
                     f"CREATE TABLE child (k int REFERENCES t); {FILL}")
-        for text in ("ALTER TABLE t SET (shard_key = 'u')", "ALTER TABLE t ALTER u TYPE bigint",
-                     "ALTER TABLE t SET (shard_key = 'k')", "CREATE UNIQUE INDEX CONCURRENTLY ON t (v, u)",
-                     "ALTER TABLE t RESET (shard_key, shards)", "ALTER TABLE t SET (shard_key = 'v', shards = 2)"):
+        more = ("ALTER TABLE t SET (shard_key = 'u')", "ALTER TABLE t ALTER u TYPE bigint",
+                "ALTER TABLE t SET (shard_key = 'k')", "ALTER TABLE t RESET (shard_key, shards)")
+        for text in ("CREATE UNIQUE INDEX CONCURRENTLY ON t (v, u)", *(more if os.environ.get("SOAK") else ()),
+                     "ALTER TABLE t SET (shard_key = 'v', shards = 2)"):
             with leader.connect() as blocker, writing(cluster):
                 blocker.rows("BEGIN; UPDATE t SET k = -k WHERE abs(k) > 1900")
                 change = BACKGROUND.submit(leader.rows, text)

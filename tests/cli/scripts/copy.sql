@@ -25,7 +25,7 @@ x,y
 \.
 select count(*) from c1;
 \copy
-\copy c1 from '/nonexistent'
+\copy c1 from '/proc/absent'
 select 1 \g result
 \! cat result
 select 1 \g | cat

@@ -37,8 +37,8 @@ drop table if exists e1;
 commit;
 \bad
 \pset nope
-\i /nonexistent
-\cd /nonexistent
+\i /proc/absent
+\cd /proc/absent
 \d nope
 \dt nope
 select repeat('x',10) as aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa, repeat('x',10) as aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabb, nocol, repeat('x',10) as aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa;
