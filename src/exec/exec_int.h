@@ -10,7 +10,6 @@
 #define DBASPOT_EXEC_EXEC_INT_H
 
 #include "exec/budget.h"
-#include "exec/exec.h"
 #include "os/thread.h"
 
 #define QUERY_WORKERS_MAX 64
