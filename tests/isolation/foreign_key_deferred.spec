@@ -206,6 +206,12 @@ dbaspot repeatable read
     ac COMMIT
     bc ERROR 40001
     check 1,2 null
+sharded serializable
+    a3 DELETE 1
+    b3 DELETE 1
+    ac COMMIT
+    bc ERROR 40001
+    check 1,2 null
 
 run a3 b3 ar bc
 read committed, repeatable read, serializable

@@ -10,7 +10,7 @@ session a
     a1  SELECT * FROM test WHERE id = 1
     a2  SELECT * FROM test WHERE id = 2
     a3  SELECT * FROM test WHERE value % 5 = 0 ORDER BY id
-    a4  SELECT * FROM test WHERE value % 3 = 0
+    a4  SELECT * FROM test WHERE value % 3 = 0 ORDER BY id
     a5  DELETE FROM test WHERE value = 20
     ac  COMMIT
 session b

@@ -172,3 +172,11 @@ read committed, repeatable read, serializable
     ai INSERT 0 1
     ac COMMIT
     check 31 1
+sharded serializable
+    a5 -1000
+    b1 0
+    b2 INSERT 0 1
+    bc COMMIT
+    ai INSERT 0 1
+    ac ERROR 40001
+    check 31 0

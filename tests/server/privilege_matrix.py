@@ -212,7 +212,7 @@ STATEMENTS = {
         *each("ALTER PUBLICATION pub {}", "ADD TABLE s.t", "SET (publish = 'insert')", "RENAME TO new", "OWNER TO team"),
         "DROP PUBLICATION pub", "CREATE SUBSCRIPTION new CONNECTION '' PUBLICATION p WITH (connect = false)",
         "SELECT pg_create_logical_replication_slot('new', 'pgoutput')", "SELECT pg_replication_slot_advance('x', '0/1')",
-        *each("SELECT pg_logical_slot_{}_binary_changes('x', NULL, NULL)", "get", "peek"),
+        *each("SELECT pg_logical_slot_{}_binary_changes('x', NULL, NULL, 'proto_version', '1')", "get", "peek"),
     ],
     "SET_CONSTRAINTS": ["SET CONSTRAINTS ALL DEFERRED"],
 }

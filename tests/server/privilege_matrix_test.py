@@ -71,7 +71,7 @@ def every_statement_kind_has_a_row(_program):
 
 
 def outcomes_match_postgresql(program):
-    with Postgres() as postgres, Server(program) as server:
+    with Postgres("-c wal_level=logical") as postgres, Server(program) as server:
         expected, actual = outcomes(postgres, STATEMENTS), outcomes(server, STATEMENTS)
     expect("42601" not in expected.values(), "the matrix contains a syntax error")
     for sql, (error, roles) in DIFFERENCES.items():

@@ -114,6 +114,11 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner)
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to change owner of database");
     if (object->kind == OBJECT_SCHEMA)
         TRY(ddl_check_database(d, ACL_CREATE));
+    const Object *database = catalog_by_oid(d->catalog, object->database);
+    if (object->kind == OBJECT_PUBLICATION &&
+        !(acl_privileges(d->catalog, owner->object.oid, database) & ACL_CREATE))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database %.*s",
+             STR_ARGS(database->name));
     if (schema && !catalog_is_temp(d->catalog, object) &&
         !(acl_privileges(d->catalog, owner->object.oid, schema) & ACL_CREATE))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
