@@ -106,11 +106,12 @@ def keys_and_indexes_change_online(program):
                 "ALTER TABLE t SET (shard_key = 'k')", "ALTER TABLE t RESET (shard_key, shards)")
         for text in ("CREATE UNIQUE INDEX CONCURRENTLY ON t (v, u)", *(more if os.environ.get("SOAK") else ()),
                      "ALTER TABLE t SET (shard_key = 'v', shards = 2)"):
-            with leader.connect() as blocker, writing(cluster):
+            with leader.connect() as blocker, leader.connect() as changer, writing(cluster):
+                changer.socket.settimeout(240)
                 blocker.rows("BEGIN; UPDATE t SET k = -k WHERE abs(k) > 1900")
-                change = BACKGROUND.submit(leader.rows, text)
+                change = BACKGROUND.submit(changer.rows, text)
                 wait_for(lambda c=change: c.done() or cluster.rows("SELECT 1 FROM pg_locks WHERE NOT granted AND relation = 't'::regclass"),
-                         "the end of the copy")
+                         "the end of the copy", 240)
                 leader.rows("UPDATE t SET u = -u WHERE k > 1800 AND k <= 1900")  # it would queue behind an offline change
                 blocker.rows("COMMIT")
                 change.result()

@@ -20,7 +20,7 @@
 #define SHORT_ROUND_NS  (20 * NS_PER_MS)
 #define LOCK_ATTEMPT_NS (80 * NS_PER_MS) /* writers queue behind the request for this long */
 #define PAUSE_STEP_NS   (10 * NS_PER_MS)
-enum { ROUNDS_MAX = 30, PAUSE_STEPS = 50 };
+enum { ROUNDS_MAX = 30, LEVEL_ROUNDS_MAX = 4, PAUSE_STEPS = 50 };
 
 typedef struct Online {
     Ddl *d;
@@ -79,16 +79,22 @@ done:
     return st;
 }
 
+/* Rounds over shards or on a busy machine may never be short; then they end once they stop
+ * shrinking. */
 static Status catch_up(Online *online)
 {
     Status st = OK;
+    int64_t best_ns = INT64_MAX;
 
-    for (uint32_t i = 0; i < ROUNDS_MAX; i++) {
+    for (uint32_t i = 0, level = 0; i < ROUNDS_MAX && level < LEVEL_ROUNDS_MAX; i++) {
         int64_t start_ns = clock_mono_ns();
 
         TRY(run_round(online));
-        if (clock_mono_ns() - start_ns < SHORT_ROUND_NS)
+        int64_t round_ns = clock_mono_ns() - start_ns;
+        if (round_ns < SHORT_ROUND_NS)
             break;
+        level = round_ns < best_ns - best_ns / 4 ? 0 : level + 1;
+        best_ns = level ? best_ns : round_ns;
     }
 done:
     return st;
