@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node without publications and slots is left alone. That includes the nodes of sets, whose
-// journals are trimmed by calls from here. See stream_upkeep.h.
+// A node without publications, slots and multi-writer tables is left alone. That includes the nodes
+// of sets, whose journals are trimmed by calls from here. See stream_upkeep.h.
 #include "node/stream_upkeep.h"
 
 #include "base/memory.h"
@@ -113,8 +113,10 @@ static void run(void *arg)
         if (clock_mono_ns() < due_ns)
             continue;
         due_ns = clock_mono_ns() + ROUND_NS;
-        if (keep_journal(&ctx, scope, self) != OK || keep_sync(&ctx, scope, self) != OK)
+        if (keep_journal(&ctx, scope, self) != OK)
             error_clear(&ctx); /* the next round tries again */
+        if (keep_sync(&ctx, scope, self) != OK)
+            error_clear(&ctx);
     }
     edge_stop(self->node->edge);
     workers_stop(self->node->subscriptions);

@@ -98,6 +98,20 @@ def a_stalled_slot_is_lost(program):
             expect_equal([kinds(client, "live", "p", verb) for verb in ("peek", "get", "get")], ["BDDDDC", "BDDDDC", ""])
 
 
+def a_restored_slot_refuses_a_later_consumer(program):
+    with lone_node(program) as node:
+        for text in (SETUP, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", "INSERT INTO t VALUES (1)"):
+            node.rows(text)
+        backup, copy = node.disk / "backup", node.cluster.new()
+        expect_equal(node.cluster.run("backup", node.url, "--to", backup).returncode, 0)
+        node.rows("INSERT INTO t VALUES (2)")
+        later = node.rows("SELECT pg_current_wal_lsn()")[0][0]
+        expect_equal(node.cluster.run("restore", "--from", backup, "--data", copy.data).returncode, 0)
+        with copy.launch().ready().connect(replication="database") as reader:
+            expect_error(reader, START.replace("0/0", later), "55000")
+            expect_equal(kinds(reader, "s", "p"), "BIC")
+
+
 def a_subscription_reports_errors(program):
     with lone_node(program) as source, lone_node(program) as target:
         def await_keys(wanted):
@@ -144,4 +158,5 @@ def a_subscription_reports_errors(program):
 
 if __name__ == "__main__":
     wire.main([replication_connections, resuming_matches_only_a_seen_change, a_follower_serves_consumers,
-               a_stalled_slot_is_lost, a_subscription_reports_errors])
+               a_stalled_slot_is_lost,
+               a_restored_slot_refuses_a_later_consumer, a_subscription_reports_errors])
