@@ -3,6 +3,7 @@
 // From settings to a node that can take part: credentials, addresses, the listener, and the state
 // of the data directory. Runs before the cluster's threads start.
 #include "cluster/cluster_int.h"
+#include "os/kms/kms.h"
 #include "os/random.h"
 
 #include <stdio.h>
@@ -21,11 +22,9 @@ static const char *text_of(const Settings *settings, SettingId id)
 
 RaftLogOptions setup_disk(Scope *scope, const Settings *settings)
 {
-    const char *key_file = text_of(settings, SETTING_ENCRYPTION_KEY_FILE);
-
     return (RaftLogOptions){.files = files_os(),
                             .dir = files_absolute(scope, text_of(settings, SETTING_DATA_DIRECTORY)),
-                            .keys = key_file ? keys_in_file(key_file) : (KeyProvider){0}};
+                            .keys = kms_provider_from_settings(scope, settings)};
 }
 
 // --- the network --------------------------------------------------------------------------------

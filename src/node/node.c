@@ -17,6 +17,7 @@
 #include "node/upgrade.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/kms/kms.h"
 #include "os/sysinfo.h"
 #include "plpgsql/plpgsql.h"
 #include "session/monitor/replication.h"
@@ -71,7 +72,6 @@ static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable 
 
 static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
 {
-    Str key_file = settings_string(node->settings, SETTING_ENCRYPTION_KEY_FILE);
     StorageOptions storage = {
         .dir = node->dir,
         .memory_limit = node_memory_limit(node->settings),
@@ -86,10 +86,9 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
         .retention_us = settings_int(node->settings, SETTING_VERSION_RETENTION) * 1000,
         .read_only = options->read_only,
         .replica = options->replica,
+        .keys = kms_provider_from_settings(node->scope, node->settings),
     };
 
-    if (key_file.len)
-        storage.keys = keys_in_file(str_to_c(node->scope, key_file));
     return storage_open(ctx, &storage, &node->storage);
 }
 

@@ -6,6 +6,7 @@
 
 #include "os/file.h"
 #include "os/random.h"
+#include "os/secret.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,7 +16,7 @@ typedef struct Wrapped {
     uint8_t key[CIPHER_KEY_BYTES];
     uint8_t tag[CIPHER_TAG_BYTES];
 } Wrapped;
-static_assert(sizeof(Wrapped) == 64, "on disk");
+static_assert(sizeof(Wrapped) == KEY_WRAPPED_BYTES, "on disk");
 
 static int digit_of(char c)
 {
@@ -40,45 +41,35 @@ static bool parse_key(Str text, uint8_t out[CIPHER_KEY_BYTES])
     return true;
 }
 
-/* The file's key, as a cipher for one salt. */
-static Status open_file_key(Ctx *ctx, const char *path, const uint8_t salt[CIPHER_SALT_BYTES],
-                            Cipher **out)
+static Status read_file_key(Ctx *ctx, const char *path, uint8_t key[CIPHER_KEY_BYTES])
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "key file");
-    uint8_t key[CIPHER_KEY_BYTES];
     Str text = {0};
 
+    secret_forbid_core_dumps();
     TRY(files_read_all(ctx, scope, files_os(), path, &text));
     if (!parse_key(text, key)) {
         st = error_raise(ctx, E_CONFIG_FILE, "key file \"%s\" does not hold a key", path);
         error_hint(ctx, "A key is 64 hexadecimal digits: openssl rand -hex 32 makes one.");
-        goto done;
     }
-    TRY(cipher_new(ctx, key, salt, out));
 done:
     if (text.len)
         cipher_forget((char *)text.ptr, text.len);
-    cipher_forget(key, sizeof key);
     scope_close(scope);
     return st;
 }
 
 /* A salt is used once, so there is one nonce (SEAL-1). */
-static CipherText key_text(const void *from, void *to)
-{
-    return (CipherText){.pieces = {{from, to, CIPHER_KEY_BYTES}}};
-}
-
-static Status wrap(Ctx *ctx, const void *arg, const uint8_t key[CIPHER_KEY_BYTES], StrBuf *out)
+Status key_wrap(Ctx *ctx, const uint8_t *wrapping, Str label, const uint8_t *key, StrBuf *out)
 {
     Status st = OK;
     Cipher *cipher = NULL;
     Wrapped wrapped;
-    CipherText text = key_text(key, wrapped.key);
+    CipherText text = {.label = label, .pieces = {{key, wrapped.key, CIPHER_KEY_BYTES}}};
 
     TRY(random_entropy(ctx, wrapped.salt, sizeof wrapped.salt));
-    TRY(open_file_key(ctx, arg, wrapped.salt, &cipher));
+    TRY(cipher_new(ctx, wrapping, wrapped.salt, &cipher));
     cipher_seal(cipher, &text, wrapped.tag);
     strbuf_append(out, &wrapped, sizeof wrapped);
 done:
@@ -86,28 +77,57 @@ done:
     return st;
 }
 
-static Status unwrap(Ctx *ctx, const void *arg, Str bytes, uint8_t key[CIPHER_KEY_BYTES])
+Status key_unwrap(Ctx *ctx, const uint8_t *wrapping, Str label, Str bytes, uint8_t *key,
+                  bool *valid)
 {
     Status st = OK;
     Cipher *cipher = NULL;
     Wrapped wrapped;
-    CipherText text = key_text(wrapped.key, key);
+    CipherText text = {.label = label, .pieces = {{wrapped.key, NULL, CIPHER_KEY_BYTES}}};
 
-    if (bytes.len != sizeof wrapped)
-        FAIL(ctx, E_CONFIG_FILE, "the data directory's key was not wrapped by a key file");
+    ASSERT(bytes.len == sizeof wrapped);
     memcpy(&wrapped, bytes.ptr, sizeof wrapped);
-    TRY(open_file_key(ctx, arg, wrapped.salt, &cipher));
-    if (!cipher_open(cipher, &text, wrapped.tag))
-        FAIL(ctx, E_CONFIG_FILE, "the key in file \"%s\" is not the data directory's",
-             (const char *)arg);
+    text.pieces[0].to = key;
+    TRY(cipher_new(ctx, wrapping, wrapped.salt, &cipher));
+    *valid = cipher_open(cipher, &text, wrapped.tag);
 done:
     cipher_free(cipher);
     return st;
 }
 
+static Status wrap(Ctx *ctx, const void *arg, const uint8_t key[CIPHER_KEY_BYTES], StrBuf *out)
+{
+    Status st = OK;
+    uint8_t master[CIPHER_KEY_BYTES];
+
+    TRY(read_file_key(ctx, arg, master));
+    TRY(key_wrap(ctx, master, (Str){0}, key, out));
+done:
+    cipher_forget(master, sizeof master);
+    return st;
+}
+
+static Status unwrap(Ctx *ctx, const void *arg, Str bytes, uint8_t key[CIPHER_KEY_BYTES])
+{
+    Status st = OK;
+    uint8_t master[CIPHER_KEY_BYTES];
+    bool valid = false;
+
+    if (bytes.len != KEY_WRAPPED_BYTES)
+        FAIL(ctx, E_CONFIG_FILE, "the data directory's key was not wrapped by a key file");
+    TRY(read_file_key(ctx, arg, master));
+    TRY(key_unwrap(ctx, master, (Str){0}, bytes, key, &valid));
+    if (!valid)
+        FAIL(ctx, E_CONFIG_FILE, "the key in file \"%s\" is not the data directory's",
+             (const char *)arg);
+done:
+    cipher_forget(master, sizeof master);
+    return st;
+}
+
 KeyProvider keys_in_file(const char *path)
 {
-    return (KeyProvider){wrap, unwrap, path};
+    return (KeyProvider){.wrap = wrap, .unwrap = unwrap, .arg = path};
 }
 
 bool key_file_is_exposed(const char *path)

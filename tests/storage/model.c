@@ -118,7 +118,7 @@ Status try_open(bool read_only)
                               .retention_us = model.seed % 3 ? 0 : RETENTION_US,
                               .read_only = read_only};
     if (model.seed / 2 % 2)
-        options.keys = (KeyProvider){wrap_key, unwrap_key, NULL};
+        options.keys = (KeyProvider){.wrap = wrap_key, .unwrap = unwrap_key};
     Files *files = model.disk ? sim_disk_files(model.disk) : files_os();
 
     atomic_store(&horizon, 0);

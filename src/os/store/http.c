@@ -18,6 +18,8 @@
 #define CONNECT_SECONDS     10L
 #define STALL_SECONDS       30L
 #define BEST_EFFORT_SECONDS 3L
+#define CALL_SECONDS        10L
+#define CALL_ATTEMPTS_MAX   3
 #define RESPONSE_BYTES_MAX  ((size_t)64 << 20)
 
 #define CURL_FUNCTIONS(X) \
@@ -42,6 +44,8 @@ struct HttpClient {
     StrBuf body;
 };
 
+static Once once = ONCE_INIT;
+
 static void load_library(void)
 {
     bool found = true;
@@ -54,7 +58,6 @@ static void load_library(void)
 
 Status http_open(Ctx *ctx, Scope *scope, const char *region, HttpClient **out)
 {
-    static Once once = ONCE_INIT;
     HttpClient *client = *out = scope_new(scope, HttpClient);
 
     client->key_id = host_variable("AWS_ACCESS_KEY_ID");
@@ -175,6 +178,67 @@ Status http_request(Ctx *ctx, HttpClient *client, const HttpRequest *request, Ht
     bool tagged = curl.easy_header(client->handle, "ETag", 0, CURLH_HEADER, -1, &etag) == CURLHE_OK;
     out->etag = str_from(tagged ? etag->value : "");
 done:
+    curl.slist_free_all(headers);
+    return st;
+}
+
+static void configure_call(Ctx *ctx, CURL *handle, const HttpCall *call)
+{
+    curl.easy_setopt(handle, CURLOPT_URL, call->url);
+    curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
+    if (strncmp(call->url, "https:", strlen("https:")) != 0) /* a proxy could read it */
+        curl.easy_setopt(handle, CURLOPT_PROXY, "");
+    curl.easy_setopt(handle, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
+    if (call->ca_file) {
+        curl.easy_setopt(handle, CURLOPT_CAINFO, call->ca_file);
+        curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
+    }
+    curl.easy_setopt(handle, CURLOPT_SSLCERT, call->cert_file);
+    curl.easy_setopt(handle, CURLOPT_SSLKEY, call->key_file);
+    if (call->aws_signature) {
+        curl.easy_setopt(handle, CURLOPT_AWS_SIGV4, call->aws_signature);
+        curl.easy_setopt(handle, CURLOPT_USERNAME, call->aws_key_id);
+        curl.easy_setopt(handle, CURLOPT_PASSWORD, call->aws_secret);
+    }
+    curl.easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
+    curl.easy_setopt(handle, CURLOPT_TIMEOUT, CALL_SECONDS);
+    curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+    curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl.easy_setopt(handle, CURLOPT_XFERINFODATA, ctx);
+    curl.easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
+    curl.easy_setopt(handle, CURLOPT_POSTFIELDS, call->body.ptr);
+}
+
+Status http_call(Ctx *ctx, const HttpCall *call, long *status, StrBuf *body, const char **failure)
+{
+    Status st = OK;
+    struct curl_slist *headers = NULL;
+
+    once_run(&once, load_library);
+    CURL *handle = curl.loaded ? curl.easy_init() : NULL;
+    if (!handle)
+        return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                           "key services need " LIBRARY
+                           " 7.88 or later, which could not be loaded");
+    for (size_t i = 0; i < HTTP_CALL_HEADERS_MAX && call->headers[i]; i++)
+        headers = curl.slist_append(headers, call->headers[i]);
+    configure_call(ctx, handle, call);
+    curl.easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
+    curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, on_body);
+    curl.easy_setopt(handle, CURLOPT_WRITEDATA, body);
+    for (int attempt = 1;; attempt++) {
+        strbuf_clear(body);
+        CURLcode code = curl.easy_perform(handle);
+        curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, status);
+        TRY(ctx_check_cancel(ctx));
+        *failure = code == CURLE_OK ? NULL : curl.easy_strerror(code);
+        bool transient = *failure ? code != CURLE_OPERATION_TIMEDOUT : *status >= 500;
+        if (!transient || attempt == CALL_ATTEMPTS_MAX)
+            break;
+        TRY(host_sleep_until(ctx, clock_mono_ns() + FIRST_BACKOFF_NS * attempt));
+    }
+done:
+    curl.easy_cleanup(handle);
     curl.slist_free_all(headers);
     return st;
 }

@@ -2,6 +2,7 @@
 //
 // HTTP requests signed for S3 (Signature Version 4), with retries, on one persistent connection.
 // Credentials come from the AWS_* environment variables and nowhere else. One thread per client.
+// Also single requests to key services.
 #ifndef DBASPOT_OS_STORE_HTTP_H
 #define DBASPOT_OS_STORE_HTTP_H
 
@@ -28,5 +29,19 @@ typedef struct HttpResponse {
 Status http_open(Ctx *ctx, Scope *scope, const char *region, HttpClient **out);
 /* Retries network errors and the statuses 408, 429 and 5xx. E_IO if no response arrives. */
 Status http_request(Ctx *ctx, HttpClient *client, const HttpRequest *request, HttpResponse *out);
+
+#define HTTP_CALL_HEADERS_MAX 4
+
+/* A POST that carries secrets: TLS 1.3, a connection of its own, and a short timeout. */
+typedef struct HttpCall {
+    const char *url;
+    const char *headers[HTTP_CALL_HEADERS_MAX]; /* "Name: value", or NULL */
+    Str body;
+    const char *ca_file, *cert_file, *key_file;          /* each may be NULL */
+    const char *aws_signature, *aws_key_id, *aws_secret; /* NULL: it is not signed */
+} HttpCall;
+
+/* Retries briefly. *failure is NULL if there was a response, else a static description. */
+Status http_call(Ctx *ctx, const HttpCall *call, long *status, StrBuf *body, const char **failure);
 
 #endif

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Vault's transit engine: vault:https://HOST:PORT/MOUNT/KEY. The token is read for each request, so
+// an agent can renew it. Vault encrypts with the key's newest version and names that version in the
+// ciphertext. See service.h.
+#include "os/host.h"
+#include "os/kms/service.h"
+
+static Status make_url(Ctx *ctx, const KeyUri *uri, const char *action, const char **out)
+{
+    const char *url = str_to_c(uri->scope, uri->path);
+    const char *host = strstr(url, "://");
+    const char *mount = host ? strchr(host + 3, '/') : NULL, *key = strrchr(url, '/');
+
+    if (!mount || key <= mount + 1 || !key[1] || !key_uri_is_word(mount, "/-_."))
+        return key_uri_invalid(ctx, uri, "expected vault:https://HOST:PORT/MOUNT/KEY");
+    *out = scope_printf(uri->scope, "%.*s/v1%.*s/%s%s", (int)(mount - url), url, (int)(key - mount),
+                        mount, action, key);
+    return OK;
+}
+
+static Status post(Ctx *ctx, const KeyUri *uri, const char *action, Str body, const char *field,
+                   Str *out)
+{
+    Status st = OK;
+    const char *token = host_variable("VAULT_TOKEN");
+    const char *token_file = key_uri_option(uri, "token-file");
+    const char *namespace = key_uri_option(uri, "namespace");
+    StrBuf *header = key_service_buffer(uri);
+    HttpCall call = {.body = body, .ca_file = host_variable("VAULT_CACERT")};
+
+    TRY(make_url(ctx, uri, action, &call.url));
+    if (token_file)
+        TRY(key_service_read_secret(ctx, uri, token_file, &token));
+    if (!token || strpbrk(token, "\r\n"))
+        FAIL(ctx, E_CONFIG_FILE, "master key \"%s\" needs the option token-file, or VAULT_TOKEN",
+             uri->text);
+    strbuf_printf(header, "X-Vault-Token: %s", token);
+    call.headers[0] = "Content-Type: application/json";
+    call.headers[1] = strbuf_c(header);
+    if (namespace)
+        call.headers[2] = scope_printf(uri->scope, "X-Vault-Namespace: %s", namespace);
+    TRY(key_service_post(ctx, uri, &call, field, out));
+done:
+    return st;
+}
+
+static Status encrypt_key(Ctx *ctx, const KeyUri *uri, Str plaintext, Str *out)
+{
+    StrBuf *body = key_service_buffer(uri);
+
+    strbuf_append_c(body, "{\"plaintext\":");
+    key_service_append_base64(body, plaintext);
+    strbuf_append_char(body, '}');
+    return post(ctx, uri, "encrypt", strbuf_str(body), "ciphertext", out);
+}
+
+static Status decrypt_key(Ctx *ctx, const KeyUri *uri, Str ciphertext, Str *out)
+{
+    Status st = OK;
+    const char *text = str_to_c(uri->scope, ciphertext);
+    Str encoded;
+
+    if (!key_uri_is_word(text, ":+/="))
+        FAIL(ctx, E_CONFIG_FILE, "the wrapped key is not a ciphertext of Vault");
+    TRY(post(ctx, uri, "decrypt",
+             str_from(scope_printf(uri->scope, "{\"ciphertext\":\"%s\"}", text)), "plaintext",
+             &encoded));
+    TRY(key_service_decode_base64(ctx, uri, encoded, out));
+done:
+    return st;
+}
+
+const KeyService vault_service = {"vault", 1, " token-file namespace ca-file cert-file key-file ",
+                                  encrypt_key, decrypt_key};
