@@ -27,6 +27,22 @@ uint32_t acl_all(ObjectKind kind)
     }
 }
 
+Schema acl_public_schema(Oid database)
+{
+    static const AclItem items[] = {
+        {ROLE_DATABASE_OWNER, ROLE_DATABASE_OWNER, ACL_USAGE | ACL_CREATE, 0},
+        {0, ROLE_DATABASE_OWNER, ACL_USAGE, 0},
+    };
+
+    return (Schema){.object = {.kind = OBJECT_SCHEMA,
+                               .database = database,
+                               .owner = ROLE_DATABASE_OWNER,
+                               .name = STR("public"),
+                               .comment = STR("standard public schema"),
+                               .acl = items,
+                               .acl_count = ARRAY_COUNT(items)}};
+}
+
 uint32_t acl_by_name(Str name)
 {
     if (str_equal_nocase(name, STR("temp")))
@@ -80,6 +96,11 @@ static bool reaches(const Catalog *catalog, Oid from, Oid to, bool inherits, uin
 {
     if (from == to)
         return true;
+    if (to == ROLE_DATABASE_OWNER) {
+        const Object *database = catalog_by_oid(catalog, catalog_database_oid(catalog));
+        return database && database->owner != to &&
+               reaches(catalog, from, database->owner, inherits, depth);
+    }
     const Role *role = depth < DEPTH_MAX ? find_role(catalog, from) : NULL;
     if (role == NULL || (inherits && !role->inherit))
         return false;

@@ -28,6 +28,8 @@ enum {
 
 #define ACL_DEFAULTS_MAX 2
 
+/* The schema `public` of a new database, without its oid. */
+Schema acl_public_schema(Oid database);
 /* All that there are for the kind of object. */
 uint32_t acl_all(ObjectKind kind);
 /* The bit of a privilege's name ("select", any case); 0 if there is none. */

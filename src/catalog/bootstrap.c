@@ -38,10 +38,7 @@ static Status put_all(Ctx *ctx, Catalog *catalog)
                          .object.acl = open,
                          .object.acl_count = ARRAY_COUNT(open)};
     Schema information = {.object.acl = open, .object.acl_count = ARRAY_COUNT(open)};
-    Schema public_schema = {.object.comment = STR("standard public schema"),
-                            .object.database = OID_DATABASE_POSTGRES,
-                            .object.acl = open,
-                            .object.acl_count = ARRAY_COUNT(open)};
+    Schema public_schema = acl_public_schema(OID_DATABASE_POSTGRES);
 
     TRY(put(ctx, catalog, &role.object, OBJECT_ROLE, OID_ROLE_POSTGRES, STR("postgres")));
     TRY(put(ctx, catalog, &template0.object, OBJECT_DATABASE, OID_DATABASE_TEMPLATE0,
@@ -54,7 +51,8 @@ static Status put_all(Ctx *ctx, Catalog *catalog)
             STR("pg_catalog")));
     TRY(put(ctx, catalog, &information.object, OBJECT_SCHEMA, OID_SCHEMA_INFORMATION,
             STR("information_schema")));
-    TRY(put(ctx, catalog, &public_schema.object, OBJECT_SCHEMA, OID_SCHEMA_PUBLIC, STR("public")));
+    public_schema.object.oid = OID_SCHEMA_PUBLIC;
+    TRY(catalog_put(ctx, catalog, &public_schema.object));
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 // printed by the deparser, so names stand as they are, or in double quotes.
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/routine/routine.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
@@ -325,6 +326,16 @@ static void write_extension_types(RowWriter *w, const Catalog *catalog)
     }
 }
 
+/* Membership keeps these out of dumps. A function that only has a name is not in pg_proc. */
+static void write_member_depends(void *arg, const Member *member)
+{
+    const ViewWalk *walk = arg;
+    const Object *extension = catalog_extension(walk->catalog, member->extension);
+
+    if (extension && (member->class != MEMBER_FUNCTION || func_by_oid(member->oid)))
+        write_depend(walk->writer, (Part){member->class, member->oid, 0}, part_of(extension), "e");
+}
+
 static bool write_type_depends(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
@@ -398,6 +409,7 @@ Status view_pg_depend(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     TRY(walk(ctx, writer, catalog, OBJECT_TABLE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_type_depends));
     write_extension_types(writer, catalog);
+    member_each(write_member_depends, &(ViewWalk){ctx, writer, catalog});
     TRY(walk(ctx, writer, catalog, OBJECT_TYPE, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_VIEW, write_column_type_depends));
     TRY(walk(ctx, writer, catalog, OBJECT_ANY_CLASS, write_class_depends));
@@ -500,7 +512,11 @@ const char *text_search_comment(Scope *scope, Oid oid)
                        ? "simple dictionary: just lower case and check for stopword"
                        : scope_printf(scope, "snowball stemmer for %s language", configs[i].name);
     }
-    return oid == OID_DEFAULT_PARSER ? "default word parser" : "";
+    if (oid == OID_TEMPLATE_SIMPLE)
+        return text_search_comment(scope, ts_config_by_oid(TS_CONFIG_SIMPLE)->dictionary_oid);
+    return oid == OID_DEFAULT_PARSER      ? "default word parser"
+           : oid == OID_TEMPLATE_SNOWBALL ? "snowball stemmer"
+                                          : "";
 }
 
 static void write_search_description(RowWriter *w, Oid class, Oid oid)
@@ -526,6 +542,8 @@ static void write_builtin_descriptions(RowWriter *w)
                       STR("PL/pgSQL procedural language"));
     write_description(w, (Part){.class = PG_EXTENSION, .oid = OID_EXTENSION_PLPGSQL},
                       STR("PL/pgSQL procedural language"));
+    write_search_description(w, MEMBER_TEMPLATE, OID_TEMPLATE_SIMPLE);
+    write_search_description(w, MEMBER_TEMPLATE, OID_TEMPLATE_SNOWBALL);
     write_search_description(w, PG_TS_PARSER, OID_DEFAULT_PARSER);
     for (uint32_t i = 0; i < count; i++) {
         write_search_description(w, PG_TS_CONFIG, configs[i].oid);

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
@@ -218,22 +219,36 @@ static bool write_sequence_class(void *arg, const Object *object)
     return true;
 }
 
-static bool write_view_class(void *arg, const Object *object)
+/* Options have no written form if an earlier release set them, or WITH CHECK OPTION. */
+static Str view_options(Scope *scope, const View *view)
 {
-    static const char *const options[] = {"", "check_option=local", "check_option=cascaded"};
-    const View *view = (const View *)object;
-    const char *list = options[view->check_option];
+    static const char *const checks[] = {NULL, "local", "cascaded"};
+    Object all = view->object;
+    const char *list = "";
     Property option;
 
-    for (Str rest = object->properties;
-         !is_foreign_table(object) && property_next(&rest, PROPERTY_OPTION, &option);)
-        list = scope_printf(writer_scope(((ViewWalk *)arg)->writer), "%s%s%s=%s", list,
-                            *list ? "," : "", option.name, option.value);
+    for (Str rest = view->object.properties; property_next(&rest, PROPERTY_OPTION, &option);) {
+        if (!property_get(&all, scope_printf(scope, PROPERTY_WRITTEN "%s", option.name)))
+            property_set(scope, &all, PROPERTY_WRITTEN, option);
+    }
+    property_set(scope, &all, PROPERTY_WRITTEN,
+                 (Property){"check_option", checks[view->check_option]});
+    for (Str rest = all.properties; property_next(&rest, PROPERTY_WRITTEN, &option);)
+        list = scope_printf(scope, "%s%s%s=%s", list, *list ? "," : "", option.name, option.value);
+    return str_from(list);
+}
+
+static bool write_view_class(void *arg, const Object *object)
+{
+    const View *view = (const View *)object;
+    Scope *scope = writer_scope(((ViewWalk *)arg)->writer);
+    bool foreign = is_foreign_table(object);
+
     write_class_row(arg, &(ClassRow){.object = object,
                                      .tuples = -1,
-                                     .kind = is_foreign_table(object) ? 'f' : 'v',
+                                     .kind = foreign ? 'f' : 'v',
                                      .columns = view->columns_count,
-                                     .options = str_from(list)});
+                                     .options = foreign ? STR("") : view_options(scope, view)});
     return true;
 }
 
@@ -440,12 +455,11 @@ static bool write_composite_attributes(void *arg, const Object *object)
     return true;
 }
 
-/* What PostgreSQL calls a column that is an expression: its function, else expr, expr1 … */
-static Str expression_name(RowWriter *w, const Index *index, uint32_t at)
+/* What PostgreSQL calls a column that is an expression: its function, else expr. */
+static Str expression_name(const Index *index, uint32_t at)
 {
     Str sql = index->columns[at].expr_sql;
     size_t length = 0;
-    uint32_t before = 0;
 
     const char *dot = sql.len > 2 && sql.ptr[1] == '#' ? memchr(sql.ptr, '.', sql.len) : NULL;
     if (dot) /* "#oid".routine(...) */
@@ -454,23 +468,18 @@ static Str expression_name(RowWriter *w, const Index *index, uint32_t at)
         length++;
     if (length > 0 && length < sql.len && sql.ptr[length] == '(')
         return (Str){sql.ptr, length};
-    for (uint32_t i = 0; i < at; i++)
-        before += index->columns[i].column == UINT32_MAX;
-    return before ? str_from(scope_printf(writer_scope(w), "expr%u", before)) : STR("expr");
+    return STR("expr");
 }
 
-/* The type that PostgreSQL stores in such an index. */
-static SqlType entry_type(const Index *index, uint32_t at)
+/* The type that PostgreSQL stores in such an index; 0: the column's. */
+static Oid entry_type(const Index *index, uint32_t at)
 {
-    SqlType type = index->columns[at].key.type;
-    const OpClass *opclass = index->method == METHOD_GIN ? index_opclass(index, at) : NULL;
+    const OpClass *opclass = index_opclass(index, at);
+    Oid stored = opclass ? opclass_storage(opclass) : OID_INVALID;
 
-    if (index->method == METHOD_HASH ||
-        (opclass && (strstr(opclass->name, "path") || strstr(opclass->name, "trgm"))))
-        return sql_type(OID_INT4);
-    if (opclass == NULL || opclass->terms == &scalar_terms)
-        return type;
-    return sql_type(type_info(type.oid)->element ? type_info(type.oid)->element : OID_TEXT);
+    if (index->method == METHOD_HASH)
+        return OID_INT4;
+    return stored == OID_ANYELEMENT ? type_info(index->columns[at].key.type.oid)->element : stored;
 }
 
 static bool write_index_attributes(void *arg, const Object *object)
@@ -478,25 +487,24 @@ static bool write_index_attributes(void *arg, const Object *object)
     const ViewWalk *walk = arg;
     const Index *index = (const Index *)object;
     const Table *table = (const Table *)catalog_by_oid(walk->catalog, index->table);
+    uint32_t keys = index->columns_count, count = keys + index->included_count;
+    Str *names = scope_new_array(writer_scope(walk->writer), Str, count + 1);
 
-    for (uint32_t i = 0; i < index->columns_count; i++) {
-        const Column *column = column_by_id(table, index->columns[i].column);
+    for (uint32_t i = 0; i < count; i++) {
+        const Column *column =
+            column_by_id(table, i < keys ? index->columns[i].column : index->included[i - keys]);
+        SqlType type = i < keys ? index->columns[i].key.type : column->type;
+        Oid stored = i < keys ? entry_type(index, i) : OID_INVALID;
+
+        names[i] = index_distinct_name(writer_scope(walk->writer), names, i,
+                                       column ? column->name : expression_name(index, i));
         write_attribute_row(
             walk->writer,
             &(AttributeRow){.relation = object->oid,
-                            .name = column ? column->name : expression_name(walk->writer, index, i),
-                            .type = entry_type(index, i),
-                            .domain = column && index->method == METHOD_BTREE ? column->domain : 0,
+                            .name = names[i],
+                            .type = stored && stored != type.oid ? (SqlType){stored, -1} : type,
+                            .domain = column && !stored ? column->domain : 0,
                             .number = (int)i + 1});
-    }
-    for (uint32_t i = 0; i < index->included_count; i++) {
-        const Column *column = column_by_id(table, index->included[i]);
-
-        write_attribute_row(walk->writer,
-                            &(AttributeRow){.relation = object->oid,
-                                            .name = column->name,
-                                            .type = column->type,
-                                            .number = (int)(index->columns_count + i) + 1});
     }
     return true;
 }

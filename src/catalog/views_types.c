@@ -3,6 +3,7 @@
 // pg_catalog's tables of what is built in: types, functions, operators, access methods. Made from
 // the tables that the engine itself runs on.
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/routine/views.h"
 #include "catalog/types/domain.h"
 #include "catalog/view_int.h"
@@ -152,6 +153,26 @@ void view_write_type(RowWriter *w, const TypeRow *row)
     writer_end(w);
 }
 
+static void write_storage_types(RowWriter *writer, const Catalog *catalog)
+{
+    uint32_t count;
+    const Member *rows = member_rows(&count);
+
+    for (const Member *m = rows; m < rows + count; m++) {
+        if (m->class != MEMBER_TYPE || !view_wants(writer, m->oid, m->name))
+            continue;
+        TypeInfo info = {.oid = m->oid,
+                         .name = m->name,
+                         .category = 'U',
+                         .length = m->length,
+                         .extension = m->extension};
+        const Object *extension = view_type_extension(catalog, &info);
+
+        if (extension || m->extension == NULL)
+            view_write_type(writer, &(TypeRow){m->oid, str_from(m->name), &info, extension});
+    }
+}
+
 Status view_pg_type(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     uint32_t count;
@@ -165,6 +186,7 @@ Status view_pg_type(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
             view_write_type(
                 writer, &(TypeRow){types[i].oid, str_from(types[i].name), &types[i], extension});
     }
+    write_storage_types(writer, catalog);
     return view_user_types(ctx, writer, catalog);
 }
 
@@ -198,6 +220,7 @@ typedef struct ProcRow {
     const Oid *args;
     Oid result;
     double cost;
+    const char *extension;
 } ProcRow;
 
 static void write_proc(RowWriter *w, const ProcRow *p)
@@ -208,6 +231,7 @@ static void write_proc(RowWriter *w, const ProcRow *p)
         args[i] = p->args[i];
     writer_int(w, p->oid);
     writer_c(w, p->name);
+    writer_extension(w, p->extension, "pronamespace", "proowner");
     writer_real(w, p->cost);
     writer_real(w, p->set ? 1000 : 0);
     writer_int(w, p->variadic);
@@ -250,7 +274,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                                       .defaults_count = f->defaults_count,
                                       .args = f->args,
                                       .result = f->result,
-                                      .cost = f->cost});
+                                      .cost = f->cost,
+                                      .extension = f->extension});
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
@@ -293,6 +318,7 @@ Status view_pg_operator(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
         bool equality = strcmp(op->name, "=") == 0;
         writer_int(writer, op->oid);
         writer_c(writer, op->name);
+        writer_extension(writer, op->func->extension, "oprnamespace", "oprowner");
         writer_c(writer, op->left ? "b" : "l");
         writer_bool(writer, equality);
         writer_bool(writer, equality);

@@ -204,14 +204,8 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
         TRY(ddl_copy_database(d, &source->object, &database.object, &copied));
     if (copied)
         return ddl_copy_large_objects(d, source->object.oid, database.object.oid);
-    Schema schema = {.object = ddl_new_object(d, OBJECT_SCHEMA, 0, STR("public"))};
-    schema.object.database = database.object.oid;
-    schema.object.owner = database.object.owner;
-    schema.object.comment = STR("standard public schema");
-    AclItem open[] = {{schema.object.owner, schema.object.owner, ACL_USAGE | ACL_CREATE, 0},
-                      {0, schema.object.owner, ACL_USAGE, 0}};
-    schema.object.acl = open;
-    schema.object.acl_count = ARRAY_COUNT(open);
+    Schema schema = acl_public_schema(database.object.oid);
+    schema.object.oid = catalog_new_oid(d->catalog);
     ddl_permit(d, schema.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &schema.object));
 done:

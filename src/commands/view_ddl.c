@@ -152,19 +152,6 @@ static void mark_sources(Ddl *d, const PlannedStatement *query, SourceList *list
     }
 }
 
-/* The domain of the table's column that a result column shows unchanged; else 0. */
-static Oid result_domain(const Ddl *d, const PlannedStatement *query, uint32_t at)
-{
-    const Object *origin = catalog_by_oid(d->catalog, query->result_tables[at]);
-    const Table *table = origin && origin->kind == OBJECT_TABLE ? (const Table *)origin : NULL;
-
-    for (uint32_t i = 0; table && i < table->columns_count; i++) {
-        if ((int)table->columns[i].id + 1 == query->result_attnums[at])
-            return table->columns[i].domain;
-    }
-    return OID_INVALID;
-}
-
 // --- the view -----------------------------------------------------------------------------------
 
 static Status view_columns(Ddl *d, const AstCreateView *ast, const PlannedStatement *query,
@@ -183,7 +170,7 @@ static Status view_columns(Ddl *d, const AstCreateView *ast, const PlannedStatem
         columns[i] =
             (Column){.id = i,
                      .name = i < ast->columns.count ? ast->columns.items[i] : str_from(from->name),
-                     .domain = result_domain(d, query, i),
+                     .domain = query->result_domains ? query->result_domains[i] : 0,
                      .type = type,
                      .collation = query->result_collations ? query->result_collations[i] : 0,
                      .missing = datum_null(type)};

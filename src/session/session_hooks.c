@@ -8,6 +8,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/external/column_acl.h"
+#include "catalog/external/members.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "catalog/types/domain.h"
@@ -481,6 +482,24 @@ static bool append_system_view(Oid oid, StrBuf *out)
     return true;
 }
 
+/* False unless the value is an extension's function or operator, or an object with only a name. */
+static bool append_member(Session *session, Oid type, Oid oid, StrBuf *out)
+{
+    Member member = member_find(type == OID_REGTYPE                               ? MEMBER_TYPE
+                                : type == OID_REGPROC || type == OID_REGPROCEDURE ? MEMBER_FUNCTION
+                                                                                  : MEMBER_OPERATOR,
+                                oid);
+    BindEnv env;
+
+    if (member.name == NULL || session->catalog == NULL)
+        return false;
+    session_bind_env(session, &env, NULL, 0);
+    sql_append_extension_schema(out, &env, member.extension);
+    if (type == OID_REGTYPE || !session_function_output(type, oid, out))
+        strbuf_append_c(out, member.name);
+    return true;
+}
+
 bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
 {
     Session *session = arg;
@@ -492,6 +511,8 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
     }
     if (type_is_user(type))
         return session_enum_output(session, type, value, out);
+    if ((type == OID_REGTYPE || names_code(type)) && append_member(session, type, (Oid)value, out))
+        return true;
     if (type == OID_REGTYPE) {
         BindEnv env;
         object = session->catalog

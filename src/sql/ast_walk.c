@@ -61,6 +61,13 @@ static const Child children[AST_KIND_COUNT][CHILDREN_MAX + 1] = {
                     CHILD(AstSelect, group), CHILD(AstSelect, having), CHILD(AstSelect, windows),
                     CHILD(AstSelect, values), CHILD(AstSelect, args), CHILD(AstSelect, order),
                     CHILD(AstSelect, limit), CHILD(AstSelect, offset)},
+    [AST_INSERT] = {CHILD(AstInsert, with), CHILD(AstInsert, source), CHILD(AstInsert, on_conflict),
+                    CHILD(AstInsert, returning)},
+    [AST_ON_CONFLICT] = {CHILD(AstOnConflict, set), CHILD(AstOnConflict, where)},
+    [AST_UPDATE] = {CHILD(AstUpdate, with), CHILD(AstUpdate, set), CHILD(AstUpdate, from),
+                    CHILD(AstUpdate, where), CHILD(AstUpdate, returning)},
+    [AST_DELETE] = {CHILD(AstDelete, with), CHILD(AstDelete, from), CHILD(AstDelete, where),
+                    CHILD(AstDelete, returning)},
 };
 
 void ast_walk(AstNode **node, AstVisitor visit, void *arg)

@@ -10,7 +10,7 @@
 /* Gets each node that is not NULL. Returns whether to descend into *node. */
 typedef bool (*AstVisitor)(void *arg, AstNode **node);
 
-/* Covers SELECT and all expressions; other statements are leaves. */
+/* Covers SELECT, INSERT, UPDATE, DELETE and all expressions; other statements are leaves. */
 void ast_walk(AstNode **node, AstVisitor visit, void *arg);
 
 /* True for a quoted literal. */

@@ -355,11 +355,14 @@ static void deparse_locking(StrBuf *buf, const AstLocking *locking)
     strbuf_append_c(buf, waits[locking->wait]);
 }
 
+static void deparse_infer_key(StrBuf *buf, const AstNode *node);
+
 void sql_deparse_item(StrBuf *buf, const AstNode *item)
 {
     switch (item->kind) {
     case AST_GROUPING_SET: deparse_group_item(buf, item); break;
     case AST_CTE: deparse_cte(buf, item); break;
+    case AST_INDEX_KEY: deparse_infer_key(buf, item); break;
     case AST_WINDOW_DEF: deparse_window_item(buf, item); break;
     case AST_VALUES_ROW: deparse_values_row(buf, item); break;
     case AST_LOCKING: deparse_locking(buf, (const AstLocking *)item); break;

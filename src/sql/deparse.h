@@ -14,7 +14,7 @@ void sql_deparse_expr(StrBuf *buf, const AstNode *expr);
 void sql_deparse_query(StrBuf *buf, const AstNode *query);
 /* A SELECT as pg_get_viewdef lays it out: a line for each clause and target, a semicolon last. */
 void sql_deparse_view(StrBuf *buf, const AstNode *query);
-/* One item of WITH, FROM, GROUP BY, WINDOW or VALUES, or a locking clause. */
+/* One item of WITH, FROM, GROUP BY, WINDOW, VALUES or ON CONFLICT, or a locking clause. */
 void sql_deparse_item(StrBuf *buf, const AstNode *item);
 /* A type as PostgreSQL's format_type prints it: "character varying(10)[]". */
 void sql_deparse_type(StrBuf *buf, const AstTypeName *type);

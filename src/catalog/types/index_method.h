@@ -47,4 +47,18 @@ static inline bool index_is_checked_later(const Index *index)
     return index->exclusion || index->deferrable;
 }
 
+/* The name of an index's next column: a, a1, a2 if the `count` earlier ones have taken it. */
+static inline Str index_distinct_name(Scope *scope, const Str *earlier, uint32_t count, Str wanted)
+{
+    Str name = wanted;
+
+    for (uint32_t number = 1, i = 0; i < count;) {
+        if (!str_equal(earlier[i++], name))
+            continue;
+        name = str_from(scope_printf(scope, "%.*s%u", (int)wanted.len, wanted.ptr, number++));
+        i = 0;
+    }
+    return name;
+}
+
 #endif

@@ -7,7 +7,10 @@
 
 #include "catalog/catalog.h"
 
-#define OID_DEFAULT_PARSER 3722
+#define OID_DEFAULT_PARSER    3722
+#define OID_TEMPLATE_SIMPLE   3727
+#define OID_TEMPLATE_SNOWBALL 9740
+#define OID_TEMPLATE_UNACCENT 9741
 
 /* Empty for any other oid. */
 const char *text_search_comment(Scope *scope, Oid oid);

@@ -3,6 +3,7 @@
 // pg_am, pg_opclass and pg_opfamily, from the tables of func/index/opclass.h.
 // Columns in the order of system_views.def.
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/view_int.h"
 #include "func/index/opclass.h"
 
@@ -36,10 +37,13 @@ static Status write_classes(RowWriter *writer, const Catalog *catalog, bool fami
         writer_int(writer, families ? c->family : c->oid);
         writer_int(writer, index_methods[c->method].oid);
         writer_c(writer, families ? c->family_name : c->name);
+        writer_extension(writer, c->extension, families ? "opfnamespace" : "opcnamespace",
+                         families ? "opfowner" : "opcowner");
         if (!families) {
             writer_int(writer, c->family);
             writer_int(writer, c->type);
             writer_bool(writer, c->is_default);
+            writer_int(writer_override(writer, "opckeytype"), opclass_storage(c));
         }
         writer_end(writer);
     }

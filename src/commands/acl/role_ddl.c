@@ -41,6 +41,9 @@ static Status add_member(Ddl *d, const Role *of, Oid member_oid, bool admin)
     Membership *known = NULL;
 
     TRY(check_may_grant(d, of));
+    if (of->object.oid == ROLE_DATABASE_OWNER)
+        FAIL(d->ctx, E_INVALID_GRANT_OPERATION,
+             "role \"pg_database_owner\" cannot have explicit members");
     ddl_permit(d, member_oid);
     if (acl_belongs_to(d->catalog, of->object.oid, member_oid))
         FAIL(d->ctx, E_INVALID_GRANT_OPERATION, "role \"%.*s\" is a member of role \"%.*s\"",

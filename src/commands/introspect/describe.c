@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
@@ -323,7 +324,7 @@ static void append_domain_check(Describe *call, const UserType *domain, Str sql)
 {
     size_t start = call->out.len;
     bool in_word = false;
-    Column value = {.name = STR("value"), .type = domain->base};
+    Column value = {.name = STR("value"), .type = domain->base, .domain = domain->base_domain};
 
     call->table = &(Table){.columns = &value, .columns_count = 1};
     append_expr(call, sql);
@@ -580,6 +581,33 @@ static Status describe_column(Describe *call)
     return OK;
 }
 
+static void describe_member(Describe *call, MemberClass class, Oid oid)
+{
+    Member member = member_find(class, oid);
+    const TypeIoContext *io = call->env->io;
+
+    if (class == MEMBER_TYPE || class == MEMBER_FUNCTION || class == MEMBER_OPERATOR) {
+        strbuf_append_c(&call->out, class == MEMBER_TYPE       ? "type "
+                                    : class == MEMBER_FUNCTION ? "function "
+                                                               : "operator ");
+        call->found = io->reg_output(io->reg_arg,
+                                     class == MEMBER_TYPE       ? OID_REGTYPE
+                                     : class == MEMBER_FUNCTION ? OID_REGPROCEDURE
+                                                                : OID_REGOPERATOR,
+                                     oid, &call->out);
+    } else if (member.name) {
+        call->found = true;
+        strbuf_append_c(&call->out, class == MEMBER_OPCLASS    ? "operator class "
+                                    : class == MEMBER_OPFAMILY ? "operator family "
+                                    : class == MEMBER_TEMPLATE ? "text search template "
+                                                               : "text search dictionary ");
+        sql_append_extension_schema(&call->out, call->env, member.extension);
+        strbuf_append_c(&call->out, member.name);
+        if (member.method)
+            strbuf_printf(&call->out, " for access method %s", member.method);
+    }
+}
+
 static Status describe_any(Describe *call)
 {
     const Object *object = catalog_by_oid(call->catalog, (Oid)arg_number(call, 1));
@@ -588,6 +616,8 @@ static Status describe_any(Describe *call)
         call->found = true;
         strbuf_printf(&call->out, "%s ", ddl_kind_words(object->kind));
         ddl_append_name(&call->out, call->env, object);
+    } else if (arg_number(call, 1) != OID_INVALID) {
+        describe_member(call, (MemberClass)arg_number(call, 0), (Oid)arg_number(call, 1));
     }
     return OK;
 }

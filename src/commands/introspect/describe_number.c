@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
+#include "catalog/external/members.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "catalog/types/row_type.h"
@@ -80,6 +81,19 @@ static Status table_is_visible(Measure *m)
     return OK;
 }
 
+/* Leaves the answer as it is for an object that member_find does not know. */
+static void give_member_visibility(Measure *m, MemberClass class)
+{
+    Member member = member_find(class, arg_oid(m, 0));
+    StrBuf schema = {0};
+
+    if (member.name == NULL)
+        return;
+    sql_append_extension_schema(&schema, m->env, member.extension);
+    give(m, schema.len == 0);
+    strbuf_free(&schema);
+}
+
 static Status type_is_visible(Measure *m)
 {
     const TypeInfo *info = type_info(arg_oid(m, 0));
@@ -91,6 +105,7 @@ static Status type_is_visible(Measure *m)
         give(m, ddl_is_visible(m->env, type));
     else if (info && !type_is_user(info->oid))
         give(m, 1);
+    give_member_visibility(m, MEMBER_TYPE);
     return OK;
 }
 
@@ -107,6 +122,7 @@ static Status function_is_visible(Measure *m)
     give_visibility(m, OBJECT_ROUTINE);
     if (describe_is_function(arg_oid(m, 0)))
         give(m, 1);
+    give_member_visibility(m, MEMBER_FUNCTION);
     return OK;
 }
 
@@ -115,13 +131,18 @@ static Status operator_is_visible(Measure *m)
     give_visibility(m, OBJECT_OPERATOR);
     if (operator_by_oid(arg_oid(m, 0)))
         give(m, 1);
+    give_member_visibility(m, MEMBER_OPERATOR);
     return OK;
 }
 
-/* All of them are in pg_catalog, which is always searched. */
+/* Those that are not in an extension are in pg_catalog, which is always searched. */
 static Status is_visible(Measure *m)
 {
     give(m, 1);
+    give_member_visibility(m, strstr(m->what, "opclass")    ? MEMBER_OPCLASS
+                              : strstr(m->what, "opfamily") ? MEMBER_OPFAMILY
+                              : strstr(m->what, "template") ? MEMBER_TEMPLATE
+                                                            : MEMBER_DICTIONARY);
     return OK;
 }
 
@@ -386,7 +407,7 @@ static const struct {
     {"pg_ts_config_is_visible", is_visible},
     {"pg_ts_dict_is_visible", is_visible},
     {"pg_ts_parser_is_visible", is_visible},
-    {"pg_ts_template_is_visible", unknown},
+    {"pg_ts_template_is_visible", is_visible},
     {"pg_relation_size", fork_size},
     {"pg_table_size", relation_size},
     {"pg_total_relation_size", total_size},

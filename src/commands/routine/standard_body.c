@@ -60,18 +60,46 @@ done:
     return st;
 }
 
-/* A RETURN body in PostgreSQL's layout; any other as it was written. */
-static Str show_return(const BindEnv *reader, Scope *scope, const Routine *routine)
+/* A body with a MERGE stays as it was written. */
+static Str show_atomic(const BindEnv *env, Scope *scope, const Routine *routine)
+{
+    StrBuf *out = scope_new(scope, StrBuf);
+    AstList body;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    bool known = routine_parse_body(&ctx, scope, routine, &(Str){0}, &body) == OK;
+
+    ctx_free(&ctx);
+    strbuf_init_in(out, scope);
+    strbuf_append_c(out, "BEGIN ATOMIC\n");
+    for (uint32_t i = 0; known && i < body.count; i++) {
+        known = stored_is_statement(body.items[i]);
+        if (known) {
+            strbuf_append_str(out, show_statement(scope, env, body.items[i]));
+            strbuf_append_c(out, ";\n");
+        }
+    }
+    strbuf_append_c(out, "END");
+    return known ? str_from(strbuf_c(out)) : routine->body;
+}
+
+/* The body in PostgreSQL's layout. Its names are already qualified for the reader. */
+static Str show_body(const BindEnv *reader, Scope *scope, const Routine *routine)
 {
     Lexer lexer = {.text = routine->body};
     VariableRefs refs = {0};
     BindEnv env = *reader;
 
-    if (routine->body_path_count == 0 || !token_is(lexer_next(&lexer), "return"))
+    if (routine->body_path_count == 0)
         return routine->body;
     Arguments args =
         routine_null_arguments(scope, routine_plain_call(reader->catalog, scope, routine));
     routine_use_variables(&env, &args.variables, &refs);
+    env.search_path = reader->search_path;
+    env.search_path_count = reader->search_path_count;
+    if (!token_is(lexer_next(&lexer), "return"))
+        return show_atomic(&env, scope, routine);
     Str value = str_trim(str_make(routine->body.ptr + lexer.at, routine->body.len - lexer.at));
     value = show_expr(scope, &env, &(Table){0}, str_copy(scope, value), false);
     return str_from(scope_printf(scope, "RETURN %.*s", STR_ARGS(value)));
@@ -101,7 +129,7 @@ Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
                                            strbuf_c(&name), shown.body.ptr + at));
         strbuf_free(&name);
     }
-    return show_return(env, scope, &shown);
+    return show_body(env, scope, &shown);
 }
 
 void ddl_depend_on_calls(Ddl *d, Routine *routine)

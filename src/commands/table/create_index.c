@@ -46,22 +46,6 @@ done:
     return st;
 }
 
-/* expr, expr1, expr2: parts of a chosen name differ. */
-static Str distinct_part(Ddl *d, const IndexSpec *spec, uint32_t count, Str part)
-{
-    Str name = part;
-
-    for (uint32_t number = 1, i = 0; i < count;) {
-        if (!str_equal(spec->name_parts[i], name)) {
-            i++;
-            continue;
-        }
-        name = str_from(scope_printf(d->scope, "%.*s%u", STR_ARGS(part), number++));
-        i = 0;
-    }
-    return name;
-}
-
 static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexSpec *spec)
 {
     Status st = OK;
@@ -85,7 +69,7 @@ static Status add_key(Ddl *d, const Table *table, const AstIndexKey *key, IndexS
     column->key.descending = key->order == AST_SORT_DESC;
     column->key.nulls_first =
         key->nulls == AST_NULLS_DEFAULT ? column->key.descending : key->nulls == AST_NULLS_FIRST;
-    spec->name_parts[spec->columns_count] = distinct_part(d, spec, spec->columns_count, part);
+    spec->name_parts[spec->columns_count] = part;
     spec->columns_count++;
 done:
     return st;

@@ -34,6 +34,9 @@ static Status add_columns(Ddl *d, const AstCreateTableAs *ast, const PlannedStat
                          .type = type,
                          .collation = query->result_collations ? query->result_collations[i] : 0,
                          .missing = datum_null(type)};
+        /* A table keeps the base type: since 0.1.0 it has accepted values outside the domain. */
+        if (ast->materialized_view && query->result_domains)
+            column.domain = query->result_domains[i];
         if (type_info(type.oid)->category == 'P')
             FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
                  STR_ARGS(column.name), ddl_type_name(d, type));

@@ -5,6 +5,7 @@
 // ALTER TABLE share these. One thread.
 #include "catalog/incremental/incremental.h"
 #include "catalog/table_layout.h"
+#include "catalog/types/index_method.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
 #include "commands/table/index_method.h"
@@ -533,11 +534,17 @@ Str ddl_index_name(Ddl *d, const Table *table, const IndexSpec *spec)
         return spec->name;
     if (!spec->primary) {
         StrBuf joined;
+        uint32_t keys = spec->columns_count, count = keys + spec->included_count;
+        Str *names = scope_new_array(d->scope, Str, count + 1);
         strbuf_init(&joined);
-        for (uint32_t i = 0; i < spec->columns_count && joined.len < NAME_BYTES_MAX; i++) {
+        for (uint32_t i = 0; i < count && joined.len < NAME_BYTES_MAX; i++) {
+            names[i] = index_distinct_name(
+                d->scope, names, i,
+                i < keys ? spec->name_parts[i]
+                         : table->columns[ddl_column_by_id(table, spec->included[i - keys])].name);
             if (i > 0)
                 strbuf_append_char(&joined, '_');
-            strbuf_append_str(&joined, spec->name_parts[i]);
+            strbuf_append_str(&joined, names[i]);
         }
         parts.name2 = str_copy(d->scope, strbuf_str(&joined));
         strbuf_free(&joined);

@@ -85,7 +85,7 @@ done:
     return st;
 }
 
-/* The public schema belongs to the owner of its database. */
+/* In a database of an earlier release, the public schema belongs to the database's owner. */
 static void hand_over(Object *schema, Oid owner)
 {
     for (uint32_t i = 0; i < schema->acl_count; i++) {

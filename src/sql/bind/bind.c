@@ -185,6 +185,10 @@ static void fill_results(Binder *b, const BoundQuery *query, PlannedStatement *o
             (PlanColumn){.id = column->id, .type = type, .name = bind_c(b, column->name)};
         out->result_tables[i] = info->table;
         out->result_attnums[i] = info->attnum;
+        if (info->domain && out->result_domains == NULL)
+            out->result_domains = scope_new_array(b->scope, Oid, count);
+        if (info->domain)
+            out->result_domains[i] = info->domain;
         if (b->collated && catalog_collation(b->env->catalog, info->collation))
             out->result_collations[i] = info->collation;
     }

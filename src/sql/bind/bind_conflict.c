@@ -143,7 +143,8 @@ static Status infer_index(Binder *b, const AstOnConflict *ast, Inference *in, co
         if (keys && predicate)
             *out = index;
     }
-    if (*out == NULL)
+    /* A dump creates routines before the keys that their bodies need. */
+    if (*out == NULL && !(b->env->defines && b->env->variables))
         BIND_FAIL(b, -1, E_INVALID_COLUMN_REFERENCE,
                   "there is no unique or exclusion constraint matching the ON CONFLICT "
                   "specification");

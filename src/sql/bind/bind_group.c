@@ -6,6 +6,7 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
 {
@@ -63,8 +64,10 @@ static void add_group(Binder *b, Grouping *grouping, Expr *expr)
     bool own = expr->kind == EXPR_COLUMN && grouping->sets.count == 0 &&
                bind_column_info(b, expr->column.id)->level == grouping->level;
     ColumnId id = own ? expr->column.id : bind_new_column(b, grouping->level);
-    if (!own)
+    if (!own) {
         bind_set_collation(b, id, bind_collation_of(b, expr));
+        bind_column_info(b, id)->domain = bind_domain_of(b, expr);
+    }
 
     if (!own)
         bind_column_info(b, id)->computed = true;

@@ -58,6 +58,7 @@ typedef struct ColumnInfo {
     bool computed; /* an aggregate's or set-returning function's result: not subject to grouping */
     const Expr *source; /* what computes it, for bind_row_shape; may be NULL */
     Oid collation;
+    Oid domain;                /* types/bind_domain_of.h */
     const struct Access *read; /* what any reference to it needs; may be NULL */
 } ColumnInfo;
 

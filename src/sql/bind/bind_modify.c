@@ -100,6 +100,7 @@ RangeItem *bind_row_item(Binder *b, Level *level, const Table *table, Str name, 
         info->level = level;
         info->table = table->object.oid;
         info->attnum = (int16_t)(column->id + 1);
+        info->domain = column->domain;
         bind_set_collation(b, ids[i], column->collation);
         item->columns[i].name = column->name;
         item->columns[i].expr =
@@ -227,7 +228,8 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     for (uint32_t i = 0; i < table->indexes_count; i++)
         TRY(bind_index_exprs(b, level, modify, i));
     CheckList checks = {0};
-    for (uint32_t i = 0; checked && i < table->columns_count; i++)
+    /* An outer join can put NULL into a materialized view's column of a NOT NULL domain. */
+    for (uint32_t i = 0; checked && !table->definition && i < table->columns_count; i++)
         TRY(bind_domain_checks(b, table->columns[i].domain, level->items.data[0]->columns[i].expr,
                                &checks));
     for (uint32_t i = 0; checked && i < table->checks_count; i++) {

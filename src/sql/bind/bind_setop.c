@@ -183,7 +183,10 @@ static Status combine(Binder *b, Level *level, const AstSelect *ast, BoundQuery 
         Oid collation = bind_merge_collations(
             bind_collation_of(b, expr_column(b->scope, column->id, types[i], NULL)),
             bind_collation_of(b, expr_column(b->scope, right->columns[i].id, types[i], NULL)));
+        Oid domain = bind_column_info(b, column->id)->domain;
         column->id = bind_new_column(b, level);
+        if (domain == bind_column_info(b, right->columns[i].id)->domain)
+            bind_column_info(b, column->id)->domain = domain;
         bind_set_collation(b, column->id, collation);
         column->declared = column->declared && right->columns[i].declared;
         column->type = types[i];

@@ -5,6 +5,7 @@
 #include "sql/bind/bind_stored.h"
 
 #include "base/settings.h"
+#include "sql/bind/types/bind_domain_of.h"
 #include "sql/stored/trace.h"
 #include "types/datetime.h"
 
@@ -215,7 +216,7 @@ void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr)
         return;
     NodeTrace *entry = scope_new(b->scope, NodeTrace);
 
-    *entry = (NodeTrace){.expr = expr, .type = expr->type.oid};
+    *entry = (NodeTrace){.expr = expr, .type = expr->type.oid, .domain = bind_domain_of(b, expr)};
     u64map_put(trace->nodes, (uintptr_t)node, entry);
     u64map_put(trace->nodes, (uintptr_t)expr, entry);
 }
@@ -227,6 +228,12 @@ void bind_trace_coercion(Binder *b, const Expr *expr, Oid target)
 
     if (entry && entry->coerced == OID_INVALID)
         entry->coerced = target;
+}
+
+void bind_trace_argument(Binder *b, const Expr *expr, Oid declared)
+{
+    if (trace_of(b) && expr && (declared == OID_ANYELEMENT || declared == OID_ANYNONARRAY))
+        bind_trace_coercion(b, expr, bind_domain_of(b, expr));
 }
 
 void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,

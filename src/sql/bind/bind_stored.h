@@ -17,6 +17,8 @@ void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32
 void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common);
 void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr);
 void bind_trace_coercion(Binder *b, const Expr *expr, Oid target);
+/* Before an argument is coerced: a parameter such as anyelement takes a domain as it is. */
+void bind_trace_argument(Binder *b, const Expr *expr, Oid declared);
 void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,
                        const RangeColumn *column, int32_t location);
 void bind_trace_primary_key(Binder *b, const Table *table);

@@ -169,6 +169,7 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
         ColumnInfo *info = bind_column_info(b, id);
         info->table = table->object.oid;
         info->attnum = (int16_t)(column->id + 1);
+        info->domain = column->domain;
         bind_set_collation(b, id, column->collation);
         column_at[i] = i;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, column->name)};
@@ -185,6 +186,8 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
     plan->scan.table = table;
     plan->scan.alias = bind_c(b, alias);
     plan->scan.column_at = column_at;
+    const Object *schema = catalog_by_oid(b->env->catalog, table->object.schema);
+    item->schema = schema ? schema->name : (Str){0}; /* until it gets an alias */
     item->table = table;
     item->table_name = table->object.name;
     item->scan = plan;
@@ -201,10 +204,8 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     if (bind_partitions(b, level, item, ast) != OK)
         return b->ctx->error.status;
     *out = item->scan;
-    if (ast->alias == NULL) {
-        const Object *schema = catalog_by_oid(b->env->catalog, table->object.schema);
-        item->schema = schema ? schema->name : (Str){0};
-    }
+    if (ast->alias)
+        item->schema = (Str){0};
     bind_apply_source(b, &ast->name, table->columns, item);
     bind_need_scan(b, item);
     if (table->definition && !table->definition->populated && !b->env->defines) {
@@ -377,6 +378,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         ColumnInfo *info = bind_column_info(b, query.columns[i].id);
         *info = (ColumnInfo){.level = level,
                              .table = view->object.oid,
+                             .domain = view->columns[i].domain,
                              .collation = info->source ? bind_collation_of(b, info->source)
                                                        : info->collation,
                              .attnum = (int16_t)(view->columns[i].id + 1)};

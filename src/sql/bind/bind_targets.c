@@ -7,6 +7,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
 {
@@ -140,11 +141,15 @@ static ColumnId target_id(Binder *b, Level *level, const Plan *child, const Plan
 {
     bool column = expr->kind == EXPR_COLUMN;
 
-    if (column && has_id(child->columns, child->columns_count, expr->column.id) &&
+    if (column &&
+        (!expr->domain ||
+         bind_domain_of(b, expr) == bind_column_info(b, expr->column.id)->domain) &&
+        has_id(child->columns, child->columns_count, expr->column.id) &&
         !has_id(project->columns, at, expr->column.id))
         return expr->column.id;
     ColumnId id = bind_new_column(b, level);
     bind_column_info(b, id)->source = bind_row_shape(b, expr);
+    bind_column_info(b, id)->domain = bind_domain_of(b, expr);
     bind_set_collation(b, id, bind_collation_of(b, expr));
     if (column) {
         const ColumnInfo origin = *bind_column_info(b, expr->column.id);

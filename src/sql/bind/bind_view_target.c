@@ -302,6 +302,7 @@ Status bind_view_rows(Binder *b, const ViewTarget *t, Level *level, const AstTab
 
     base->rel_visible = base->cols_visible = false;
     TRY(bind_view_columns(b, t, level, base, t->view->object.name, &where, &item));
+    item->schema = catalog_by_oid(b->env->catalog, t->view->object.schema)->name;
     TRY(bind_apply_alias(b, item, ref->alias, ref->node.location));
     bool has_barrier = false;
     for (const ViewTarget *at = t; at; at = at->inner)

@@ -59,6 +59,7 @@ Status bind_cte_ref(Binder *b, Level *level, Cte *cte, const AstTableRef *ast, P
         bind_column_info(b, id)->attnum = origin.attnum;
         bind_column_info(b, id)->source = origin.source;
         bind_column_info(b, id)->collation = origin.collation;
+        bind_column_info(b, id)->domain = origin.domain;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, cte->names[i])};
         item->columns[i].name = cte->names[i];
         item->columns[i].skips_star = i >= cte->columns_count - cte->added_count;

@@ -60,6 +60,7 @@ struct Expr {
     int32_t location; /* byte offset in the statement, -1 unknown */
     uint32_t args_count;
     bool is_cast; /* a constant that was cast explicitly: its typmod goes to the client */
+    Oid domain;   /* only for bind_domain_of */
     Expr **args;
     union {
         Datum constant; /* CONST */

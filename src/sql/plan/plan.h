@@ -234,6 +234,7 @@ typedef struct PlannedStatement {
     PlanColumn *result_columns;    /* types as reported (typmod -1 where PostgreSQL says -1) */
     Oid *result_tables;            /* origin table oid and attnum, 0 if none */
     int16_t *result_attnums;
+    Oid *result_domains;    /* 0: none; NULL if no column has one */
     Oid *result_collations; /* 0: the default; NULL if there is no ICU collation */
     uint32_t params_count;
     SqlType *params;

@@ -121,12 +121,18 @@ done:
     return st;
 }
 
+bool stored_is_statement(const AstNode *node)
+{
+    return ast_is(node, AST_SELECT) || ast_is(node, AST_INSERT) || ast_is(node, AST_UPDATE) ||
+           ast_is(node, AST_DELETE);
+}
+
 Str stored_text(Scope *scope, const AstNode *node)
 {
     StrBuf buf;
 
     strbuf_init(&buf);
-    (ast_is(node, AST_SELECT) ? sql_deparse_query : sql_deparse_expr)(&buf, node);
+    (stored_is_statement(node) ? sql_deparse_query : sql_deparse_expr)(&buf, node);
     Str text = str_copy(scope, strbuf_str(&buf));
     strbuf_free(&buf);
     return text;

@@ -4,7 +4,10 @@
 // operators behind LIKE, BETWEEN and IN. A result that does not bind again is discarded.
 #include "sql/stored/show.h"
 
+#include "catalog/external/external.h"
+#include "sql/ast_routine.h"
 #include "sql/ast_walk.h"
+#include "sql/bind/routine/routine.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/trace.h"
 
@@ -15,8 +18,20 @@ typedef struct Show {
     BindTrace trace;
     const Table *table;
     bool is_query;
+    bool is_body;     /* a statement of a routine, which is stored as written */
+    bool sees_tables; /* at the node being visited */
     AstNode *parent;
+    Oid case_domain; /* of the innermost CASE */
+    const AstName *target_name;
+    const Object *target; /* of an INSERT */
 } Show;
+
+static NodeTrace traced(const Show *s, const AstNode *node)
+{
+    const NodeTrace *entry = node ? u64map_get(s->trace.nodes, (uintptr_t)node) : NULL;
+
+    return entry ? *entry : (NodeTrace){0};
+}
 
 static AstNode *make_op(Show *s, const char *name, AstNode *left, AstNode *right)
 {
@@ -28,9 +43,10 @@ static AstNode *make_op(Show *s, const char *name, AstNode *left, AstNode *right
     return &op->node;
 }
 
-static bool find_between(void *found, AstNode **node)
+/* Nodes that repeat their operand when they are expanded. */
+static bool find_repeating(void *found, AstNode **node)
 {
-    *(bool *)found |= (*node)->kind == AST_BETWEEN;
+    *(bool *)found |= (*node)->kind == AST_BETWEEN || (*node)->kind == AST_IN_LIST;
     return true;
 }
 
@@ -38,7 +54,7 @@ static AstNode *expand_between(Show *s, AstBetween *between)
 {
     bool nested = false; /* each level would double the text */
 
-    ast_walk(&between->arg, find_between, &nested);
+    ast_walk(&between->arg, find_repeating, &nested);
     if (between->symmetric || nested)
         return &between->node;
     AstBoolExpr *both = ast_new(s->scope, AST_BOOL_EXPR, AstBoolExpr, -1);
@@ -66,28 +82,57 @@ static bool find_column(void *found, AstNode **node)
     return true;
 }
 
-/* PostgreSQL makes an array only of two or more constants. */
-static bool is_list_of_columns(AstInList *in)
+/* The operator behind IN. An extension's is qualified unless the search path finds it. */
+static AstName in_operator(const Show *s, const AstInList *in)
 {
-    uint32_t constants = 0;
+    const char *name = type_info(traced(s, in->arg).type)->extension;
+    const Object *extension = name ? catalog_extension(s->env.catalog, name) : NULL;
+    AstName op = {.name = str_from(in->negated ? "<>" : "=")};
 
-    for (uint32_t i = 0; i < in->items.count; i++) {
-        bool has_column = false;
-        ast_walk(&in->items.items[i], find_column, &has_column);
-        constants += !has_column;
+    for (uint32_t i = 0; extension && i < s->env.search_path_count; i++) {
+        if (s->env.search_path[i] == extension->schema)
+            return op;
     }
-    return in->items.count > 1 && constants < 2 && ast_is(in->arg, AST_COLUMN_REF);
+    if (extension)
+        op.schema = catalog_by_oid(s->env.catalog, extension->schema)->name;
+    return op;
 }
 
+/* PostgreSQL makes an array of two or more items without columns, and compares the others singly.
+ */
 static AstNode *expand_in_list(Show *s, AstInList *in)
 {
+    Expr *operand = (Expr *)traced(s, in->arg).expr;
+    AstNode **tests = scope_new_array(s->scope, AstNode *, in->items.count + 1);
+    ARRAY(AstNode *) constants = {0};
+    bool nested = false, *has_column = scope_new_array(s->scope, bool, in->items.count);
+
+    for (uint32_t i = 0; i < in->items.count; i++) {
+        ast_walk(&in->items.items[i], find_column, &has_column[i]);
+        if (!has_column[i])
+            array_push(s->scope, &constants, in->items.items[i]);
+    }
+    ast_walk(&in->arg, find_repeating, &nested);
+    uint32_t count = constants.count > 1;
+
+    if (operand == NULL || (count && constants.count == in->items.count) ||
+        (in->items.count > 1 && (nested || expr_is_volatile(operand))))
+        return &in->node;
+    for (uint32_t i = 0; i < in->items.count; i++) {
+        if (constants.count > 1 && !has_column[i])
+            continue;
+        tests[count] = make_op(s, "", in->arg, in->items.items[i]);
+        ((AstOp *)tests[count++])->op = in_operator(s, in);
+    }
+    if (constants.count > 1) {
+        in->items = (AstList){constants.data, constants.count};
+        tests[0] = &in->node;
+    }
     AstBoolExpr *all = ast_new(s->scope, AST_BOOL_EXPR, AstBoolExpr, -1);
 
     all->op = in->negated ? AST_AND : AST_OR;
-    all->args = ast_list(s->scope, in->items.items, in->items.count);
-    for (uint32_t i = 0; i < in->items.count; i++)
-        all->args.items[i] = make_op(s, in->negated ? "<>" : "=", in->arg, in->items.items[i]);
-    return &all->node;
+    all->args = (AstList){tests, count};
+    return count == 1 ? tests[0] : &all->node;
 }
 
 /* The arms of a set operation are shown with the first one's column names. */
@@ -115,16 +160,12 @@ static bool expand_syntax(void *arg, AstNode **node)
 
     if (ast_is(*node, AST_LIKE) && ((AstLike *)*node)->kind == AST_LIKE_SIMILAR) {
         *node = expand_similar(s, (AstLike *)*node);
-    } else if (ast_is(*node, AST_IN_LIST) && is_list_of_columns((AstInList *)*node)) {
+    } else if (ast_is(*node, AST_IN_LIST)) {
         *node = expand_in_list(s, (AstInList *)*node);
     } else if (ast_is(*node, AST_LIKE)) {
         *node = stored_like_as_operator(s->scope, (AstLike *)*node);
     } else if (ast_is(*node, AST_BETWEEN)) {
         *node = expand_between(s, (AstBetween *)*node);
-    } else if (ast_is(*node, AST_IN_LIST) && ((AstInList *)*node)->items.count == 1) {
-        AstInList *in = (AstInList *)*node;
-
-        *node = make_op(s, in->negated ? "<>" : "=", in->arg, in->items.items[0]);
     } else if (ast_is(*node, AST_TARGET) && ((AstTarget *)*node)->name.ptr == NULL) {
         ((AstTarget *)*node)->name = ast_target_name((AstTarget *)*node); /* a cast may change it */
     } else if (ast_is(*node, AST_SELECT)) {
@@ -133,25 +174,18 @@ static bool expand_syntax(void *arg, AstNode **node)
     return true;
 }
 
-static NodeTrace traced(const Show *s, const AstNode *node)
-{
-    const NodeTrace *entry = node ? u64map_get(s->trace.nodes, (uintptr_t)node) : NULL;
-
-    return entry ? *entry : (NodeTrace){0};
-}
-
-/* NULL for a pseudo-type, and for a type whose name depends on the search path. */
+/* Of a type or a domain; NULL for a pseudo-type, an enum or a composite type. */
 static AstTypeName *type_name_of(Show *s, SqlType type)
 {
+    const TypeInfo *info = type_info(type.oid);
     AstTypeName *name = NULL;
 
     if (type.oid == OID_INVALID || type.oid == OID_UNKNOWN || type.oid == OID_BIT ||
-        type_is_user(type.oid) || type_info(type.oid)->extension ||
-        type_info(type.oid)->category == 'P')
+        type_is_user(type.oid) || (info && info->category == 'P'))
         return NULL;
-    const char *text = type_format(s->scope, type);
+    const char *text = sql_type_format(&s->env, s->scope, type);
 
-    if (type.typmod < 0 && (type.oid == OID_BPCHAR || type_info(type.oid)->element == OID_BPCHAR))
+    if (info && type.typmod < 0 && (type.oid == OID_BPCHAR || info->element == OID_BPCHAR))
         text = type.oid == OID_BPCHAR ? "bpchar" : "bpchar[]";
     if (sql_parse_type(s->ctx, s->scope, str_from(text), &name) != OK)
         error_clear(s->ctx);
@@ -163,7 +197,7 @@ static AstNode *cast_to(Show *s, AstNode *value, Oid type)
     AstCast *cast = ast_new(s->scope, AST_CAST, AstCast, -1);
 
     cast->arg = value;
-    cast->type = type_name_of(s, sql_type(type));
+    cast->type = type_name_of(s, (SqlType){type, -1});
     return cast->type ? &cast->node : value;
 }
 
@@ -181,54 +215,112 @@ static Oid operator_family(Oid type)
     }
 }
 
-static bool shows_coercion(const AstNode *parent, NodeTrace value)
+/* The type of the cast that is shown around an operand, else 0. */
+static Oid shown_coercion(const Show *s, const AstNode *parent, NodeTrace value)
 {
-    if (parent == NULL || value.coerced == value.type)
-        return false;
-    switch (parent->kind) {
+    Oid own = value.domain ? value.domain : value.type;
+
+    switch (parent ? parent->kind : AST_CONST) {
     case AST_OP:
     case AST_OP_ANY:
     case AST_NULLIF:
-    case AST_DISTINCT_FROM: return operator_family(value.type) != operator_family(value.coerced);
-    case AST_FUNC_CALL: return !str_is(((const AstFuncCall *)parent)->name.name, "extract");
+    case AST_DISTINCT_FROM:
+        if (value.coerced == own)
+            return 0;
+        if (value.coerced && operator_family(value.type) != operator_family(value.coerced))
+            return value.coerced;
+        return value.domain ? value.type : 0;
+    case AST_FUNC_CALL:
+        if (str_is(((const AstFuncCall *)parent)->name.name, "extract"))
+            return value.domain ? value.type : 0;
+        break;
     case AST_COALESCE:
-    case AST_MIN_MAX:
-    case AST_ARRAY:
+    case AST_MIN_MAX: own = traced(s, parent).domain ? value.type : own; break;
     case AST_CASE:
-    case AST_CASE_WHEN: return true;
-    case AST_TARGET: return value.type == OID_UNKNOWN;
-    default: return false;
+    case AST_CASE_WHEN: own = s->case_domain ? value.type : own; break;
+    case AST_ARRAY: own = value.type; break;
+    case AST_VALUES_ROW:
+    case AST_TARGET: return value.type == OID_UNKNOWN ? value.coerced : 0;
+    default: return 0;
     }
+    return value.coerced == own ? 0 : value.coerced;
 }
 
-/* A list of constants of the tested value's type becomes an array. */
-static AstNode *in_as_any(Show *s, AstInList *in, Oid type)
+/* A list without columns becomes an array of the common type. */
+static AstNode *in_as_any(Show *s, AstInList *in)
 {
     AstOpAny *any = ast_new(s->scope, AST_OP_ANY, AstOpAny, -1);
     AstArray *array = ast_new(s->scope, AST_ARRAY, AstArray, -1);
-    Oid element = type == OID_INT2 ? OID_INT4 : type;
+    NodeTrace operand = traced(s, in->arg);
+    Oid type = operand.type, element = type == OID_INT2 ? OID_INT4 : type;
+    bool has_column = false;
 
     if (type == OID_INVALID || type == OID_RECORD || type == OID_UNKNOWN ||
-        type_info(type)->element || type_info(type)->extension)
+        type_info(type)->element)
         return &in->node;
+    if (type_info(type)->category == 'N' && type_info(operand.coerced) &&
+        operand.coerced != OID_INT2)
+        element = operand.coerced;
     array->elements = ast_list(s->scope, in->items.items, in->items.count);
     for (uint32_t i = 0; i < in->items.count; i++) {
         AstNode **item = &array->elements.items[i];
         NodeTrace value = traced(s, *item);
-        bool converts = value.type == OID_UNKNOWN ||
-                        (value.type == OID_INT4 && (type == OID_INT8 || type == OID_NUMERIC));
+        bool converts =
+            value.type == OID_UNKNOWN || (value.type != element && value.coerced == element &&
+                                          type_info(element)->category == 'N');
 
-        if (converts && type_name_of(s, sql_type(element)))
-            *item = cast_to(s, *item, element);
-        else if (value.type != element || value.expr->kind != EXPR_CONST)
+        ast_walk(item, find_column, &has_column);
+        if (has_column ||
+            (value.type != element && !(converts && type_name_of(s, sql_type(element)))))
             return &in->node;
+        if (converts)
+            *item = cast_to(s, *item, element);
     }
-    any->op.name = str_from(in->negated ? "<>" : "=");
+    any->op = in_operator(s, in);
     any->all = in->negated;
-    any->left = type == OID_VARCHAR ? cast_to(s, in->arg, OID_TEXT) : in->arg;
+    any->left = type == OID_VARCHAR                                 ? cast_to(s, in->arg, OID_TEXT)
+                : operator_family(type) != operator_family(element) ? cast_to(s, in->arg, element)
+                : operand.domain                                    ? cast_to(s, in->arg, type)
+                                                                    : in->arg;
     any->right =
         type == OID_VARCHAR ? cast_to(s, &array->node, type_info(OID_TEXT)->array) : &array->node;
     return &any->node;
+}
+
+/* PostgreSQL prints a literal's value, not its text: '"a"=>"1"' for 'a=>1'. */
+static void respell_literal(Show *s, AstConst *literal)
+{
+    const Datum *value = u64map_get(s->trace.literals, trace_key(literal->node.location));
+
+    if (value == NULL || value->is_null || type_is_user(value->type.oid) ||
+        type_is_settings_bound(value->type.oid) ||
+        !strchr("AIRU", type_info(value->type.oid)->category))
+        return;
+    StrBuf *text = show_buffer((ShowStyle){.scope = s->scope});
+    TypeIoContext io = stored_io(s->env.catalog);
+
+    type_output_datum(text, value, &io);
+    literal->text = strbuf_str(text);
+}
+
+/* Where tables are visible, a routine's parameter is qualified with the routine's name. */
+static void qualify_parameter(const Show *s, AstColumnRef *ref)
+{
+    const Routine *routine = s->env.variables ? s->env.variables->routine : NULL;
+
+    if (routine == NULL || !s->sees_tables || ref->path.count != 1 || ref->star)
+        return;
+    Str *path = scope_new_array(s->scope, Str, 2);
+
+    path[0] = routine->head.object.name;
+    path[1] = ref->path.items[0];
+    ref->path = (AstNames){path, 2};
+}
+
+static bool has_tables(const AstNode *node)
+{
+    return ast_is(node, AST_SELECT) ? ((const AstSelect *)node)->from.count > 0
+                                    : stored_is_statement(node);
 }
 
 /* Only a non-negative integer or fraction is printed without its type. */
@@ -303,36 +395,65 @@ static bool annotate(void *arg, AstNode **slot)
 
     if (node == parent)
         return true;
+    bool saw_tables = s->sees_tables;
+    Oid case_domain = s->case_domain;
+
     s->parent = node;
+    s->sees_tables |= has_tables(node);
+    s->case_domain = node->kind == AST_CASE ? value.domain : case_domain;
     ast_walk(slot, annotate, s);
     s->parent = parent;
+    s->sees_tables = saw_tables;
+    s->case_domain = case_domain;
     if (node->kind == AST_SELECT)
         expand_keys(s, (AstSelect *)node);
     if (value.expr == NULL)
         return false;
-    if (node->kind == AST_COLUMN_REF && s->is_query) {
+    if (node->kind == AST_COLUMN_REF && value.expr->kind == EXPR_PARAM) {
+        qualify_parameter(s, (AstColumnRef *)node);
+    } else if (node->kind == AST_COLUMN_REF && (s->is_query || s->sees_tables)) {
         qualify(s, (AstColumnRef *)node);
+    } else if (ast_is_string(node)) {
+        respell_literal(s, (AstConst *)node);
     } else if (node->kind == AST_CONST) {
         *slot = label_number(s, (AstConst *)node, value.type);
     } else if (node->kind == AST_CAST) {
         respell_type(s, (AstCast *)node);
     } else if (node->kind == AST_IN_LIST) {
-        *slot = in_as_any(s, (AstInList *)node, traced(s, ((AstInList *)node)->arg).type);
+        *slot = in_as_any(s, (AstInList *)node);
     } else if (node->kind == AST_CASE && ((AstCase *)node)->otherwise == NULL) {
         AstConst *null = ast_new(s->scope, AST_CONST, AstConst, -1);
 
         null->kind = AST_CONST_NULL;
         ((AstCase *)node)->otherwise = cast_to(s, &null->node, value.type);
     }
-    if (shows_coercion(parent, value))
-        *slot = cast_to(s, *slot, value.coerced);
+    *slot = cast_to(s, *slot, shown_coercion(s, parent, value));
     return false;
 }
 
 static Status parse(Show *s, Str sql, AstNode **out)
 {
-    return s->is_query ? stored_parse_query(s->ctx, s->scope, sql, out)
-                       : sql_parse_expr(s->ctx, s->scope, sql, out);
+    if (!s->is_body)
+        return s->is_query ? stored_parse_query(s->ctx, s->scope, sql, out)
+                           : sql_parse_expr(s->ctx, s->scope, sql, out);
+    /* Outside a body, the parser keeps an INSERT's literals in a form that cannot be printed. */
+    Status st = stored_parse_query(
+        s->ctx, s->scope,
+        str_from(scope_printf(s->scope, "CREATE PROCEDURE p() BEGIN ATOMIC %.*s; END", (int)sql.len,
+                              sql.ptr)),
+        out);
+
+    if (st == OK)
+        *out = ((AstCreateRoutine *)*out)->statements.items[0];
+    return st;
+}
+
+static void note_target(void *arg, const AstName *name, const Object *object)
+{
+    Show *s = arg;
+
+    if (name == s->target_name && (object->kind == OBJECT_TABLE || object->kind == OBJECT_VIEW))
+        s->target = object;
 }
 
 /* Binds a fresh copy of the tree, in which no node is shared and each has a location. */
@@ -342,7 +463,15 @@ static Status bind_copy(Show *s, AstNode **tree)
     PlannedStatement query;
     Expr *expr;
 
+    stored_trace_init(s->scope, &s->trace, &s->env);
+    s->trace.nodes = u64map_new(s->scope);
+    s->trace.columns = u64map_new(s->scope);
     TRY(parse(s, stored_text(s->scope, *tree), tree));
+    if (ast_is(*tree, AST_INSERT)) {
+        s->target_name = &((AstInsert *)*tree)->table->name;
+        s->env.named = note_target;
+        s->env.named_arg = s;
+    }
     if (s->is_query)
         TRY(sql_bind(s->ctx, s->scope, &s->env, *tree, &query));
     else
@@ -356,10 +485,14 @@ static Status make_explicit(Show *s, Str sql, AstNode **out)
 {
     Status st = OK;
 
-    stored_trace_init(s->scope, &s->trace, &s->env);
-    s->trace.nodes = u64map_new(s->scope);
-    s->trace.columns = u64map_new(s->scope);
+    bool needs_types = s->is_body;
+
     TRY(parse(s, sql, out));
+    ast_walk(out, find_repeating, &needs_types);
+    if (needs_types)
+        TRY(bind_copy(s, out));
+    if (s->is_body)
+        show_complete_statement(s->scope, &s->trace, s->target, out);
     ast_walk(out, expand_syntax, s);
     TRY(bind_copy(s, out));
     ast_walk(out, annotate, s);
@@ -372,10 +505,26 @@ done:
     return st;
 }
 
+/* Nothing reads the column names of a body's statement, so a missing one is not made up. */
+static void hide_default_names(AstNode *statement)
+{
+    const AstSelect *select =
+        (AstSelect *)(ast_is(statement, AST_INSERT) ? ((AstInsert *)statement)->source : statement);
+
+    for (uint32_t i = 0; ast_is((const AstNode *)select, AST_SELECT) && i < select->targets.count;
+         i++) {
+        AstTarget *target = (AstTarget *)select->targets.items[i];
+
+        if (str_is(target->name, "?column?"))
+            target->name = (Str){0};
+    }
+}
+
 static Str show(Show s, Str sql, bool pretty)
 {
     Scope *outer = s.scope;
-    ShowStyle style = {.scope = scope_open(outer, "definition"), .pretty = pretty};
+    ShowStyle style = {
+        .scope = scope_open(outer, "definition"), .pretty = pretty, .indent = s.is_body};
     AstNode *tree = NULL;
     Ctx ctx;
 
@@ -385,6 +534,8 @@ static Str show(Show s, Str sql, bool pretty)
     Status st = make_explicit(&s, sql, &tree);
 
     error_clear(&ctx);
+    if (st == OK && s.is_body)
+        hide_default_names(tree);
     if (st == OK || parse(&s, sql, &tree) == OK)
         sql = str_copy(outer,
                        s.is_query ? show_print_query(style, tree) : show_print_expr(style, tree));
@@ -401,4 +552,10 @@ Str show_expr(Scope *scope, const BindEnv *env, const Table *table, Str sql, boo
 Str show_query(Scope *scope, const BindEnv *env, Str sql, bool pretty)
 {
     return show((Show){.scope = scope, .env = *env, .is_query = true}, sql, pretty);
+}
+
+Str show_statement(Scope *scope, const BindEnv *env, const AstNode *statement)
+{
+    return show((Show){.scope = scope, .env = *env, .is_query = true, .is_body = true},
+                stored_text(scope, statement), false);
 }

@@ -10,6 +10,8 @@
 /* An expression over `table` (may be NULL). Text that is no expression is returned as it is. */
 Str show_expr(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty);
 Str show_query(Scope *scope, const BindEnv *env, Str sql, bool pretty);
+/* A statement of a BEGIN ATOMIC body. REQUIRES: stored_is_statement. */
+Str show_statement(Scope *scope, const BindEnv *env, const AstNode *statement);
 
 /* The rest is private to sql/stored. Printing consumes the tree. */
 typedef struct ShowStyle {
@@ -20,6 +22,11 @@ typedef struct ShowStyle {
 
 Str show_print_expr(ShowStyle style, AstNode *expr);
 Str show_print_query(ShowStyle style, AstNode *query);
+/* The columns that an INSERT without a column list fills, and the expansion of stars. REQUIRES: the
+   tree was just bound with `trace`; `target` is what the statement inserts into, or NULL. */
+struct BindTrace;
+void show_complete_statement(Scope *scope, const struct BindTrace *trace, const Object *target,
+                             AstNode **statement);
 /* Replaces the expressions below `node` by their printed text, for the plain deparser. */
 void show_print_children(ShowStyle style, AstNode *node);
 /* REQUIRES: columns are qualified, and no node is shared. */

@@ -104,5 +104,13 @@ static bool visit(void *arg, AstNode **node)
 
 void show_unique_aliases(Scope *scope, AstNode **query)
 {
-    ast_walk(query, visit, &(Aliases){.scope = scope});
+    Aliases a = {.scope = scope};
+    AstTableRef *target = ast_is(*query, AST_INSERT)   ? ((AstInsert *)*query)->table
+                          : ast_is(*query, AST_UPDATE) ? ((AstUpdate *)*query)->table
+                          : ast_is(*query, AST_DELETE) ? ((AstDelete *)*query)->table
+                                                       : NULL;
+
+    if (target)
+        add_item(&a, &target->node);
+    ast_walk(query, visit, &a);
 }

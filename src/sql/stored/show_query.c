@@ -164,6 +164,15 @@ static void print_targets(const Printer *p, const AstList *targets)
     }
 }
 
+static void print_from_list(const Printer *p, const char *words, const AstList *from)
+{
+    for (uint32_t i = 0; i < from->count; i++) {
+        put(p, i ? "," : "");
+        show_line(p->out, p->margin, i ? "    " : words);
+        print_from(p, from->items[i], false);
+    }
+}
+
 static void print_select(const Printer *p, const AstSelect *select)
 {
     put(p, select->distinct ? " SELECT DISTINCT" : " SELECT");
@@ -171,11 +180,7 @@ static void print_select(const Printer *p, const AstSelect *select)
     print_list(p, NULL, &select->distinct_on, print_key);
     put(p, select->distinct_on.count ? ")" : "");
     print_targets(p, &select->targets);
-    for (uint32_t i = 0; i < select->from.count; i++) {
-        put(p, i ? "," : "");
-        show_line(p->out, p->margin, i ? "    " : "   FROM ");
-        print_from(p, select->from.items[i], false);
-    }
+    print_from_list(p, "   FROM ", &select->from);
     print_clause(p, "  WHERE ", select->where);
     print_list(p, select->group_distinct ? "  GROUP BY DISTINCT " : "  GROUP BY ", &select->group,
                print_key);
@@ -221,22 +226,152 @@ static void print_set_operation(const Printer *p, ShowStyle style, const AstSele
     }
 }
 
+static void print_with(const Printer *p, const AstWith *with)
+{
+    if (with == NULL)
+        return;
+    put(p, with->recursive ? " WITH RECURSIVE " : " WITH ");
+    print_list(p, NULL, &with->ctes, print_cte);
+    show_line(p->out, p->margin, "");
+}
+
+// --- data changes -------------------------------------------------------------------------------
+
+static void print_changed_table(const Printer *p, const char *words, const AstTableRef *table)
+{
+    put(p, words);
+    put(p, table->only ? "ONLY " : "");
+    sql_quote_name(p->out, &table->name);
+    if (table->alias) {
+        put(p, " AS ");
+        sql_quote_identifier(p->out, table->alias->name);
+    }
+}
+
+static void print_column(const Printer *p, AstNode *node)
+{
+    sql_quote_identifier(p->out, ((AstTarget *)node)->name);
+    sql_deparse_indirection(p->out, &((AstTarget *)node)->indirection);
+}
+
+static void print_value(const Printer *p, AstNode *node)
+{
+    show_append(p->out, show_print_expr(p->style, node));
+}
+
+static void print_assignment(const Printer *p, AstNode *node)
+{
+    AstNode *value = ((AstTarget *)node)->value;
+    const AstMultiAssign *row = ast_is(value, AST_MULTI_ASSIGN) ? (AstMultiAssign *)value : NULL;
+
+    put(p, row && row->column == 1 ? "(" : "");
+    print_column(p, node);
+    if (row && row->column < row->columns)
+        return;
+    put(p, row ? ") = " : " = ");
+    print_value(p, row ? row->source : value);
+}
+
+static void print_returning(const Printer *p, const AstList *targets)
+{
+    if (targets->count)
+        show_line(p->out, p->margin, "  RETURNING");
+    print_targets(p, targets);
+}
+
+static void print_conflict(const Printer *p, const AstOnConflict *conflict)
+{
+    put(p, conflict->infer.count ? " ON CONFLICT(" : " ON CONFLICT");
+    print_list(p, NULL, &conflict->infer, print_item);
+    put(p, conflict->infer.count ? ")" : "");
+    print_clause(p, "  WHERE ", conflict->infer_where);
+    if (conflict->constraint.ptr) {
+        put(p, " ON CONSTRAINT ");
+        sql_quote_identifier(p->out, conflict->constraint);
+    }
+    put(p, conflict->update ? " DO UPDATE SET " : " DO NOTHING");
+    print_list(p, NULL, &conflict->set, print_assignment);
+    print_clause(p, "  WHERE ", conflict->where);
+}
+
+static void print_row(const Printer *p, AstNode *node)
+{
+    const AstList *values = &((AstValuesRow *)node)->values;
+
+    for (uint32_t i = 0; i < values->count; i++) {
+        put(p, i ? "," : "(");
+        print_value(p, values->items[i]);
+    }
+    put(p, ")");
+}
+
+static void print_insert(const Printer *p, const AstInsert *insert)
+{
+    static const char *const overriding[] = {[AST_OVERRIDING_NONE] = " ",
+                                             [AST_OVERRIDING_USER] = " OVERRIDING USER VALUE ",
+                                             [AST_OVERRIDING_SYSTEM] = " OVERRIDING SYSTEM VALUE "};
+    const AstSelect *source = (AstSelect *)insert->source;
+
+    print_with(p, insert->with);
+    print_changed_table(p, " INSERT INTO ", insert->table);
+    put(p, insert->columns.count ? " (" : "");
+    print_list(p, NULL, &insert->columns, print_column);
+    put(p, insert->columns.count ? ")" : "");
+    put(p, overriding[insert->overriding]);
+    if (source == NULL) {
+        put(p, "DEFAULT VALUES");
+    } else if (!source->values.count || source->with || source->order.count || source->limit ||
+               source->offset) {
+        strbuf_append_str(p->out, show_print_query(p->style, insert->source));
+    } else if (source->values.count > 1) {
+        put(p, "VALUES ");
+        print_list(p, NULL, &source->values, print_row);
+    } else {
+        print_list(p, "  VALUES (", &((AstValuesRow *)source->values.items[0])->values,
+                   print_value);
+        put(p, ")");
+    }
+    if (insert->on_conflict)
+        print_conflict(p, insert->on_conflict);
+    print_returning(p, &insert->returning);
+}
+
+static void print_update(const Printer *p, const AstUpdate *update)
+{
+    print_with(p, update->with);
+    print_changed_table(p, " UPDATE ", update->table);
+    put(p, " SET ");
+    print_list(p, NULL, &update->set, print_assignment);
+    print_from_list(p, "   FROM ", &update->from);
+    print_clause(p, "  WHERE ", update->where);
+    print_returning(p, &update->returning);
+}
+
+static void print_delete(const Printer *p, const AstDelete *deletion)
+{
+    print_with(p, deletion->with);
+    print_changed_table(p, " DELETE FROM ", deletion->table);
+    print_from_list(p, "   USING ", &deletion->from);
+    print_clause(p, "  WHERE ", deletion->where);
+    print_returning(p, &deletion->returning);
+}
+
 Str show_print_query(ShowStyle style, AstNode *query)
 {
     Printer p = {style, style.indent, show_buffer(style)};
 
-    if (query->kind != AST_SELECT) {
-        sql_deparse_query(p.out, query);
+    p.style.indent += QUERY_INDENT;
+    if (query->kind == AST_INSERT)
+        print_insert(&p, (AstInsert *)query);
+    else if (query->kind == AST_UPDATE)
+        print_update(&p, (AstUpdate *)query);
+    else if (query->kind == AST_DELETE)
+        print_delete(&p, (AstDelete *)query);
+    if (query->kind != AST_SELECT)
         return strbuf_str(p.out);
-    }
     const AstSelect *select = (AstSelect *)query;
 
-    p.style.indent += QUERY_INDENT;
-    if (select->with) {
-        put(&p, select->with->recursive ? " WITH RECURSIVE " : " WITH ");
-        print_list(&p, NULL, &select->with->ctes, print_cte);
-        show_line(p.out, p.margin, "");
-    }
+    print_with(&p, select->with);
     if (select->setop != AST_SETOP_NONE) {
         print_set_operation(&p, style, select);
     } else if (select->values.count) {

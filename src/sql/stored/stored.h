@@ -49,7 +49,9 @@ bool stored_type_needs_resolving(Oid type);
 TypeIoContext stored_io(const Catalog *catalog);
 /* The query of a view, parsed into `scope`. */
 Status stored_parse_query(Ctx *ctx, Scope *scope, Str sql, AstNode **out);
-/* The text of an expression or a SELECT. */
+/* SELECT, INSERT, UPDATE or DELETE. */
+bool stored_is_statement(const AstNode *node);
+/* The text of an expression or such a statement. */
 Str stored_text(Scope *scope, const AstNode *node);
 
 #endif

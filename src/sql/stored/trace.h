@@ -12,6 +12,7 @@
 typedef struct NodeTrace {
     const Expr *expr;
     Oid type;
+    Oid domain;  /* over `type`, else 0 */
     Oid coerced; /* the target of its first implicit coercion, else 0 */
 } NodeTrace;
 

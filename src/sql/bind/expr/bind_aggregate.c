@@ -4,6 +4,7 @@
 // level keeps them, the expression gets the column that will hold the result. An aggregate whose
 // arguments are all of an enclosing query belongs to that query.
 #include "func/adapt/adapt.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
@@ -302,6 +303,7 @@ static Status coerce_agg_args(Binder *b, const AstFuncCall *ast, Expr *agg, Poly
     for (uint32_t i = 0; i < agg->args_count; i++) {
         Expr **arg = &agg->args[i];
         Oid declared = overload_actual(info->args[i], poly);
+        bind_trace_argument(b, *arg, info->args[i]);
         if (declared != OID_ANY && !bind_passes_as_text(b, *arg, declared))
             TRY(bind_coerce(b, *arg, sql_type(declared), CAST_IMPLICIT, (*arg)->location, arg));
     }

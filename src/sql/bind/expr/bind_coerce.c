@@ -88,7 +88,8 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
     Status st = OK;
     Oid from = expr->type.oid;
 
-    if (b->env->trace && context == CAST_IMPLICIT)
+    if (b->env->trace &&
+        (context == CAST_IMPLICIT || (context == CAST_ASSIGNMENT && from == OID_UNKNOWN)))
         bind_trace_coercion(b, expr, target.oid);
     if (from == OID_UNKNOWN)
         return coerce_unknown(b, expr, target, context, out);

@@ -8,6 +8,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 #include "sql/stored/stored.h"
 
 static Status bind_bool_op(Binder *b, Level *level, const AstBoolExpr *ast, Expr **out)
@@ -58,6 +59,7 @@ static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
         undeclare(b, out);
     if (domain || is_parsed)
         TRY(bind_domain_value(b, domain ? domain->object.oid : OID_INVALID, *out, out));
+    bind_mark_domain(*out, domain ? domain->object.oid : OID_INVALID);
 done:
     return st;
 }

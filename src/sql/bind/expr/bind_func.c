@@ -5,6 +5,7 @@
 #include "catalog/acl.h"
 #include "catalog/routine/builtin.h"
 #include "func/adapt/adapt.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
@@ -217,8 +218,10 @@ static Status coerce_args(Binder *b, const Call *call, const FuncInfo *info, con
     if (poly->used && poly->element == OID_INVALID)
         BIND_FAIL(b, call->location, E_DATATYPE_MISMATCH,
                   "could not determine polymorphic type because input has type unknown");
-    for (uint32_t i = 0; i < call->args_count; i++)
+    for (uint32_t i = 0; i < call->args_count; i++) {
+        bind_trace_argument(b, call->args[i], declared[i]);
         TRY(coerce_arg(b, info, overload_actual(declared[i], poly), &call->args[i]));
+    }
 done:
     return st;
 }

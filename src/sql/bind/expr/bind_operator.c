@@ -4,6 +4,7 @@
 // Numeric operands stay scaled where the operator derives its result's scale; comparisons bring
 // both sides to one scale.
 #include "catalog/external/external.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/routine/routine_int.h"
@@ -158,6 +159,8 @@ static Status coerce_operands(Binder *b, const OperatorInfo *op, Operands *in)
     if (in->poly.used && in->poly.element == OID_INVALID)
         BIND_FAIL(b, in->location, E_DATATYPE_MISMATCH,
                   "could not determine polymorphic type because input has type unknown");
+    bind_trace_argument(b, in->left, op->left);
+    bind_trace_argument(b, in->right, op->right);
     if (in->left)
         TRY(coerce_operand(b, &in->left, overload_actual(op->left, &in->poly), in->location));
     TRY(coerce_operand(b, &in->right, overload_actual(op->right, &in->poly), in->location));

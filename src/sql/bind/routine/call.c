@@ -3,8 +3,10 @@
 // Turns a chosen routine and its arguments into a call expression: arguments in parameter order,
 // defaults filled in, types resolved and the EXECUTE privilege checked.
 #include "catalog/acl.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 static void describe_result(const Catalog *catalog, Scope *scope, RoutineCall *call)
 {
@@ -86,6 +88,7 @@ static Status coerce_arg(Binder *b, DeclaredType type, Expr **arg)
 {
     Status st = OK;
 
+    bind_trace_coercion(b, *arg, type.domain ? type.domain : type.base.oid);
     TRY(bind_coerce(b, *arg, type.base, CAST_ASSIGNMENT, (*arg)->location, arg));
     if (type.base.oid == OID_NUMERIC && type.base.typmod < 0)
         TRY(bind_plain_numeric(b, arg));
@@ -181,6 +184,7 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
     else
         call->info.kernel = b->env->session->routines->call;
     TRY(bind_inline(b, out));
+    bind_mark_domain(*out, call->result.domain);
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // becomes a parameter of the plan or, in a utility statement, a constant.
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 #include <stdlib.h>
 
@@ -138,8 +139,23 @@ static Status reference_field(Binder *b, const VariableMatch *match, uint32_t at
 {
     const Column *field = &match->shape->columns[at];
 
-    return reference(
+    Status st = reference(
         b, (VariableRef){match->slot, str_copy(b->scope, field->name), at, field->type}, out);
+
+    if (st == OK)
+        bind_mark_domain(*out, field->domain);
+    return st;
+}
+
+static Oid argument_domain(const Binder *b, uint32_t slot)
+{
+    const Routine *routine = b->env->variables->routine;
+
+    for (uint32_t i = 0, at = 0; routine && i < routine->params_count; i++) {
+        if (param_is_input(&routine->params[i]) && at++ == slot)
+            return catalog_declared_type(b->env->catalog, routine->params[i].type).domain;
+    }
+    return OID_INVALID;
 }
 
 static Status bind_variable(Binder *b, const AstNames *path, const VariableMatch *match, Expr **out)
@@ -159,6 +175,8 @@ static Status bind_variable(Binder *b, const AstNames *path, const VariableMatch
         FAIL(b->ctx, E_NOT_IN_PREREQUISITE_STATE, "record \"%s\" is not assigned yet", name.ptr);
     } else {
         TRY(reference(b, (VariableRef){.slot = match->slot, .type = match->type}, out));
+        if (b->env->trace && b->env->variables->find == find_argument)
+            bind_mark_domain(*out, argument_domain(b, match->slot));
     }
     for (; used < path->count; used++)
         TRY(bind_named_field(b, *out, path->items[used], out));

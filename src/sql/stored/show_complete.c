@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A routine's body is stored as written. This adds what PostgreSQL spells out when it prints one:
+// the columns of stars and of an INSERT. See show.h.
+#include "sql/ast_walk.h"
+#include "sql/stored/show.h"
+#include "sql/stored/trace.h"
+
+typedef struct Completion {
+    Scope *scope;
+    const BindTrace *trace;
+} Completion;
+
+static void expand_stars(const Completion *c, AstList *targets)
+{
+    ARRAY(AstNode *) items = {0};
+
+    for (uint32_t i = 0; i < targets->count; i++) {
+        const AstNode *value = ((AstTarget *)targets->items[i])->value;
+        const AstList *columns = ast_is(value, AST_COLUMN_REF)
+                                     ? u64map_get(c->trace->stars, trace_key(value->location))
+                                     : NULL;
+
+        if (columns == NULL)
+            array_push(c->scope, &items, targets->items[i]);
+        for (uint32_t k = 0; columns && k < columns->count; k++) {
+            AstTarget *target = ast_new(c->scope, AST_TARGET, AstTarget, -1);
+
+            target->value = columns->items[k];
+            array_push(c->scope, &items, &target->node);
+        }
+    }
+    *targets = (AstList){items.data, items.count};
+}
+
+static bool visit(void *arg, AstNode **node)
+{
+    switch ((*node)->kind) {
+    case AST_SELECT: expand_stars(arg, &((AstSelect *)*node)->targets); break;
+    case AST_INSERT: expand_stars(arg, &((AstInsert *)*node)->returning); break;
+    case AST_UPDATE: expand_stars(arg, &((AstUpdate *)*node)->returning); break;
+    case AST_DELETE: expand_stars(arg, &((AstDelete *)*node)->returning); break;
+    default: break;
+    }
+    return true;
+}
+
+static uint32_t width_of(const AstSelect *select)
+{
+    while (select->args.count)
+        select = (AstSelect *)select->args.items[0];
+    return select->values.count ? ((AstValuesRow *)select->values.items[0])->values.count
+                                : select->targets.count;
+}
+
+void show_complete_statement(Scope *scope, const BindTrace *trace, const Object *target,
+                             AstNode **statement)
+{
+    AstInsert *insert = ast_is(*statement, AST_INSERT) ? (AstInsert *)*statement : NULL;
+
+    ast_walk(statement, visit, &(Completion){scope, trace});
+    if (!insert || !target || insert->columns.count || !insert->source)
+        return;
+    const Table *table = target->kind == OBJECT_TABLE ? (const Table *)target : NULL;
+    const Column *columns = table ? table->columns : ((const View *)target)->columns;
+    uint32_t count = MIN(width_of((AstSelect *)insert->source),
+                         table ? table->columns_count : ((const View *)target)->columns_count);
+
+    insert->columns = (AstList){scope_new_array(scope, AstNode *, count + 1), count};
+    for (uint32_t i = 0; i < count; i++) {
+        AstTarget *column = ast_new(scope, AST_TARGET, AstTarget, -1);
+
+        column->name = columns[i].name;
+        insert->columns.items[i] = &column->node;
+    }
+}
