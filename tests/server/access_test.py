@@ -49,6 +49,17 @@ def selective_statements_read_few_rows(program):
             expect(read < 300, f"{read} rows read: {sql}")
 
 
+def a_search_for_a_parameter_is_taken_to_be_selective(program):
+    """Else every run would be planned again with its value."""
+    with Server(program) as server, Client(server) as c:
+        c.rows("CREATE TABLE d AS SELECT to_tsvector('simple', 'w' || i) AS v, ARRAY[i] AS a FROM generate_series(1, 2000) i")
+        c.rows("ANALYZE d; SET plan_cache_mode = force_generic_plan")
+        for condition in "v @@ $1::text::tsquery", "a @> ARRAY[$1]", "a && ARRAY[$1]":
+            c.rows(f"DEALLOCATE ALL; PREPARE q (int) AS SELECT * FROM d WHERE {condition}")
+            plan = c.rows("EXPLAIN EXECUTE q (7)")[0][0]
+            expect(" rows=10 " in plan, f"PostgreSQL expects 0.5% of the rows: {plan}")
+
+
 def a_statement_over_its_budget_takes_effect_once(program):
     with Server(program) as server, Client(server) as c:
         c.rows("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT generate_series(1, 6000), 0")
@@ -137,6 +148,7 @@ def catalog_keys_find_every_row(program):
             expect(not missed, f"{view}.{key}: {missed}")
 
 
-main([selective_statements_read_few_rows, a_statement_over_its_budget_takes_effect_once,
+main([selective_statements_read_few_rows, a_search_for_a_parameter_is_taken_to_be_selective,
+          a_statement_over_its_budget_takes_effect_once,
       runs_of_deleted_rows_agree_with_a_model, a_skipped_run_counts_as_read, explain_shows_what_is_used,
       catalog_keys_find_every_row])

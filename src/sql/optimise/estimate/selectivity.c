@@ -15,6 +15,7 @@
 #define SHARE_BETWEEN   0.005 /* two parameters: a statement that is run often, for a few rows */
 #define SHARE_LIKE      0.05
 #define SHARE_PREFIX    0.02
+#define SHARE_SEARCH    0.005 /* text search, containment and overlap, as in PostgreSQL */
 #define SHARE_NULL      0.02
 #define SHARE_UNKNOWN   0.33
 #define SHARE_MIN       1e-9
@@ -320,6 +321,9 @@ static double call_share(const Expr *cond)
     bool negated = name[0] == '!';
     double share = SHARE_LIKE;
 
+    if (strcmp(name, "@@") == 0 || strcmp(name, "@>") == 0 || strcmp(name, "<@") == 0 ||
+        strcmp(name, "&&") == 0)
+        return SHARE_SEARCH;
     if (negated)
         name++;
     if (strcmp(name, "~~") != 0 && strcmp(name, "~~*") != 0 && strcmp(name, "~") != 0)
