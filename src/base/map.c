@@ -109,7 +109,7 @@ static void *table_remove(Table *table, const Slot *probe)
 
 static const Slot *table_next(const Table *table, uint32_t *at)
 {
-    while (*at < table->cap) {
+    while (table->live && *at < table->cap) {
         const Slot *slot = &table->slots[(*at)++];
         if (slot->value && slot->value != &removed_mark)
             return slot;
@@ -162,9 +162,19 @@ U64Map *u64map_new(Scope *scope)
     return map;
 }
 
+/* table_find without the comparison of strings: planning makes dozens of these look-ups. */
 void *u64map_get(const U64Map *map, uint64_t key)
 {
-    return table_get(&map->table, &(Slot){.hash = hash_u64(key), .number = key});
+    const Table *table = &map->table;
+    uint32_t mask = table->cap - 1;
+
+    if (table->live == 0)
+        return NULL;
+    for (uint32_t at = (uint32_t)hash_u64(key) & mask;; at = (at + 1) & mask) {
+        const Slot *slot = &table->slots[at];
+        if (slot->value == NULL || (slot->number == key && slot->value != &removed_mark))
+            return slot->value;
+    }
 }
 
 void u64map_put(U64Map *map, uint64_t key, void *value)

@@ -96,6 +96,23 @@ void usage_add(const UsageHandle *usage, Oid object, UsageCounter counter, uint6
     mutex_unlock(&usage->shard->mutex);
 }
 
+void usage_end_transaction(const UsageHandle *usage, bool committed, Oid index, uint64_t scans,
+                           uint64_t rows)
+{
+    uint64_t *database = usage->database->counters;
+
+    mutex_lock(&usage->shard->mutex);
+    database[committed ? USAGE_COMMITS : USAGE_ROLLBACKS]++;
+    database[USAGE_INDEX_SCANS] += scans;
+    database[USAGE_INDEX_ROWS] += rows;
+    if (index && (scans || rows)) {
+        uint64_t *own = entry_locked(usage->shard, index, usage->database->database)->counters;
+        own[USAGE_INDEX_SCANS] += scans;
+        own[USAGE_INDEX_ROWS] += rows;
+    }
+    mutex_unlock(&usage->shard->mutex);
+}
+
 static void prune_locked(UsageShard *shard, const Catalog *catalog)
 {
     Scope *scope = scope_open(NULL, "dropped objects");

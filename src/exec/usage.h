@@ -46,6 +46,9 @@ UsageStats *usage_stats_new(Scope *scope);
 UsageHandle usage_open(UsageStats *stats, Oid database);
 /* Counts for the object (0: none) and for the database. A NULL `usage` counts nothing. */
 void usage_add(const UsageHandle *usage, Oid object, UsageCounter counter, uint64_t amount);
+/* Counts index reads and the end of their transaction under one lock. */
+void usage_end_transaction(const UsageHandle *usage, bool committed, Oid index, uint64_t scans,
+                           uint64_t rows);
 /* Once there are many entries, forgets those of objects that are no longer in the catalog. */
 void usage_prune(const UsageHandle *usage, const Catalog *catalog);
 void usage_read(UsageStats *stats, Oid object, uint64_t out[USAGE_COUNTERS]);

@@ -16,8 +16,8 @@ void session_usage_flush(SessionUsage *usage)
 
 void session_usage_end(SessionUsage *usage, bool committed)
 {
-    session_usage_flush(usage);
-    usage_add(&usage->counters, 0, committed ? USAGE_COMMITS : USAGE_ROLLBACKS, 1);
+    usage_end_transaction(&usage->counters, committed, usage->index, usage->reads, usage->rows);
+    usage->reads = usage->rows = 0;
 }
 
 typedef struct UsageWalk {

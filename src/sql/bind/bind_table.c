@@ -13,6 +13,7 @@
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
@@ -162,7 +163,13 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
     Plan *plan = plan_new(b->scope, PLAN_SCAN, count + with_key);
     RangeItem *item = bind_add_item(b, level, alias, count);
     uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
+    StrBuf name = {0}; /* as bind_qualified_name, but the alias is quoted only once */
 
+    if (alias.len > 0) {
+        sql_quote_identifier(&name, alias);
+        strbuf_append_char(&name, '.');
+    }
+    size_t prefix = name.len;
     for (uint32_t i = 0; i < count; i++) {
         const Column *column = &table->columns[i];
         ColumnId id = bind_new_column(b, level);
@@ -174,10 +181,13 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
         column_at[i] = i;
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, column->name)};
         item->columns[i].name = column->name;
+        name.len = prefix;
+        sql_quote_identifier(&name, column->name);
         item->columns[i].expr =
-            expr_column(b->scope, id, column->type, bind_qualified_name(b, alias, column->name));
+            expr_column(b->scope, id, column->type, scope_strndup(b->scope, name.ptr, name.len));
         item->columns[i].expr->column.declared = true;
     }
+    strbuf_free(&name);
     if (with_key) {
         item->key = bind_new_column(b, level);
         plan->columns[count] = (PlanColumn){item->key, sql_type(OID_BYTEA), "ctid"};
