@@ -149,6 +149,6 @@ def catalog_keys_find_every_row(program):
 
 
 main([selective_statements_read_few_rows, a_search_for_a_parameter_is_taken_to_be_selective,
-          a_statement_over_its_budget_takes_effect_once,
+      a_statement_over_its_budget_takes_effect_once,
       runs_of_deleted_rows_agree_with_a_model, a_skipped_run_counts_as_read, explain_shows_what_is_used,
       catalog_keys_find_every_row])
