@@ -12,6 +12,8 @@
 #define ENTRIES_PER_READ 64
 #define FIRST_LIMIT      128
 #define RESERVED_MAX     UINT64_C(65536)
+/* Row keys are mostly this short, and a call of memcpy or memcmp costs more than their bytes. */
+#define SHORT_KEY_BYTES  8
 #define LIMIT_GROWTH     4
 /* Fetching and rechecking a row costs about as much as reading so many entries. */
 #define ENTRIES_PER_ROW  16
@@ -72,9 +74,31 @@ done:
     return st;
 }
 
+static inline int key_order(Str a, Str b)
+{
+    if (a.len != b.len || a.len > SHORT_KEY_BYTES)
+        return str_compare(a, b);
+    for (size_t i = 0; i < a.len; i++) {
+        if (a.ptr[i] != b.ptr[i])
+            return (uint8_t)a.ptr[i] - (uint8_t)b.ptr[i];
+    }
+    return 0;
+}
+
+static inline Str copy_key(char *to, Str key)
+{
+    enum { HALF = SHORT_KEY_BYTES / 2 };
+
+    if (key.len < HALF || key.len > SHORT_KEY_BYTES)
+        return str_make(memcpy(to, key.ptr, key.len), key.len);
+    memcpy(to, key.ptr, HALF);
+    memcpy(to + key.len - HALF, key.ptr + key.len - HALF, HALF);
+    return str_make(to, key.len);
+}
+
 static int compare_keys(const void *a, const void *b)
 {
-    return str_compare(*(const Str *)a, *(const Str *)b);
+    return key_order(*(const Str *)a, *(const Str *)b);
 }
 
 /* Sorts the keys and keeps, once, those that occur at least `needed` times. */
@@ -124,8 +148,7 @@ static Status read_postings(Search *s, Postings *p)
             bytes += values[i].len;
         TRY(scope_alloc_data(s->call.ctx, s->call.scope, bytes, &copy));
         for (uint32_t i = 0; i < count; copy = (char *)copy + values[i++].len)
-            array_push(s->call.scope, &p->found.keys,
-                       str_make(memcpy(copy, values[i].ptr, values[i].len), values[i].len));
+            array_push(s->call.scope, &p->found.keys, copy_key(copy, values[i]));
         s->entries += count;
     } while (count && p->found.keys.count < s->limit);
     p->found.overflow = count > 0;
@@ -149,11 +172,11 @@ static uint32_t seek_key(const Candidates *list, uint32_t low, uint32_t stride, 
 {
     const Str *keys = list->keys.data;
 
-    while (list->keys.count - low >= stride && str_compare(keys[low + stride - 1], key) < 0)
+    while (list->keys.count - low >= stride && key_order(keys[low + stride - 1], key) < 0)
         low += stride;
     for (uint32_t high = MIN(low + stride - 1, list->keys.count); low < high;) {
         uint32_t middle = low + (high - low) / 2;
-        if (str_compare(keys[middle], key) < 0)
+        if (key_order(keys[middle], key) < 0)
             low = middle + 1;
         else
             high = middle;
@@ -169,7 +192,7 @@ static Candidates intersect(Scope *scope, Candidates a, Candidates b)
         return intersect(scope, b, a);
     for (uint32_t i = 0, k = 0; i < a.keys.count; i++) {
         k = seek_key(&b, k, b.keys.count / a.keys.count, a.keys.data[i]);
-        if (k < b.keys.count && str_equal(a.keys.data[i], b.keys.data[k]))
+        if (k < b.keys.count && key_order(a.keys.data[i], b.keys.data[k]) == 0)
             array_push(scope, &both.keys, b.keys.data[k++]);
     }
     return both;
