@@ -45,6 +45,8 @@ CREATE VIEW domains AS SELECT p, 5::positive AS five, twice(p), p + 1 AS next, c
     p::int AS base, (SELECT s FROM typed) AS sub, CASE WHEN i > 0 THEN c ELSE c END AS chosen FROM typed;
 CREATE VIEW calls AS SELECT count(p), sum(p), max(s), array_agg(p) IS NULL AS none, max(abs(p)) AS abs,
     max(to_json(p)::text) AS json, max(concat(p, c)) AS joined, max(c || p) AS appended, bool_or(p BETWEEN 1 AND 2) FROM typed;
+CREATE VIEW listed AS VALUES ('a', 1), ('b', 2);
+CREATE VIEW chosen AS SELECT CASE p WHEN 1 THEN 2 END AS one, tags IN ('{a}', '{b}') AS arrays FROM typed, plain;
 CREATE VIEW literals AS SELECT '{1, 2}'::int[] AS a, '{"b":1}'::jsonb AS j, '[1,2]'::int4range AS r;
 CREATE VIEW nested AS SELECT five, p FROM domains UNION ALL SELECT p, i FROM typed;
 CREATE MATERIALIZED VIEW kept AS SELECT p, c, 5::positive AS five FROM typed;
@@ -78,6 +80,7 @@ CREATE PROCEDURE change(n int, word text) LANGUAGE sql BEGIN ATOMIC
     insert into kept_too values (n);
     with gone as (delete from shapes returning i) update plain set (a, b) = (select 1, plain.c) where a in (select i from gone);
 END;
+CREATE FUNCTION next(x int) RETURNS int LANGUAGE sql BEGIN ATOMIC select 1;; return x + 1; END;
 CREATE PROCEDURE idle() LANGUAGE sql BEGIN ATOMIC END;
 """
 
@@ -145,6 +148,9 @@ COMMANDS = r"""
 \sf total
 \sf change
 \sf idle
+\sf next
+\sv listed
+\sv chosen
 \df+ total
 \dT
 \dT+ ext.*

@@ -8,6 +8,7 @@
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
 #include "sql/stored/show.h"
+#include "sql/stored/stored.h"
 #include "sql/stored/trace.h"
 
 /* The first schema of the body's path in which the name has the meaning that `error` misses. */
@@ -60,13 +61,28 @@ done:
     return st;
 }
 
+/* Consumes a statement of a BEGIN ATOMIC body; true for a RETURN, which is parsed as a SELECT. */
+static bool take_statement(Lexer *lexer)
+{
+    Token first = lexer_next(lexer);
+
+    while (token_is(first, ";"))
+        first = lexer_next(lexer);
+    for (Token token = first; token.kind > TOKEN_INVALID && !token_is(token, ";");)
+        token = lexer_next(lexer);
+    return token_is(first, "return");
+}
+
 /* A body with a MERGE stays as it was written. */
 static Str show_atomic(const BindEnv *env, Scope *scope, const Routine *routine)
 {
     StrBuf *out = scope_new(scope, StrBuf);
+    Lexer lexer = {.text = routine->body};
     AstList body;
     Ctx ctx;
 
+    lexer_next(&lexer); /* BEGIN ATOMIC */
+    lexer_next(&lexer);
     ctx_init(&ctx);
     bool known = routine_parse_body(&ctx, scope, routine, &(Str){0}, &body) == OK;
 
@@ -75,10 +91,17 @@ static Str show_atomic(const BindEnv *env, Scope *scope, const Routine *routine)
     strbuf_append_c(out, "BEGIN ATOMIC\n");
     for (uint32_t i = 0; known && i < body.count; i++) {
         known = stored_is_statement(body.items[i]);
-        if (known) {
+        if (take_statement(&lexer) && ast_is(body.items[i], AST_SELECT)) {
+            const AstNode *value =
+                ((AstTarget *)((AstSelect *)body.items[i])->targets.items[0])->value;
+
+            strbuf_append_c(out, " RETURN ");
+            strbuf_append_str(out,
+                              show_expr(scope, env, &(Table){0}, stored_text(scope, value), false));
+        } else if (known) {
             strbuf_append_str(out, show_statement(scope, env, body.items[i]));
-            strbuf_append_c(out, ";\n");
         }
+        strbuf_append_c(out, ";\n");
     }
     strbuf_append_c(out, "END");
     return known ? str_from(strbuf_c(out)) : routine->body;

@@ -109,6 +109,7 @@ static AstNode *expand_in_list(Show *s, AstInList *in)
 
     for (uint32_t i = 0; i < in->items.count; i++) {
         ast_walk(&in->items.items[i], find_column, &has_column[i]);
+        has_column[i] |= operand && type_info(operand->type.oid)->element; /* no array of arrays */
         if (!has_column[i])
             array_push(s->scope, &constants, in->items.items[i]);
     }
@@ -427,6 +428,9 @@ static bool annotate(void *arg, AstNode **slot)
         null->kind = AST_CONST_NULL;
         ((AstCase *)node)->otherwise = cast_to(s, &null->node, value.type);
     }
+    if (ast_is(parent, AST_CASE) && slot == &((AstCase *)parent)->arg &&
+        value.coerced == value.type)
+        return false; /* the tested value keeps its domain */
     *slot = cast_to(s, *slot, shown_coercion(s, parent, value));
     return false;
 }

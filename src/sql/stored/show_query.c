@@ -376,7 +376,7 @@ Str show_print_query(ShowStyle style, AstNode *query)
         print_set_operation(&p, style, select);
     } else if (select->values.count) {
         put(&p, " VALUES ");
-        print_list(&p, NULL, &select->values, print_item);
+        print_list(&p, NULL, &select->values, print_row);
     } else {
         print_select(&p, select);
     }
