@@ -140,6 +140,18 @@ if(TARGET dbaspot)
   set_tests_properties("shard/isolation" "shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
+# The audit log.
+if(TARGET dbaspot)
+  foreach(test entries export crash)
+    add_test(NAME "audit/${test}" COMMAND tests/audit/${test}_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("audit/${test}" PROPERTIES LABELS client TIMEOUT 900)
+  endforeach()
+  add_test(NAME "integration/rsyslog" COMMAND tests/audit/export_test.py $<TARGET_FILE:dbaspot> --rsyslog
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/rsyslog" PROPERTIES LABELS integration TIMEOUT 300)
+endif()
+
 # Logical replication, beside PostgreSQL.
 if(TARGET dbaspot)
   foreach(test decode slots statements chain edge)

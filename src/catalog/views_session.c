@@ -58,6 +58,11 @@ Status view_pg_stat_statements(Ctx *ctx, RowWriter *writer, const Catalog *catal
     return ask(ctx, writer, catalog, "pg_stat_statements");
 }
 
+Status view_dbaspot_audit(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "audit");
+}
+
 Status view_dbaspot_archive(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "archive");

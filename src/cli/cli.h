@@ -13,6 +13,7 @@ typedef struct Subcommand {
     const char *help;
 } Subcommand;
 
+int audit_main(int argc, char **argv);
 int check_main(int argc, char **argv);
 int cluster_main(int argc, char **argv);
 int server_main(int argc, char **argv);

@@ -4,11 +4,13 @@
 // the order in which they need each other. Thread-safe after node_open.
 #include "node/node.h"
 
+#include "audit/log.h"
 #include "base/memory.h"
 #include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
 #include "func/extension/extension.h"
+#include "node/audit_upkeep.h"
 #include "node/auto_analyze.h"
 #include "node/piece.h"
 #include "node/spot/prefetcher.h"
@@ -116,6 +118,17 @@ static Status refuse_cluster_member(Ctx *ctx, const char *dir)
     return E_CONFIG_FILE;
 }
 
+static Status start_upkeep(Ctx *ctx, Node *node)
+{
+    Status st = OK;
+
+    TRY(auto_analyze_start(ctx, node, &node->statistics));
+    TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
+    TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
+done:
+    return st;
+}
+
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
 {
     Status st = OK;
@@ -158,13 +171,13 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->catalogs = catalogs;
     rwlock_unlock(&node->catalogs_lock);
     TRY(exec_pool_open(ctx, node->threads, &node->pool));
+    TRY(audit_upkeep_open_log(ctx, node, options));
+    if (!options->read_only && !options->replica)
+        TRY(audit_upkeep_start(ctx, node, &node->audit_upkeep));
     if (!options->read_only && !options->replica && !options->clustered)
         node_upgrade_indexes(node);
-    if (!options->read_only && !options->replica) {
-        TRY(auto_analyze_start(ctx, node, &node->statistics));
-        TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
-        TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
-    }
+    if (!options->read_only && !options->replica)
+        TRY(start_upkeep(ctx, node));
     if (node->dir)
         TRY(prefetcher_start(ctx, node, &node->prefetcher));
     *out = node;
@@ -190,10 +203,9 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     if (!outbox)
         TRY(timeline_claim(ctx, node->storage));
     TRY(catalog_manager_promote(ctx, node->catalogs));
+    TRY(audit_upkeep_start(ctx, node, &node->audit_upkeep));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
-    TRY(auto_analyze_start(ctx, node, &node->statistics));
-    TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
-    TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
+    TRY(start_upkeep(ctx, node));
     prefetcher_warm(node->prefetcher);
 done:
     return st;
@@ -212,6 +224,8 @@ static void stop_upkeep(Node *node, bool saves)
     if (node->spot_upkeep && saves)
         prefetcher_save_keys(node);
     node->spot_upkeep = NULL;
+    audit_upkeep_stop(node->audit_upkeep);
+    node->audit_upkeep = NULL;
 }
 
 Status node_quiesce(Ctx *ctx, Node *node)
@@ -242,6 +256,7 @@ static void close_node(Node *node, bool flushes)
         return;
     auto_analyze_stop(node->statistics);
     stop_upkeep(node, flushes);
+    audit_log_close(node->audit);
     prefetcher_stop(node->prefetcher);
     exec_pool_close(node->pool);
     if (flushes)

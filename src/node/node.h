@@ -20,6 +20,7 @@ typedef struct NodeOptions {
     bool replica;             /* sessions only read; changes come through node_apply */
     bool clustered; /* the cluster opens it; nobody else may change a member's directory */
     bool embedded;  /* an application opens it, not a server or a tool */
+    bool served;    /* a lone server opens it */
 } NodeOptions;
 
 Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out);

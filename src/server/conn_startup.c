@@ -8,6 +8,7 @@
 #include "server/inner/inner.h"
 #include "server/replication/protocol.h"
 #include "server/route/route.h"
+#include "session/audit/node_audit.h"
 #include "session/monitor/replication.h"
 #include "session/stream/stream.h"
 
@@ -179,6 +180,7 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database)
         .server_port = conn->local_port,
         .call_data = &conn->call_data,
         .backend_pid = conn->pid,
+        .is_http = conn->inner != NULL,
         .tls_version = conn->tls ? tls_version(conn->tls) : NULL,
         .tls_cipher = conn->tls ? tls_cipher(conn->tls) : NULL,
         .sink = conn_sink(conn),
@@ -221,6 +223,20 @@ static void log_begin(const Conn *conn)
     conn_log(conn, &(LogRecord){.level = LOG_LEVEL_LOG, .message = text});
 }
 
+static void audit_login(const Conn *conn, const Startup *startup, const Ctx *ctx)
+{
+    bool replicates = startup->own_replication || startup->logical_replication;
+    AuditSource source = {.session = (uint32_t)conn->pid,
+                          .user = startup->user,
+                          .database = startup->database,
+                          .client = str_from(conn->client),
+                          .protocol = str_from(conn->inner  ? "http"
+                                               : replicates ? "replication"
+                                                            : "postgresql")};
+
+    node_audit_login(conn->loop->server->node, &source, conn_auth_method(conn), &ctx->error);
+}
+
 /* The client is who it says: it gets its session. */
 static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
 {
@@ -234,6 +250,7 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     log_begin(conn);
+    audit_login(conn, startup, ctx);
     conn_auth_free(conn);
     server_add_cancellable(conn->loop->server, conn);
     conn_timer_set(conn);
@@ -263,8 +280,10 @@ static void handle_startup(Conn *conn, WireReader reader, int32_t version)
         strbuf_append_str(&conn->startup, reader.rest);
     }
 done:
-    if (st != OK)
+    if (st != OK) {
+        audit_login(conn, &startup, &ctx);
         conn_fatal_error(conn, &ctx);
+    }
     ctx_free(&ctx);
 }
 
@@ -276,17 +295,18 @@ void conn_process_auth(Conn *conn, char type, Str payload)
     Ctx ctx;
 
     ctx_init(&ctx);
+    TRY(read_startup(&ctx, (WireReader){.rest = strbuf_str(&conn->startup)}, &startup));
     TRY(conn_auth_message(&ctx, conn, type, payload, &authenticated));
     if (!authenticated)
         goto done;
-    WireReader reader = {.rest = strbuf_str(&conn->startup)};
-    TRY(read_startup(&ctx, reader, &startup));
     TRY(begin_session(&ctx, conn, &startup));
     strbuf_free(&conn->startup);
     strbuf_init(&conn->startup);
 done:
-    if (st != OK)
+    if (st != OK) {
+        audit_login(conn, &startup, &ctx);
         conn_fatal_error(conn, &ctx);
+    }
     ctx_free(&ctx);
 }
 

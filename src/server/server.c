@@ -529,7 +529,8 @@ static Status open_lone_node(Ctx *ctx, Server *server)
 {
     Status st = OK;
     Str dir = settings_string(server->settings, SETTING_DATA_DIRECTORY);
-    NodeOptions options = {.dir = dir.len ? dir.ptr : NULL, .settings = server->settings};
+    NodeOptions options = {
+        .dir = dir.len ? dir.ptr : NULL, .settings = server->settings, .served = true};
     Node *node;
 
     if (settings_string(server->settings, SETTING_JOIN).len ||

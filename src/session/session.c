@@ -15,6 +15,7 @@
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "session/stream/slots.h"
 #include "storage/replica/outbox.h"
@@ -125,6 +126,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
         .session = session,
     };
     session->advisory = advisory_new(atomic_load(&node->txns), session->info.backend_pid);
+    TRY(session_audit_open(ctx, session));
     activity_enter(session);
     session->usage.counters = usage_open(node->usage, session->database);
     usage_add(&session->usage.counters, 0, USAGE_SESSIONS, !options->background);
@@ -143,6 +145,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
         session_apply_defaults(session);
     *out = session;
 done:
+    session_audit_embedded_login(session, &ctx->error);
     if (st != OK)
         session_close(session);
     return st;
@@ -171,6 +174,7 @@ void session_close(Session *session)
     while (atomic_load(&session->durable_wakes)) /* API-2: the log's thread is about to finish */
         thread_yield();
     end_request(session);
+    session_audit_end(session, false);
     stream_end_export(session);
     if (session->stream.has_temporary_slots)
         slots_release(session, true);
@@ -189,6 +193,7 @@ void session_close(Session *session)
     for (; session->savepoints; session->savepoints = session->savepoints->outer)
         session_settings_release(session, session->savepoints);
     session_temp_close(session);
+    session_audit_close(session);
     advisory_free(session->advisory);
     session_forget_internal_plans(session);
     routine_cache_close(session);
@@ -381,6 +386,7 @@ static void start_run(Session *session, Str text, const AstNode *ast)
     session->run_started_ns = session->now_ns;
     session->info.statement_start_us = session->now_us;
     activity_run(session, text);
+    session_audit_statement(session);
     session_set_deadline(&session->statement_deadline_ns,
                          session_deadline_of(session, SETTING_STATEMENT_TIMEOUT));
     if (session->txn == NULL) /* it may begin one */
@@ -491,6 +497,7 @@ static SessionStep fail(Session *session)
     usage_add(&session->usage.counters, 0, USAGE_DEADLOCKS,
               session->ctx.error.status == E_DEADLOCK);
     tell_reason(session);
+    session_audit_failure(session, text);
     if (session->request.running)
         free_run(session);
     session_txn_fail(session);
@@ -574,6 +581,7 @@ static void note_end(Session *session)
 {
     int64_t end_ns = clock_mono_ns();
 
+    session_audit_finish(session);
     statement_stats_note(session, end_ns - session->run_started_ns);
     session->now_us = session->info.statement_start_us + (end_ns - session->run_started_ns) / 1000;
     session->now_ns = end_ns;
@@ -609,6 +617,7 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
         if (answer != RUN_OK)
             return step_of(answer);
         replay_note_statement(session);
+        session_audit_result(session);
         request->run.is_done = true;
     }
     if (!on_pool && commit_blocks(session))
@@ -743,6 +752,7 @@ static SessionStep step_execute(Session *session, bool on_pool)
         if (answer != RUN_OK)
             return step_of(answer);
         replay_note_statement(session);
+        session_audit_result(session);
         request->run.phase = RUN_FINISH;
     }
     if (awaits_log(session))

@@ -178,7 +178,7 @@ struct Session {
     Isolation isolation;
     bool read_uncommitted; /* READ COMMITTED was requested under that name */
     bool read_only, deferrable;
-
+    struct SessionAudit *audit; /* NULL: the node has no audit log */
     StrMap *prepared, *portals;
     StatementTally tally; /* statement_stats.h */
     SessionUsage usage;

@@ -6,6 +6,7 @@
 #include "session/session_text.h"
 
 #include "base/memory.h"
+#include "session/audit/audit.h"
 #include "types/cast.h"
 
 static Status revive(Session *session, Prepared *prepared);
@@ -143,6 +144,7 @@ Status session_prepare_typed(Session *session, Str text, const Oid *types, uint3
     *out = prepared;
     return OK;
 done:
+    session_audit_failure(session, text);
     session_prepared_unref(prepared);
     return st;
 }
@@ -270,6 +272,8 @@ void session_start_bind(Session *session, Str name, Str statement, const Str *va
     return;
 done:
     session_portal_free(portal);
+    if (st != OK && prepared)
+        session_audit_failure(session, prepared->text);
     if (st != OK)
         session_txn_fail(session);
 }

@@ -14,6 +14,7 @@
 #include "types/numeric.h"
 
 #include "base/memory.h"
+#include "session/audit/audit.h"
 #include "session/lazy_portal.h"
 #include "session/route/delegation.h"
 #include "session/session_spot.h"
@@ -188,6 +189,7 @@ Status session_lock_tables(Session *session, const PlannedStatement *plan)
     Status st = OK;
     TxnVerdict verdict = TXN_GRANTED;
 
+    session_audit_plan(session, plan);
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
                            false, &verdict));
@@ -203,8 +205,10 @@ static Status lock_tables(Session *session, const Run *run)
     Status st = OK;
     Prepared *prepared = run->has_plan ? NULL : run->prepared; /* a custom plan may lock less */
 
-    if (prepared && session_has_locks(prepared, session->txn))
+    if (prepared && session_has_locks(prepared, session->txn)) {
+        session_audit_plan(session, &prepared->plan);
         return OK;
+    }
     TRY(session_lock_tables(session, run_plan(run)));
     if (prepared)
         session_note_locks(prepared, session->txn);
@@ -514,7 +518,8 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     session_lock_wait_end(session);
     if (ctx_check_cancel(&session->ctx) != OK)
         return RUN_FAILED;
-    if (run->phase == RUN_PREPARE && session_check_failed(session, run->ast) != OK)
+    if (run->phase == RUN_PREPARE && (session_check_failed(session, run->ast) != OK ||
+                                      session_audit_admit(session, run->ast) != OK))
         return RUN_FAILED;
     if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_EXECUTE)) {
         answer = session_answer(session, session_execute_statement(session, run));

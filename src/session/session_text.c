@@ -6,6 +6,7 @@
 #include "session/explain/explain_tree.h"
 
 #include "os/clock.h"
+#include "session/audit/audit.h"
 #include <stdlib.h>
 
 #include <stdio.h>
@@ -299,6 +300,7 @@ static Status run_counted(Session *session, Run *run, const Run *what, const Pla
     TxnVerdict verdict = TXN_GRANTED;
 
     TRY(session_check_writes(session, plan, what->ast));
+    session_audit_plan(session, plan);
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
                            false, &verdict));

@@ -14,6 +14,7 @@
 #include "catalog/replica.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
+#include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
@@ -59,6 +60,7 @@ Status session_txn_ensure(Session *session)
     session->info.transaction_start_us = clock_wall_us() - EPOCH_2000_US;
     session->io.now_us = session->info.transaction_start_us;
     TRY(txn_begin(&session->ctx, atomic_load(&session->node->txns), &options, &session->txn));
+    session_audit_begin(session);
     activity_transaction(session, txn_id(session->txn), session->info.transaction_start_us);
     scope_reset(session->txn_scope);
     session->catalog =
@@ -192,7 +194,7 @@ static Status wait_durable_here(Session *session, Timestamp durable_ts)
 }
 
 /* Commits, or prepares under a name. */
-static Status end_txn(Session *session, const PreparedInfo *prepared, bool *waits)
+static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
     Status st = OK;
     Timestamp durable_ts = 0;
@@ -201,7 +203,10 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
     *waits = false;
     if (routine_fire_deferred(session, true) != OK || session_check_deferred(session) != OK ||
         session_temp_before_commit(session) != OK ||
-        notify_check(session, prepared != NULL) != OK) {
+        notify_check(session, prepared != NULL) != OK ||
+        (prepared ? session_audit_prepared(session, prepared->name, AUDIT_PREPARED,
+                                           &prepared->audit_entry)
+                  : session_audit_store(session)) != OK) {
         st = session->ctx.error.status;
         session_txn_abort(session);
         return st;
@@ -230,6 +235,7 @@ static Status end_txn(Session *session, const PreparedInfo *prepared, bool *wait
         if (st == OK && has_written)
             concurrency_note_won(session);
     }
+    session_audit_end(session, st == OK);
     if (st != OK) {
         keep_settings(session, session->settings_before, session->settings_after);
         back_to_defaults(session);
@@ -256,6 +262,7 @@ Status session_txn_commit(Session *session, bool *waits)
 
 void session_txn_abort(Session *session)
 {
+    session_audit_end(session, false);
     if (session->txn) {
         txn_abort(session->txn);
         session_usage_end(&session->usage, false);
@@ -474,8 +481,14 @@ static RunAnswer finish_prepared(Session *session, const AstTransaction *stateme
 
     TRY(session_check_no_block(session, &statement->node));
     TRY(check_prepared(session, statement->gid));
-    TRY(txn_finish_prepared(&session->ctx, atomic_load(&session->node->txns), statement->gid,
-                            statement->kind == AST_TX_COMMIT_PREPARED, &durable_ts));
+    bool commits = statement->kind == AST_TX_COMMIT_PREPARED;
+    Str entry;
+    TRY(session_audit_prepared(session, statement->gid,
+                               commits ? AUDIT_COMMITTED : AUDIT_ROLLED_BACK, &entry));
+    st = txn_finish_prepared(&session->ctx, atomic_load(&session->node->txns), statement->gid,
+                             commits, entry, &durable_ts);
+    session_audit_end(session, st == OK);
+    TRY(st);
     await_durable(session, durable_ts, &waits);
     session->request.committing = waits;
 done:

@@ -9,6 +9,7 @@
 #include "storage/write/appenders.h"
 #include "storage/write/load.h"
 #include "txn/branch.h"
+#include "txn/journal/audit.h"
 #include "txn/txn_int.h"
 
 #define FORMAT               2u
@@ -169,6 +170,7 @@ static void add(TxnManager *manager, Txn *txn, const PreparedInfo *info)
     prepared->txn = txn;
     prepared->info = *info;
     prepared->info.name.ptr = prepared->name;
+    prepared->info.audit_entry = (Str){0};
     mutex_lock(&manager->prepared_mutex);
     prepared->next = manager->prepared;
     manager->prepared = prepared;
@@ -207,8 +209,15 @@ void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, ui
 
 /* --- preparing and finishing ----------------------------------------------------------------- */
 
+static Status store_audit(Ctx *ctx, Txn *txn, Str entry)
+{
+    bool is_stored;
+
+    return entry.len ? txn_audit_store(ctx, txn, entry, &is_stored) : OK;
+}
+
 /* Commits the row (NULL: its deletion) in a transaction of its own. */
-static Status store(Ctx *ctx, TxnManager *manager, Str name, const StrBuf *row,
+static Status store(Ctx *ctx, TxnManager *manager, Str name, const StrBuf *row, Str audit_entry,
                     Timestamp *durable_ts)
 {
     Status st = OK;
@@ -228,6 +237,7 @@ static Status store(Ctx *ctx, TxnManager *manager, Str name, const StrBuf *row,
         FAIL(ctx, E_DUPLICATE_OBJECT, "transaction identifier \"%.*s\" is already in use",
              (int)name.len, name.ptr);
     txn_statement_end(txn);
+    TRY(store_audit(ctx, txn, audit_entry));
     st = txn_commit(ctx, txn, durable_ts);
     txn = NULL;
 done:
@@ -289,7 +299,7 @@ Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *dura
     TRY(check_kept(ctx, txn));
     TRY(promise(ctx, txn));
     make_row(&row, txn, info);
-    TRY(store(ctx, txn->manager, info->name, &row, durable_ts));
+    TRY(store(ctx, txn->manager, info->name, &row, info->audit_entry, durable_ts));
     leave_session(txn);
     add(txn->manager, txn, info);
 done:
@@ -299,7 +309,7 @@ done:
     return st;
 }
 
-Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit,
+Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit, Str audit_entry,
                            Timestamp *durable_ts)
 {
     Status st = OK;
@@ -311,9 +321,10 @@ Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit,
                            (int)name.len, name.ptr);
     if (commit) {
         TRY(txn_delete_unlocked(ctx, prepared->txn, RELATION_PREPARED, name));
+        TRY(store_audit(ctx, prepared->txn, audit_entry));
         st = txn_commit(ctx, prepared->txn, durable_ts);
     } else {
-        TRY(store(ctx, manager, name, NULL, durable_ts));
+        TRY(store(ctx, manager, name, NULL, audit_entry, durable_ts));
         txn_abort(prepared->txn);
     }
     mem_free(prepared);

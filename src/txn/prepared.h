@@ -18,13 +18,14 @@ typedef struct PreparedInfo {
     uint32_t database;
     uint64_t transaction;
     int64_t prepared_us; /* since 1970 */
+    Str audit_entry;     /* for txn_prepare to store with it; may be empty */
 } PreparedInfo;
 
 /* Takes the transaction over, also on failure: then it is aborted. 42710 if the name is taken,
    0A000 for what cannot be kept. *durable_ts as in txn_commit. */
 Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *durable_ts);
 /* 42704 if there is none of that name. */
-Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit,
+Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit, Str audit_entry,
                            Timestamp *durable_ts);
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);

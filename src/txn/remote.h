@@ -78,6 +78,10 @@ typedef struct RemoteOps {
     /* See journal/journal.h. */
     Status (*journal)(Ctx *ctx, RemoteTxn *remote, const KeyPlace *near, const RowOp *op);
     uint64_t (*trim_journals)(void *arg, Timestamp floor_ts);
+    /* See journal/audit.h. */
+    Status (*store_audit)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, bool *is_stored);
+    bool (*is_leading)(void *arg);
+    void (*trim_audit)(void *arg, Timestamp floor_ts);
 } RemoteOps;
 
 /* Before the first session. */

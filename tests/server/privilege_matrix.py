@@ -235,6 +235,7 @@ OWN_STATEMENTS = {
     "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
     "SELECT dbaspot_metrics(1) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
+    "TABLE dbaspot.audit": {*ROLES, "read-only"},
     "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},

@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "exec/insert.h"
 #include "os/file.h"
+#include "session/audit/audit.h"
 #include "session/copy/copy_parquet.h"
 #include "session/session_int.h"
 #include "sql/ident.h"
@@ -520,6 +521,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     append_table(session, &text, copy->table);
     strbuf_append_c(&text, " DEFAULT VALUES");
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &copy->target));
+    session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
     TxnVerdict verdict;
     TRY(txn_lock_table(&session->ctx, session->txn, copy->table->object.oid, TABLE_ROW_EXCLUSIVE,
                        false, &verdict));
@@ -893,7 +895,7 @@ static Status open_target(Session *session, const AstCopy *ast, CopyOut *out)
     path = str_to_c(session->request.scope, ast->filename);
     if (path[0] != '/')
         FAIL(&session->ctx, E_INVALID_NAME, "relative path not allowed for COPY to file");
-    TRY(file_open(&session->ctx, files_os(), path, FILE_WRITE | FILE_EXTERNAL, &out->file));
+    TRY(session_audit_create_file(session, path, &out->file));
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 #include "session/session_int.h"
 
 #include "catalog/system_views.h"
+#include "session/audit/audit.h"
 #include "session/functions/functions.h"
 #include "session/monitor/replication.h"
 #include "session/stream/workers.h"
@@ -176,6 +177,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return write_prepared(arg, writer);
     if (strcmp(name, "pg_stat_statements") == 0)
         return statement_stats_write(arg, writer);
+    if (strcmp(name, "audit") == 0)
+        return session_audit_write_view(arg, ctx, writer);
     if (strcmp(name, "nodes") == 0)
         return session_write_nodes(arg, writer);
     if (strcmp(name, "shards") == 0 || strcmp(name, "index_shards") == 0)

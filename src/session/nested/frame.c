@@ -2,6 +2,7 @@
 //
 // Keeps the stack of statement frames, and gives running code its subtransactions, transaction
 // control, casts and lock waits. See nested.h.
+#include "session/audit/audit.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
@@ -165,6 +166,7 @@ void nested_release(Session *session, Savepoint *savepoint, bool roll_back)
     Str name;
 
     if (roll_back) {
+        session_audit_handled(session);
         session_close_cursors_since(session, savepoint);
         session_settings_rollback(session, savepoint);
         txn_cancel_wait(session->txn);

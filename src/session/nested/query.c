@@ -5,6 +5,7 @@
 // nested.h.
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
+#include "session/audit/audit.h"
 #include "session/lazy_portal.h"
 #include "session/session_int.h"
 #include "session/session_past.h"
@@ -279,6 +280,7 @@ static Status lock_tables(const Execution *e, NestedPlan *plan)
     }
     TRY(session_check_writes(session, statement, e->query->ast));
     TRY(session_past_check(session, statement));
+    session_audit_plan(session, statement);
     if (plan->locked_txn == txn_id(session->txn) && plan->locked_at == txn_releases(session->txn))
         return OK;
     TRY(session_lock_tables(session, statement));

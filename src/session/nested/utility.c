@@ -2,6 +2,7 @@
 //
 // Runs a utility statement for a routine through the session's ordinary code, with the request and
 // the client's sink set aside, and opens cursors. See nested.h.
+#include "session/audit/audit.h"
 #include "session/session_int.h"
 
 #include <stdlib.h>
@@ -96,6 +97,7 @@ static Status run_to_end(Session *session, Run *run)
         if (answer == RUN_WAIT)
             TRY(session->nested.waiter.wait(session, &session->ctx));
     }
+    session_audit_nested(session, run->ast, run->text);
 done:
     return st;
 }

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "os/clock.h"
+#include "session/audit/audit.h"
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 
@@ -292,6 +293,7 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     bytes_put_u64(out, deadline_ns == INT64_MAX ? 0 : MAX(deadline_ns - clock_mono_ns(), 1));
     bytes_put_u8(out, session_coordinates(session));
     RemoteTxn *departed = session_coordinates(session) ? txn_depart(session->txn, out) : NULL;
+    session_audit_export(session, out);
     routing->resume_at = 0;
     session_txn_abort(session);
     routing->departed = departed;
@@ -368,6 +370,7 @@ Status session_import(Ctx *ctx, Session *session, Str state)
     session->block = (Block)bytes_take_u8(&reader);
     if (bytes_take_u8(&reader))
         TRY(take_block(ctx, &reader, session));
+    session_audit_import(session, &reader);
     if (reader.bad)
         TRY(malformed(ctx));
 done:

@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/table_layout.h"
 #include "foreign/connection.h"
+#include "session/audit/audit.h"
 #include "session/session_int.h"
 #include "txn/journal/sync.h"
 
@@ -28,6 +29,7 @@ Status synced_table_open(Session *session, const SyncStore *store, const SyncTab
     TRY(acl_check_schema_name(ctx, catalog, session->role, selection->schema));
     if (table && !(privileges & ACL_SELECT))
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for table %s", table->name.ptr);
+    session_audit_access(session, oid, AUDIT_READ);
     if (table)
         TRY(txn_lock_table(ctx, session->txn, oid, TABLE_ACCESS_SHARE, false, &verdict));
     catalog_refresh(catalog);

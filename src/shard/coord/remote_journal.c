@@ -28,6 +28,29 @@ done:
     return remote_leave(self, st);
 }
 
+Status remote_store_audit(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *is_stored)
+{
+    Status st = OK;
+    char key[sizeof(JournalKey) + 1];
+
+    TRY(remote_enter(ctx, self));
+    ASSERT(op->key.len == sizeof(JournalKey));
+    memcpy(key, op->key.ptr, op->key.len);
+    for (SetId set = 1; set <= self->last_set && !*is_stored; set++) {
+        *is_stored = self->branches[set] && self->branches[set]->first_write;
+        key[op->key.len] = (char)set;
+        if (*is_stored)
+            remote_put(self, set, op->relation, str_make(key, sizeof key), &op->row);
+    }
+done:
+    return remote_leave(self, st);
+}
+
+bool remote_is_leading(void *arg)
+{
+    return ((const Coordinator *)arg)->is_leading;
+}
+
 static uint32_t list_sets(Coordinator *coordinator, RelationId relation, Shard out[SETS_MAX])
 {
     uint32_t count = 0;
@@ -50,9 +73,8 @@ RemoteScan *remote_scan_sets(const RemoteRead *request)
     return count ? remote_scan_of(request, sets, count) : NULL;
 }
 
-uint64_t remote_trim_journals(void *arg, Timestamp floor_ts)
+static uint64_t trim(Coordinator *coordinator, CallKind kind, Timestamp floor_ts)
 {
-    Coordinator *coordinator = arg;
     Scope *scope = scope_open(NULL, "journals");
     Shard sets[SETS_MAX];
     SetCall *calls[SETS_MAX];
@@ -64,7 +86,7 @@ uint64_t remote_trim_journals(void *arg, Timestamp floor_ts)
     for (uint32_t i = 0; i < count; i++) {
         calls[i] = set_call_new(scope, coordinator, sets[i].set);
         calls[i]->call.deadline_ns = clock_mono_ns() + TRIM_NS;
-        bytes_put_u64(set_call_begin(calls[i], CALL_TRIM, (SetHeader){0}), floor_ts);
+        bytes_put_u64(set_call_begin(calls[i], kind, (SetHeader){0}), floor_ts);
         set_call_send(calls[i]);
     }
     for (uint32_t i = 0; i < count; i++)
@@ -74,4 +96,14 @@ uint64_t remote_trim_journals(void *arg, Timestamp floor_ts)
     ctx_free(&ctx);
     scope_close(scope);
     return bytes;
+}
+
+uint64_t remote_trim_journals(void *arg, Timestamp floor_ts)
+{
+    return trim(arg, CALL_TRIM, floor_ts);
+}
+
+void remote_trim_audit(void *arg, Timestamp floor_ts)
+{
+    trim(arg, CALL_TRIM_AUDIT, floor_ts);
 }

@@ -59,6 +59,9 @@ const RemoteOps remote_txn_ops = {
     .complete = remote_complete,
     .journal = remote_journal,
     .trim_journals = remote_trim_journals,
+    .store_audit = remote_store_audit,
+    .is_leading = remote_is_leading,
+    .trim_audit = remote_trim_audit,
     .blockers = deadlock_blockers,
 };
 

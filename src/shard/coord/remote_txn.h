@@ -142,6 +142,9 @@ Status remote_changes(Ctx *ctx, const RemoteRead *request, Timestamp since, Chan
 Status remote_journal(Ctx *ctx, RemoteTxn *self, const KeyPlace *near, const RowOp *op);
 RemoteScan *remote_scan_sets(const RemoteRead *request);
 uint64_t remote_trim_journals(void *arg, Timestamp floor_ts);
+Status remote_store_audit(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *is_stored);
+bool remote_is_leading(void *arg);
+void remote_trim_audit(void *arg, Timestamp floor_ts);
 
 /* remote_commit.c */
 Status remote_prepare(Ctx *ctx, RemoteTxn *self);

@@ -53,8 +53,8 @@ typedef struct Participant {
     Timestamp synced_ts;
     NodeId silent_node; /* an anchor's leader that did not answer a push */
     int64_t silent_until_ns;
-    _Atomic bool is_trimming;
-    JournalMeter journal;
+    _Atomic bool is_trimming, is_trimming_audit;
+    JournalMeter journal, audit;
     /* As an anchor. */
     uint64_t branches_count, outcomes_count;
     RecentOutcome outcomes[RECENT_OUTCOMES];

@@ -159,6 +159,7 @@ static Status open_replica(Ctx *ctx, Replicas *self, Replica *replica, const Set
         const char *value;
     } changes[] = {
         {SETTING_DATA_DIRECTORY, dir_of(self, replica->id)},
+        {SETTING_AUDIT_DIR, ""}, /* the home group's leader logs for the sets */
         {SETTING_JOIN, founds ? "" : seeds_of(self, wanted)},
         {SETTING_REPLICATION_FACTOR, scope_printf(self->scratch, "%u", wanted->policy.replicas)},
         {SETTING_MEMORY_LIMIT, scope_printf(self->scratch, "%zukB", memory >> 10)},

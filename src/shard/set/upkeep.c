@@ -40,25 +40,37 @@ Status upkeep_serve_measure(Ctx *ctx, Served *call)
                      &(KeyPlace){.relation = RELATION_SHARD_PIECES}, put_size, call);
 }
 
-Status upkeep_serve_trim(Ctx *ctx, Served *call)
+static Status trim(Ctx *ctx, Served *call, bool is_of_audit)
 {
     Status st = OK;
     Participant *self = call->participant;
     Timestamp floor_ts = bytes_take_u64(&call->body), ts;
+    _Atomic bool *is_trimming = is_of_audit ? &self->is_trimming_audit : &self->is_trimming;
+    JournalMeter *meter = is_of_audit ? &self->audit : &self->journal;
 
-    if (atomic_exchange(&self->is_trimming, true)) /* an earlier call is still at it */
+    if (atomic_exchange(is_trimming, true)) /* an earlier call is still at it */
         return storage_leader_changed(ctx);
     WriteSet *deletions = writeset_new();
+    meter->is_of_audit = is_of_audit;
     ctx->cancel = &self->is_stopping;
-    while ((st = journal_trim(ctx, self->node->storage, &self->journal, floor_ts, deletions)) ==
-               OK &&
+    while ((st = journal_trim(ctx, self->node->storage, meter, floor_ts, deletions)) == OK &&
            !writeset_is_empty(deletions))
         TRY(participant_write(ctx, self, deletions, NULL, NULL, &ts));
 done:
     if (st != OK)
-        self->journal = (JournalMeter){0};
-    bytes_put_u64(call->reply, self->journal.bytes);
-    self->is_trimming = false;
+        *meter = (JournalMeter){0};
+    bytes_put_u64(call->reply, meter->bytes);
+    *is_trimming = false;
     writeset_free(deletions);
     return st;
+}
+
+Status upkeep_serve_trim(Ctx *ctx, Served *call)
+{
+    return trim(ctx, call, false);
+}
+
+Status upkeep_serve_trim_audit(Ctx *ctx, Served *call)
+{
+    return trim(ctx, call, true);
 }

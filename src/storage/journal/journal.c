@@ -26,7 +26,9 @@ static Status walk(Ctx *ctx, Storage *storage, JournalMeter *meter, KeyRange ran
     Scope *scope = scope_open(NULL, "journal");
     Snapshot snapshot = {.read_ts = TIMESTAMP_MAX, .view = storage_view_pin(storage)};
     Str keys[STEP_ENTRIES], rows[STEP_ENTRIES];
-    RelationId relation = meter->is_of_hints ? RELATION_HINTS : RELATION_JOURNAL;
+    RelationId relation = meter->is_of_hints   ? RELATION_HINTS
+                          : meter->is_of_audit ? RELATION_AUDIT
+                                               : RELATION_JOURNAL;
     RawScan *scan;
 
     TRY(table_raw_scan_open(ctx, scope, &snapshot, relation, range, false, &scan));

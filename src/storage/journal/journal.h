@@ -21,7 +21,7 @@ static inline Str journal_key(JournalKey *key, Timestamp ts, uint64_t number)
 
 static inline bool relation_is_journal(RelationId relation)
 {
-    return relation == RELATION_JOURNAL || relation == RELATION_HINTS;
+    return relation == RELATION_JOURNAL || relation == RELATION_HINTS || relation == RELATION_AUDIT;
 }
 
 /* Fills in the timestamp of such a relation's key, unless it has one. */
@@ -30,7 +30,7 @@ void journal_stamp(char *key, size_t key_bytes, Timestamp commit_ts);
 /* The size of one storage's journal, kept up to date by journal_trim. Zeros at first, and again
    after a failure. One thread at a time. */
 typedef struct JournalMeter {
-    bool is_of_hints;
+    bool is_of_hints, is_of_audit;
     JournalKey first; /* no entry is before it */
     Timestamp counted_ts;
     uint64_t bytes;

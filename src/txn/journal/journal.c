@@ -35,24 +35,35 @@ struct JournalScan {
     Side sides[2];
 };
 
-Status journal_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, KeyRange range,
-                         bool descending, JournalScan **out)
+static Status open_scan(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation,
+                        KeyRange range, bool descending, JournalScan **out)
 {
     Status st = OK;
     JournalScan *scan = *out = scope_new(scope, JournalScan);
     RemoteRead request = {.scope = scope,
                           .snapshot = snapshot,
-                          .relation = RELATION_JOURNAL,
+                          .relation = relation,
                           .range = range,
                           .descending = descending};
 
     scan->descending = descending;
-    TRY(table_raw_scan_open(ctx, scope, snapshot, RELATION_JOURNAL, range, descending,
-                            &scan->local));
+    TRY(table_raw_scan_open(ctx, scope, snapshot, relation, range, descending, &scan->local));
     scan->remote = snapshot->remote ? snapshot->remote->ops->scan_sets(&request) : NULL;
     scan->sides[1].has_ended = !scan->remote;
 done:
     return st;
+}
+
+Status journal_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, KeyRange range,
+                         bool descending, JournalScan **out)
+{
+    return open_scan(ctx, scope, snapshot, RELATION_JOURNAL, range, descending, out);
+}
+
+Status journal_scan_audit(Ctx *ctx, Scope *scope, const Snapshot *snapshot, KeyRange range,
+                          JournalScan **out)
+{
+    return open_scan(ctx, scope, snapshot, RELATION_AUDIT, range, false, out);
 }
 
 Status journal_scan_next(Ctx *ctx, JournalScan *scan, JournalEntry *out)

@@ -21,6 +21,9 @@ typedef struct JournalScan JournalScan;
 
 Status journal_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, KeyRange range,
                          bool descending, JournalScan **out);
+/* The same for the journals of audit.h. */
+Status journal_scan_audit(Ctx *ctx, Scope *scope, const Snapshot *snapshot, KeyRange range,
+                          JournalScan **out);
 /* Valid until the next call; ts 0 at the end. */
 Status journal_scan_next(Ctx *ctx, JournalScan *scan, JournalEntry *out);
 
