@@ -33,6 +33,7 @@ typedef struct Cleanup {
 
 struct Scope {
     Scope *parent;
+    Scope *payer; /* whose budget its data also counts against: mostly the parent */
     Scope *first_child;
     Scope *next_sibling;
     Scope **link; /* where the parent's list points at us */
@@ -43,7 +44,7 @@ struct Scope {
     size_t next_block_bytes;
     size_t own_data_bytes; /* what this scope itself charged */
     _Atomic size_t data_bytes;
-    size_t data_bytes_max;
+    _Atomic size_t data_bytes_max;
 };
 
 /* Where the scope's first block lies. */
@@ -66,7 +67,8 @@ Scope *scope_open(Scope *parent, const char *name)
 {
     Scope *scope = mem_alloc(SCOPE_BYTES);
 
-    *scope = (Scope){.name = name, .parent = parent, .next_block_bytes = BLOCK_BYTES_MIN};
+    *scope = (Scope){
+        .name = name, .parent = parent, .payer = parent, .next_block_bytes = BLOCK_BYTES_MIN};
     use_first_block(scope);
     if (parent) {
         scope->pool = parent->pool;
@@ -139,7 +141,13 @@ void scope_set_pool(Scope *scope, MemoryPool *pool)
 
 void scope_set_budget(Scope *scope, size_t bytes_max)
 {
-    scope->data_bytes_max = bytes_max;
+    atomic_store_explicit(&scope->data_bytes_max, bytes_max, memory_order_relaxed);
+}
+
+void scope_set_payer(Scope *root, Scope *payer)
+{
+    ASSERT(root->parent == NULL && scope_data_bytes(root) == 0);
+    root->payer = payer;
 }
 
 size_t scope_data_bytes(const Scope *scope)
@@ -161,7 +169,7 @@ size_t scope_held_bytes(const Scope *scope)
 
 bool scope_fits(const Scope *scope, size_t bytes)
 {
-    for (const Scope *s = scope; s; s = s->parent) {
+    for (const Scope *s = scope; s; s = s->payer) {
         if (s->data_bytes_max && scope_data_bytes(s) + bytes > s->data_bytes_max)
             return false;
     }
@@ -171,11 +179,11 @@ bool scope_fits(const Scope *scope, size_t bytes)
 /* BASE-1: what passes a limit is taken back before anyone else can see it as granted. */
 Status scope_charge(Ctx *ctx, Scope *scope, size_t bytes)
 {
-    for (Scope *s = scope; s; s = s->parent) {
+    for (Scope *s = scope; s; s = s->payer) {
         size_t now = atomic_fetch_add_explicit(&s->data_bytes, bytes, memory_order_relaxed) + bytes;
         if (s->data_bytes_max == 0 || now <= s->data_bytes_max)
             continue;
-        for (Scope *undo = scope;; undo = undo->parent) {
+        for (Scope *undo = scope;; undo = undo->payer) {
             atomic_fetch_sub_explicit(&undo->data_bytes, bytes, memory_order_relaxed);
             if (undo == s)
                 break;
@@ -193,7 +201,7 @@ void scope_uncharge(Scope *scope, size_t bytes)
 {
     ASSERT(bytes <= scope->own_data_bytes);
     scope->own_data_bytes -= bytes;
-    for (Scope *s = scope; s && bytes; s = s->parent)
+    for (Scope *s = scope; s && bytes; s = s->payer)
         atomic_fetch_sub_explicit(&s->data_bytes, bytes, memory_order_relaxed);
 }
 

@@ -4,6 +4,7 @@
 // order, a membership to a bounded depth.
 #include "catalog/acl.h"
 #include "catalog/class/class.h"
+#include "catalog/security/policy.h"
 
 /* Roles in roles; GRANT refuses circles, so this is never met. */
 #define DEPTH_MAX 64
@@ -177,7 +178,8 @@ bool acl_session_may_read(const Catalog *catalog, const Object *relation)
 {
     const SessionInfo *session = catalog ? catalog_session(catalog) : NULL;
 
-    return session == NULL || (acl_privileges(catalog, session->role, relation) & ACL_SELECT);
+    return session == NULL || ((acl_privileges(catalog, session->role, relation) & ACL_SELECT) &&
+                               !row_security_binds_session(catalog, relation));
 }
 
 uint32_t acl_grantable(const Catalog *catalog, Oid role, const Object *object)

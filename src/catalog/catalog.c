@@ -15,6 +15,7 @@
 #include "catalog/predefined_roles.h"
 #include "catalog/replica.h"
 #include "catalog/routine/builtin.h"
+#include "catalog/security/tenant.h"
 #include "catalog/statistics.h"
 #include "catalog/temporary.h"
 #include "catalog/version_int.h"
@@ -293,9 +294,22 @@ static const Change *find_change(const Catalog *catalog, Oid oid)
     return NULL;
 }
 
+/* CAT-3 */
+static bool suits_tenant(const Catalog *catalog, const Object *shared)
+{
+    if (LIKELY(catalog->session == NULL || catalog->session->tenant == 0) ||
+        (shared->kind != OBJECT_ROLE && shared->kind != OBJECT_DATABASE))
+        return true;
+    return tenant_sees(catalog->session->tenant, shared,
+                       shared->kind == OBJECT_ROLE ? shared
+                                                   : catalog_by_oid(catalog, shared->owner));
+}
+
 static bool visible(const Catalog *catalog, const Object *object)
 {
-    return object->database == 0 || object->database == catalog->database || catalog->database == 0;
+    if (object->database == 0)
+        return suits_tenant(catalog, object);
+    return object->database == catalog->database || catalog->database == 0;
 }
 
 const Object *catalog_by_oid(const Catalog *catalog, Oid oid)
@@ -381,14 +395,17 @@ const Schema *catalog_schema(const Catalog *catalog, Str name)
 
 const Database *catalog_database(const Catalog *catalog, Str name)
 {
-    return (const Database *)find_named(catalog, OBJECT_DATABASE, 0, 0, name);
+    const Object *database = find_named(catalog, OBJECT_DATABASE, 0, 0, name);
+
+    return database && suits_tenant(catalog, database) ? (const Database *)database : NULL;
 }
 
 const Role *catalog_role(const Catalog *catalog, Str name)
 {
     const Object *role = find_named(catalog, OBJECT_ROLE, 0, 0, name);
 
-    return (const Role *)(role ? role : predefined_role_by_name(name));
+    return (const Role *)(role && suits_tenant(catalog, role) ? role
+                                                              : predefined_role_by_name(name));
 }
 
 static int by_oid(const void *a, const void *b)

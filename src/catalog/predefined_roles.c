@@ -29,6 +29,7 @@ static const Role roles[] = {
     {ROLE(ROLE_CHECKPOINT, "pg_checkpoint")},
     {ROLE(ROLE_READ_SERVER_FILES, "pg_read_server_files")},
     {ROLE(ROLE_WRITE_SERVER_FILES, "pg_write_server_files")},
+    {ROLE(ROLE_EXECUTE_SERVER_PROGRAM, "pg_execute_server_program")},
     {ROLE(ROLE_DATABASE_OWNER, "pg_database_owner")},
     {ROLE(ROLE_READ_ALL_DATA, "pg_read_all_data")},
     {ROLE(ROLE_WRITE_ALL_DATA, "pg_write_all_data")},

@@ -16,7 +16,8 @@ enum {
     ROLE_CHECKPOINT = 4544,
     ROLE_READ_SERVER_FILES = 4569,
     ROLE_WRITE_SERVER_FILES = 4570,
-    ROLE_DATABASE_OWNER = 6171, /* its only member is the owner of the current database */
+    ROLE_EXECUTE_SERVER_PROGRAM = 4571, /* allows nothing: there is no COPY PROGRAM */
+    ROLE_DATABASE_OWNER = 6171,         /* its only member is the owner of the current database */
     ROLE_READ_ALL_DATA = 6181,
     ROLE_WRITE_ALL_DATA = 6182,
 };

@@ -8,6 +8,8 @@
 #include "base/map.h"
 #include "catalog/acl.h"
 #include "catalog/external/column_acl.h"
+#include "catalog/security/policy.h"
+#include "catalog/security/tenant.h"
 #include "catalog/view_int.h"
 #include "os/thread.h"
 #include "types/io.h"
@@ -447,7 +449,9 @@ Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
         if (scan->column_at[i] != SYSTEM_VIEW_TABLEOID)
             writer.vector_at[scan->column_at[i]] = i;
     }
-    TRY(scan->view->write(ctx, &writer, catalog));
+    const SessionInfo *session = catalog ? catalog_session(catalog) : NULL;
+    if (session == NULL || session->tenant == 0 || tenant_sees_view(scan->view))
+        TRY(scan->view->write(ctx, &writer, catalog));
     *batches = writer.batches.data;
     *count = writer.batches.count;
 done:

@@ -10,6 +10,7 @@
 #include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
 #include "catalog/routine/views.h"
+#include "catalog/security/policy.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "catalog/view_int.h"
@@ -172,6 +173,8 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
         w,
         row->has_triggers ||
             catalog_parts(walk->catalog, writer_scope(w), OBJECT_TRIGGER, row->object->oid).count);
+    writer_bool(w, property_is_true(row->object, PROPERTY_ROW_SECURITY));
+    writer_bool(w, property_is_true(row->object, PROPERTY_FORCE_ROW_SECURITY));
     writer_bool(w, row->kind != 'm' || ((const Table *)row->object)->definition->populated);
     const char *identity = property_get(row->object, PROPERTY_REPLICA_IDENTITY);
     writer_c(w, row->kind == 'r' && identity           ? identity

@@ -4,6 +4,7 @@
 // system_views.c; any thread that may read the catalog handle.
 #include "catalog/acl.h"
 #include "catalog/external/column_acl.h"
+#include "catalog/security/policy.h"
 #include "catalog/statistics.h"
 #include "catalog/view_int.h"
 #include "types/io.h"
@@ -55,6 +56,8 @@ static bool write_table_stats(void *arg, const Object *object)
     const Table *table = (const Table *)object;
     const Object *schema = catalog_by_oid(walk->catalog, object->schema);
 
+    if (row_security_binds_session(walk->catalog, object))
+        return true;
     bool reads_all = acl_session_may_read(walk->catalog, object);
 
     for (uint32_t i = 0; i < table->columns_count; i++) {

@@ -12,6 +12,7 @@
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/sharding.h"
@@ -47,6 +48,8 @@ bool ddl_handles(AstKind kind)
     case AST_REPLICATION:
     case AST_DEFAULT_PRIVILEGES:
     case AST_DROP_ROLE:
+    case AST_POLICY:
+    case AST_ADMIN_CALL:
     case AST_DROP:
     case AST_ALTER_TABLE:
     case AST_RENAME:
@@ -210,6 +213,8 @@ static Status execute_shared(Ddl *d, const AstNode *ast)
     case AST_DEFAULT_PRIVILEGES:
         return ddl_alter_default_privileges(d, (const AstDefaultPrivileges *)ast);
     case AST_GRANT: return ddl_grant(d, (const AstGrant *)ast);
+    case AST_POLICY: return ddl_policy(d, (const AstPolicy *)ast);
+    case AST_ADMIN_CALL: return ddl_admin_call(d, (const AstAdminCall *)ast);
     case AST_GRANT_ROLE: return ddl_grant_role(d, (const AstGrantRole *)ast);
     case AST_REINDEX: return ddl_reindex(d, (const AstReindex *)ast);
     default: break;
@@ -258,6 +263,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
 {
     Status st = ddl_guard_catalog(d, before, after);
 
+    if (st == OK)
+        st = ddl_guard_tenants(d, before, after);
     if (st == OK && after)
         st = incremental_ddl_guard(d, before, after);
     if (st == OK && after)
@@ -281,6 +288,8 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     st = execute(&d, statement);
     if (st == OK)
         st = ddl_finish_multi_writers(&d);
+    if (st == OK)
+        st = ddl_finish_residency(&d);
     catalog_set_guard(d.catalog, outer ? before_change : NULL, outer);
 done:
     return st;

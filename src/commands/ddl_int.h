@@ -21,8 +21,9 @@ typedef struct Ddl {
     Txn *txn;
     ARRAY(Oid) permitted; /* see ddl_permit */
     ARRAY(Oid) multi_writers;
-    bool cascading;   /* dependents of authorized objects are dropped, whoever owns them */
-    bool defers_copy; /* table/online.h will place and fill the new relations */
+    ARRAY(Oid) residents; /* see ddl_finish_residency */
+    bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
+    bool defers_copy;     /* table/online.h will place and fill the new relations */
 } Ddl;
 
 typedef ARRAY(Str) StrList;
@@ -130,6 +131,7 @@ typedef struct TableDraft {
     CheckArray checks;
     uint32_t key_count; /* the clustering key, by column ids; 0: the hidden row id */
     uint32_t key_ids[KEY_COLUMNS_MAX];
+    bool is_partitioned; /* a new table that will get a partition key */
 } TableDraft;
 
 void ddl_draft_from(Ddl *d, const Table *table, TableDraft *out);

@@ -297,6 +297,28 @@ static bool modifies_data(const Plan *plan)
                     modifies_data(plan->children[1]));
 }
 
+static Status keep_query(Ddl *d, const AstNode *ast, const PlannedStatement *query,
+                         SourceList *sources, View *out)
+{
+    mark_sources(d, query, sources);
+    *out = (View){.query_sql = stored_text(d->scope, ast),
+                  .materialized = true,
+                  .depends = sources->depends.data,
+                  .depends_count = sources->depends.count,
+                  .sources = sources->sources.data,
+                  .sources_count = sources->sources.count};
+    out->object.owner = d->bind->role;
+    return ddl_resolve_view(d, d->bind, out);
+}
+
+Status ddl_define_query(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query)
+{
+    SourceList sources = {.d = d};
+    Status st = bind_view(d, ast, &sources, query);
+
+    return st == OK ? keep_query(d, ast, query, &sources, out) : st;
+}
+
 Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query)
 {
     Status st = OK;
@@ -309,15 +331,7 @@ Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *
     if (reads_temporary(d, &sources))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "materialized views must not use temporary tables or views");
-    mark_sources(d, query, &sources);
-    *out = (View){.query_sql = stored_text(d->scope, ast),
-                  .materialized = true,
-                  .depends = sources.depends.data,
-                  .depends_count = sources.depends.count,
-                  .sources = sources.sources.data,
-                  .sources_count = sources.sources.count};
-    out->object.owner = d->bind->role;
-    TRY(ddl_resolve_view(d, d->bind, out));
+    TRY(keep_query(d, ast, query, &sources, out));
 done:
     return st;
 }

@@ -71,6 +71,7 @@ typedef struct ExecEnv {
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */
     WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
     struct TriggerQueue *triggers; /* likewise */
+    struct StorageQuota *quota;    /* NULL: none */
     bool skips_foreign_keys;       /* session_replication_role = replica */
     bool has_parts;        /* rows that another part of the statement has changed are left alone */
     bool wants_first_rows; /* the sink ends the query after a row or two */

@@ -6,6 +6,7 @@
 #include "exec/gate.h"
 #include "exec/node_time.h"
 #include "exec/pool.h"
+#include "exec/share/cpu_share.h"
 
 #define PROGRESS_UNITS 1000 /* of a cost of 1: so that a morsel's part is not lost */
 
@@ -81,6 +82,7 @@ Status pipeline_run_morsel(Worker *worker, Pipeline *pipeline, uint32_t morsel)
             break;
         scope_reset(worker->batch);
         pool_give_way();
+        TRY(cpu_share_wait(worker->ctx));
     }
     TRY(flush_stages(worker, pipeline));
     if (pipeline->weight)

@@ -11,7 +11,8 @@
 typedef struct PointQuery PointQuery;
 
 /* NULL if the statement is of another form. Lives in `scope`, no longer than the plan. */
-PointQuery *point_query_new(Scope *scope, const PlannedStatement *statement);
+PointQuery *point_query_new(Scope *scope, const PlannedStatement *statement,
+                            const SessionInfo *session);
 /* The row, if there is one; its values live as long as `scope` and the snapshot's view do. */
 Status point_query_look(Ctx *ctx, Scope *scope, PointQuery *query, const Snapshot *snapshot,
                         const Datum *params, Batch *out);

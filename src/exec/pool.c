@@ -8,6 +8,7 @@
 #include "exec/pool.h"
 
 #include "base/memory.h"
+#include "exec/share/cpu_share.h"
 #include "os/clock.h"
 
 /* A task that waits longer than this gets a thread of its own, if there are not too many. */
@@ -147,7 +148,9 @@ static void pool_thread(void *arg)
         if (task == NULL)
             continue;
         bool detached = task->detached;
+        cpu_share_switch(task->account);
         task->fn(task->arg);
+        cpu_share_switch(NULL);
         if (!detached)
             event_set(&task->done);
     }
@@ -317,6 +320,16 @@ void exec_pool_wait_end(WorkerPool *pool)
     mutex_unlock(&pool->lock);
 }
 
+bool pool_has_this_thread(void)
+{
+    return pool_self != NULL;
+}
+
+void pool_set_waiting(bool waits)
+{
+    (waits ? exec_pool_wait_begin : exec_pool_wait_end)(pool_self->pool);
+}
+
 void exec_pool_note_short(WorkerPool *pool, int64_t now_ns)
 {
     /* Mostly the same again: the line stays shared. */
@@ -390,6 +403,7 @@ void pool_task_start(WorkerPool *pool, PoolTask *task, void (*fn)(void *arg), vo
     task->fn = fn;
     task->arg = arg;
     task->detached = false;
+    task->account = cpu_share_current();
     event_init(&task->done);
     enqueue(pool, task);
 }

@@ -12,8 +12,9 @@ typedef struct PoolTask {
     struct PoolTask *next;
     void (*fn)(void *arg);
     void *arg;
-    bool queued;   /* no thread has begun it; guarded by the pool's mutex */
-    bool detached; /* nobody waits for it: it frees itself */
+    struct CpuAccount *account; /* of the thread that started it */
+    bool queued;                /* no thread has begun it; guarded by the pool's mutex */
+    bool detached;              /* nobody waits for it: it frees itself */
     Event done;
 } PoolTask;
 
@@ -22,6 +23,10 @@ void pool_task_start(WorkerPool *pool, PoolTask *task, void (*fn)(void *arg), vo
 /* Between two pieces of a long task: lets others have the core if short statements are about, and
    this thread has not done so just now. True if it has. */
 bool pool_give_way(void);
+/* Whether the calling thread is one of a pool. */
+bool pool_has_this_thread(void);
+/* exec_pool_wait_begin and exec_pool_wait_end, for such a thread. */
+void pool_set_waiting(bool waits);
 /* Takes the task back if it has not begun, else waits for its end. */
 void pool_task_finish(WorkerPool *pool, PoolTask *task);
 

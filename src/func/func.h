@@ -75,6 +75,12 @@ typedef struct FuncInfo {
     const char *extension; /* that must be installed to call it; NULL for a core function */
 } FuncInfo;
 
+/* How a session's client arrived, as the node that accepted it saw. */
+typedef struct RequestOrigin {
+    Str protocol, tls_identity, region;
+    bool is_shared; /* it serves clients with different addresses and certificates */
+} RequestOrigin;
+
 struct SessionInfo {
     Str user;         /* current_user */
     Oid role;         /* its oid */
@@ -88,6 +94,9 @@ struct SessionInfo {
     int64_t statement_start_us;
     Str client_address; /* empty for a Unix socket */
     uint16_t client_port;
+    RequestOrigin origin;
+    Oid tenant;                     /* of the role that logged in; 0: none */
+    uint64_t generation;            /* changes with the settings and the role; never 0 */
     _Atomic uint64_t *random_state; /* random()'s; NULL: every call draws entropy, no setseed */
     /* Anything that needs the catalog, the transaction or the settings goes through these; NULL in
        unit tests. Implemented by api/session. */
@@ -234,6 +243,8 @@ typedef struct OperatorInfo {
     const char *negator;
 } OperatorInfo;
 
+/* E_ORIGIN_IS_SHARED if the session has no one client address. */
+Status func_check_origin(const FuncCall *call);
 /* All overloads of a name; *count 0 if unknown. */
 const FuncInfo *const *func_overloads(Str name, uint32_t *count);
 const AggInfo *const *agg_overloads(Str name, uint32_t *count);

@@ -400,3 +400,11 @@ KERNEL_TRY_ROWS(func_pg_sleep, {
     TRY(sleep_until(call, clock_mono_ns() + (int64_t)ns));
     kernel_share_text(out, i, STR(""));
 })
+
+Status func_check_origin(const FuncCall *call)
+{
+    if (call->session == NULL || !call->session->origin.is_shared)
+        return OK;
+    return error_raise(call->ctx, E_ORIGIN_IS_SHARED, "%s() has no value for a shared live query",
+                       call->func->name);
+}

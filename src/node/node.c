@@ -25,6 +25,7 @@
 #include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "session/notify/notify.h"
+#include "session/security/tenancy.h"
 #include "session/stream/slots.h"
 #include "session/stream/workers.h"
 #include "session/sync/edge.h"
@@ -146,6 +147,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->dir = options->dir ? files_absolute(node->scope, options->dir) : NULL;
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->notify = notify_hub_new(node->scope);
+    node->tenants = tenants_new(node->scope, node->threads);
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
     node->slots = slots_new(node->scope);

@@ -73,10 +73,20 @@ int64_t clock_boot_ns(void)
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-int64_t clock_processor_ns(void)
+static int64_t used_ns(clockid_t clock)
 {
     struct timespec used;
 
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+    clock_gettime(clock, &used);
     return (int64_t)used.tv_sec * 1000000000 + used.tv_nsec;
+}
+
+int64_t clock_processor_ns(void)
+{
+    return used_ns(CLOCK_PROCESS_CPUTIME_ID);
+}
+
+int64_t clock_thread_ns(void)
+{
+    return used_ns(CLOCK_THREAD_CPUTIME_ID);
 }

@@ -37,5 +37,7 @@ void sim_clock_jump_us(SimClock *clock, int64_t us);
 int64_t clock_boot_ns(void);
 /* The processor time that this process has used. */
 int64_t clock_processor_ns(void);
+/* The same of the calling thread. */
+int64_t clock_thread_ns(void);
 
 #endif

@@ -109,3 +109,19 @@ uint64_t sysinfo_files_limit(void)
 
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 1024;
 }
+
+CpuTicks sysinfo_cpu_ticks(void)
+{
+    enum { FIELD_IDLE = 3, FIELD_IO_WAIT = 4, FIELDS = 8 };
+    char line[256], *at = line + strlen("cpu");
+    CpuTicks ticks = {0};
+
+    if (!read_small("/proc/stat", line, sizeof line))
+        return ticks;
+    for (int i = 0; i < FIELDS; i++) {
+        uint64_t field = strtoull(at, &at, 10);
+        ticks.all += field;
+        ticks.busy += i == FIELD_IDLE || i == FIELD_IO_WAIT ? 0 : field;
+    }
+    return ticks;
+}

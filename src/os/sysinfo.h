@@ -24,4 +24,10 @@ uint64_t sysinfo_raise_files_limit(uint64_t files);
 uint64_t sysinfo_files_limit(void);
 uint64_t sysinfo_page_bytes(void);
 
+/* Time of all the machine's cores since it started; zero if unknown. */
+typedef struct CpuTicks {
+    uint64_t busy, all;
+} CpuTicks;
+CpuTicks sysinfo_cpu_ticks(void);
+
 #endif

@@ -189,7 +189,7 @@ void conn_fatal_error(Conn *conn, Ctx *ctx);
 /* conn_startup.c: SSLRequest, CancelRequest or StartupMessage. False: more bytes are needed. */
 bool conn_process_startup(Conn *conn);
 /* For a client that has been authenticated. */
-Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database);
+Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin);
 /* A message of the exchange that authenticates. */
 void conn_process_auth(Conn *conn, char type, Str payload);
 

@@ -166,7 +166,7 @@ static void greet(Conn *conn)
     wire_ready(&conn->out, 'I');
 }
 
-Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database)
+Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOrigin origin)
 {
     Status st = OK;
     Server *server = conn->loop->server;
@@ -176,6 +176,7 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database)
         .application_name = STR(""),
         .client_address = str_from(conn->client),
         .client_port = conn->client_port,
+        .origin = origin,
         .server_address = str_from(conn->local),
         .server_port = conn->local_port,
         .call_data = &conn->call_data,
@@ -223,6 +224,14 @@ static void log_begin(const Conn *conn)
     conn_log(conn, &(LogRecord){.level = LOG_LEVEL_LOG, .message = text});
 }
 
+static RequestOrigin origin_of(Scope *scope, const Conn *conn)
+{
+    if (conn->inner)
+        return conn->inner->request;
+    return (RequestOrigin){.protocol = STR("postgresql"),
+                           .tls_identity = conn->tls ? tls_peer_name(conn->tls, scope) : STR("")};
+}
+
 static void audit_login(const Conn *conn, const Startup *startup, const Ctx *ctx)
 {
     bool replicates = startup->own_replication || startup->logical_replication;
@@ -243,7 +252,7 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
     Status st = OK;
     Scope *scope = scope_open(NULL, "startup");
 
-    TRY(conn_open_session(ctx, conn, startup->user, startup->database));
+    TRY(conn_open_session(ctx, conn, startup->user, startup->database, origin_of(scope, conn)));
     TRY(apply_parameters(ctx, scope, conn->session, startup));
     session_keep_parameters(conn->session);
     greet(conn);

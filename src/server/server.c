@@ -99,12 +99,13 @@ static bool stop_connection(void *arg, int32_t pid, bool terminate)
 }
 
 /* How many others have the role, or the database. REQUIRES: cancel_mutex. */
-static int32_t count_like(const Server *server, Oid role, Oid database)
+static int32_t count_like(const Server *server, SessionIdentity like)
 {
     int32_t count = 0;
 
     for (const Conn *conn = server->cancellable; conn; conn = conn->next_cancellable)
-        count += conn->identity.role == role || conn->identity.database == database;
+        count += conn->identity.role == like.role || conn->identity.database == like.database ||
+                 (like.tenant && conn->identity.tenant == like.tenant);
     return count;
 }
 
@@ -126,13 +127,18 @@ static Status check_limits(Ctx *ctx, Server *server, const Conn *conn, uint32_t 
                            "remaining connection slots are reserved for non-replication superuser "
                            "connections");
     mutex_lock(&server->cancel_mutex);
-    if (who->role_limit >= 0 && count_like(server, who->role, 0) >= who->role_limit)
+    if (who->role_limit >= 0 &&
+        count_like(server, (SessionIdentity){.role = who->role}) >= who->role_limit)
         st = error_raise(ctx, E_TOO_MANY_CONNECTIONS, "too many connections for role \"%.*s\"",
                          (int)user.len, user.ptr);
     else if (who->database_limit >= 0 &&
-             count_like(server, 0, who->database) >= who->database_limit)
+             count_like(server, (SessionIdentity){.database = who->database}) >=
+                 who->database_limit)
         st = error_raise(ctx, E_TOO_MANY_CONNECTIONS, "too many connections for database \"%.*s\"",
                          (int)database.len, database.ptr);
+    else if (who->tenant_limit > 0 &&
+             count_like(server, (SessionIdentity){.tenant = who->tenant}) >= who->tenant_limit)
+        st = error_raise(ctx, E_TOO_MANY_CONNECTIONS, "too many connections for the tenant");
     mutex_unlock(&server->cancel_mutex);
     return st;
 }

@@ -5,6 +5,7 @@
 #include "session/session_int.h"
 
 #include "catalog/acl.h"
+#include "catalog/security/tenant.h"
 #include "os/clock.h"
 
 void node_find_login(Node *node, Scope *scope, Str user, Login *out)
@@ -75,6 +76,9 @@ void session_identity(const Session *session, SessionIdentity *out)
         .role_limit = role ? ((const Role *)role)->connection_limit : -1,
         .database_limit = database ? ((const Database *)database)->connection_limit : -1,
         .superuser = role && ((const Role *)role)->superuser,
+        .tenant = session->info.tenant,
+        .tenant_limit = (int32_t)tenant_limit(catalog_by_oid(catalog, session->info.tenant),
+                                              TENANT_CONNECTIONS),
     };
 }
 

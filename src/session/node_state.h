@@ -29,6 +29,7 @@ struct Node {
     StatementStats *statements;
     UsageStats *usage;
     struct NotifyHub *notify;
+    struct Tenants *tenants;
     int64_t started_us;            /* since 2000 */
     _Atomic int64_t configured_us; /* when the settings were last loaded */
     struct ReplicationMonitor *replication;

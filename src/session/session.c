@@ -84,8 +84,25 @@ static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *op
     }
     session->role = session->session_role = session->login_role = role->object.oid;
     session->database = database->object.oid;
+    TRY(tenancy_enter(ctx, session, catalog));
 done:
     return st;
+}
+
+static RequestOrigin keep_origin(Session *session, RequestOrigin origin)
+{
+    Str own_region = settings_string(session->settings, SETTING_REGION);
+
+    origin.protocol =
+        origin.protocol.len ? str_copy(session->scope, origin.protocol) : STR("embedded");
+    origin.tls_identity = str_copy(session->scope, origin.tls_identity);
+    origin.region = str_copy(session->scope, origin.region.ptr ? origin.region : own_region);
+    return origin;
+}
+
+const RequestOrigin *session_origin(const Session *session)
+{
+    return &session->info.origin;
 }
 
 Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session **out)
@@ -119,6 +136,8 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
         .database = str_copy(session->scope, options->database),
         .client_address = str_copy(session->scope, options->client_address),
         .client_port = options->client_port,
+        .origin = keep_origin(session, options->origin),
+        .tenant = session->info.tenant,
         .backend_pid = options->backend_pid ? options->backend_pid
                                             : atomic_fetch_add(&node->sessions_count, 1) + 1,
         .random_state = &session->random_state,
@@ -793,7 +812,7 @@ static bool is_part(RequestKind kind)
     return kind == REQUEST_PARSE || kind == REQUEST_EXECUTE;
 }
 
-SessionStep session_step(Session *session, bool on_pool)
+static SessionStep step_request(Session *session, bool on_pool)
 {
     bool part = is_part(session->request.kind);
     SessionStep step;
@@ -831,6 +850,16 @@ SessionStep session_step(Session *session, bool on_pool)
         statement_stats_tell(session);
         session->now_ns = 0;
     }
+    return step;
+}
+
+SessionStep session_step(Session *session, bool on_pool)
+{
+    if (LIKELY(session->tenancy.cpu == NULL))
+        return step_request(session, on_pool);
+    CpuAccount *before = cpu_share_switch(session->tenancy.cpu);
+    SessionStep step = step_request(session, on_pool);
+    cpu_share_switch(before);
     return step;
 }
 

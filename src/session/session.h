@@ -98,7 +98,8 @@ typedef struct SessionOptions {
     Str application_name;
     Str client_address;
     uint16_t client_port;
-    Str server_address; /* where the client connected; it outlives the session */
+    RequestOrigin origin; /* by default embedded, in the node's region */
+    Str server_address;   /* where the client connected; it outlives the session */
     uint16_t server_port;
     const StrBuf *call_data; /* what dbaspot_call_data() returns; may be NULL */
     int32_t backend_pid;
@@ -122,11 +123,14 @@ typedef struct SessionIdentity {
     Oid database;
     int32_t role_limit;
     int32_t database_limit;
+    Oid tenant; /* 0: none */
+    int32_t tenant_limit;
     bool superuser;
 } SessionIdentity;
 /* Who the client is, and where: for the log. */
 Str session_user(const Session *session);
 Str session_database(const Session *session);
+const RequestOrigin *session_origin(const Session *session);
 /* REQUIRES: no statement runs. */
 void session_identity(const Session *session, SessionIdentity *out);
 

@@ -68,11 +68,13 @@ static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, u
     const AstNode *body = ((const AstStatement *)parsed.items[0])->body;
     if (body->kind == AST_SELECT)          /* actions are planned as the table's owner */
         session->role = OID_ROLE_POSTGRES; /* constraints see what the user may not */
+    session->plans_referential = true;
     TRY(session_plan(session, body, text, &types, &count, &made->plan));
     scope_defer(plans->scope, free_plan, &made->plan);
     strmap_put(plans->by_text, text, made);
     *out = made;
 done:
+    session->plans_referential = false;
     session->role = role;
     session->search_path_stale = true; /* it may have been resolved for the superuser */
     return st;

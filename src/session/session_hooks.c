@@ -294,6 +294,8 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
 static uint32_t hook_blocking_pids(void *arg, int32_t pid, int32_t *out, uint32_t max)
 {
     const Session *session = arg;
+    if (!tenancy_shows_backend(session, pid))
+        return 0;
     return txn_manager_blockers(atomic_load(&session->node->txns), pid, out, max);
 }
 

@@ -4,6 +4,7 @@
 // pg_locks. Called on the thread that runs the statement, which may block.
 #include "session/session_int.h"
 
+#include "catalog/security/tenant.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 
@@ -130,6 +131,12 @@ Status session_lock_rows(Session *session, Scope *scope, Datum **out, uint32_t *
     LockRow *locks;
 
     lock_list(txn_manager_locks(atomic_load(&session->node->txns)), scope, &locks, count);
+    uint32_t shown = 0;
+    for (uint32_t i = 0; i < *count; i++) {
+        if (tenancy_shows_backend(session, locks[i].pid))
+            locks[shown++] = locks[i];
+    }
+    *count = shown;
     *out = scope_new_array(scope, Datum, (size_t)*count * COLUMNS_COUNT + 1);
     for (uint32_t i = 0; i < *count; i++) {
         const LockRow *lock = &locks[i];
@@ -156,6 +163,12 @@ Status session_prepared_rows(Session *session, Scope *scope, Datum **out, uint32
     PreparedInfo *all;
 
     txn_list_prepared(atomic_load(&session->node->txns), scope, &all, count);
+    uint32_t shown = 0;
+    for (uint32_t i = 0; i < *count; i++) {
+        if (catalog_shows_database(session->catalog, all[i].database))
+            all[shown++] = all[i];
+    }
+    *count = shown;
     *out = scope_new_array(scope, Datum, (size_t)*count * 5 + 1);
     for (uint32_t i = 0; i < *count; i++) {
         Datum *row = *out + (size_t)i * 5;

@@ -9,7 +9,9 @@
 #include "session/session_spot.h"
 #include "sql/ident.h"
 
-#define SEARCH_PATH_MAX 64
+#define SEARCH_PATH_MAX  64
+/* So many operators of a tenant fit in its memory quota before they spill. */
+#define TENANT_OPERATORS 8
 
 bool session_is_planned(AstKind kind)
 {
@@ -85,6 +87,7 @@ static PlannerSettings planner_settings(const Session *session)
         .join_collapse_limit = (uint32_t)settings_int(settings, SETTING_JOIN_COLLAPSE_LIMIT),
         .fragment_rows = (int32_t)settings_int(settings, SETTING_FRAGMENT_ROWS),
         .fast_paths = (FastPaths)settings_int(settings, SETTING_FAST_PATHS),
+        .refuses_policies = !settings_bool(settings, SETTING_ROW_SECURITY),
         .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
 
@@ -92,7 +95,8 @@ void session_check_names(Session *session)
 {
     PlannerSettings settings = planner_settings(session);
     uint32_t words[4 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
-                                           settings.as_written | settings.fast_paths << 1,
+                                           settings.as_written | settings.refuses_policies << 1 |
+                                               settings.fast_paths << 2,
                                            (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 
@@ -133,6 +137,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
                            ? txn_snapshot_ts(session->txn)
                            : 0,
         .avoided_index = &session->avoided_index,
+        .is_referential = session->plans_referential,
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,
     };
@@ -174,6 +179,8 @@ static size_t work_mem(const Session *session)
 {
     size_t wanted = (size_t)settings_int(session->settings, SETTING_WORK_MEM);
 
+    if (session->tenancy.memory_bytes)
+        wanted = MIN(wanted, session->tenancy.memory_bytes / TENANT_OPERATORS);
     return MIN(wanted, memory_pool_share(storage_pool(session->node->storage)));
 }
 
@@ -202,6 +209,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .usage = &session->usage.counters,
         .planner = session_planner(session),
         .deferred = session->deferred,
+        .quota = session->tenancy.storage.bytes_max ? &session->tenancy.storage : NULL,
         .skips_foreign_keys = session_is_replica_role(session),
     };
 }

@@ -57,7 +57,7 @@ static void look_at_plan(PointPath *path)
     path->point_epoch = path->prepared->plan_epoch;
     scope_reset(path->point_scope);
     path->insert = NULL;
-    path->point = point_query_new(path->point_scope, plan);
+    path->point = point_query_new(path->point_scope, plan, &path->session->info);
     path->inserts = insert_query_fits(plan);
 }
 

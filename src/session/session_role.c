@@ -85,6 +85,7 @@ void session_switch_role(Session *session, Oid role, bool restricted)
     const Object *object = catalog_by_oid(session->catalog, role);
 
     session->role_state.restricted = restricted;
+    session->info.generation++;
     session->role = session->info.role = role;
     session->info.user = keep_name(session->user, object ? object->name : STR(""));
     session->search_path_stale = true;

@@ -326,14 +326,14 @@ static bool returns_rows(const Run *run)
 }
 
 /* NULL: the plan is more than a look-up by key. */
-static PointQuery *find_point(Run *run)
+static PointQuery *find_point(const Session *session, Run *run)
 {
     Prepared *prepared = run->prepared;
 
     if (prepared == NULL)
-        return point_query_new(run->scope, &run->plan);
+        return point_query_new(run->scope, &run->plan, &session->info);
     if (!prepared->point_known)
-        prepared->point = point_query_new(prepared->plan.scope, &prepared->plan);
+        prepared->point = point_query_new(prepared->plan.scope, &prepared->plan, &session->info);
     prepared->point_known = true;
     return prepared->point;
 }
@@ -396,7 +396,7 @@ static Status execute_once(Session *session, Run *run)
     replay_forget_rows(session);
     run->rows_sent = false;
     advisory_mark(session->advisory);
-    point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(run);
+    point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(session, run);
     if (session->routing.context.enabled)
         st = delegation_begin(session, run->scope, plan, holds);
     if (st == OK)
@@ -516,7 +516,10 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
 
     session->waits_for_lock = false;
     session_lock_wait_end(session);
-    if (ctx_check_cancel(&session->ctx) != OK)
+    if (UNLIKELY(session->tenancy.cpu) && !on_pool && cpu_account_is_ahead(session->tenancy.cpu))
+        return RUN_POOL;
+    if (ctx_check_cancel(&session->ctx) != OK ||
+        (UNLIKELY(session->tenancy.cpu) && cpu_share_wait(&session->ctx) != OK))
         return RUN_FAILED;
     if (run->phase == RUN_PREPARE && (session_check_failed(session, run->ast) != OK ||
                                       session_audit_admit(session, run->ast) != OK))

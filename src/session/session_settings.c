@@ -29,6 +29,7 @@ void session_apply_settings(Session *session)
         encoding && encoding->charset && session->options.sink.parameter ? encoding : NULL;
     session->reports.stale = true;
     session_apply_role(session);
+    session->info.generation++;
     session->search_path_stale = true;
 }
 
@@ -189,6 +190,7 @@ static Status set_custom(Session *session, Str name, Str value, bool local)
     }
     remember(session, local);
     settings_set_custom(session->settings, name, value);
+    session->info.generation++;
     if (!local && session->settings_after)
         settings_set_custom(session->settings_after, name, value);
 done:

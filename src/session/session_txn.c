@@ -69,6 +69,8 @@ Status session_txn_ensure(Session *session)
     catalog_set_temp(session->catalog, session->temp);
     catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
+    if (session->tenancy.use)
+        tenancy_begin(session);
     if (session->avoided_index) {
         session->avoided_index = false;
         session->plan_generation++;
@@ -232,6 +234,8 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
             durable_ts = storage_installed_ts(session->node->storage);
         atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);
         session_usage_end(&session->usage, st == OK);
+        if (session->tenancy.use && st == OK)
+            tenancy_commit(session);
         if (st == OK && has_written)
             concurrency_note_won(session);
     }

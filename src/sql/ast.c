@@ -373,6 +373,9 @@ const char *ast_command_tag(const AstNode *statement)
     case AST_DROP: return drop_tags[((const AstDrop *)statement)->type];
     case AST_ALTER_TABLE: return alter_tags[((const AstAlterTable *)statement)->type];
     case AST_EXTERNAL: return ((const AstExternal *)statement)->tag;
+    case AST_POLICY:
+        return ((const AstPolicy *)statement)->alters ? "ALTER POLICY" : "CREATE POLICY";
+    case AST_ADMIN_CALL: return ((const AstAdminCall *)statement)->function;
     case AST_REPLICATION: return ((const AstReplication *)statement)->tag;
     case AST_SENDER_COMMAND: return ((const AstSenderCommand *)statement)->tag;
     case AST_RENAME: return rename_tag((const AstRename *)statement);

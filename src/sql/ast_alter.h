@@ -112,6 +112,7 @@ typedef enum AstAlterKind {
     AST_ALTER_SET_WITHOUT_OIDS,
     AST_ALTER_TRIGGER_MODE, /* name (absent: all), value: as in pg_trigger.tgenabled */
     AST_ALTER_ALL_TRIGGERS, /* the same, and foreign keys too */
+    AST_ALTER_ROW_SECURITY, /* value: the words of the action */
     AST_ALTER_ATTACH,       /* expr: an AstPartitionBound */
     AST_ALTER_DETACH,       /* the same */
     AST_ALTER_UNSUPPORTED   /* value: what it is, "ENABLE RULE" */

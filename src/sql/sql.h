@@ -15,6 +15,7 @@ typedef struct PlannerSettings {
     FastPaths fast_paths;
     uint32_t join_collapse_limit; /* JOINs of more relations keep their order; 0: none do */
     bool as_written;              /* not optimised */
+    bool refuses_policies;        /* row_security is off */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
 } PlannerSettings;
 
@@ -48,7 +49,8 @@ typedef struct BindEnv {
     struct VariableRefs *variable_refs;
     const struct TriggerFiring *trigger; /* whose transition tables are visible */
     uint32_t inline_depth;
-    bool reads_rows; /* with `defines`: the query will run, so partitions are expanded */
+    bool is_referential; /* the action of a foreign key, which no policy restricts */
+    bool reads_rows;     /* with `defines`: the query will run, so partitions are expanded */
     /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */
     Timestamp snapshot_ts;
     bool *avoided_index;       /* set when the optimiser passes over such an index */

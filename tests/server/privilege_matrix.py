@@ -46,6 +46,10 @@ SETUP = [
     CREATE TABLE s.whole (id int) PARTITION BY LIST (id); GRANT ALL ON s.whole TO grantee;
     CREATE TABLE s.part PARTITION OF s.whole FOR VALUES IN (2);
     CREATE TRIGGER g BEFORE INSERT ON s.whole FOR EACH ROW EXECUTE FUNCTION s.fire();
+    CREATE TABLE s.guarded (id int); INSERT INTO s.guarded VALUES (1), (2); GRANT ALL ON s.guarded TO grantee, reader;
+    ALTER TABLE s.guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON s.guarded TO team USING (id = 1);
+    CREATE TABLE s.c (a int UNIQUE, b int UNIQUE); CREATE VIEW s.cv AS TABLE s.c; INSERT INTO s.c VALUES (1, 1);
+    GRANT ALL (a) ON s.c, s.cv TO grantee; GRANT SELECT (a, b), INSERT (a, b) ON s.c, s.cv TO reader;
     RESET ROLE""",
 ]
 
@@ -93,6 +97,21 @@ STATEMENTS = {
     "CREATE_CAST": each("CREATE CAST ({} AS date) WITH INOUT", "s.e", "int"),
     "CREATE_TRIGGER": ["CREATE TRIGGER new AFTER INSERT ON s.t EXECUTE FUNCTION s.fire()",
                        "DROP TRIGGER g ON s.whole", "ALTER TABLE s.whole DISABLE TRIGGER g"],
+    "POLICY": ["CREATE POLICY new ON s.t USING (true)", "CREATE POLICY new ON s.v USING (true)",
+               "ALTER POLICY p ON s.guarded USING (false)", "ALTER POLICY p ON s.guarded RENAME TO new",
+               "DROP POLICY p ON s.guarded", "COMMENT ON POLICY p ON s.guarded IS 'x'",
+               *each("ALTER TABLE s.guarded {} ROW LEVEL SECURITY", "DISABLE", "FORCE"), "TABLE s.guarded",
+               "INSERT INTO s.guarded VALUES (3)", "SET LOCAL row_security = off; TABLE s.guarded",
+               *each("SELECT {} FROM s.cv", "a", "b", "count(*)", "cv"), "UPDATE s.cv SET a = 1 WHERE a = 2",
+               "UPDATE s.cv SET b = 1", "UPDATE s.cv SET a = b", "INSERT INTO s.cv (a) VALUES (5)",
+               "SELECT a FROM s.c FOR UPDATE", "SELECT a FROM s.cv FOR UPDATE", "INSERT INTO s.c VALUES (1, 1)",
+               *each("INSERT INTO s.c (a) VALUES (1) ON CONFLICT {}", "(a) DO UPDATE SET a = 2", "(b) DO NOTHING",
+                     "(a) DO UPDATE SET b = 2", "(a) DO UPDATE SET a = c.b"),
+               *each("MERGE INTO s.c USING (VALUES (1)) v (n) ON a = n WHEN {}", "MATCHED THEN UPDATE SET a = 2",
+                     "MATCHED THEN UPDATE SET b = 2", "NOT MATCHED THEN INSERT (a) VALUES (1)", "MATCHED THEN DELETE"),
+               *each("CREATE TABLE open.new (n int REFERENCES s.c ({}))", "a", "b"),
+               "ALTER ROLE ALL SET work_mem = '8MB'"],
+    "ADMIN_CALL": ["SELECT 'has no syntax: see OWN_STATEMENTS'"],
     "INSERT": [
         *each("INSERT INTO {} VALUES (2)", *RELATIONS),
         *each("INSERT INTO s.v VALUES (2) ON CONFLICT (id) DO {}", "NOTHING", "UPDATE SET n = 1"),
@@ -225,7 +244,8 @@ UNSUPPORTED = {
 # What PostgreSQL lacks, as statement: the roles that may run it and get a row from it. The others
 # get 42501 or no row. "read-only" is the owner in a read-only transaction.
 INCREMENTAL = "CREATE MATERIALIZED VIEW {} WITH (incremental = on) AS SELECT n, count(*) FROM s.t GROUP BY n"
-OWN_SETUP = ["SET ROLE owner", INCREMENTAL.format("s.live"), "GRANT ALL ON s.live TO grantee, outsider",
+OWN_SETUP = ["SELECT dbaspot.create_tenant('acme'), dbaspot.set_user_attribute('owner', 'desk', '7')",
+             "SET ROLE owner", INCREMENTAL.format("s.live"), "GRANT ALL ON s.live TO grantee, outsider",
              "GRANT SELECT ON s.live TO reader; RESET ROLE",
              "INSERT INTO s.t SELECT generate_series(10, 2000)", "VACUUM s.t", "SELECT * FROM s.t WHERE id = 1"]
 OWNERS = {"owner", "heir"}
@@ -244,6 +264,13 @@ OWN_STATEMENTS = {
                          "ALTER MATERIALIZED VIEW s.live RENAME TO new"), OWNERS),
     "SELECT FROM dbaspot.spot WHERE table_name = 't'": READERS | {"outsider"},
     "TABLE dbaspot.identity_columns": {*ROLES, "read-only"},  # public, like pg_sequence
+    **dict.fromkeys(each("SELECT dbaspot.{}", "create_tenant('new')", "set_tenant_limit('acme', 'memory', '1GB')",
+                         "set_role_tenant('spare', 'acme')", "set_user_attribute('spare', 'a', 'b')"), set()),
+    "SELECT dbaspot.grant_schema('s', 'spare', 'read')": OWNERS,
+    "SELECT dbaspot.user_attribute('desk'), dbaspot.request_attribute('protocol')": {*ROLES, "read-only"},
+    "TABLE dbaspot.user_attributes": OWNERS | {"read-only"},
+    "TABLE dbaspot.tenants": {"analyst"},
+    "TABLE dbaspot.tenant_objects": {*ROLES, "read-only"},  # public, like pg_roles
 }
 
 # Known differences, as statement: (dbaspot's error, the roles that get it). An entry can only

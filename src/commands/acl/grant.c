@@ -4,6 +4,7 @@
 // privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer give on
 // is revoked from those he gave it to, with CASCADE, or refused. One thread.
 #include "catalog/external/column_acl.h"
+#include "catalog/routine/shape.h"
 #include "catalog/system_views.h"
 #include "commands/acl/owned.h"
 #include "commands/acl/privilege.h"
@@ -270,27 +271,26 @@ static const char *describe_column(Ddl *d, const Object *list)
 
 const ClassCommands column_acl_commands = {.describe = describe_column};
 
-static Status edit_column(Ddl *d, const AstGrant *ast, const Table *table, Str name,
+static Status edit_column(Ddl *d, const AstGrant *ast, const Object *table, Str name,
                           uint32_t privileges)
 {
     static const AclItem none[1];
-    uint32_t at = 0;
+    RowShape shape = row_shape_of_relation(table);
+    uint32_t at = row_shape_find(&shape, name);
 
-    while (at < table->columns_count && !str_equal(table->columns[at].name, name))
-        at++;
-    if (at == table->columns_count)
+    if (at == shape.count)
         return error_raise(d->ctx, E_UNDEFINED_COLUMN,
                            "column \"%.*s\" of relation \"%s\" does not exist", STR_ARGS(name),
-                           table->object.name.ptr);
-    uint32_t attnum = table->columns[at].id + 1;
-    const Object *list = column_acl_find(d->catalog, d->scope, table->object.oid, (int)attnum);
+                           table->name.ptr);
+    uint32_t attnum = shape.columns[at].id + 1;
+    const Object *list = column_acl_find(d->catalog, d->scope, table->oid, (int)attnum);
     if (list || !ast->grant)
         return list ? edit_object(d, ast, list, privileges) : OK;
-    ClassObject part = ddl_class_new_part(d, OBJECT_COLUMN_ACL, &table->object,
+    ClassObject part = ddl_class_new_part(d, OBJECT_COLUMN_ACL, table,
                                           str_from(scope_printf(d->scope, "%u", attnum)));
-    part.object.owner = table->object.owner;
+    part.object.owner = table->owner;
     part.object.acl = none;
-    class_depend(d->scope, &part, (Dependency){table->object.oid, attnum, true});
+    class_depend(d->scope, &part, (Dependency){table->oid, attnum, true});
     return edit_object(d, ast, &part.object, privileges);
 }
 
@@ -312,11 +312,10 @@ static Status edit_with_columns(Ddl *d, const AstGrant *ast, const Object *objec
     }
     for (uint32_t i = 0; i < ast->privileges.count; i++) {
         const AstPrivilege *privilege = (const AstPrivilege *)ast->privileges.items[i];
-        if (privilege->columns.count && object->kind != OBJECT_TABLE)
-            return ddl_unsupported(d, -1, "privileges on columns of anything but a table are",
-                                   NULL);
+        if (privilege->columns.count && object->kind != OBJECT_TABLE && object->kind != OBJECT_VIEW)
+            return ddl_wrong_kind(d, object, OBJECT_TABLE);
         for (uint32_t k = 0; k < privilege->columns.count; k++)
-            TRY(edit_column(d, ast, (const Table *)object, privilege->columns.items[k],
+            TRY(edit_column(d, ast, object, privilege->columns.items[k],
                             privilege->name.ptr ? acl_by_name(privilege->name) : 0));
     }
 done:

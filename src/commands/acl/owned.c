@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/large/large_object.h"
 #include "commands/acl/privilege.h"
+#include "commands/security/security_ddl.h"
 
 typedef struct Owned {
     Ddl *d;
@@ -29,7 +30,8 @@ static bool collect(void *arg, const Object *object)
 {
     Owned *owned = arg;
 
-    if (object->owner == owned->role || (!owned->heir && is_grantee(object, owned->role)))
+    if (object->owner == owned->role || (!owned->heir && (is_grantee(object, owned->role) ||
+                                                          policy_names_role(object, owned->role))))
         array_push(owned->d->scope, &owned->found, object->oid);
     return true;
 }
@@ -47,7 +49,9 @@ static Status change(Owned *owned, const Object *object)
     Status st = OK;
     Ddl *d = owned->d;
 
-    if (object->owner != owned->role) {
+    if (policy_names_role(object, owned->role)) {
+        TRY(ddl_policy_remove_role(d, object, owned->role));
+    } else if (object->owner != owned->role) {
         if (!owned->heir && is_grantee(object, owned->role))
             TRY(ddl_revoke_role(d, object, owned->role));
     } else if (!owned->heir) {

@@ -70,7 +70,7 @@ Status ddl_put_owner(Ddl *d, const Object *object, Oid owner)
             items[i].grantor = owner;
     }
     ClassObjects lists = catalog_parts(d->catalog, d->scope, OBJECT_COLUMN_ACL, object->oid);
-    for (uint32_t i = 0; object->kind == OBJECT_TABLE && i < lists.count; i++) {
+    for (uint32_t i = 0; i < lists.count; i++) {
         ddl_permit(d, lists.data[i]->object.oid);
         Status st = ddl_put_owner(d, &lists.data[i]->object, owner);
         if (st != OK)

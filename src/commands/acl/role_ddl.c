@@ -4,8 +4,10 @@
 // the roles it belongs to. Who may do this follows PostgreSQL 15: superusers everything, CREATEROLE
 // all that concerns no superuser, anybody his own password. One thread.
 #include "catalog/password.h"
+#include "catalog/security/policy.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/large_ddl.h"
+#include "commands/security/security_ddl.h"
 
 // --- memberships --------------------------------------------------------------------------------
 
@@ -318,6 +320,7 @@ Status ddl_create_role(Ddl *d, const AstCreateRole *ast)
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "role \"%.*s\" already exists", STR_ARGS(name));
     role.object = ddl_new_object(d, OBJECT_ROLE, 0, name);
     role.object.database = 0;
+    tenant_enrol(d->scope, &role.object, d->bind->session->tenant);
     ddl_permit(d, role.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &role.object));
     TRY(member_options(d, &ast->options, role.object.oid, false));
@@ -357,6 +360,9 @@ static bool note_use(void *arg, const Object *object)
     for (uint32_t i = 0; i < object->acl_count; i++)
         granted =
             granted || object->acl[i].grantee == uses->role || object->acl[i].grantor == uses->role;
+    if (policy_names_role(object, uses->role))
+        strbuf_printf(&uses->detail, "%starget of %s", uses->detail.len ? "\n" : "",
+                      ddl_describe(uses->d, object));
     if (owner || granted)
         strbuf_printf(&uses->detail, "%s%s %s", uses->detail.len ? "\n" : "",
                       owner ? "owner of" : "privileges for", ddl_describe(uses->d, object));

@@ -15,6 +15,7 @@
 #include "commands/ddl_int.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
+#include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/deparse.h"
@@ -459,7 +460,11 @@ static Status describe_expr(Describe *call)
     const Object *relation = catalog_by_oid(call->catalog, (Oid)arg_number(call, 1));
 
     call->table = relation && relation->kind == OBJECT_TABLE ? (const Table *)relation : NULL;
-    append_expr(call, arg_text(call, 0));
+    Str policy;
+    if (ddl_display_policy(call->scope, call->env, arg_text(call, 0), arg_pretty(call), &policy))
+        strbuf_append_str(&call->out, policy);
+    else
+        append_expr(call, arg_text(call, 0));
     call->found = true;
     return OK;
 }

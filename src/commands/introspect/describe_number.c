@@ -256,6 +256,8 @@ static Status tablespace_size(Measure *m)
     Oid tablespace;
     Status st = describe_find_tablespace(m->ctx, &m->args[0], &tablespace);
 
+    if (st == OK && m->env->session && m->env->session->tenant)
+        return error_raise(m->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for tablespace");
     m->found = tablespace != 0;
     if (tablespace == TABLESPACE_DEFAULT)
         add_database_size(m, 0);

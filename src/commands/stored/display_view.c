@@ -206,10 +206,18 @@ static Str wrapped(Scope *scope, Str query, Str name, const Column *columns, uin
     return strbuf_str(buf);
 }
 
+void ddl_display_names(Scope *scope, const BindEnv *env, const View *view, AstNode **tree)
+{
+    ViewDisplay v = {.env = env, .scope = scope, .view = view};
+
+    ast_walk(tree, collect_mentioned, &v);
+    ast_walk(tree, update_names, &v);
+    ddl_display_tree(env, scope, tree);
+}
+
 Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out)
 {
     Status st = OK;
-    ViewDisplay v = {.env = env, .scope = scope, .view = view};
     BindEnv owner = *env;
     Str sql = view->query_sql;
     AstNode *query;
@@ -221,9 +229,7 @@ Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *
     if (stored_resolve_view(ctx, scope, &owner, view, &sql, &(StoredReferences){0}) != OK)
         error_clear(ctx);
     TRY(stored_parse_query(ctx, scope, sql, &query));
-    ast_walk(&query, collect_mentioned, &v);
-    ast_walk(&query, update_names, &v);
-    ddl_display_tree(env, scope, &query);
+    ddl_display_names(scope, env, view, &query);
     const Object *relation = catalog_by_oid(env->catalog, view->object.oid);
     const Column *columns = columns_of(relation ? relation : &view->object, &count);
     bool named =

@@ -39,6 +39,8 @@ Status ddl_upgrade_index(Ddl *d, const AstName *name);
 void ddl_display_tree(const BindEnv *env, Scope *scope, AstNode **tree);
 /* The object's name, qualified unless the search path finds it. */
 AstName ddl_display_name(const BindEnv *env, const Object *object);
+/* The same for a part of the view's query, whose relations also get their present names. */
+void ddl_display_names(Scope *scope, const BindEnv *env, const View *view, AstNode **tree);
 /* A query that defines the same view over the catalog as it is now. */
 Status ddl_display_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out);
 

@@ -8,6 +8,7 @@
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/security/security_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/index_method.h"
@@ -209,6 +210,7 @@ static Status run_setting(Ddl *d, Oid oid, const AstAlterCommand *command)
     case AST_ALTER_CLUSTER_ON:
     case AST_ALTER_SET_WITHOUT_CLUSTER:
     case AST_ALTER_REPLICA_IDENTITY: return alter_mark_index(d, oid, command);
+    case AST_ALTER_ROW_SECURITY: return ddl_row_security(d, oid, command);
     case AST_ALTER_SET_COLUMN_OPTIONS:
     case AST_ALTER_RESET_COLUMN_OPTIONS:
         TRY(ddl_table_column(d, alter_table_now(d, oid), command->name, &at));
@@ -232,7 +234,8 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
     case AST_ALTER_ADD_COLUMN: return alter_add_column(d, oid, command);
     case AST_ALTER_DROP_COLUMN: return alter_drop_column(d, oid, command);
     case AST_ALTER_COLUMN_TYPE:
-        return ddl_check_trigger_columns(d, oid, command->name) == OK
+        return ddl_check_trigger_columns(d, oid, command->name) == OK &&
+                       ddl_check_policy_columns(d, oid, command->name) == OK
                    ? alter_column_type(d, oid, command)
                    : d->ctx->error.status;
     case AST_ALTER_ALL_TRIGGERS:

@@ -350,6 +350,7 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         return OK;
     }
     ddl_draft_new(d, schema, name, &t.draft);
+    t.draft.is_partitioned = ast->partition_by != NULL;
     if (ast->partition_of)
         TRY(add_like(&t, &(AstTableLike){.table = (AstTableRef *)ast->inherits.items[0],
                                          .options = AST_LIKE_DEFAULTS | AST_LIKE_GENERATED |

@@ -5,6 +5,7 @@
 // references; the referenced one lists that table among its referrers. What keeps them when rows
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
+#include "catalog/external/column_acl.h"
 #include "catalog/partition/partition.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
@@ -417,9 +418,13 @@ static Status open_referenced(Ddl *d, const AstConstraint *ast, Oid own, const T
     const Object *object = ddl_find(d, name);
 
     /* A table that references itself is locked already. */
+    bool by_column = object && column_acl_held(d->catalog, d->bind->role, object->oid, 0, false) &
+                                   ACL_REFERENCES;
     if (object == NULL || object->oid != own)
         TRY(ddl_open(d, name,
-                     (OpenSpec){.lock = TABLE_SHARE_ROW_EXCLUSIVE, .privileges = ACL_REFERENCES},
+                     (OpenSpec){.lock = TABLE_SHARE_ROW_EXCLUSIVE,
+                                .anybody = by_column,
+                                .privileges = by_column ? 0 : ACL_REFERENCES},
                      &object));
     if (object->kind != OBJECT_TABLE)
         FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "referenced relation \"%.*s\" is not a table",
@@ -427,6 +432,19 @@ static Status open_referenced(Ddl *d, const AstConstraint *ast, Oid own, const T
     *out = (const Table *)object;
 done:
     return st;
+}
+
+static Status check_references_privilege(const KeyDraft *k)
+{
+    const Object *referenced = &k->referenced->object;
+
+    for (uint32_t i = 0; referenced->oid != k->table->object.oid && i < k->key.columns_count; i++) {
+        if (!(column_acl_held(k->d->catalog, k->d->bind->role, referenced->oid,
+                              (int)k->key.referenced_columns[i] + 1, false) &
+              ACL_REFERENCES))
+            return ddl_check_privilege(k->d, referenced, ACL_REFERENCES);
+    }
+    return OK;
 }
 
 static Status check_persistence(const KeyDraft *k)
@@ -459,6 +477,7 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
     k.key.references = k.referenced->object.oid;
     TRY(check_persistence(&k));
     TRY(resolve_columns(&k, column));
+    TRY(check_references_privilege(&k));
     TRY(resolve_delete_columns(&k));
     TRY(choose_name(&k));
     TRY(check_rows(&k, has_rows && !ast->not_valid));

@@ -8,6 +8,7 @@
 #include "catalog/types/index_method.h"
 #include "commands/ddl_int.h"
 #include "commands/options.h"
+#include "commands/security/security_ddl.h"
 #include "commands/table/index_method.h"
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
@@ -77,8 +78,10 @@ static Status add_row_schema(Ddl *d, TableDraft *draft)
 Status ddl_draft_seal(Ddl *d, TableDraft *draft, bool new_schema)
 {
     bool is_new_relation = new_schema && draft->table.relation.schemas_count == 0;
-    if (is_new_relation)
+    if (is_new_relation) {
+        residency_place(d, draft);
         sharding_choose(d, draft);
+    }
     Table *table = &draft->table;
     KeyColumn *keys = scope_new_array(d->scope, KeyColumn, draft->key_count + 1);
     uint32_t *key_at = scope_new_array(d->scope, uint32_t, draft->key_count + 1);

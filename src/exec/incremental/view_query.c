@@ -3,6 +3,7 @@
 // Runs variants of a view's query in which scans or the aggregate are replaced with given rows.
 // Each variant is bound and optimised anew, so its joins are planned for the actual number of
 // changes.
+#include "catalog/security/policy.h"
 #include "exec/incremental/incremental_int.h"
 #include "sql/parse/parse.h"
 
@@ -49,6 +50,10 @@ Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *
     if (MAX(out->scans_count, view->definition->sources_count) > INCREMENTAL_SCANS_MAX)
         TRY(incremental_refuse(ctx,
                                scope_printf(scope, "more than %d tables", INCREMENTAL_SCANS_MAX)));
+    for (uint32_t i = 0; i < out->statement.tables_count; i++)
+        TRY(row_security_refuse(ctx, env->catalog, view->object.owner,
+                                catalog_by_oid(env->catalog, out->statement.tables[i]),
+                                "an incremental materialized view"));
 done:
     return st;
 }

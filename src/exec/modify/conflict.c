@@ -16,17 +16,6 @@ struct Conflict {
     AggTable *seen; /* keys inserted or updated by this statement */
 };
 
-static PlanColumn *columns_of(RowWriter *writer, const ColumnId *ids)
-{
-    const Table *table = writer->table;
-    PlanColumn *columns =
-        scope_new_array(writer->worker->scope, PlanColumn, table->columns_count + 1);
-
-    for (uint32_t i = 0; i < table->columns_count; i++)
-        columns[i] = (PlanColumn){.id = ids[i], .type = table->columns[i].type};
-    return columns;
-}
-
 Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
 {
     Status st = OK;
@@ -47,9 +36,9 @@ Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
         all[i] = i;
     self->codec = row_codec_new(worker->scope, &table->relation, all, table->columns_count);
     self->seen = agg_table_new(worker->scope, &bytea, 1, 0);
-    Visible visible = {.first = columns_of(writer, plan->existing),
+    Visible visible = {.first = row_writer_columns(writer, plan->existing),
                        .first_count = table->columns_count,
-                       .second = columns_of(writer, plan->excluded),
+                       .second = row_writer_columns(writer, plan->excluded),
                        .second_count = table->columns_count};
     if (plan->where)
         TRY(eval_compile(worker, plan->where, &visible, &self->where));
@@ -154,6 +143,8 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
 
     memcpy(both, existing->columns, columns * sizeof *both);
     memcpy(both + columns, excluded->columns, columns * sizeof *both);
+    /* Before the WHERE clause, which must not see a hidden row. */
+    TRY(row_writer_check_policies(self->writer, POLICY_OLD_ROW, existing));
     if (self->where) {
         TRY(eval_run(worker, self->where, &in, &v));
         if (eval_bool_at(v, 0) != 1)
@@ -168,7 +159,7 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
     TRY(row_writer_before(self->writer, MODIFY_UPDATE, &row));
     if (row.rows_count == 0)
         goto done;
-    TRY(row_writer_check(self->writer, &row));
+    TRY(row_writer_check(self->writer, &row, POLICY_UPDATED_ROW));
     TRY(row_writer_update(self->writer, &row));
     TRY(row_writer_after(self->writer, MODIFY_UPDATE, &row));
     row.columns = memmove(update, row.columns, columns * sizeof *update);
@@ -225,7 +216,7 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
         TRY(row_writer_before(writer, MODIFY_INSERT, &row));
         if (row.rows_count == 0)
             continue;
-        TRY(row_writer_check(writer, &row));
+        TRY(row_writer_check(writer, &row, POLICY_INSERTED_ROW));
         TRY(row_writer_try_insert(writer, &row, &hit));
         if (hit) {
             TRY(meet(self, hit, &row, written));

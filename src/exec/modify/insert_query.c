@@ -52,7 +52,7 @@ bool insert_query_fits(const PlannedStatement *statement)
 
     if (!plan_allows_fast_path(statement) || plan->kind != PLAN_MODIFY ||
         plan->modify.kind != MODIFY_INSERT || plan->modify.conflict || plan->modify.has_returning ||
-        plan->modify.table->foreign_keys_count)
+        plan->modify.table->foreign_keys_count || plan->modify.has_policies)
         return false;
     for (uint32_t i = 0; i < plan->modify.table->columns_count; i++) {
         if (find_value(plan->children[0], i) == NULL)
@@ -75,7 +75,7 @@ Status insert_query_new(Ctx *ctx, Scope *scope, const ExecEnv *env,
     query->values = scope_new_array(scope, const Expr *, count + 1);
     query->row = (Batch){1, count, scope_new_array(scope, Vector, count + 1)};
     query->is_plain = plan->checks_count == 0 && !plan->index_exprs && !plan->index_predicates &&
-                      !plan->published;
+                      !plan->published && !env->quota;
     for (uint32_t i = 0; i < count; i++) {
         query->values[i] = find_value(statement->plan->children[0], i);
         query->is_plain = query->is_plain && (query->values[i]->kind == EXPR_PARAM ||

@@ -69,6 +69,8 @@ static Status write_run(Worker *worker, MergeState *state, uint32_t action, cons
         goto done;
     }
     TRY(check_once(worker, state, rows));
+    TRY(row_writer_check_policies(writer, POLICY_OLD_ROW,
+                                  &(Batch){rows->rows_count, count, rows->columns + 1}));
     if (plan->modify->kind == MODIFY_DELETE) {
         columns[count] = rows->columns[1 + count];
         out.columns_count = count + 1;

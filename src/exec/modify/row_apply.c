@@ -119,7 +119,11 @@ static Status store_rows(RowWriter *writer, const Batch *rows)
     if (env->written)
         TRY(check_unchanged(writer, kind, env->snapshot, rows));
     if (kind != MODIFY_DELETE)
-        TRY(row_writer_check(writer, rows));
+        TRY(row_writer_check(writer, rows,
+                             (writer->routed_by ? writer->routed_by : writer)->plan->kind ==
+                                     MODIFY_INSERT
+                                 ? POLICY_INSERTED_ROW
+                                 : POLICY_UPDATED_ROW));
     TRY((kind == MODIFY_INSERT   ? row_writer_insert
          : kind == MODIFY_UPDATE ? row_writer_update
                                  : row_writer_delete)(writer, rows));

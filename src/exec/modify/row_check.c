@@ -3,6 +3,7 @@
 // NOT NULL and CHECK over a batch of new rows, and the text of a row that fails. Of a batch the
 // first row that breaks NOT NULL is reported, then the first that breaks a CHECK.
 #include "catalog/acl.h"
+#include "exec/modify/modify_int.h"
 #include "exec/modify/row_writer.h"
 #include "storage/overflow/overflow.h"
 
@@ -181,7 +182,7 @@ static Status run_checks(RowWriter *writer, const Batch *rows, bool of_domains)
 
     for (uint32_t i = 0; i < writer->plan->checks_count; i++) {
         const CheckExpr *check = &writer->plan->checks[i];
-        if ((check->domain != NULL) != of_domains)
+        if ((check->domain != NULL) != of_domains || check->policy)
             continue;
         TRY(eval_run(writer->worker, writer->checks[i], rows, &v));
         for (uint32_t row = 0; row < rows->rows_count; row++) {
@@ -194,12 +195,51 @@ done:
     return st;
 }
 
+static Status raise_policy(const RowWriter *writer, const CheckExpr *check)
+{
+    bool is_old = check->policy == POLICY_OLD_ROW;
+
+    return error_raise(writer->worker->ctx, E_INSUFFICIENT_PRIVILEGE,
+                       "%s row violates row-level security policy%s%s%s%s for table \"%s\"",
+                       is_old && !writer->plan->conflict ? "target" : "new",
+                       check->name ? " \"" : "", check->name ? check->name : "",
+                       check->name ? "\"" : "", is_old ? " (USING expression)" : "",
+                       writer->table->object.name.ptr);
+}
+
+Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Batch *rows)
+{
+    Status st = OK;
+    RowWriter *named = writer->routed_by ? writer->routed_by : writer;
+    const ModifyPlan *plan = named->plan;
+    const Vector *v;
+
+    if (!plan->has_policies)
+        return OK;
+    Batch own = {rows->rows_count, named->table->columns_count, rows->columns};
+    if (named != writer)
+        own = rows_reorder(writer->worker->batch, &own, writer->to_root, own.columns_count, 1);
+    for (uint32_t i = 0; i < plan->checks_count; i++) {
+        if (plan->checks[i].policy != stage)
+            continue;
+        TRY(eval_run(writer->worker, named->checks[i], &own, &v));
+        for (uint32_t row = 0; row < own.rows_count; row++) {
+            if (eval_bool_at(v, row) != 1)
+                return raise_policy(named, &plan->checks[i]);
+        }
+    }
+done:
+    return st;
+}
+
 /* Domains check their values before there is a row. */
-Status row_writer_check(RowWriter *writer, const Batch *rows)
+Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
 {
     Status st = OK;
 
     TRY(run_checks(writer, rows, true));
+    if (stage != POLICY_NONE)
+        TRY(row_writer_check_policies(writer, stage, rows));
     TRY(check_not_null(writer, rows));
     TRY(run_checks(writer, rows, false));
 done:

@@ -177,6 +177,7 @@ static Status open_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const Ret
     TRY(row_writer_new(root->worker, leaf->plans[kind], &open->writers[kind]));
     open->writers[kind]->root = kind == root->plan->kind ? root : NULL;
     open->writers[kind]->to_root = leaf->to_root;
+    open->writers[kind]->routed_by = root;
     if (kind != root->plan->kind && root->referential && open->writers[kind]->referential)
         referential_leave_to(open->writers[kind]->referential, root->referential);
     if (root->plan->conflict)
@@ -238,7 +239,8 @@ static Status check_root(RowWriter *root, const Batch *rows)
     const ModifyPlan *plan = root->plan;
     const CheckExpr *last = plan->checks_count ? &plan->checks[plan->checks_count - 1] : NULL;
 
-    return last && (last->of_view || last->of_partition) ? row_writer_check(root, rows) : OK;
+    return last && (last->of_view || last->of_partition) ? row_writer_check(root, rows, POLICY_NONE)
+                                                         : OK;
 }
 
 /* Also removes the prefixes of the row keys. */

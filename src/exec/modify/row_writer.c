@@ -9,6 +9,7 @@
 #include "exec/modify/capture.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
+#include "exec/share/storage_quota.h"
 #include "exec/trigger/trigger.h"
 #include "storage/overflow/overflow.h"
 #include "txn/spot/append.h"
@@ -103,6 +104,17 @@ done:
     return st;
 }
 
+PlanColumn *row_writer_columns(RowWriter *writer, const ColumnId *ids)
+{
+    const Table *table = writer->table;
+    PlanColumn *columns =
+        scope_new_array(writer->worker->scope, PlanColumn, table->columns_count + 1);
+
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        columns[i] = (PlanColumn){.id = ids[i], .type = table->columns[i].type};
+    return columns;
+}
+
 Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
 {
     Status st = OK;
@@ -130,6 +142,9 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     if (writer->key_touched)
         writer->update_mode = ROW_UPDATE;
     writer->checks = scope_new_array(worker->scope, Eval *, plan->checks_count + 1);
+    if (plan->checks_count) /* for their correlated subqueries */
+        visible = (Visible){.first = row_writer_columns(writer, plan->new_columns),
+                            .first_count = table->columns_count};
     for (uint32_t i = 0; i < plan->checks_count; i++)
         TRY(eval_compile(worker, plan->checks[i].expr, &visible, &writer->checks[i]));
     TRY(referential_new(worker, table, plan->kind == MODIFY_UPDATE ? plan->updated : NULL,
@@ -322,11 +337,21 @@ static Status log_changes(RowWriter *writer, ModifyKind kind, const Batch *rows)
     return st == OK && writer->capture ? capture_rows(writer, kind, rows) : st;
 }
 
+static Status charge_quota(RowWriter *writer, const Batch *rows)
+{
+    StorageQuota *quota = writer->worker->query->env->quota;
+
+    return quota ? storage_quota_charge(writer->worker->ctx, quota, rows,
+                                        writer->table->columns_count)
+                 : OK;
+}
+
 Status row_writer_insert(RowWriter *writer, const Batch *rows)
 {
     Status st = OK;
     bool loaded = false;
 
+    TRY(charge_quota(writer, rows));
     if (row_load_is_open(writer))
         TRY(row_load_insert(writer, rows, &loaded));
     if (loaded)
@@ -401,6 +426,7 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
 
     ASSERT(rows->rows_count == 1);
     *hit = NULL;
+    TRY(charge_quota(writer, rows));
     TRY(row_writer_encode(writer, rows));
     if (first)
         TRY(try_insert_entry(writer, &writer->indexes[0], rows, hit));
@@ -530,6 +556,7 @@ Status row_writer_update(RowWriter *writer, const Batch *rows)
     const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
     ByteList old_row_keys = {0};
 
+    TRY(charge_quota(writer, rows));
     TRY(encode_rows(writer, rows, OVERFLOW_UPDATE_BYTES));
     if (writer->key_touched)
         TRY(row_writer_encode_keys(writer, rows));

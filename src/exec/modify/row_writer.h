@@ -64,12 +64,13 @@ typedef struct RowWriter {
     const Index *arbiter;     /* its entry is written first, and a live one is no error */
     uint64_t inserted;        /* rows so far, by this statement */
     RowLoad load;
-    struct Triggers *triggers; /* NULL: none */
-    struct ChangeLog *changes; /* NULL: no incremental view reads the table */
-    struct Capture *capture;   /* NULL: it is not published */
-    struct Router *router;     /* of a partitioned table */
-    struct RowWriter *root;    /* of a leaf: the writer whose transition tables get its rows */
-    const uint32_t *to_root;   /* see PartitionLeaf */
+    struct Triggers *triggers;   /* NULL: none */
+    struct ChangeLog *changes;   /* NULL: no incremental view reads the table */
+    struct Capture *capture;     /* NULL: it is not published */
+    struct Router *router;       /* of a partitioned table */
+    struct RowWriter *root;      /* of a leaf: the writer whose transition tables get its rows */
+    struct RowWriter *routed_by; /* of a leaf: the partitioned table's writer */
+    const uint32_t *to_root;     /* see PartitionLeaf */
 } RowWriter;
 
 Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out);
@@ -78,7 +79,9 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out);
 Status row_writer_finish(RowWriter *writer);
 
 /* The first columns of each batch are the table's. */
-Status row_writer_check(RowWriter *writer, const Batch *rows);
+Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage);
+/* The policies of the table that the statement names; row_writer_check includes them. */
+Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Batch *rows);
 Status row_writer_insert(RowWriter *writer, const Batch *rows);
 /* `rows`: new row, old row, key. */
 Status row_writer_update(RowWriter *writer, const Batch *rows);
@@ -98,6 +101,8 @@ typedef struct IndexExprs {
     const Expr *predicate;
 } IndexExprs;
 Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWriter *out);
+/* The table's columns under these ids. */
+PlanColumn *row_writer_columns(RowWriter *writer, const ColumnId *ids);
 /* Keys of the batch's rows alone. */
 Status row_writer_encode_keys(RowWriter *writer, const Batch *rows);
 /* The rows' entries in all secondary indexes. */

@@ -146,6 +146,8 @@ DATUM_KERNEL(func_inet_client_addr)
 {
     Inet value;
 
+    if (func_check_origin(call) != OK)
+        return E_ORIGIN_IS_SHARED;
     return call->session && inet_parse(call->session->client_address, false, &value)
                ? give(call, value, out)
                : kernel_return_null(out);

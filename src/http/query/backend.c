@@ -126,6 +126,10 @@ Status backend_open(Ctx *ctx, Query *query)
     backend->task.run = discard_output;
     backend->client =
         (InnerClient){.origin = access->peer->origin, .authenticate = authenticate, .wake = wake};
+    backend->client.request =
+        (RequestOrigin){.protocol = STR("http"),
+                        .tls_identity = str_from(access->peer->certificate_name),
+                        .is_shared = access->is_shared};
     inner_connect(query->loop->base, &backend->client);
     put_startup(&backend->client.conn->in, access,
                 access->database.len ? access->database : token.database);

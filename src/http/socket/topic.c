@@ -31,6 +31,7 @@ typedef struct Topic {
     TAILQ_HEAD(, Operation) subscribers;
     Query query; /* running if it has a scope */
     bool is_due;
+    bool is_by_origin; /* its result depends on the client's address or certificate */
     uint64_t runs, result_run;
     uint64_t stamp; /* of the commits before the last run; 0: run again anyway */
     int64_t rested_ns, poll_ns, last_duration_ns;
@@ -149,6 +150,8 @@ static void plan_next_run(Topic *topic)
         topic->stamp = 0;
 }
 
+static void split_by_origin(Topic *topic);
+
 static void finish_run(Query *query)
 {
     Topic *topic = OWNER_OF(query, Topic, query);
@@ -169,8 +172,11 @@ static void finish_run(Query *query)
     bool is_personal = !query->is_sent && http_list_has(STR("28P01,28000"), sqlstate);
     bool is_transient = !query->listens && topic->version &&
                         http_list_has(STR("40001,08007,53300,57P03"), sqlstate);
+    bool splits = !topic->is_by_origin && str_is(sqlstate, error_sqlstate(E_ORIGIN_IS_SHARED));
     end_run(topic);
-    if (!is_transient)
+    if (splits)
+        split_by_origin(topic);
+    else if (!is_transient)
         fail_subscribers(topic, &failure, is_personal ? &token : NULL);
     scope_close(scope);
 }
@@ -193,7 +199,7 @@ static void start_run(Topic *topic)
         .database = str_copy(scope, model->access.database),
         .consistency = str_copy(scope, model->access.consistency),
         .is_read_only = !model->listens,
-        .is_shared = true,
+        .is_shared = !topic->is_by_origin,
         .user = str_copy(scope, model->access.user),
     };
     array_push(scope, &query->statements,
@@ -258,27 +264,50 @@ static Topic *find_or_add(Topics *topics, Str key)
     return added;
 }
 
-Status topic_subscribe(Ctx *ctx, Operation *operation)
+static void join_topic(Operation *operation, bool is_by_origin)
 {
     const Query *query = &operation->query;
     const QueryStatement *statement = query->statements.data;
+    const HttpPeer *peer = query->access.peer;
     StrBuf *key = http_buffer(operation->scope);
 
-    if (statement->sql.len + statement->params.len > STATEMENT_BYTES_MAX)
-        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED,
-                           "a live query with its parameters has at most 64 KiB");
-    strbuf_append_char(key, (char)query->listens);
+    strbuf_append_char(key, (char)(query->listens | is_by_origin << 1));
+    wire_put_string(key, is_by_origin ? peer->host : "");
+    wire_put_string(key, is_by_origin ? peer->certificate_name : "");
     wire_put_text(key, query->access.user);
     wire_put_text(key, query->access.database);
     wire_put_text(key, query->access.consistency);
     wire_put_text(key, statement->sql);
     strbuf_append_str(key, statement->params);
     Topic *topic = operation->topic = find_or_add(query->loop->topics, strbuf_str(key));
+    topic->is_by_origin = is_by_origin;
     TAILQ_INSERT_TAIL(&topic->subscribers, operation, topic_link);
     metrics_add(query->loop->base, METRIC_SUBSCRIPTIONS, 1);
     operation->first_run = query->listens ? 0 : topic->runs + 1;
+    operation->version = 0;
     topic->stamp = 0;
     topic_deliver(operation);
+}
+
+/* The statement, or a policy, has asked where the client is. Frees the topic. */
+static void split_by_origin(Topic *topic)
+{
+    for (Operation *subscriber = TAILQ_FIRST(&topic->subscribers), *next; subscriber;
+         subscriber = next) {
+        next = TAILQ_NEXT(subscriber, topic_link);
+        topic_unsubscribe(subscriber);
+        join_topic(subscriber, true);
+    }
+}
+
+Status topic_subscribe(Ctx *ctx, Operation *operation)
+{
+    const QueryStatement *statement = operation->query.statements.data;
+
+    if (statement->sql.len + statement->params.len > STATEMENT_BYTES_MAX)
+        return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED,
+                           "a live query with its parameters has at most 64 KiB");
+    join_topic(operation, false);
     return OK;
 }
 

@@ -2,6 +2,7 @@
 //
 // The language's entry points. A call binds arguments or trigger data to slots, runs the outermost
 // block and returns a value, a row or the output parameters.
+#include "exec/share/cpu_share.h"
 #include "plpgsql/run/run.h"
 #include "types/array.h"
 
@@ -165,6 +166,7 @@ static Status run(Invocation *invocation, void *compiled)
                .invocation = invocation,
                .session = invocation->session,
                .ctx = invocation->ctx,
+               .is_metered = cpu_share_current() != NULL,
                .program = program,
                .slots = scope_new_array(invocation->scope, PlSlot, program->variables.count),
                .scratch = scope_open(invocation->scope, "statement")};

@@ -2,6 +2,7 @@
 //
 // Runs statement lists and control structures. EXIT, CONTINUE and RETURN set PlRun.flow, which ends
 // every list up to their destination.
+#include "exec/share/cpu_share.h"
 #include "plpgsql/run/run.h"
 #include "types/array.h"
 
@@ -103,6 +104,8 @@ Status pl_iterate(PlRun *r, const PlStatement *loop, bool *more)
     Status st = OK;
 
     TRY(ctx_check_cancel(r->ctx));
+    if (UNLIKELY(r->is_metered))
+        TRY(cpu_share_wait(r->ctx));
     if (loop->body.count == 0)
         scope_reset(r->scratch);
     TRY(pl_run_statements(r, &loop->body));

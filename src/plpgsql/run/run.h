@@ -24,6 +24,7 @@ typedef struct PlRun {
     Invocation *invocation;
     Session *session;
     Ctx *ctx;
+    bool is_metered; /* its processor time counts for a tenant */
     PlProgram *program;
     PlSlot *slots;
     Scope *scratch;      /* PL-1 */

@@ -17,6 +17,7 @@ typedef struct InnerOrigin {
 struct InnerClient {
     Conn *conn; /* NULL once it has closed */
     InnerOrigin origin;
+    RequestOrigin request; /* its texts last until the start-up is over */
     /* Replaces the password exchange, after pg_hba.conf has admitted the origin. */
     Status (*authenticate)(Ctx *ctx, InnerClient *client, HbaRule rule);
     /* There is output, or the connection has closed. Must not call back into the connection. */

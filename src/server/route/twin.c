@@ -16,6 +16,11 @@ void twin_put_client(Conn *conn, StrBuf *out)
     bytes_put_u32(out, conn->local_port);
     bytes_put_u32(out, (uint32_t)conn->pid);
     bytes_put_u32(out, (uint32_t)conn->secret);
+    const RequestOrigin *origin = session_origin(conn->session);
+    bytes_put_str(out, origin->protocol);
+    bytes_put_str(out, origin->tls_identity);
+    bytes_put_str(out, origin->region);
+    bytes_put_u8(out, origin->is_shared);
 }
 
 static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
@@ -32,7 +37,11 @@ static Status open_for_client(Ctx *ctx, Conn *conn, ByteReader *reader)
     conn->local_port = (uint16_t)bytes_take_u32(reader);
     conn->pid = (int32_t)bytes_take_u32(reader);
     conn->secret = (int32_t)bytes_take_u32(reader);
-    TRY(conn_open_session(ctx, conn, user, database));
+    RequestOrigin origin = {.protocol = bytes_take_str(reader)};
+    origin.tls_identity = bytes_take_str(reader);
+    origin.region = bytes_take_str(reader);
+    origin.is_shared = bytes_take_u8(reader);
+    TRY(conn_open_session(ctx, conn, user, database, origin));
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     server_add_cancellable(conn->loop->server, conn);

@@ -9,7 +9,7 @@
 #include "os/file.h"
 #include "session/audit/audit.h"
 #include "session/copy/copy_parquet.h"
-#include "session/session_int.h"
+#include "session/copy/copy_target.h"
 #include "sql/ident.h"
 #include "txn/read_only.h"
 
@@ -49,75 +49,6 @@ static bool named(const AstNames *names, Str name)
             return true;
     }
     return false;
-}
-
-static Status find_table(Session *session, const AstCopy *ast, const Table **out)
-{
-    const Object *object = session_find_relation(session, &ast->table->name);
-    int length = (int)ast->table->name.name.len;
-    const char *name = ast->table->name.name.ptr;
-
-    if (object == NULL) {
-        bool no_schema = ast->table->name.schema.ptr &&
-                         catalog_schema(session->catalog, ast->table->name.schema) == NULL;
-        if (no_schema)
-            return error_raise(&session->ctx, E_INVALID_SCHEMA_NAME,
-                               "schema \"%.*s\" does not exist", (int)ast->table->name.schema.len,
-                               ast->table->name.schema.ptr);
-        return error_raise(&session->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",
-                           length, name);
-    }
-    if (object->kind != OBJECT_TABLE) {
-        error_raise(&session->ctx, E_WRONG_OBJECT_TYPE, "cannot copy %s %s \"%.*s\"",
-                    ast->is_from ? "to" : "from",
-                    object->kind == OBJECT_VIEW ? "view" : "non-table relation", length, name);
-        if (!ast->is_from)
-            error_hint(&session->ctx, "Try the COPY (SELECT ...) TO variant.");
-        return E_WRONG_OBJECT_TYPE;
-    }
-    *out = (const Table *)object;
-    return OK;
-}
-
-/* Positions of the named columns, or of all. */
-static Status generated_column(Session *session, Str name)
-{
-    Status st = error_raise(&session->ctx, E_INVALID_COLUMN_REFERENCE,
-                            "column \"%.*s\" is a generated column", (int)name.len, name.ptr);
-
-    error_detail(&session->ctx, "Generated columns cannot be used in COPY.");
-    return st;
-}
-
-static Status find_columns(Session *session, Scope *scope, const Table *table,
-                           const AstNames *names, uint32_t **out, uint32_t *count)
-{
-    *count = 0;
-    *out = scope_new_array(scope, uint32_t, MAX(names->count, table->columns_count) + 1);
-    for (uint32_t i = 0; i < table->columns_count && names->count == 0; i++) {
-        if (table->columns[i].generated != GENERATED_STORED)
-            (*out)[(*count)++] = i;
-    }
-    for (uint32_t i = 0; i < names->count; i++) {
-        uint32_t at = 0;
-        while (at < table->columns_count && !str_equal(table->columns[at].name, names->items[i]))
-            at++;
-        if (at == table->columns_count)
-            return error_raise(&session->ctx, E_UNDEFINED_COLUMN,
-                               "column \"%.*s\" of relation \"%.*s\" does not exist",
-                               (int)names->items[i].len, names->items[i].ptr,
-                               (int)table->object.name.len, table->object.name.ptr);
-        if (table->columns[at].generated == GENERATED_STORED)
-            return generated_column(session, names->items[i]);
-        for (uint32_t k = 0; k < i; k++) {
-            if ((*out)[k] == at)
-                return error_raise(&session->ctx, E_DUPLICATE_COLUMN,
-                                   "column \"%.*s\" specified more than once",
-                                   (int)names->items[i].len, names->items[i].ptr);
-        }
-        (*out)[(*count)++] = at;
-    }
-    return OK;
 }
 
 /* Plans a statement that is made up here from the table's qualified name. */
@@ -498,6 +429,16 @@ done:
     return st;
 }
 
+static Status check_no_policies(Session *session, const PlannedStatement *insert)
+{
+    if (!insert->plan->modify.has_policies)
+        return OK;
+    error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                "COPY FROM not supported with row-level security");
+    error_hint(&session->ctx, "Use INSERT statements instead.");
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
 static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
 {
     Status st = OK;
@@ -516,11 +457,12 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
     TRY(copy_options(&session->ctx, scope, &ast->options, true, &copy->options));
     if (copy->options.encoding == NULL)
         copy->options.encoding = session->encoding;
-    TRY(find_table(session, ast, &copy->table));
+    TRY(copy_find_table(session, ast, &copy->table));
     strbuf_append_c(&text, "INSERT INTO ");
     append_table(session, &text, copy->table);
     strbuf_append_c(&text, " DEFAULT VALUES");
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &copy->target));
+    TRY(check_no_policies(session, &copy->target));
     session_audit_access(session, copy->table->object.oid, AUDIT_WRITE);
     TxnVerdict verdict;
     TRY(txn_lock_table(&session->ctx, session->txn, copy->table->object.oid, TABLE_ROW_EXCLUSIVE,
@@ -529,7 +471,8 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
         st = STATUS_LOCK_WAIT;
         goto done;
     }
-    TRY(find_columns(session, scope, copy->table, &ast->columns, &column_at, &copy->columns_count));
+    TRY(copy_find_columns(session, scope, copy->table, &ast->columns, &column_at,
+                          &copy->columns_count));
     copy->column_at = column_at;
     TRY(bind_defaults(session, copy));
     if (ast->where) {
@@ -660,13 +603,14 @@ static Status copy_from_parquet(Session *session, Run *run, const AstCopy *ast)
     if (ast->filename.ptr == NULL || ast->where)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM %s is not supported for Parquet",
              ast->where ? "with WHERE" : "STDIN");
-    TRY(find_table(session, ast, &table));
-    TRY(find_columns(session, scope, table, &ast->columns, &column_at, &count));
+    TRY(copy_find_table(session, ast, &table));
+    TRY(copy_find_columns(session, scope, table, &ast->columns, &column_at, &count));
     strbuf_append_c(&text, "INSERT INTO ");
     append_table(session, &text, table);
     CopyTarget target = {session->catalog, table, column_at, count};
     TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
     TRY(plan_text(session, scope, str_copy(scope, strbuf_str(&text)), &plan));
+    TRY(check_no_policies(session, &plan));
     TRY(run_locked(session, run, &plan, &sink));
     snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)run->rows);
 done:
@@ -684,7 +628,7 @@ static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
     TRY(session_txn_ensure(session));
     if (txn_read_only(session->txn)) {
         const Table *table;
-        TRY(find_table(session, ast, &table));
+        TRY(copy_find_table(session, ast, &table));
         if (!catalog_is_temp(session->catalog, &table->object) ||
             !txn_can_write_temporary(session->txn))
             FAIL(&session->ctx, E_READ_ONLY_TRANSACTION,
@@ -851,8 +795,8 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
             FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY query must have a RETURNING clause");
         goto done;
     }
-    TRY(find_table(session, ast, &table));
-    TRY(find_columns(session, scope, table, &ast->columns, &column_at, &count));
+    TRY(copy_find_table(session, ast, &table));
+    TRY(copy_find_columns(session, scope, table, &ast->columns, &column_at, &count));
     strbuf_append_c(&text, "SELECT ");
     for (uint32_t i = 0; i < count; i++) {
         if (i)

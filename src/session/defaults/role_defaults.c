@@ -31,8 +31,9 @@ void session_apply_defaults(Session *session)
     const Catalog *catalog = catalog_open(session->node->catalogs, scope, 0, NULL);
     const Object *role = catalog_by_oid(catalog, session->login_role);
     const char *general = scope_printf(scope, PROPERTY_SETTING, 0);
-    bool any = apply(session, catalog_by_oid(catalog, session->database), general);
+    bool any = apply(session, catalog_by_oid(catalog, GLOBAL_SETTINGS_HOLDER), general);
 
+    any |= apply(session, catalog_by_oid(catalog, session->database), general);
     any |= apply(session, role, general);
     any |= apply(session, role, scope_printf(scope, PROPERTY_SETTING, session->database));
     if (any) {

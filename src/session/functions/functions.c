@@ -9,6 +9,7 @@
 #include "os/file.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
+#include "session/security/security_functions.h"
 #include "session/session_cursor.h"
 #include "session/sync/sync.h"
 #include "storage/export/retention.h"
@@ -157,6 +158,10 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
         return session->options.call_data && session->options.call_data->len
                    ? kernel_return(strbuf_str(session->options.call_data), out)
                    : kernel_return_null(out);
+    case SESSION_USER_ATTRIBUTE: return security_user_attribute(session, call, arg, out);
+    case SESSION_REQUEST_ATTRIBUTE: return security_request_attribute(session, call, arg, out);
+    case SESSION_ADMIN_CALL: return security_admin_call(session, call, arg);
+    case SESSION_GRANT_SCHEMA: return security_grant_schema(session, call, arg);
     case SESSION_METRICS: return metrics(session, call, arg[0].int32, out);
     case SESSION_SYNC: return session_sync_call(session, call, arg, out);
     case SESSION_CLEAR_CONFLICTS: return conflicts_clear(session, call, arg, out);

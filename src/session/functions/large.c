@@ -277,6 +277,8 @@ Status large_call(Session *session, FuncCall *call, const Datum *arg, Datum *out
     if (call->func->variant <= SESSION_LO_TRUNCATE && txn_read_only(session->txn))
         FAIL(call->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s() in a read-only transaction",
              call->func->name);
+    if (call->func->variant <= SESSION_LO_TRUNCATE && call->func->variant != SESSION_LO_UNLINK)
+        TRY(tenancy_check_large_objects(call->ctx, session));
     while ((st = attempt(&c)) == STATUS_RETRY || st == STATUS_LOCK_WAIT)
         TRY(st == STATUS_RETRY ? ctx_check_cancel(call->ctx)
                                : session->nested.waiter.wait(session, call->ctx));

@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/memory.h"
 #include "catalog/acl.h"
+#include "catalog/security/tenant.h"
 #include "catalog/system_views.h"
 #include "os/clock.h"
 #include "session/monitor/activity_row.h"
@@ -277,7 +278,8 @@ Status activity_write_running(Session *asks, void *writer)
     mutex_lock(&list->mutex);
     for (Activity *activity = list->first; activity; activity = activity->next) {
         mutex_lock(&activity->mutex);
-        if (activity->state == STATE_ACTIVE && activity_is_visible(asks, activity->role)) {
+        if (activity->state == STATE_ACTIVE && activity_is_visible(asks, activity->role) &&
+            catalog_shows_database(catalog, activity->session->database)) {
             double progress = session_progress(activity->session);
             writer_int(writer, activity->session->info.backend_pid);
             write_name(catalog, activity->session->database, writer);

@@ -4,6 +4,7 @@
 // See cluster_activity.h.
 #include "session/monitor/cluster_activity.h"
 
+#include "catalog/security/tenant.h"
 #include "session/monitor/activity_row.h"
 #include "session/session_int.h"
 #include "txn/lock.h"
@@ -132,10 +133,13 @@ Status cluster_activity_rows(Ctx *ctx UNUSED, Scope *scope, Session *asks, const
 {
     RowList rows = collect(scope, asks->node, pid);
 
-    *count = rows.count;
+    *count = 0;
     *out = scope_new_array(scope, Datum, (size_t)rows.count * COLUMNS_COUNT + 1);
     for (size_t i = 0; i < rows.count; i++) {
-        Datum *row = memcpy(*out + i * COLUMNS_COUNT, rows.data[i], COLUMNS_COUNT * sizeof *row);
+        if (!catalog_shows_database(asks->catalog, (Oid)rows.data[i][COLUMN_DATABASE].int64))
+            continue;
+        Datum *row = memcpy(*out + (size_t)(*count)++ * COLUMNS_COUNT, rows.data[i],
+                            COLUMNS_COUNT * sizeof *row);
         if (activity_is_visible(asks, (Oid)row[COLUMN_ROLE].int64)) {
             note_remote_wait(asks->node, row);
             continue;
@@ -156,7 +160,8 @@ Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminat
     uint32_t count;
 
     *found = false;
-    if (rows.count == 0)
+    if (rows.count == 0 ||
+        !catalog_shows_database(asks->catalog, (Oid)rows.data[0][COLUMN_DATABASE].int64))
         goto done;
     TRY(activity_may_stop_role(ctx, asks, (Oid)rows.data[0][COLUMN_ROLE].int64, terminate));
     const Datum *own =

@@ -177,6 +177,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return write_prepared(arg, writer);
     if (strcmp(name, "pg_stat_statements") == 0)
         return statement_stats_write(arg, writer);
+    if (strcmp(name, "tenants") == 0)
+        return tenancy_write_view(arg, writer);
     if (strcmp(name, "audit") == 0)
         return session_audit_write_view(arg, ctx, writer);
     if (strcmp(name, "nodes") == 0)

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/memory.h"
 #include "catalog/acl.h"
+#include "catalog/security/tenant.h"
 #include "session/session_int.h"
 #include "sql/text_hash.h"
 
@@ -278,8 +279,10 @@ Status statement_stats_write(Session *session, RowWriter *writer)
         Group *group = &stats->groups[i];
         mutex_lock(&group->mutex);
         for (uint32_t k = 0; k < CHAINS; k++) {
-            for (const Counted *at = group->chains[k]; at; at = at->next)
-                write_row(writer, at, activity_is_visible(session, at->tally.role));
+            for (const Counted *at = group->chains[k]; at; at = at->next) {
+                if (catalog_shows_database(session->catalog, at->tally.database))
+                    write_row(writer, at, activity_is_visible(session, at->tally.role));
+            }
         }
         mutex_unlock(&group->mutex);
     }

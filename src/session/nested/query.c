@@ -124,7 +124,7 @@ static Status make_plan(Execution *e)
         compile_scalars(plan, &env);
     if (plan->scalars == NULL) {
         TRY(sql_optimise(&session->ctx, scope, &env, session->node->storage, statement));
-        plan->point = point_query_new(scope, statement);
+        plan->point = point_query_new(scope, statement, &session->info);
     }
     plan->integer = compile_integer(plan, e->variables->stride);
     e->query->integer_type = plan->integer ? plan->shape.columns[0].type.oid : 0;

@@ -10,7 +10,7 @@
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 
-#define STATE_FORMAT 3u
+#define STATE_FORMAT 4u
 
 static Status malformed(Ctx *ctx)
 {

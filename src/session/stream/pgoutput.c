@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/network_bytes.h"
 #include "catalog/external/external.h"
+#include "catalog/security/policy.h"
 #include "foreign/foreign.h"
 #include "session/monitor/activity.h"
 #include "sql/ident.h"
@@ -33,6 +34,8 @@ struct Output {
     StrBuf truncated; /* the oids of a Truncate message that may still grow */
     char truncate_options;
     uint64_t avoided_lsn;
+    const Catalog *catalog; /* of the present step */
+    Oid role;
 };
 
 static void clear_cache(Output *self)
@@ -79,6 +82,12 @@ Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "publication_names parameter missing");
 done:
     return st;
+}
+
+void pgoutput_set_reader(Output *self, const Catalog *catalog, Oid role)
+{
+    self->catalog = catalog;
+    self->role = role;
 }
 
 void pgoutput_avoid(Output *self, uint64_t lsn)
@@ -286,6 +295,9 @@ Status pgoutput_entry(Ctx *ctx, Output *self, const ChangeEntry *entry, Timestam
         TRY(add_target(ctx, self, entry->shape, &target));
     if (!(target->kinds & entry->kind))
         return OK;
+    const Object *table = self->catalog ? catalog_by_oid(self->catalog, target->as->table) : NULL;
+    if (table)
+        TRY(row_security_refuse(ctx, self->catalog, self->role, table, "a change stream"));
     if (!truncates || options != self->truncate_options)
         flush_truncate(self);
     self->lsn = ts - 1 - rows_after - entry->rows_count;

@@ -27,5 +27,7 @@ static inline uint32_t pgoutput_xid(Timestamp ts)
 {
     return (uint32_t)((ts >> TIMESTAMP_COUNTER_BITS) + (ts << 20));
 }
+/* Entries of tables whose policies bind this role raise 42501. */
+void pgoutput_set_reader(Output *self, const Catalog *catalog, Oid role);
 
 #endif

@@ -145,6 +145,9 @@ Status slot_reader_step(Ctx *ctx, SlotReader *self, Timestamp limit_ts)
     if (self->start_lsn)
         TRY(protect_start(ctx, scope, self, snapshot));
     TRY(collect(ctx, scope, self, snapshot, ts, &entries));
+    pgoutput_set_reader(self->output,
+                        catalog_open(node->catalogs, scope, self->slot.database, NULL),
+                        self->session->role);
     TRY(decode(ctx, self, &entries));
     if (!self->has_more) {
         pgoutput_commit(self->output);

@@ -2,6 +2,7 @@
 //
 // PostgreSQL's SQL functions for logical slots, and the rows of dbaspot.logical_slots.
 // See stream.h.
+#include "catalog/security/tenant.h"
 #include "catalog/system_views.h"
 #include "session/session_int.h"
 #include "session/stream/reader.h"
@@ -205,6 +206,8 @@ Status stream_write_slots(Session *session, Ctx *ctx, void *writer)
 
     for (uint32_t i = 0; st == OK && i < slots.count; i++) {
         const Slot *slot = &slots.data[i];
+        if (!catalog_shows_database(session->catalog, slot->database))
+            continue;
         writer_c(writer, slot->name);
         writer_int(writer, slot->database);
         writer_bool(writer, slot->owner);

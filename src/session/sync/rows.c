@@ -5,6 +5,7 @@
 #include "session/sync/rows.h"
 
 #include "catalog/acl.h"
+#include "catalog/security/policy.h"
 #include "catalog/table_layout.h"
 #include "foreign/connection.h"
 #include "session/audit/audit.h"
@@ -38,6 +39,7 @@ Status synced_table_open(Session *session, const SyncStore *store, const SyncTab
     if (!table || !table_is_versioned(table))
         FAIL(ctx, E_UNDEFINED_TABLE, "there is no multi-writer table \"%.*s\"",
              STR_ARGS(selection->name));
+    TRY(row_security_refuse(ctx, catalog, session->role, table, "edge synchronization"));
     *out = (SyncedTable){.session = session,
                          .scope = store->scope,
                          .scratch = store->scratch,

@@ -7,11 +7,16 @@
 
 #include "sql/bind/query_int.h"
 
-/* A table in FROM needs SELECT on any column, and on each that is referred to. */
-void bind_need_scan(Binder *b, const RangeItem *item);
+void bind_need_any_column(Binder *b, Oid relation, uint32_t privileges);
+/* A relation in FROM needs SELECT on any column, and on each that is referred to. */
+void bind_need_scan(Binder *b, Oid relation, const RangeItem *item);
+/* SELECT on what the index holds. */
+void bind_need_index(Binder *b, const Index *index);
 /* `is_written`: the reference is in the client's text. */
 void bind_need_column(Binder *b, const RangeColumn *column, bool is_written);
-/* For the assigned columns; without a list, for the whole relation. */
+/* Sets ColumnInfo.is_named, which decides whether a data change gets the SELECT policies. */
+void bind_note_named(Binder *b, Expr *reference);
+/* For the assigned columns; without a list, for all. */
 void bind_need_targets(Binder *b, const Object *relation, const AstList *targets,
                        uint32_t privilege);
 

@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/external/column_acl.h"
+#include "catalog/routine/shape.h"
 #include "sql/bind/access.h"
 
 #define WHOLE_RELATION (-1)
@@ -29,16 +30,46 @@ void bind_need(Binder *b, Oid relation, uint32_t privileges)
     need(b, (Access){relation, b->role, privileges, WHOLE_RELATION});
 }
 
-void bind_need_scan(Binder *b, const RangeItem *item)
+void bind_need_any_column(Binder *b, Oid relation, uint32_t privileges)
 {
-    need(b, (Access){item->table->object.oid, b->role, ACL_SELECT, 0});
+    need(b, (Access){relation, b->role, privileges, 0});
+}
+
+void bind_need_scan(Binder *b, Oid relation, const RangeItem *item)
+{
+    bind_need_any_column(b, relation, ACL_SELECT);
     for (uint32_t i = 0; i < item->columns_count; i++) {
         ColumnInfo *info = bind_column_info(b, item->columns[i].expr->column.id);
         Access *read = scope_new(b->scope, Access);
-        *read = (Access){item->table->object.oid, b->role, ACL_SELECT,
-                         info->table == item->table->object.oid ? info->attnum : WHOLE_RELATION};
+        *read = (Access){relation, b->role, ACL_SELECT,
+                         info->table == relation ? info->attnum : WHOLE_RELATION};
         info->read = read;
     }
+}
+
+void bind_need_index(Binder *b, const Index *index)
+{
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        uint32_t column = index->columns[i].column;
+        need(b, (Access){index->table, b->role, ACL_SELECT,
+                         column == UINT32_MAX || index->predicate_sql.len ? WHOLE_RELATION
+                                                                          : (int)column + 1});
+    }
+}
+
+static bool mark_named(void *b, Expr *expr)
+{
+    if (expr->kind == EXPR_COLUMN)
+        bind_column_info(b, expr->column.id)->is_named = true;
+    for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
+        bind_column_info(b, expr->subquery.outer[i])->is_named = true;
+    return true;
+}
+
+void bind_note_named(Binder *b, Expr *reference)
+{
+    if (reference->location >= 0 && b->stored_depth == 0)
+        expr_walk(reference, mark_named, b);
 }
 
 void bind_need_column(Binder *b, const RangeColumn *column, bool is_written)
@@ -49,7 +80,7 @@ void bind_need_column(Binder *b, const RangeColumn *column, bool is_written)
     if (info && info->read)
         need(b, *info->read);
     if (is_written && column->view)
-        bind_need(b, column->view, ACL_SELECT);
+        need(b, (Access){column->view, b->role, ACL_SELECT, column->view_attnum});
     else if (is_written && info && info->table)
         need(b, (Access){info->table, b->role, ACL_SELECT,
                          info->attnum > 0 ? info->attnum : WHOLE_RELATION});
@@ -58,20 +89,22 @@ void bind_need_column(Binder *b, const RangeColumn *column, bool is_written)
 void bind_need_targets(Binder *b, const Object *relation, const AstList *targets,
                        uint32_t privilege)
 {
-    const Table *table = (const Table *)relation;
+    RowShape shape = row_shape_of_relation(relation);
 
-    if (relation->kind != OBJECT_TABLE || targets == NULL || targets->count == 0) {
+    if (privilege == ACL_DELETE ||
+        (acl_privileges(b->env->catalog, b->role, relation) & privilege)) {
         bind_need(b, relation->oid, privilege);
         return;
     }
-    for (uint32_t i = 0; i < targets->count; i++) {
-        Access access = {relation->oid, b->role, privilege, WHOLE_RELATION};
-        for (uint32_t k = 0; ast_is(targets->items[i], AST_TARGET) && k < table->columns_count;
-             k++) {
-            if (str_equal(table->columns[k].name, ((const AstTarget *)targets->items[i])->name))
-                access.attnum = (int)table->columns[k].id + 1;
-        }
-        need(b, access);
+    bind_need_any_column(b, relation->oid, privilege);
+    for (uint32_t i = 0; i < (targets && targets->count ? targets->count : shape.count); i++) {
+        uint32_t at = i;
+        if (targets && targets->count)
+            at = ast_is(targets->items[i], AST_TARGET)
+                     ? row_shape_find(&shape, ((const AstTarget *)targets->items[i])->name)
+                     : shape.count;
+        need(b, (Access){relation->oid, b->role, privilege,
+                         at < shape.count ? (int)shape.columns[at].id + 1 : WHOLE_RELATION});
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/types/index_method.h"
+#include "sql/bind/access.h"
 #include "sql/bind/view_target.h"
 
 /* The inference clause: what the index must have, in any order. */
@@ -278,9 +279,12 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
         TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
     }
     TRY(find_arbiter(b, clause, &in, &plan->arbiter));
-    if (plan->arbiter) /* its columns are compared with those that are there */
-        bind_need(b, view ? view->view->object.oid : table->object.oid,
-                  clause->update ? ACL_SELECT | ACL_UPDATE : ACL_SELECT);
+    if (plan->arbiter && view) /* its columns are compared with those that are there */
+        bind_need(b, view->view->object.oid, ACL_SELECT);
+    else if (plan->arbiter)
+        bind_need_index(b, plan->arbiter);
+    if (clause->update && view == NULL)
+        bind_need_targets(b, &table->object, &clause->set, ACL_UPDATE);
     if (clause->update)
         TRY(bind_do_update(b, clause, &in, plan));
     *out = plan;

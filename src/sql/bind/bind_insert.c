@@ -5,6 +5,7 @@
 #include "catalog/partition/partition.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/security/policies.h"
 #include "sql/bind/view_target.h"
 #include "sql/parse/parse.h"
 
@@ -407,6 +408,7 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
     if (insert->view)
         TRY(bind_view_rows(b, insert->view, returning, ast->table, NULL));
     TRY(bind_returning(b, returning, &ast->returning, plan, out));
+    TRY(bind_change_policies(b, insert->view, NULL, &plan->modify));
 done:
     return st;
 }

@@ -60,6 +60,7 @@ typedef struct ColumnInfo {
     Oid collation;
     Oid domain;                /* types/bind_domain_of.h */
     const struct Access *read; /* what any reference to it needs; may be NULL */
+    bool is_named;             /* the statement itself refers to it */
 } ColumnInfo;
 
 typedef struct RangeColumn {
@@ -67,6 +68,7 @@ typedef struct RangeColumn {
     Expr *expr; /* what a reference gives (copied): a column, or a FULL JOIN's merged COALESCE */
     Oid view;   /* through which a table is changed: privileges on it count, not on the table */
     bool skips_star; /* it can only be named */
+    int16_t view_attnum;
 } RangeColumn;
 
 /* One name in FROM. A join has its own, with the columns that are seen without a table's name. */
@@ -210,6 +212,7 @@ typedef struct Binder {
     ARRAY(TableLock) table_modes;
     Oid role; /* whose privileges are asked for */
     ARRAY(Access) accesses;
+    const struct PolicyFrame *policies;
 } Binder;
 
 typedef struct BoundColumn {

@@ -5,6 +5,8 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
+#include "sql/bind/access.h"
+#include "sql/bind/security/policies.h"
 
 static const struct {
     const char *words;
@@ -154,7 +156,8 @@ static Status lock_item(Binder *b, const AstLocking *locking, const RangeItem *i
                   STR_ARGS(item->table->object.name));
     keep_key(b, item->key, targets);
     bind_use_table(b, item->table->object.oid, TABLE_ROW_SHARE);
-    bind_need(b, item->table->object.oid, ACL_UPDATE);
+    bind_need_any_column(b, item->table->object.oid, ACL_UPDATE);
+    TRY(bind_lock_policies(b, item));
     b->writes = true;
 done:
     return st;

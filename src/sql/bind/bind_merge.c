@@ -7,6 +7,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/security/policies.h"
 
 typedef struct Merge {
     const AstMerge *ast;
@@ -59,7 +60,8 @@ static Status bind_target(Binder *b, Merge *m)
         AstMergeAction action = system ? AST_MERGE_UPDATE : when_at(m, i)->action;
         modifies = modifies || action != AST_MERGE_NOTHING;
         if (action != AST_MERGE_NOTHING)
-            TRY(bind_target_table(b, ref, verbs[action], NULL, &m->table, &view));
+            TRY(bind_target_table(b, ref, verbs[action], system ? NULL : &when_at(m, i)->targets,
+                                  &m->table, &view));
     }
     if (!modifies)
         bind_need(b, object->oid, ACL_SELECT);
@@ -309,6 +311,7 @@ Status bind_merge(Binder *b, const AstMerge *ast, BoundQuery *out)
     plan->modify.kind = MODIFY_MERGE;
     plan->modify.table = m.table;
     TRY(bind_rows(b, &m, child, &plan->modify, &plan->children[0]));
+    TRY(bind_merge_policies(b, m.target, &plan->modify));
     *out = (BoundQuery){.plan = plan};
     if (ast->with)
         out->plan = bind_with_wrap(b, m.level, ast->with, out->plan);

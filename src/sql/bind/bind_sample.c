@@ -50,7 +50,10 @@ Status bind_sample(Binder *b, Level *level, const AstTableSample *ast, Plan **ou
     level->want_keys = want_keys;
     TRY(st);
     const RangeItem *item = level->items.data[before];
-    if (item->table == NULL || (*out)->kind != PLAN_SCAN)
+    const Plan *rows = *out;
+    while ((rows->kind == PLAN_LIMIT || rows->kind == PLAN_FILTER) && item->table) /* policies */
+        rows = rows->children[0];
+    if (item->table == NULL || rows->kind != PLAN_SCAN)
         BIND_FAIL(b, ast->relation->location, E_FEATURE_NOT_SUPPORTED,
                   "TABLESAMPLE clause can only be applied to tables and materialized views");
     TRY(check_method(b, ast));

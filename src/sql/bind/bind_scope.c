@@ -110,6 +110,7 @@ Expr *bind_range_ref(Binder *b, const RangeColumn *column, int32_t location)
 
     expr->location = location;
     bind_need_column(b, column, location >= 0 && !b->stored);
+    bind_note_named(b, expr);
     return expr;
 }
 

@@ -7,14 +7,17 @@
 
 #include "catalog/acl.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/security/policy.h"
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/security/policies.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
+#include "sql/plan/leakproof.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
 {
@@ -205,19 +208,32 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
     return item;
 }
 
+static Status bind_incremental_sources(Binder *b, const Table *view)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < view->definition->sources_count; i++)
+        TRY(row_security_refuse(b->ctx, b->env->catalog, view->object.owner,
+                                catalog_by_oid(b->env->catalog, view->definition->sources[i].oid),
+                                "an incremental materialized view"));
+    TRY(bind_view_query(b, view->definition, &(BoundQuery){0}));
+done:
+    return st;
+}
+
 static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, const Table *table,
                                Plan **out)
 {
     Str name = ast->alias ? ast->alias->name : ast->name.name;
     RangeItem *item = bind_scan_table(b, level, table, name);
 
-    if (bind_partitions(b, level, item, ast) != OK)
+    if (bind_partitions(b, level, item, ast) != OK || bind_select_policies(b, item) != OK)
         return b->ctx->error.status;
     *out = item->scan;
     if (ast->alias)
         item->schema = (Str){0};
     bind_apply_source(b, &ast->name, table->columns, item);
-    bind_need_scan(b, item);
+    bind_need_scan(b, table->object.oid, item);
     if (table->definition && !table->definition->populated && !b->env->defines) {
         Status st = error_raise(b->ctx, E_NOT_IN_PREREQUISITE_STATE,
                                 "materialized view \"%.*s\" has not been populated",
@@ -227,7 +243,7 @@ static Status bind_plain_table(Binder *b, Level *level, const AstTableRef *ast, 
     }
     /* Reading it may read its tables: they are locked, and the owner's privileges are checked. */
     if (incremental_state_relation(&table->object) && !b->env->defines &&
-        bind_view_query(b, table->definition, &(BoundQuery){0}) != OK)
+        bind_incremental_sources(b, table) != OK)
         return b->ctx->error.status;
     return bind_apply_alias(b, item, bind_surviving_alias(b, ast, table), ast->node.location);
 }
@@ -377,10 +393,8 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         TRY(bind_unsupported(b, ast->node.location, "row locks on a foreign table are"));
     TRY(is_foreign_table(&view->object) ? bind_foreign_table(b, level, view, &query)
                                         : bind_view_query(b, view, &query));
-    if (property_is_true(&view->object, PROPERTY_OPTION "security_barrier")) {
-        query.plan = bind_over(b, PLAN_LIMIT, query.plan); /* no condition moves below OFFSET 0 */
-        query.plan->limit.offset = expr_const(b->scope, &(Datum){.type = sql_type(OID_INT8)});
-    }
+    if (property_is_true(&view->object, PROPERTY_OPTION "security_barrier"))
+        query.plan = plan_barrier(b->scope, query.plan);
     if (query.columns_count != view->columns_count + system)
         FAIL(b->ctx, E_DATA_CORRUPTED, "view \"%.*s\" has %u columns, its query %u",
              STR_ARGS(view->object.name), view->columns_count, query.columns_count);
@@ -410,7 +424,9 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         item->tableoid = item->columns[--item->columns_count].expr;
     } else {
         bind_use_table(b, view->object.oid, TABLE_ACCESS_SHARE);
-        bind_need(b, view->object.oid, ACL_SELECT | (lock ? ACL_UPDATE : 0));
+        bind_need_scan(b, view->object.oid, item);
+        if (lock)
+            bind_need_any_column(b, view->object.oid, ACL_UPDATE);
     }
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
     *out = query.plan;

@@ -4,6 +4,7 @@
 // UPDATE's rows are projected to new row, old row, key and what RETURNING needs of the others.
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/security/policies.h"
 #include "sql/bind/view_target.h"
 
 /* A table, maybe behind a view. */
@@ -183,6 +184,7 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
     TRY(bind_row_checks(b, &plan->modify));
     if (target->view)
         TRY(bind_view_checks(b, target->view, &plan->modify));
+    TRY(bind_change_policies(b, target->view, level->items.data[0], &plan->modify));
     child = bind_lock_first(b, &plan->modify, set.new_row, child);
     Extras extras = {.b = b, .child = child, .skip = count + 1};
     find_extras(&extras, &plan->modify.returning);
@@ -251,6 +253,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
         plan->modify.new_columns[i] = level->items.data[0]->columns[i].expr->column.id;
     TRY(bind_returning(b, level, &ast->returning, plan, out));
     TRY(bind_row_checks(b, &plan->modify));
+    TRY(bind_change_policies(b, target.view, level->items.data[0], &plan->modify));
     child = bind_lock_first(b, &plan->modify, NULL, child);
     Extras extras = {.b = b, .child = child, .skip = table->columns_count + 1};
     find_extras(&extras, &plan->modify.returning);

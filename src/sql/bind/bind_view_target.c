@@ -9,6 +9,7 @@
 #include "catalog/external/external.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
+#include "sql/plan/leakproof.h"
 
 /* Why PostgreSQL does not change rows through a view; NULL: it does. */
 static const char *why_not_updatable(const AstSelect *query)
@@ -122,8 +123,9 @@ Status bind_view_columns(Binder *b, const ViewTarget *t, Level *level, const Ran
                             "updatable.");
     RangeItem *item = bind_add_item(b, level, name, t->view->columns_count);
     for (uint32_t i = 0; i < t->view->columns_count; i++)
-        item->columns[i] = (RangeColumn){t->view->columns[i].name, targets.data[i].expr,
-                                         t->view->object.oid, false};
+        item->columns[i] =
+            (RangeColumn){t->view->columns[i].name, targets.data[i].expr, t->view->object.oid,
+                          false, (int16_t)(t->view->columns[i].id + 1)};
     item->table_name = t->view->object.name;
     *out = item;
     return OK;
@@ -309,10 +311,8 @@ Status bind_view_rows(Binder *b, const ViewTarget *t, Level *level, const AstTab
         has_barrier |= property_is_true(&at->view->object, PROPERTY_OPTION "security_barrier");
     for (uint32_t i = 0; plan && i < where.count; i++) {
         *plan = bind_filter(b, *plan, where.data[i].expr);
-        if (!has_barrier)
-            continue;
-        *plan = bind_over(b, PLAN_LIMIT, *plan); /* no condition moves below OFFSET 0 */
-        (*plan)->limit.offset = expr_const(b->scope, &(Datum){.type = sql_type(OID_INT8)});
+        if (has_barrier)
+            *plan = plan_barrier(b->scope, *plan);
     }
 done:
     return st;

@@ -3,6 +3,7 @@
 // Conditions pushed into what is no block of joins: through projections, aggregates (where they are
 // about groups), set operations, sorts; into scans; and what cannot go further is a filter.
 #include "sql/optimise/paths/early.h"
+#include "sql/plan/leakproof.h"
 
 typedef struct LeafPush {
     Optimiser *o;
@@ -186,13 +187,20 @@ static void split(LeafPush *p, const ExprList *conds)
         else
             push_all_below(p, conds);
         break;
+    case PLAN_LIMIT:
+        for (uint32_t i = 0; i < conds->count; i++) {
+            bool passes = plan->limit.is_barrier && expr_is_leakproof(conds->data[i]);
+            array_push(p->o->scope, passes ? &p->below[0] : &p->above, conds->data[i]);
+        }
+        break;
     case PLAN_SETOP: push_through_setop(p, conds); break;
     case PLAN_WINDOW: push_through_window(p, conds); break;
     case PLAN_CTE: list_append(p->o->scope, &p->below[1], conds); break;
     case PLAN_JOIN: push_into_join(p, conds); break;
     case PLAN_SCAN:
         for (uint32_t i = 0; i < conds->count; i++) {
-            bool stays = expr_varies(conds->data[i]);
+            bool stays = expr_varies(conds->data[i]) || /* BIND-4 */
+                         (plan->scan.is_protected && !expr_may_join_policy(conds->data[i]));
             array_push(p->o->scope, stays ? &p->above : &plan->scan.filters, conds->data[i]);
         }
         break;

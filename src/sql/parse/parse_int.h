@@ -109,6 +109,7 @@ AstNode *parse_external_statement(Parse *p, const Node *node);
 AstNode *parse_replication_statement(Parse *p, const void *node);
 AstNode *parse_alter_statement(Parse *p, const Node *node);
 AstNode *parse_type_statement(Parse *p, const Node *node);
+AstNode *parse_policy_statement(Parse *p, const Node *node);
 AstNode *parse_routine_statement(Parse *p, const Node *node);
 AstNode *parse_utility_statement(Parse *p, const Node *node);
 /* SET and RESET, also as part of ALTER DATABASE and ALTER ROLE. */

@@ -97,8 +97,6 @@ static const struct {
     {T_AlterUserMappingStmt, "ALTER USER MAPPING"},
     {T_DropUserMappingStmt, "DROP USER MAPPING"},
     {T_ImportForeignSchemaStmt, "IMPORT FOREIGN SCHEMA"},
-    {T_CreatePolicyStmt, "CREATE POLICY"},
-    {T_AlterPolicyStmt, "ALTER POLICY"},
     {T_CreateAmStmt, "CREATE ACCESS METHOD"},
     {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_AlterEventTrigStmt, "ALTER EVENT TRIGGER"},
@@ -203,6 +201,8 @@ static AstNode *convert_statement(Parse *p, const Node *node)
     case T_IndexStmt: return parse_create_index(p, (const IndexStmt *)node);
     case T_RefreshMatViewStmt: return parse_refresh(p, (const RefreshMatViewStmt *)node);
     case T_ViewStmt: return parse_create_view(p, (const ViewStmt *)node);
+    case T_CreatePolicyStmt:
+    case T_AlterPolicyStmt: return parse_policy_statement(p, node);
     default: break;
     }
     if ((out = parse_utility_statement(p, node)) != NULL || p->status != OK)

@@ -76,6 +76,11 @@ static void each_of_modify(ModifyPlan *modify, VisitExpr visit, void *arg)
 {
     for (uint32_t i = 0; i < modify->checks_count; i++)
         each_one(&modify->checks[i].expr, visit, arg);
+    for (uint32_t i = 0; i < modify->actions_count; i++) { /* policies may hold subqueries */
+        ModifyPlan *action = modify->actions[i].modify;
+        for (uint32_t k = 0; action && k < action->checks_count && action->checks[k].policy; k++)
+            each_one(&action->checks[k].expr, visit, arg);
+    }
     for (uint32_t i = 0; i < modify->table->indexes_count; i++) {
         if (modify->index_exprs && modify->index_exprs[i])
             each_in(modify->index_exprs[i], modify->table->indexes[i]->columns_count, visit, arg);

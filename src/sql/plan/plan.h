@@ -36,10 +36,11 @@ typedef struct ScanPlan {
     double rows_read;   /* estimate: within the bounds, whether they pass the filters or not */
     const struct TermPlan *terms;          /* of a scan without bounds (term_plan.h); may be NULL */
     const struct ScanPartition *partition; /* set when reached through a partitioned table */
-    Expr *guard;      /* without columns; unless it is true, the scan is skipped */
-    bool is_ordered;  /* a node above relies on the order of its rows */
-    bool stops_early; /* a LIMIT above is expected to need few rows: one thread reads them */
-    bool index_only;  /* the columns are decoded from the index entries */
+    Expr *guard;       /* without columns; unless it is true, the scan is skipped */
+    bool is_ordered;   /* a node above relies on the order of its rows */
+    bool stops_early;  /* a LIMIT above is expected to need few rows: one thread reads them */
+    bool index_only;   /* the columns are decoded from the index entries */
+    bool is_protected; /* it reads rows that policies hide: see leakproof.h */
     /* With SCAN_FULL, the branches find candidate rows, and the table is scanned only if there are
        more than `candidates_max`. Otherwise they replace `bounds` and all use `index`. */
     ScanBranches branches;
@@ -88,6 +89,7 @@ typedef struct CheckExpr {
     const char *domain; /* whose condition it is; NULL: the table's */
     Expr *expr;         /* over ModifyPlan.new_columns */
     bool of_partition;  /* the bound of a partition */
+    PolicyStage policy; /* of the restrictive policy `name`, or of the permissive ones */
 } CheckExpr;
 typedef ARRAY(CheckExpr) CheckList;
 
@@ -106,6 +108,7 @@ typedef struct ModifyPlan {
     ColumnId *new_columns; /* ids of the new row's columns (INSERT, UPDATE), old ones for DELETE */
     uint32_t checks_count;
     CheckExpr *checks;
+    bool has_policies; /* among the checks, where they come first */
     /* Secondary indexes with expressions or predicates: bound, over new_columns; NULL if none. */
     Expr ***index_exprs;
     Expr **index_predicates;
@@ -192,6 +195,7 @@ struct Plan {
         struct {
             Expr *limit, *offset;
             bool with_ties;
+            bool is_barrier;    /* OFFSET 0, which leakproof conditions pass */
             bool counts_groups; /* with ties: rows with equal keys count as one */
             SortKey *keys;
             uint32_t keys_count;

@@ -54,4 +54,12 @@ typedef enum SetOp {
 } SetOp;
 typedef enum ModifyKind { MODIFY_INSERT, MODIFY_UPDATE, MODIFY_DELETE, MODIFY_MERGE } ModifyKind;
 
+/* The row that a row-level security check is about. */
+typedef enum PolicyStage {
+    POLICY_NONE,
+    POLICY_INSERTED_ROW,
+    POLICY_UPDATED_ROW,
+    POLICY_OLD_ROW, /* that ON CONFLICT or MERGE is about to change */
+} PolicyStage;
+
 #endif

@@ -172,7 +172,7 @@ static void print_tiers(PlanPrinter *p, const Plan *plan, int indent)
         [COUNT_SPOT] = "Spot Cache Hits",      [COUNT_SKIPPED_GROUPS] = "Row Groups Skipped",
     };
 
-    if (p->counters == NULL || plan->node_id >= p->counters->count)
+    if (p->counters == NULL || plan->node_id >= p->counters->count || plan->scan.is_protected)
         return;
     for (int i = 0; i < TIER_COUNTS; i++) {
         uint64_t count = p->counters->nodes[plan->node_id].tiers[i];
@@ -654,8 +654,32 @@ static const char *ref_title(PlanPrinter *p, const Plan *plan)
     return scope_printf(p->scope, "CTE Scan on %s", plan->cte.name ? plan->cte.name : "?");
 }
 
+static bool reads_hidden_rows(const Plan *plan)
+{
+    return plan && ((plan->kind == PLAN_SCAN && plan->scan.is_protected) ||
+                    reads_hidden_rows(plan->children[0]) || reads_hidden_rows(plan->children[1]));
+}
+
+/* Without the counters of nodes that may count hidden rows. */
+static void print_uncounted(PlanPrinter *p, const Plan *plan, int indent, Above above)
+{
+    const ExecCounters *counters = p->counters;
+
+    p->counters = NULL;
+    if (plan->kind == PLAN_LIMIT)
+        print_simple(p, plan, indent, "Security Barrier", &above);
+    else
+        print_exchange(p, plan, indent, &above);
+    p->counters = counters;
+}
+
 static void print_node(PlanPrinter *p, const Plan *plan, int indent, Above above)
 {
+    if ((plan->kind == PLAN_LIMIT && plan->limit.is_barrier) ||
+        (plan->kind == PLAN_EXCHANGE && reads_hidden_rows(plan))) {
+        print_uncounted(p, plan, indent, above);
+        return;
+    }
     switch (plan->kind) {
     case PLAN_SCAN: print_scan(p, plan, indent, &above); break;
     case PLAN_VIRTUAL: {

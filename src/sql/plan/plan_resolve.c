@@ -182,7 +182,10 @@ static void resolve_modify(Resolver *r, Plan *plan)
     }
     resolve_actions(r, modify);
     r->view = view_of(plan->children[0]);
+    uint32_t actions_count = modify->actions_count;
+    modify->actions_count = 0;
     plan_each_expr(plan, resolve_expr, r);
+    modify->actions_count = actions_count;
     if (conflict && conflict->do_update) {
         conflict->new_row = new_row;
         conflict->where = where;

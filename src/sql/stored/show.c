@@ -18,8 +18,9 @@ typedef struct Show {
     BindTrace trace;
     const Table *table;
     bool is_query;
-    bool is_body;     /* a statement of a routine, which is stored as written */
-    bool sees_tables; /* at the node being visited */
+    bool is_condition; /* over `table`, with subqueries */
+    bool is_body;      /* a statement of a routine, which is stored as written */
+    bool sees_tables;  /* at the node being visited */
     AstNode *parent;
     Oid case_domain; /* of the innermost CASE */
     const AstName *target_name;
@@ -460,6 +461,19 @@ static void note_target(void *arg, const AstName *name, const Object *object)
         s->target = object;
 }
 
+/* SELECT FROM table WHERE condition */
+static AstNode *rows_where(const Show *s, AstNode *condition)
+{
+    AstSelect *select = ast_new(s->scope, AST_SELECT, AstSelect, -1);
+    AstTableRef *ref = ast_new(s->scope, AST_TABLE_REF, AstTableRef, -1);
+
+    ref->name = (AstName){.schema = catalog_by_oid(s->env.catalog, s->table->object.schema)->name,
+                          .name = s->table->object.name};
+    select->from = ast_list(s->scope, &(AstNode *){&ref->node}, 1);
+    select->where = condition;
+    return &select->node;
+}
+
 /* Binds a fresh copy of the tree, in which no node is shared and each has a location. */
 static Status bind_copy(Show *s, AstNode **tree)
 {
@@ -476,8 +490,9 @@ static Status bind_copy(Show *s, AstNode **tree)
         s->env.named = note_target;
         s->env.named_arg = s;
     }
-    if (s->is_query)
-        TRY(sql_bind(s->ctx, s->scope, &s->env, *tree, &query));
+    if (s->is_query || s->is_condition)
+        TRY(sql_bind(s->ctx, s->scope, &s->env, s->is_query ? *tree : rows_where(s, *tree),
+                     &query));
     else
         TRY(sql_bind_expr(s->ctx, s->scope, &s->env, *tree, s->table, sql_type(OID_INVALID),
                           &expr));
@@ -562,4 +577,10 @@ Str show_statement(Scope *scope, const BindEnv *env, const AstNode *statement)
 {
     return show((Show){.scope = scope, .env = *env, .is_query = true, .is_body = true},
                 stored_text(scope, statement), false);
+}
+
+Str show_condition(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty)
+{
+    return show((Show){.scope = scope, .env = *env, .table = table, .is_condition = true}, sql,
+                pretty);
 }

@@ -493,9 +493,25 @@ Status bind_check_plain_call(Binder *b, const AstFuncCall *ast)
     return check_plain_call(b, ast);
 }
 
+/* dbaspot.f() is another name for dbaspot_f(). No user-defined function can capture it. */
+static const AstFuncCall *resolve_own_schema(Binder *b, const AstFuncCall *ast)
+{
+    uint32_t count;
+
+    if (!str_is(ast->name.schema, "dbaspot"))
+        return ast;
+    AstFuncCall *call = scope_new(b->scope, AstFuncCall);
+    *call = *ast;
+    call->name.schema = STR("pg_catalog");
+    call->name.name = str_from(scope_printf(b->scope, "dbaspot_%.*s", STR_ARGS(ast->name.name)));
+    func_overloads(call->name.name, &count);
+    return count ? call : ast;
+}
+
 Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
+    ast = resolve_own_schema(b, ast);
     Str schema = ast->name.schema;
     uint32_t aggs_count, windows_count;
     Call call = {.schema = schema,

@@ -116,5 +116,6 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
     Expr *args[] = {expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"),
                     bind_unknown_literal(b, STR("hex"), -1)};
     bind_need(b, item->table->object.oid, ACL_SELECT);
+    bind_column_info(b, item->key)->is_named = true;
     return bind_call(b, STR("encode"), args, 2, -1, &ctid) == OK ? ctid : NULL;
 }

@@ -141,6 +141,8 @@ static void note_scan(Optimiser *o, const Plan *plan)
             origin->distinct = MAX(origin->statistics->distinct, 1);
         else
             origin->distinct = guess_distinct(origin);
+        if (plan->scan.is_protected) /* estimates would reveal the values of hidden rows */
+            origin->statistics = NULL;
         u64map_put(o->origins, plan->columns[i].id, origin);
     }
 }

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a tenant sees, its limits, and the views of attributes and of tenants' objects.
+// See tenant.h.
+#include "catalog/security/tenant.h"
+
+#include "catalog/acl.h"
+
+#include <stdlib.h>
+
+static const char *const limit_properties[] = {
+#define TENANT_LIMIT(id, name, kind) [id] = PROPERTY_LIMIT name,
+#include "catalog/security/tenant_limits.def"
+#undef TENANT_LIMIT
+};
+
+/* Those of the schema dbaspot that show only the current database, or filter their rows. */
+static const char *const tenant_views[] = {"conflicts",
+                                           "files",
+                                           "identity_columns",
+                                           "index_shards",
+                                           "logical_slots",
+                                           "moving",
+                                           "nodes",
+                                           "published_tables",
+                                           "running",
+                                           "shards",
+                                           "spot",
+                                           "tenants",
+                                           "tenant_objects",
+                                           "tiers",
+                                           "usage",
+                                           "user_attributes",
+                                           "retention",
+                                           "legal_holds"};
+
+Oid role_tenant(const Object *role)
+{
+    const char *oid = role && role->properties.len ? property_get(role, PROPERTY_TENANT) : NULL;
+
+    return oid ? (Oid)strtoul(oid, NULL, 10) : 0;
+}
+
+Oid catalog_tenant_of(const Catalog *catalog, Oid oid)
+{
+    const Object *object = catalog_by_oid(catalog, oid);
+
+    return role_tenant(object && object->kind == OBJECT_DATABASE
+                           ? catalog_by_oid(catalog, object->owner)
+                           : object);
+}
+
+const char *tenant_limit_text(const Object *tenant, TenantLimit limit)
+{
+    return tenant ? property_get(tenant, limit_properties[limit]) : NULL;
+}
+
+int64_t tenant_limit(const Object *tenant, TenantLimit limit)
+{
+    const char *text = tenant_limit_text(tenant, limit);
+
+    return text ? strtoll(text, NULL, 10) : 0;
+}
+
+const char *catalog_pinned_regions(const Catalog *catalog, Oid database)
+{
+    Oid tenant = catalog_tenant_of(catalog, database);
+
+    return tenant ? tenant_limit_text(catalog_by_oid(catalog, tenant), TENANT_REGIONS) : NULL;
+}
+
+bool tenant_sees(Oid tenant, const Object *shared, const Object *role)
+{
+    if (role_tenant(role) == tenant)
+        return true;
+    if (shared->kind == OBJECT_DATABASE)
+        return shared->oid == OID_DATABASE_TEMPLATE0 || shared->oid == OID_DATABASE_TEMPLATE1;
+    return ((const Role *)role)->superuser || role->oid == OID_ROLE_POSTGRES;
+}
+
+bool tenant_sees_view(const SystemView *view)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(tenant_views); i++) {
+        if (strcmp(view->name, tenant_views[i]) == 0)
+            return true;
+    }
+    return strcmp(view->schema, "dbaspot") != 0;
+}
+
+bool catalog_shows_database(const Catalog *catalog, Oid database)
+{
+    const SessionInfo *session = catalog_session(catalog);
+
+    return session == NULL || session->tenant == 0 ||
+           catalog_tenant_of(catalog, database) == session->tenant;
+}
+
+// --- views --------------------------------------------------------------------------------------
+
+/* A role sees its own attributes, and those that it may set. */
+static bool write_attributes(void *writer, const Object *role)
+{
+    const Catalog *catalog = writer_catalog(writer);
+    Oid reader = catalog_session(catalog)->role, tenant = role_tenant(role);
+    Property attribute;
+
+    if (!acl_has_role(catalog, reader, role->oid) &&
+        !(tenant && acl_has_role(catalog, reader, tenant)))
+        return true;
+    for (Str rest = role->properties; property_next(&rest, PROPERTY_ATTRIBUTE, &attribute);) {
+        writer_text(writer, role->name);
+        writer_c(writer, attribute.name);
+        writer_c(writer, attribute.value);
+        writer_end(writer);
+    }
+    return true;
+}
+
+Status view_dbaspot_user_attributes(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    catalog_each(catalog, OBJECT_ROLE, write_attributes, writer);
+    return ctx->error.status;
+}
+
+static bool write_member(void *writer, const Object *object)
+{
+    const Catalog *catalog = writer_catalog(writer);
+    const Object *tenant = catalog_by_oid(catalog, catalog_tenant_of(catalog, object->oid));
+
+    if (tenant == NULL)
+        return true;
+    writer_text(writer, tenant->name);
+    writer_c(writer, object->kind == OBJECT_ROLE ? "role" : "database");
+    writer_text(writer, object->name);
+    writer_end(writer);
+    return true;
+}
+
+Status view_dbaspot_tenant_objects(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    catalog_each(catalog, OBJECT_DATABASE, write_member, writer);
+    catalog_each(catalog, OBJECT_ROLE, write_member, writer);
+    return ctx->error.status;
+}
+
+Status view_dbaspot_tenants(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    const SessionInfo *session = catalog_session(catalog);
+
+    return session->hooks->write_view(session->session, ctx, "tenants", writer);
+}

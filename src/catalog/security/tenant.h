@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tenants and user attributes, which are properties of roles. A tenant is a role that names itself
+// as its tenant and carries the limits. A database belongs to the tenant of its owner. Any thread.
+#ifndef DBASPOT_CATALOG_SECURITY_TENANT_H
+#define DBASPOT_CATALOG_SECURITY_TENANT_H
+
+#include "catalog/external/property.h"
+
+#define PROPERTY_TENANT    "tenant"     /* the oid of the role's tenant */
+#define PROPERTY_LIMIT     "limit."     /* of a tenant: a name of tenant_limits.def follows */
+#define PROPERTY_ATTRIBUTE "attribute." /* the attribute's name follows */
+
+#define TENANT_CPU_SHARE_DEFAULT 100
+
+typedef enum TenantLimit {
+#define TENANT_LIMIT(id, name, kind) id,
+#include "catalog/security/tenant_limits.def"
+#undef TENANT_LIMIT
+    TENANT_LIMITS_COUNT
+} TenantLimit;
+
+/* 0: none. */
+Oid role_tenant(const Object *role);
+/* Of a role or a database, by its oid; 0 also if the handle cannot see it. */
+Oid catalog_tenant_of(const Catalog *catalog, Oid oid);
+/* The stored text of a limit; NULL if it is not set. */
+const char *tenant_limit_text(const Object *tenant, TenantLimit limit);
+/* 0: not set. */
+int64_t tenant_limit(const Object *tenant, TenantLimit limit);
+/* The regions of the database's tenant, separated by blanks; NULL if it is not pinned. */
+const char *catalog_pinned_regions(const Catalog *catalog, Oid database);
+/* Whether a session of `tenant` sees a role, or a database whose owner is `role`. */
+bool tenant_sees(Oid tenant, const Object *shared, const Object *role);
+/* False for views about the whole node, which are empty for the session of a tenant. */
+bool tenant_sees_view(const SystemView *view);
+/* False if the handle's session belongs to a tenant and the database is not one of its own. */
+bool catalog_shows_database(const Catalog *catalog, Oid database);
+
+Status view_dbaspot_user_attributes(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
+Status view_dbaspot_tenant_objects(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
+Status view_dbaspot_tenants(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
+
+#endif

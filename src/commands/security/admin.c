@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The catalog changes behind dbaspot.set_user_attribute() and the functions that manage tenants.
+// Each stores properties of a role.
+#include "commands/security/security_ddl.h"
+
+#include "catalog/security/tenant.h"
+#include "catalog/table_layout.h"
+#include "commands/acl/privilege.h"
+#include "commands/table/sharding.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#define ATTRIBUTE_BYTES_MAX 4096
+#define ATTRIBUTES_MAX      256
+
+typedef enum LimitKind { LIMIT_COUNT, LIMIT_BYTES, LIMIT_REGIONS } LimitKind;
+
+static const struct {
+    const char *name;
+    LimitKind kind;
+} limits[] = {
+#define TENANT_LIMIT(id, name, kind) [id] = {name, kind},
+#include "catalog/security/tenant_limits.def"
+#undef TENANT_LIMIT
+};
+
+static Status find_role(Ddl *d, Str name, const Role **out)
+{
+    return ddl_find_role(d, &(AstRole){.kind = AST_ROLE_NAME, .name = name}, out);
+}
+
+static Status find_tenant(Ddl *d, Str name, const Role **out)
+{
+    *out = catalog_role(d->catalog, name);
+    if (*out && role_tenant(&(*out)->object) == (*out)->object.oid)
+        return OK;
+    error_raise(d->ctx, E_UNDEFINED_OBJECT, "tenant \"%.*s\" does not exist", STR_ARGS(name));
+    return E_UNDEFINED_OBJECT;
+}
+
+static Status put_property(Ddl *d, const Role *role, const char *prefix, Property property)
+{
+    Object head = role->object;
+
+    property_set(d->scope, &head, prefix, property);
+    ddl_permit(d, head.oid);
+    return ddl_put_head(d, &role->object, &head);
+}
+
+// --- attributes ---------------------------------------------------------------------------------
+
+static Status set_user_attribute(Ddl *d, const Str *args)
+{
+    Status st = OK;
+    const Role *role;
+    uint32_t others = 0;
+    Property other;
+
+    TRY(find_role(d, args[0], &role));
+    Oid tenant = role_tenant(&role->object);
+    if (!ddl_current_role(d)->superuser &&
+        !(tenant && acl_has_role(d->catalog, d->bind->role, tenant)))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+             "must be superuser or the role's tenant to set its attributes");
+    if (args[1].len == 0 || args[1].len > NAME_BYTES_MAX || args[2].len > ATTRIBUTE_BYTES_MAX)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
+             "an attribute has a name of 1 to %d bytes and a value of at most %d", NAME_BYTES_MAX,
+             ATTRIBUTE_BYTES_MAX);
+    for (Str rest = role->object.properties; property_next(&rest, PROPERTY_ATTRIBUTE, &other);)
+        others += !str_is(args[1], other.name);
+    if (args[2].ptr && others >= ATTRIBUTES_MAX)
+        FAIL(d->ctx, E_PROGRAM_LIMIT_EXCEEDED, "a role has at most %d attributes", ATTRIBUTES_MAX);
+    TRY(put_property(d, role, PROPERTY_ATTRIBUTE, (Property){args[1].ptr, args[2].ptr}));
+done:
+    return st;
+}
+
+// --- tenants ------------------------------------------------------------------------------------
+
+static Status create_tenant(Ddl *d, const Str *args)
+{
+    Status st = OK;
+    Str name = args[0];
+    Role role = {.inherit = true, .create_db = true, .create_role = true, .connection_limit = -1};
+
+    /* Without underscores, no tenant's prefix is the start of another's. */
+    if (name.len == 0 || name.len > NAME_BYTES_MAX / 2 || !islower((unsigned char)name.ptr[0]) ||
+        strspn(name.ptr, "abcdefghijklmnopqrstuvwxyz0123456789") != name.len ||
+        str_is(name, "pg") || str_is(name, "public") || str_is(name, "none")) {
+        st = error_raise(d->ctx, E_INVALID_NAME, "invalid tenant name \"%s\"", name.ptr);
+        error_hint(d->ctx, "Use up to %d lower-case letters and digits.", NAME_BYTES_MAX / 2);
+        goto done;
+    }
+    if (catalog_role(d->catalog, name))
+        FAIL(d->ctx, E_DUPLICATE_OBJECT, "role \"%s\" already exists", name.ptr);
+    role.object = ddl_new_object(d, OBJECT_ROLE, 0, name);
+    role.object.database = 0;
+    tenant_enrol(d->scope, &role.object, role.object.oid);
+    TRY(catalog_put(d->ctx, d->catalog, &role.object));
+done:
+    return st;
+}
+
+static Status parse_number(Ddl *d, TenantLimit limit, Str text, const char **out)
+{
+    static const char *const units[] = {"", "kB", "MB", "GB", "TB"};
+    bool is_size = limits[limit].kind == LIMIT_BYTES;
+    char *end;
+    long long number = strtoll(text.ptr, &end, 10);
+
+    for (size_t i = 0; end != text.ptr && i < (is_size ? ARRAY_COUNT(units) : 1); i++) {
+        if (str_equal_nocase(str_trim(str_from(end)), str_from(units[i])) && number > 0 &&
+            number <= (is_size ? INT64_MAX / 4 >> 10 * i : 1000000)) {
+            *out = scope_printf(d->scope, "%lld", number << 10 * i);
+            return OK;
+        }
+    }
+    error_raise(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid value for limit \"%s\": \"%s\"",
+                limits[limit].name, text.ptr);
+    error_hint(d->ctx, is_size ? "Give a size such as 512MB, or NULL for no limit."
+                               : "Give a number from 1 to 1000000, or NULL for the default.");
+    return E_INVALID_PARAMETER_VALUE;
+}
+
+static Status parse_regions(Ddl *d, Str text, const char **out)
+{
+    Status st = OK;
+    AstOption option = {.name = STR("regions")};
+
+    TRY(sharding_stored_value(d, NULL, &option, &text));
+    TRY(table_layout_set(d->ctx, &(TableLayout){0}, option.name, text));
+    *out = str_to_c(d->scope, text);
+done:
+    return st;
+}
+
+static Status set_tenant_limit(Ddl *d, const Str *args)
+{
+    Status st = OK;
+    const char *value = NULL;
+    const Role *tenant;
+    TenantLimit limit = 0;
+
+    TRY(find_tenant(d, args[0], &tenant));
+    Oid oid = tenant->object.oid;
+    while (limit < TENANT_LIMITS_COUNT && !str_is(args[1], limits[limit].name))
+        limit++;
+    if (limit == TENANT_LIMITS_COUNT) {
+        st = error_raise(d->ctx, E_UNDEFINED_OBJECT, "unrecognized limit \"%s\"", args[1].ptr);
+        error_hint(d->ctx, "The limits are the columns of dbaspot.tenants.");
+        goto done;
+    }
+    if (args[2].ptr)
+        TRY(limits[limit].kind == LIMIT_REGIONS ? parse_regions(d, args[2], &value)
+                                                : parse_number(d, limit, args[2], &value));
+    TRY(put_property(d, tenant, PROPERTY_LIMIT, (Property){limits[limit].name, value}));
+    if (limit == TENANT_REGIONS)
+        TRY(ddl_check_tenant_residency(d, oid));
+done:
+    return st;
+}
+
+/* Moves a role, and with it the databases that it owns. */
+static Status set_role_tenant(Ddl *d, const Str *args)
+{
+    Status st = OK;
+    const Role *role, *tenant = NULL;
+
+    TRY(find_role(d, args[0], &role));
+    if (args[1].ptr)
+        TRY(find_tenant(d, args[1], &tenant));
+    if (role_tenant(&role->object) == role->object.oid)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE, "\"%s\" is itself a tenant", args[0].ptr);
+    Oid oid = tenant ? tenant->object.oid : 0;
+    Object head = role->object;
+    tenant_enrol(d->scope, &head, oid);
+    TRY(ddl_put_head(d, &role->object, &head));
+    if (oid)
+        TRY(ddl_check_tenant_residency(d, oid));
+done:
+    return st;
+}
+
+Status ddl_admin_call(Ddl *d, const AstAdminCall *ast)
+{
+    static const struct {
+        const char *function;
+        Status (*run)(Ddl *d, const Str *args);
+        uint32_t required; /* leading arguments that must not be NULL */
+        bool needs_superuser;
+    } calls[] = {{"dbaspot_set_user_attribute", set_user_attribute, 2, false},
+                 {"dbaspot_create_tenant", create_tenant, 1, true},
+                 {"dbaspot_set_tenant_limit", set_tenant_limit, 2, true},
+                 {"dbaspot_set_role_tenant", set_role_tenant, 1, true}};
+    size_t at = 0;
+
+    while (at < ARRAY_COUNT(calls) && strcmp(calls[at].function, ast->function) != 0)
+        at++;
+    ASSERT(at < ARRAY_COUNT(calls));
+    if (calls[at].needs_superuser && !ddl_current_role(d)->superuser)
+        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
+                           ast->function);
+    for (uint32_t i = 0; i < calls[at].required; i++) {
+        if (ast->args[i].ptr == NULL)
+            return error_raise(d->ctx, E_NULL_VALUE_NOT_ALLOWED,
+                               "argument %u of %s must not be null", i + 1, ast->function);
+    }
+    return calls[at].run(d, ast->args);
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Looks names up in the session's catalog. Privileges are checked later, when the statement that
+// COPY makes from them is planned. See copy_target.h.
+#include "session/copy/copy_target.h"
+
+Status copy_find_table(Session *session, const AstCopy *ast, const Table **out)
+{
+    const Object *object = session_find_relation(session, &ast->table->name);
+    int length = (int)ast->table->name.name.len;
+    const char *name = ast->table->name.name.ptr;
+
+    if (object == NULL) {
+        bool no_schema = ast->table->name.schema.ptr &&
+                         catalog_schema(session->catalog, ast->table->name.schema) == NULL;
+        if (no_schema)
+            return error_raise(&session->ctx, E_INVALID_SCHEMA_NAME,
+                               "schema \"%.*s\" does not exist", (int)ast->table->name.schema.len,
+                               ast->table->name.schema.ptr);
+        return error_raise(&session->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",
+                           length, name);
+    }
+    if (object->kind != OBJECT_TABLE) {
+        error_raise(&session->ctx, E_WRONG_OBJECT_TYPE, "cannot copy %s %s \"%.*s\"",
+                    ast->is_from ? "to" : "from",
+                    object->kind == OBJECT_VIEW ? "view" : "non-table relation", length, name);
+        if (!ast->is_from)
+            error_hint(&session->ctx, "Try the COPY (SELECT ...) TO variant.");
+        return E_WRONG_OBJECT_TYPE;
+    }
+    *out = (const Table *)object;
+    return OK;
+}
+
+static Status generated_column(Session *session, Str name)
+{
+    Status st = error_raise(&session->ctx, E_INVALID_COLUMN_REFERENCE,
+                            "column \"%.*s\" is a generated column", (int)name.len, name.ptr);
+
+    error_detail(&session->ctx, "Generated columns cannot be used in COPY.");
+    return st;
+}
+
+Status copy_find_columns(Session *session, Scope *scope, const Table *table, const AstNames *names,
+                         uint32_t **out, uint32_t *count)
+{
+    *count = 0;
+    *out = scope_new_array(scope, uint32_t, MAX(names->count, table->columns_count) + 1);
+    for (uint32_t i = 0; i < table->columns_count && names->count == 0; i++) {
+        if (table->columns[i].generated != GENERATED_STORED)
+            (*out)[(*count)++] = i;
+    }
+    for (uint32_t i = 0; i < names->count; i++) {
+        uint32_t at = 0;
+        while (at < table->columns_count && !str_equal(table->columns[at].name, names->items[i]))
+            at++;
+        if (at == table->columns_count)
+            return error_raise(&session->ctx, E_UNDEFINED_COLUMN,
+                               "column \"%.*s\" of relation \"%.*s\" does not exist",
+                               (int)names->items[i].len, names->items[i].ptr,
+                               (int)table->object.name.len, table->object.name.ptr);
+        if (table->columns[at].generated == GENERATED_STORED)
+            return generated_column(session, names->items[i]);
+        for (uint32_t k = 0; k < i; k++) {
+            if ((*out)[k] == at)
+                return error_raise(&session->ctx, E_DUPLICATE_COLUMN,
+                                   "column \"%.*s\" specified more than once",
+                                   (int)names->items[i].len, names->items[i].ptr);
+        }
+        (*out)[(*count)++] = at;
+    }
+    return OK;
+}

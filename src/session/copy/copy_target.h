@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Resolves the table and the columns that a COPY statement names, in either direction, with
+// PostgreSQL's errors. Called by session_copy.c on the session's thread.
+#ifndef DBASPOT_SESSION_COPY_COPY_TARGET_H
+#define DBASPOT_SESSION_COPY_COPY_TARGET_H
+
+#include "session/session_int.h"
+
+Status copy_find_table(Session *session, const AstCopy *ast, const Table **out);
+/* Positions of the named columns, or of all. */
+Status copy_find_columns(Session *session, Scope *scope, const Table *table, const AstNames *names,
+                         uint32_t **out, uint32_t *count);
+
+#endif

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The prepared statements, portals and cursors that a session holds between requests. Included
+// through session_int.h; the session's thread owns them.
+#ifndef DBASPOT_SESSION_PORTAL_TYPES_H
+#define DBASPOT_SESSION_PORTAL_TYPES_H
+
+#include "session/nested/state.h"
+#include "session/result_store.h"
+#include "session/route/route_int.h"
+#include "session/session_txn.h"
+#include "sql/sql.h"
+
+/* A statement known by a name (the unnamed one: empty). */
+typedef struct Prepared {
+    uint32_t refs; /* its name, portals, what runs */
+    Scope *scope;  /* all of it, but for the plan's own scope */
+    Str name;
+    Str text;                      /* the whole text: AST locations point into it */
+    const AstStatement *statement; /* NULL: an empty query */
+    SqlType *params;
+    uint32_t params_count;
+    PlannedStatement plan;    /* plan.scope NULL: not planned (yet), or a utility */
+    struct PointQuery *point; /* the plan made ready, if it looks a row up by its key */
+    bool point_known;         /* it has been looked whether it does */
+    /* The transaction that has the plan's table locks, and since which txn_releases. */
+    uint64_t locked_txn, locked_at;
+    uint64_t plan_epoch; /* the session's when the plan was made */
+    bool from_sql;       /* PREPARE: EXECUTE finds it */
+    int64_t made_us;
+    uint64_t text_hash;     /* of the statement, 0: not needed yet */
+    uint32_t custom_misses; /* runs since a custom plan last paid */
+    PreparedTwin twin;
+    NestedQuery *call; /* of CALL and DO, once run */
+} Prepared;
+
+/* What DECLARE makes of a portal. */
+typedef struct Cursor {
+    Str statement; /* the DECLARE's text */
+    bool hold;
+    bool scroll, fetching;
+    bool kept; /* of a transaction that has committed: lives as long as the session */
+    int64_t created_us;
+    const Savepoint *savepoint; /* innermost at DECLARE: a rollback to it closes the cursor */
+} Cursor;
+
+typedef struct Portal {
+    Scope *scope;
+    Str name;
+    Prepared *prepared; /* a reference */
+    Datum *params;
+    uint32_t params_count;
+    ResultStore *rows; /* NULL until a row limit was given */
+    uint64_t row_at; /* how many have been fetched; of a cursor: where it stands, 1 the first row */
+    bool complete;   /* all rows are in the store */
+    bool done;       /* run to its end */
+    Cursor *cursor;  /* NULL: Bind's */
+    struct LazyPortal *lazy; /* adds rows as they are fetched; may be NULL */
+} Portal;
+
+#endif

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Changes run as nested DDL statements, so they are transactional, replicated and refused in
+// read-only transactions like any other. See security_functions.h.
+#include "session/security/security_functions.h"
+
+#include "catalog/acl.h"
+#include "catalog/security/tenant.h"
+#include "func/datum_kernel.h"
+#include "session/nested/nested.h"
+#include "sql/ident.h"
+
+// --- attributes ---------------------------------------------------------------------------------
+
+static Status return_text(FuncCall *call, Str text, Datum *out)
+{
+    return text.len ? kernel_return(str_copy(call->scope, text), out) : kernel_return_null(out);
+}
+
+Status security_user_attribute(const Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    const Object *role = catalog_by_oid(session->catalog, session->role);
+    Property attribute;
+
+    for (Str rest = role ? role->properties : (Str){0};
+         property_next(&rest, PROPERTY_ATTRIBUTE, &attribute);) {
+        if (str_is(datum_str(arg), attribute.name))
+            return kernel_return(str_copy(call->scope, str_from(attribute.value)), out);
+    }
+    return kernel_return_null(out);
+}
+
+Status security_request_attribute(const Session *session, FuncCall *call, const Datum *arg,
+                                  Datum *out)
+{
+    const SessionInfo *info = &session->info;
+    Str name = datum_str(arg);
+    bool is_address = str_is(name, "address");
+    StrBuf text = {0};
+
+    if (str_is(name, "protocol"))
+        return return_text(call, info->origin.protocol, out);
+    if (str_is(name, "region"))
+        return return_text(call, info->origin.region, out);
+    if (is_address || str_is(name, "tls_identity")) {
+        Status st = func_check_origin(call);
+        return st == OK
+                   ? return_text(call,
+                                 is_address ? info->client_address : info->origin.tls_identity, out)
+                   : st;
+    }
+    if (!str_is(name, "time")) {
+        error_raise(call->ctx, E_INVALID_PARAMETER_VALUE, "unrecognized request attribute \"%.*s\"",
+                    STR_ARGS(name));
+        error_hint(call->ctx, "There are address, tls_identity, protocol, region and time.");
+        return E_INVALID_PARAMETER_VALUE;
+    }
+    type_output_datum(
+        &text, &(Datum){.type = sql_type(OID_TIMESTAMPTZ), .int64 = info->statement_start_us},
+        NULL);
+    Status st = return_text(call, strbuf_str(&text), out);
+    strbuf_free(&text);
+    return st;
+}
+
+// --- nested statements --------------------------------------------------------------------------
+
+static Status run_statements(Session *session, FuncCall *call, Str text, const AstList *statements)
+{
+    Status st = OK;
+    NestedFrame frame = {0};
+    Scope *scope = scope_open(call->scope, "administration");
+
+    TRY(nested_enter(session, &frame));
+    for (uint32_t i = 0; st == OK && i < statements->count; i++) {
+        const AstNode *ast = statements->items[i];
+        NestedQuery *query = scope_new(scope, NestedQuery);
+        nested_query_init(query, scope, text,
+                          ast->kind == AST_STATEMENT ? ((const AstStatement *)ast)->body : ast);
+        st = nested_run(session, query, NULL, &(NestedResult){.scope = scope});
+    }
+    nested_leave(session);
+done:
+    scope_close(scope);
+    if (st != OK && call->ctx != &session->ctx)
+        error_adopt(call->ctx, &session->ctx);
+    return st;
+}
+
+Status security_admin_call(Session *session, FuncCall *call, const Datum *arg)
+{
+    AstAdminCall ast = {.node = {.kind = AST_ADMIN_CALL, .location = -1},
+                        .function = call->func->name};
+
+    for (uint32_t i = 0; i < call->args_count; i++) {
+        if (!arg[i].is_null)
+            ast.args[i] = str_from(str_to_c(call->scope, datum_str(&arg[i])));
+    }
+    return run_statements(session, call, str_from(ast.function),
+                          &(AstList){&(AstNode *){&ast.node}, 1});
+}
+
+// --- dbaspot.grant_schema() ---------------------------------------------------------------------
+
+/* NULL: nothing on that kind of object. */
+typedef struct AccessLevel {
+    const char *name, *schema, *tables, *sequences, *routines;
+    bool with_grant_option;
+} AccessLevel;
+
+static const AccessLevel levels[] = {
+    {"none", NULL, NULL, NULL, NULL, false},
+    {"read", "USAGE", "SELECT", "SELECT", NULL, false},
+    {"write", "USAGE", "SELECT, INSERT, UPDATE, DELETE", "SELECT, USAGE", NULL, false},
+    {"admin", "ALL", "ALL", "ALL", "ALL", true},
+};
+
+typedef struct Script {
+    StrBuf sql;
+    const char *role; /* quoted */
+    const AccessLevel *level;
+} Script;
+
+/* The level replaces what the role had before. */
+static void add_grant(Script *s, const char *prefix, const char *privileges, const char *target)
+{
+    strbuf_printf(&s->sql, "%sREVOKE ALL ON %s FROM %s CASCADE;", prefix, target, s->role);
+    if (privileges)
+        strbuf_printf(&s->sql, "%sGRANT %s ON %s TO %s%s;", prefix, privileges, target, s->role,
+                      s->level->with_grant_option ? " WITH GRANT OPTION" : "");
+}
+
+static const char *quoted(Scope *scope, Str name)
+{
+    StrBuf *text = scope_new(scope, StrBuf);
+
+    strbuf_init_in(text, scope);
+    ident_append(text, name);
+    return strbuf_c(text);
+}
+
+static void write_script(Script *s, Session *session, Scope *scope, const Object *schema)
+{
+    const char *name = quoted(scope, schema->name);
+    const char *const kinds[] = {"TABLES", "SEQUENCES", "ROUTINES"};
+    const char *const privileges[] = {s->level->tables, s->level->sequences, s->level->routines};
+    const Oid creators[] = {session->role, schema->owner};
+    uint32_t creators_count = schema->owner != session->role &&
+                                      acl_is_member(session->catalog, session->role, schema->owner)
+                                  ? 2
+                                  : 1;
+
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        add_grant(s, "", privileges[i], scope_printf(scope, "ALL %s IN SCHEMA %s", kinds[i], name));
+        for (uint32_t k = 0; k < creators_count; k++)
+            add_grant(s,
+                      scope_printf(
+                          scope, "ALTER DEFAULT PRIVILEGES FOR ROLE %s IN SCHEMA %s ",
+                          quoted(scope, catalog_by_oid(session->catalog, creators[k])->name), name),
+                      privileges[i], kinds[i]);
+    }
+    add_grant(s, "", s->level->schema, scope_printf(scope, "SCHEMA %s", name));
+}
+
+Status security_grant_schema(Session *session, FuncCall *call, const Datum *arg)
+{
+    Status st = OK;
+    const Schema *schema = catalog_schema(session->catalog, datum_str(&arg[0]));
+    const Role *role = catalog_role(session->catalog, datum_str(&arg[1]));
+    Script script = {.level = levels};
+    AstList statements;
+
+    while (script.level < levels + ARRAY_COUNT(levels) &&
+           !str_is(datum_str(&arg[2]), script.level->name))
+        script.level++;
+    if (script.level == levels + ARRAY_COUNT(levels))
+        FAIL(call->ctx, E_INVALID_PARAMETER_VALUE, "the level must be read, write, admin or none");
+    if (schema == NULL)
+        FAIL(call->ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
+             STR_ARGS(datum_str(&arg[0])));
+    if (role == NULL)
+        FAIL(call->ctx, E_UNDEFINED_OBJECT, "role \"%.*s\" does not exist",
+             STR_ARGS(datum_str(&arg[1])));
+    if (!(acl_grantable(session->catalog, session->role, &schema->object) & ACL_CREATE) ||
+        catalog_by_oid(session->catalog, session->role) == NULL)
+        FAIL(call->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %s",
+             schema->object.name.ptr);
+    if (role->object.oid == schema->object.owner)
+        FAIL(call->ctx, E_INVALID_GRANT_OPERATION, "role \"%s\" owns the schema",
+             role->object.name.ptr);
+    script.role = quoted(call->scope, role->object.name);
+    write_script(&script, session, call->scope, &schema->object);
+    Str text = str_copy(call->scope, strbuf_str(&script.sql));
+    strbuf_free(&script.sql);
+    TRY(sql_parse(call->ctx, call->scope, text, &statements));
+    TRY(run_statements(session, call, text, &statements));
+done:
+    return st;
+}

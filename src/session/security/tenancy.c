@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A tenant's entry is made by its first session and stays until the node closes. Limits are read
+// from the catalog at the start of each transaction. See tenancy.h.
+#include "session/security/tenancy.h"
+
+#include "catalog/acl.h"
+#include "catalog/security/tenant.h"
+#include "catalog/table_shards.h"
+#include "os/clock.h"
+#include "session/monitor/activity_row.h"
+#include "session/session_int.h"
+
+#define MEASURE_NS 1000000000
+
+typedef struct TenantUse {
+    CpuAccount *cpu;
+    Scope *memory; /* holds nothing, but pays for the data of the tenant's sessions */
+    _Atomic int64_t stored_bytes, measured_ns;
+} TenantUse;
+
+struct Tenants {
+    Mutex mutex; /* guards the scope and the map */
+    Scope *scope;
+    U64Map *by_oid;
+    CpuShares *shares;
+};
+
+static void free_tenants(void *arg)
+{
+    Tenants *tenants = arg;
+
+    scope_close(tenants->scope);
+    mutex_free(&tenants->mutex);
+}
+
+Tenants *tenants_new(Scope *scope, uint32_t cores)
+{
+    Tenants *tenants = scope_new(scope, Tenants);
+
+    mutex_init(&tenants->mutex);
+    tenants->scope = scope_open(NULL, "tenants");
+    tenants->by_oid = u64map_new(tenants->scope);
+    tenants->shares = cpu_shares_new(tenants->scope, cores);
+    scope_defer(scope, free_tenants, tenants);
+    return tenants;
+}
+
+static TenantUse *find_use(Tenants *tenants, Oid tenant)
+{
+    mutex_lock(&tenants->mutex);
+    TenantUse *use = u64map_get(tenants->by_oid, tenant);
+    if (use == NULL) {
+        use = scope_new(tenants->scope, TenantUse);
+        use->cpu = cpu_account_new(tenants->scope, tenants->shares);
+        use->memory = scope_open(tenants->scope, "tenant");
+        u64map_put(tenants->by_oid, tenant, use);
+    }
+    mutex_unlock(&tenants->mutex);
+    return use;
+}
+
+// --- storage ------------------------------------------------------------------------------------
+
+typedef struct Measure {
+    Node *node;
+    Scope *scope;
+    const Catalog *catalog;
+    Oid tenant;
+    int64_t bytes;
+} Measure;
+
+static bool measure_table(void *arg, const Object *table)
+{
+    Measure *m = arg;
+    RelationId *relations;
+    uint64_t rows, bytes;
+
+    if (catalog_tenant_of(m->catalog, table->database) != m->tenant)
+        return true;
+    for (uint32_t i = table_relations(m->scope, (const Table *)table, &relations); i-- > 0;) {
+        storage_relation_size(m->node->storage, relations[i], &rows, &bytes);
+        m->bytes += (int64_t)bytes;
+    }
+    return true;
+}
+
+static int64_t measure_storage(Node *node, Oid tenant)
+{
+    Measure m = {.node = node, .scope = scope_open(NULL, "tenant storage"), .tenant = tenant};
+
+    m.catalog = catalog_open(node->catalogs, m.scope, 0, NULL);
+    catalog_each(m.catalog, OBJECT_TABLE, measure_table, &m);
+    scope_close(m.scope);
+    return m.bytes;
+}
+
+// --- sessions -----------------------------------------------------------------------------------
+
+static void take_limits(Session *session, const Catalog *catalog)
+{
+    Tenancy *self = &session->tenancy;
+    const Object *tenant = catalog_by_oid(catalog, session->info.tenant);
+    int64_t share = tenant_limit(tenant, TENANT_CPU_SHARE);
+
+    cpu_account_set_share(self->cpu, share ? (uint32_t)share : TENANT_CPU_SHARE_DEFAULT);
+    self->memory_bytes = (size_t)tenant_limit(tenant, TENANT_MEMORY);
+    scope_set_budget(self->use->memory, self->memory_bytes);
+    self->storage = (StorageQuota){.bytes_max = tenant_limit(tenant, TENANT_STORAGE),
+                                   .stored_bytes = &self->use->stored_bytes};
+}
+
+Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog)
+{
+    Oid tenant = catalog_tenant_of(catalog, session->login_role);
+    const Object *database = catalog_by_oid(catalog, session->database);
+
+    if (catalog_tenant_of(catalog, database->oid) != tenant &&
+        !acl_is_superuser(catalog, session->login_role))
+        return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%s\"",
+                           database->name.ptr);
+    session->info.tenant = tenant;
+    if (tenant == 0)
+        return OK;
+    session->tenancy.use = find_use(session->node->tenants, tenant);
+    session->tenancy.cpu = session->tenancy.use->cpu;
+    scope_set_payer(session->scope, session->tenancy.use->memory);
+    take_limits(session, catalog);
+    return OK;
+}
+
+void tenancy_begin(Session *session)
+{
+    TenantUse *use = session->tenancy.use;
+
+    take_limits(session, session->catalog);
+    if (session->tenancy.storage.bytes_max == 0)
+        return;
+    int64_t now_ns = clock_mono_ns(), measured_ns = use->measured_ns;
+    if (now_ns - measured_ns >= MEASURE_NS &&
+        atomic_compare_exchange_strong(&use->measured_ns, &measured_ns, now_ns))
+        use->stored_bytes = measure_storage(session->node, session->info.tenant);
+}
+
+void tenancy_commit(Session *session)
+{
+    session->tenancy.use->stored_bytes += session->tenancy.storage.written_bytes;
+}
+
+Status tenancy_check_large_objects(Ctx *ctx, const Session *session)
+{
+    if (session->tenancy.storage.bytes_max == 0 &&
+        catalog_pinned_regions(session->catalog, session->database) == NULL)
+        return OK;
+    error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                "a tenant with a storage quota or regions cannot write large objects");
+    error_hint(ctx, "Use a bytea column.");
+    return E_FEATURE_NOT_SUPPORTED;
+}
+
+bool tenancy_shows_backend(const Session *asks, int32_t pid)
+{
+    uint32_t count;
+
+    if (asks->info.tenant == 0)
+        return true;
+    Scope *scope = scope_open(NULL, "backend");
+    const Datum *row =
+        activity_list_rows(scope, asks->node->activity, &(Datum){.int32 = pid}, &count);
+    bool shows = count && catalog_shows_database(asks->catalog, (Oid)row[COLUMN_DATABASE].int64);
+    scope_close(scope);
+    return shows;
+}
+
+// --- dbaspot.tenants ----------------------------------------------------------------------------
+
+typedef struct Listing {
+    Session *session;
+    RowWriter *writer;
+    const Datum *sessions;
+    uint32_t sessions_count;
+} Listing;
+
+static bool write_tenant(void *arg, const Object *role)
+{
+    const Listing *l = arg;
+    const Catalog *catalog = l->session->catalog;
+    int64_t share = tenant_limit(role, TENANT_CPU_SHARE), sessions = 0;
+    const char *regions = tenant_limit_text(role, TENANT_REGIONS);
+
+    if (role_tenant(role) != role->oid ||
+        !(l->session->info.tenant || acl_has_role(catalog, l->session->role, ROLE_READ_ALL_STATS)))
+        return true;
+    const TenantUse *use = find_use(l->session->node->tenants, role->oid);
+    for (size_t i = 0; i < l->sessions_count; i++)
+        sessions +=
+            catalog_tenant_of(catalog, (Oid)l->sessions[i * COLUMNS_COUNT + COLUMN_ROLE].int64) ==
+            role->oid;
+    writer_text(l->writer, role->name);
+    writer_nonzero(l->writer, tenant_limit(role, TENANT_CONNECTIONS));
+    writer_nonzero(l->writer, tenant_limit(role, TENANT_MEMORY));
+    writer_nonzero(l->writer, tenant_limit(role, TENANT_STORAGE));
+    writer_int(l->writer, share ? share : TENANT_CPU_SHARE_DEFAULT);
+    if (regions)
+        writer_c(l->writer, regions);
+    else
+        writer_null(l->writer);
+    writer_int(l->writer, sessions);
+    writer_int(l->writer, (int64_t)scope_data_bytes(use->memory));
+    writer_int(l->writer, measure_storage(l->session->node, role->oid));
+    writer_real(l->writer, (double)cpu_account_used_ns(use->cpu) / 1e9);
+    writer_end(l->writer);
+    return true;
+}
+
+Status tenancy_write_view(Session *session, RowWriter *writer)
+{
+    Listing listing = {.session = session, .writer = writer};
+
+    listing.sessions = activity_list_rows(writer_scope(writer), session->node->activity,
+                                          &(Datum){.is_null = true}, &listing.sessions_count);
+    catalog_each(session->catalog, OBJECT_ROLE, write_tenant, &listing);
+    return OK;
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the sessions of a tenant share on one node, and a session's part in it. The registry is
+// thread-safe; the rest runs on the session's thread.
+#ifndef DBASPOT_SESSION_SECURITY_TENANCY_H
+#define DBASPOT_SESSION_SECURITY_TENANCY_H
+
+#include "catalog/system_views.h"
+#include "exec/share/cpu_share.h"
+#include "exec/share/storage_quota.h"
+#include "session/session.h"
+
+typedef struct Tenants Tenants;
+
+/* Of a session. All zero outside tenants. */
+typedef struct Tenancy {
+    struct TenantUse *use;
+    CpuAccount *cpu;
+    size_t memory_bytes; /* 0: no limit */
+    StorageQuota storage;
+} Tenancy;
+
+Tenants *tenants_new(Scope *scope, uint32_t cores);
+
+/* When the session opens: 42501 for a database outside the role's tenant. */
+Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog);
+/* When a transaction begins: takes the present limits, and measures the storage if that is due. */
+void tenancy_begin(Session *session);
+void tenancy_commit(Session *session);
+/* Large objects lie in a relation that all nodes store and no quota can measure. */
+Status tenancy_check_large_objects(Ctx *ctx, const Session *session);
+/* False if the asking session's tenant must not know of that session. Any thread of the query. */
+bool tenancy_shows_backend(const Session *asks, int32_t pid);
+/* dbaspot.tenants */
+Status tenancy_write_view(Session *session, RowWriter *writer);
+
+#endif

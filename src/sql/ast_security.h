@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The syntax tree's statements about row-level security, and the catalog changes that
+// administration functions make. Conventions as in ast_node.h.
+#ifndef DBASPOT_SQL_AST_SECURITY_H
+#define DBASPOT_SQL_AST_SECURITY_H
+
+#include "sql/ast_alter.h"
+
+/* CREATE POLICY and ALTER POLICY. */
+typedef struct AstPolicy {
+    AstNode node;
+    bool alters;
+    Str name;
+    AstTableRef *table;
+    char command; /* as in pg_policy.polcmd */
+    bool restrictive;
+    AstList roles; /* AstRole */
+    AstNode *visible, *check;
+} AstPolicy;
+
+/* Has no syntax: a function such as dbaspot.create_tenant() runs it as a nested statement. */
+typedef struct AstAdminCall {
+    AstNode node;
+    const char *function;
+    Str args[3]; /* absent: NULL */
+} AstAdminCall;
+
+#endif

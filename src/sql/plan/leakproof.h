@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which conditions may see rows that a policy or a security barrier view hides: those that reveal
+// nothing about a row except through their result. Any thread.
+#ifndef DBASPOT_SQL_PLAN_LEAKPROOF_H
+#define DBASPOT_SQL_PLAN_LEAKPROOF_H
+
+#include "sql/plan/plan.h"
+
+/* No part of it can raise an error or have a side effect, so it may run before the policy. */
+bool expr_is_leakproof(const Expr *expr);
+/* Also accepts a comparison with any stable value that reads no column, such as $1 + 1. It can
+   bound an index scan, but as a filter it must follow the policy. */
+bool expr_may_join_policy(const Expr *expr);
+/* A LIMIT node over `child` that only leakproof conditions move through. */
+Plan *plan_barrier(Scope *scope, Plan *child);
+
+#endif
