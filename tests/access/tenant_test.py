@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tenants: what they see, what they may change, their quotas and their regions.
+
+    tests/access/tenant_test.py DBASPOT [TEST...]
+"""
+
+import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+
+from answers import column, equal, fails, outcome
+from sharded import ShardedCluster
+from wire import Client, Refused, Server, expect, main, query, wait_for
+
+
+def add_tenant(admin, name):
+    admin.rows(f"SELECT dbaspot.create_tenant('{name}'); ALTER ROLE {name} LOGIN")
+    admin.rows(f"CREATE DATABASE {name} OWNER {name}")
+
+
+def refusal(server, **parameters):
+    try:
+        Client(server, **parameters).close()
+    except Refused as refused:
+        return refused.fields["C"]
+    return None
+
+
+def a_tenant_sees_nothing_of_another(program):
+    with Server(program) as server, ExitStack() as stack:
+        admin = stack.enter_context(Client(server))
+        for name in ("acme", "zebra"):
+            add_tenant(admin, name)
+        admin.rows("CREATE ROLE operator LOGIN; GRANT pg_read_all_stats, pg_read_all_data, pg_signal_backend TO acme")
+        acme, zebra = (stack.enter_context(Client(server, user=name, database=name)) for name in ("acme", "zebra"))
+        zebra.rows("""CREATE ROLE zebra_clerk LOGIN; COMMENT ON ROLE zebra_clerk IS 'zebra'; CREATE TABLE zebra_t (zebra int);
+            ALTER ROLE zebra_clerk SET application_name = 'zebra'; ALTER DATABASE zebra SET search_path = 'zebra';
+            GRANT ALL ON zebra_t TO zebra_clerk; INSERT INTO zebra_t VALUES (1); ANALYZE zebra_t;
+            SELECT dbaspot.set_user_attribute('zebra_clerk', 'zebra', 'zebra')""")
+        zebra.rows("BEGIN; INSERT INTO zebra_t VALUES (2); PREPARE TRANSACTION 'zebra'")
+        zebra.rows("BEGIN; UPDATE zebra_t SET zebra = 3; SELECT pg_advisory_lock(1)")
+        pid, role, database = zebra.rows("SELECT pg_backend_pid(), 'zebra'::regrole::oid, oid FROM pg_database WHERE datname = 'zebra'")[0]
+
+        admin.rows("CREATE EXTENSION dbaspot")
+        views = column(admin, "SELECT nspname || '.' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace")
+        expect(len(views) > 200 and "dbaspot.tenants" in views, f"{len(views)} system views")
+        for view in views:
+            found = outcome(acme, f"TABLE {view}")
+            values = [value.decode() for row in found[1] for value in row if value] if found[0] != "error" else []
+            expect(not [v for v in values if "zebra" in v or v in (role, database)], f"{view} shows the other tenant")
+        equal(acme.rows(f"SELECT FROM pg_locks WHERE pid = {pid} UNION ALL SELECT FROM pg_stat_activity WHERE pid = {pid}"), [])
+        equal(acme.rows(f"SELECT pg_terminate_backend({pid}), pg_database_size({database}::oid), {role}::regrole::text"),
+              [["f", None, role]])
+        equal(column(acme, "SELECT datname FROM pg_database"), ["acme", "template0", "template1"])
+        equal(column(acme, "SELECT rolname FROM pg_roles WHERE rolname NOT LIKE 'pg\\_%'"), ["acme", "postgres"])
+        equal((column(acme, "TABLE dbaspot.tenants"), acme.rows("TABLE dbaspot.storage")), (["acme"], []))
+
+        # An existing name and an unused one give the same answer.
+        for template in ("CREATE ROLE {}", "CREATE DATABASE {}", "DROP ROLE {}", "ALTER ROLE {} NOLOGIN", "GRANT {} TO acme",
+                         "GRANT acme TO {}", "DROP DATABASE {}", "CREATE DATABASE acme_2 TEMPLATE {}", "SET ROLE {}",
+                         "ALTER DATABASE acme RENAME TO {}", "SELECT has_database_privilege('{}', 'connect')",
+                         "SELECT dbaspot.set_user_attribute('{}', 'a', 'b')"):
+            found, unused = outcome(acme, template.format("zebra")), outcome(acme, template.format("yak"))
+            expect(found == unused and found[0] == "error", f"{template}: {found} and {unused}")
+        for user, other in (("acme", "zebra"), ("acme", "postgres"), ("acme", "template1"), ("operator", "acme")):
+            equal(refusal(server, user=user, database=other), "42501")
+        zebra.rows("ROLLBACK")
+        zebra.rows("ROLLBACK PREPARED 'zebra'")
+
+
+def a_tenant_administers_only_itself(program):
+    with Server(program) as server, Client(server) as admin:
+        add_tenant(admin, "acme")
+        admin.rows("CREATE ROLE legacy LOGIN; CREATE ROLE team; GRANT team TO legacy")
+        with Client(server, user="acme", database="acme") as acme:
+            acme.rows("CREATE ROLE acme_app LOGIN; GRANT pg_read_all_data TO acme_app; GRANT acme_app TO acme")
+            acme.rows("CREATE DATABASE acme_shop OWNER acme_app")
+            for sql, sqlstate in (("GRANT pg_read_server_files TO acme_app", "42501"), ("GRANT pg_monitor TO acme", "42501"),
+                                  ("ALTER ROLE postgres PASSWORD 'x'", "42501"), ("CREATE ROLE app", "42602"),
+                                  ("ALTER ROLE acme_app RENAME TO acmeapp", "42602"), ("CREATE DATABASE shop", "42602"),
+                                  ("SELECT dbaspot.set_tenant_limit('acme', 'memory', NULL)", "42501"),
+                                  ("SELECT dbaspot.set_role_tenant('acme_app', NULL)", "42501"),
+                                  ("SELECT pg_tablespace_size('pg_default')", "42501")):
+                fails(acme, sql, sqlstate)
+        for sql, sqlstate in (("GRANT acme_app TO legacy", "42501"), ("ALTER ROLE acme_app SUPERUSER", "42P17"),
+                              ("SELECT dbaspot.set_role_tenant('legacy', 'acme')", "42501"),
+                              ("SELECT dbaspot.set_role_tenant('team', 'acme')", "2BP01"),
+                              ("SELECT dbaspot.create_tenant('a_b')", "42602"), ("ALTER ROLE acme RENAME TO x", "42501"),
+                              ("SELECT dbaspot.set_tenant_limit('acme', 'memory', '9999999999TB')", "22023"),
+                              ("SELECT dbaspot.set_tenant_limit('acme', 'colour', '1')", "42704"),
+                              ("SELECT dbaspot.set_tenant_limit('legacy', 'memory', '1GB')", "42704")):
+            fails(admin, sql, sqlstate)
+        admin.rows("REVOKE team FROM legacy; SELECT dbaspot.set_role_tenant('legacy', 'acme')")
+        equal(column(admin, "SELECT name FROM dbaspot.tenant_objects"), ["acme", "acme", "acme_app", "acme_shop", "legacy"])
+        equal(refusal(server, user="legacy", database="acme_shop"), None)
+        for database in ("acme", "acme_shop"):
+            admin.rows(f"DROP DATABASE {database}")
+        fails(admin, "DROP ROLE acme", "2BP01")
+        admin.rows("DROP ROLE acme_app, legacy, acme")
+        equal(admin.rows("TABLE dbaspot.tenants"), [])
+
+
+def quotas_hold_and_survive_a_backup(program):
+    with Server(program) as server, Client(server) as admin:
+        for name in ("acme", "zebra"):
+            add_tenant(admin, name)
+        for limit, value in (("connections", "2"), ("memory", "16MB"), ("storage", "1 MB")):
+            admin.rows(f"SELECT dbaspot.set_tenant_limit('acme', '{limit}', '{value}')")
+        with Client(server, user="acme", database="acme") as acme, Client(server, user="zebra", database="zebra") as zebra:
+            acme.rows("CREATE ROLE acme_app LOGIN; CREATE TABLE t (id int PRIMARY KEY, v text)")
+            with Client(server, user="acme_app", database="acme"):
+                equal(refusal(server, user="acme_app", database="acme"), "53300")
+            large = "SELECT length(string_agg(repeat(i::text, 1000), '')) FROM generate_series(10000, 16000) i"
+            fails(acme, large, "53200")
+            equal(zebra.value(large), str(6001 * 5000))
+            equal(acme.value("SELECT count(*) FROM (SELECT repeat(i::text, 100) FROM generate_series(1, 60000) i ORDER BY 1 OFFSET 1) s"),
+                  "59999")  # spills instead
+            rows = "SELECT i, md5(i::text) || md5(i || 'x') FROM generate_series({}, {}) i"
+            for sql in ("INSERT INTO t " + rows.format(1, 20000), "CREATE TABLE u AS " + rows.format(1, 20000)):
+                fails(acme, sql, "53100")
+            batches = [outcome(acme, "INSERT INTO t " + rows.format(i, i + 1999))[0] for i in range(0, 60000, 2000)]
+            expect(batches[0] != "error" and batches[-1] == "error", "small transactions add up")
+            fails(acme, "SELECT lo_create(0)", "0A000")
+            acme.rows("DELETE FROM t WHERE id < 10; TRUNCATE t")
+            wait_for(lambda: outcome(acme, "INSERT INTO t " + rows.format(1, 2000))[0] != "error", "room after TRUNCATE")
+            admin.rows("SELECT dbaspot.set_user_attribute('acme_app', 'desk', '7')")
+            acme.rows("ALTER TABLE t ENABLE ROW LEVEL SECURITY; GRANT ALL ON t TO acme_app;"
+                      "CREATE POLICY p ON t USING (id = dbaspot.user_attribute('desk')::int)")
+        folder = Path(server.directory)
+        (folder / "copy").mkdir()
+        subprocess.run([program, "backup", f"postgresql://postgres@127.0.0.1:{server.port}/postgres", "--to", folder / "backup"], check=True, capture_output=True)
+        subprocess.run([program, "restore", "--from", folder / "backup", "--data", folder / "copy/data"], check=True, capture_output=True)
+        with Server(program, directory=str(folder / "copy")) as copy, Client(copy, user="acme_app", database="acme") as app:
+            equal(app.rows("SELECT connections, memory, storage, connections_used FROM dbaspot.tenants"), [["2", "16777216", "1048576", "1"]])
+            equal(column(app, "TABLE t"), ["7"])
+
+
+def waiting_for_the_processor_can_be_cancelled(program):
+    with Server(program, "--threads=1") as server, ExitStack() as stack:
+        admin = stack.enter_context(Client(server))
+        clients = []
+        for name in ("acme", "zebra"):
+            add_tenant(admin, name)
+            clients.append(stack.enter_context(Client(server, user=name, database=name)))
+        admin.rows("SELECT dbaspot.set_tenant_limit('acme', 'cpu_share', '1')")
+        for client in clients:
+            client.send(query("DO $$BEGIN LOOP END LOOP; END$$"))
+        used = "SELECT cpu_seconds FROM dbaspot.tenants ORDER BY name"
+        wait_for(lambda: (lambda acme, zebra: float(zebra[0]) > 2 * float(acme[0]) > 0)(*admin.rows(used)), "the larger share to lead")
+        admin.rows("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE usename IN ('acme', 'zebra')")
+        for client in clients:
+            equal([m.fields()["C"] for m in client.until_ready() if m.kind == "E"], ["57014"])
+
+
+def rows_stay_in_the_tenants_regions(program):
+    planted = "resident-0f3a9c"
+    with ShardedCluster(program, size=1, flags=("--region=us",)) as cluster:
+        abroad, home = cluster.leader(), cluster.add("--region=eu")
+        with abroad.connect() as admin:
+            add_tenant(admin, "acme")
+            with home.connect(user="acme", database="acme") as acme:
+                acme.rows("CREATE TABLE early (id int)")
+                fails(admin, "SELECT dbaspot.set_tenant_limit('acme', 'regions', 'eu')", "42P16")
+                acme.rows("DROP TABLE early")
+                admin.rows("SELECT dbaspot.set_tenant_limit('acme', 'regions', 'eu')")
+                acme.rows(f"""CREATE TABLE t (id int PRIMARY KEY, v text UNIQUE); INSERT INTO t VALUES (1, '{planted}');
+                    CREATE TABLE p (id int, v text) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p DEFAULT;
+                    INSERT INTO p TABLE t; CREATE TABLE c AS TABLE t; CREATE MATERIALIZED VIEW m AS TABLE t; ANALYZE""")
+                for sql in ("CREATE TABLE x (id int) WITH (regions = 'us')", "CREATE TABLE x (id int) WITH (reference)",
+                            "ALTER TABLE t SET (regions = 'eu, us')"):
+                    fails(acme, sql, "42P16")
+                acme.rows("ALTER TABLE t RESET (regions)")
+                equal(acme.value("SELECT reloptions FROM pg_class WHERE relname = 't'"), "{regions=eu}")
+                equal(acme.value("SELECT count(*) FROM t, p, c, m"), "1")
+                equal(acme.rows("SELECT DISTINCT replicas FROM dbaspot.shards"), [[f"{{{home.id()}}}"]])
+        for node, wanted in ((home, True), (abroad, False)):
+            files = [path for path in node.disk.rglob("*") if path.is_file()]
+            holders = [str(path) for path in files if planted.encode() in path.read_bytes()]
+            expect(bool(holders) == wanted, f"{node} has the value in {holders}")
+
+
+if __name__ == "__main__":
+    main([a_tenant_sees_nothing_of_another, a_tenant_administers_only_itself, quotas_hold_and_survive_a_backup,
+          waiting_for_the_processor_can_be_cancelled, rows_stay_in_the_tenants_regions])
