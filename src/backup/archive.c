@@ -133,7 +133,7 @@ Status archive_read_segment(Ctx *ctx, Repository *repository, const ArchiveSegme
     StreamRecord record = {0};
     Str rest;
 
-    frames_begin(stream, "%s", repository_segment_name(segment).text);
+    repository_begin_segment(repository, segment);
     while (!stream->at_end) {
         TRY(frames_read(ctx, stream, &rest));
         while (rest.len) {

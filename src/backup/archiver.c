@@ -129,6 +129,20 @@ done:
     return st;
 }
 
+static Status write_key(Ctx *ctx, Archiver *archiver)
+{
+    Keyring *ring = storage_keyring(archiver->storage);
+    FrameStream *log = archiver->repository->log;
+    StrBuf wrapped = {0};
+
+    if (!ring)
+        return OK;
+    log->key = keyring_newest(ring, &wrapped)->bytes;
+    Status st = frames_write(ctx, log, strbuf_str(&wrapped), FRAME_KEY);
+    strbuf_free(&wrapped);
+    return st;
+}
+
 /* The history is read after the segment's commits, so it includes them. */
 static Status name_segment(Ctx *ctx, Archiver *archiver)
 {
@@ -144,6 +158,7 @@ static Status name_segment(Ctx *ctx, Archiver *archiver)
         TRY(repository_claim(ctx, archiver->repository, &history));
     archiver->segment.timeline = archiver->timeline = timeline_current(&history)->id;
     frames_begin(archiver->repository->log, "%s", repository_segment_name(&archiver->segment).text);
+    TRY(write_key(ctx, archiver));
     archiver->is_named = true;
 done:
     return st;
@@ -269,7 +284,6 @@ Status archiver_start(Ctx *ctx, Node *node, uint64_t set_id, const Settings *set
     archiver->outer = set_id ? archiver->repository : NULL;
     if (set_id)
         TRY(parts_open(ctx, archiver->outer, set_id, &archiver->repository));
-    archiver->repository->log->key = storage_data_key(archiver->storage);
     TRY(retention_hold(ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts));
     replication_link_set_peer(archiver->link, location.ptr);
     replication_link_set_state(archiver->link, "starting", false);

@@ -105,14 +105,14 @@ Status frames_write(Ctx *ctx, FrameStream *stream, Str contents, uint8_t flags)
     if (flags & FRAME_COMPRESSED)
         TRY(compress_block(ctx, COMPRESSION_ZSTD, 1, contents, frame + sizeof header, &count));
     if (count >= contents.len) {
-        header.flags &= FRAME_LAST;
+        header.flags &= FRAME_LAST | FRAME_KEY;
         count = contents.len;
         memcpy(frame + sizeof header, contents.ptr, count);
     }
     memcpy(header.magic, FRAME_MAGIC, sizeof header.magic);
     header.plain_bytes = (uint32_t)contents.len;
     header.stored_bytes = (uint32_t)count;
-    if (stream->key) {
+    if (stream->key && !(flags & FRAME_KEY)) {
         header.flags |= FRAME_ENCRYPTED;
         TRY(random_entropy(ctx, header.salt, sizeof header.salt));
         TRY(run_cipher(ctx, stream, &header, true));
@@ -183,9 +183,12 @@ Status frames_read(Ctx *ctx, FrameStream *stream, Str *out)
     TRY(fetch(ctx, stream, &header));
     if (stream->checks_only)
         goto done;
+    if (header.flags == FRAME_KEY && header.offset == 0 && stream->unlock)
+        return stream->unlock(ctx, stream->unlock_arg,
+                              str_make(stream->stored.ptr + sizeof header, header.stored_bytes));
     if (stream->key)
         TRY(run_cipher(ctx, stream, &header, false));
-    else if (header.flags & FRAME_ENCRYPTED)
+    else if (header.flags & (FRAME_ENCRYPTED | FRAME_KEY))
         FAIL(ctx, E_CONFIG_FILE, "\"%s/%s\" is encrypted", stream->store->location,
              strbuf_c(&stream->name));
     *out = str_make(stream->stored.ptr + sizeof header, header.stored_bytes);

@@ -15,9 +15,12 @@
 typedef struct FrameStream {
     Store *store;
     const uint8_t *key; /* CIPHER_KEY_BYTES; NULL: not encrypted */
-    bool checks_only;   /* reading verifies checksums, needs no key and returns no contents */
-    bool at_end;        /* the last frame was read */
-    uint64_t offset;    /* of the next frame: the bytes read or written so far */
+    /* Sets `key` from the contents of a FRAME_KEY frame. NULL: reading one is an error. */
+    Status (*unlock)(Ctx *ctx, void *arg, Str wrapped);
+    void *unlock_arg;
+    bool checks_only; /* reading verifies checksums, needs no key and returns no contents */
+    bool at_end;      /* the last frame was read */
+    uint64_t offset;  /* of the next frame: the bytes read or written so far */
     StrBuf name, stored, plain;
     size_t consumed; /* of `stored` */
 } FrameStream;
@@ -26,7 +29,11 @@ FrameStream *frames_new(Scope *scope, Store *store);
 /* Starts on an object; discards one that was being written. */
 void frames_begin(FrameStream *stream, const char *name_format, ...) PRINTF_LIKE(2, 3);
 
-enum { FRAME_LAST = 1, FRAME_COMPRESSED = 2 /* if that saves space */ };
+enum {
+    FRAME_LAST = 1,
+    FRAME_COMPRESSED = 2, /* if that saves space */
+    FRAME_KEY = 8,        /* the wrapped key of the frames after it; it reads as empty */
+};
 Status frames_write(Ctx *ctx, FrameStream *stream, Str contents, uint8_t flags);
 /* The contents live until the next call. E_DATA_CORRUPTED and E_UNDEFINED_FILE name the object. */
 Status frames_read(Ctx *ctx, FrameStream *stream, Str *out);

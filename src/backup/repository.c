@@ -5,7 +5,6 @@
 #include "backup/repository.h"
 
 #include "backup/commit_time.h"
-#include "storage/storage_key.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,9 +16,13 @@
 #define HEAD_NAME        "heads/%016" PRIx64
 #define HEX64            "################"
 
-static void forget_key(void *key)
+static void forget_keys(void *arg)
 {
-    cipher_forget(key, CIPHER_KEY_BYTES);
+    Repository *repository = arg;
+
+    cipher_forget(repository->key, sizeof repository->key);
+    strbuf_free(&repository->wrapped_key);
+    keyring_close(repository->keyring);
 }
 
 Status repository_open(Ctx *ctx, Scope *scope, const char *location, Repository **out)
@@ -30,7 +33,7 @@ Status repository_open(Ctx *ctx, Scope *scope, const char *location, Repository 
     repository->scope = scope;
     repository->objects = frames_new(scope, repository->store);
     repository->log = frames_new(scope, repository->store);
-    scope_defer(scope, forget_key, repository->key);
+    scope_defer(scope, forget_keys, repository);
     return st;
 }
 
@@ -186,26 +189,64 @@ Status repository_get_chunk(Ctx *ctx, Repository *repository, const BackupChunk 
     return st;
 }
 
+/* A segment brings its own key: it may be newer than the backup's, or another node's. */
+static Status unlock_segment(Ctx *ctx, void *arg, Str wrapped)
+{
+    Status st = OK;
+    Repository *repository = arg;
+    const KeyProvider *provider = keyring_provider(repository->keyring);
+
+    if (wrapped.len == 0 || !str_equal(wrapped, strbuf_str(&repository->wrapped_key))) {
+        strbuf_clear(&repository->wrapped_key);
+        TRY(provider->unwrap(ctx, provider->arg, wrapped, repository->key));
+        strbuf_append_str(&repository->wrapped_key, wrapped);
+    }
+    repository->log->key = repository->key;
+done:
+    if (st != OK)
+        error_detail(ctx, "It is the key of \"%s/%s\".", repository->store->location,
+                     strbuf_c(&repository->log->name));
+    if (st == E_CONFIG_FILE)
+        error_hint(ctx, "List every master key that was used since the backup.");
+    return st;
+}
+
 Status repository_unlock(Ctx *ctx, Repository *repository, const BackupManifest *manifest,
-                         const char *key_file)
+                         KeyProvider provider)
 {
     Status st = OK;
     const BackupChunk *chunk = backup_manifest_key(manifest);
+    KeyringPlace place = {
+        .dir = repository->store->location, .name = KEYRING_NAME, .provider = provider};
+    Keyring *previous = repository->keyring;
     Str wrapped;
 
-    if (chunk && !key_file)
-        FAIL(ctx, E_CONFIG_FILE, "the backup is encrypted: give --encryption-key-file");
-    if (!chunk && key_file)
+    if (chunk && !provider.unwrap)
+        FAIL(ctx, E_CONFIG_FILE,
+             "the backup is encrypted: give --encryption-key-file or --encryption-key");
+    if (!chunk && provider.unwrap)
         FAIL(ctx, E_CONFIG_FILE, "the backup is not encrypted, and a key was given");
     if (!chunk)
         goto done;
-    KeyProvider keys = keys_in_file(key_file);
-    TRY(cipher_begin(ctx));
     TRY(repository_get_chunk(ctx, repository, chunk, &wrapped));
-    TRY(storage_unwrap_key(ctx, &keys, chunk->path, wrapped, repository->key));
-    repository->log->key = repository->key;
+    TRY(keyring_parse(ctx, &place, wrapped, &repository->keyring));
+    keyring_close(previous);
+    repository->log->unlock = unlock_segment;
+    repository->log->unlock_arg = repository;
 done:
     return st;
+}
+
+void repository_begin_segment(Repository *repository, const ArchiveSegment *segment)
+{
+    const KeySet *keys = keyring_keys(repository->keyring);
+
+    frames_begin(repository->log, "%s", repository_segment_name(segment).text);
+    if (keys) { /* segments without a key frame were written before keys could be rotated */
+        const DataKey *first = keyset_find(keys, 0);
+
+        repository->log->key = (first ? first : keyset_newest(keys))->bytes;
+    }
 }
 
 /* --- the log archive ------------------------------------------------------------------------ */

@@ -7,6 +7,7 @@
 
 #include "backup/frame.h"
 #include "backup/manifest.h"
+#include "storage/keys/keyring.h"
 
 #define BACKUPS_FOLDER  "backups"
 #define CHUNKS_FOLDER   "data"
@@ -16,8 +17,10 @@ typedef struct Repository {
     Scope *scope; /* of itself and of everything that is read from it */
     Store *store;
     FrameStream *objects;
-    FrameStream *log; /* for segments: with the data key, if there is one */
-    uint8_t key[CIPHER_KEY_BYTES];
+    FrameStream *log;              /* for segments: with the data key, if there is one */
+    Keyring *keyring;              /* of the backup that was unlocked */
+    StrBuf wrapped_key;            /* of the last segment that was read */
+    uint8_t key[CIPHER_KEY_BYTES]; /* the same, unwrapped */
 } Repository;
 
 /* Holds the commits in (after_ts, through_ts] of a timeline's history. Segments may overlap. */
@@ -51,10 +54,12 @@ ObjectName repository_chunk_name(const BackupChunk *chunk);
 bool repository_is_chunk(const char *name);
 /* Verified against its hash; valid until the repository's next call. */
 Status repository_get_chunk(Ctx *ctx, Repository *repository, const BackupChunk *chunk, Str *out);
-/* Makes `log` decrypt with the backup's data key. `key_file` is NULL or the key that wraps it;
-   E_CONFIG_FILE if it is missing, wrong or not needed. */
+/* Lets `log` decrypt. The provider must live as long as the repository; E_CONFIG_FILE if it is
+   missing, wrong or not needed. */
 Status repository_unlock(Ctx *ctx, Repository *repository, const BackupManifest *manifest,
-                         const char *key_file);
+                         KeyProvider provider);
+/* Starts `log` on a segment that is to be read. */
+void repository_begin_segment(Repository *repository, const ArchiveSegment *segment);
 
 typedef ARRAY(TimelineHistory) TimelineHistories;
 Status repository_list_timelines(Ctx *ctx, Repository *repository, TimelineHistories *out);

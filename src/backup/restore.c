@@ -9,6 +9,7 @@
 #include "backup/commit_time.h"
 #include "backup/staging.h"
 #include "node/node.h"
+#include "os/kms/kms.h"
 
 typedef struct Restore {
     Repository *repository;
@@ -96,7 +97,6 @@ static Status plan(Ctx *ctx, Restore *restore)
     Status st = OK;
     const RestoreOptions *options = restore->options;
     Repository *repository = restore->repository;
-    Str key_file = settings_string(options->settings, SETTING_ENCRYPTION_KEY_FILE);
 
     if (options->backup_id && !options->at_ts && !options->timeline) {
         TRY(repository_get_manifest(ctx, repository->scope, repository, options->backup_id,
@@ -110,7 +110,8 @@ static Status plan(Ctx *ctx, Restore *restore)
     }
     restore->result->timeline = timeline_current(restore->history)->id;
     restore->result->end_ts = restore->manifest.checkpoint.end_ts;
-    TRY(repository_unlock(ctx, repository, &restore->manifest, key_file.len ? key_file.ptr : NULL));
+    TRY(repository_unlock(ctx, repository, &restore->manifest,
+                          kms_provider_from_settings(repository->scope, options->settings)));
 done:
     return st;
 }

@@ -68,6 +68,16 @@ Status view_dbaspot_archive(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     return ask(ctx, writer, catalog, "archive");
 }
 
+Status view_dbaspot_encryption_keys(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "encryption_keys");
+}
+
+Status view_dbaspot_tls(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "tls");
+}
+
 Status view_dbaspot_standby(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "standby");

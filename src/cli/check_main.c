@@ -5,13 +5,14 @@
 #include "base/memory.h"
 #include "cli/cli.h"
 #include "node/check.h"
+#include "os/kms/kms.h"
 #include "shard/balance/set_table.h"
 
 #include <stdio.h>
 
 static void usage(FILE *out)
 {
-    fputs("Usage: dbaspot check DIR [--encryption-key-file FILE]\n\n"
+    fputs("Usage: dbaspot check DIR [--encryption-key URIS] [--encryption-key-file FILE]\n\n"
           "Reads all of a data directory that no server has open, and changes nothing: the "
           "checksums\n"
           "of the log and of every file, the order of keys, every row of every table, and whether\n"
@@ -66,6 +67,7 @@ static int check_dir(const char *dir, const Settings *settings)
     Ctx ctx;
 
     ctx_init(&ctx);
+    kms_cache_hold(); /* the sets mostly share the wrapping key */
     if (node_check(&ctx, &options, &report, &counts) == OK) {
         if (counts.problems == 0)
             printf("logical checksum: %016llx\n", (unsigned long long)counts.checksum);
@@ -76,6 +78,7 @@ static int check_dir(const char *dir, const Settings *settings)
     } else {
         code = cli_fail(&ctx);
     }
+    kms_cache_release();
     ctx_free(&ctx);
     return code;
 }

@@ -14,6 +14,8 @@ typedef struct Subcommand {
 } Subcommand;
 
 int audit_main(int argc, char **argv);
+int cert_main(int argc, char **argv);
+int encrypt_main(int argc, char **argv);
 int check_main(int argc, char **argv);
 int cluster_main(int argc, char **argv);
 int server_main(int argc, char **argv);

@@ -19,7 +19,7 @@
 #define POLLS_MAX    1200
 
 typedef struct Arguments {
-    const char *action, *url, *node, *dir, *key_file;
+    const char *action, *url, *node, *dir, *key, *key_file;
     bool json, force;
 } Arguments;
 
@@ -46,7 +46,8 @@ static void usage(FILE *out)
     fputs("Usage: dbaspot cluster status [URL]\n"
           "       dbaspot cluster transfer-leader [URL] [NODE]\n"
           "       dbaspot cluster drain|resume|remove [URL] NODE\n"
-          "       dbaspot cluster recover --data DIR [--force] [--encryption-key-file FILE]\n\n"
+          "       dbaspot cluster recover --data DIR [--force] [--encryption-key URIS]\n"
+          "                               [--encryption-key-file FILE]\n\n"
           "  status           list the nodes; works without a quorum\n"
           "  transfer-leader  make NODE, or any other voter, the leader\n"
           "  drain            move leadership off NODE, and its vote if a spare node exists\n"
@@ -74,6 +75,7 @@ static bool read_arguments(int argc, char **argv, Arguments *out)
         Str flag = {arg, strcspn(arg, "=")};
         const char **value = str_is(flag, "--url")                   ? &out->url
                              : str_is(flag, "--data")                ? &out->dir
+                             : str_is(flag, "--encryption-key")      ? &out->key
                              : str_is(flag, "--encryption-key-file") ? &out->key_file
                                                                      : NULL;
         const char **positional = is_number(arg) ? &out->node : &out->url;
@@ -209,6 +211,8 @@ static Status run_recover(Ctx *ctx, const Arguments *arguments)
     LogPoint end;
 
     TRY(settings_set(ctx, settings, SETTING_DATA_DIRECTORY, str_from(arguments->dir)));
+    if (arguments->key)
+        TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY, str_from(arguments->key)));
     if (arguments->key_file)
         TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY_FILE,
                          str_from(arguments->key_file)));

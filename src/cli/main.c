@@ -22,6 +22,8 @@ static const Subcommand subcommands[] = {
     {"import", import_main, "copy a PostgreSQL database and verify the copy"},
     {"check", check_main, "read all of a data directory and say what is wrong in it"},
     {"audit", audit_main, "verify, show and export the audit log"},
+    {"encrypt", encrypt_main, "encrypt a data directory in place, or change its master key"},
+    {"cert", cert_main, "make certificate authorities and certificates for TLS"},
     {"backup", backup_main, "back up a running server; list, verify and prune backups"},
     {"restore", restore_main, "restore a backup, to the last commit or to a point in time"},
     {"promote", promote_main, "make a standby a primary"},

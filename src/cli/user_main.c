@@ -22,7 +22,7 @@ typedef struct UserCommand {
     const char *dir;
     const char *url;
     const char *password_file;
-    const char *key_file;
+    const char *key, *key_file;
     bool superuser, create_db, create_role, no_password;
 } UserCommand;
 
@@ -43,7 +43,7 @@ static void usage(FILE *out)
         "  --data DIR             a data directory that no server has open\n"
         "  --url URL              a running server: postgresql://postgres@127.0.0.1:5432/postgres\n"
         "  --password-file FILE   take the password from FILE's first line\n"
-        "  --encryption-key-file FILE\n"
+        "  --encryption-key URIS, --encryption-key-file FILE\n"
         "                         the key of an encrypted data directory\n\n"
         "The password is asked for on the terminal, or is standard input's first line.\n",
         out);
@@ -65,6 +65,7 @@ static const char **value_of(UserCommand *command, Str flag)
     return str_is(flag, "--data")                  ? &command->dir
            : str_is(flag, "--url")                 ? &command->url
            : str_is(flag, "--password-file")       ? &command->password_file
+           : str_is(flag, "--encryption-key")      ? &command->key
            : str_is(flag, "--encryption-key-file") ? &command->key_file
                                                    : NULL;
 }
@@ -176,8 +177,10 @@ static Status connect_target(Ctx *ctx, const UserCommand *command, Target *out)
     }
     const char *key_file =
         command->key_file ? command->key_file : getenv("DBASPOT_ENCRYPTION_KEY_FILE");
-    dbaspot_setting key = {"encryption_key_file", key_file ? key_file : ""};
-    if (dbaspot_open_with(command->dir, &key, 1, &out->db) == 0 &&
+    const char *key = command->key ? command->key : getenv("DBASPOT_ENCRYPTION_KEY");
+    dbaspot_setting keys[] = {{"encryption_key", key ? key : ""},
+                              {"encryption_key_file", key_file ? key_file : ""}};
+    if (dbaspot_open_with(command->dir, keys, ARRAY_COUNT(keys), &out->db) == 0 &&
         dbaspot_connect(out->db, &out->conn) == 0)
         return OK;
     error_raise(ctx, E_CONNECTION_FAILURE, "%s", dbaspot_open_error());

@@ -269,6 +269,8 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
         thread_join(&cluster->thread);
     else
         close_loop(cluster);
+    thread_join(&cluster->key_check.thread);
+    strbuf_free(&cluster->key_check.proof);
     if (cluster->home)
         sets_leave(cluster);
     engine_free(cluster->engine);

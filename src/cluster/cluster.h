@@ -52,6 +52,10 @@ NodeId cluster_set_member_node(const Member *member);
 bool cluster_was_removed(const Cluster *cluster);
 /* Hands leadership over, if it can, and then asks the host to stop. */
 void cluster_retire(Cluster *cluster);
+/* The credentials of all its groups, for tls_context_replace. */
+TlsContext *cluster_tls(const Cluster *cluster);
+/* Reads the node's certificate again. *out stays NULL if it has a secret instead. */
+Status cluster_load_certificate(Ctx *ctx, const Settings *settings, TlsContext **out);
 /* Returns the failure that made the node stop, if any. NULL allowed. */
 Status cluster_close(Ctx *ctx, Cluster *cluster);
 

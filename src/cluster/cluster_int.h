@@ -93,6 +93,14 @@ typedef struct Joiner {
     char redirect[MEMBER_ADDRESS_BYTES];
 } Joiner;
 
+/* Unwraps a joining node's key proof off the Raft thread, if that needs the key service. */
+typedef struct KeyCheck {
+    Thread thread;
+    StrBuf proof;
+    Status result;
+    _Atomic bool is_running;
+} KeyCheck;
+
 struct Cluster {
     /* Immutable. */
     Scope *scope;
@@ -142,6 +150,7 @@ struct Cluster {
     struct Transfer *transfers;
     int64_t fetch_ns; /* no snapshot is fetched before then */
     Joiner joiner;
+    KeyCheck key_check;
 };
 
 /* cluster.c. Any thread, but for the last two. */
@@ -187,8 +196,9 @@ void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer);
 
 /* join.c */
 void join_tick(Cluster *cluster);
-/* Whether the node that sent the proof can open a snapshot of this one. */
-bool join_shares_key(const Cluster *cluster, Str proof);
+/* OK if the node that sent the proof can open a snapshot of this one, E_CONFIG_FILE if it cannot.
+   Anything else: that is not known yet. */
+Status join_check_key(Cluster *cluster, Str proof);
 
 /* peers.c: outgoing links. */
 Peer *peers_find(Cluster *cluster, NodeId id);

@@ -11,6 +11,8 @@
 
 /* A complete snapshot waits here to replace the database. */
 #define ENGINE_SNAPSHOT_DIR "%s/" NODE_RAFT_DIR "/snapshot"
+/* The same while it is being received. */
+#define ENGINE_INCOMING_DIR "%s/" NODE_RAFT_DIR "/incoming"
 
 typedef struct Engine Engine;
 

@@ -80,12 +80,14 @@ static void greet(Inbound *inbound, ByteReader *payload)
     payload->bad |= cluster->home && hello.purpose >= LINK_SESSION;
     if (payload->bad)
         return;
+    bool asks_member = hello.purpose == LINK_JOIN && cluster->consensus;
+    Status key_status = asks_member ? join_check_key(cluster, key_proof) : E_IO;
     if (hello.purpose != LINK_JOIN)
         is_welcome = answer_hello(cluster, &hello, &link->output);
-    else if (cluster->consensus && !join_shares_key(cluster, key_proof))
+    else if (key_status == E_CONFIG_FILE)
         frame_put(&link->output, FRAME_REFUSE,
                   STR("all nodes need the same encryption key, or none"));
-    else if (cluster->consensus)
+    else if (key_status == OK)
         membership_admit(cluster, &joiner, &link->output);
     else
         frame_put(&link->output, FRAME_REDIRECT, STR(""));

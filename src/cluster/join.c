@@ -4,6 +4,7 @@
 // table has it. It keeps trying while they are down, and gives up when it is refused. The Raft
 // thread.
 #include "cluster/cluster_int.h"
+#include "os/kms/kms.h"
 #include "os/random.h"
 
 #include <stdio.h>
@@ -89,17 +90,54 @@ done:
     return st;
 }
 
-bool join_shares_key(const Cluster *cluster, Str proof)
+static Status unwrap_proof(Cluster *cluster, Str proof)
 {
     const KeyProvider *keys = &cluster->disk.keys;
     uint8_t key[CIPHER_KEY_BYTES];
-    Ctx ctx;
+    Ctx ctx = {.cancel = &cluster->stopping};
+    Status st = keys->unwrap(&ctx, keys->arg, proof, key);
 
-    ctx_init(&ctx);
-    bool shares =
-        keys->unwrap ? proof.len && keys->unwrap(&ctx, keys->arg, proof, key) == OK : !proof.len;
+    if (st != OK)
+        cluster_complain(cluster, "could not verify the key of a joining node: %s",
+                         ctx.error.message);
     ctx_free(&ctx);
-    return shares;
+    return st;
+}
+
+static void key_check_main(void *arg)
+{
+    Cluster *cluster = arg;
+    KeyCheck *check = &cluster->key_check;
+
+    check->result = unwrap_proof(cluster, strbuf_str(&check->proof));
+    atomic_store(&check->is_running, false);
+}
+
+/* The joining node repeats its request. After a successful check its envelope is cached. */
+Status join_check_key(Cluster *cluster, Str proof)
+{
+    KeyCheck *check = &cluster->key_check;
+    Ctx ctx = {0};
+
+    if (!cluster->disk.keys.unwrap || proof.len == 0)
+        return cluster->disk.keys.unwrap || proof.len ? E_CONFIG_FILE : OK;
+    if (!kms_needs_service(proof))
+        return unwrap_proof(cluster, proof);
+    if (atomic_load(&check->is_running))
+        return E_IO;
+    thread_join(&check->thread);
+    bool is_refused = check->result == E_CONFIG_FILE && check->proof.len == proof.len &&
+                      memcmp(check->proof.ptr, proof.ptr, proof.len - KEY_WRAPPED_BYTES) == 0;
+    check->result = OK;
+    if (is_refused)
+        return E_CONFIG_FILE;
+    strbuf_clear(&check->proof);
+    strbuf_append_str(&check->proof, proof);
+    atomic_store(&check->is_running, true);
+    if (thread_start(&ctx, &check->thread, "key check", key_check_main, cluster) != OK)
+        atomic_store(&check->is_running, false);
+    ctx_free(&ctx);
+    return E_IO;
 }
 
 void join_tick(Cluster *cluster)

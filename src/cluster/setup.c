@@ -29,13 +29,30 @@ RaftLogOptions setup_disk(Scope *scope, const Settings *settings)
 
 // --- the network --------------------------------------------------------------------------------
 
+static TlsOptions certificate_files(const Settings *settings)
+{
+    return (TlsOptions){.cert_file = text_of(settings, SETTING_CLUSTER_CERT_FILE),
+                        .key_file = text_of(settings, SETTING_CLUSTER_KEY_FILE),
+                        .ca_file = text_of(settings, SETTING_CLUSTER_CA_FILE)};
+}
+
+TlsContext *cluster_tls(const Cluster *cluster)
+{
+    return cluster->links.tls;
+}
+
+Status cluster_load_certificate(Ctx *ctx, const Settings *settings, TlsContext **out)
+{
+    TlsOptions files = certificate_files(settings);
+
+    return files.cert_file ? tls_peer_context_new(ctx, &files, (Str){0}, out) : OK;
+}
+
 static Status load_credentials(Ctx *ctx, Cluster *cluster)
 {
     Status st = OK;
     const char *secret_file = text_of(cluster->settings, SETTING_CLUSTER_SECRET_FILE);
-    TlsOptions files = {.cert_file = text_of(cluster->settings, SETTING_CLUSTER_CERT_FILE),
-                        .key_file = text_of(cluster->settings, SETTING_CLUSTER_KEY_FILE),
-                        .ca_file = text_of(cluster->settings, SETTING_CLUSTER_CA_FILE)};
+    TlsOptions files = certificate_files(cluster->settings);
     int given = (files.cert_file != NULL) + (files.key_file != NULL) + (files.ca_file != NULL);
     Str secret = {0};
 

@@ -7,8 +7,8 @@
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
 #include "storage/export/checkpoint.h"
+#include "storage/keys/keyring.h"
 
-#define STAGING_DIR "%s/" NODE_RAFT_DIR "/incoming"
 #define PIECE_BYTES ((size_t)512 << 10)
 #define SILENCE_MS  15000u
 #define POLL_MS     50u
@@ -167,6 +167,19 @@ done:
     return st;
 }
 
+/* A snapshot whose keys cannot be unwrapped now must not replace the database. Afterwards opening
+   it needs no key service (KMS-1). */
+static Status check_keys(Transfer *transfer)
+{
+    const RaftLogOptions *disk = &transfer->cluster->disk;
+    KeyringPlace place = {disk->files, transfer->dir, KEYRING_NAME, disk->keys};
+    Keyring *ring = NULL;
+    Status st = disk->keys.unwrap ? keyring_open(&transfer->ctx, &place, &ring) : OK;
+
+    keyring_close(ring);
+    return st;
+}
+
 static Status fetch(Transfer *transfer)
 {
     static const LinkEvents events = {.received = on_received, .failed = on_failed};
@@ -179,6 +192,7 @@ static Status fetch(Transfer *transfer)
     while (transfer->point.index == 0)
         TRY(poll_link(transfer, UV_RUN_ONCE));
     TRY(checkpoint_writer_finish(&transfer->ctx, transfer->writer));
+    TRY(check_keys(transfer));
 done:
     checkpoint_writer_close(transfer->writer);
     return st;
@@ -260,7 +274,7 @@ void snapshot_need(Cluster *cluster, const LogPoint *base)
         return;
     Transfer *transfer = mem_alloc_zero(sizeof *transfer);
     transfer->is_fetch = true;
-    transfer->dir = mem_printf(STAGING_DIR, cluster->disk.dir);
+    transfer->dir = mem_printf(ENGINE_INCOMING_DIR, cluster->disk.dir);
     start(cluster, transfer, (NodeId)cluster->status.leader);
 }
 

@@ -157,15 +157,30 @@ static void ignore_notice(void *arg UNUSED, const char *message UNUSED)
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out)
 {
     /* The connection string can override what precedes it. */
-    static const char *const keys[] = {
-        "keepalives_idle", "keepalives_interval",       "tcp_user_timeout", "dbname",
-        "client_encoding", "fallback_application_name", "replication",      NULL};
+    static const char *const keys[] = {"keepalives_idle",
+                                       "keepalives_interval",
+                                       "tcp_user_timeout",
+                                       "sslcert",
+                                       "sslkey",
+                                       "sslrootcert",
+                                       "dbname",
+                                       "sslmode",
+                                       "ssl_min_protocol_version",
+                                       "client_encoding",
+                                       "fallback_application_name",
+                                       "replication",
+                                       NULL};
     static Once once = ONCE_INIT;
     Status st = OK;
     const char *values[] = {"30",
                             "10",
                             "60000",
+                            options->tls.cert_file,
+                            options->tls.key_file,
+                            options->tls.ca_file,
                             str_to_c(scope, options->info),
+                            options->tls.mode,
+                            options->tls.min_version,
                             "UTF8",
                             options->application,
                             options->replicates ? "database" : NULL,

@@ -6,6 +6,7 @@
 #define DBASPOT_FOREIGN_CONNECTION_H
 
 #include "func/func.h"
+#include "os/tls.h"
 
 typedef struct Connection Connection;
 
@@ -15,6 +16,7 @@ typedef struct ConnectionOptions {
     int64_t timeout_seconds; /* for connecting; 0: none */
     bool needs_password, replicates;
     const SessionInfo *session; /* whose pool thread waits; may be NULL */
+    TlsClient tls; /* the server's own identity: only for a URL that its administrator set */
 } ConnectionOptions;
 
 #define CONNECT_SECONDS 30

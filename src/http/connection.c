@@ -312,10 +312,13 @@ void http_connection_attach(HttpConnection *connection, HttpLoop *loop)
     connection->tcp.data = connection;
     if (uv_tcp_open(&connection->tcp, connection->fd) == 0)
         connection->fd = -1;
+    bool needs_tls =
+        loop->http->uses_tls || settings_bool(loop->config->settings, SETTING_SSL_MUTUAL);
     if (loop->http->uses_tls && !connection->tls && loop->config->tls)
         connection->tls = tls_new(loop->config->tls);
     if (uv_tcp_getpeername(&connection->tcp, address, &length) != 0 ||
-        (loop->http->uses_tls && !connection->tls)) { /* a reload has removed the certificate */
+        (needs_tls &&
+         !connection->tls)) { /* a reload has removed the certificate, or requires one */
         close_now(connection);
         return;
     }

@@ -193,7 +193,7 @@ static Status open_front_end(Ctx *ctx, Server *server)
     }
     HttpServer *http = server->front_end = mem_alloc_zero(sizeof *http);
     http->server = server;
-    http->uses_tls = wants_tls && server->config->tls;
+    server->http_uses_tls = http->uses_tls = wants_tls && server->config->tls;
     http->connections_max = limit_connections(server);
     http->throttle = throttle_new();
     http->loops = mem_alloc_zero(sizeof *http->loops * server->loops_count);

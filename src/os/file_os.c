@@ -16,6 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define COPY_BYTES_MAX ((size_t)256 << 10)
+
 /* How long a call waits for a pipe before its caller checks for cancellation. */
 #define PIPE_WAIT_MS 50
 
@@ -113,7 +115,7 @@ static void os_close(File *file)
     mem_free(file);
 }
 
-static int os_read(File *file, void *out, size_t bytes, uint64_t offset, size_t *done)
+static int read_into(File *file, void *out, size_t bytes, uint64_t offset, size_t *done)
 {
     Parked *parked = ((OsFile *)file)->parked;
     int fd = fd_of(file);
@@ -137,6 +139,21 @@ static int os_read(File *file, void *out, size_t bytes, uint64_t offset, size_t 
     return error;
 }
 
+/* The kernel does not page in memory of os/cipher_paged.h, so such a transfer goes through a copy.
+ */
+static int os_read(File *file, void *out, size_t bytes, uint64_t offset, size_t *done)
+{
+    int error = read_into(file, out, bytes, offset, done);
+
+    if (LIKELY(error != EFAULT))
+        return error;
+    char *copy = mem_alloc(MIN(bytes, COPY_BYTES_MAX));
+    error = read_into(file, copy, MIN(bytes, COPY_BYTES_MAX), offset, done);
+    memcpy(out, copy, *done);
+    mem_free(copy);
+    return error;
+}
+
 /* False: it cannot be changed, or was so before. */
 static bool set_direct(const File *file, bool direct)
 {
@@ -152,7 +169,7 @@ static void os_write_directly(File *file)
 }
 
 /* Some file systems take the flag, and then no write. */
-static int os_write(File *file, const void *bytes, size_t count, uint64_t offset, size_t *done)
+static int write_from(File *file, const void *bytes, size_t count, uint64_t offset, size_t *done)
 {
     ssize_t put;
 
@@ -163,6 +180,19 @@ static int os_write(File *file, const void *bytes, size_t count, uint64_t offset
         put = write(fd_of(file), bytes, count);
     *done = put < 0 ? 0 : (size_t)put;
     return put < 0 ? errno : 0;
+}
+
+static int os_write(File *file, const void *bytes, size_t count, uint64_t offset, size_t *done)
+{
+    int error = write_from(file, bytes, count, offset, done);
+
+    if (LIKELY(error != EFAULT))
+        return error;
+    count = MIN(count, COPY_BYTES_MAX);
+    char *copy = memcpy(mem_alloc(count), bytes, count);
+    error = write_from(file, copy, count, offset, done);
+    mem_free(copy);
+    return error;
 }
 
 static int os_size(File *file, uint64_t *out)

@@ -216,19 +216,30 @@ static bool leaves_room(int fd, size_t bytes)
     return left >= bytes + MIN(all / ROOM_SHARE, ROOM_BYTES_MAX);
 }
 
-/* A file without a name, whose room on the disk is taken; -1: there is none. */
-static int make_file(const Paged *paged, size_t bytes)
+int paged_open_file(const char *dir)
 {
     char path[PATH_BYTES];
 
-    (void)mkdir(paged->dir, 0700);
-    if (snprintf(path, sizeof path, "%s/paged-XXXXXX", paged->dir) >= (int)sizeof path)
+    (void)mkdir(dir, 0700);
+    if (snprintf(path, sizeof path, "%s/paged-XXXXXX", dir) >= (int)sizeof path)
         return -1;
     int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0)
-        return -1;
-    (void)unlink(path);
-    if (leaves_room(fd, bytes) && posix_fallocate(fd, 0, (off_t)bytes) == 0)
+    if (fd >= 0)
+        (void)unlink(path);
+    return fd;
+}
+
+bool paged_reserve(int fd, uint64_t offset, size_t bytes)
+{
+    return leaves_room(fd, bytes) && posix_fallocate(fd, (off_t)offset, (off_t)bytes) == 0;
+}
+
+/* A file without a name, whose room on the disk is taken; -1: there is none. */
+static int make_file(const Paged *paged, size_t bytes)
+{
+    int fd = paged_open_file(paged->dir);
+
+    if (fd < 0 || paged_reserve(fd, 0, bytes))
         return fd;
     close(fd);
     return -1;

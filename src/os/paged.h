@@ -23,6 +23,11 @@ void paged_free(void *arg, void *at);
 /* Bytes that were handed out. */
 size_t paged_bytes(const Paged *paged);
 
+/* For os/cipher_paged.c too: the descriptor of a new file without a name, or -1; and space in it,
+   unless that would leave the disk too little. */
+int paged_open_file(const char *dir);
+bool paged_reserve(int fd, uint64_t offset, size_t bytes);
+
 void paged_count_visit(size_t bytes);
 /* For a pass over items that may lie in such memory. With large ones it maps pages faster than the
    trimming thread releases them, so it takes a turn at trimming every few megabytes. */

@@ -12,14 +12,6 @@
 
 #define SEALED_VERSION 1
 
-static const char sealed_magic[8] = {'d', 'b', 'a', 's', 'p', 'o', 't', 'E'};
-
-typedef struct SealedFiles {
-    Files files; /* first: a Files is cast to it */
-    Files *below;
-    uint8_t key[CIPHER_KEY_BYTES];
-} SealedFiles;
-
 static SealedFiles *sealed_of(Files *files)
 {
     return (SealedFiles *)files;
@@ -75,35 +67,53 @@ int sealed_next_nonce(SealedFile *file, uint8_t out[CIPHER_NONCE_BYTES])
 /* --- the header ------------------------------------------------------------------------------ */
 
 /* The file's key; its tag is that of an empty text with the header as label. */
-static int use_header(SealedFile *file, const SealedHeader *header, CipherText *text)
+static int use_header(SealedFile *file, const DataKey *key, const SealedHeader *header,
+                      CipherText *text)
 {
     Ctx ctx;
 
     ctx_init(&ctx);
-    Status st = cipher_new(&ctx, sealed_of(file->file.files)->key, header->salt, &file->cipher);
+    Status st = cipher_new(&ctx, key->bytes, header->salt, &file->cipher);
     ctx_free(&ctx);
     *text = (CipherText){.label = {(const char *)header, offsetof(SealedHeader, tag)}};
     memcpy(&file->mark, header->salt, sizeof file->mark);
+    memcpy(file->salt, header->salt, sizeof file->salt);
+    file->key = key;
     file->form = header->form;
     return st == OK ? 0 : EIO;
+}
+
+/* A header does not name its key: it is the one under which the tag holds. */
+static int find_key(SealedFile *file, const SealedHeader *header)
+{
+    CipherText text;
+
+    for (const DataKey *key = keyset_newest(sealed_of(file->file.files)->keys); key;
+         key = key->older) {
+        int error = use_header(file, key, header, &text);
+
+        if (error || cipher_open(file->cipher, &text, header->tag))
+            return error;
+        cipher_free(file->cipher);
+        file->cipher = NULL;
+    }
+    return EBADMSG;
 }
 
 /* What the file below begins with. Less than a header was never followed by anything. */
 static int read_header(SealedFile *file)
 {
     SealedHeader header;
-    CipherText text;
     size_t got = 0;
     uint64_t bytes = 0;
     int error = sealed_read_below(file, &header, sizeof header, 0, &got);
 
     if (error || got < sizeof header)
         return error;
-    if (memcmp(header.magic, sealed_magic, sizeof header.magic) != 0)
+    if (memcmp(header.magic, SEALED_MAGIC, sizeof header.magic) != 0)
         return EBADMSG;
-    error = use_header(file, &header, &text);
-    if (!error && (!cipher_open(file->cipher, &text, header.tag) ||
-                   header.version != SEALED_VERSION || header.form > SEALED_JOURNAL))
+    error = find_key(file, &header);
+    if (!error && (header.version != SEALED_VERSION || header.form > SEALED_JOURNAL))
         error = EBADMSG;
     if (!error)
         error = file->below->files->ops->size(file->below, &bytes);
@@ -119,11 +129,11 @@ static int write_header(SealedFile *file)
     Ctx ctx;
 
     ctx_init(&ctx);
-    memcpy(header.magic, sealed_magic, sizeof header.magic);
+    memcpy(header.magic, SEALED_MAGIC, sizeof header.magic);
     int error = random_entropy(&ctx, header.salt, sizeof header.salt) == OK ? 0 : EIO;
     ctx_free(&ctx);
     if (!error)
-        error = use_header(file, &header, &text);
+        error = use_header(file, keyset_newest(sealed_of(file->file.files)->keys), &header, &text);
     if (error)
         return error;
     cipher_seal(file->cipher, &text, header.tag);
@@ -142,13 +152,42 @@ static int write_header(SealedFile *file)
 
 /* --- files ----------------------------------------------------------------------------------- */
 
+static void list_writer(SealedFiles *sealed, SealedFile *file)
+{
+    mutex_lock(&sealed->writers_mutex);
+    file->is_listed = true;
+    file->next = sealed->writers;
+    if (file->next)
+        file->next->previous = file;
+    sealed->writers = file;
+    if (file->cipher && memcmp(file->salt, sealed->watched, sizeof file->salt) == 0)
+        sealed->watched_was_opened = true;
+    mutex_unlock(&sealed->writers_mutex);
+}
+
+static void unlist_writer(SealedFiles *sealed, SealedFile *file)
+{
+    mutex_lock(&sealed->writers_mutex);
+    *(file->previous ? &file->previous->next : &sealed->writers) = file->next;
+    if (file->next)
+        file->next->previous = file->previous;
+    mutex_unlock(&sealed->writers_mutex);
+}
+
 static void close_file(File *base)
 {
     SealedFile *file = (SealedFile *)base;
+    SealedFiles *sealed = sealed_of(base->files);
 
+    if (file->is_listed)
+        rwlock_lock_read(&sealed->names);
     if (file->writable && file->form == SEALED_JOURNAL && file->loaded && file->bytes &&
         file->synced == file->bytes)
         (void)sealed_journal_append(file, "", 0);
+    if (file->is_listed) {
+        unlist_writer(sealed, file);
+        rwlock_unlock(&sealed->names);
+    }
     file->below->files->ops->close(file->below);
     cipher_free(file->cipher);
     strbuf_free(&file->text);
@@ -157,8 +196,9 @@ static void close_file(File *base)
     mem_free(file);
 }
 
-static int open_file(Files *files, const char *path, uint32_t flags, File **out)
+int sealed_open(SealedFiles *sealed, const char *path, uint32_t flags, File **out)
 {
+    Files *files = &sealed->files;
     File *below;
     int error = below_of(files)->ops->open(below_of(files), path, flags, &below);
 
@@ -179,6 +219,20 @@ static int open_file(Files *files, const char *path, uint32_t flags, File **out)
     }
     *out = &file->file;
     return 0;
+}
+
+static int open_file(Files *files, const char *path, uint32_t flags, File **out)
+{
+    SealedFiles *sealed = sealed_of(files);
+
+    if (!(flags & FILE_WRITE))
+        return sealed_open(sealed, path, flags, out);
+    rwlock_lock_read(&sealed->names);
+    int error = sealed_open(sealed, path, flags, out);
+    if (!error)
+        list_writer(sealed, (SealedFile *)*out);
+    rwlock_unlock(&sealed->names);
+    return error;
 }
 
 static int read_journal(SealedFile *file, void *out, size_t bytes, uint64_t offset, size_t *done)
@@ -206,11 +260,20 @@ static int read_file(File *base, void *out, size_t bytes, uint64_t offset, size_
     if (pages)
         error = sealed_pages_read(file, out, bytes, offset, done);
     rwlock_unlock(&file->lock);
-    if (pages || error)
+    /* A parked file is reopened by name, which re-encryption may have given to a copy. */
+    bool was_replaced = error == EBADMSG && !file->writable;
+    if ((pages || error) && !was_replaced)
         return error;
     rwlock_lock_write(&file->lock);
+    if (was_replaced) {
+        cipher_free(file->cipher);
+        file->cipher = NULL;
+        error = 0;
+    }
     if (!file->cipher)
         error = read_header(file);
+    if (!error && was_replaced && !file->cipher)
+        error = EBADMSG;
     if (!error && file->cipher && file->form == SEALED_PAGES)
         error = sealed_pages_read(file, out, bytes, offset, done);
     else if (!error && file->cipher)
@@ -285,7 +348,7 @@ static int sync_file(File *base, bool data_only)
     SealedFile *file = (SealedFile *)base;
 
     rwlock_lock_write(&file->lock);
-    int error = file->below->files->ops->sync(file->below, data_only);
+    int error = file->name_in_doubt ? EIO : file->below->files->ops->sync(file->below, data_only);
     if (!error)
         file->synced = file->bytes;
     rwlock_unlock(&file->lock);
@@ -303,17 +366,26 @@ static int lock_file(File *base)
 
 static int rename_file(Files *files, const char *from, const char *to)
 {
-    return below_of(files)->ops->rename(below_of(files), from, to);
+    rwlock_lock_read(&sealed_of(files)->names);
+    int error = below_of(files)->ops->rename(below_of(files), from, to);
+    rwlock_unlock(&sealed_of(files)->names);
+    return error;
 }
 
 static int link_file(Files *files, const char *from, const char *to)
 {
-    return below_of(files)->ops->link(below_of(files), from, to);
+    rwlock_lock_read(&sealed_of(files)->names);
+    int error = below_of(files)->ops->link(below_of(files), from, to);
+    rwlock_unlock(&sealed_of(files)->names);
+    return error;
 }
 
 static int unlink_file(Files *files, const char *path)
 {
-    return below_of(files)->ops->unlink(below_of(files), path);
+    rwlock_lock_read(&sealed_of(files)->names);
+    int error = below_of(files)->ops->unlink(below_of(files), path);
+    rwlock_unlock(&sealed_of(files)->names);
+    return error;
 }
 
 static int make_dir(Files *files, const char *path)
@@ -342,7 +414,7 @@ static int exists(Files *files, const char *path, bool *out)
     return below_of(files)->ops->exists(below_of(files), path, out);
 }
 
-Files *sealed_files_new(Files *below, const uint8_t key[CIPHER_KEY_BYTES])
+Files *sealed_files_with_keys(Files *below, KeySet *keys)
 {
     static const FilesOps ops = {
         .open = open_file,
@@ -367,13 +439,30 @@ Files *sealed_files_new(Files *below, const uint8_t key[CIPHER_KEY_BYTES])
 
     sealed->files.ops = &ops;
     sealed->below = below;
-    memcpy(sealed->key, key, sizeof sealed->key);
+    sealed->keys = keys;
+    rwlock_init(&sealed->names);
+    mutex_init(&sealed->writers_mutex);
     return &sealed->files;
+}
+
+Files *sealed_files_new(Files *below, const uint8_t key[CIPHER_KEY_BYTES])
+{
+    Files *files = sealed_files_with_keys(below, keyset_new());
+
+    keyset_add(sealed_of(files)->keys, 0, key);
+    sealed_of(files)->owns_keys = true;
+    return files;
 }
 
 void sealed_files_free(Files *files)
 {
-    if (files)
-        cipher_forget(sealed_of(files)->key, CIPHER_KEY_BYTES);
+    SealedFiles *sealed = sealed_of(files);
+
+    if (!files)
+        return;
+    if (sealed->owns_keys)
+        keyset_free(sealed->keys);
+    rwlock_free(&sealed->names);
+    mutex_free(&sealed->writers_mutex);
     mem_free(files);
 }

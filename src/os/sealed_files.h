@@ -8,12 +8,23 @@
 #ifndef DBASPOT_OS_SEALED_FILES_H
 #define DBASPOT_OS_SEALED_FILES_H
 
-#include "os/cipher.h"
 #include "os/file.h"
+#include "os/keyset.h"
 
 /* `below` must live longer. */
 Files *sealed_files_new(Files *below, const uint8_t key[CIPHER_KEY_BYTES]);
+/* The same with keys that can be rotated; they must live longer too. */
+Files *sealed_files_with_keys(Files *below, KeySet *keys);
 /* Every file must be closed. NULL allowed. */
 void sealed_files_free(Files *files);
+
+/* Rewrites the folder's files that are under an old key, while they are in use. A file of pages
+   that is being written is left as it is. One thread at a time. */
+Status sealed_files_rekey(Ctx *ctx, Files *files, const char *folder);
+/* How many files under an old key the folders have; the list ends with NULL. 0 is durable. */
+Status sealed_files_count_old(Ctx *ctx, Files *files, const char *const *folders, uint32_t *out);
+/* Encrypts the folder's plain files, which nobody may have open. Can be repeated after a crash. */
+Status sealed_files_encrypt(Ctx *ctx, Files *files, const char *folder,
+                            bool (*is_journal)(const char *name));
 
 #endif

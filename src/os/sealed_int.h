@@ -9,6 +9,8 @@
 #include "os/sealed_files.h"
 #include "os/thread.h"
 
+#define SEALED_MAGIC "dbaspotE"
+
 enum { SEALED_PAGES = 1, SEALED_JOURNAL = 2 };
 
 typedef struct SealedHeader {
@@ -29,12 +31,34 @@ typedef struct SealedFile {
     uint32_t mark;  /* the salt's first bytes */
     CipherNonces nonces;
     RwLock lock;
-    uint64_t bytes;  /* without seals; pages: of a writable file */
-    StrBuf text;     /* pages: the last page if it is not full; journal: all, once it was read */
-    uint64_t end;    /* journal: of the frames, in the file below */
-    uint64_t synced; /* journal: so many of `bytes` are durable */
-    bool loaded;     /* journal: `text`, `bytes` and `end` are known */
+    uint64_t bytes;     /* without seals; pages: of a writable file */
+    StrBuf text;        /* pages: the last page if it is not full; journal: all, once it was read */
+    uint64_t end;       /* journal: of the frames, in the file below */
+    uint64_t synced;    /* journal: so many of `bytes` are durable */
+    bool loaded;        /* journal: `text`, `bytes` and `end` are known */
+    const DataKey *key; /* from which `cipher` was derived */
+    uint8_t salt[CIPHER_SALT_BYTES];
+    bool name_in_doubt; /* it was replaced, perhaps not durably: syncs fail */
+    bool is_listed;     /* among the writers */
+    struct SealedFile *next, *previous;
 } SealedFile;
+
+typedef struct SealedFiles {
+    Files files; /* first: a Files is cast to it */
+    Files *below;
+    KeySet *keys;
+    bool owns_keys;
+    /* Shared by whoever changes a name, or opens or closes a file for writing. Re-encryption takes
+       it exclusively, before any file's lock. */
+    RwLock names;
+    Mutex writers_mutex; /* guards the rest among those who share `names` */
+    SealedFile *writers;
+    uint8_t watched[CIPHER_SALT_BYTES]; /* the salt of the file being re-encrypted */
+    bool watched_was_opened;            /* for writing */
+} SealedFiles;
+
+/* Opens a file without taking `names` and without listing it among the writers. */
+int sealed_open(SealedFiles *sealed, const char *path, uint32_t flags, File **out);
 
 /* Whole transfers on the file below; *got is less where the file ends. */
 int sealed_read_below(SealedFile *file, void *out, size_t bytes, uint64_t offset, size_t *got);

@@ -56,6 +56,7 @@ Status thread_start(Ctx *ctx, Thread *thread, const char *name, void (*fn)(void 
     ASSERT(strlen(name) <= 15);
     *start = (ThreadStart){fn, arg};
     sigfillset(&all);
+    sigdelset(&all, SIGSEGV); /* os/cipher_paged.h handles faults */
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int error = pthread_create(&thread->native, NULL, thread_main, start);
     pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "os/crypto.h"
 #include "os/keys.h"
+#include "os/thread.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -24,6 +25,7 @@ struct TlsContext {
     uint8_t binding[TLS_BINDING_BYTES_MAX];
     size_t binding_bytes;
     uint8_t psk[SHA256_BYTES];
+    TlsContext *replacement; /* guarded by replacement_mutex */
 };
 
 struct Tls {
@@ -34,6 +36,8 @@ struct Tls {
 };
 
 static_assert(EVP_MAX_MD_SIZE <= TLS_BINDING_BYTES_MAX, "a digest fits");
+
+static Mutex replacement_mutex = MUTEX_INIT;
 
 /* What the library says; its queue is empty then. */
 static const char *reason(void)
@@ -84,7 +88,10 @@ static Status load_files(Ctx *ctx, SSL_CTX *ssl, const TlsOptions *options)
             FAIL(ctx, E_CONFIG_FILE, "could not load root certificate file \"%s\": %s",
                  options->ca_file, reason());
         SSL_CTX_set_client_CA_list(ssl, names);
-        SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_CLIENT_ONCE, NULL);
+        SSL_CTX_set_verify(ssl,
+                           SSL_VERIFY_PEER | SSL_VERIFY_CLIENT_ONCE |
+                               (options->requires_peer ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                           NULL);
     }
 done:
     return st;
@@ -191,9 +198,60 @@ void tls_context_unref(TlsContext *context)
 {
     if (context == NULL || atomic_fetch_sub(&context->refs, 1) != 1)
         return;
+    tls_context_unref(context->replacement);
     SSL_CTX_free(context->ssl);
     OPENSSL_cleanse(context->psk, sizeof context->psk);
     mem_free(context);
+}
+
+void tls_context_replace(TlsContext *context, TlsContext *fresh)
+{
+    mutex_lock(&replacement_mutex);
+    TlsContext *old = context->replacement;
+    context->replacement = fresh;
+    mutex_unlock(&replacement_mutex);
+    tls_context_unref(old);
+}
+
+static TlsContext *ref_current(TlsContext *context)
+{
+    mutex_lock(&replacement_mutex);
+    TlsContext *current = tls_context_ref(context->replacement ? context->replacement : context);
+    mutex_unlock(&replacement_mutex);
+    return current;
+}
+
+TlsSummary tls_context_summary(TlsContext *context, Scope *scope)
+{
+    TlsContext *current = ref_current(context);
+    const X509 *cert = SSL_CTX_get0_certificate(current->ssl);
+    bool is_mutual = SSL_CTX_get_verify_mode(current->ssl) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    bool allows_1_2 = SSL_CTX_get_min_proto_version(current->ssl) == TLS1_2_VERSION;
+    TlsSummary summary = {.min_version = allows_1_2 ? "TLSv1.2" : "TLSv1.3",
+                          .peer_authentication = !cert       ? "secret"
+                                                 : is_mutual ? "certificate"
+                                                             : NULL};
+    struct tm expiry;
+    char subject[256];
+
+    if (cert && X509_NAME_oneline(X509_get_subject_name(cert), subject, sizeof subject))
+        summary.subject = scope_strdup(scope, subject);
+    if (cert && ASN1_TIME_to_tm(X509_get0_notAfter(cert), &expiry))
+        summary.expires_s = timegm(&expiry);
+    tls_context_unref(current);
+    return summary;
+}
+
+TlsClient tls_client_from_settings(Scope *scope, const Settings *settings)
+{
+    if (!settings_bool(settings, SETTING_SSL_MUTUAL))
+        return (TlsClient){0};
+    return (TlsClient){.mode = "verify-full",
+                       .min_version = "TLSv1.3",
+                       .cert_file =
+                           str_to_c(scope, settings_string(settings, SETTING_SSL_CERT_FILE)),
+                       .key_file = str_to_c(scope, settings_string(settings, SETTING_SSL_KEY_FILE)),
+                       .ca_file = str_to_c(scope, settings_string(settings, SETTING_SSL_CA_FILE))};
 }
 
 size_t tls_binding(const TlsContext *context, uint8_t out[TLS_BINDING_BYTES_MAX])
@@ -208,8 +266,8 @@ Tls *tls_new(TlsContext *context)
 {
     Tls *tls = mem_alloc_zero(sizeof *tls);
 
-    tls->context = tls_context_ref(context);
-    tls->ssl = SSL_new(context->ssl);
+    tls->context = ref_current(context);
+    tls->ssl = SSL_new(tls->context->ssl);
     tls->received = BIO_new(BIO_s_mem());
     tls->sealed = BIO_new(BIO_s_mem());
     ASSERT(tls->ssl && tls->received && tls->sealed && "memory for a TLS connection");

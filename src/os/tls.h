@@ -6,7 +6,7 @@
 #ifndef DBASPOT_OS_TLS_H
 #define DBASPOT_OS_TLS_H
 
-#include "base/str.h"
+#include "base/settings.h"
 
 typedef struct TlsContext TlsContext;
 typedef struct Tls Tls;
@@ -16,6 +16,7 @@ typedef struct TlsOptions {
     const char *key_file;
     const char *ca_file; /* who signs clients' certificates; NULL: clients have none */
     bool allow_1_2;      /* else TLS 1.3 only */
+    bool requires_peer;  /* the handshake fails without a client certificate */
 } TlsOptions;
 
 /* The longest of certificate digests (channel binding). */
@@ -26,8 +27,26 @@ Status tls_context_new(Ctx *ctx, const TlsOptions *options, TlsContext **out);
 /* For both ends of connections between nodes: TLS 1.3, and each end must prove itself, by the
  * pre-shared `secret` or, if that is empty, by a certificate of the authority in `options`. */
 Status tls_peer_context_new(Ctx *ctx, const TlsOptions *options, Str secret, TlsContext **out);
+/* New connections of `context` use `fresh`, whose reference it takes over. */
+void tls_context_replace(TlsContext *context, TlsContext *fresh);
 TlsContext *tls_context_ref(TlsContext *context);
 void tls_context_unref(TlsContext *context);
+
+typedef struct TlsSummary {
+    const char *min_version;
+    const char *peer_authentication; /* that is required: "certificate", "secret" or NULL */
+    const char *subject;             /* of our certificate; NULL: there is none */
+    int64_t expires_s;               /* since 1970 */
+} TlsSummary;
+TlsSummary tls_context_summary(TlsContext *context, Scope *scope);
+
+/* libpq's options for a connection to the server that this one follows. All NULL unless ssl_mutual
+   is on. A URL may name other files, but cannot weaken the mode or the version. */
+typedef struct TlsClient {
+    const char *mode, *min_version;
+    const char *cert_file, *key_file, *ca_file;
+} TlsClient;
+TlsClient tls_client_from_settings(Scope *scope, const Settings *settings);
 
 Tls *tls_new(TlsContext *context);
 /* The connecting end, of a peer context. A tls_receive without bytes starts its handshake. */

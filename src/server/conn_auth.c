@@ -244,6 +244,9 @@ Status conn_auth_begin(Ctx *ctx, Conn *conn, Str user, Str database, bool *done)
     auth->rule = find_rule(conn, user, database);
     HbaMethod method = auth->rule.method;
     *done = method != HBA_SCRAM || conn->inner;
+    if (!conn->is_pipe && !is_encrypted(conn) &&
+        settings_bool(conn->config->settings, SETTING_SSL_MUTUAL))
+        FAIL(ctx, E_INVALID_AUTHORIZATION, "this server requires TLS with a client certificate");
     if (method == HBA_NONE || method == HBA_REJECT)
         TRY(refuse(ctx, conn, method, user, database));
     if (conn->inner)

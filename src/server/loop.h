@@ -73,7 +73,8 @@ typedef struct Listener {
 struct Server {
     Node *node;
     ServerCluster *cluster; /* NULL: a lone server */
-    char address[80];       /* that the TCP listener is bound to */
+    bool http_uses_tls;
+    char address[80]; /* that the TCP listener is bound to */
     const ServerOptions *options;
     const Settings *settings; /* as at the start: what a reload does not change */
     Log *log;

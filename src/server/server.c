@@ -6,12 +6,15 @@
 #include "server/server.h"
 
 #include "base/memory.h"
+#include "cluster/cluster.h"
 #include "os/clock.h"
+#include "os/kms/kms.h"
 #include "os/notify.h"
 #include "os/random.h"
 #include "os/sysinfo.h"
 #include "server/conn.h"
 #include "server/inner/inner.h"
+#include "server/ports.h"
 #include "server/replication/services.h"
 #include "server/route/route.h"
 
@@ -193,6 +196,7 @@ static void reload(Server *server)
     const ServerOptions *options = server->options;
     Settings *settings = NULL;
     Config *config = NULL;
+    TlsContext *peer_tls = NULL;
     char state[64];
     Ctx ctx;
 
@@ -206,7 +210,11 @@ static void reload(Server *server)
         settings = settings_copy(server->settings);
     keep_node_settings(server, settings);
     TRY(config_load(&ctx, settings, &config));
+    if (server->cluster)
+        TRY(cluster_load_certificate(&ctx, settings, &peer_tls));
     TRY(log_configure(&ctx, server->log, settings));
+    if (peer_tls)
+        tls_context_replace(server_cluster_tls(server), tls_context_ref(peer_tls));
     mutex_lock(&server->config_mutex);
     if (server->node)
         node_set_settings(server->node, settings);
@@ -220,6 +228,7 @@ done:
         say_error(server, &ctx);
         server_say(server, LOG_LEVEL_LOG, "settings were not changed");
     }
+    tls_context_unref(peer_tls);
     config_unref(config);
     settings_free(settings);
     ctx_free(&ctx);
@@ -511,6 +520,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .stop = stop_connection,
         .metrics = write_metrics,
         .warn = warn,
+        .ports = server_describe_ports,
         .cluster = cluster,
     };
 
@@ -601,6 +611,7 @@ Status server_run(Ctx *ctx, const ServerOptions *options)
     mutex_init(&server->quiesce_mutex);
     mutex_init(&server->cancel_mutex);
     mutex_init(&server->config_mutex);
+    kms_cache_hold(); /* a cluster reopens its directories, also while the key service is down */
     TRY(open_server(ctx, server, options));
     server->loops_count = threads ? threads : sysinfo_cores();
     server->loops = scope_new_array(scope, Loop, server->loops_count);
@@ -612,6 +623,7 @@ done:
         st = ctx->error.status;
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_free(&server->loops[i]);
+    kms_cache_release();
     config_unref(server->config);
     metric_history_free(server->history);
     log_free(server->log);

@@ -42,6 +42,7 @@ bool node_is_member(Node *node, Str user, Str role);
 /* Some superuser has a password, so that there is a way in with one. */
 bool node_has_password(Node *node);
 
+struct PortSecurity;
 /* The functions by which SQL reaches the server around the node: pg_reload_conf() and its like. Any
    thread calls them. False: there is nothing of the kind. */
 typedef struct NodeControl {
@@ -53,6 +54,7 @@ typedef struct NodeControl {
     /* Appends the recent metrics as a JSON object. */
     void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
     void (*warn)(void *arg, const char *message);
+    uint32_t (*ports)(void *arg, Scope *scope, struct PortSecurity *out); /* for dbaspot.tls */
     ClusterControl cluster;
 } NodeControl;
 /* Before the first session is opened. */

@@ -17,6 +17,7 @@
 #include "commands/routine/definition.h"
 #include "session/functions/functions.h"
 #include "session/monitor/cluster_activity.h"
+#include "session/monitor/encryption.h"
 #include "session/monitor/replication.h"
 #include "session/notify/notify.h"
 #include "session/route/delegation.h"
@@ -266,6 +267,8 @@ static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const D
 
     if (st == OK && !handled)
         st = session_cluster_function(session, ctx, what, args, out, &handled);
+    if (st == OK && !handled)
+        st = encryption_function(session, ctx, what, out, &handled);
     if (st == OK && !handled)
         st = replication_function(session, ctx, what, args, out, &handled);
     if (st != OK || handled) {

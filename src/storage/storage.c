@@ -7,10 +7,12 @@
 #include "storage/storage_core.h"
 
 #include "base/memory.h"
+#include "os/cipher_paged.h"
 #include "os/sealed_files.h"
 #include "os/sysinfo.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
+#include "storage/keys/rotation.h"
 #include "storage/overflow/overflow.h"
 #include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
@@ -259,6 +261,7 @@ done:
 
 static void stop_threads(Storage *storage)
 {
+    rotation_unregister(storage->keyring);
     mutex_lock(&storage->structure_mutex);
     storage->stopping = true;
     condition_broadcast(&storage->changed);
@@ -303,9 +306,10 @@ static void destroy(Storage *storage)
     mem_free(storage->dropped);
     mem_free(storage->flush_message);
     paged_close(storage->paged);
+    cipher_paged_close(storage->cipher_paged);
     if (storage->files != storage->raw_files)
         sealed_files_free(storage->files);
-    cipher_forget(storage->key, sizeof storage->key);
+    keyring_close(storage->keyring);
     memory_keep_blocks(-storage->kept_blocks);
     mem_free(storage->dir);
     mem_free(storage);
@@ -334,6 +338,7 @@ Status storage_open_on(Ctx *ctx, const StorageOptions *options, Files *files, St
         TRY(retention_start(ctx, storage));
     }
     TRY(start(ctx, storage));
+    storage_allow_rotation(storage);
     *out = storage;
 done:
     if (st != OK) {
@@ -386,6 +391,7 @@ void storage_close(Storage *storage)
 
     if (!storage)
         return;
+    rotation_unregister(storage->keyring);
     ctx_init(&ctx);
     if (storage->wos && !storage->options.read_only && settle(&ctx, storage) != OK)
         error_clear(&ctx); /* the log keeps what could not be flushed */

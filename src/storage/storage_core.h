@@ -114,10 +114,10 @@ typedef struct DroppedRelation {
 
 struct Storage {
     StorageOptions options;
-    char *dir;        /* NULL: memory only */
-    Files *raw_files; /* where everything lies; the log seals its records itself */
-    Files *files;     /* the same, or sealed ones over them */
-    uint8_t key[CIPHER_KEY_BYTES];
+    char *dir;               /* NULL: memory only */
+    Files *raw_files;        /* where everything lies; the log seals its records itself */
+    Files *files;            /* the same, or sealed ones over them */
+    struct Keyring *keyring; /* NULL: not encrypted */
     File *lock_file;
     Wal *wal;
     Replication replication;
@@ -128,9 +128,10 @@ struct Storage {
     OutsideFiles *outside;
     struct Retention *retention; /* NULL: memory only, or read-only */
     MemoryPool pool;
-    Paged *paged;           /* the pool's backing; NULL: memory only, or encrypted */
-    int32_t kept_blocks;    /* of memory_keep_blocks */
-    size_t store_bytes_max; /* of tier 3's block cache */
+    Paged *paged;                     /* the pool's backing; NULL: memory only, or encrypted */
+    struct CipherPaged *cipher_paged; /* instead, if encrypted */
+    int32_t kept_blocks;              /* of memory_keep_blocks */
+    size_t store_bytes_max;           /* of tier 3's block cache */
     size_t unflushed_bytes_max;
     ShardedSize sharded_size;
     void *sharded_size_arg;
@@ -209,6 +210,8 @@ void storage_let_horizon(Storage *storage);
 /* Finds or makes the directory's key, if it has one; from then on storage->files are sealed.
    E_CONFIG_FILE: a wrong key, none, or one too many; nothing was changed. */
 Status storage_open_key(Ctx *ctx, Storage *storage);
+/* Registers the keyring of a storage that is open (storage/keys/rotation.h). */
+void storage_allow_rotation(Storage *storage);
 
 /* --- storage_memory.c ---------------------------------------------------------------------- */
 /* Divides the limit. */

@@ -1,101 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The key of a data directory. It is made when the directory is, and lies in the file "key",
-// wrapped by the key provider. That file is what tells an encrypted directory from another: it is
-// the first to be written, and neither kind is ever opened as the other. Before any thread runs.
+// Connects a storage to its keyring. The keyring's file is what tells an encrypted directory from
+// another: it is the first to be written, and neither kind is ever opened as the other.
 #include "storage/storage_core.h"
 
-#include "base/crc32c.h"
-#include "os/random.h"
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/host.h"
+#include "os/kms/kms.h"
 #include "os/sealed_files.h"
+#include "storage/export/retention.h"
+#include "storage/keys/rotation.h"
 #include "storage/storage_key.h"
 
-typedef struct KeyHeader {
-    char magic[8];
-    uint32_t version;
-    uint32_t checksum; /* CRC-32C of what follows */
-} KeyHeader;
-static_assert(sizeof(KeyHeader) == 16, "on disk");
+/* How long re-encryption waits for files that are being written under an old key. */
+#define WRITERS_WAIT_NS INT64_C(10000000000)
+#define WRITERS_POLL_NS INT64_C(100000000)
 
-#define KEY_VERSION 1
-
-static const char key_magic[8] = {'d', 'b', 'a', 's', 'p', 'o', 't', 'K'};
-
-/* Under another name first: the file is there whole, or not at all. */
-static Status write_key(Ctx *ctx, Scope *scope, Storage *storage, const char *path)
+Keyring *storage_keyring(const Storage *storage)
 {
-    Status st = OK;
-    Files *files = storage->raw_files;
-    const char *draft = scope_printf(scope, "%s.new", path);
-    KeyHeader header = {.version = KEY_VERSION};
-    File *file = NULL;
-    StrBuf bytes;
-
-    strbuf_init(&bytes);
-    strbuf_append(&bytes, &header, sizeof header);
-    TRY(random_entropy(ctx, storage->key, sizeof storage->key));
-    TRY(storage->options.keys.wrap(ctx, storage->options.keys.arg, storage->key, &bytes));
-    memcpy(header.magic, key_magic, sizeof header.magic);
-    header.checksum = crc32c(0, bytes.ptr + sizeof header, bytes.len - sizeof header);
-    memcpy(bytes.ptr, &header, sizeof header);
-    TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE, &file));
-    TRY(file_write(ctx, file, bytes.ptr, bytes.len, 0));
-    TRY(file_sync(ctx, file));
-    TRY(files_rename(ctx, files, draft, path));
-    TRY(files_sync_dir(ctx, files, storage->dir));
-done:
-    file_close(file);
-    strbuf_free(&bytes);
-    return st;
+    return storage->keyring;
 }
 
-Status storage_unwrap_key(Ctx *ctx, const KeyProvider *keys, const char *path, Str bytes,
-                          uint8_t out[CIPHER_KEY_BYTES])
+Status storage_check_converted(Ctx *ctx, Files *files, const char *dir)
 {
-    Status st = OK;
-    KeyHeader header;
+    char *path = mem_printf("%s/" KEYRING_CONVERTING, dir);
+    bool converting = false;
+    Status st = files_exists(ctx, files, path, &converting);
 
-    Str wrapped = {bytes.ptr + sizeof header, bytes.len - MIN(bytes.len, sizeof header)};
-    if (wrapped.len)
-        memcpy(&header, bytes.ptr, sizeof header);
-    if (wrapped.len == 0 || memcmp(header.magic, key_magic, sizeof header.magic) != 0 ||
-        header.checksum != crc32c(0, wrapped.ptr, wrapped.len))
-        FAIL(ctx, E_DATA_CORRUPTED, "the file \"%s\" is damaged", path);
-    if (header.version != KEY_VERSION)
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "the file \"%s\" has the unknown format %u", path,
-             header.version);
-    TRY(keys->unwrap(ctx, keys->arg, wrapped, out));
-done:
-    return st;
+    mem_free(path);
+    if (st != OK || !converting)
+        return st;
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "data directory \"%s\" is partly encrypted", dir);
+    error_hint(ctx, "Run \"dbaspot encrypt\" again to finish.");
+    return E_NOT_IN_PREREQUISITE_STATE;
 }
 
-static Status read_key(Ctx *ctx, Scope *scope, Storage *storage, const char *path)
+static void prefer_wrapping_key(Keyring *ring)
 {
-    Str bytes;
-    Status st = files_read_all(ctx, scope, storage->raw_files, path, &bytes);
+    StrBuf wrapped = {0};
 
-    return st == OK ? storage_unwrap_key(ctx, &storage->options.keys, path, bytes, storage->key)
-                    : st;
-}
-
-const uint8_t *storage_data_key(const Storage *storage)
-{
-    return storage->files == storage->raw_files ? NULL : storage->key;
+    (void)keyring_newest(ring, &wrapped);
+    kms_prefer(strbuf_str(&wrapped));
+    strbuf_free(&wrapped);
 }
 
 Status storage_open_key(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "key");
-    const char *path = scope_printf(scope, "%s/key", storage->dir);
+    KeyringPlace place = {storage->raw_files, storage->dir, KEYRING_NAME, storage->options.keys};
     bool has_key = storage->options.keys.unwrap != NULL;
     bool encrypted, used;
 
-    TRY(files_exists(ctx, storage->raw_files, path, &encrypted));
-    TRY(files_exists(ctx, storage->raw_files, scope_printf(scope, "%s/wos", storage->dir), &used));
+    TRY(storage_check_converted(ctx, place.files, place.dir));
+    TRY(files_exists(ctx, place.files, scope_printf(scope, "%s/" KEYRING_NAME, place.dir),
+                     &encrypted));
+    TRY(files_exists(ctx, place.files, scope_printf(scope, "%s/wos", place.dir), &used));
     if (encrypted && !has_key) {
         st = error_raise(ctx, E_CONFIG_FILE, "data directory \"%s\" is encrypted", storage->dir);
-        error_hint(ctx, "Say where its key is: encryption_key_file.");
+        error_hint(ctx, "Set encryption_key or encryption_key_file.");
         goto done;
     }
     if (!has_key)
@@ -104,14 +68,56 @@ Status storage_open_key(Ctx *ctx, Storage *storage)
         st = error_raise(ctx, E_CONFIG_FILE,
                          "data directory \"%s\" is not encrypted, and a key was given",
                          storage->dir);
-        error_hint(ctx, "Only a new directory can be encrypted: copy the data into one.");
+        error_hint(ctx, "Convert it with \"dbaspot encrypt\".");
         goto done;
     }
-    TRY(cipher_begin(ctx));
-    TRY(encrypted ? read_key(ctx, scope, storage, path) : write_key(ctx, scope, storage, path));
-    storage->files = sealed_files_new(storage->raw_files, storage->key);
+    TRY(encrypted ? keyring_open(ctx, &place, &storage->keyring)
+                  : keyring_create(ctx, &place, (Str){0}, &storage->keyring));
+    prefer_wrapping_key(storage->keyring);
+    storage->files = sealed_files_with_keys(storage->raw_files, keyring_keys(storage->keyring));
     storage->ros.files = storage->files;
 done:
     scope_close(scope);
     return st;
+}
+
+/* Temporary files are left out: they do not outlive the process, which keeps retired keys. */
+static Status rekey_files(Ctx *ctx, Storage *storage, uint32_t *left)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "rekey");
+    const char *folders[] = {scope_printf(scope, "%s/wos", storage->dir), storage->ros.dir,
+                             scope_printf(scope, RETENTION_DIR, storage->dir), NULL};
+
+    TRY(files_make_dir(ctx, storage->files, folders[2]));
+    for (size_t i = 0; folders[i]; i++)
+        TRY(sealed_files_rekey(ctx, storage->files, folders[i]));
+    TRY(sealed_files_count_old(ctx, storage->files, folders, left));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status reencrypt(Ctx *ctx, void *owner, bool *complete)
+{
+    Status st = OK;
+    Storage *storage = owner;
+    uint32_t left = 0;
+
+    TRY(wal_rekey(ctx, storage->wal));
+    TRY(rekey_files(ctx, storage, &left));
+    for (int64_t end_ns = clock_mono_ns() + WRITERS_WAIT_NS; left && clock_mono_ns() < end_ns;) {
+        TRY(host_sleep_until(ctx, clock_mono_ns() + WRITERS_POLL_NS));
+        TRY(keyset_check_cancel(ctx, keyring_keys(storage->keyring)));
+        TRY(rekey_files(ctx, storage, &left));
+    }
+    *complete = left == 0;
+done:
+    return st;
+}
+
+void storage_allow_rotation(Storage *storage)
+{
+    if (storage->keyring && !storage->options.read_only)
+        rotation_register(storage->keyring, reencrypt, storage);
 }

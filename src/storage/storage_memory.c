@@ -7,6 +7,7 @@
 #include "storage/storage_core.h"
 
 #include "base/memory.h"
+#include "os/cipher_paged.h"
 
 #define POOL_SHARE            2
 #define STORE_SHARE           8
@@ -29,19 +30,21 @@ static size_t resident_max(const Storage *storage)
     return MAX(all - MIN(taken, all), storage->options.memory_limit / RESIDENT_SHARE);
 }
 
-/* The backing of an encrypted directory: pages in files would not be encrypted, so it is the rest
-   of the pool. What recovery asks for was there before. */
+/* The backing of an encrypted directory: the rest of the pool first, as encrypted paging is slow.
+ */
 static void *give_the_rest(void *arg, size_t bytes)
 {
     const Storage *storage = arg;
-    bool fits = memory_pool_taken(&storage->pool) + bytes <= storage->pool.bytes_max;
 
-    return fits || !atomic_load(&storage->open) ? mem_try_alloc(bytes) : NULL;
+    if (memory_pool_taken(&storage->pool) + bytes <= storage->pool.bytes_max)
+        return mem_try_alloc(bytes);
+    return cipher_paged_alloc(storage->cipher_paged, bytes);
 }
 
 static void take_back(void *arg UNUSED, void *at)
 {
-    mem_free(at);
+    if (!cipher_paged_free(at))
+        mem_free(at);
 }
 
 /* The pool has grown or shrunk: so do the caches. Whoever holds the lock does it himself, later. */
@@ -79,14 +82,15 @@ void storage_share_memory(Storage *storage)
     storage->pool.changed = yield_to_pool;
     storage->pool.changed_arg = storage;
     mem_tell_surplus(yield_to_pool, storage);
-    if (set->keys.unwrap) {
-        storage->pool.backing = (MemoryBacking){give_the_rest, take_back, storage};
-        return;
-    }
     char *dir = mem_printf("%s/tmp", storage->dir);
-    storage->paged = paged_new(dir, resident_max(storage), limit);
+    if (set->keys.unwrap) {
+        storage->cipher_paged = cipher_paged_new(dir, limit / RESIDENT_SHARE);
+        storage->pool.backing = (MemoryBacking){give_the_rest, take_back, storage};
+    } else {
+        storage->paged = paged_new(dir, resident_max(storage), limit);
+        storage->pool.backing = (MemoryBacking){paged_alloc, paged_free, storage->paged};
+    }
     mem_free(dir);
-    storage->pool.backing = (MemoryBacking){paged_alloc, paged_free, storage->paged};
 }
 
 MemoryPool *storage_pool(Storage *storage)

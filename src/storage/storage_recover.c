@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "storage/export/retention.h"
+#include "storage/keys/keyring.h"
 
 typedef struct ReplayBatch {
     struct ReplayBatch *next;
@@ -160,7 +161,7 @@ Status storage_recover(Ctx *ctx, Storage *storage)
     while (buffer_bytes < ((size_t)8 << 20) && buffer_bytes < storage->options.memory_limit / 64)
         buffer_bytes *= 2;
     WalOptions options = {.files = storage->raw_files,
-                          .key = storage->files == storage->raw_files ? NULL : storage->key,
+                          .keys = keyring_keys(storage->keyring),
                           .dir = dir,
                           .segment_bytes = storage->options.segment_bytes,
                           .buffer_bytes = buffer_bytes,

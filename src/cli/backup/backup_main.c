@@ -13,7 +13,7 @@
 static const char usage[] =
     "Usage: dbaspot backup URL --to DEST [--full] [--max-rate RATE] [--progress | --quiet]\n"
     "       dbaspot backup list DEST [--json]\n"
-    "       dbaspot backup log DEST [--encryption-key-file FILE]\n"
+    "       dbaspot backup log DEST [--encryption-key URIS] [--encryption-key-file FILE]\n"
     "       dbaspot backup verify DEST [--max-rate RATE] [--progress | --quiet]\n"
     "       dbaspot backup prune DEST --keep N [--dry-run]\n\n"
     "Takes a consistent backup of a running server, copying only what DEST lacks. The role in\n"
@@ -59,7 +59,7 @@ static Status create(Ctx *ctx, BackupCommand *command)
     BackupSource *source;
     const char *id;
 
-    TRY(upstream_connect(ctx, command->scope, command->url, NULL, &upstream));
+    TRY(upstream_connect(ctx, command->scope, command->url, &(TlsClient){0}, NULL, &upstream));
     TRY(upstream_open_source(ctx, upstream, 0, &source));
     BackupManifest sets = {0};
     TRY(create_parts(ctx, command, upstream, source, &sets));
@@ -131,7 +131,7 @@ int backup_main(int argc, char **argv)
         BackupCommandSpec spec;
     } subcommands[] = {
         {"list", {usage, "--from ", "--json ", backup_print_list}},
-        {"log", {usage, "--from ", "--encryption-key-file ", backup_print_log}},
+        {"log", {usage, "--from ", "--encryption-key --encryption-key-file ", backup_print_log}},
         {"verify", {usage, "--from ", "--max-rate --progress --quiet ", verify}},
         {"prune", {usage, "--from --keep ", "--dry-run ", prune}},
     };

@@ -102,6 +102,7 @@ static Status parse(Ctx *ctx, const BackupCommandSpec *spec, char **arguments, B
         {"--backup", .text = &into->backup_id},
         {"--timeline", .text = &into->timeline},
         {rate.name, .text = &into->rate},
+        {"--encryption-key", .text = &into->key},
         {"--encryption-key-file", .text = &into->key_file},
         {"--memory-limit", .text = &into->memory_limit},
         {"--keep", .number = &into->keep, .low = 1, .high = UINT32_MAX},
@@ -138,6 +139,25 @@ done:
     return st;
 }
 
+static void free_settings(void *settings)
+{
+    settings_free(settings);
+}
+
+Status backup_command_settings(Ctx *ctx, const BackupCommand *command, Settings **out)
+{
+    Status st = OK;
+
+    *out = settings_new();
+    scope_defer(command->scope, free_settings, *out);
+    if (command->key)
+        TRY(settings_set(ctx, *out, SETTING_ENCRYPTION_KEY, str_from(command->key)));
+    if (command->key_file)
+        TRY(settings_set(ctx, *out, SETTING_ENCRYPTION_KEY_FILE, str_from(command->key_file)));
+done:
+    return st;
+}
+
 int backup_command_main(const BackupCommandSpec *spec, char **arguments)
 {
     Status st = OK;
@@ -149,6 +169,7 @@ int backup_command_main(const BackupCommandSpec *spec, char **arguments)
             return fputs(spec->usage, stdout) < 0;
     }
     BackupCommand command = {.scope = scope_open(NULL, "command"),
+                             .key = host_variable("DBASPOT_ENCRYPTION_KEY"),
                              .key_file = host_variable("DBASPOT_ENCRYPTION_KEY_FILE"),
                              .started_ns = clock_mono_ns()};
     TRY(parse(&ctx, spec, arguments, &command));

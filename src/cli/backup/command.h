@@ -9,7 +9,8 @@
 
 typedef struct BackupCommand {
     Scope *scope;
-    const char *url, *location, *dir, *at, *backup_id, *timeline, *rate, *key_file, *memory_limit;
+    const char *url, *location, *dir, *at, *backup_id, *timeline, *rate, *memory_limit;
+    const char *key, *key_file;
     int64_t keep;
     bool full, quiet, progress, json, dry_run;
     Repository *repository; /* at `location`, if the command has one */
@@ -40,5 +41,8 @@ SizeText size_text(uint64_t bytes);
 /* listing.c */
 Status backup_print_list(Ctx *ctx, BackupCommand *command);
 Status backup_print_log(Ctx *ctx, BackupCommand *command);
+
+/* New settings with the command's master keys; they live as long as its scope. */
+Status backup_command_settings(Ctx *ctx, const BackupCommand *command, Settings **out);
 
 #endif

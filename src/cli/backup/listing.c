@@ -5,6 +5,7 @@
 #include "backup/archive.h"
 #include "backup/commit_time.h"
 #include "cli/backup/command.h"
+#include "os/kms/kms.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -140,6 +141,7 @@ Status backup_print_log(Ctx *ctx, BackupCommand *command)
     const TimelineHistory *history;
     BackupManifest manifest;
     Archive archive;
+    Settings *settings;
     StoreNames ids;
 
     TRY(archive_list(ctx, repository, &archive));
@@ -147,7 +149,9 @@ Status backup_print_log(Ctx *ctx, BackupCommand *command)
     TRY(repository_list_backups(ctx, repository, &ids));
     if (ids.count) {
         TRY(repository_get_manifest(ctx, command->scope, repository, array_last(&ids), &manifest));
-        TRY(repository_unlock(ctx, repository, &manifest, command->key_file));
+        TRY(backup_command_settings(ctx, command, &settings));
+        TRY(repository_unlock(ctx, repository, &manifest,
+                              kms_provider_from_settings(command->scope, settings)));
     }
     for (uint32_t i = 0; i < archive.segments.count; i++) {
         const ArchiveSegment *segment = &archive.segments.data[i];

@@ -20,7 +20,8 @@ static const char restore_usage[] =
     "                              commit number from \"dbaspot backup log\"; inclusive.\n"
     "  --backup ID                 Start from this backup; given alone, apply no log.\n"
     "  --timeline ID               Follow this timeline instead of the newest.\n"
-    "  --encryption-key-file FILE  The key of an encrypted database.\n"
+    "  --encryption-key URIS       The master keys of an encrypted database and its archive.\n"
+    "  --encryption-key-file FILE  A master key in a file.\n"
     "  --memory-limit SIZE         Memory for applying the log.\n"
     "  --max-rate RATE             Bytes per second, such as 20MB; a bare number is kB.\n"
     "  --progress, --quiet         Always report progress; print only errors.\n";
@@ -33,14 +34,13 @@ static const char promote_usage[] =
 static Status restore(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
-    Settings *settings = settings_new();
-    RestoreOptions options = {
-        .dir = command->dir, .backup_id = command->backup_id, .settings = settings};
+    Settings *settings;
+    RestoreOptions options = {.dir = command->dir, .backup_id = command->backup_id};
     RestoreResult result;
     char *end;
 
-    if (command->key_file)
-        TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY_FILE, str_from(command->key_file)));
+    TRY(backup_command_settings(ctx, command, &settings));
+    options.settings = settings;
     if (command->memory_limit)
         TRY(settings_set(ctx, settings, SETTING_MEMORY_LIMIT, str_from(command->memory_limit)));
     if (command->at)
@@ -58,16 +58,16 @@ static Status restore(Ctx *ctx, BackupCommand *command)
                result.backup_id, result.commits_count, result.timeline,
                commit_time_text(result.end_ts).text);
 done:
-    settings_free(settings);
     return st;
 }
 
 int restore_main(int argc UNUSED, char **argv)
 {
-    static const BackupCommandSpec spec = {restore_usage, "--from --data ",
-                                           "--at --backup --timeline --encryption-key-file "
-                                           "--memory-limit --max-rate --progress --quiet ",
-                                           restore};
+    static const BackupCommandSpec spec = {
+        restore_usage, "--from --data ",
+        "--at --backup --timeline --encryption-key-file "
+        "--encryption-key --memory-limit --max-rate --progress --quiet ",
+        restore};
 
     return backup_command_main(&spec, argv + 1);
 }

@@ -5,14 +5,13 @@
 #include "cluster/log/raft_log.h"
 
 #include "base/memory.h"
+#include "cluster/log/log_keys.h"
 #include "node/node.h"
-#include "os/random.h"
 #include "os/thread.h"
+#include "storage/keys/rotation.h"
+#include "storage/storage_key.h"
 #include "storage/wal/record.h"
 
-#define WAL_DIR              "%s/" NODE_RAFT_DIR "/log"
-#define SEGMENT_BYTES        ((size_t)8 << 20)
-#define BUFFER_BYTES         ((size_t)2 << 20)
 #define CACHE_BYTES_MAX      ((size_t)16 << 20)
 #define ENTRY_OVERHEAD_BYTES 112u                /* on disk */
 #define LAZY_NS              INT64_C(1000000000) /* every append syncs by itself */
@@ -34,7 +33,7 @@ struct RaftLog {
     RaftLogOptions options;
     Scope *scope;
     char *wal_dir;
-    uint8_t key[CIPHER_KEY_BYTES];
+    Keyring *keyring; /* NULL: not encrypted */
     Wal *wal;
     Timestamp sequence;
     Mutex file_mutex; /* writers of the state file; taken before `mutex` */
@@ -218,11 +217,6 @@ done:
     return st;
 }
 
-static const uint8_t *key_of(const RaftLog *log)
-{
-    return log->options.keys.unwrap ? log->key : NULL;
-}
-
 Status raftlog_read(Ctx *ctx, RaftLog *log, RaftLogCursor *cursor, uint64_t index, RaftEntry *out)
 {
     Status st = OK;
@@ -242,7 +236,8 @@ Status raftlog_read(Ctx *ctx, RaftLog *log, RaftLogCursor *cursor, uint64_t inde
     if (out->data.len == slot.bytes)
         goto done;
     if (!cursor->reader)
-        cursor->reader = wal_reader_new(log->options.files, key_of(log), log->wal_dir);
+        cursor->reader =
+            wal_reader_new(log->options.files, keyring_keys(log->keyring), log->wal_dir);
     TRY(wal_read(ctx, cursor->reader, slot.position, wal_durable_position(log->wal), &record,
                  &found));
     ASSERT(found);
@@ -331,22 +326,16 @@ Status raftlog_create(Ctx *ctx, const RaftLogOptions *options, NodeId id, const 
                        .base = *base,
                        .hard = {.term = base->term, .commit = base->index},
                        .members = *members};
-    char *wal_dir = mem_printf(WAL_DIR, options->dir);
-    uint8_t key[CIPHER_KEY_BYTES];
-    StrBuf wrapped = {0};
+    char *wal_dir = mem_printf(RAFT_WAL_DIR, options->dir);
+    Keyring *keyring = NULL;
 
-    if (options->keys.wrap) {
-        TRY(cipher_begin(ctx));
-        TRY(random_entropy(ctx, key, sizeof key));
-        TRY(options->keys.wrap(ctx, options->keys.arg, key, &wrapped));
-    }
-    state.wrapped_key = strbuf_str(&wrapped);
+    if (options->keys.wrap)
+        TRY(log_keys_create(ctx, options, &state, &keyring));
     TRY(files_remove_tree(ctx, options->files, wal_dir)); /* of a cluster that it has left */
     TRY(files_make_dir(ctx, options->files, wal_dir));
     TRY(state_file_write(ctx, options->files, options->dir, &state));
 done:
-    cipher_forget(key, sizeof key);
-    strbuf_free(&wrapped);
+    keyring_close(keyring);
     mem_free(wal_dir);
     return st;
 }
@@ -366,21 +355,12 @@ done:
     return st;
 }
 
-static Status open_key(Ctx *ctx, RaftLog *log)
+static Status reencrypt(Ctx *ctx, void *owner, bool *complete)
 {
-    Status st = OK;
-    const KeyProvider *keys = &log->options.keys;
+    RaftLog *log = owner;
 
-    if ((log->state.wrapped_key.len > 0) != (keys->unwrap != NULL))
-        FAIL(ctx, E_CONFIG_FILE, "data directory \"%s\" is %s", log->options.dir,
-             keys->unwrap ? "not encrypted, and a key was given"
-                          : "encrypted, and encryption_key_file is not set");
-    if (keys->unwrap) {
-        TRY(cipher_begin(ctx));
-        TRY(keys->unwrap(ctx, keys->arg, log->state.wrapped_key, log->key));
-    }
-done:
-    return st;
+    *complete = true;
+    return wal_rekey(ctx, log->wal);
 }
 
 Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, RaftLog **out)
@@ -390,18 +370,19 @@ Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, R
 
     log->options = *options;
     log->scope = scope_open(NULL, "raft log");
-    log->wal_dir = scope_printf(log->scope, WAL_DIR, options->dir);
+    log->wal_dir = scope_printf(log->scope, RAFT_WAL_DIR, options->dir);
     mutex_init(&log->file_mutex);
     mutex_init(&log->mutex);
     TRY(state_file_read(ctx, log->scope, options->files, options->dir, &log->state));
-    TRY(open_key(ctx, log));
+    TRY(storage_check_converted(ctx, options->files, options->dir));
+    TRY(log_keys_open(ctx, options, &log->state, &log->keyring));
     begin_at_locked(log, log->state.base);
     log->saved_from = log->state.log_from;
     WalOptions wal = {.files = options->files,
-                      .key = key_of(log),
+                      .keys = keyring_keys(log->keyring),
                       .dir = log->wal_dir,
-                      .segment_bytes = SEGMENT_BYTES,
-                      .buffer_bytes = BUFFER_BYTES,
+                      .segment_bytes = RAFT_SEGMENT_BYTES,
+                      .buffer_bytes = RAFT_BUFFER_BYTES,
                       .from = log->state.log_from,
                       .apply = replay,
                       .apply_arg = log};
@@ -410,6 +391,8 @@ Status raftlog_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, R
     log->sequence = wal_installed_ts(log->wal);
     if (log->state.hard.commit > last_locked(log))
         FAIL(ctx, E_DATA_CORRUPTED, "the Raft log in \"%s\" lacks committed entries", log->wal_dir);
+    if (log->keyring)
+        rotation_register(log->keyring, reencrypt, log);
     *state = log->state;
     *out = log;
 done:
@@ -422,10 +405,11 @@ void raftlog_close(RaftLog *log)
 {
     if (!log)
         return;
+    rotation_unregister(log->keyring);
     wal_close(log->wal);
     truncate_locked(log, 0);
     mem_free(log->slots);
-    cipher_forget(log->key, sizeof log->key);
+    keyring_close(log->keyring);
     mutex_free(&log->mutex);
     mutex_free(&log->file_mutex);
     scope_close(log->scope);

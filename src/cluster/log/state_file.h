@@ -14,7 +14,7 @@ typedef struct NodeState {
     uint64_t log_from;  /* the WAL position at which replay starts */
     RaftHardState hard; /* the log may have a newer one */
     MemberTable members;
-    Str wrapped_key; /* of the log; empty: not encrypted */
+    Str wrapped_key; /* see log_keys.c; empty: not encrypted */
 } NodeState;
 
 /* `dir` is the data directory. The key's bytes are in `scope`. */

@@ -36,12 +36,13 @@ typedef struct Envelope {
     Str ciphertext;
 } Envelope;
 
-/* Immutable, and valid while the cache is held. */
+/* Valid while the cache is held. */
 typedef struct WrappingKey {
     struct WrappingKey *next;
     char *uri;
     Envelope envelope;
     uint8_t *key;
+    bool is_preferred; /* guarded by cache_mutex; the rest is immutable */
 } WrappingKey;
 
 static const KeyService *const services[] = {&vault_service, &aws_service, &pkcs11_service};
@@ -159,11 +160,13 @@ static const WrappingKey *remember(const MasterKey *master, const Envelope *enve
     return entry;
 }
 
-/* The oldest key of the newest generation, so that the nodes of a cluster converge on one. */
-static bool is_preferred(const Envelope *a, const Envelope *b)
+/* The order is the same on all nodes of a cluster, so that they converge on one key. */
+static bool is_better(const WrappingKey *a, const WrappingKey *b)
 {
-    return a->generation != b->generation ? a->generation > b->generation
-                                          : a->created_us < b->created_us;
+    if (a->envelope.generation != b->envelope.generation)
+        return a->envelope.generation > b->envelope.generation;
+    return a->is_preferred != b->is_preferred ? a->is_preferred
+                                              : a->envelope.created_us < b->envelope.created_us;
 }
 
 /* NULL for `uri` or `envelope` matches any. */
@@ -175,7 +178,7 @@ static const WrappingKey *recall(const char *uri, const Envelope *envelope)
     for (const WrappingKey *entry = cache; entry; entry = entry->next) {
         if ((!uri || strcmp(entry->uri, uri) == 0) &&
             (!envelope || str_equal(entry->envelope.bytes, envelope->bytes)) &&
-            (!best || is_preferred(&entry->envelope, &best->envelope)))
+            (!best || is_better(entry, best)))
             best = entry;
     }
     mutex_unlock(&cache_mutex);
@@ -205,6 +208,19 @@ bool kms_needs_service(Str wrapped)
     Str key;
 
     return parse_wrapped(wrapped, &envelope, &key) && !recall(NULL, &envelope);
+}
+
+void kms_prefer(Str wrapped)
+{
+    Envelope envelope;
+    Str key;
+
+    if (!parse_wrapped(wrapped, &envelope, &key))
+        return;
+    mutex_lock(&cache_mutex);
+    for (WrappingKey *entry = cache; entry; entry = entry->next)
+        entry->is_preferred |= str_equal(entry->envelope.bytes, envelope.bytes);
+    mutex_unlock(&cache_mutex);
 }
 
 static Status make_wrapping_key(Ctx *ctx, const MasterKey *master, uint32_t generation,

@@ -20,6 +20,10 @@ KeyProvider kms_provider_from_settings(Scope *scope, const Settings *settings);
    does not affect keys that were already used. The last release erases the cache. */
 void kms_cache_hold(void);
 void kms_cache_release(void);
+/* Later wraps use the wrapping key of these bytes, unless a newer one is known. The nodes of a
+   cluster have the database's in common, so they can read each other's new keys during an outage.
+ */
+void kms_prefer(Str wrapped);
 /* True if unwrapping these bytes may have to wait for a service. */
 bool kms_needs_service(Str wrapped);
 

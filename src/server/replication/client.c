@@ -54,7 +54,8 @@ static void ignore_notice(void *arg UNUSED, const char *message UNUSED)
 }
 
 /* The caller finishes *out, also after an error. */
-static Status open_connection(Ctx *ctx, const char *url, const char *replication, PGconn **out)
+static Status open_connection(Ctx *ctx, const char *url, const TlsClient *tls,
+                              const char *replication, PGconn **out)
 {
     PQconninfoOption *options = is_ambiguous(url) ? NULL : PQconninfoParse(url, NULL);
     const char *database = host_variable("PGDATABASE") ? NULL : "postgres";
@@ -71,9 +72,28 @@ static Status open_connection(Ctx *ctx, const char *url, const char *replication
     }
     PQconninfoFree(options);
     /* The first dbname is expanded, and overrides what precedes it. */
-    const char *keys[] = {
-        "connect_timeout", "fallback_application_name", "dbname", "dbname", "replication", NULL};
-    const char *values[] = {"5", "dbaspot replication", url, database, replication, NULL};
+    const char *keys[] = {"connect_timeout",
+                          "fallback_application_name",
+                          "sslcert",
+                          "sslkey",
+                          "sslrootcert",
+                          "dbname",
+                          "dbname",
+                          "sslmode",
+                          "ssl_min_protocol_version",
+                          "replication",
+                          NULL};
+    const char *values[] = {"5",
+                            "dbaspot replication",
+                            tls->cert_file,
+                            tls->key_file,
+                            tls->ca_file,
+                            url,
+                            database,
+                            tls->mode,
+                            tls->min_version,
+                            replication,
+                            NULL};
     *out = PQconnectdbParams(keys, values, 1);
     PQsetNoticeProcessor(*out, ignore_notice, NULL);
     return PQstatus(*out) == CONNECTION_OK ? OK : fail_connection(ctx, *out);
@@ -87,15 +107,15 @@ static void release(void *arg)
     strbuf_free(&upstream->response);
 }
 
-Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const _Atomic bool *hurry,
-                        Upstream **out)
+Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const TlsClient *tls,
+                        const _Atomic bool *hurry, Upstream **out)
 {
     Upstream *upstream = *out = scope_new(scope, Upstream);
 
     upstream->scope = scope;
     upstream->hurry = hurry;
     scope_defer(scope, release, upstream);
-    return open_connection(ctx, url, REPLICATION_PROTOCOL, &upstream->conn);
+    return open_connection(ctx, url, tls, REPLICATION_PROTOCOL, &upstream->conn);
 }
 
 const char *upstream_address(const Upstream *upstream)
@@ -237,7 +257,7 @@ Status upstream_promote(Ctx *ctx, const char *url)
     PGconn *conn = NULL;
     PGresult *result = NULL;
 
-    TRY(open_connection(ctx, url, NULL, &conn));
+    TRY(open_connection(ctx, url, &(TlsClient){0}, NULL, &conn));
     result = PQexec(conn, "SELECT pg_catalog.pg_promote()");
     if (PQresultStatus(result) != PGRES_TUPLES_OK)
         st = fail_result(ctx, conn, result);

@@ -6,6 +6,7 @@
 #define DBASPOT_SERVER_REPLICATION_CLIENT_H
 
 #include "backup/source.h"
+#include "os/tls.h"
 #include "server/replication/protocol.h"
 
 typedef struct Upstream Upstream;
@@ -13,8 +14,8 @@ typedef Status (*UpstreamReceive)(Ctx *ctx, void *arg, Str message);
 
 /* `url` is any libpq connection string. Connected until `scope` closes. While *hurry (may be NULL)
    is set, a silent server is given up on within seconds. */
-Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const _Atomic bool *hurry,
-                        Upstream **out);
+Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const TlsClient *tls,
+                        const _Atomic bool *hurry, Upstream **out);
 /* "host:port" */
 const char *upstream_address(const Upstream *upstream);
 /* Sends a command and passes each message of the response to `receive`, which may be NULL. Errors

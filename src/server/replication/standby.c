@@ -10,6 +10,7 @@
 #include "node/node.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "server/config.h"
 #include "server/replication/client.h"
 #include "server/replication/services.h"
 #include "session/monitor/replication.h"
@@ -26,12 +27,22 @@ struct Standby {
     Server *server;
     Node *node;
     ReplicationMonitor *monitor;
-    const char *url;
     CopyMark mark;
     Thread thread;
     _Atomic bool stopping;
     bool was_current; /* at some point of the last request */
 };
+
+static Status connect_primary(Ctx *ctx, Scope *scope, Server *server, const _Atomic bool *hurry,
+                              Upstream **out)
+{
+    Config *config = server_config(server);
+    TlsClient tls = tls_client_from_settings(scope, config->settings);
+
+    config_unref(config);
+    return upstream_connect(ctx, scope, settings_string(server->settings, SETTING_STANDBY_OF).ptr,
+                            &tls, hurry, out);
+}
 
 /* --- seeding -------------------------------------------------------------------------------- */
 
@@ -64,7 +75,6 @@ Status standby_seed(Ctx *ctx, Server *server)
     Status st = OK;
     Scope *scope = scope_open(NULL, "seeding");
     const char *dir = settings_string(server->settings, SETTING_DATA_DIRECTORY).ptr;
-    const char *url = settings_string(server->settings, SETTING_STANDBY_OF).ptr;
     BackupSource *source;
     Upstream *upstream;
     Staging *staging;
@@ -76,7 +86,7 @@ Status standby_seed(Ctx *ctx, Server *server)
         goto done;
     TRY(staging_open(ctx, scope, dir, true, &staging));
     TRY(copy_mark_new(ctx, &mark));
-    TRY(upstream_connect(ctx, scope, url, NULL, &upstream));
+    TRY(connect_primary(ctx, scope, server, NULL, &upstream));
     TRY(upstream_open_source(ctx, upstream, mark.id, &source));
     server_say(server, LOG_LEVEL_LOG, "copying %" PRIu64 " bytes from the primary at %s",
                source->manifest.checkpoint.bytes, upstream_address(upstream));
@@ -143,7 +153,7 @@ static Status follow(Ctx *ctx, Standby *standby)
     int64_t deadline_ns = 0;
     Upstream *upstream;
 
-    TRY(upstream_connect(ctx, scope, standby->url, wants_promotion, &upstream));
+    TRY(connect_primary(ctx, scope, standby->server, wants_promotion, &upstream));
     replication_link_set_peer(&standby->monitor->standby, upstream_address(upstream));
     do {
         if (*wants_promotion && !deadline_ns)
@@ -210,7 +220,7 @@ static Status admit(Ctx *ctx, Standby *standby)
 
     TRY(copy_mark_read(ctx, dir, &standby->mark));
     TRY(read_position(ctx, standby, &position));
-    st = upstream_connect(ctx, scope, standby->url, NULL, &upstream);
+    st = connect_primary(ctx, scope, standby->server, NULL, &upstream);
     if (st == OK)
         st = upstream_request(ctx, upstream, NULL, NULL, COMMAND_VERIFY " %s", position);
     if (st == OK && !standby->mark.id) {
@@ -242,7 +252,6 @@ Status standby_start(Ctx *ctx, Server *server, Standby **out)
     standby->server = server;
     standby->node = server->node;
     standby->monitor = monitor;
-    standby->url = settings_string(server->settings, SETTING_STANDBY_OF).ptr;
     TRY(admit(ctx, standby));
     replication_link_advance(&monitor->standby, storage_installed_ts(node_storage(server->node)),
                              0);

@@ -258,6 +258,11 @@ void server_cluster_retire(Server *server)
     cluster_retire(server->cluster->cluster);
 }
 
+TlsContext *server_cluster_tls(Server *server)
+{
+    return cluster_tls(server->cluster->cluster);
+}
+
 Status server_cluster_close(Ctx *ctx, Server *server)
 {
     ServerCluster *host = server->cluster;

@@ -14,6 +14,7 @@ Status server_cluster_open(Ctx *ctx, Server *server);
 void server_cluster_retire(Server *server);
 /* After the loops have ended. Returns the failure that stopped the node, if any. */
 Status server_cluster_close(Ctx *ctx, Server *server);
+struct TlsContext *server_cluster_tls(Server *server);
 /* The loop was woken, or is about to close. */
 void loop_cluster_woken(Loop *loop);
 void loop_cluster_close(Loop *loop);

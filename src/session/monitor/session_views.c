@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "session/audit/audit.h"
 #include "session/functions/functions.h"
+#include "session/monitor/encryption.h"
 #include "session/monitor/replication.h"
 #include "session/stream/workers.h"
 #include "session/sync/edge.h"
@@ -201,6 +202,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return sites_write_view(arg, ctx, writer);
     if (strcmp(name, "edge") == 0)
         return edge_write_view(arg, writer);
+    if (encryption_write_view(arg, name, writer))
+        return OK;
     if (replication_write_view(arg, name, writer))
         return OK;
     ASSERT(strcmp(name, "pg_cursors") == 0);

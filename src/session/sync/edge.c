@@ -110,6 +110,9 @@ static Status open_sites(Edge *self, Scope *scope)
         .info = self->url, .application = "edge", .timeout_seconds = CONNECT_SECONDS};
     StrBuf create = {0};
 
+    mutex_lock(&self->node->settings_mutex);
+    options.tls = tls_client_from_settings(scope, self->node->settings);
+    mutex_unlock(&self->node->settings_mutex);
     TRY(connection_open(ctx, scope, &options, &self->centre));
     TRY(connection_execute(ctx, self->centre, SETUP));
     Str database = str_copy(scope, str_from(connection_value(self->centre, 0, 0)));

@@ -73,6 +73,8 @@ static bool blocks(const Expr *expr)
     return expr->kind == EXPR_FUNC && (strcmp(expr->func.info->name, "pg_promote") == 0 ||
                                        strcmp(expr->func.info->name, "pg_cancel_backend") == 0 ||
                                        strcmp(expr->func.info->name, "pg_terminate_backend") == 0 ||
+                                       strncmp(expr->func.info->name, "dbaspot_rotate_", 15) == 0 ||
+                                       strcmp(expr->func.info->name, "dbaspot_reencrypt") == 0 ||
                                        strncmp(expr->func.info->name, "pg_sleep", 8) == 0 ||
                                        strncmp(expr->func.info->name, "pg_advisory", 11) == 0);
 }

@@ -142,6 +142,8 @@ Status checkpoint_open(Ctx *ctx, Storage *storage, Checkpoint **out)
 
     open->scope = scope;
     open->storage = storage;
+    if (storage->keyring) /* files are read by name, and must match the key file */
+        keyset_pin(keyring_keys(storage->keyring));
     TRY(retention_pin(ctx, scope, storage, &open->pin));
     TRY(checkpoint_sync_log(ctx, storage));
     TRY(capture(ctx, open));
@@ -162,7 +164,7 @@ Status checkpoint_extend(Ctx *ctx, Checkpoint *checkpoint, Timestamp ts)
     Status st = OK;
     OpenCheckpoint *open = (OpenCheckpoint *)checkpoint;
     Storage *storage = open->storage;
-    WalReader *reader = wal_reader_new(storage->raw_files, storage_data_key(storage),
+    WalReader *reader = wal_reader_new(storage->raw_files, keyring_keys(storage->keyring),
                                        scope_printf(open->scope, "%s/log", storage->dir));
     WalRecord record = {.end = open->end};
 
@@ -216,5 +218,7 @@ void checkpoint_close(Checkpoint *checkpoint)
         retention_unpin(open->storage, &open->pin);
     }
     manifest_unref(open->manifest);
+    if (open->storage->keyring)
+        keyset_unpin(keyring_keys(open->storage->keyring));
     scope_close(open->scope);
 }

@@ -23,15 +23,15 @@ LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts)
 {
     Scope *scope = scope_open(NULL, "log cursor");
     LogCursor *cursor = scope_new(scope, LogCursor);
-    const uint8_t *key = storage_data_key(storage);
+    const KeySet *keys = keyring_keys(storage->keyring);
 
     ASSERT(storage->dir != NULL);
     const char *dir = scope_printf(scope, "%s/log", storage->dir);
     *cursor = (LogCursor){.scope = scope,
                           .scratch = scope_open(scope, "transaction"),
                           .storage = storage,
-                          .commits = wal_reader_new(storage->raw_files, key, dir),
-                          .pieces = wal_reader_new(storage->raw_files, key, dir),
+                          .commits = wal_reader_new(storage->raw_files, keys, dir),
+                          .pieces = wal_reader_new(storage->raw_files, keys, dir),
                           .ts = after_ts};
     return cursor;
 }

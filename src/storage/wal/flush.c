@@ -76,8 +76,8 @@ static Status change_segment(Ctx *ctx, Wal *wal, uint64_t written, WalTurn *turn
 
     TRY(write_range(ctx, wal, written, turn->at));
     TRY(sync_file(ctx, wal));
-    TRY(wal_segment_begin(ctx, wal, &turn->spare, turn->number,
-                          log_position(wal->file_number, turn->at - wal->file_base), &file));
+    TRY(wal_segment_begin(ctx, wal, turn, log_position(wal->file_number, turn->at - wal->file_base),
+                          &file));
     wal_segment_add(wal, turn->number, bytes);
     file_close(wal->file);
     wal->file = file;

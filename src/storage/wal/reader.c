@@ -11,7 +11,7 @@
 
 struct WalReader {
     Files *files;
-    const uint8_t *key;
+    const KeySet *keys;
     const char *dir;
     File *file; /* of segment `number`; NULL: none is open */
     uint32_t number;
@@ -22,11 +22,11 @@ struct WalReader {
     StrBuf plaintext;
 };
 
-WalReader *wal_reader_new(Files *files, const uint8_t *key, const char *dir)
+WalReader *wal_reader_new(Files *files, const KeySet *keys, const char *dir)
 {
     WalReader *reader = mem_alloc(sizeof *reader);
 
-    *reader = (WalReader){.files = files, .key = key, .dir = dir};
+    *reader = (WalReader){.files = files, .keys = keys, .dir = dir};
     return reader;
 }
 
@@ -76,8 +76,8 @@ static Status enter_segment(Ctx *ctx, WalReader *reader, uint32_t number, LogPos
     if (reader->number != number) {
         close_segment(reader);
         TRY(read_header(ctx, reader, number, &reader->file, &header));
-        if (reader->key)
-            TRY(cipher_new(ctx, reader->key, header.salt, &reader->cipher));
+        if (reader->keys)
+            TRY(segment_cipher(ctx, reader->keys, &header, &reader->cipher));
         reader->number = number;
     }
     if (number == log_segment(*end))

@@ -9,8 +9,8 @@
 
 typedef struct WalReader WalReader;
 
-/* `files`, `key` and `dir` as in WalOptions; they must outlive the reader. */
-WalReader *wal_reader_new(Files *files, const uint8_t *key, const char *dir);
+/* `files`, `keys` and `dir` as in WalOptions; they must outlive the reader. */
+WalReader *wal_reader_new(Files *files, const KeySet *keys, const char *dir);
 /* NULL allowed. */
 void wal_reader_free(WalReader *reader);
 /* The record at `position`, or the first one after it if a segment starts or ends there; the next

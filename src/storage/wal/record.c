@@ -94,7 +94,7 @@ static uint32_t header_checksum(const SegmentHeader *header)
 }
 
 void segment_header_make(SegmentHeader *header, uint32_t number, LogPosition previous_end,
-                         uint64_t bytes, const uint8_t *salt)
+                         uint64_t bytes, const WalKey *key)
 {
     memset(header, 0, sizeof *header);
     memcpy(header->magic, segment_magic, sizeof header->magic);
@@ -102,8 +102,10 @@ void segment_header_make(SegmentHeader *header, uint32_t number, LogPosition pre
     header->number = number;
     header->previous_end = previous_end;
     header->bytes = bytes;
-    if (salt)
-        memcpy(header->salt, salt, sizeof header->salt);
+    if (key) {
+        memcpy(header->salt, key->salt, sizeof header->salt);
+        header->key_id = key->id;
+    }
     header->checksum = header_checksum(header);
 }
 

@@ -50,10 +50,19 @@ typedef struct SegmentHeader {
         previous_end; /* where the log ended, and was durable, before this segment; 0: nowhere */
     uint64_t bytes;   /* the size this segment was made with */
     uint8_t salt[CIPHER_SALT_BYTES]; /* of the key of its records; zeros: they are not encrypted */
-    uint32_t reserved[3];
+    uint32_t key_id;                 /* of the data key from which that is derived */
+    uint32_t reserved[2];
     uint32_t checksum; /* CRC-32C of everything before it */
 } SegmentHeader;
 static_assert(sizeof(SegmentHeader) == 64, "on disk");
+
+/* The key of the segments from an opening or a rotation to the next. */
+typedef struct WalKey {
+    struct WalKey *older;
+    uint32_t id;
+    uint8_t salt[CIPHER_SALT_BYTES];
+    Cipher *cipher;
+} WalKey;
 
 static inline LogPosition log_position(uint32_t number, uint64_t offset)
 {
@@ -93,9 +102,9 @@ bool record_open(const char *at, const RecordHeader *header, Cipher *cipher, Str
 /* True if the extension fields after the payload are well-formed. */
 bool record_extensions_valid(const char *fields, size_t bytes);
 
-/* `salt` NULL: the records are not encrypted. */
+/* `key` NULL: the records are not encrypted. */
 void segment_header_make(SegmentHeader *header, uint32_t number, LogPosition previous_end,
-                         uint64_t bytes, const uint8_t *salt);
+                         uint64_t bytes, const WalKey *key);
 bool segment_header_valid(const SegmentHeader *header, uint32_t number);
 
 #endif

@@ -151,8 +151,8 @@ static Status recover_segment(Ctx *ctx, Recovery *recovery, uint32_t index, bool
     if (index > 0 && segment.header.previous_end != recovery->found.end)
         TRY(damaged(ctx, wal, recovery->found.end,
                     "a record that was durable before the next segment does not hold"));
-    if (recovery->options->key)
-        TRY(cipher_new(ctx, recovery->options->key, segment.header.salt, &recovery->cipher));
+    if (wal->keys)
+        TRY(segment_cipher(ctx, wal->keys, &segment.header, &recovery->cipher));
     TRY(replay_segment(ctx, recovery, number, segment.bytes, segment.size,
                        index == 0 && from ? log_offset(from) : sizeof(SegmentHeader)));
     wal_segment_add(wal, number, segment.size);

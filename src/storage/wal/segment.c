@@ -67,15 +67,14 @@ done:
     return st;
 }
 
-Status wal_segment_begin(Ctx *ctx, Wal *wal, WalSpare *spare, uint32_t number,
-                         LogPosition previous_end, File **out)
+Status wal_segment_begin(Ctx *ctx, Wal *wal, WalTurn *turn, LogPosition previous_end, File **out)
 {
     Status st = OK;
+    WalSpare *spare = &turn->spare;
     SegmentHeader header;
-    char *path = wal_segment_path(wal, number);
+    char *path = wal_segment_path(wal, turn->number);
 
-    segment_header_make(&header, number, previous_end, spare->bytes,
-                        wal->cipher ? wal->salt : NULL);
+    segment_header_make(&header, turn->number, previous_end, spare->bytes, turn->key);
     TRY(files_rename(ctx, wal->files, spare->path, path));
     TRY(files_sync_dir(ctx, wal->files, wal->dir));
     block_writer_begin(wal->writer, spare->file);
@@ -246,7 +245,7 @@ static bool recycle(Wal *wal, const WalSegment *segment, const char *path)
     if (file_open(&ctx, wal->files, path, FILE_WRITE, &spare.file) == OK &&
         files_rename(&ctx, wal->files, path, spare.path) == OK) {
         mutex_lock(&wal->segment_mutex);
-        kept = wal->spares_count < WAL_SPARES_MAX;
+        kept = wal->spares_count < WAL_SPARES_MAX && segment->number >= wal->recycle_from;
         if (kept)
             wal->spares[wal->spares_count++] = spare;
         mutex_unlock(&wal->segment_mutex);

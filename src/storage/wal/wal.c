@@ -8,7 +8,6 @@
 
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "os/random.h"
 #include "os/sysinfo.h"
 
 enum { SPINS_MAX = 50 };
@@ -136,7 +135,8 @@ static void wait_for_space_locked(Wal *wal, size_t bytes, bool for_spare)
     /* Counted first, then asked: whoever changes the answer from here on wakes us. */
     atomic_fetch_add(&wal->space_waiters, 1);
     wal_flush_ask(wal);
-    bool waits = for_spare ? wal->turns_count == WAL_TURNS_MAX || !wal_spare_answered(wal)
+    bool waits = for_spare ? wal->turns_count == WAL_TURNS_MAX ||
+                                 (!wal->next_key && !wal_spare_answered(wal))
                            : !has_room_locked(wal, bytes);
     if (waits && !atomic_load(&wal->failed) && !atomic_load(&wal->gate.is_final))
         condition_wait(&wal->space, &wal->reserve_mutex);
@@ -161,8 +161,17 @@ static Status turn_locked(Ctx *ctx, Wal *wal, bool *turned)
     *turned = false;
     if (wal->turns_count == WAL_TURNS_MAX)
         goto done;
-    TRY(wal_spare_take(ctx, wal, turned, &turn->spare));
+    if (wal->next_key) {
+        wal->next_key->older = wal->key;
+        wal->key = wal->next_key;
+        wal->next_key = NULL;
+        turn->spare = wal->next_key_spare;
+        *turned = true;
+    } else {
+        TRY(wal_spare_take(ctx, wal, turned, &turn->spare));
+    }
     if (*turned) {
+        turn->key = wal->key;
         turn->at = wal->next_at;
         turn->number = log_segment(wal->next_position) + 1;
         wal->turns_count++;
@@ -186,7 +195,7 @@ static Status make_room_locked(Ctx *ctx, Wal *wal, size_t bytes)
             return storage_leader_changed(ctx);
         if (!has_room_locked(wal, bytes)) {
             wait_for_space_locked(wal, bytes, false);
-        } else if (log_offset(wal->next_position) + bytes <= wal->capacity) {
+        } else if (log_offset(wal->next_position) + bytes <= wal->capacity && !wal->next_key) {
             break;
         } else {
             TRY(turn_locked(ctx, wal, &turned));
@@ -201,7 +210,7 @@ done:
 Status wal_reserve(Ctx *ctx, Wal *wal, size_t payload_bytes, Timestamp commit_ts, WalPlace *out)
 {
     Status st = OK;
-    size_t bytes = wal->dir ? record_bytes(payload_bytes, wal->cipher) : 0;
+    size_t bytes = wal->dir ? record_bytes(payload_bytes, wal->keys) : 0;
     WalSlot *slot;
 
     ASSERT(!wal->dir || payload_bytes <= wal->payload_max);
@@ -210,8 +219,8 @@ Status wal_reserve(Ctx *ctx, Wal *wal, size_t payload_bytes, Timestamp commit_ts
     ASSERT(commit_ts == 0 || commit_ts > wal->next_ts); /* WAL-1 */
     if (commit_ts)
         wal->next_ts = commit_ts;
-    *out =
-        (WalPlace){wal->next_sequence++, wal->next_at, wal->next_position, (uint32_t)payload_bytes};
+    *out = (WalPlace){wal->next_sequence++, wal->next_at, wal->next_position,
+                      (uint32_t)payload_bytes, wal->key ? wal->key->cipher : NULL};
     wal->next_at += bytes;
     wal->next_position += bytes;
     slot = &wal->slots[out->sequence % WAL_SLOTS];
@@ -263,7 +272,7 @@ void wal_write_begin(Wal *wal, const WalPlace *place, const WalRecord *record, W
 {
     RecordHeader header = {
         .length = (uint32_t)(sizeof header + place->payload_bytes +
-                             (wal->cipher ? RECORD_SEAL_BYTES : 0)),
+                             (place->cipher ? RECORD_SEAL_BYTES : 0)),
         .position = place->position,
         .durable = atomic_load_explicit(&wal->durable_position, memory_order_relaxed),
         .commit_ts = record->commit_ts,
@@ -318,7 +327,7 @@ static void seal(WalWriter *writer)
     ring_get(writer->wal, place->at, &header, sizeof header);
     CipherText text = record_text(&header);
     ring_pieces(writer->wal, place->at + sizeof header, place->payload_bytes, text.pieces);
-    cipher_seal(writer->wal->cipher, &text, seal.tag);
+    cipher_seal(place->cipher, &text, seal.tag);
     wal_write_put(writer, &seal, sizeof seal);
 }
 
@@ -331,7 +340,7 @@ void wal_write_end(WalWriter *writer)
     if (!wal->dir)
         return;
     ASSERT(writer->at == start + sizeof(RecordHeader) + writer->place.payload_bytes);
-    if (wal->cipher)
+    if (writer->place.cipher)
         seal(writer);
     size_t length = (size_t)(writer->at - start);
     size_t offset = (start + sizeof(uint32_t)) & (wal->buffer_bytes - 1);
@@ -382,6 +391,7 @@ static Wal *make(const WalOptions *options)
     ASSERT(wal != NULL && "out of memory");
     memset(wal, 0, sizeof *wal);
     wal->files = options->files;
+    wal->keys = options->keys;
     wal->dir = options->dir ? mem_strdup(options->dir) : NULL;
     wal->segment_bytes = align_up(options->segment_bytes, 4096);
     wal->buffer_bytes = options->buffer_bytes;
@@ -422,7 +432,8 @@ static void destroy(Wal *wal)
     condition_free(&wal->work);
     condition_free(&wal->prepare);
     condition_free(&wal->gate.moved);
-    cipher_free(wal->cipher);
+    wal_cancel_key_turn(wal);
+    wal_key_free(wal->key);
     mem_free(wal->segments);
     mem_free(wal->prepare_message);
     mem_free(wal->failure);
@@ -437,12 +448,12 @@ static void destroy(Wal *wal)
 static Status begin_first(Ctx *ctx, Wal *wal, LogPosition end, uint32_t last_number)
 {
     Status st = OK;
-    WalSpare spare = {0};
     uint32_t number = last_number + 1;
+    WalTurn turn = {.number = number, .key = wal->key};
 
-    TRY(wal_spare_create(ctx, wal, wal->next_spare_bytes, &spare));
-    uint64_t bytes = spare.bytes;
-    TRY(wal_segment_begin(ctx, wal, &spare, number, end, &wal->file));
+    TRY(wal_spare_create(ctx, wal, wal->next_spare_bytes, &turn.spare));
+    uint64_t bytes = turn.spare.bytes;
+    TRY(wal_segment_begin(ctx, wal, &turn, end, &wal->file));
     TRY(file_sync_data(ctx, wal->file));
     wal->next_spare_bytes = MIN(wal->segment_bytes, wal->next_spare_bytes * 2);
     wal_segment_add(wal, number, bytes);
@@ -453,21 +464,8 @@ static Status begin_first(Ctx *ctx, Wal *wal, LogPosition end, uint32_t last_num
     wal->next_position = log_position(number, sizeof(SegmentHeader));
     atomic_init(&wal->durable_position, wal->next_position);
 done:
-    file_close(spare.file);
-    mem_free(spare.path);
-    return st;
-}
-
-/* Every life of the log has a key of its own. */
-static Status make_cipher(Ctx *ctx, Wal *wal, const uint8_t *key)
-{
-    Status st = OK;
-
-    if (!key)
-        goto done;
-    TRY(random_entropy(ctx, wal->salt, sizeof wal->salt));
-    TRY(cipher_new(ctx, key, wal->salt, &wal->cipher));
-done:
+    file_close(turn.spare.file);
+    mem_free(turn.spare.path);
     return st;
 }
 
@@ -509,7 +507,8 @@ Status wal_open(Ctx *ctx, const WalOptions *options, Wal **out)
     } else if (wal->dir) {
         TRY(files_make_dir(ctx, wal->files, wal->dir));
         TRY(wal_recover(ctx, wal, options, &found));
-        TRY(make_cipher(ctx, wal, options->key));
+        if (wal->keys) /* every life of the log has a key of its own */
+            TRY(wal_key_new(ctx, wal->keys, &wal->key));
         TRY(begin_first(ctx, wal, found.end, found.last_number));
         TRY(start(ctx, wal));
     }

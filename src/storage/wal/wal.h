@@ -10,6 +10,7 @@
 #define DBASPOT_STORAGE_WAL_WAL_H
 
 #include "os/file.h"
+#include "os/keyset.h"
 #include "storage/storage.h"
 
 #define WAL_LAZY_NS 5000000 /* how long a commit that nobody waits for may stay in memory */
@@ -42,7 +43,7 @@ typedef Status (*WalApply)(Ctx *ctx, void *arg, const WalRecord *record);
 
 typedef struct WalOptions {
     Files *files;         /* not sealed: the records are */
-    const uint8_t *key;   /* CIPHER_KEY_BYTES; NULL: not encrypted */
+    KeySet *keys;         /* NULL: not encrypted */
     const char *dir;      /* created if missing; NULL: nothing is written */
     size_t segment_bytes; /* the largest segment; the first ones are smaller */
     size_t buffer_bytes;  /* of the ring; a power of two */
@@ -69,6 +70,7 @@ typedef struct WalPlace {
     uint64_t at; /* in the stream of bytes that runs through the ring */
     LogPosition position;
     uint32_t payload_bytes;
+    Cipher *cipher; /* NULL: not encrypted */
 } WalPlace;
 
 /* The most payload that one record may have; no limit where nothing is written. */
@@ -124,6 +126,9 @@ void wal_finalize_limit(Wal *wal);
 
 /* Nothing before `keep` will be replayed: earlier segments are recycled or removed. */
 void wal_trim(Wal *wal, LogPosition keep);
+/* Re-encrypts the whole log with the newest key, durably, while it is in use. One thread at a time.
+ */
+Status wal_rekey(Ctx *ctx, Wal *wal);
 /* OK, or E_IO with the story when the log has failed. */
 Status wal_check(Ctx *ctx, Wal *wal);
 uint64_t wal_bytes(Wal *wal);

@@ -49,6 +49,7 @@ typedef struct WalTurn {
     uint64_t at;
     uint32_t number;
     WalSpare spare;
+    const WalKey *key;
 } WalTurn;
 
 typedef struct WalSegment {
@@ -62,9 +63,8 @@ struct Wal {
     size_t segment_bytes;
     size_t buffer_bytes;
     size_t payload_max;
-    char *buffer;   /* the ring */
-    Cipher *cipher; /* of the records of this life; NULL: they are not encrypted */
-    uint8_t salt[CIPHER_SALT_BYTES];
+    char *buffer; /* the ring */
+    KeySet *keys; /* NULL: records are not encrypted */
 
     /* Where the next record goes; guarded by reserve_mutex. */
     Mutex reserve_mutex;
@@ -78,6 +78,9 @@ struct Wal {
     uint32_t turns_first;
     uint32_t turns_count;
     bool spare_asked; /* for the segment after this one */
+    WalKey *key;      /* of the segment that next_position lies in */
+    WalKey *next_key; /* not NULL: the next record begins a segment with it */
+    WalSpare next_key_spare;
     _Atomic uint32_t space_waiters;
 
     /* What is published, without a lock. */
@@ -134,7 +137,8 @@ struct Wal {
     Status prepare_status; /* why there is no spare */
     char *prepare_message;
     uint64_t next_spare_bytes;
-    uint64_t spares_made; /* names them */
+    uint64_t spares_made;  /* names them */
+    uint32_t recycle_from; /* earlier segments may hold records under an old key */
     Thread preparer;
 };
 
@@ -142,10 +146,9 @@ struct Wal {
 char *wal_segment_path(const Wal *wal, uint32_t number);
 /* A new file of that size, written through and synced, its name not yet durable. */
 Status wal_spare_create(Ctx *ctx, Wal *wal, uint64_t bytes, WalSpare *out);
-/* Makes the spare the segment `number`: its name and header; durable with the next sync of its
+/* Makes the turn's spare a segment: its name and header; durable with the next sync of its
    file. The spare's file becomes *out, and what wal->writer writes. */
-Status wal_segment_begin(Ctx *ctx, Wal *wal, WalSpare *spare, uint32_t number,
-                         LogPosition previous_end, File **out);
+Status wal_segment_begin(Ctx *ctx, Wal *wal, WalTurn *turn, LogPosition previous_end, File **out);
 void wal_segment_add(Wal *wal, uint32_t number, uint64_t bytes);
 /* Takes a spare if there is one; else says why not, and asks for one. */
 Status wal_spare_take(Ctx *ctx, Wal *wal, bool *taken, WalSpare *out);
@@ -164,6 +167,15 @@ typedef struct WalFound {
 } WalFound;
 /* Reads the segments, applies the records, finds where the log ends; fills segments[]. */
 Status wal_recover(Ctx *ctx, Wal *wal, const WalOptions *options, WalFound *out);
+
+/* --- rekey.c ------------------------------------------------------------------------------- */
+/* From the newest data key and a random salt. */
+Status wal_key_new(Ctx *ctx, const KeySet *keys, WalKey **out);
+/* With the older ones. NULL allowed. */
+void wal_key_free(WalKey *key);
+Status segment_cipher(Ctx *ctx, const KeySet *keys, const SegmentHeader *header, Cipher **out);
+/* Drops next_key and its spare. REQUIRES(reserve_mutex), or the log has stopped. */
+void wal_cancel_key_turn(Wal *wal);
 
 /* --- flush.c ------------------------------------------------------------------------------- */
 void wal_flusher_main(void *arg);

@@ -51,14 +51,14 @@ static Status see(Ctx *unused, void *arg, const WalRecord *record)
 }
 
 static const uint8_t key[CIPHER_KEY_BYTES] = "a key for tests";
-static bool encrypted;
+static KeySet *keys; /* NULL: not encrypted */
 
 static Timestamp start_ts; /* what was flushed through when the log is opened */
 
 static Status try_open(SimDisk *disk, LogPosition from, Wal **wal)
 {
     WalOptions options = {.files = sim_disk_files(disk),
-                          .key = encrypted ? key : NULL,
+                          .keys = keys,
                           .dir = "d/log",
                           .segment_bytes = SEGMENT_BYTES,
                           .buffer_bytes = BUFFER_BYTES,
@@ -137,7 +137,7 @@ static void expect_commits(uint64_t first, uint64_t last)
 /* Without the padding, of a record with 24 bytes of payload. */
 static size_t record_end(void)
 {
-    return sizeof(RecordHeader) + 24 + (encrypted ? RECORD_SEAL_BYTES : 0);
+    return sizeof(RecordHeader) + 24 + (keys ? RECORD_SEAL_BYTES : 0);
 }
 
 static const SimCrash all_lost = {0, 0};
@@ -668,6 +668,9 @@ int main(void)
     };
 
     int failed = cmocka_run_group_tests_name("plain", tests, set_up, tear_down);
-    encrypted = true;
-    return failed + cmocka_run_group_tests_name("encrypted", encrypted_tests, set_up, tear_down);
+    keys = keyset_new();
+    keyset_add(keys, 0, key);
+    failed += cmocka_run_group_tests_name("encrypted", encrypted_tests, set_up, tear_down);
+    keyset_free(keys);
+    return failed;
 }

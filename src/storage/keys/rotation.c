@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A list of the process's open keyrings. A rotation claims those below its directory, and gives
+// each back when it is done with it or when its owner wants to close. See rotation.h.
+#include "storage/keys/rotation.h"
+
+#include "base/array.h"
+#include "base/memory.h"
+#include "os/thread.h"
+
+typedef struct Registered {
+    struct Registered *next;
+    Keyring *ring;
+    Reencrypt reencrypt;
+    void *owner;
+    const void *claim; /* of the rotation that has yet to finish it; NULL: none */
+    bool is_busy;      /* that rotation works on it now */
+} Registered;
+
+static Mutex list_mutex = MUTEX_INIT;
+static Condition became_idle;
+static Registered *list;
+
+void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner)
+{
+    Registered *entry = mem_alloc(sizeof *entry), **end = &list;
+
+    *entry = (Registered){.ring = ring, .reencrypt = reencrypt, .owner = owner};
+    mutex_lock(&list_mutex);
+    while (*end)
+        end = &(*end)->next;
+    *end = entry;
+    mutex_unlock(&list_mutex);
+}
+
+void rotation_unregister(Keyring *ring)
+{
+    mutex_lock(&list_mutex);
+    for (Registered **at = &list; *at;) {
+        Registered *entry = *at;
+
+        if (entry->ring != ring) {
+            at = &entry->next;
+        } else if (entry->is_busy) {
+            keyset_interrupt(keyring_keys(ring));
+            condition_wait(&became_idle, &list_mutex);
+            at = &list;
+        } else {
+            *at = entry->next;
+            mem_free(entry);
+        }
+    }
+    mutex_unlock(&list_mutex);
+}
+
+static bool is_below(const Registered *entry, const char *dir)
+{
+    const char *own = keyring_dir(entry->ring);
+    size_t length = strlen(dir);
+
+    return strncmp(own, dir, length) == 0 && (own[length] == '\0' || own[length] == '/');
+}
+
+uint32_t rotation_status(Scope *scope, const char *dir, KeyStatus **out)
+{
+    ARRAY(KeyStatus) all = {0};
+
+    mutex_lock(&list_mutex);
+    for (const Registered *entry = list; entry; entry = entry->next) {
+        KeyStatus *keys = NULL;
+        uint32_t count = is_below(entry, dir) ? keyring_status(entry->ring, scope, &keys) : 0;
+
+        for (uint32_t i = 0; i < count; i++)
+            array_push(scope, &all, keys[i]);
+    }
+    mutex_unlock(&list_mutex);
+    *out = all.data;
+    return all.count;
+}
+
+static Status claim_all(Ctx *ctx, const char *dir, const void *claim, uint32_t *count)
+{
+    Status st = OK;
+
+    mutex_lock(&list_mutex);
+    for (Registered *entry = list; entry; entry = entry->next) {
+        if (is_below(entry, dir) && entry->claim)
+            FAIL(ctx, E_OBJECT_IN_USE, "a key rotation is already in progress");
+    }
+    for (Registered *entry = list; entry; entry = entry->next) {
+        if (is_below(entry, dir)) {
+            entry->claim = claim;
+            ++*count;
+        }
+    }
+    if (*count == 0)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this database is not encrypted, or is read-only");
+done:
+    mutex_unlock(&list_mutex);
+    return st;
+}
+
+/* Gives `finished` back, and returns the next keyring of the claim; NULL: there is none. */
+static Registered *take_next(Registered *finished, const void *claim)
+{
+    mutex_lock(&list_mutex);
+    Registered *entry = list;
+    if (finished) {
+        finished->claim = NULL;
+        finished->is_busy = false;
+        condition_broadcast(&became_idle);
+    }
+    while (entry && entry->claim != claim)
+        entry = entry->next;
+    if (entry)
+        entry->is_busy = true;
+    mutex_unlock(&list_mutex);
+    return entry;
+}
+
+static Status rotate_data_key(Ctx *ctx, const Registered *entry, bool adds, bool *complete)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "rotation");
+    KeyStatus *keys;
+
+    if (adds)
+        TRY(keyring_add(ctx, entry->ring));
+    *complete = keyring_status(entry->ring, scope, &keys) == 1;
+    if (*complete)
+        goto done;
+    TRY(entry->reencrypt(ctx, entry->owner, complete));
+    if (*complete) /* KEYS-2 */
+        TRY(keyring_retire(ctx, entry->ring));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status rotate_master_key(Ctx *ctx, Keyring *ring, bool is_first)
+{
+    const KeyProvider *provider = keyring_provider(ring);
+    Status st = is_first && provider->refresh ? provider->refresh(ctx, provider->arg) : OK;
+
+    return st == OK ? keyring_rewrap(ctx, ring) : st;
+}
+
+Status rotation_run(Ctx *ctx, const char *dir, RotationKind kind, bool *complete)
+{
+    uint32_t claimed = 0, visited = 0;
+    Status st = claim_all(ctx, dir, ctx, &claimed);
+
+    *complete = true;
+    for (Registered *entry = NULL; (entry = take_next(entry, ctx)) != NULL; visited++) {
+        bool is_done = true;
+
+        if (st == OK)
+            st = kind == ROTATE_MASTER_KEY
+                     ? rotate_master_key(ctx, entry->ring, visited == 0)
+                     : rotate_data_key(ctx, entry, kind == ROTATE_DATA_KEY, &is_done);
+        *complete = *complete && is_done;
+    }
+    if (st == OK && visited < claimed) {
+        st = error_raise(ctx, E_OBJECT_IN_USE, "a directory was closed during key rotation");
+        error_hint(ctx, "Nothing is lost. Repeat the call.");
+    }
+    return st;
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Online key rotation. A data directory of a cluster node has many keyrings: its database's, its
+// Raft log's, and two for each set. Their owners register them here, so that one call reaches all
+// that this process has open below a directory. Any thread.
+#ifndef DBASPOT_STORAGE_KEYS_ROTATION_H
+#define DBASPOT_STORAGE_KEYS_ROTATION_H
+
+#include "storage/keys/keyring.h"
+
+/* Moves the owner's files to the newest key. *complete: no file needs an older one any more. */
+typedef Status (*Reencrypt)(Ctx *ctx, void *owner, bool *complete);
+
+void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner);
+/* Interrupts a rotation of the keyring and waits for it. It need not be registered; NULL allowed.
+ */
+void rotation_unregister(Keyring *ring);
+
+typedef enum RotationKind {
+    ROTATE_MASTER_KEY, /* wraps the data keys anew */
+    ROTATE_DATA_KEY,   /* adds a key, then continues as below */
+    ROTATE_RESUME,     /* re-encrypts files under old keys, and retires those */
+} RotationKind;
+
+/* *complete false: files that are still being written keep an old key in use.
+   E_NOT_IN_PREREQUISITE_STATE without keyrings, E_OBJECT_IN_USE during another rotation. */
+Status rotation_run(Ctx *ctx, const char *dir, RotationKind kind, bool *complete);
+/* The keys of all those keyrings, in `scope`. */
+uint32_t rotation_status(Scope *scope, const char *dir, KeyStatus **out);
+
+#endif

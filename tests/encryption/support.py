@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the encryption tests share: a recording proxy, a search for secrets, and a reader of keyrings."""
+
+import base64
+import contextlib
+import os
+import select
+import socket
+import struct
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/backup"))
+sys.dont_write_bytecode = True
+
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from fixture import Client, Cluster, Workload, archived, case, expect, kill, sql, url, value, wait_for, wire
+
+__all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
+
+EVENTUAL = "-c dbaspot.consistency=eventual"
+
+
+def run(names):
+    wire.main([test for name, test in names.items() if name.startswith("test_")])
+
+
+def key_file(path):
+    """Writes a new master key; its URI."""
+    path.write_text(os.urandom(32).hex() + "\n")
+    path.chmod(0o600)
+    return f"file:{path}"
+
+
+def embedded(site, name, statement):
+    """What the shell prints, which opens the directory through the library."""
+    return subprocess.run([site.program, "shell", site.data(name), "-At", "-c", statement], check=True, timeout=120, text=True,
+                          stdout=subprocess.PIPE, env={**os.environ, "DBASPOT_ENCRYPTION_KEY": site.key[1]}).stdout.strip()
+
+
+def files_below(root):
+    found = {}
+    for path in Path(root).rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            if path.is_file():
+                found[str(path)] = path.read_bytes()
+    return found
+
+
+def find_secrets(contents, secrets):
+    """The names of the contents that have one of the secrets: raw, in hexadecimal or in Base64."""
+    forms = [form for secret in secrets
+             for form in (secret, secret.hex().encode(), secret.hex().upper().encode(), base64.b64encode(secret)[:-4])]
+    return sorted(name for name, content in contents.items() if any(form in content for form in forms))
+
+
+def derive(key, salt):
+    """The key of one file, as src/os/cipher.c describes it."""
+    return Cipher(algorithms.AES(key), modes.ECB()).encryptor().update(salt + salt[:-1] + bytes([salt[-1] ^ 1]))
+
+
+def wrapped_keys(path):
+    """The wrapped keys in a keyring of format 2."""
+    data = Path(path).read_bytes()
+    expect(data[:12] == b"dbaspotK\2\0\0\0", f"{path} is no keyring")
+    at = 20 + struct.unpack_from("<I", data, 16)[0] + 12
+    while at < len(data):
+        size = struct.unpack_from("<I", data, at + 12)[0]
+        yield data[at + 16:at + 16 + size]
+        at += 16 + size
+
+
+def unwrap(key, wrapped):
+    """What precedes the last 64 bytes is associated data."""
+    return AESGCM(derive(key, wrapped[-64:-48])).decrypt(bytes(12), wrapped[-48:], wrapped[:-64])
+
+
+def data_keys(root, master_file):
+    """The plain keys of all keyrings below a directory."""
+    master = bytes.fromhex(master_file.read_text())
+    return {unwrap(master, wrapped) for path in Path(root).rglob("key") for wrapped in wrapped_keys(path)}
+
+
+class Recorder:
+    """A TCP proxy on loopback that keeps what passes through it. While `is_down` it closes all connections."""
+
+    def __init__(self, target, host="127.0.0.1"):
+        self.target = target
+        self.listener = socket.create_server((host, 0))
+        self.address = self.listener.getsockname()
+        self.port = self.address[1]
+        self.is_down = False
+        self.recorded = []
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._relay, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def _relay(self, near):
+        with contextlib.suppress(OSError), near, socket.create_connection(self.target) as far:
+            routes = {near: (far, bytearray()), far: (near, bytearray())}
+            for end, (_, record) in routes.items():
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.recorded.append(record)
+            while not self.is_down:
+                for source in select.select(list(routes), [], [])[0]:
+                    data = source.recv(1 << 16)
+                    if not data:
+                        return
+                    routes[source][1].extend(data)
+                    routes[source][0].sendall(data)
+
+    def streams(self):
+        return {f"stream {at} to {self.target}": bytes(record) for at, record in enumerate(self.recorded)}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
