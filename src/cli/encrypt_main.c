@@ -182,6 +182,7 @@ int encrypt_main(int argc, char **argv)
         (void)cli_fail(&ctx);
     settings_reset(job.plain, defaults, SETTING_ENCRYPTION_KEY);
     settings_reset(job.plain, defaults, SETTING_ENCRYPTION_KEY_FILE);
+    settings_reset(job.plain, defaults, SETTING_AUDIT_DIR);
     if (job.provider.wrap && argc == 2 && argv[1][0] != '-')
         code = convert(&ctx, &job, files_absolute(job.scope, argv[1])) == OK ? 0 : cli_fail(&ctx);
     else

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { URL } from "node:url";
 
 const facts = JSON.parse(process.env.FACTS);
 const { Client, ColumnCipher, DecryptionError } = await import(facts.driver);
@@ -39,7 +40,13 @@ test("any change to a value is detected", async () => {
 
 test("bad arguments are refused", async () => {
     const good = { column: "c", keys: [new Uint8Array(32)] };
-    for (const bad of [{ column: "" }, { keys: [] }, { keys: ["k".repeat(32)] }, { keys: [new Uint8Array(16)] }, { mode: "x" }]) {
+    for (const bad of [
+        { column: "" },
+        { keys: [] },
+        { keys: ["k".repeat(32)] },
+        { keys: [new Uint8Array(16)] },
+        { mode: "x" },
+    ]) {
         await assert.rejects(ColumnCipher.create({ ...good, ...bad }), TypeError);
     }
     const cipher = await ColumnCipher.create(good);
@@ -54,7 +61,8 @@ test("rows of Python are found and read after a key rotation", async () => {
     const note = await ColumnCipher.create({ column: "patient.note", keys });
     const db = new Client({ url: facts.url, user: "postgres", password: facts.password });
     try {
-        const rows = await db.sql`SELECT note FROM patient WHERE ssn = ANY(${await ssn.searchValues(facts.word)}::bytea[])`;
+        const rows =
+            await db.sql`SELECT note FROM patient WHERE ssn = ANY(${await ssn.searchValues(facts.word)}::bytea[])`;
         assert.deepEqual(await Promise.all(rows.map((row) => note.decrypt(row.note))), [`Python ${facts.word}`]);
         await db.sql`INSERT INTO patient VALUES (${await ssn.encrypt(facts.word)}, ${await note.encrypt(`JavaScript ${facts.word}`)})`;
     } finally {

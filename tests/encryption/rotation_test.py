@@ -166,4 +166,16 @@ def test_the_embedded_database_rotates(site):
     expect(support.embedded(site, "own", "SELECT a, key_id FROM t, dbaspot.encryption_keys") == "42|1", "not rotated")
 
 
+@case
+def test_the_audit_log_follows_the_master_key(site):
+    first, second = key_file(site.root / "first"), key_file(site.root / "second")
+    use_masters(site, first)
+    server = site.start("primary", "--audit-dir", site.root / "audit")
+    use_masters(site, second, first)
+    sql(server, "SELECT dbaspot_rotate_master_key()")
+    server.stop()
+    use_masters(site, second)
+    expect(value(site.start("primary", "--audit-dir", site.root / "audit"), "SELECT healthy FROM dbaspot.audit") == "t", "no audit")
+
+
 support.run(globals())

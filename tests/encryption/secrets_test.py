@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A planted plaintext and the bytes of all keys occur in no data, log, spill or backup file, and in no traffic between
+"""A planted plaintext and the bytes of all keys occur in no data, log, spill, backup or audit file, and in no traffic between
 nodes. Each search is first shown to find the plaintext where there is no encryption."""
 
 import contextlib
@@ -93,9 +93,10 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
         for node in cluster.nodes:
             site.run("encrypt", node.data, *flags)
         cluster.flags += (*flags, "--archive", str(site.dest))
+        add()  # which starts from a snapshot
         for node in cluster.nodes:
+            node.flags += ("--audit-dir", node.disk / "audit")
             node.start()
-        add().start().ready()  # from a snapshot
         cluster.settle()
         follower = cluster.roles()[-1]
         write(follower, 1501)

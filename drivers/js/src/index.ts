@@ -3,7 +3,13 @@
 // The package's public interface.
 export type { Change, ChangeOptions, Commit } from "./changes.js";
 export { Client, type QueryOptions, type TransactionOptions } from "./client.js";
-export { ColumnCipher, type ColumnCipherOptions, DecryptionError, type EncryptionMode, type Plaintext } from "./encryption.js";
+export {
+    ColumnCipher,
+    type ColumnCipherOptions,
+    DecryptionError,
+    type EncryptionMode,
+    type Plaintext,
+} from "./encryption.js";
 export { DatabaseError } from "./error.js";
 export type { Column, Result, Row } from "./result.js";
 export { sql, Statement } from "./sql.js";

@@ -4,7 +4,9 @@
 // settings that do. See encryption.h.
 #include "session/monitor/encryption.h"
 
+#include "audit/keys.h"
 #include "catalog/acl.h"
+#include "os/kms/kms.h"
 #include "session/session_int.h"
 #include "storage/keys/rotation.h"
 
@@ -74,6 +76,29 @@ bool encryption_write_view(Session *session, const char *name, RowWriter *writer
     return true;
 }
 
+/* The audit log's keys follow the data's master key, unless they have one of their own. */
+static Status rewrap_audit_keys(Ctx *ctx, const Session *session)
+{
+    static Mutex mutex = MUTEX_INIT;
+    Status st = OK;
+    const Settings *settings = session->settings;
+
+    if (!session->node->audit || settings_string(settings, SETTING_AUDIT_KEY).len)
+        return OK;
+    Scope *scope = scope_open(NULL, "audit keys");
+    AuditDir dir = {files_os(), str_to_c(scope, settings_string(settings, SETTING_AUDIT_DIR)),
+                    kms_provider_from_settings(scope, settings)};
+    AuditKeys *keys;
+    mutex_lock(&mutex);
+    TRY(audit_keys_open(ctx, scope, &dir, false, &keys));
+    if (!keys->is_master_local)
+        TRY(audit_keys_rewrap(ctx, &dir, &dir.master));
+done:
+    mutex_unlock(&mutex);
+    scope_close(scope);
+    return st;
+}
+
 Status encryption_function(Session *session, Ctx *ctx, const char *name, int64_t *out,
                            bool *handled)
 {
@@ -96,6 +121,8 @@ Status encryption_function(Session *session, Ctx *ctx, const char *name, int64_t
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "a database in memory is not encrypted");
     exec_pool_wait_begin(node->pool);
     st = rotation_run(ctx, node->dir, (RotationKind)kind, &complete);
+    if (st == OK && kind == ROTATE_MASTER_KEY)
+        st = rewrap_audit_keys(ctx, session);
     exec_pool_wait_end(node->pool);
     *out = complete;
 done:
