@@ -319,13 +319,14 @@ static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
     session->deferrable = bytes_take_u8(reader);
     int64_t start_us = (int64_t)bytes_take_u64(reader);
     int64_t left_ns = (int64_t)bytes_take_u64(reader); /* of transaction_timeout; 0: no limit */
+    bool was_coordinated = bytes_take_u8(reader);
     if (session->isolation > ISOLATION_SERIALIZABLE || session->block > BLOCK_EXPLICIT)
         return malformed(ctx);
     if (start_us == 0)
         goto done;
     st = session_txn_ensure(session);
     error_adopt(ctx, &session->ctx);
-    session->routing.has_arrived = st == OK && bytes_take_u8(reader);
+    session->routing.has_arrived = st == OK && was_coordinated;
     if (session->routing.has_arrived) {
         session->routing.has_led = true;
         txn_arrive(session->txn, reader);
@@ -368,9 +369,10 @@ Status session_import(Ctx *ctx, Session *session, Str state)
     atomic_store(&session->random_state, bytes_take_u64(&reader));
     session->routing.resume_at = bytes_take_u32(&reader);
     session->block = (Block)bytes_take_u8(&reader);
-    if (bytes_take_u8(&reader))
+    if (bytes_take_u8(&reader)) {
         TRY(take_block(ctx, &reader, session));
-    session_audit_import(session, &reader);
+        session_audit_import(session, &reader);
+    }
     if (reader.bad)
         TRY(malformed(ctx));
 done:
