@@ -16,7 +16,7 @@ import urllib.request
 from pathlib import Path
 
 import support
-from support import EVENTUAL, Cluster, Recorder, Workload, archived, case, expect, kill, sql, value, wait_for, wire
+from support import Cluster, Recorder, Workload, archived, case, expect, kill, sql, value, wait_for, wire
 
 VAULT = support.ROOT / "build/kms/vault/bin/vault"
 SOFTHSM = "/usr/lib/softhsm/libsofthsm2.so"
@@ -248,11 +248,13 @@ def test_a_cluster_outlives_an_outage(site):
             for node in cluster.nodes:
                 def rotated(node=node):
                     with contextlib.suppress(wire.Failed):  # a replica of a set is being reopened
-                        return node.rows("SELECT dbaspot_rotate_master_key()", options=EVENTUAL)
+                        return node.rows("SELECT dbaspot_rotate_master_key()")
                 wait_for(rotated, f"the rotation of {node}")
+            vault.call("transit/keys/cluster/config", {"min_decryption_version": 2})
             cluster.add()
-            leader.kill()
-            expect(leader.start().ready().rows("SELECT count(*) FROM t") == [["100"]], "rows are missing")
+            for node in cluster.nodes:
+                node.kill()
+                expect(node.start().ready().rows("SELECT count(*) FROM t") == [["100"]], "rows are missing")
 
 
 support.run(globals())

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import support
 from nodes import CLUSTER_PORT
-from support import EVENTUAL, Client, Cluster, Recorder, case, expect, files_below, find_secrets, key_file, sql, wait_for
+from support import Client, Cluster, Recorder, case, expect, files_below, find_secrets, key_file, sql, wait_for
 
 WORD = "x" + secrets.token_hex(12)
 
@@ -102,15 +102,17 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
         write(follower, 1501)
         follower.rows("VACUUM")
         site.run("backup", cluster.leader().url, "--to", site.dest)
+        for node in cluster.nodes:
+            wait_for(lambda node=node: len(node.rows("TABLE dbaspot.encryption_keys")) == len(cluster.nodes[0].rows(
+                "TABLE dbaspot.encryption_keys")) > 2, f"the replicas of the sets on {node}")
         seen = files_below(cluster.directory)
         keys = support.data_keys(cluster.directory, master)
         for node in cluster.nodes:
             def rotated(node=node):
                 with contextlib.suppress(support.wire.Failed):  # a replica of a set is being reopened
-                    return node.rows("SELECT dbaspot_rotate_data_key()", options=EVENTUAL) == [["t"]]
+                    return node.rows("SELECT dbaspot_rotate_data_key()") == [["t"]]
             wait_for(rotated, f"the rotation of {node}")
-        rings = cluster.leader().rows("SELECT directory FROM dbaspot.encryption_keys WHERE key_id > 0", options=EVENTUAL)
-        expect({".", "raft", "sets/1", "sets/1/raft"} <= {row[0] for row in rings}, rings)
+        expect(not keys & support.data_keys(cluster.directory, master), "a node or a set keeps an old data key")
         write(follower, 3001)
         cluster.leader().kill()
         write(cluster.leader(), 4501)

@@ -22,8 +22,6 @@ from fixture import Client, Cluster, Workload, archived, case, expect, kill, sql
 
 __all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
 
-EVENTUAL = "-c dbaspot.consistency=eventual"
-
 
 def run(names):
     wire.main([test for name, test in names.items() if name.startswith("test_")])

@@ -13,7 +13,7 @@ import ssl
 import support
 from cryptography import x509
 from nodes import CLUSTER_PORT
-from support import EVENTUAL, Client, Cluster, Recorder, case, expect, find_secrets, sql, wait_for, wire
+from support import Client, Cluster, Recorder, case, expect, find_secrets, sql, wait_for, wire
 
 PORTS = "SELECT port, min_version, required, peer_authentication, subject FROM dbaspot.tls"
 
@@ -165,7 +165,7 @@ def test_cluster_certificates_are_reloaded(site):
         reload(first)
         expect(served(first) != serial, "the old certificate is served")
         expect(cluster.add().rows("SELECT count(*) FROM dbaspot.nodes") == [["2"]], "a node of the new authority is refused")
-        expect(first.rows(PORTS + " WHERE expires_at < now() + '4 days'", options=EVENTUAL)
+        expect(first.rows(PORTS + " WHERE expires_at < now() + '4 days'")
                == [["cluster", "TLSv1.3", "t", "certificate", "/CN=one"]], first.rows(PORTS))
         client = cluster.new("--cluster-cert-file", pki / "client.postgres.crt", "--cluster-key-file",
                              pki / "client.postgres.key").start()

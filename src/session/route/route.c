@@ -8,6 +8,7 @@
 #include "catalog/temporary.h"
 #include "session/notify/notify.h"
 #include "session/route/delegation.h"
+#include "session/route/node_local.h"
 #include "session/session_int.h"
 #include "txn/replica.h"
 
@@ -265,6 +266,10 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
         return is_behind && node->has_leader && !node->confirmed ? ROUTE_CONFIRM : ROUTE_HERE;
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
+    if (need == NEED_READ && routed->is_direct && session->block == BLOCK_NONE &&
+        node_local_is_possible(routed->text) &&
+        test_plan(session, routed, node_local_matches, false))
+        return ROUTE_HERE;
     if (can_move && coordinates_here(session, routed))
         return ROUTE_HERE;
     if (can_move && (need == NEED_LEADER || !reads_locally(session) || session->routing.delegates))
