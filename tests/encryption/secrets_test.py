@@ -133,7 +133,9 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
         found = find_secrets(everything, [WORD.encode(), bytes.fromhex(master.read_text()), *keys])
         expect(not found, found)
     site.key = flags
-    expect(int(site.restored("SELECT count(*) FROM sharded")[0][0]) >= 3000, "the backup lacks rows")
+    site.restore("restored")
+    expect(int(support.value(site.start("restored", "--audit-dir", "off"), "SELECT count(*) FROM sharded")) >= 3000,
+           "the backup lacks rows")
 
 
 @case
