@@ -163,6 +163,11 @@ class Dbaspot(ServerPeer):
         self.execute("ANALYZE")
         self.execute("VACUUM")
 
+    def processor_seconds(self) -> float:
+        with open(f"/proc/{self.pid()}/stat", encoding="ascii") as file:
+            fields = file.read().rsplit(")", 1)[1].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
     def version(self):
         return re.search(r"dbaspot [\w.]+", super().version()).group()
 

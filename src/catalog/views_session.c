@@ -73,6 +73,11 @@ Status view_dbaspot_encryption_keys(Ctx *ctx, RowWriter *writer, const Catalog *
     return ask(ctx, writer, catalog, "encryption_keys");
 }
 
+Status view_dbaspot_authentication_rules(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "authentication_rules");
+}
+
 Status view_dbaspot_tls(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "tls");

@@ -24,6 +24,7 @@ static const Subcommand subcommands[] = {
     {"audit", audit_main, "verify, show and export the audit log"},
     {"encrypt", encrypt_main, "encrypt a data directory in place, or change its master key"},
     {"cert", cert_main, "make certificate authorities and certificates for TLS"},
+    {"security", security_main, "report how a server's configuration meets compliance controls"},
     {"backup", backup_main, "back up a running server; list, verify and prune backups"},
     {"restore", restore_main, "restore a backup, to the last commit or to a point in time"},
     {"promote", promote_main, "make a standby a primary"},

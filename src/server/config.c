@@ -109,3 +109,10 @@ void config_unref(Config *config)
     scope_close(config->scope);
     mem_free(config);
 }
+
+bool config_trusts_local(const Config *config, Node *node)
+{
+    enum { AUTO, TRUST, SCRAM } auth = settings_int(config->settings, SETTING_AUTH);
+
+    return auth == TRUST || (auth == AUTO && !node_has_password(node));
+}

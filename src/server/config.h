@@ -9,6 +9,7 @@
 #include "base/settings.h"
 #include "os/tls.h"
 #include "server/hba.h"
+#include "session/session.h"
 
 typedef struct Config {
     _Atomic uint32_t refs;
@@ -25,5 +26,7 @@ typedef struct Config {
 Status config_load(Ctx *ctx, const Settings *settings, Config **out);
 Config *config_ref(Config *config);
 void config_unref(Config *config);
+/* Without a file of rules: whether local clients need no password. */
+bool config_trusts_local(const Config *config, Node *node);
 
 #endif

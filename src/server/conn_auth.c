@@ -62,9 +62,8 @@ static bool is_loopback(const struct sockaddr *address)
 /* Without a file of rules: whoever comes from elsewhere needs a password. */
 static HbaRule rule_by_setting(const Conn *conn, const struct sockaddr *address)
 {
-    enum { AUTO, TRUST, SCRAM } auth = settings_int(conn->config->settings, SETTING_AUTH);
     bool local = address == NULL || is_loopback(address);
-    bool trusted = auth == TRUST || (auth == AUTO && !node_has_password(conn->loop->server->node));
+    bool trusted = config_trusts_local(conn->config, conn->loop->server->node);
 
     return (HbaRule){.method = local && trusted ? HBA_TRUST : HBA_SCRAM};
 }

@@ -17,6 +17,8 @@ typedef ARRAY(Word) WordList;
 typedef enum HbaType { TYPE_LOCAL, TYPE_HOST, TYPE_HOSTSSL, TYPE_HOSTNOSSL } HbaType;
 
 typedef struct Line {
+    int number;
+    Str address_text;
     HbaType type;
     WordList databases;
     WordList users;
@@ -169,6 +171,7 @@ static Status read_host(Reader *r, const WordList *words, uint32_t *at, Line *li
     if (*at >= words->count)
         return wrong(r, "end-of-line before IP address specification%.*s", STR(""));
     const Word *word = &words->data[(*at)++];
+    line->address_text = word->text;
     if (!word->quoted && str_is(word->text, "all")) {
         line->any_address = true;
         return OK;
@@ -188,6 +191,9 @@ static Status read_host(Reader *r, const WordList *words, uint32_t *at, Line *li
     }
     if (*at >= words->count || !read_address(words->data[*at].text, &mask_family, line->mask))
         return wrong(r, "end-of-line before netmask specification of \"%.*s\"", word->text);
+    line->address_text =
+        str_from(scope_printf(r->scope, "%.*s/%.*s", (int)word->text.len, word->text.ptr,
+                              (int)words->data[*at].text.len, words->data[*at].text.ptr));
     (*at)++;
     if (mask_family != line->family)
         return wrong(r, "IP address \"%.*s\" and mask do not match", word->text);
@@ -196,17 +202,24 @@ static Status read_host(Reader *r, const WordList *words, uint32_t *at, Line *li
 
 // --- lines --------------------------------------------------------------------------------------
 
+/* In both tables, the usual name of a value comes first. */
+static const struct {
+    const char *name;
+    HbaType type;
+} types[] = {{"local", TYPE_LOCAL},
+             {"host", TYPE_HOST},
+             {"hostssl", TYPE_HOSTSSL},
+             {"hostnossl", TYPE_HOSTNOSSL},
+             {"hostnogssenc", TYPE_HOST}};
+
+static const struct {
+    const char *name;
+    HbaMethod method;
+} methods[] = {{"trust", HBA_TRUST}, {"reject", HBA_REJECT}, {"scram-sha-256", HBA_SCRAM},
+               {"md5", HBA_SCRAM},   {"cert", HBA_CERT},     {"peer", HBA_PEER}};
+
 static Status read_type(Reader *r, const Word *word, HbaType *out)
 {
-    static const struct {
-        const char *name;
-        HbaType type;
-    } types[] = {{"local", TYPE_LOCAL},
-                 {"host", TYPE_HOST},
-                 {"hostssl", TYPE_HOSTSSL},
-                 {"hostnossl", TYPE_HOSTNOSSL},
-                 {"hostnogssenc", TYPE_HOST}};
-
     for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
         if (str_is(word->text, types[i].name)) {
             *out = types[i].type;
@@ -219,12 +232,6 @@ static Status read_type(Reader *r, const Word *word, HbaType *out)
 /* md5 is what old files say; as in PostgreSQL, a SCRAM verifier makes it scram-sha-256. */
 static Status read_method(Reader *r, const Word *word, Line *line)
 {
-    static const struct {
-        const char *name;
-        HbaMethod method;
-    } methods[] = {{"trust", HBA_TRUST}, {"reject", HBA_REJECT}, {"scram-sha-256", HBA_SCRAM},
-                   {"md5", HBA_SCRAM},   {"cert", HBA_CERT},     {"peer", HBA_PEER}};
-
     for (size_t i = 0; i < ARRAY_COUNT(methods); i++) {
         if (!str_is(word->text, methods[i].name))
             continue;
@@ -281,7 +288,7 @@ Status hba_parse(Ctx *ctx, Scope *scope, Str text, Hba **out)
     strbuf_init(&buf);
     while (next_line(&reader, &buf)) {
         WordList words = {0};
-        Line line = {0};
+        Line line = {.number = reader.line};
         TRY(split(&reader, strbuf_str(&buf), &words));
         if (words.count == 0)
             continue;
@@ -383,4 +390,46 @@ HbaRule hba_find(const Hba *hba, const HbaClient *client)
             return line->rule;
     }
     return (HbaRule){HBA_NONE, false, false};
+}
+
+// --- dbaspot.authentication_rules ---------------------------------------------------------------
+
+static void write_words(RowWriter *writer, const WordList *words)
+{
+    StrBuf text = {0};
+
+    for (uint32_t i = 0; i < words->count; i++) {
+        const char *quote = words->data[i].quoted ? "\"" : "";
+        strbuf_printf(&text, "%s%s%.*s%s", i ? "," : "", quote, (int)words->data[i].text.len,
+                      words->data[i].text.ptr, quote);
+    }
+    writer_text(writer, str_copy(writer_scope(writer), strbuf_str(&text)));
+    strbuf_free(&text);
+}
+
+void hba_write_rules(const Hba *hba, bool with_numbers, RowWriter *writer)
+{
+    for (uint32_t i = 0; i < hba->lines.count; i++) {
+        const Line *line = &hba->lines.data[i];
+        size_t type = 0, method = 0;
+
+        while (types[type].type != line->type)
+            type++;
+        while (methods[method].method != line->rule.method)
+            method++;
+        writer_nonzero(writer, with_numbers ? line->number : 0);
+        writer_c(writer, types[type].name);
+        write_words(writer, &line->databases);
+        write_words(writer, &line->users);
+        if (line->type == TYPE_LOCAL)
+            writer_null(writer);
+        else
+            writer_text(writer, str_copy(writer_scope(writer), line->address_text));
+        writer_c(writer, methods[method].name);
+        if (line->rule.client_cert || line->rule.verify_ca)
+            writer_c(writer, line->rule.client_cert ? "verify-full" : "verify-ca");
+        else
+            writer_null(writer);
+        writer_end(writer);
+    }
 }

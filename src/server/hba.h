@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SERVER_HBA_H
 #define DBASPOT_SERVER_HBA_H
 
-#include "base/str.h"
+#include "catalog/system_views.h"
 
 #include <uv.h>
 
@@ -41,5 +41,7 @@ typedef struct HbaRule {
 /* E_CONFIG_FILE with the line. In `scope`. */
 Status hba_parse(Ctx *ctx, Scope *scope, Str text, Hba **out);
 HbaRule hba_find(const Hba *hba, const HbaClient *client);
+/* The rows of dbaspot.authentication_rules. */
+void hba_write_rules(const Hba *hba, bool with_numbers, RowWriter *writer);
 
 #endif

@@ -521,6 +521,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .metrics = write_metrics,
         .warn = warn,
         .ports = server_describe_ports,
+        .rules = server_write_rules,
         .cluster = cluster,
     };
 

@@ -43,6 +43,7 @@ bool node_is_member(Node *node, Str user, Str role);
 bool node_has_password(Node *node);
 
 struct PortSecurity;
+struct RowWriter;
 /* The functions by which SQL reaches the server around the node: pg_reload_conf() and its like. Any
    thread calls them. False: there is nothing of the kind. */
 typedef struct NodeControl {
@@ -55,6 +56,7 @@ typedef struct NodeControl {
     void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
     void (*warn)(void *arg, const char *message);
     uint32_t (*ports)(void *arg, Scope *scope, struct PortSecurity *out); /* for dbaspot.tls */
+    void (*rules)(void *arg, struct RowWriter *writer); /* for dbaspot.authentication_rules */
     ClusterControl cluster;
 } NodeControl;
 /* Before the first session is opened. */

@@ -258,6 +258,7 @@ OWN_STATEMENTS = {
     "TABLE dbaspot.audit": {*ROLES, "read-only"},
     **dict.fromkeys(each("SELECT dbaspot_{}()", "rotate_master_key", "rotate_data_key", "reencrypt"), set()),
     "SELECT FROM dbaspot.tls": {"analyst"},
+    "TABLE dbaspot.authentication_rules": {"analyst"},
     "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},

@@ -77,6 +77,20 @@ const char *admin_json(Admin *admin, const char *text)
     return strbuf_c(json);
 }
 
+const char *admin_printable(Scope *scope, const char *text)
+{
+    char *copy = scope_alloc(scope, strlen(text) + 1), *to = copy;
+
+    for (const uint8_t *at = (const uint8_t *)text; *at; at++) {
+        bool is_c1 = at[0] == 0xC2 && at[1] >= 0x80 && at[1] < 0xA0;
+
+        *to++ = *at < ' ' || *at == 0x7F || is_c1 ? '?' : (char)*at;
+        at += is_c1;
+    }
+    *to = '\0';
+    return copy;
+}
+
 int plugin_exec(char **argv)
 {
     char *name = argv[0];

@@ -22,6 +22,7 @@ typedef struct Admin {
 
 int import_main(int argc, char **argv);
 int migrate_main(int argc, char **argv);
+int security_main(int argc, char **argv);
 int top_main(int argc, char **argv);
 /* Replaces the process with dbaspot-NAME from PATH, where NAME is argv[0]. Returns 0 if there is
  * none, and an exit code if it cannot be run. */
@@ -34,5 +35,7 @@ Status admin_parse(Admin *admin, const Flag *flags, size_t flags_count, size_t w
 Status admin_misuse(Admin *admin, const char *message);
 /* As a JSON string; NULL is null. */
 const char *admin_json(Admin *admin, const char *text);
+/* Replaces control characters, which must not reach a terminal from other users' text. */
+const char *admin_printable(Scope *scope, const char *text);
 
 #endif

@@ -46,11 +46,11 @@ static const Section sections[] = {
 };
 
 typedef struct Screen {
+    Scope *scope;
     StrBuf text;
     size_t width, lines_left;
 } Screen;
 
-/* Other users write these texts, so control characters must not reach the terminal. */
 static void add_line(Screen *screen, const char *line)
 {
     size_t characters = 0;
@@ -58,13 +58,10 @@ static void add_line(Screen *screen, const char *line)
     if (screen->lines_left == 0)
         return;
     screen->lines_left--;
-    for (const uint8_t *at = (const uint8_t *)line; *at; at++) {
-        bool is_c1 = at[0] == 0xC2 && at[1] >= 0x80 && at[1] < 0xA0;
-
+    for (const char *at = admin_printable(screen->scope, line); *at; at++) {
         if ((*at & 0xC0) != 0x80 && ++characters > screen->width)
             break;
-        strbuf_append_char(&screen->text, *at < ' ' || *at == 0x7F || is_c1 ? '?' : (char)*at);
-        at += is_c1;
+        strbuf_append_char(&screen->text, *at);
     }
     strbuf_append_char(&screen->text, '\n');
 }
@@ -96,12 +93,12 @@ static Status draw(Admin *admin, bool is_first, bool redraws)
 {
     Status st = OK;
     Scope *scope = scope_open(admin->scope, "frame");
-    Screen screen = {.width = 200, .lines_left = SIZE_MAX};
+    Screen screen = {.scope = scope, .width = 200, .lines_left = SIZE_MAX};
     struct winsize size;
     PgClient *client;
 
     if (redraws && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 1)
-        screen = (Screen){.width = size.ws_col, .lines_left = size.ws_row - 1u};
+        screen = (Screen){.scope = scope, .width = size.ws_col, .lines_left = size.ws_row - 1u};
     TRY(pg_client_open(admin->ctx, scope, admin->url, &client));
     for (size_t i = 0; i < ARRAY_COUNT(sections); i++) {
         TRY(pg_client_execute(admin->ctx, client, sections[i].sql));

@@ -83,10 +83,19 @@ static void close_connection(void *arg)
 
 Status pg_client_open(Ctx *ctx, Scope *scope, const char *url, PgClient **out)
 {
+    return pg_client_open_database(ctx, scope, url, NULL, out);
+}
+
+Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const char *database,
+                               PgClient **out)
+{
     Status st = OK;
     PgClient *client = scope_new(scope, PgClient);
 
-    client->conn = PQconnectdb(url);
+    /* libpq expands only the first dbname as a connection string. */
+    client->conn = database ? PQconnectdbParams((const char *[]){"dbname", "dbname", NULL},
+                                                (const char *[]){url, database, NULL}, true)
+                            : PQconnectdb(url);
     if (!client->conn)
         FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
     scope_defer(scope, close_connection, client);

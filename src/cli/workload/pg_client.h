@@ -15,6 +15,9 @@ typedef struct PgClient PgClient;
 
 /* Connects; `url` is a libpq connection string or URI. The connection is closed with `scope`. */
 Status pg_client_open(Ctx *ctx, Scope *scope, const char *url, PgClient **out);
+/* The same, to another database of that server; NULL: the one in `url`. */
+Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const char *database,
+                               PgClient **out);
 /* Runs a text; of several statements the last one's rows are kept. */
 Status pg_client_execute(Ctx *ctx, PgClient *client, const char *sql);
 Status pg_client_prepare(Ctx *ctx, PgClient *client, const char *name, const char *sql);

@@ -65,15 +65,28 @@ static void write_ports(const Node *node, RowWriter *writer)
     }
 }
 
+static void write_rules(const Node *node, RowWriter *writer)
+{
+    if (node->control.rules)
+        node->control.rules(node->control.arg, writer);
+}
+
+static const struct {
+    const char *name;
+    void (*write)(const Node *node, RowWriter *writer);
+} views[] = {
+    {"encryption_keys", write_keys}, {"tls", write_ports}, {"authentication_rules", write_rules}};
+
 bool encryption_write_view(Session *session, const char *name, RowWriter *writer)
 {
-    bool is_keys = strcmp(name, "encryption_keys") == 0;
-
-    if (!is_keys && strcmp(name, "tls") != 0)
-        return false;
-    if (session_may_show(session, SETTING_ENCRYPTION_KEY))
-        (is_keys ? write_keys : write_ports)(session->node, writer);
-    return true;
+    for (size_t i = 0; i < ARRAY_COUNT(views); i++) {
+        if (strcmp(name, views[i].name) != 0)
+            continue;
+        if (session_may_show(session, SETTING_ENCRYPTION_KEY))
+            views[i].write(session->node, writer);
+        return true;
+    }
+    return false;
 }
 
 /* The audit log's keys follow the data's master key, unless they have one of their own. */

@@ -50,7 +50,8 @@ static void search_plan(Search *search, Plan *plan)
     const char *view = plan->kind == PLAN_VIRTUAL && plan->virtual_table.view
                            ? plan->virtual_table.view->name
                            : "";
-    search->is_local |= strcmp(view, "encryption_keys") == 0 || strcmp(view, "tls") == 0;
+    search->is_local |= strcmp(view, "encryption_keys") == 0 || strcmp(view, "tls") == 0 ||
+                        strcmp(view, "authentication_rules") == 0;
     search->has_table |= plan->kind == PLAN_SCAN || plan->kind == PLAN_MODIFY;
     plan_each_expr(plan, search_expr, search);
     search_plan(search, plan->children[0]);
