@@ -19,6 +19,7 @@ static void count_moment(void)
         (void)raise(SIGKILL);
 }
 
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): libc's are reserved */
 __attribute__((visibility("default"))) int rename(const char *from, const char *to)
 {
     const char *name = strrchr(to, '/');
