@@ -4,6 +4,7 @@
 // See connection.h.
 #include "foreign/connection.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/thread.h"
@@ -154,6 +155,28 @@ static void ignore_notice(void *arg UNUSED, const char *message UNUSED)
 {
 }
 
+static Mutex policy_mutex = MUTEX_INIT;
+static char *required_authority;
+
+void connection_require_tls(const char *ca_file)
+{
+    mutex_lock(&policy_mutex);
+    mem_free(required_authority);
+    required_authority = ca_file ? mem_strdup(ca_file) : NULL;
+    mutex_unlock(&policy_mutex);
+}
+
+static TlsClient tls_of(Scope *scope, const ConnectionOptions *options)
+{
+    TlsClient tls = options->tls;
+
+    mutex_lock(&policy_mutex);
+    if (required_authority && !tls.mode)
+        tls = tls_client_verifying(scope_strdup(scope, required_authority));
+    mutex_unlock(&policy_mutex);
+    return tls;
+}
+
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out)
 {
     /* The connection string can override what precedes it. */
@@ -172,15 +195,16 @@ Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options,
                                        NULL};
     static Once once = ONCE_INIT;
     Status st = OK;
+    TlsClient tls = tls_of(scope, options);
     const char *values[] = {"30",
                             "10",
                             "60000",
-                            options->tls.cert_file,
-                            options->tls.key_file,
-                            options->tls.ca_file,
+                            tls.cert_file,
+                            tls.key_file,
+                            tls.ca_file,
                             str_to_c(scope, options->info),
-                            options->tls.mode,
-                            options->tls.min_version,
+                            tls.mode,
+                            tls.min_version,
                             "UTF8",
                             options->application,
                             options->replicates ? "database" : NULL,

@@ -21,6 +21,10 @@ typedef struct ConnectionOptions {
 
 #define CONNECT_SECONDS 30
 
+/* From now on, all connections of the process use TLS 1.3 and verify the server, by default against
+   this authority. NULL ends that. Any thread. */
+void connection_require_tls(const char *ca_file);
+
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out);
 /* Keeps the last result. `sql` must stay while the rows of a COPY are read. */
 Status connection_execute(Ctx *ctx, Connection *self, const char *sql);

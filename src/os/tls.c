@@ -246,12 +246,11 @@ TlsClient tls_client_from_settings(Scope *scope, const Settings *settings)
 {
     if (!settings_bool(settings, SETTING_SSL_MUTUAL))
         return (TlsClient){0};
-    return (TlsClient){.mode = "verify-full",
-                       .min_version = "TLSv1.3",
-                       .cert_file =
-                           str_to_c(scope, settings_string(settings, SETTING_SSL_CERT_FILE)),
-                       .key_file = str_to_c(scope, settings_string(settings, SETTING_SSL_KEY_FILE)),
-                       .ca_file = str_to_c(scope, settings_string(settings, SETTING_SSL_CA_FILE))};
+    TlsClient client =
+        tls_client_verifying(str_to_c(scope, settings_string(settings, SETTING_SSL_CA_FILE)));
+    client.cert_file = str_to_c(scope, settings_string(settings, SETTING_SSL_CERT_FILE));
+    client.key_file = str_to_c(scope, settings_string(settings, SETTING_SSL_KEY_FILE));
+    return client;
 }
 
 size_t tls_binding(const TlsContext *context, uint8_t out[TLS_BINDING_BYTES_MAX])

@@ -40,12 +40,17 @@ typedef struct TlsSummary {
 } TlsSummary;
 TlsSummary tls_context_summary(TlsContext *context, Scope *scope);
 
-/* libpq's options for a connection to the server that this one follows. All NULL unless ssl_mutual
-   is on. A URL may name other files, but cannot weaken the mode or the version. */
+/* libpq's options for an outgoing connection. A URL may name other files, but cannot weaken the
+   mode or the version. */
 typedef struct TlsClient {
     const char *mode, *min_version;
     const char *cert_file, *key_file, *ca_file;
 } TlsClient;
+static inline TlsClient tls_client_verifying(const char *ca_file)
+{
+    return (TlsClient){.mode = "verify-full", .min_version = "TLSv1.3", .ca_file = ca_file};
+}
+/* With this server's identity; all NULL unless ssl_mutual is on. */
 TlsClient tls_client_from_settings(Scope *scope, const Settings *settings);
 
 Tls *tls_new(TlsContext *context);

@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "cluster/cluster.h"
+#include "foreign/connection.h"
 #include "os/clock.h"
 #include "os/kms/kms.h"
 #include "os/notify.h"
@@ -189,6 +190,13 @@ static void keep_node_settings(Server *server, Settings *settings)
     scope_close(scope);
 }
 
+static void secure_outgoing(const Settings *settings)
+{
+    bool is_mutual = settings_bool(settings, SETTING_SSL_MUTUAL);
+
+    connection_require_tls(is_mutual ? settings_string(settings, SETTING_SSL_CA_FILE).ptr : NULL);
+}
+
 /* First loop's thread. What is wrong is logged, and nothing changes. */
 static void reload(Server *server)
 {
@@ -213,6 +221,7 @@ static void reload(Server *server)
     if (server->cluster)
         TRY(cluster_load_certificate(&ctx, settings, &peer_tls));
     TRY(log_configure(&ctx, server->log, settings));
+    secure_outgoing(settings);
     if (peer_tls)
         tls_context_replace(server_cluster_tls(server), tls_context_ref(peer_tls));
     mutex_lock(&server->config_mutex);
@@ -583,6 +592,7 @@ static Status open_server(Ctx *ctx, Server *server, const ServerOptions *options
                    "key file \"%s\" has group or world access; its mode should be 0600",
                    key_file.ptr);
     TRY(config_load(ctx, options->settings, &server->config));
+    secure_outgoing(options->settings);
     TRY(random_entropy(ctx, server->mock_key, sizeof server->mock_key));
     if (!is_clustered(server))
         TRY(open_lone_node(ctx, server));
@@ -625,6 +635,7 @@ done:
     for (uint32_t i = 0; i < server->loops_count; i++)
         loop_free(&server->loops[i]);
     kms_cache_release();
+    connection_require_tls(NULL);
     config_unref(server->config);
     metric_history_free(server->history);
     log_free(server->log);

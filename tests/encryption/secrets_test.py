@@ -5,7 +5,9 @@ nodes. Each search is first shown to find the plaintext where there is no encryp
 
 import contextlib
 import os
+import resource
 import secrets
+import signal
 import struct
 from pathlib import Path
 
@@ -33,11 +35,6 @@ def file_keys(contents, data_keys):
     return {support.derive(key, salt) for key in data_keys for salt in salts}
 
 
-def is_dumpable(server):
-    """The files of a process that is not dumpable belong to root; a coredump_filter would not cover registers."""
-    return os.stat(f"/proc/{server.process.pid}/environ").st_uid != 0
-
-
 @case
 def test_a_transaction_larger_than_memory(site):
     site.encrypt()
@@ -51,8 +48,6 @@ def test_a_transaction_larger_than_memory(site):
             spilled = {name: content for name, content in unnamed_files(server).items() if "paged" in name}
             expect(sum(len(content.replace(b"\0", b"")) for content in spilled.values()) > 4 << 20, "little was paged out")
             expect(not find_secrets(spilled, [WORD.encode()]), "the paged file has plaintext")
-        else:
-            expect(not is_dumpable(server), "the server may dump core")
         client.rows("COMMIT")
         support.kill(server)
     server = site.start("primary", "--memory-limit", "24MB")
@@ -124,8 +119,9 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
             site.run("check", node.data, *flags)
         keys |= support.data_keys(cluster.directory, master)
         seen.update({name + " at the end": content for name, content in files_below(cluster.directory).items()})
-        keys |= file_keys({name: content for name, content in seen.items() if "/1/data/" in name and "/sets/" not in name},
-                          support.data_keys(cluster.nodes[0].data, master) & keys)
+        own = cluster.nodes[0].data
+        newest = support.unwrap(bytes.fromhex(master.read_text()), *support.wrapped_keys(own / "key"))
+        keys |= file_keys({**files_below(own / "log"), **files_below(own / "ros")}, [newest])
         traffic = {name: content for recorder in recorders for name, content in recorder.streams().items()}
         expect(sum(map(len, traffic.values())) > 6000 * len(WORD), "the rows did not pass the recorders")
         everything = {**seen, **files_below(site.dest), **traffic}
@@ -136,6 +132,21 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
     site.restore("restored")
     expect(int(support.value(site.start("restored", "--audit-dir", "off"), "SELECT count(*) FROM sharded")) >= 3000,
            "the backup lacks rows")
+
+
+@case
+def test_no_core_is_dumped(site):
+    """Only where the system writes cores into the working directory, and allows it."""
+    hard_limit = resource.getrlimit(resource.RLIMIT_CORE)[1]
+    if Path("/proc/sys/kernel/core_pattern").read_text().strip() != "core" or hard_limit == 0:
+        return
+    site.encrypt()
+    for name, flags in (("plain", ()), ("encrypted", site.key)):
+        server = support.wire.Server(site.program, *flags, directory=str(site.data(name).parent), before=(
+            "prlimit", "--core=4096", "env", "-C", site.root, "ASAN_OPTIONS=disable_coredump=0", "TSAN_OPTIONS=disable_coredump=0"))
+        server.process.send_signal(signal.SIGABRT)
+        status = os.waitpid(server.process.pid, 0)[1]
+        expect(os.WCOREDUMP(status) == (name == "plain"), f"the {name} server ended with status {status}")
 
 
 @case

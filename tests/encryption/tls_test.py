@@ -140,6 +140,25 @@ def test_standbys_and_edges_use_their_certificates(site):
 
 
 @case
+def test_subscriptions_are_verified_and_bring_their_own_certificate(site):
+    pki = make_certificates(site)
+    plain, publisher, subscriber = site.start("plain"), site.start("publisher", *mutual(pki)), site.start("own", *mutual(pki))
+    table = "CREATE TABLE t (k int PRIMARY KEY)"
+    sql(plain, table, "CREATE PUBLICATION p FOR TABLE t")
+    secure_sql(publisher, pki, table, "CREATE PUBLICATION p FOR TABLE t", "INSERT INTO t VALUES (1)")
+    secure_sql(subscriber, pki, table)
+
+    def subscribe(server, options):
+        secure_sql(subscriber, pki, f"CREATE SUBSCRIPTION s CONNECTION '{support.url(server)}?sslmode=disable{options}' PUBLICATION p")
+
+    identity = f"&sslcert={pki}/client.postgres.crt&sslkey={pki}/client.postgres.key"
+    expect(not succeeds(subscribe, plain, identity), "a subscription without TLS")
+    expect(not succeeds(subscribe, publisher, ""), "a subscription with the server's certificate")
+    subscribe(publisher, identity)
+    wait_for(lambda: secure_sql(subscriber, pki, "TABLE t") == [["1"]], "the subscription")
+
+
+@case
 def test_cluster_certificates_are_reloaded(site):
     pki = make_certificates(site)
 
