@@ -140,9 +140,9 @@ if(TARGET dbaspot)
   set_tests_properties("shard/isolation" "shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
-# The audit log.
+# The audit log and retention.
 if(TARGET dbaspot)
-  foreach(test entries export crash)
+  foreach(test entries export crash retention)
     add_test(NAME "audit/${test}" COMMAND tests/audit/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("audit/${test}" PROPERTIES LABELS client TIMEOUT 900)

@@ -3,6 +3,7 @@
 // A checkpoint of a local storage as a backup source. It keeps the last chunk that it read, since a
 // chunk is usually fetched right after it is hashed. See source.h.
 #include "backup/source.h"
+#include "session/retention/retention.h"
 
 typedef struct LocalSource {
     BackupSource source; /* first */
@@ -54,6 +55,7 @@ Status backup_source_open(Ctx *ctx, Scope *scope, Storage *storage, BackupSource
     LocalSource *local = scope_new(scope, LocalSource);
     BackupManifest *manifest = &local->source.manifest;
 
+    erase_note_copy(storage);
     TRY(checkpoint_open(ctx, storage, &local->checkpoint));
     scope_defer(scope, release, local->checkpoint);
     /* Read afterwards: a timeline that began meanwhile includes the checkpoint too. */

@@ -64,6 +64,10 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
         hint = "It is a number from 1 to 1048576.";
     if (str_is(name, "bloom"))
         layout->bloom = value;
+    if (str_is(name, "expire_column"))
+        layout->expire_column = value;
+    if (str_is(name, "expire_after"))
+        layout->expire_after = value;
     if (str_is(name, "shard_key"))
         layout->shard_key = value;
     if (str_is(name, "shards") &&

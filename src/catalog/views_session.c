@@ -63,6 +63,16 @@ Status view_dbaspot_audit(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     return ask(ctx, writer, catalog, "audit");
 }
 
+Status view_dbaspot_erasure(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "erasure");
+}
+
+Status view_dbaspot_retention_policies(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "retention_policies");
+}
+
 Status view_dbaspot_archive(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "archive");

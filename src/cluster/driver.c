@@ -335,6 +335,8 @@ static void compact(Cluster *cluster)
     uint64_t applied = MIN(engine_applied_index(cluster->engine), cluster->status.applied);
     uint64_t wanted = MAX(cluster->compact_index, raftlog_index_within(cluster->log, retention));
 
+    if (!cluster->transfers)
+        wanted = MAX(wanted, raftlog_erase_index(cluster->log));
     raftlog_compact(
         cluster->log,
         raftlog_restart_point(cluster->log, engine_synced_ts(cluster->engine), MIN(wanted, applied))

@@ -6,6 +6,8 @@
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
+#include "session/node_state.h"
+#include "session/retention/retention.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
 
@@ -15,6 +17,7 @@
 #define UPKEEP_NS         (500 * MS_NS)
 
 struct Engine {
+    Timestamp erasing_ts; /* the last request to erase that the log was told of; the thread's */
     Cluster *cluster;
     Thread thread;
     RaftLogCursor cursor;
@@ -334,12 +337,28 @@ static Status lead_locked(Ctx *ctx, Engine *engine)
     return st;
 }
 
+static Status erase_log(Ctx *ctx, Engine *engine, NodeRetention *retention)
+{
+    Status st = OK;
+    Timestamp ts = retention->raft_wanted_ts;
+
+    if (ts > engine->erasing_ts)
+        TRY(raftlog_start_erasing(ctx, engine->cluster->log));
+    engine->erasing_ts = MAX(engine->erasing_ts, ts);
+    if (ts > retention->raft_erased_ts && raftlog_is_erased(engine->cluster->log))
+        retention->raft_erased_ts = ts;
+done:
+    return st;
+}
+
 static Status upkeep_locked(Ctx *ctx, Engine *engine)
 {
     if (engine->node)
         engine->synced_ts = storage_synced_ts(node_storage(engine->node));
     mutex_unlock(&engine->mutex);
     Status st = raftlog_trim(ctx, engine->cluster->log);
+    if (st == OK && engine->node)
+        st = erase_log(ctx, engine, engine->node->retention);
     mutex_lock(&engine->mutex);
     return st;
 }

@@ -11,6 +11,7 @@
 #include "commands/materialized.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/retention/retention_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
@@ -270,6 +271,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
     if (st == OK && after)
         st = ddl_guard_published(d, before, after);
     if (st == OK)
+        st = ddl_guard_retention(d, before, after);
+    if (st == OK)
         st = ddl_guard_multi_writer(d, before, after);
     return st == OK && after ? sharding_place(d, after) : st;
 }
@@ -280,6 +283,7 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     Ddl d;
 
     ddl_init(&d, ctx, scope, env);
+    d.statement = statement;
     if (catalog_by_oid(d.catalog, d.bind->role) == NULL)
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the current role has been dropped");
     TRY(ddl_check_database(&d, 0));

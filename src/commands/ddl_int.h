@@ -19,7 +19,8 @@ typedef struct Ddl {
     BindEnv *bind;
     Catalog *catalog;
     Txn *txn;
-    ARRAY(Oid) permitted; /* see ddl_permit */
+    const AstNode *statement; /* may be NULL */
+    ARRAY(Oid) permitted;     /* see ddl_permit */
     ARRAY(Oid) multi_writers;
     ARRAY(Oid) residents; /* see ddl_finish_residency */
     bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */

@@ -141,7 +141,6 @@ static Status drain(Ctx *ctx, Scope *scope, AuditUpkeep *self, bool *has_more)
         strbuf_append_str(&self->from, strbuf_str(&round.last_key));
         strbuf_append_char(&self->from, '\0');
     }
-    node->audit_drained_ts = round.floor_ts;
     *has_more = round.count == ROUND_ENTRIES_MAX;
 done:
     strbuf_free(&round.last_key);

@@ -12,6 +12,8 @@
 #include "func/extension/extension.h"
 #include "node/audit_upkeep.h"
 #include "node/auto_analyze.h"
+#include "node/eraser.h"
+#include "node/expiry.h"
 #include "node/piece.h"
 #include "node/spot/prefetcher.h"
 #include "node/spot/upkeep.h"
@@ -25,6 +27,7 @@
 #include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "session/notify/notify.h"
+#include "session/retention/retention.h"
 #include "session/security/tenancy.h"
 #include "session/stream/slots.h"
 #include "session/stream/workers.h"
@@ -126,6 +129,7 @@ static Status start_upkeep(Ctx *ctx, Node *node)
     TRY(auto_analyze_start(ctx, node, &node->statistics));
     TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
     TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
+    TRY(expiry_start(ctx, node, &node->expiry));
 done:
     return st;
 }
@@ -150,6 +154,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->tenants = tenants_new(node->scope, node->threads);
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
+    node->retention = node_retention_new(node->scope);
     node->slots = slots_new(node->scope);
     node->subscriptions = workers_new(node->scope, node);
     node->usage = usage_stats_new(node->scope);
@@ -182,6 +187,9 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
         TRY(start_upkeep(ctx, node));
     if (node->dir)
         TRY(prefetcher_start(ctx, node, &node->prefetcher));
+    if (node->dir && !options->read_only &&
+        (options->clustered || options->served || options->embedded))
+        TRY(eraser_start(ctx, node, options->clustered, &node->eraser));
     *out = node;
 done:
     if (st != OK)
@@ -220,6 +228,8 @@ Status node_promote(Ctx *ctx, Node *node)
 
 static void stop_upkeep(Node *node, bool saves)
 {
+    expiry_stop(node->expiry);
+    node->expiry = NULL;
     stream_upkeep_stop(node->stream_upkeep, saves);
     node->stream_upkeep = NULL;
     spot_upkeep_stop(node->spot_upkeep);
@@ -256,6 +266,7 @@ static void close_node(Node *node, bool flushes)
 {
     if (node == NULL)
         return;
+    eraser_stop(node->eraser);
     auto_analyze_stop(node->statistics);
     stop_upkeep(node, flushes);
     audit_log_close(node->audit);

@@ -181,7 +181,6 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOr
         .server_port = conn->local_port,
         .call_data = &conn->call_data,
         .backend_pid = conn->pid,
-        .is_http = conn->inner != NULL,
         .tls_version = conn->tls ? tls_version(conn->tls) : NULL,
         .tls_cipher = conn->tls ? tls_cipher(conn->tls) : NULL,
         .sink = conn_sink(conn),

@@ -36,10 +36,12 @@ struct Node {
     struct Slots *slots;
     struct SubscriptionWorkers *subscriptions;
     struct Edge *edge;
-    struct AuditLog *audit;             /* NULL: this node does not audit */
-    struct AuditUpkeep *audit_upkeep;   /* NULL: that, or it accepts no writes */
-    bool is_audit_waived, ends_audit;   /* sessions need no log; audit_dir is "off" */
-    _Atomic Timestamp audit_drained_ts; /* no entry up to it is left in the database */
+    struct AuditLog *audit;           /* NULL: this node does not audit */
+    struct AuditUpkeep *audit_upkeep; /* NULL: that, or it accepts no writes */
+    bool is_audit_waived, ends_audit; /* sessions need no log; audit_dir is "off" */
+    struct NodeRetention *retention;
+    struct Expiry *expiry; /* NULL: the node accepts no writes */
+    struct Eraser *eraser; /* NULL: it has no writable directory */
     _Atomic uint64_t sync_conflicts;
     bool is_embedded;
     struct StreamUpkeep *stream_upkeep; /* NULL: the node accepts no writes */

@@ -18,7 +18,7 @@ static void wake(void *arg)
 
 static bool find_superuser(void *arg, const Object *object)
 {
-    if (!((const Role *)object)->superuser)
+    if (!((const Role *)object)->superuser || !((const Role *)object)->login)
         return true;
     *(Str *)arg = object->name;
     return false;

@@ -109,7 +109,7 @@ typedef struct SessionOptions {
     int32_t backend_pid;
     const char *tls_version, *tls_cipher; /* static; NULL without TLS */
     bool background;                      /* maintenance by the node itself */
-    bool is_http;
+    bool expires_rows; /* its own statements, not those of triggers, ignore row security */
     SessionSink sink;
     /* Called from any thread when a session that answered STEP_WAIT may be stepped again. */
     void (*wake)(void *arg);

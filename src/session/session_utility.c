@@ -10,6 +10,7 @@
 #include "catalog/acl.h"
 #include "commands/options.h"
 #include "session/notify/notify.h"
+#include "session/retention/retention.h"
 #include "session/session_snapshot.h"
 #include "txn/remote.h"
 
@@ -302,6 +303,14 @@ static Status vacuum(Session *session, Run *run)
                       ast->vacuum ? OPTION_VACUUM : OPTION_ANALYZE));
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &wants_statistics));
+    option = ast_option_find(&ast->options, "erase");
+    bool erases = false;
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &erases));
+    if (erases && ast->tables.count)
+        FAIL(&session->ctx, E_SYNTAX, "VACUUM (ERASE) takes no tables: it covers all databases");
+    if (erases)
+        return session_erase(session, run->scope);
     TRY(collect_tables(session, ast, &list));
     if (ast->vacuum)
         TRY(settle(session, &list));

@@ -72,7 +72,7 @@ typedef struct Unmoved {
 typedef struct SettleRequest {
     struct SettleRequest *next;
     RelationId relation;
-    bool done;
+    bool erases, done;
     Status status;
     char *message;
 } SettleRequest;
@@ -284,6 +284,8 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
 void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versions, Timestamp ts);
 /* Moves a table that is due, answers requests; false: there was nothing to do. */
 bool storage_move_due(Storage *storage);
+/* As storage_settle, for a table that has files; leaves no trace of deleted rows in them. */
+Status storage_settle_erasing(Ctx *ctx, Storage *storage, RelationId relation);
 /* True if something is due that an open snapshot holds up. */
 bool storage_moves_wait(const Storage *storage);
 /* Freezes what is being written if a table of tier 5 has so much above it that readers suffer. */

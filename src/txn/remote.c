@@ -38,6 +38,12 @@ Timestamp txn_manager_cluster_ts(TxnManager *manager)
     return MAX(published_ts, installed_ts);
 }
 
+Status txn_manager_erase_sets(Ctx *ctx, TxnManager *manager, Timestamp ts, StrBuf *sets)
+{
+    return manager->remote.ops ? manager->remote.ops->erase_sets(ctx, manager->remote.arg, ts, sets)
+                               : OK;
+}
+
 uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, uint32_t max)
 {
     uint32_t count = lock_blockers(manager->locks, pid, out, max);

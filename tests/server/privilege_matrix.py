@@ -244,7 +244,10 @@ UNSUPPORTED = {
 # What PostgreSQL lacks, as statement: the roles that may run it and get a row from it. The others
 # get 42501 or no row. "read-only" is the owner in a read-only transaction.
 INCREMENTAL = "CREATE MATERIALIZED VIEW {} WITH (incremental = on) AS SELECT n, count(*) FROM s.t GROUP BY n"
-OWN_SETUP = ["SELECT dbaspot.create_tenant('acme'), dbaspot.set_user_attribute('owner', 'desk', '7')",
+OWN_SETUP = ["CREATE TABLE open.aging (at date) WITH (expire_column = at, expire_after = '1 day'); CREATE TRIGGER h BEFORE "
+             "DELETE ON open.aging FOR EACH ROW EXECUTE FUNCTION dbaspot_legal_hold(); ALTER TABLE open.aging OWNER TO owner",
+             "VACUUM (ERASE)",
+             "SELECT dbaspot.create_tenant('acme'), dbaspot.set_user_attribute('owner', 'desk', '7')",
              "SET ROLE owner", INCREMENTAL.format("s.live"), "GRANT ALL ON s.live TO grantee, outsider",
              "GRANT SELECT ON s.live TO reader; RESET ROLE",
              "INSERT INTO s.t SELECT generate_series(10, 2000)", "VACUUM s.t", "SELECT * FROM s.t WHERE id = 1"]
@@ -255,6 +258,10 @@ OWN_STATEMENTS = {
     "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
     "SELECT dbaspot_metrics(1) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
+    "TABLE dbaspot.retention_policies": {*ROLES, "read-only"},
+    "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
+    "ALTER TABLE open.aging SET (expire_after = '2 days'); SELECT": OWNERS,
+    "TABLE dbaspot.erasure": {"analyst", "read-only"},
     "TABLE dbaspot.audit": {*ROLES, "read-only"},
     **dict.fromkeys(each("SELECT dbaspot_{}()", "rotate_master_key", "rotate_data_key", "reencrypt"), set()),
     "SELECT FROM dbaspot.tls": {"analyst"},

@@ -15,7 +15,8 @@ static const char *const limit_properties[] = {
 };
 
 /* Those of the schema dbaspot that show only the current database, or filter their rows. */
-static const char *const tenant_views[] = {"conflicts",
+static const char *const tenant_views[] = {"retention_policies",
+                                           "conflicts",
                                            "files",
                                            "identity_columns",
                                            "index_shards",

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "cluster/log/log_keys.h"
 #include "node/node.h"
+#include "os/clock.h"
 #include "os/thread.h"
 #include "storage/keys/rotation.h"
 #include "storage/storage_key.h"
@@ -15,6 +16,7 @@
 #define CACHE_BYTES_MAX      ((size_t)16 << 20)
 #define ENTRY_OVERHEAD_BYTES 112u                /* on disk */
 #define LAZY_NS              INT64_C(1000000000) /* every append syncs by itself */
+#define ERASE_GRACE_NS       INT64_C(3000000000)
 
 enum { RECORD_STATE = 1, RECORD_ENTRY = 2, RECORD_CONFIG = 3 };
 
@@ -44,6 +46,8 @@ struct RaftLog {
     uint64_t count, capacity;
     uint64_t uncached_index; /* nothing is cached through it */
     size_t cached_bytes;
+    LogPosition clean_from; /* what lies before it is being erased */
+    int64_t erase_due_ns;
 };
 
 // --- the index ----------------------------------------------------------------------------------
@@ -314,6 +318,37 @@ void raftlog_compact(RaftLog *log, uint64_t index)
     log->state.hard.commit = MAX(log->state.hard.commit, index);
     log->state.log_from = log->count > 1 ? log->slots[1].position : wal_durable_position(log->wal);
     mutex_unlock(&log->mutex);
+}
+
+Status raftlog_start_erasing(Ctx *ctx, RaftLog *log)
+{
+    LogPosition clean_from = 0;
+    Status st = wal_start_clean_segment(ctx, log->wal, &clean_from);
+
+    mutex_lock(&log->mutex);
+    log->clean_from = clean_from;
+    log->erase_due_ns = clock_mono_ns() + ERASE_GRACE_NS;
+    mutex_unlock(&log->mutex);
+    return st;
+}
+
+bool raftlog_is_erased(RaftLog *log)
+{
+    return wal_bytes_between(log->wal, 0, log->clean_from) == 0;
+}
+
+uint64_t raftlog_erase_index(RaftLog *log)
+{
+    uint64_t at = 0;
+
+    mutex_lock(&log->mutex);
+    bool is_due = log->clean_from && clock_mono_ns() >= log->erase_due_ns;
+    while (is_due && at + 1 < log->count &&
+           (log->slots[at + 1].position < log->clean_from || log->slots[at].is_inside))
+        at++;
+    uint64_t index = at ? log->state.base.index + at : 0;
+    mutex_unlock(&log->mutex);
+    return index;
 }
 
 // --- opening ------------------------------------------------------------------------------------

@@ -35,6 +35,12 @@ Status raftlog_reset(Ctx *ctx, RaftLog *log, const LogPoint *base, const MemberT
 void raftlog_compact(RaftLog *log, uint64_t index);
 /* May be slow. Any thread. */
 Status raftlog_trim(Ctx *ctx, RaftLog *log);
+/* Continues in a new file, for an erasure. The entries before it are due for compaction at once,
+   and after a grace period even if a member still needs them. Any one thread. */
+Status raftlog_start_erasing(Ctx *ctx, RaftLog *log);
+bool raftlog_is_erased(RaftLog *log);
+/* The index through which an erasure needs compaction now; 0: none does. */
+uint64_t raftlog_erase_index(RaftLog *log);
 /* Entries through `index` will hardly be read again. */
 void raftlog_uncache(RaftLog *log, uint64_t index);
 

@@ -3,6 +3,7 @@
 // Checks and stores trigger definitions. A trigger is a part of its table or view, so changing it
 // invalidates the plans that modify that relation.
 #include "exec/trigger/trigger.h"
+#include "catalog/retention/policy.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
@@ -208,6 +209,8 @@ Status ddl_create_trigger(Ddl *d, const AstCreateTrigger *ast)
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "function %s must return type trigger",
              ddl_written_name(d, &ast->function));
     trigger.function = function.oid;
+    if (function.oid == OID_FUNCTION_LEGAL_HOLD)
+        trigger.mode = TRIGGER_ALWAYS;
     trigger.referenced = referenced ? referenced->oid : 0;
     TRY(put_trigger(d, relation, ast, trigger));
 done:

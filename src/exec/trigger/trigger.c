@@ -4,6 +4,7 @@
 // columnar store per relation and event, which also is the transition table.
 #include "exec/trigger/trigger.h"
 
+#include "catalog/routine/builtin.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
 
@@ -120,7 +121,7 @@ static Status fire(const Triggers *self, const Trigger *trigger, const TriggerTa
     const SessionInfo *session = self->env.session;
 
     firing->trigger = trigger;
-    if (trigger->function < OID_USER_MIN)
+    if (trigger->function < OID_USER_MIN && !builtin_routine_by_oid(trigger->function))
         return trigger_fire_built_in(&self->env, firing);
     for (int side = 0; target && side < 2; side++)
         firing->tables[side] = &target->rows[side];

@@ -32,10 +32,10 @@ typedef struct SessionAudit {
 
 static const char *protocol_of(const Session *session)
 {
-    return session->options.background  ? "background"
-           : session->node->is_embedded ? "embedded"
-           : session->options.is_http   ? "http"
-                                        : "postgresql";
+    return session->options.background                        ? "background"
+           : session->node->is_embedded                       ? "embedded"
+           : str_is(session->options.origin.protocol, "http") ? "http"
+                                                              : "postgresql";
 }
 
 Status session_audit_open(Ctx *ctx, Session *session)

@@ -6,12 +6,19 @@
 
 #include "catalog/security/tenant.h"
 #include "session/monitor/activity_row.h"
+#include "session/retention/retention.h"
 #include "session/session_int.h"
 #include "txn/lock.h"
 #include "txn/remote.h"
 
 /* ASK_METRICS has negated seconds in place of a pid, so that no version takes them for one. */
-typedef enum Question { ASK_ROWS = 1, ASK_CANCEL = 2, ASK_TERMINATE = 3, ASK_METRICS = 4 } Question;
+typedef enum Question {
+    ASK_ROWS = 1,
+    ASK_CANCEL = 2,
+    ASK_TERMINATE = 3,
+    ASK_METRICS = 4,
+    ASK_ERASURE = 5
+} Question;
 
 static const bool is_text[COLUMNS_COUNT] = {
     [COLUMN_APPLICATION] = true, [COLUMN_STATE] = true,      [COLUMN_QUERY] = true,
@@ -34,6 +41,10 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
     if (question == ASK_METRICS && node->control.metrics && pid > INT32_MIN) {
         strbuf_append_char(answer, ',');
         node->control.metrics(node->control.arg, -pid, answer);
+        return;
+    }
+    if (question == ASK_ERASURE) {
+        erase_describe_node(node, answer);
         return;
     }
     if (question == ASK_ROWS)
@@ -68,6 +79,11 @@ static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
     strbuf_free(&request);
     strbuf_free(&answers);
     return copy;
+}
+
+Str cluster_activity_erasures(Scope *scope, Node *node)
+{
+    return ask(scope, node, ASK_ERASURE, -1);
 }
 
 static Datum *take_row(Scope *scope, ByteReader *reader)

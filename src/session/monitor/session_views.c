@@ -9,6 +9,7 @@
 #include "session/functions/functions.h"
 #include "session/monitor/encryption.h"
 #include "session/monitor/replication.h"
+#include "session/retention/retention.h"
 #include "session/stream/workers.h"
 #include "session/sync/edge.h"
 #include "session/sync/sync.h"
@@ -182,6 +183,10 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return tenancy_write_view(arg, writer);
     if (strcmp(name, "audit") == 0)
         return session_audit_write_view(arg, ctx, writer);
+    if (strcmp(name, "erasure") == 0)
+        return session_write_erasure(arg, ctx, writer);
+    if (strcmp(name, "retention_policies") == 0)
+        return session_write_policies(arg, writer);
     if (strcmp(name, "nodes") == 0)
         return session_write_nodes(arg, writer);
     if (strcmp(name, "shards") == 0 || strcmp(name, "index_shards") == 0)

@@ -131,7 +131,8 @@ static void search_plan(Plan *plan, bool *found)
     if (!plan || *found)
         return;
     *found = plan->kind == PLAN_VIRTUAL && plan->virtual_table.view &&
-             strstr(plan->virtual_table.view->name, "shards");
+             (strstr(plan->virtual_table.view->name, "shards") ||
+              strcmp(plan->virtual_table.view->name, "erasure") == 0);
     plan_each_expr(plan, search_expr, found);
     search_plan(plan->children[0], found);
     search_plan(plan->children[1], found);

@@ -107,3 +107,22 @@ void remote_trim_audit(void *arg, Timestamp floor_ts)
 {
     trim(arg, CALL_TRIM_AUDIT, floor_ts);
 }
+
+Status remote_erase_sets(Ctx *ctx, void *arg, Timestamp ts, StrBuf *ids)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "erase");
+    Shard sets[SETS_MAX];
+    uint32_t count = list_sets(arg, RELATION_COMPLIANCE, sets);
+
+    TRY(coordinator_check(ctx, arg));
+    for (uint32_t i = 0; i < count; i++) {
+        SetCall *call = set_call_new(scope, arg, sets[i].set);
+        bytes_put_u64(set_call_begin(call, CALL_ERASE, (SetHeader){0}), ts);
+        TRY(set_call_run(ctx, call));
+        bytes_put_u8(ids, (uint8_t)sets[i].set);
+    }
+done:
+    scope_close(scope);
+    return st;
+}

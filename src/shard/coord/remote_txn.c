@@ -62,6 +62,7 @@ const RemoteOps remote_txn_ops = {
     .store_audit = remote_store_audit,
     .is_leading = remote_is_leading,
     .trim_audit = remote_trim_audit,
+    .erase_sets = remote_erase_sets,
     .blockers = deadlock_blockers,
 };
 

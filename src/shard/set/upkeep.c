@@ -3,6 +3,7 @@
 // Calls about a set's pieces as a whole: their sizes, and VACUUM.
 // The calls are listed in rpc/calls.def.
 #include "node/piece.h"
+#include "session/retention/retention.h"
 #include "shard/set/participant.h"
 
 Status upkeep_serve_settle(Ctx *ctx, Served *call)
@@ -73,4 +74,22 @@ Status upkeep_serve_trim(Ctx *ctx, Served *call)
 Status upkeep_serve_trim_audit(Ctx *ctx, Served *call)
 {
     return trim(ctx, call, true);
+}
+
+/* The request follows whatever the set may still install at or below its timestamp. */
+Status upkeep_serve_erase(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    Participant *self = call->participant;
+    Timestamp erase_ts = bytes_take_u64(&call->body), ts;
+    WriteSet *set = writeset_new();
+
+    ctx->cancel = &self->is_stopping;
+    TRY(call_check(ctx, &call->body));
+    TRY(erase_put_request(ctx, self->node->storage, (EraseRequest){.ts = erase_ts}, set));
+    TRY(participant_write(ctx, self, set, NULL, NULL, &ts));
+    TRY(storage_wait_durable(ctx, self->node->storage, ts));
+done:
+    writeset_free(set);
+    return st;
 }

@@ -44,13 +44,19 @@
 /* So many pairs of those side by side are too many. */
 #define SCATTERED_FILES  16
 
+typedef enum MoveKind {
+    MOVE_DUE,
+    MOVE_ALL,     /* whatever is new, however little */
+    MOVE_ERASING, /* the same, and no file or bound keeps a deleted row or its key */
+} MoveKind;
+
 typedef struct Move {
     Storage *storage;
     Scope *scope;
     StorageTable table;
     uint32_t group_rows;
     uint32_t file_rows;
-    bool all; /* whatever is new, however little */
+    MoveKind kind;
     Snapshot snapshot;
     const RosTable *old; /* NULL: the table has nothing in tier 5 yet */
     ARRAY(Segment) segments;
@@ -236,7 +242,11 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
 
     if (fresh)
         return keep(ctx, move, segment, false);
-    if (move->all)
+    if (move->kind == MOVE_ERASING && segment.part) { /* its file has keys beyond the segment */
+        make_pending(move, at, segment.low);
+        goto done;
+    }
+    if (move->kind != MOVE_DUE)
         enough = 1;
     else if (move->storage->mover.eager == move->table.relation->id)
         enough = file ? MAX(file->rows_count / EAGER_SHARE / 2, 1) : EAGER_ROWS_MIN;
@@ -258,6 +268,32 @@ done:
 
 /* --- a move --------------------------------------------------------------------------------- */
 
+/* A segment may begin with the key of a deleted row. No row lies between there and its file, so
+   that range can pass to the segment before, if both are up to date. */
+static void tighten_bounds(Move *move)
+{
+    Timestamp ts = move->snapshot.read_ts;
+    uint32_t kept = 1;
+
+    for (uint32_t i = 1; i < move->segments.count; i++) {
+        const Segment *before = &move->segments.data[kept - 1];
+        Segment segment = move->segments.data[i];
+        bool yields = before->through == ts && before->since <= ts && !before->part &&
+                      segment.through == ts && segment.since <= ts && !segment.part;
+
+        if (yields && segment.file &&
+            str_compare(segment.file->groups[0].first_key, segment.low) > 0) {
+            segment.low = segment.file->groups[0].first_key;
+            move->changed = true;
+        }
+        if (yields && !segment.file)
+            move->changed = true;
+        else
+            move->segments.data[kept++] = segment;
+    }
+    move->segments.count = MIN(kept, move->segments.count);
+}
+
 static Status run_move(Ctx *ctx, Move *move)
 {
     Status st = OK;
@@ -270,6 +306,8 @@ static Status run_move(Ctx *ctx, Move *move)
     for (uint32_t i = 0; move->old && i < move->old->segments_count; i++)
         TRY(treat_segment(ctx, move, i));
     TRY(write_pending(ctx, move));
+    if (move->kind == MOVE_ERASING)
+        tighten_bounds(move);
     if (!move->changed)
         goto done;
     TableSwitch change = {
@@ -305,11 +343,11 @@ static bool is_movable(Storage *storage, const StorageTable *table, const RosTab
     return true;
 }
 
-static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, bool all)
+static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, MoveKind kind)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "move");
-    Move move = {.storage = storage, .scope = scope, .all = all};
+    Move move = {.storage = storage, .scope = scope, .kind = kind};
 
     if (!storage->options.describe ||
         !storage->options.describe(storage->options.describe_arg, scope, relation, &move.table))
@@ -319,6 +357,7 @@ static Status move_table(Ctx *ctx, Storage *storage, RelationId relation, bool a
     move.snapshot.read_ts = storage_hold_horizon(storage);
     move.snapshot.view = storage_view_pin(storage);
     move.old = manifest_table(move.snapshot.view->manifest, relation);
+    move.table.rows_only &= kind != MOVE_ERASING || !move.old;
     if (is_movable(storage, &move.table, move.old, move.snapshot.read_ts)) {
         atomic_store(&storage->mover.moved_rows, 0);
         atomic_store(&storage->mover.moving, relation);
@@ -383,12 +422,12 @@ static void ask_for_purge(Storage *storage, RelationId relation)
 
 /* Moves it and starts counting anew, whatever came of it: the next attempt is due when as much is
    new again. */
-static Status move_and_forget(Ctx *ctx, Storage *storage, RelationId relation, bool all)
+static Status move_and_forget(Ctx *ctx, Storage *storage, RelationId relation, MoveKind kind)
 {
     Mover *mover = &storage->mover;
     Unmoved *unmoved = find_unmoved(mover, relation);
     uint64_t moves = atomic_load(&mover->moves_count);
-    Status st = move_table(ctx, storage, relation, all);
+    Status st = move_table(ctx, storage, relation, kind);
 
     if (unmoved) {
         if (atomic_load(&mover->moves_count) > moves)
@@ -404,7 +443,7 @@ static void try_move(Storage *storage, RelationId relation)
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (move_and_forget(&ctx, storage, relation, false) != OK)
+    if (move_and_forget(&ctx, storage, relation, MOVE_DUE) != OK)
         error_clear(&ctx); /* the rows stay where they are, which is as right */
     ctx_free(&ctx);
     int64_t ended_ns = clock_mono_ns();
@@ -516,10 +555,9 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
 
 /* --- requests ------------------------------------------------------------------------------- */
 
-Status storage_settle(Ctx *ctx, Storage *storage, RelationId relation)
+static Status settle(Ctx *ctx, Storage *storage, SettleRequest request)
 {
     Status st = OK;
-    SettleRequest request = {.relation = relation};
 
     if (!storage->wos || !storage->options.describe || storage->options.read_only)
         return OK;
@@ -540,6 +578,16 @@ done:
     return st;
 }
 
+Status storage_settle(Ctx *ctx, Storage *storage, RelationId relation)
+{
+    return settle(ctx, storage, (SettleRequest){.relation = relation});
+}
+
+Status storage_settle_erasing(Ctx *ctx, Storage *storage, RelationId relation)
+{
+    return settle(ctx, storage, (SettleRequest){.relation = relation, .erases = true});
+}
+
 static bool answer_request(Storage *storage)
 {
     SettleRequest *request;
@@ -553,7 +601,8 @@ static bool answer_request(Storage *storage)
     if (!request)
         return false;
     ctx_init(&ctx);
-    Status st = move_and_forget(&ctx, storage, request->relation, true);
+    Status st = move_and_forget(&ctx, storage, request->relation,
+                                request->erases ? MOVE_ERASING : MOVE_ALL);
     mutex_lock(&storage->structure_mutex);
     request->status = st;
     request->message = st == OK ? NULL : mem_strdup(ctx.error.message);

@@ -225,7 +225,7 @@ Status wal_rekey(Ctx *ctx, Wal *wal)
     ASSERT(wal->keys && wal->dir);
     TRY(turn(ctx, wal, &first));
     mutex_lock(&wal->segment_mutex);
-    wal->recycle_from = first;
+    wal->recycle_from = MAX(wal->recycle_from, first);
     wal_spares_drop(wal);
     mutex_unlock(&wal->segment_mutex);
     for (uint32_t number = oldest_segment(wal); number < first; number++) {

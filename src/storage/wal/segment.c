@@ -6,8 +6,10 @@
 #include "storage/wal/wal_int.h"
 
 #include "base/memory.h"
+#include "os/clock.h"
+#include "os/host.h"
 
-enum { ZERO_BYTES = 1 << 18, SYNC_EVERY = 1 << 22 };
+enum { ZERO_BYTES = 1 << 18, SYNC_EVERY = 1 << 22, FLUSH_POLL_NS = 2000000 };
 
 char *wal_segment_path(const Wal *wal, uint32_t number)
 {
@@ -281,4 +283,30 @@ void wal_trim(Wal *wal, LogPosition keep)
             unlink_quietly(wal, path);
         mem_free(path);
     }
+}
+
+Status wal_start_clean_segment(Ctx *ctx, Wal *wal, LogPosition *out)
+{
+    Status st = OK;
+    WalPlace place;
+
+    mutex_lock(&wal->reserve_mutex);
+    mutex_lock(&wal->segment_mutex);
+    wal->recycle_from = log_segment(wal->next_position) + 1;
+    *out = log_position(wal->recycle_from, 0);
+    wal_spares_drop(wal);
+    mutex_unlock(&wal->segment_mutex);
+    wal->capacity = 0; /* the next record does not fit */
+    mutex_unlock(&wal->reserve_mutex);
+    TRY(wal_reserve(ctx, wal, 0, 0, &place));
+    wal_skip(wal, &place);
+    while (wal_durable_position(wal) <= place.position) {
+        TRY(wal_check(ctx, wal));
+        if (atomic_load(&wal->gate.is_final))
+            return storage_leader_changed(ctx);
+        wal_flush_ask(wal);
+        TRY(host_sleep_until(ctx, clock_mono_ns() + FLUSH_POLL_NS));
+    }
+done:
+    return st;
 }

@@ -129,6 +129,9 @@ void wal_trim(Wal *wal, LogPosition keep);
 /* Re-encrypts the whole log with the newest key, durably, while it is in use. One thread at a time.
  */
 Status wal_rekey(Ctx *ctx, Wal *wal);
+/* Continues in a new segment that never held other records. *out is durable and its beginning.
+   Earlier segments will be removed rather than recycled. One call at a time. */
+Status wal_start_clean_segment(Ctx *ctx, Wal *wal, LogPosition *out);
 /* OK, or E_IO with the story when the log has failed. */
 Status wal_check(Ctx *ctx, Wal *wal);
 uint64_t wal_bytes(Wal *wal);

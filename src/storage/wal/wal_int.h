@@ -138,7 +138,7 @@ struct Wal {
     char *prepare_message;
     uint64_t next_spare_bytes;
     uint64_t spares_made;  /* names them */
-    uint32_t recycle_from; /* earlier segments may hold records under an old key */
+    uint32_t recycle_from; /* earlier segments may hold records under an old key, or erased ones */
     Thread preparer;
 };
 

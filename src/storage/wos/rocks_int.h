@@ -30,6 +30,7 @@ struct Wos {
     rocksdb_writeoptions_t *sync_options;
     _Atomic uint64_t files_made;
     _Atomic uint64_t filters_done; /* orders what compactions read before what wos_close frees */
+    _Atomic Timestamp bare_ts;     /* no tombstone at or below it has a version below it */
 
     Mutex reopening;
     _Atomic uint64_t users; /* calls and cursors that use `db` */

@@ -122,8 +122,8 @@ static unsigned char filter_version(void *state, int level, const char *bytes, s
     else if (same)
         drop = filter->newer_ts <= filter->horizon;
     else
-        drop =
-            filter->everything && version.tombstone && !in_files && version.ts <= filter->horizon;
+        drop = (filter->everything || version.ts <= filter->wos->bare_ts) && version.tombstone &&
+               !in_files && version.ts <= filter->horizon;
     if (!drop && options->dropped)
         drop = options->dropped(options->dropped_arg, version.relation);
     if (!same) {

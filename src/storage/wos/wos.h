@@ -115,6 +115,12 @@ void wos_compact(Wos *wos);
 /* The same for one relation. */
 void wos_compact_relation(Wos *wos, RelationId relation);
 
+/* Compacts. *is_done: no version that was replaced at or below `ts` is left, nor a tombstone.
+   REQUIRES: the horizon and the flushes have passed `ts`. */
+Status wos_erase_rows(Ctx *ctx, Wos *wos, Timestamp ts, bool *is_done);
+/* Drops old values of meta, and RocksDB's records of old files. *is_done false: it is in use. */
+Status wos_erase_metadata(Ctx *ctx, Wos *wos, bool *is_done);
+
 /* --- meta ---------------------------------------------------------------------------------- */
 
 typedef struct WosMeta {

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A hold's trigger protects rows from DML. The guard here protects the trigger, and the rows from
+// DDL. See retention_ddl.h.
+#include "commands/retention/retention_ddl.h"
+
+#include "catalog/table_layout.h"
+#include "commands/acl/privilege.h"
+#include "commands/stored/stored.h"
+#include "sql/bind/routine/routine.h"
+#include "sql/ident.h"
+#include "sql/stored/stored.h"
+#include "types/datetime.h"
+
+// --- policies -----------------------------------------------------------------------------------
+
+static Status store_column(Ddl *d, const TableDraft *draft, Str *value)
+{
+    Str rest = *value, name = {0};
+    uint32_t at = ident_next(d->scope, &rest, &name) && str_trim(rest).len == 0
+                      ? ddl_column_at(draft->columns.data, draft->columns.count, name)
+                      : UINT32_MAX;
+
+    if (at == UINT32_MAX)
+        return error_raise(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" does not exist",
+                           STR_ARGS(*value));
+    *value = str_from(scope_printf(d->scope, "%u", draft->columns.data[at].id));
+    return OK;
+}
+
+/* In one style, so that it means the same under any IntervalStyle. */
+static Status store_interval(Ddl *d, Str *value)
+{
+    Status st = OK;
+    StrBuf text = {0};
+    Interval after;
+
+    TRY(interval_parse(d->ctx, *value, -1, d->bind->io, &after));
+    if (after.months < 0 || after.days < 0 || after.us < 0)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "parameter \"expire_after\" must not be negative");
+    interval_print(&text, after, NULL);
+    *value = str_copy(d->scope, strbuf_str(&text));
+done:
+    strbuf_free(&text);
+    return st;
+}
+
+Status retention_stored_value(Ddl *d, const TableDraft *draft, Str name, Str *value)
+{
+    return str_is(name, "expire_column")  ? store_column(d, draft, value)
+           : str_is(name, "expire_after") ? store_interval(d, value)
+                                          : OK;
+}
+
+static Status check_policy(Ddl *d, const Table *table)
+{
+    TableLayout layout = table_layout(table->options);
+    const Column *column = retention_policy(table).column;
+
+    if (layout.expire_column.len == 0 && layout.expire_after.len == 0)
+        return OK;
+    if (layout.expire_column.len == 0 || layout.expire_after.len == 0)
+        return error_raise(d->ctx, E_INVALID_PARAMETER_VALUE,
+                           "parameters \"expire_column\" and \"expire_after\" need each other");
+    if (table->definition || catalog_is_temp(d->catalog, &table->object))
+        return error_raise(d->ctx, E_WRONG_OBJECT_TYPE,
+                           "only a permanent table can have a retention policy");
+    if (!column) {
+        error_raise(d->ctx, E_DEPENDENT_OBJECTS,
+                    "the retention policy of table \"%s\" needs its column",
+                    table->object.name.ptr);
+        error_hint(d->ctx, "Reset expire_column and expire_after first.");
+        return E_DEPENDENT_OBJECTS;
+    }
+    Oid type = column->type.oid;
+    return type == OID_DATE || type == OID_TIMESTAMP || type == OID_TIMESTAMPTZ
+               ? OK
+               : error_raise(d->ctx, E_DATATYPE_MISMATCH,
+                             "column \"%s\" of a retention policy must be a date or a timestamp",
+                             column->name.ptr);
+}
+
+// --- holds --------------------------------------------------------------------------------------
+
+static Status refuse(Ddl *d, const Trigger *hold)
+{
+    const Object *table = catalog_by_oid(d->catalog, hold->head.parent);
+
+    error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "table \"%s\" is under legal hold \"%s\"",
+                table ? table->name.ptr : "", hold->head.object.name.ptr);
+    error_hint(d->ctx, "A superuser releases a hold with DROP TRIGGER.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
+static Status check_hold(Ddl *d, const Trigger *hold, const Trigger *after)
+{
+    bool releases = !after && ast_is(d->statement, AST_DROP) &&
+                    ((const AstDrop *)d->statement)->type == AST_OBJ_TRIGGER;
+
+    if (releases && !ddl_current_role(d)->superuser)
+        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+                           "must be superuser to release legal hold \"%s\"",
+                           hold->head.object.name.ptr);
+    return releases || (after && after->mode == TRIGGER_ALWAYS &&
+                        !ast_is(d->statement, AST_CREATE_TRIGGER))
+               ? OK
+               : refuse(d, hold);
+}
+
+static bool changes_values(const AstNode *statement)
+{
+    const AstAlterTable *alter = (const AstAlterTable *)statement;
+
+    for (uint32_t i = 0; ast_is(statement, AST_ALTER_TABLE) && i < alter->commands.count; i++) {
+        if (((const AstAlterCommand *)alter->commands.items[i])->kind == AST_ALTER_COLUMN_TYPE)
+            return true;
+    }
+    return ast_is(statement, AST_TRUNCATE);
+}
+
+static Status check_held_table(Ddl *d, const Table *before, const Table *after)
+{
+    bool loses = !after || after->columns_count < before->columns_count ||
+                 (after->relation_id != before->relation_id && changes_values(d->statement));
+    ClassObjects holds =
+        loses ? retention_holds(d->catalog, d->scope, before->object.oid) : (ClassObjects){0};
+
+    return holds.count ? refuse(d, (const Trigger *)holds.data[0]) : OK;
+}
+
+Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
+{
+    Status st = OK;
+    const uint32_t needed = TRIGGER_ROW | TRIGGER_BEFORE | TRIGGER_DELETE;
+
+    if (before && object_is_legal_hold(before))
+        TRY(check_hold(d, (const Trigger *)before, (const Trigger *)after));
+    if (after && object_is_legal_hold(after) && (((const Trigger *)after)->type & needed) != needed)
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
+             "a legal hold must be a BEFORE DELETE trigger FOR EACH ROW");
+    if (before && before->kind == OBJECT_TABLE)
+        TRY(check_held_table(d, (const Table *)before, (const Table *)after));
+    if (after && after->kind == OBJECT_TABLE)
+        TRY(check_policy(d, (const Table *)after));
+done:
+    return st;
+}
+
+Status ddl_hold_condition(Ctx *ctx, Scope *scope, BindEnv *env, const Trigger *hold, Str *out)
+{
+    Status st = OK;
+    AstNode *when;
+
+    TRY(trigger_named_condition(ctx, scope, env->catalog, hold, &when));
+    ddl_display_tree(env, scope, &when);
+    *out = trigger_show_condition(scope, env, hold, stored_text(scope, when), false);
+done:
+    return st;
+}

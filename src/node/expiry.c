@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rows expire by ordinary DELETE statements, so triggers, foreign keys, shards, change streams and
+// the audit log see them like any other. Each table has a session of its own, which has only the
+// rights of the table's owner. See expiry.h.
+#include "node/expiry.h"
+
+#include "base/memory.h"
+#include "catalog/partition/partition.h"
+#include "catalog/retention/policy.h"
+#include "os/clock.h"
+#include "session/own_session.h"
+#include "session/retention/retention.h"
+#include "session/session_handle.h"
+
+#define LOCK_TIMEOUT "1s"
+#define LOOK_NS      INT64_C(1000000000) /* for a changed retention_interval */
+
+struct Expiry {
+    Node *node;
+    Thread thread;
+    Event stopping, ended;
+    Mutex mutex;
+    Session *session; /* to be cancelled; guarded by the mutex */
+    uint64_t rows;    /* of the last statement */
+};
+
+typedef struct ObjectList {
+    Scope *scope;
+    ARRAY(const Object *) all;
+} ObjectList;
+
+static bool add_object(void *arg, const Object *object)
+{
+    ObjectList *list = arg;
+
+    array_push(list->scope, &list->all, object);
+    return true;
+}
+
+static Status count_rows(void *arg, Ctx *ctx UNUSED, const char *tag UNUSED)
+{
+    Expiry *self = arg;
+
+    self->rows = session_rows_affected(self->session);
+    return OK;
+}
+
+static void set_session(Expiry *self, Session *session)
+{
+    mutex_lock(&self->mutex);
+    self->session = session;
+    mutex_unlock(&self->mutex);
+}
+
+/* One batch; self->rows tells whether there may be more. */
+static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "expiry");
+    OwnSession own = {0};
+    StrBuf sql = {0};
+
+    self->rows = 0;
+    TRY(own_session_open(ctx, self->node, superuser, database->name, STR("retention"),
+                         &(SessionSink){.arg = self, .complete = count_rows}, &own));
+    Session *session = own.session;
+    TRY(session_parameter(ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
+    set_session(self, session);
+    st = session_prepare_expiry(session, scope, table, &sql);
+    if (st == OK && sql.len)
+        st = own_session_query(&own, strbuf_c(&sql));
+    error_adopt(ctx, session_ctx(session));
+    set_session(self, NULL);
+done:
+    session_close(own.session);
+    strbuf_free(&sql);
+    scope_close(scope);
+    return st;
+}
+
+static bool expire_database(Expiry *self, Scope *scope, const Object *database)
+{
+    const Catalog *catalog = catalog_open(self->node->catalogs, scope, database->oid, NULL);
+    ObjectList tables = {.scope = scope};
+    bool has_policies = false, has_more = false;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    catalog_each(catalog, OBJECT_TABLE, add_object, &tables);
+    for (uint32_t i = 0; i < tables.all.count && !has_policies; i++)
+        has_policies = retention_policy((const Table *)tables.all.data[i]).column;
+    for (uint32_t i = 0; has_policies && i < tables.all.count && !event_is_set(&self->stopping);
+         i++) {
+        const Object *table = tables.all.data[i];
+        if (!retention_policy_in_force(catalog, scope, (const Table *)table).column ||
+            catalog_partition_key(catalog, scope, table->oid))
+            continue;
+        if (expire(&ctx, self, own_session_role(catalog), database, table->oid) != OK)
+            self->rows = 0;
+        node_note_expiry(self->node, table->oid, self->rows, ctx.error.message);
+        has_more |= self->rows == EXPIRY_BATCH_ROWS;
+        error_clear(&ctx);
+    }
+    return has_more;
+}
+
+/* One batch for each table, so that a large backlog starves no other. */
+static bool expire_all(Expiry *self)
+{
+    Scope *scope = scope_open(NULL, "expiry round");
+    ObjectList databases = {.scope = scope};
+    bool has_more = false;
+
+    catalog_each(catalog_open(self->node->catalogs, scope, 0, NULL), OBJECT_DATABASE, add_object,
+                 &databases);
+    for (uint32_t i = 0; i < databases.all.count; i++)
+        has_more |= expire_database(self, scope, databases.all.data[i]);
+    scope_close(scope);
+    return has_more;
+}
+
+static int64_t interval_ns(Node *node)
+{
+    mutex_lock(&node->settings_mutex);
+    int64_t ms = settings_int(node->settings, SETTING_RETENTION_INTERVAL);
+    mutex_unlock(&node->settings_mutex);
+    return ms * 1000000;
+}
+
+/* While there is a backlog, it rests as long as it has worked. */
+static void run(void *arg)
+{
+    Expiry *self = arg;
+    int64_t ended_ns = clock_mono_ns(), worked_ns = 0;
+    bool has_more = false;
+
+    for (;;) {
+        int64_t due_ns = ended_ns + (has_more ? worked_ns : interval_ns(self->node));
+        if (event_wait_until(&self->stopping, MIN(due_ns, clock_mono_ns() + LOOK_NS)))
+            break;
+        int64_t started_ns = clock_mono_ns();
+        if (started_ns < due_ns)
+            continue;
+        has_more = expire_all(self);
+        ended_ns = clock_mono_ns();
+        worked_ns = ended_ns - started_ns;
+        if (event_is_set(&self->stopping))
+            break;
+    }
+    event_set(&self->ended);
+}
+
+Status expiry_start(Ctx *ctx, Node *node, Expiry **out)
+{
+    Expiry *self = *out = mem_alloc_zero(sizeof *self);
+
+    self->node = node;
+    mutex_init(&self->mutex);
+    event_init(&self->stopping);
+    event_init(&self->ended);
+    return thread_start(ctx, &self->thread, "expiry", run, self);
+}
+
+void expiry_stop(Expiry *self)
+{
+    if (!self)
+        return;
+    event_set(&self->stopping);
+    if (self->thread.started)
+        own_session_cancel_until(&self->ended, &self->mutex, &self->session);
+    thread_join(&self->thread);
+    mutex_free(&self->mutex);
+    mem_free(self);
+}

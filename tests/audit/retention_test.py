@@ -1,0 +1,242 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Retention policies, legal holds, and erasure, which is checked by searching the files for planted values."""
+
+import random
+
+from audited import (SEED, AuditedCluster, Client, case, code, entries, expect, having, holding, kill, same, sql, start, url,
+                     value, wait_for, wire)
+
+FAST = ("--retention-interval", "50ms")
+POLICY = "with (expire_column = at, expire_after = '30 days')"
+HOLD = "create trigger {} before update or delete on {} for each row {} execute function dbaspot_legal_hold('why')"
+CHANCE = random.Random(SEED)
+
+
+def becomes(server, text, wanted):
+    wait_for(lambda: sql(server, text) == wanted, f"{wanted} from {text}")
+
+
+def planted():
+    """Random, so that compression leaves it as it is."""
+    return "".join(chr(CHANCE.randrange(0x4E00, 0x9000)) for _ in range(12))
+
+
+def traces(directory, word):
+    """The middle of the word: keys lose their prefix in RocksDB's blocks."""
+    return holding(directory, word[4:8].encode())
+
+
+def erase(server, *before):
+    with Client(server) as client:
+        for text in before:
+            client.rows(text)
+        client.send(wire.query("vacuum (erase)"))
+        messages = client.until_ready()
+        same(wire.error_of(messages), None)
+        return [message.fields()["M"] for message in messages if message.kind == "N"]
+
+
+@case
+def test_policies_are_checked(site):
+    with Client(site.start("a")) as client:
+        client.rows("create table t (id int, at date, other date); create role ann")
+        for text, state in (
+                ("alter table t set (expire_after = '1 day')", "22023"),
+                ("alter table t set (expire_column = id, expire_after = '1 day')", "42804"),
+                ("alter table t set (expire_column = nope, expire_after = '1 day')", "42703"),
+                ("alter table t set (expire_column = at, expire_after = 'soon')", "22007"),
+                ("alter table t set (expire_column = at, expire_after = '-1 day')", "22023"),
+                (f"create temp table u (at date) {POLICY}", "42809"),
+                ("alter table t set (expire_column = at, expire_after = 'P1Y2D')", None),
+                ("alter table t drop at", "2BP01"), ("alter table t rename at to \"When\"", None),
+                ("vacuum (erase) t", "42601"), ("set role ann; table dbaspot.erasure", "42501")):
+            same((text, code(client, text)), (text, state))
+        client.rows("set role ann")
+        same(code(client, "vacuum (erase)"), "42501")
+        client.rows("reset role")
+        same(client.rows("select expire_column, expire_after from dbaspot.retention_policies"), [["When", "1 year 2 days"]])
+        same(client.rows("select unnest(reloptions) from pg_class where relname = 't'"),
+             [['expire_column="When"'], ["expire_after=1 year 2 days"]])
+        client.rows("alter table t reset (expire_column, expire_after)")
+        same(client.rows("table dbaspot.retention_policies"), [])
+
+
+@case
+def test_rows_expire_unless_held(site):
+    server = start(site, "a", *FAST)
+    sql(server, "create role ann", "create schema s authorization ann", "set role ann",
+        f"create table s.t (id int, at timestamptz) {POLICY}", "create table s.seen (who text, tried text)",
+        "alter table s.t enable row level security, force row level security",
+        "create policy only_insert on s.t for insert with check (true)",
+        "create function s.note() returns trigger language plpgsql as $$ begin reset role; return null; exception when "
+        "others then insert into s.seen values (current_user, sqlstate); return null; end $$",
+        "create trigger note after delete on s.t execute function s.note()",
+        HOLD.format("sevens", "s.t", "when (old.id % 1000 = 7)"),
+        "insert into s.t select g, case when g <= 12000 then now() - interval '31 days' when g <= 12005 then "
+        "now() - interval '29 days' end from generate_series(1, 12010) g")
+    becomes(server, "select rows_expired, holds, last_error from dbaspot.retention_policies", [["11988", "1", None]])
+    same(sql(server, "select count(*), count(*) filter (where id % 1000 = 7 or id > 12000) from s.t"), [["22", "22"]])
+    same(sql(server, "select distinct * from s.seen"), [["ann", "42501"]])
+    sql(server, "begin", "drop trigger sevens on s.t", HOLD.format("everything", "s.t", ""), "commit")
+    same(sql(server, "select table_name, hold_name, whole_table from dbaspot.legal_holds"), [["t", "everything", "t"]])
+    now = value(server, "select now() + interval '0.1 s'")
+    becomes(server, f"select last_run > '{now}', last_error from dbaspot.retention_policies", [["t", None]])
+    same(value(server, "select count(*) from s.t"), "22")
+    sql(server, "drop trigger everything on s.t")
+    becomes(server, "select count(*) from s.t", [["10"]])
+    server.stop()
+    batches = [s["rows"] for e in having(entries(site), "DELETE FROM ONLY s.t") for s in e["statements"] if s.get("rows")]
+    same(batches, [5000, 5000, 1988, 12])
+
+
+@case
+def test_partitions_and_failures(site):
+    server = site.start("a", *FAST)
+    sql(server, f"create table p (id int, at date) partition by list (id) {POLICY}",
+        "create table p1 partition of p for values in (1, 2)",
+        "create table p3 partition of p for values in (3) with (expire_column = at, expire_after = '10 years')",
+        HOLD.format("two", "p", "when (old.id = 2)"), "insert into p select g, current_date - 99 from generate_series(1, 3) g",
+        f"create table parent (id int primary key, at timestamp) {POLICY}", "create table child (id int references parent)",
+        "begin; insert into parent values (1, '2001-01-01'); insert into child values (1); commit")
+    becomes(server, "select id from p order by id", [["2"], ["3"]])
+    becomes(server, "select last_error ~ 'foreign key' from dbaspot.retention_policies where table_name = 'parent'", [["t"]])
+    sql(server, "delete from child")
+    becomes(server, "table parent", [])
+
+
+@case
+def test_what_a_hold_blocks(site):
+    server = site.start("a")
+    sql(server, "create role ann login createdb", "create schema s authorization ann")
+    with Client(server, user="ann") as owner, Client(server) as superuser:
+        owner.rows("create table s.parent (id int primary key); insert into s.parent values (1), (2);"
+                   "create table s.t (id int primary key references s.parent on delete cascade, n int, m int);"
+                   "create table s.p (id int) partition by list (id); create table s.p1 partition of s.p default;"
+                   "insert into s.t values (1, 1), (2, 2); insert into s.p values (1);" +
+                   HOLD.format("h", "s.t", "when (old.id = 1)") + ";" + HOLD.format("h", "s.p", ""))
+        for client in (owner, superuser):
+            for text in ("delete from s.t", "update s.t set n = 0", "delete from s.parent", "truncate s.t", "drop table s.t",
+                         "truncate s.parent cascade", "drop schema s cascade", "alter table s.t drop n",
+                         "alter table s.t drop m, add k int", "alter table s.t alter n type int using 0",
+                         "alter table s.t alter n type text", "alter table s.t disable trigger h",
+                         "insert into s.t values (1) on conflict (id) do update set n = 0",
+                         "merge into s.t using s.parent p on p.id = t.id when matched then delete",
+                         HOLD.format("h", "s.t", "when (false)").replace("create", "create or replace"),
+                         "delete from s.p1", "truncate s.p1", "drop table s.p1", "alter table s.p detach partition s.p1"):
+                same((text, code(client, text)), (text, "55000"))
+        same(code(superuser, "set session_replication_role = replica; delete from s.t"), "55000")
+        same(code(owner, "drop trigger h on s.t"), "42501")
+        same(code(owner, HOLD.format("x", "s.t", "").replace("before", "after")), "42P17")
+        owner.rows("delete from s.t where id = 2; alter table s.t add k int; alter table s.t rename id to key; analyze s.t")
+        same(owner.rows("select key, n from s.t"), [["1", "1"]])
+        owner.rows("create database held")
+        with Client(server, user="ann", database="held") as other:
+            other.rows("create table t (id int);" + HOLD.format("h", "t", ""))
+        same(code(owner, "drop database held"), "55000")
+        superuser.rows("drop trigger h on s.t; drop trigger h on s.p")
+        owner.rows("drop schema s cascade")
+
+
+@case
+def test_erase_leaves_no_trace(site):
+    server = site.start("a", "--row-group-rows", "50")
+    words = {name: planted() for name in ("memory", "store", "file", "bound", "index", "large", "updated", "dropped", "other",
+                                          "kept", "loaded")}
+    filler = "(select string_agg(md5(g::text), '') from generate_series(1, 3000) g)"
+    sql(server, "create database other", "create table c (id text primary key, note text) with (tier = columns, compression = none)",
+        "create table r (id text primary key, note text, tag text, big text) with (tier = rows)", "create index on r (tag)",
+        "create table gone (note text)", f"insert into gone values ('{words['dropped']}')",
+        # Files have 800 rows, so the planted key begins the second.
+        "insert into c select 'a' || g, 'x' from generate_series(1, 799) g",
+        f"insert into c values ('b', '{words['file']}'), ('c{words['bound']}', 'x')",
+        "insert into c select 'd' || g, 'x' from generate_series(1, 1000) g",
+        f"insert into r values ('{words['store']}', null, '{words['index']}', '{words['large']}' || {filler}), "
+        f"('u', '{words['updated']}', null, null), ('k', '{words['kept']}', null, null)", "vacuum analyze",
+        "create table l (id int primary key, note text) with (compression = none)",
+        f"insert into l select g, case when g = 39000 then '{words['loaded']}' end from generate_series(1, 40000) g")
+    with Client(server, database="other") as client:
+        client.rows(f"create table t as select '{words['other']}' as note; analyze; delete from t")
+    with Client(server) as client:
+        for _ in range(150):
+            client.rows(f"select * from r where id = '{words['store']}'")
+    sql(server, f"insert into r values ('{words['memory']}')", "delete from r where id not in ('u', 'k')",
+        "update r set note = 'new' where id = 'u'", "delete from c where id >= 'b' and id < 'd'", "drop table gone",
+        "delete from l where id = 39000")
+    same([name for name, word in words.items() if not traces(site.data("a"), word)], [])
+    same(erase(server), [])
+    same({name: traces(site.data("a"), word) for name, word in words.items() if traces(site.data("a"), word)}.keys(), {"kept"})
+    same(sql(server, "select kind, erased from dbaspot.erasure"), [["node", "t"]])
+    wanted = [["1799", f"{words['kept']}new", "39999"]]
+    check = "select (select count(*) from c), string_agg(note, '' order by id), (select count(*) from l) from r"
+    same(sql(server, check), wanted)
+    kill(server)
+    server = site.start("a")
+    same(sql(server, "insert into c values ('c', 'x')", "vacuum", "delete from c where id = 'c'", check), wanted)
+    server.stop()
+    same([name for name, word in words.items() if traces(site.data("a"), word)], ["kept"])
+    site.checksum("a")
+
+
+@case
+def test_erase_reports_and_resumes(site):
+    server, word = start(site), planted()
+    sql(server, "create table t (id text primary key)", "create publication p for table t",
+        "select pg_create_logical_replication_slot('feed', 'pgoutput')", f"insert into t values ('{word}')")
+    site.backup(server)
+    standby = start(site, "b", "--standby-of", url(server))
+    with Client(server) as reader:
+        reader.rows("begin isolation level repeatable read; table t")
+        warnings = "\n".join(erase(server, "delete from t", "set lock_timeout = '300ms'"))
+        for piece in ("in backup as of", "in standby", "in slot feed", "in audit log", "older snapshot", "erase again"):
+            expect(piece in warnings, f"{piece} is not in {warnings}")
+        same(reader.rows("table t"), [[word]])
+        kill(server)
+    server = start(site, "a", "--listen", f"127.0.0.1:{server.port}")
+    done = "select erased from dbaspot.erasure where kind = 'node'"
+    becomes(server, done, [["t"]])
+    expect(traces(site.data("a"), word), "the slot's changes were lost")
+    erase(server, "select pg_drop_replication_slot('feed')")
+    requested = value(server, "select max(requested_at) from dbaspot.erasure")
+    for name, node in (("a", server), ("b", standby)):
+        becomes(node, f"{done} and requested_at = '{requested}'", [["t"]])
+        same(traces(site.data(name), word), [])
+    site.restore("c")
+    same(sql(start(site, "c"), "table t"), [[word]])  # as reported
+
+
+def test_cluster(program):
+    with AuditedCluster(program, flags=FAST) as cluster:
+        words = [planted() for _ in range(8)]
+        for name, options in (("t", ""), ("s", ", shards = 4")):
+            cluster.rows(f"create table if not exists {name} (id text primary key, at date) {POLICY[:-1]}{options})")
+        cluster.await_shards()
+        follower = cluster.roles()[1]
+        for name, some in (("t", words[:2]), ("s", words[2:])):
+            follower.rows(f"insert into {name} values ('stays', current_date), " +
+                          ", ".join(f"('{word}', current_date)" for word in some))
+        for node in cluster.nodes:
+            wait_for(lambda node=node: traces(node.data, words[0]), "replication")
+        for name in "ts":
+            follower.rows(f"update {name} set at = at - 99 where id <> 'stays'")
+        wait_for(lambda: follower.rows("select id from t union all select id from s") == [["stays"]] * 2, "expiry")
+        erase(follower, "set lock_timeout = '60s'")
+        same(follower.rows("select erased from dbaspot.erasure where kind = 'node'"), [["t"]] * 3)
+        same([trace for node in cluster.nodes for word in words for trace in traces(node.data, word)], [])
+
+        absent = cluster.roles()[2]
+        cluster.rows(f"insert into t values ('{words[0]}') on conflict do nothing")
+        wait_for(lambda: traces(absent.data, words[0]), "replication")
+        number = absent.id()
+        absent.kill()
+        cluster.rows("delete from t where id <> 'stays'")
+        wait_for(lambda: cluster.value("select count(*) from s") == "1", "the sets' leaders")
+        warnings = erase(cluster.leader(), "set lock_timeout = '500ms'")
+        expect(any(f"node {number}: it has not answered" in warning for warning in warnings), warnings)
+        absent.start().ready()
+        wait_for(lambda: cluster.rows("select erased from dbaspot.erasure where kind = 'node'") == [["t"]] * 3, "all nodes")
+        same([trace for node in cluster.nodes for trace in traces(node.data, words[0])], [])
+
+
+if __name__ == "__main__":
+    wire.main([test for name, test in globals().items() if name.startswith("test_")])
