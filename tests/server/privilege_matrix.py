@@ -261,7 +261,7 @@ OWN_STATEMENTS = {
     "TABLE dbaspot.retention_policies": {*ROLES, "read-only"},
     "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
     "ALTER TABLE open.aging SET (expire_after = '2 days'); SELECT": OWNERS,
-    "TABLE dbaspot.erasure": {"analyst", "read-only"},
+    "SELECT (SELECT count(*) FROM dbaspot.erasure) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "TABLE dbaspot.audit": {*ROLES, "read-only"},
     **dict.fromkeys(each("SELECT dbaspot_{}()", "rotate_master_key", "rotate_data_key", "reencrypt"), set()),
     "SELECT FROM dbaspot.tls": {"analyst"},
