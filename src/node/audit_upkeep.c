@@ -15,7 +15,7 @@
 #include "storage/sharded/shard_storage.h"
 #include "txn/journal/audit.h"
 
-#define ROUND_NS          INT64_C(100000000)
+#define ROUND_NS          INT64_C(500000000)
 #define LAST_ROUNDS_NS    INT64_C(1000000000)
 #define ROUND_ENTRIES_MAX 16384u
 
@@ -152,7 +152,7 @@ static void run(void *arg)
 {
     AuditUpkeep *self = arg;
     Scope *scope = scope_open(NULL, "audit upkeep");
-    bool has_more = false;
+    bool has_more = true; /* what a crash has left */
     Ctx ctx;
 
     ctx_init(&ctx);

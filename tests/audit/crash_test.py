@@ -78,7 +78,8 @@ def test_kills(site):
     sql(server, "create table t (id int primary key)", "create table counter as select 0 as n")
     for _ in range(100 if SOAK else 4):
         with load.running([lambda server=server: Client(server)] * 3):
-            load.advance(chance.randrange(1, 400))
+            load.advance(chance.randrange(1, 100))
+            load.stopping.wait(chance.uniform(0, 1.2))  # the load runs into any phase of the log's rounds
             kill(server)
         server = start(site, "a", "--delta-generation-size", "1MB")
     rows = sql(server, "table t")
@@ -102,6 +103,7 @@ def test_failover(program):
         with load.running([node.connect for node in cluster.nodes]):
             for _ in range(10 if SOAK else 1):
                 load.advance(60)
+                load.stopping.wait(0.6)
                 leader = cluster.leader()
                 leader.kill()
                 load.advance(30)
