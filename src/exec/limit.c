@@ -73,12 +73,6 @@ done:
     return st;
 }
 
-static void stop(Worker *worker, LimitStage *self)
-{
-    self->is_done = true;
-    atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
-}
-
 static Status remember_last(Worker *worker, LimitStage *self, const Batch *in, uint32_t row)
 {
     Status st = OK;
@@ -131,7 +125,7 @@ static Status push_groups(Worker *worker, LimitStage *self, const Batch *in)
         if (end == in->rows_count)
             break;
         if (self->seen++ == (uint64_t)self->limit)
-            stop(worker, self);
+            self->is_done = true;
         else
             TRY(remember_last(worker, self, in, end++));
     }
@@ -141,7 +135,7 @@ done:
     return st;
 }
 
-static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
+static Status push_rows(Worker *worker, Stage *stage, const Batch *in)
 {
     Status st = OK;
     LimitStage *self = (LimitStage *)stage;
@@ -155,7 +149,7 @@ static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const
         return push_groups(worker, self, in);
     self->seen = end;
     if (!ties && high <= begin) {
-        stop(worker, self);
+        self->is_done = true;
         goto done;
     }
     uint64_t from = MAX(low, begin), to = MIN(high, end);
@@ -167,9 +161,9 @@ static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const
         from = MAX(low, begin);
         to = begin + first + more;
         if (to < end)
-            stop(worker, self);
+            self->is_done = true;
     } else if (!ties && end >= high) {
-        stop(worker, self);
+        self->is_done = true;
     }
     if (from >= to)
         goto done;
@@ -180,6 +174,16 @@ static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const
     batch_range(&out, worker->batch, in, (uint32_t)(from - begin), (uint32_t)(to - from));
     TRY(stage_push(worker, stage->next, &out));
 done:
+    return st;
+}
+
+/* The pipeline stops only after the last rows have passed: later stages give up once it has. */
+static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
+{
+    Status st = push_rows(worker, stage, in);
+
+    if (((LimitStage *)stage)->is_done)
+        atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
     return st;
 }
 
