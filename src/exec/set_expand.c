@@ -149,6 +149,30 @@ done:
     return st;
 }
 
+static Status put_value(ExpansionState *state, uint32_t column, const Vector *from, uint32_t row)
+{
+    Status st = OK;
+    size_t size = phys_size[from->phys];
+
+    if (from->form == VECTOR_FLAT && from->validity == NULL &&
+        from->phys == state->results[column].phys) {
+        char *to = (char *)state->results[column].values + state->count * size;
+        if (size == sizeof(int64_t))
+            memcpy(to, (const int64_t *)from->values + row, sizeof(int64_t));
+        else
+            memcpy(to, (const char *)from->values + row * size, size);
+        return value_payload(from->phys, to)
+                   ? value_own(state->worker->ctx, state->scope, from->phys, to)
+                   : OK;
+    }
+    Datum value = datum_from_vector(from, row);
+    if (!value.is_null)
+        TRY(value_own(state->worker->ctx, state->scope, from->phys, value.bytes));
+    put(state, column, &value);
+done:
+    return st;
+}
+
 static Status expand_call(ExpansionState *state, uint32_t row, int64_t *made)
 {
     Status st = OK;
@@ -159,13 +183,8 @@ static Status expand_call(ExpansionState *state, uint32_t row, int64_t *made)
         TRY(ctx_check_cancel(state->worker->ctx));
         TRY(set_cursor_next(state->cursor, &part));
         for (uint32_t i = 0; i < part.rows_count; i++) {
-            for (uint32_t k = 0; k < part.columns_count; k++) {
-                Datum value = datum_from_vector(&part.columns[k], i);
-                if (!value.is_null)
-                    TRY(value_own(state->worker->ctx, state->scope, part.columns[k].phys,
-                                  value.bytes));
-                put(state, k, &value);
-            }
+            for (uint32_t k = 0; k < part.columns_count; k++)
+                TRY(put_value(state, k, &part.columns[k], i));
             TRY(end_row(state, row, ++*made));
         }
     } while (part.rows_count && !pipeline_stops(state->worker->pipeline));

@@ -9,6 +9,7 @@
 #include "func/derive.h"
 #include "func/extension/extension.h"
 #include "func/func_int.h"
+#include "func/graph/cypher.h"
 #include "os/thread.h"
 
 /* Numbers for rows without PostgreSQL's oid: below OID_USER_MIN, above what PostgreSQL 15 uses. */

@@ -55,6 +55,7 @@ enum {
     SESSION_METRICS,
     SESSION_SYNC,
     SESSION_CLEAR_CONFLICTS,
+    SESSION_GRAPH,
     SESSION_CURSOR_KEY
 };
 /* pg_trgm: bits. */

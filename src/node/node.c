@@ -9,6 +9,7 @@
 #include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
+#include "exec/graph/cache.h"
 #include "func/extension/extension.h"
 #include "node/audit_upkeep.h"
 #include "node/auto_analyze.h"
@@ -152,6 +153,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->notify = notify_hub_new(node->scope);
     node->tenants = tenants_new(node->scope, node->threads);
+    node->adjacencies = adjacency_cache_new(node->scope);
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
     node->retention = node_retention_new(node->scope);
@@ -271,6 +273,7 @@ static void close_node(Node *node, bool flushes)
     stop_upkeep(node, flushes);
     audit_log_close(node->audit);
     prefetcher_stop(node->prefetcher);
+    adjacency_cache_close(node->adjacencies);
     exec_pool_close(node->pool);
     if (flushes)
         flush(node);

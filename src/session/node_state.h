@@ -30,6 +30,7 @@ struct Node {
     UsageStats *usage;
     struct NotifyHub *notify;
     struct Tenants *tenants;
+    struct AdjacencyCache *adjacencies;
     int64_t started_us;            /* since 2000 */
     _Atomic int64_t configured_us; /* when the settings were last loaded */
     struct ReplicationMonitor *replication;

@@ -2,6 +2,7 @@
 //
 // Statements that have no plan: data definition, PREPARE, LOCK, VACUUM, EXPLAIN and their like.
 // What writes runs inside the transaction as a planned statement does. One thread at a time.
+#include "func/extension/extension.h"
 #include "session/session_constraints.h"
 #include "session/session_cursor.h"
 #include "session/session_temp.h"
@@ -25,6 +26,7 @@ bool session_utility_is_quick(AstKind kind)
     case AST_PREPARE:
     case AST_DEALLOCATE:
     case AST_DISCARD:
+    case AST_LOAD:
     case AST_UNSUPPORTED: return true;
     default: return false;
     }
@@ -472,6 +474,7 @@ static Status utility(Session *session, Run *run)
         return session_set_constraints(session, (const AstSetConstraints *)ast);
     case AST_VACUUM: return vacuum(session, run);
     case AST_CHECKPOINT: return checkpoint(session);
+    case AST_LOAD: return extension_load(&session->ctx, ((const AstLoad *)ast)->library);
     case AST_EXPLAIN: return session_explain(session, run);
     case AST_CALL:
     case AST_DO: return routine_run_statement(session, run);

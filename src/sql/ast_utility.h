@@ -160,6 +160,12 @@ typedef struct AstCheckpoint {
     AstNode node;
 } AstCheckpoint;
 
+/* LOAD 'library': accepted for the built-in extensions, which are always loaded. */
+typedef struct AstLoad {
+    AstNode node;
+    Str library;
+} AstLoad;
+
 typedef enum AstDiscardTarget {
     AST_DISCARD_ALL,
     AST_DISCARD_PLANS,

@@ -125,6 +125,7 @@ struct Storage {
     RosStore ros;
     struct Spot *spot;
     struct Appenders *appenders;
+    _Atomic Timestamp changed_ts[1021]; /* by relation, modulo the length */
     OutsideFiles *outside;
     struct Retention *retention; /* NULL: memory only, or read-only */
     MemoryPool pool;
@@ -290,8 +291,7 @@ Status storage_settle_erasing(Ctx *ctx, Storage *storage, RelationId relation);
 bool storage_moves_wait(const Storage *storage);
 /* Freezes what is being written if a table of tier 5 has so much above it that readers suffer. */
 void storage_freeze_for_readers(Storage *storage);
-/* When that is to be asked again; INT64_MAX: not before something changes. REQUIRES
-   (structure_mutex). */
+/* When to ask that again; INT64_MAX: not before something changes. REQUIRES(structure_mutex). */
 int64_t storage_next_look_locked(Storage *storage);
 
 /* --- storage_recover.c --------------------------------------------------------------------- */

@@ -112,6 +112,8 @@ Status cast_to_money(const CastCall *call, const Vector *in, uint32_t rows, Vect
 Status cast_money_numeric(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_to_timetz(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_timetz_time(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_to_agtype(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_from_agtype(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_array_hstore(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 
 static inline bool cast_row_valid(const Vector *in, uint32_t row)

@@ -39,7 +39,7 @@ typedef struct TypeOps {
 
 extern const TypeOps array_ops, record_ops, jsonb_ops, range_ops, multirange_ops, inet_ops, lsn_ops,
     macaddr_ops, money_ops, timetz_ops, point_ops, jsonpath_ops, tsvector_ops, tsquery_ops,
-    regconfig_ops, citext_ops, hstore_ops;
+    regconfig_ops, citext_ops, hstore_ops, agtype_ops;
 
 /* `output` or `send` for a type whose values are held in that form. */
 void type_write_bytes(TYPE_WRITE_PARAMS);

@@ -135,6 +135,8 @@ typedef enum TypeOid {
     /* Types of extensions have no fixed oid in PostgreSQL. */
     OID_CITEXT = 9200,
     OID_HSTORE = 9202,
+    OID_AGTYPE = 9210,
+    OID_AGTYPE_ARRAY = 9211,
 } TypeOid;
 
 /* Digits of a scaled integer, and of a Numeric's coefficient. */

@@ -206,6 +206,7 @@ STATEMENTS = {
     "REINDEX": ["REINDEX TABLE s.t", "REINDEX INDEX s.i", ("REINDEX SCHEMA s",),
                 ("REINDEX DATABASE matrix",)],
     "CHECKPOINT": ["CHECKPOINT"],
+    "LOAD": ["LOAD 'plpgsql'"],
     "DISCARD": [("DISCARD ALL",), "DISCARD TEMP"],
     "DECLARE_CURSOR": each("DECLARE c CURSOR {} FOR TABLE s.t", "", "WITH HOLD"),
     "FETCH": ["DECLARE c CURSOR FOR TABLE s.v; FETCH c"],

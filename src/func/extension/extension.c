@@ -25,3 +25,17 @@ const ExtensionInfo *extension_find(Str name)
     }
     return info;
 }
+
+Status extension_load(Ctx *ctx, Str library)
+{
+    Str name = library;
+
+    for (size_t i = 0; i < library.len; i++) {
+        if (library.ptr[i] == '/')
+            name = str_make(library.ptr + i + 1, library.len - i - 1);
+    }
+    if (extension_find(name))
+        return OK;
+    return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                       "LOAD is supported only for the names of available extensions");
+}

@@ -12,11 +12,15 @@ typedef struct ExtensionInfo {
     bool trusted;      /* CREATE on the database is enough to install it */
     bool preinstalled; /* in every database */
     bool is_wrapper;   /* it provides a foreign-data wrapper of the same name */
+    /* Its default schema, created with it. Its names are found even off the search path. */
+    const char *schema;
 } ExtensionInfo;
 
 /* NULL behind the last one. */
 const ExtensionInfo *extension_at(uint32_t at);
 const ExtensionInfo *extension_find(Str name);
+/* LOAD: 0A000 unless the library is a known extension, which needs no loading. */
+Status extension_load(Ctx *ctx, Str library);
 
 /* Plugins belong to the process, and are never unloaded. Registering one again does nothing. */
 struct dbaspot_plugin;

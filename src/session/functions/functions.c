@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "func/datum_kernel.h"
 #include "os/file.h"
+#include "session/graph/graph.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "session/security/security_functions.h"
@@ -165,6 +166,7 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
     case SESSION_METRICS: return metrics(session, call, arg[0].int32, out);
     case SESSION_SYNC: return session_sync_call(session, call, arg, out);
     case SESSION_CLEAR_CONFLICTS: return conflicts_clear(session, call, arg, out);
+    case SESSION_GRAPH: return graph_call(session, call, arg, out);
     case SESSION_CURSOR_KEY: return cursor_key(session, call, arg, out);
     default: return large_call(session, call, arg, out);
     }

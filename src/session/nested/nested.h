@@ -63,6 +63,7 @@ typedef enum NestedKeep {
 typedef struct NestedResult {
     Scope *scope;                 /* in: holds the result */
     NestedKeep keep;              /* in */
+    const struct ExecSink *sink;  /* in: if set, it gets a planned statement's rows instead */
     bool may_commit;              /* in: CALL and DO inherit the frame's transaction control */
     uint64_t count;               /* rows returned or modified */
     const RowShape *shape;        /* NULL: the statement returns no rows */

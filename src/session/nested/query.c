@@ -214,6 +214,8 @@ Status nested_keep_rows(void *result, Ctx *ctx, const Batch *batch)
     NestedResult *to = result;
 
     to->count += batch->rows_count;
+    if (to->sink)
+        return batch->rows_count ? to->sink->batch(to->sink->arg, ctx, batch) : OK;
     if (to->keep == KEEP_NONE || batch->rows_count == 0 || to->first)
         return OK;
     if (to->keep == KEEP_ALL)

@@ -74,6 +74,7 @@ static Need need_of(Session *session, Routed *routed)
     const AstCopy *copy = (const AstCopy *)ast;
 
     switch (ast ? ast->kind : AST_DEALLOCATE) {
+    case AST_LOAD:
     case AST_DEALLOCATE: return NEED_NOTHING;
     case AST_TRANSACTION: return need_of_transaction((const AstTransaction *)ast);
     case AST_SET: return need_of_set((const AstSet *)ast);

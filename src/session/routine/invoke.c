@@ -5,6 +5,7 @@
 #include "exec/agg/agg_routine.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
+#include "session/graph/graph.h"
 #include "session/routine/routine_int.h"
 
 static Str save_setting(Session *session, Scope *scope, Str name)
@@ -228,6 +229,8 @@ static void leave(void *arg)
 {
     Session *session = arg;
 
+    if (session->nested.graph_readers)
+        graph_end_statement(session);
     session->nested.active = session->nested.active->outer;
     session->nested.waiter.in_place -= !session->request.on_loop;
 }

@@ -4,6 +4,7 @@
 // side by side as a subselect. They may always look at the items before them (LATERAL need not be
 // written). One thread.
 #include "sql/ast_walk.h"
+#include "sql/bind/graph/bind_cypher.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/parse/parse.h"
@@ -380,6 +381,8 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
     if (ast->functions.count > 1 || is_wide_unnest(ast))
         return bind_rows_from(b, level, ast, out);
     const AstNode *function = ((const AstRowsFromItem *)ast->functions.items[0])->function;
+    if (bind_is_cypher(b, function))
+        return bind_cypher(b, level, ast, out);
     if (bind_is_file_function(function))
         return bind_file_function(b, level, ast, function, out);
     TRY(bind_the_call(b, level, ast, &call));

@@ -112,7 +112,6 @@ static const struct {
     {T_AlterTypeStmt, "ALTER TYPE"},
     {T_RuleStmt, "CREATE RULE"},
     {T_CreateRangeStmt, "CREATE TYPE"},
-    {T_LoadStmt, "LOAD"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_ClusterStmt, "CLUSTER"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},

@@ -350,6 +350,11 @@ static AstNode *convert_session_statement(Parse *p, const Node *node)
     switch (nodeTag(node)) {
     case T_DiscardStmt: return convert_discard(p, (const DiscardStmt *)node);
     case T_CheckPointStmt: return &PARSE_NEW(p, AST_CHECKPOINT, AstCheckpoint, -1)->node;
+    case T_LoadStmt: {
+        AstLoad *load = PARSE_NEW(p, AST_LOAD, AstLoad, -1);
+        load->library = parse_str(p, ((const LoadStmt *)node)->filename);
+        return &load->node;
+    }
     case T_NotifyStmt: {
         const NotifyStmt *notify = (const NotifyStmt *)node;
         return convert_notify(p, AST_NOTIFY_NOTIFY, notify->conditionname, notify->payload);

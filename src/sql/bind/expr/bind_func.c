@@ -9,6 +9,7 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
+#include "sql/bind/graph/bind_cypher.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -146,6 +147,8 @@ static bool is_built_in(Str schema, Str name)
 
 static bool is_visible(Binder *b, const Call *call, const char *extension)
 {
+    if (bind_installs_graphs(b, extension, call->schema, call->name))
+        return true;
     return extension ? bind_sees_extension(b, extension, call->schema)
                      : is_built_in(call->schema, call->name);
 }
@@ -249,7 +252,8 @@ static bool only_reads(const FuncInfo *info)
                                            "current_setting"};
 
     /* Those of the server's administration, locks, sleep. */
-    if (info->volatility != VOLATILE || info->extension || strncmp(info->name, "pg_", 3) == 0)
+    if (info->volatility != VOLATILE || (info->extension && !info->in_session) ||
+        strncmp(info->name, "pg_", 3) == 0)
         return true;
     for (uint32_t i = 0; i < ARRAY_COUNT(harmless); i++) {
         if (strcmp(info->name, harmless[i]) == 0)
@@ -468,7 +472,7 @@ void bind_built_in_candidates(Binder *b, CallSite *site)
 
     for (uint32_t i = 0; i < count; i++) {
         const Oid *types = declared_types(b, all[i], &call);
-        if (types)
+        if (types && !bind_lacks_graphs(b, all[i]->extension))
             array_push(b->scope, &site->built_in, (Candidate){.args = types});
     }
 }

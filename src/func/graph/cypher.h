@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The functions of cypher.def, as the Cypher compiler and their kernels see them. Any thread.
+// The compiler uses their kinds to report type errors before a query runs.
+#ifndef DBASPOT_FUNC_GRAPH_CYPHER_H
+#define DBASPOT_FUNC_GRAPH_CYPHER_H
+
+#include "func/func.h"
+#include "types/graph/agtype.h"
+
+/* The id of a row of a declared graph is its table's number above so many bits of its key. */
+#define GRAPH_KEY_BITS 48
+
+typedef enum CypherOp {
+#define CYPHER(id, ...) id,
+#include "func/graph/cypher.def"
+#undef CYPHER
+    CYPHER_OPS_COUNT
+} CypherOp;
+
+#define cypher_growth(op)                                                    \
+    ((op) == CY_RANGE ? GROWTH_UNBOUNDED                                     \
+     : (op) == CY_REPLACE || (op) == CY_DISJOINT || (op) == CY_HAS_LABELS || \
+             (op) == CY_HAS_PROPERTIES                                       \
+         ? GROWTH_PRODUCT                                                    \
+         : GROWTH_LINEAR)
+
+/* One row's call. A body appends its result to `out`; appending nothing means null. */
+typedef struct CypherCall {
+    Ctx *ctx;
+    Scope *scope;
+    CypherOp op;
+    const Str *arg;
+    uint32_t count;
+    StrBuf *out;
+} CypherCall;
+
+typedef struct CypherFunction {
+    const char *name;
+    Status (*body)(const CypherCall *call);
+    Oid type;
+    int required, all;
+    bool strict;
+    unsigned result, args[5];
+} CypherFunction;
+
+extern const CypherFunction cypher_functions[CYPHER_OPS_COUNT];
+
+#define CYPHER(id, name, body, ...) Status cypher_eval_##body(const CypherCall *c);
+#include "func/graph/cypher.def"
+#undef CYPHER
+
+/* Raises 42804: `what` cannot take a value of that kind. */
+Status cypher_type_error(Ctx *ctx, const char *what, AgKind kind);
+/* The map of a map, a vertex or an edge; an error if the entity was deleted. */
+Status cypher_properties(Ctx *ctx, Str value, Str *out);
+/* 54000 or 53200 unless a result of this size can be built. */
+Status cypher_check_size(const CypherCall *c, uint128_t bytes);
+
+/* The rows of a set function that runs in the session, which leaves this in FuncCall.state. */
+typedef struct GraphRows {
+    Status (*next)(struct GraphRows *self, FuncCall *call, Batch *out, bool *finished);
+} GraphRows;
+
+#endif

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this folder share. The session's thread.
+// Its functions run inside the frame that graph_call opens, and raise errors in the session's Ctx.
+#ifndef DBASPOT_SESSION_GRAPH_GRAPH_INT_H
+#define DBASPOT_SESSION_GRAPH_GRAPH_INT_H
+
+#include "session/graph/graph.h"
+#include "sql/cypher/compile.h"
+
+/* graph.c */
+/* The graph, valid until `scope` ends. */
+Status graph_open(Session *session, Scope *scope, Str name, Graph *out);
+/* An identifier as SQL text. */
+const char *graph_quote(Scope *scope, Str name);
+NestedQuery *graph_query(Scope *scope, const AstNode *ast);
+Status graph_parse(Session *session, Scope *scope, const char *sql, NestedQuery **out);
+Status graph_run(Session *session, NestedQuery *query, const Datum *args, uint32_t count,
+                 NestedResult *result);
+/* The work_mem of one operator. */
+size_t graph_memory(Session *session);
+
+static inline Datum graph_id(int64_t id)
+{
+    return (Datum){.type = sql_type(OID_INT8), .int64 = id};
+}
+
+/* An agtype argument or result, which may be NULL. */
+static inline Str graph_value(const Datum *value)
+{
+    return value->is_null ? AG_NULL_VALUE : datum_str(value);
+}
+
+/* define.c */
+Status graph_define(Session *session, FuncCall *call, const Datum *arg);
+/* read.c */
+Status graph_traverse(Session *session, FuncCall *call, const Datum *arg);
+Status graph_fetch_path(Session *session, FuncCall *call, const Datum *arg, Datum *out);
+/* update.c */
+Status graph_update(Session *session, FuncCall *call, const Datum *arg);
+
+/* write.c: applies an updating query's writes, and remembers what they did to entities. */
+typedef struct GraphWriter GraphWriter;
+GraphWriter *graph_writer_new(Session *session, Scope *scope, const Graph *graph, Datum parameters);
+/* Appends the row as a list, with its entities as they are now. */
+void graph_writer_encode(const GraphWriter *writer, const Str *row, uint32_t width, StrBuf *out);
+/* Runs a query of the program, with `input` as $2. */
+Status graph_writer_query(GraphWriter *writer, const AstNode *query, Str input,
+                          NestedResult *result);
+Status graph_writer_apply(GraphWriter *writer, const GraphStep *step, GraphWrites writes, Str *row);
+/* Deletes the vertices of a DELETE, after the edges of all its rows. */
+Status graph_writer_end_step(GraphWriter *writer);
+
+#endif

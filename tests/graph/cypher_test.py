@@ -1,0 +1,243 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Cypher in SQL: AGE's conventions, updates, transactions, privileges, limits and dumps.
+
+    tests/graph/cypher_test.py DBASPOT [TEST...]
+"""
+
+import shutil
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+sys.dont_write_bytecode = True
+
+from graphs import cypher, fails, same, statement  # noqa: E402
+from wire import SYNC, Client, Server, bind, error_of, execute, expect, main, parse  # noqa: E402
+
+CHAIN = "CREATE (:P {n: 1})-[:K {w: 1}]->(:P {n: 2})-[:K {w: 2}]->(:P:Q {n: 3})"
+REACHED = "MATCH ({n: 1})-[*]->(b) RETURN b.n ORDER BY b.n"
+SHOP = """CREATE TABLE person (id int PRIMARY KEY, name text, born date, tags text[]);
+    CREATE TABLE item (code text PRIMARY KEY, price numeric(6, 2));
+    CREATE TABLE bought (who int, what text, PRIMARY KEY (who, what));
+    CREATE TABLE knows (id serial PRIMARY KEY, a bigint, b bigint);
+    INSERT INTO person VALUES (1, 'Ann', '1990-01-02', '{x}'), (2, 'Bob', NULL, NULL), (3, 'Cy', NULL, NULL);
+    INSERT INTO item VALUES ('tea', 2.50); INSERT INTO bought VALUES (1, 'tea'), (3, 'tea');
+    INSERT INTO knows (a, b) VALUES (1, 2), (2, 3), (3, 99), (NULL, 1);
+    SELECT declare_graph('shop'), add_vertex_table('shop', 'Person', 'person')"""
+
+
+def fresh(server, script=CHAIN):
+    c = Client(server)
+    c.rows("DROP SCHEMA IF EXISTS g CASCADE; SELECT create_graph('g')")
+    cypher(c, script)
+    return c
+
+
+def flat(c, text, **options):
+    return [row[0] for row in cypher(c, text, **options)]
+
+
+def make_shop(c):
+    c.rows("DROP SCHEMA IF EXISTS shop CASCADE; DROP TABLE IF EXISTS person, item, bought, knows")
+    c.rows(SHOP.replace("), add_vertex", "); SELECT add_vertex"))
+    c.rows("""SELECT add_vertex_table('shop', 'Item', 'item');
+        SELECT add_edge_table('shop', 'KNOWS', 'knows', 'a', 'Person', 'b', 'Person');
+        SELECT add_edge_table('shop', 'BOUGHT', 'bought', 'who', 'Person', 'what', 'Item')""")
+
+
+def test_names_stay_free_until_installed(server):
+    with Client(server) as c:
+        c.rows("CREATE DATABASE own")
+    with Client(server, database="own") as c:
+        c.rows("""CREATE TYPE agtype AS (a int); CREATE TABLE t (x agtype);
+            CREATE FUNCTION create_graph(text) RETURNS int RETURN 7;
+            CREATE FUNCTION cypher(text, text) RETURNS SETOF record LANGUAGE sql AS 'SELECT 8'""")
+        same(c.value("SELECT create_graph('g')"), "7")
+        same(c.value("SELECT * FROM cypher('g', 'x') AS (a int)"), "8")
+        same(c.value("SELECT count(*) FROM pg_extension WHERE extname = 'age'"), "0")
+
+
+def test_text_forms_and_casts(server):
+    with fresh(server, "CREATE (:P {name: 'A', n: 1.0})-[:K]->(:P:Q)") as c:
+        c.rows("CREATE EXTENSION IF NOT EXISTS age; LOAD 'age'; SET search_path = ag_catalog, public")
+        fails(c, "LOAD 'other'", "0A000")
+        same(c.value(statement("MATCH p = ()-->() RETURN p")),
+             '[{"id": 1, "label": "P", "properties": {"n": 1.0, "name": "A"}}::vertex, '
+             '{"id": 281474976710657, "label": "K", "end_id": 2, "start_id": 1, "properties": {}}::edge, '
+             '{"id": 2, "label": "P:Q", "properties": {}}::vertex]::path')
+        same(c.rows("""SELECT * FROM cypher('g', $$RETURN 1, 2.5, 'é', true, {a: [1]}, '2020-01-02', null, 3$$)
+                AS (a int, b float8, c text, d bool, e jsonb, f date, g int, h numeric(4, 1))"""),
+             [["1", "2.5", "é", "t", '{"a": [1]}', "2020-01-02", None, "3.0"]])
+        fails(c, "SELECT * FROM cypher('g', 'RETURN [1]') AS (a int)", "22023")
+        fails(c, statement("RETURN 1, 2"), "42804")
+        fails(c, statement("RETURN 1", graph="nowhere"), "3F000")
+        fails(c, "SELECT cypher('g', 'RETURN 1')", "0A000")
+        fails(c, "SELECT '{1: 2}'::agtype", "22P02")
+        fails(c, "SELECT drop_graph('g')", "2BP01")
+        fails(c, "SELECT drop_graph('public', true)", "3F000")
+
+
+def test_joins_views_and_parameters(server):
+    with fresh(server) as c:
+        same(c.rows("""SELECT id, m FROM generate_series(1, 2) id, cypher('g',
+                $$MATCH ({n: $n})-->(b) RETURN b.n$$, agtype_build_map('n', id)) AS r (m int) ORDER BY 1"""),
+             [["1", "2"], ["2", "3"]])
+        c.rows(f"CREATE VIEW reached AS {statement(REACHED)}")
+        same(c.rows("SELECT * FROM reached WHERE c0 > 2"), [["3"]])
+        c.rows("DROP VIEW reached")
+        c.send(parse("SELECT * FROM cypher('g', 'CREATE (a {s: $s}) RETURN a.s', $1) AS (s text)"),
+               bind([b"""{"s": "'); DROP TABLE x; $$"}"""]), execute(), SYNC)
+        same([m.columns() for m in c.until_ready() if m.kind == "D"], [[b"'); DROP TABLE x; $$"]])
+        fails(c, statement("RETURN $missing"), "42P02")
+        c.rows('SELECT create_graph(\'a"; b\')')
+        same(flat(c, "CREATE (a:`x\"'`) RETURN labels(a)", graph='a"; b'), [["x\"'"]])
+        c.rows('SELECT drop_graph(\'a"; b\', true)')
+
+
+def test_property_index(server):
+    with fresh(server, "UNWIND range(1, 2000) AS i CREATE (:P {n: i})") as c:
+        c.rows("CREATE UNIQUE INDEX by_n ON g._ag_label_vertex ((properties -> 'n')); ANALYZE")
+        for text in ("MATCH (a:P {n: 7.0}) RETURN a.n", "MATCH (a) WHERE a.n = $n RETURN a.n"):
+            expect("by_n" in str(c.rows("EXPLAIN " + statement(text, 1, {"n": 7}))), text)
+            same(flat(c, text, parameters={"n": 7}), [7])
+        fails(c, statement("CREATE ({n: 7})"), "23505")
+
+
+def test_clauses_see_earlier_ones(server):
+    with fresh(server) as c:
+        same(flat(c, "MATCH (a {n: 3}) CREATE (a)-[:K]->({n: 4}) WITH 1 AS x " + REACHED), [2, 3, 4])
+        same(flat(c, "MATCH (a {n: 4}) UNWIND [1, 2, 3] AS i SET a.n = a.n + i RETURN a.n"), [10] * 3)
+        same(flat(c, "UNWIND [5, 5, 6] AS i MERGE (a:M {n: i}) RETURN count(DISTINCT a)"), [2])
+        fails(c, statement("MATCH (a:M) SET a.x = 1 WITH a MATCH (b {n: 2}) DELETE b"), "23503")
+        same(flat(c, "MATCH (a) RETURN count(a.x)"), [0], "the failed statement left nothing")
+        cypher(c, "MATCH (b {n: 2}) DETACH DELETE b")
+        same(flat(c, REACHED), [])
+
+
+def test_snapshots(server):
+    with fresh(server) as c, Client(server) as old:
+        old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        same(flat(old, REACHED), [2, 3])
+        c.rows("BEGIN")
+        cypher(c, "MATCH ()-[e {w: 2}]->() DELETE e")
+        same((flat(c, REACHED), flat(old, REACHED)), ([2], [2, 3]))
+        c.rows("ROLLBACK")
+        same(flat(c, REACHED), [2, 3])
+        c.rows("DELETE FROM g._ag_label_edge WHERE properties -> 'w' = 2")
+        same([flat(x, REACHED) for x in (old, c, old, c)], [[2, 3], [2]] * 2)
+        old.rows("COMMIT; BEGIN READ ONLY")
+        fails(old, statement("CREATE ()"), "25006")
+
+
+def test_serializable_traversals_conflict(server):
+    with fresh(server) as c, Client(server) as d:
+        flat(c, REACHED)
+        for x in (c, d):
+            x.rows("BEGIN ISOLATION LEVEL SERIALIZABLE")
+            same(flat(x, REACHED), [2, 3])
+        outcomes = [error_of(x.run("INSERT INTO g._ag_label_edge VALUES (DEFAULT, 'K', 3, 1, '{}'); COMMIT"))
+                    for x in (c, d)]
+        same(outcomes, [None, "40001"])
+
+
+def test_concurrent_sets_lose_nothing(server):
+    def add(_):
+        with Client(server) as own:
+            for _ in range(40):
+                cypher(own, "MATCH (a:Q) SET a.n = a.n + 1")
+    with fresh(server) as c, ThreadPoolExecutor(3) as pool:
+        list(pool.map(add, range(3)))
+        same(flat(c, "MATCH (a:Q) RETURN a.n"), [123])
+
+
+def test_privileges_and_policies(server):
+    with fresh(server) as c:
+        same(flat(c, REACHED), [2, 3], "the topology is cached now")
+        walk = "SELECT id FROM cypher_traverse('g', '[]', '{}', 1, 1, 9, 1, NULL)"
+        c.rows("CREATE ROLE reader; SET ROLE reader")
+        for sql in (statement(REACHED), walk, "SELECT create_graph('mine')"):
+            fails(c, sql, "42501")
+        c.rows("RESET ROLE; GRANT USAGE ON SCHEMA g TO reader; GRANT SELECT ON g._ag_label_vertex TO reader; SET ROLE reader")
+        for sql in (statement(REACHED), walk, statement("CREATE ()"), statement("MATCH (a) SET a.x = 1"),
+                    "SELECT drop_graph('g', true)", "SELECT agtype_fetch_path('g', '[1, 281474976710657, 2]')"):
+            fails(c, sql, "42501")
+        c.rows("RESET ROLE; GRANT SELECT ON g._ag_label_edge TO reader; SET ROLE reader")
+        same(flat(c, REACHED), [2, 3])
+        c.rows("""RESET ROLE; ALTER TABLE g._ag_label_vertex ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY hide ON g._ag_label_vertex USING (properties -> 'n' <> 2)""")
+        same(flat(c, REACHED), [2, 3], "the owner")
+        c.rows("SET ROLE reader")
+        same((flat(c, REACHED), flat(c, "MATCH ()-[e]-() RETURN e")), ([], []), "no path through a hidden vertex")
+        c.rows("RESET ROLE")
+        same(flat(c, REACHED), [2, 3], "the owner again")
+
+
+def test_declared_graph(server):
+    with Client(server) as c:
+        make_shop(c)
+
+        def ask(text):
+            return flat(c, text, graph="shop")
+        same(ask("MATCH (p {name: 'Ann'}) RETURN properties(p)"),
+             [{"id": 1, "name": "Ann", "born": "1990-01-02", "tags": ["x"]}])
+        same(ask("MATCH (:Person {id: 1})-[:BOUGHT]->(i)<-[:BOUGHT]-(o) RETURN [i.price, o.name]"), [[2.5, "Cy"]])
+        same(ask("MATCH ()-[e]->() RETURN count(DISTINCT e)"), [4], "dangling edges do not count")
+        same(ask("MATCH p = (:Person {id: 1})-[*]->(:Item) RETURN [e IN relationships(p) | type(e)] ORDER BY length(p)"),
+             [["BOUGHT"], ["KNOWS", "KNOWS", "BOUGHT"]])
+        same(ask("MATCH (:Item)-[*1..2]-(p:Person) RETURN DISTINCT p.name AS n ORDER BY n"), ["Ann", "Bob", "Cy"])
+        same(ask("MATCH (:Person {id: 3})-[e:BOUGHT]->() RETURN endNode(e).code"), ["tea"])
+        same(ask("MATCH (a:Nothing)--(b) RETURN b") + ask("MATCH (a:Person {id: '1'}) RETURN a"), [])
+        c.rows("UPDATE knows SET b = 1 WHERE a = 2")
+        same(ask("MATCH (:Person {id: 1})-[:KNOWS*]->(p) RETURN p.id ORDER BY p.id"), [1, 2])
+        fails(c, statement("CREATE ()", graph="shop"), "0A000")
+        fails(c, "SELECT add_edge_table('shop', 'X', 'knows', 'a', 'Person', 'b', 'Item')", "42804")
+        fails(c, "SELECT add_vertex_table('shop', 'X', 'bought')", "42P16")
+        fails(c, "DROP TABLE knows", "2BP01")
+        c.rows("CREATE ROLE guest; GRANT USAGE ON SCHEMA shop TO guest; SET ROLE guest")
+        fails(c, statement("MATCH (p:Person) RETURN p", graph="shop"), "42501")
+
+
+def test_explosions_obey_limits(server):
+    with fresh(server, "UNWIND range(1, 12) AS i CREATE ({n: i})") as c:
+        cypher(c, "MATCH (a), (b) CREATE (a)-[:K]->(b)")
+        same(flat(c, "MATCH ({n: 1})-[*]->(b) RETURN count(DISTINCT b)"), [12])
+        same(len(cypher(c, "MATCH p = ({n: 1})-[*40..]->() RETURN p LIMIT 3")), 3)
+        c.rows("SET statement_timeout = 200")
+        for text in ("MATCH ({n: 1})-[*]->() RETURN count(*)", "MATCH ({n: 1})-[*500..]->(b) RETURN b"):
+            fails(c, statement(text), "57014")
+        c.rows("SET statement_timeout = '60s'; SET work_mem = '1MB'")
+        fails(c, statement("MATCH ({n: 1})-[*]->(b) SET b.x = 1"), "53200")
+        fails(c, statement("RETURN range(1, 1000000000000)"), "54000")
+        for text in ("RETURN " + "(" * 5000 + "1" + ")" * 5000, "RETURN 1" + "+1" * 5000, "RETURN " + "NOT " * 5000 + "true",
+                     "MATCH ()" + "-->()" * 5000 + " RETURN 1", "WITH 1 AS a " * 5000 + "RETURN a",
+                     "RETURN " + "CASE " * 40 + "1" + " WHEN 1 THEN 1 WHEN 2 THEN 2 END" * 40):
+            fails(c, statement(text), "54001")
+        fails(c, "SELECT '" + "[" * 5000 + "'::agtype", "22P02")
+
+
+def test_dump_and_restart(server):
+    def check(c):
+        same(flat(c, REACHED), [2, 3])
+        same(flat(c, "MATCH (:Person {id: 1})-[*]->(:Item) RETURN count(*)", graph="shop"), [2])
+        same(c.rows("TABLE reached"), [["2"], ["3"]])
+    with Server(server.program) as source, Server(server.program) as target:
+        with fresh(source) as c:
+            make_shop(c)
+            c.rows(f"CREATE VIEW reached AS {statement(REACHED)}")
+            c.rows("VACUUM")
+        where = ["-h", "127.0.0.1", "-U", "postgres", "-p"]
+        dump = subprocess.run(["pg_dump", *where, str(source.port)], capture_output=True, check=True).stdout
+        done = subprocess.run([shutil.which("psql"), "-Xq", "-v", "ON_ERROR_STOP=1", *where, str(target.port)],
+                              input=dump, capture_output=True, check=False)
+        same(done.returncode, 0, done.stderr)
+        with Client(target) as c:
+            check(c)
+            same(flat(c, "CREATE (a) RETURN id(a)"), [4])
+        source.stop()
+        with Server(server.program, directory=source.directory) as again, Client(again) as c:
+            check(c)
+
+
+if __name__ == "__main__":
+    main([test for name, test in list(globals().items()) if name.startswith("test_")], Server)

@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Paths on seeded random multigraphs with loops, stored and declared, compared with NetworkX.
+
+    tests/graph/paths_test.py DBASPOT        (SOAK=1: more graphs)
+"""
+
+import collections
+import itertools
+import os
+import random
+import sys
+
+sys.dont_write_bytecode = True
+
+VENV = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "venv", "bin", "python")
+try:
+    import networkx as nx
+except ImportError:
+    if os.path.abspath(VENV) == sys.executable:
+        raise
+    os.execv(VENV, [os.path.abspath(VENV), *sys.argv])
+
+from graphs import cypher, same  # noqa: E402
+from wire import Client, Server, main  # noqa: E402
+
+SEEDS = range(100 if os.environ.get("SOAK") else 3)
+
+
+def load(c, seed, vertices, edges):
+    """Yields a graph's name, an arrow to format, and the NetworkX graph that the arrow follows."""
+    rng = random.Random(seed)
+    graph = nx.MultiDiGraph()
+    graph.add_nodes_from(rng.sample(range(2 * vertices), vertices))
+    for key in range(edges):
+        graph.add_edge(*rng.choices(list(graph), k=2), key)
+    c.rows(f"""DROP SCHEMA IF EXISTS g, d CASCADE; DROP TABLE IF EXISTS v, e;
+        CREATE TABLE v (n int PRIMARY KEY); CREATE TABLE e (k int PRIMARY KEY, a int, b int);
+        INSERT INTO v VALUES {", ".join(f"({n})" for n in graph)};
+        INSERT INTO e (a, b, k) VALUES {", ".join(map(str, graph.edges))};
+        SELECT create_graph('g'), declare_graph('d'); SELECT add_vertex_table('d', 'V', 'v');
+        SELECT add_edge_table('d', 'E', 'e', 'a', 'V', 'b', 'V')""")
+    cypher(c, """UNWIND $v AS n CREATE (:V {n: n}) WITH count(*) AS done UNWIND $e AS e
+        MATCH (a {n: e[0]}), (b {n: e[1]}) CREATE (a)-[:E {k: e[2]}]->(b)""", 1,
+           {"v": list(graph), "e": list(graph.edges)})
+    ways = [("-[{}]->", graph), ("<-[{}]-", graph.reverse()), ("-[{}]-", graph.to_undirected())]
+    for name, (arrow, followed) in itertools.product("gd", ways):
+        yield name, arrow, followed
+
+
+def trails(graph, at, length, used=()):
+    """NetworkX enumerates only paths without repeated vertices."""
+    yield at, used
+    for _, to, key in graph.edges(at, keys=True) if len(used) < length else []:
+        if key not in used:
+            yield from trails(graph, to, length, (*used, key))
+
+
+def test_trails(server):
+    with Client(server) as c:
+        for seed in SEEDS:
+            for name, arrow, graph in load(c, seed, 7, 11):
+                for low, high in ((0, 2), (1, 3), (2, 4)):
+                    found = [[a, b, list(keys)] for a in graph for b, keys in trails(graph, a, high) if len(keys) >= low]
+                    pairs = sorted(map(list, {(a, b) for a, b, _ in found}))
+                    pattern = "(a:V)" + arrow.format(f"r:E*{low}..{high}") + "(b:V)"
+                    for before in ("", "MATCH (b) ", "MATCH (a), (b) "):
+                        text, what = f"{before}MATCH {pattern} RETURN ", f"seed {seed} {name} {before}{pattern}"
+                        same(sorted(cypher(c, text + "a.n, b.n, [e IN r | e.k]", 3, graph=name)), sorted(found), what)
+                        same(sorted(cypher(c, text + "DISTINCT a.n, b.n", 2, graph=name)), pairs, what)
+                count = sum(len(keys) == 3 for a in graph for _, keys in trails(graph, a, 3))
+                for steps in (["", "", ""], ["*2", ""], ["*1", "*2"]):
+                    pattern = "()" + "".join(arrow.format(step) + "()" for step in steps)
+                    same(cypher(c, f"MATCH {pattern} RETURN count(*)", graph=name), [[count]], pattern)
+
+
+def test_shortest_paths(server):
+    with Client(server) as c:
+        for seed in SEEDS:
+            for name, arrow, graph in load(c, seed, 16, 26):
+                limit = 2 + seed % 4
+                lengths = {(a, b): n for a, to in nx.all_pairs_shortest_path_length(graph, limit) for b, n in to.items()}
+                every = collections.Counter()
+                for a, b in lengths:
+                    for path in nx.all_shortest_paths(graph, a, b):
+                        for keys in itertools.product(*(graph[u][v] for u, v in nx.utils.pairwise(path))):
+                            every[tuple(path), keys] += 1
+                for before in ("", "MATCH (b) ", "MATCH (a), (b) "):
+                    def ask(function, low, result, before=before, name=name, arrow=arrow, limit=limit):
+                        pattern = "(a)" + arrow.format(f"*{low}..{limit}") + "(b)"
+                        return cypher(c, f"{before}MATCH p = {function}({pattern}) RETURN {result}", 2, graph=name)
+                    what = f"seed {seed} {name} {before}{arrow}"
+                    both = "[v IN nodes(p) | v.n], [e IN relationships(p) | e.k]"
+                    same(collections.Counter((tuple(v), tuple(e)) for v, e in ask("allShortestPaths", 0, both)), every, what)
+                    one = ask("shortestPath", 0, both)
+                    same(sorted((v[0], v[-1]) for v, e in one if (tuple(v), tuple(e)) in every), sorted(lengths), what)
+                    same(sorted(map(tuple, ask("shortestPath", 1, "a.n, b.n"))), sorted(p for p in lengths if lengths[p]), what)
+
+
+def test_long_trail(server):
+    """Beyond the depth at which used edges move to a bitmap."""
+    with Client(server) as c:
+        c.rows("DROP SCHEMA IF EXISTS g CASCADE; SELECT create_graph('g')")
+        cypher(c, "CREATE (a:S)" + "-[:E]->()" * 99 + "-[:E]->(a)")
+        same(cypher(c, "MATCH p = (:S)-[*]-() RETURN count(*), max(size(nodes(p)))", 2), [[200, 101]])
+
+
+if __name__ == "__main__":
+    main([test_trails, test_shortest_paths, test_long_trail], Server)
