@@ -152,10 +152,12 @@ static Status add_type(Ddl *d, const AstDrop *ast, const AstName *name, DropSet 
     if (name->schema.ptr == NULL || catalog_schema(d->catalog, name->schema))
         TRY(ddl_find_type(d, name, true, &type));
     if (type == NULL) {
-        if (name->schema.ptr == NULL && type_by_name(name->name))
+        const TypeInfo *built_in = name->schema.ptr ? NULL : type_by_name(name->name);
+        if (built_in &&
+            (!built_in->extension || catalog_extension(d->catalog, built_in->extension)))
             FAIL(d->ctx, E_DEPENDENT_OBJECTS,
                  "cannot drop type %s because it is required by the database system",
-                 type_by_name(name->name)->sql_name);
+                 built_in->sql_name);
         return missing(d, ast, name);
     }
     if (ast->type == AST_OBJ_DOMAIN && !type->is_domain)

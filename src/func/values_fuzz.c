@@ -12,9 +12,9 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 
 /* By the letter that chooses them, from 'a'. */
-static const char *const types[] = {"jsonpath",  "tsquery", "tsvector", "nummultirange",
-                                    "int4range", "inet",    "cidr",     "macaddr8",
-                                    "money",     "timetz",  "text",     "hstore"};
+static const char *const types[] = {"jsonpath", "tsquery", "tsvector", "nummultirange", "int4range",
+                                    "inet",     "cidr",    "macaddr8", "money",         "timetz",
+                                    "text",     "hstore",  "vector"};
 
 static Datum constant(FuncCall *call, Oid type, const char *text)
 {

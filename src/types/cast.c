@@ -7,6 +7,7 @@
 
 #include "types/array.h"
 #include "types/cast_int.h"
+#include "types/contrib/embedding.h"
 #include "types/datetime.h"
 #include "types/io_int.h"
 #include "types/row/composite.h"
@@ -115,6 +116,7 @@ static bool needs_typmod(SqlType from, SqlType to)
     case OID_TIMESTAMPTZ: return to.typmod < 6;
     case OID_BIT:
     case OID_VARBIT:
+    case OID_VECTOR:
     case OID_INTERVAL: return true;
     default: return false;
     }
@@ -158,6 +160,12 @@ static Status apply_typmod(const CastCall *call, uint32_t rows, Vector *v)
             if (cast_row_valid(v, row))
                 TRY(interval_apply_typmod(call->ctx, (Interval *)v->values + row,
                                           call->target.typmod));
+        }
+        break;
+    case OID_VECTOR:
+        for (uint32_t row = 0; row < rows; row++) {
+            if (cast_row_valid(v, row))
+                TRY(embedding_check_typmod(call->ctx, vector_str(v, row), call->target.typmod));
         }
         break;
     case OID_TIMETZ:

@@ -105,6 +105,8 @@ Status cast_each(const CastCall *call, const Vector *in, uint32_t rows, CastValu
     static Status name##_value(UNUSED const CastCall *call, const Datum *in, Datum *out)
 
 /* scalar/, contrib/ */
+Status cast_array_embedding(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_embedding_array(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_inet_cidr(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_inet_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_macaddr(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);

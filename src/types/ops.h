@@ -37,6 +37,7 @@ typedef struct TypeOps {
     bool unordered; /* has no equality or order in SQL */
 } TypeOps;
 
+extern const TypeOps embedding_ops;
 extern const TypeOps array_ops, record_ops, jsonb_ops, range_ops, multirange_ops, inet_ops, lsn_ops,
     macaddr_ops, money_ops, timetz_ops, point_ops, jsonpath_ops, tsvector_ops, tsquery_ops,
     regconfig_ops, citext_ops, hstore_ops, agtype_ops;

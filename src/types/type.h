@@ -133,6 +133,7 @@ typedef enum TypeOid {
     OID_JSONPATH = 4072,
     OID_ANYMULTIRANGE = 4537,
     /* Types of extensions have no fixed oid in PostgreSQL. */
+    OID_VECTOR = 9150,
     OID_CITEXT = 9200,
     OID_HSTORE = 9202,
     OID_AGTYPE = 9210,

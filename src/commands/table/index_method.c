@@ -15,6 +15,9 @@ Status ddl_index_method(Ddl *d, Str name, const AstList *options, IndexSpec *spe
     while (name.ptr && spec->method < METHODS_COUNT &&
            !str_is(name, index_methods[spec->method].name))
         spec->method++;
+    if (str_is(name, "hnsw") || str_is(name, "ivfflat"))
+        return ddl_unsupported(d, -1, "approximate vector indexes are",
+                               "ORDER BY distance LIMIT k needs no index: it is an exact scan.");
     if (spec->method == METHODS_COUNT)
         FAIL(d->ctx, E_UNDEFINED_OBJECT, "access method \"%.*s\" does not exist", STR_ARGS(name));
     TRY(options_check(d->ctx, d->scope, options, OPTION_INDEX));

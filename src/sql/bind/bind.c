@@ -92,6 +92,8 @@ char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
         strbuf_append_char(&name, '.');
     }
     sql_quote_identifier(&name, object ? object->name : str_from(type_info(oid)->name));
+    if (oid == OID_VECTOR && type.typmod >= 0)
+        strbuf_printf(&name, "(%d)", type.typmod);
     if (oid != type.oid)
         strbuf_append_c(&name, "[]");
     char *text = scope_strndup(scope, name.ptr, name.len);

@@ -392,6 +392,7 @@ static bool typmod_holds(SqlType type)
     case OID_TIMESTAMP:
     case OID_TIMESTAMPTZ: return type.typmod >= 0 && type.typmod <= 6;
     case OID_BIT:
+    case OID_VECTOR:
     case OID_VARBIT: return type.typmod > 0;
     default: return type.oid == OID_INTERVAL;
     }

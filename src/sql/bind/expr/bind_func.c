@@ -472,7 +472,7 @@ void bind_built_in_candidates(Binder *b, CallSite *site)
 
     for (uint32_t i = 0; i < count; i++) {
         const Oid *types = declared_types(b, all[i], &call);
-        if (types && !bind_lacks_graphs(b, all[i]->extension))
+        if (types && (!all[i]->extension || bind_sees_extension(b, all[i]->extension, (Str){0})))
             array_push(b->scope, &site->built_in, (Candidate){.args = types});
     }
 }
