@@ -72,6 +72,7 @@ typedef struct FuncInfo {
     const char *example;   /* "expression => text result", run as a test */
     const Oid *columns;    /* types of column_names */
     bool in_session;       /* must run on the session's thread, as a routine does */
+    bool runs_model;       /* made for one call of predict(); `variant` identifies the model */
     const char *extension; /* that must be installed to call it; NULL for a core function */
 } FuncInfo;
 

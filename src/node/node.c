@@ -11,6 +11,7 @@
 #include "catalog/table_layout.h"
 #include "exec/graph/cache.h"
 #include "func/extension/extension.h"
+#include "func/model/runtime.h"
 #include "node/audit_upkeep.h"
 #include "node/auto_analyze.h"
 #include "node/eraser.h"
@@ -167,6 +168,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     TRY(edge_new(ctx, node->scope, node, &node->edge));
     sql_set_evaluator(exec_evaluate);
     TRY(plugins_load(ctx, settings_string(node->settings, SETTING_PLUGINS)));
+    runtime_attach(node->scope, settings_string(node->settings, SETTING_ONNXRUNTIME),
+                   (size_t)settings_int(node->settings, SETTING_MODEL_MEMORY));
     routine_register_plpgsql(&plpgsql_language);
     if (node->dir && !options->read_only && !options->clustered)
         TRY(refuse_cluster_member(ctx, node->dir));

@@ -20,6 +20,14 @@ const char *host_variable(const char *name)
     return value && *value ? value : NULL;
 }
 
+void host_set_variable(const char *name, const char *value)
+{
+    const char *old = getenv(name);
+
+    if (old == NULL || strcmp(old, value) != 0)
+        setenv(name, value, 1);
+}
+
 bool host_load_function(const char *library, const char *name, void *out)
 {
     void *handle = dlopen(library, RTLD_NOW | RTLD_LOCAL);

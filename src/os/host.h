@@ -9,6 +9,8 @@
 
 /* NULL if it is unset or empty. */
 const char *host_variable(const char *name);
+/* Only while the process starts: other threads may be reading the environment. */
+void host_set_variable(const char *name, const char *value);
 /* Stores the address of a function in *out, a function pointer. The library stays loaded. False:
    the library or the symbol is missing. */
 bool host_load_function(const char *library, const char *name, void *out);

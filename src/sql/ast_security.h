@@ -23,7 +23,8 @@ typedef struct AstPolicy {
 typedef struct AstAdminCall {
     AstNode node;
     const char *function;
-    Str args[3]; /* absent: NULL */
+    Str args[3];     /* absent: NULL */
+    int32_t *result; /* of a function that returns an integer */
 } AstAdminCall;
 
 #endif

@@ -261,6 +261,8 @@ OWN_STATEMENTS = {
     "SELECT dbaspot_metrics(1) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "TABLE dbaspot.retention_policies": {*ROLES, "read-only"},
     "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
+    # Creating a model needs ONNX Runtime, so tests/inference/model_test.py checks the functions.
+    "TABLE dbaspot.models": set(),
     "ALTER TABLE open.aging SET (expire_after = '2 days'); SELECT": OWNERS,
     "SELECT (SELECT count(*) FROM dbaspot.erasure) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "TABLE dbaspot.audit": {*ROLES, "read-only"},

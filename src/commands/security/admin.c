@@ -7,6 +7,7 @@
 #include "catalog/security/tenant.h"
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
+#include "commands/model/model_ddl.h"
 #include "commands/table/sharding.h"
 
 #include <ctype.h>
@@ -196,6 +197,8 @@ Status ddl_admin_call(Ddl *d, const AstAdminCall *ast)
                  {"dbaspot_set_role_tenant", set_role_tenant, 1, true}};
     size_t at = 0;
 
+    if (ddl_is_model_call(ast))
+        return ddl_model_call(d, ast);
     while (at < ARRAY_COUNT(calls) && strcmp(calls[at].function, ast->function) != 0)
         at++;
     ASSERT(at < ARRAY_COUNT(calls));

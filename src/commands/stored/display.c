@@ -74,7 +74,9 @@ static bool visit(void *arg, AstNode **node)
     AstName *name = stored_routine_name(*node);
     const Object *routine =
         name ? catalog_by_oid(display->env.catalog, stored_routine_oid(name)) : NULL;
-    if (routine && routine->kind != OBJECT_EXTENSION)
+    if (routine && routine->kind == OBJECT_MODEL)
+        name->schema = STR("dbaspot");
+    else if (routine && routine->kind != OBJECT_EXTENSION)
         *name = ddl_display_name(&display->env, routine);
     display->changed |= routine != NULL;
     if ((*node)->kind != AST_CAST)

@@ -13,6 +13,7 @@
 #include "session/security/security_functions.h"
 #include "session/session_cursor.h"
 #include "session/sync/sync.h"
+#include "sql/bind/model/bind_model.h"
 #include "storage/export/retention.h"
 #include "txn/remote.h"
 #include "types/scalar/lsn.h"
@@ -144,6 +145,28 @@ static Status metrics(Session *session, FuncCall *call, int32_t seconds, Datum *
     return kernel_return(cluster_activity_metrics(call->scope, session->node, seconds), out);
 }
 
+/* Running a model does not entitle a role to its weights. */
+static Status model_content(Session *session, FuncCall *call, Str text, Datum *out)
+{
+    Status st = OK;
+    const ModelVersion *version;
+    const Model *model;
+    int32_t number;
+    AstName name;
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    TRY(model_parse_name(call->ctx, call->scope, text, &name, &number));
+    TRY(model_find(call->ctx, call->scope, &env, &name, &model));
+    if (!acl_has_role(session->catalog, session->role, model->head.object.owner))
+        FAIL(call->ctx, E_INSUFFICIENT_PRIVILEGE, "must be owner of model %s",
+             model->head.object.name.ptr);
+    TRY(model_find_version(call->ctx, call->scope, session->catalog, model, number, &version));
+    TRY(kernel_return(version->content, out));
+done:
+    return st;
+}
+
 Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
 {
     Session *session = call->session->session;
@@ -161,7 +184,8 @@ Status session_call_function(FuncCall *call, const Datum *arg, Datum *out)
                    : kernel_return_null(out);
     case SESSION_USER_ATTRIBUTE: return security_user_attribute(session, call, arg, out);
     case SESSION_REQUEST_ATTRIBUTE: return security_request_attribute(session, call, arg, out);
-    case SESSION_ADMIN_CALL: return security_admin_call(session, call, arg);
+    case SESSION_ADMIN_CALL: return security_admin_call(session, call, arg, out);
+    case SESSION_MODEL_CONTENT: return model_content(session, call, datum_str(arg), out);
     case SESSION_GRANT_SCHEMA: return security_grant_schema(session, call, arg);
     case SESSION_METRICS: return metrics(session, call, arg[0].int32, out);
     case SESSION_SYNC: return session_sync_call(session, call, arg, out);

@@ -87,13 +87,20 @@ done:
     return st;
 }
 
-Status security_admin_call(Session *session, FuncCall *call, const Datum *arg)
+Status security_admin_call(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
     AstAdminCall ast = {.node = {.kind = AST_ADMIN_CALL, .location = -1},
-                        .function = call->func->name};
+                        .function = call->func->name,
+                        .result = &out->int32};
 
     for (uint32_t i = 0; i < call->args_count; i++) {
-        if (!arg[i].is_null)
+        if (arg[i].is_null)
+            continue;
+        if (arg[i].type.oid == OID_BOOL)
+            ast.args[i] = str_from(arg[i].boolean ? "t" : "f");
+        else if (arg[i].type.oid == OID_BYTEA)
+            ast.args[i] = datum_str(&arg[i]);
+        else
             ast.args[i] = str_from(str_to_c(call->scope, datum_str(&arg[i])));
     }
     return run_statements(session, call, str_from(ast.function),

@@ -13,7 +13,7 @@ Status security_user_attribute(const Session *session, FuncCall *call, const Dat
 Status security_request_attribute(const Session *session, FuncCall *call, const Datum *arg,
                                   Datum *out);
 /* These run nested statements, on the session's thread. */
-Status security_admin_call(Session *session, FuncCall *call, const Datum *arg);
+Status security_admin_call(Session *session, FuncCall *call, const Datum *arg, Datum *out);
 Status security_grant_schema(Session *session, FuncCall *call, const Datum *arg);
 
 #endif

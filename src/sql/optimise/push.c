@@ -5,6 +5,7 @@
 // be a block again, below an aggregate or a set operation), and joins the relations in the cheapest
 // order.
 #include "sql/optimise/block.h"
+#include "sql/optimise/model_filter.h"
 #include "sql/optimise/paths/probe.h"
 
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count)
@@ -84,6 +85,7 @@ static Status push_block(Optimiser *o, Plan **slot, const ExprList *conditions)
     block_flatten(b, plan, conditions);
     block_simplify(b);
     block_infer(b);
+    model_filters_after_joins(b);
     for (uint32_t i = 0; b->rels_count > 1 && i < b->rels_count; i++)
         b->rels[i].logical =
             probe_is_possible(b->rels[i].plan) ? plan_copy(o, b->rels[i].plan) : NULL;
@@ -147,6 +149,7 @@ Status push_conditions(Optimiser *o, Plan **slot, const ExprList *conditions)
         *slot = plan_empty(o->scope, plan);
         return OK;
     }
+    model_filters_last(o, &conds);
     if (is_plain_filter(plan)) {
         *slot = plan->children[0];
         return push_leaf(o, slot, &conds);

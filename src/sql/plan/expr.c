@@ -172,6 +172,9 @@ static bool node_same(const Expr *a, const Expr *b)
     case EXPR_NULLIF:
     case EXPR_ANY:
         return (a->func.info == b->func.info ||
+                (a->func.info->runs_model && b->func.info->runs_model &&
+                 a->func.info->variant == b->func.info->variant &&
+                 a->func.info->name == b->func.info->name) ||
                 (a->func.info->is_routine && a->func.info->oid == b->func.info->oid)) &&
                a->func.all == b->func.all;
     case EXPR_IS_NULL:

@@ -10,6 +10,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/graph/bind_cypher.h"
+#include "sql/bind/model/bind_model.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -524,6 +525,8 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
                  .location = ast->node.location};
 
     TRY(bind_routine_call(b, level, ast, out));
+    if (*out == NULL)
+        TRY(bind_model_call(b, level, ast, out));
     if (*out)
         return OK;
     const AggInfo *const *aggs = agg_overloads(ast->name.name, &aggs_count);

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The catalog changes behind dbaspot.create_model() and the other functions that manage models.
+// One thread.
+#ifndef DBASPOT_COMMANDS_MODEL_MODEL_DDL_H
+#define DBASPOT_COMMANDS_MODEL_MODEL_DDL_H
+
+#include "commands/ddl_int.h"
+#include "sql/ast_security.h"
+
+bool ddl_is_model_call(const AstAdminCall *ast);
+Status ddl_model_call(Ddl *d, const AstAdminCall *ast);
+
+#endif

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads the protobuf encoding of an ONNX model without the runtime: its inputs and outputs, and
+// whether it is self-contained. The bytes are untrusted. Any thread.
+#ifndef DBASPOT_FUNC_MODEL_ONNX_H
+#define DBASPOT_FUNC_MODEL_ONNX_H
+
+#include "base/array.h"
+#include "types/type.h"
+
+#define ONNX_RANK_MAX  7
+#define ONNX_PORTS_MAX 1600
+/* Of one input for one row. */
+#define ONNX_WIDTH_MAX (INT64_C(1) << 24)
+
+/* TensorProto.DataType. */
+typedef enum OnnxElement {
+    ONNX_FLOAT = 1,
+    ONNX_UINT8 = 2,
+    ONNX_INT8 = 3,
+    ONNX_UINT16 = 4,
+    ONNX_INT16 = 5,
+    ONNX_INT32 = 6,
+    ONNX_INT64 = 7,
+    ONNX_STRING = 8,
+    ONNX_BOOL = 9,
+    ONNX_DOUBLE = 11,
+    ONNX_UINT32 = 12,
+} OnnxElement;
+
+typedef struct OnnxElementInfo {
+    const char *name;
+    Oid sql_type;
+    uint8_t bytes;     /* in a tensor; 0 for strings */
+    int64_t low, high; /* of an integer */
+} OnnxElementInfo;
+
+/* NULL for a type that has no SQL counterpart. */
+const OnnxElementInfo *onnx_element(uint64_t element);
+
+/* An input or output of the graph. Its first dimension counts rows. */
+typedef struct OnnxPort {
+    const char *name;
+    OnnxElement element; /* 0: unsupported, which only an output can be */
+    bool is_map;         /* a sequence of one map a row, as ZipMap gives */
+    uint32_t rank;
+    int64_t shape[ONNX_RANK_MAX]; /* -1: any */
+} OnnxPort;
+
+typedef ARRAY(OnnxPort) OnnxPorts;
+
+typedef struct OnnxSignature {
+    OnnxPorts inputs, outputs;
+    uint32_t batch_rows; /* that the inputs demand; 0: any number */
+} OnnxSignature;
+
+/* 22023 for a malformed model; 0A000 for external data and for operators that are not built in. */
+Status onnx_check(Ctx *ctx, Scope *scope, Str model);
+/* 22023 for a malformed model; 0A000 for inputs that rows cannot supply. */
+Status onnx_signature(Ctx *ctx, Scope *scope, Str model, OnnxSignature *out);
+
+/* The product of the fixed dimensions after the first; *is_open: one of those is not fixed. */
+int64_t onnx_port_width(const OnnxPort *port, bool *is_open);
+/* What predict() returns for an output; OID_INVALID if it is unsupported. */
+Oid onnx_port_type(const OnnxPort *port);
+/* "x float[?,4], city string[?,1]" */
+const char *onnx_describe(Scope *scope, const OnnxPorts *ports);
+
+#endif
