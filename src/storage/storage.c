@@ -337,6 +337,7 @@ Status storage_open_on(Ctx *ctx, const StorageOptions *options, Files *files, St
         TRY(storage_open_history(ctx, storage));
         TRY(retention_start(ctx, storage));
     }
+    change_times_open(&storage->change_times, storage_installed_ts(storage));
     TRY(start(ctx, storage));
     storage_allow_rotation(storage);
     *out = storage;

@@ -172,7 +172,7 @@ void storage_each_file(Storage *storage, RelationId relation,
                        void (*each)(void *arg, const StorageFile *file), void *arg);
 /* Versions of a relation's rows that were written lately and lie in memory: how much it changes. */
 uint64_t storage_relation_recent(Storage *storage, RelationId relation);
-/* No commit after this one has written the relation since the storage was opened. */
+/* No commit after this one has written the relation. */
 Timestamp storage_relation_changed(const Storage *storage, RelationId relation);
 /* What a relation has in a tier: estimates. What was flushed lately may be in two. */
 typedef struct StorageTier {

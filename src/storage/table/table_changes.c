@@ -4,6 +4,7 @@
 // row tiers, except for bulk loads, whose segments are new as a whole.
 #include "storage/table/table_changes.h"
 
+#include "storage/storage_core.h"
 #include "storage/table/table_int.h"
 
 typedef struct Search {
@@ -104,4 +105,15 @@ Status table_changes_meet_own(Ctx *ctx, Scope *scope, const Snapshot *snapshot, 
     *may_meet = overlap.is_found;
 done:
     return st;
+}
+
+bool table_version(const Snapshot *snapshot, RelationId relation, TableVersion *out)
+{
+    if (relation_is_sharded(relation) || snapshot->observer || snapshot->overlays ||
+        snapshot->manifest || (snapshot->own && writeset_has_relation(snapshot->own, relation)))
+        return false;
+    const Storage *storage = snapshot->view->storage;
+    *out = (TableVersion){storage->change_times.serial, relation,
+                          storage_relation_changed(storage, relation)};
+    return out->ts <= snapshot->read_ts;
 }

@@ -21,4 +21,14 @@ Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, const KeyPlace *fr
 Status table_changes_meet_own(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Timestamp since,
                               bool *may_meet);
 
+/* Snapshots with equal versions of a relation see the same rows in it. */
+typedef struct TableVersion {
+    uint64_t storage;
+    RelationId relation;
+    Timestamp ts;
+} TableVersion;
+/* False if the snapshot sees uncommitted rows or is older than the last change, if its reads must
+ * be observed, or if the relation is sharded. */
+bool table_version(const Snapshot *snapshot, RelationId relation, TableVersion *out);
+
 #endif

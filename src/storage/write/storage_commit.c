@@ -345,36 +345,6 @@ done:
     return st;
 }
 
-static void note_change(Storage *storage, RelationId relation, Timestamp ts)
-{
-    _Atomic Timestamp *changed = &storage->changed_ts[relation % ARRAY_COUNT(storage->changed_ts)];
-    Timestamp seen = atomic_load(changed);
-
-    while (seen < ts && !atomic_compare_exchange_weak(changed, &seen, ts))
-        continue;
-}
-
-Timestamp storage_relation_changed(const Storage *storage, RelationId relation)
-{
-    return atomic_load(&storage->changed_ts[relation % ARRAY_COUNT(storage->changed_ts)]);
-}
-
-/* Runs before a snapshot can include the commit. */
-static void note_changes(Storage *storage, const WriteSet *set, Timestamp ts)
-{
-    for (uint32_t i = 0; i < set->map.buckets_count; i++) {
-        const DeltaRelation *at = atomic_load_explicit(&set->map.buckets[i], memory_order_relaxed);
-        for (; at; at = at->next) {
-            if (atomic_load_explicit(&at->keys_count, memory_order_relaxed))
-                note_change(storage, at->id, ts);
-        }
-    }
-    for (const TableLoad *load = set->loads; load; load = load_next(load)) {
-        if (load_table(load))
-            note_change(storage, load_table(load)->relation, ts);
-    }
-}
-
 static Status run_commit(Ctx *ctx, Storage *storage, WriteSet *set, const CommitHook *hook,
                          Commit *commit)
 {
@@ -403,7 +373,7 @@ static Status run_commit(Ctx *ctx, Storage *storage, WriteSet *set, const Commit
                         .commit_ts = commit->ts,
                         .batch = batch.position};
     write_record(storage->wal, &commit->place, &record, encoder);
-    note_changes(storage, set, commit->ts);
+    change_times_note(&storage->change_times, set, commit->ts);
     storage_commit_drops(storage, set, commit->ts);
     generation_install(commit->generation, set, commit->ts);
     generation_unref(commit->generation);
