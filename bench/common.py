@@ -24,7 +24,8 @@ RESULTS = os.path.join(ROOT, "bench", "results")
 COLORS = {"dbaspot": "#d55e00", "postgres": "#0072b2", "sqlite": "#56b4e9", "duckdb": "#e69f00",
           "myrocks": "#009e73", "clickhouse": "#cc79a7",
           "etcd": "#009e73", "limit": "#888888",
-          "encrypted": "#d55e00", "plain": "#0072b2", "on": "#d55e00", "off": "#0072b2"}
+          "encrypted": "#d55e00", "plain": "#0072b2", "on": "#d55e00", "off": "#0072b2",
+          "secured": "#d55e00", "device": "#d55e00", "cpu": "#0072b2"}
 
 
 def enter_venv(*modules):

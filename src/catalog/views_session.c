@@ -88,6 +88,11 @@ Status view_dbaspot_authentication_rules(Ctx *ctx, RowWriter *writer, const Cata
     return ask(ctx, writer, catalog, "authentication_rules");
 }
 
+Status view_dbaspot_devices(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    return ask(ctx, writer, catalog, "devices");
+}
+
 Status view_dbaspot_tls(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     return ask(ctx, writer, catalog, "tls");

@@ -8,6 +8,7 @@
 #include "exec/file_scan.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/node_time.h"
+#include "exec/offload/offload.h"
 #include "exec/set_expand.h"
 #include "exec/window/top_filter.h"
 
@@ -58,7 +59,7 @@ done:
     return st;
 }
 
-static Status build_node(Query *query, const Plan *plan, Stage *to)
+Status build_node(Query *query, const Plan *plan, Stage *to)
 {
     Stage *expansion = query_has_fast_paths(query) ? set_expand_new(query, plan, to) : NULL;
 
@@ -123,7 +124,10 @@ Status build_plan(Query *query, const Plan *plan, Stage *to)
     query->consumer = above;
     if (query->env->progress && query->parent == NULL)
         query->own_cost = own_cost(plan);
-    Status st = build_node(query, plan, to);
+    bool is_offloaded = false;
+    Status st = query->env->gpu == GPU_OFF ? OK : offload_build(query, plan, to, &is_offloaded);
+    if (st == OK && !is_offloaded)
+        st = build_node(query, plan, to);
     query->building = above;
     query->consumer = consumer;
     query->counted = above_counted;

@@ -44,6 +44,9 @@ typedef struct ExecProgress {
     _Atomic uint64_t done, whole;
 } ExecProgress;
 
+/* The values of dbaspot.gpu. */
+typedef enum GpuMode { GPU_OFF, GPU_AUTO, GPU_FORCE } GpuMode;
+
 typedef struct ExecEnv {
     Txn *txn; /* for MODIFY and LOCK_ROWS; may be NULL for pure reads */
     const Snapshot *snapshot;
@@ -72,6 +75,7 @@ typedef struct ExecEnv {
     WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
     struct TriggerQueue *triggers; /* likewise */
     struct StorageQuota *quota;    /* NULL: none */
+    uint8_t gpu, gpu_hash;         /* a GpuMode, and the value of dbaspot.gpu_hash */
     bool skips_foreign_keys;       /* session_replication_role = replica */
     bool has_parts;        /* rows that another part of the statement has changed are left alone */
     bool wants_first_rows; /* the sink ends the query after a row or two */

@@ -10,6 +10,7 @@
 #define DBASPOT_EXEC_EXEC_INT_H
 
 #include "exec/budget.h"
+#include "exec/visible.h"
 #include "os/thread.h"
 
 #define QUERY_WORKERS_MAX 64
@@ -20,24 +21,6 @@ typedef struct Stage Stage;
 typedef struct Source Source;
 typedef struct Pipeline Pipeline;
 typedef struct Gate Gate;
-/* The columns an expression may see, in slot order: the first list, then the second. */
-typedef struct Visible {
-    const PlanColumn *first, *second;
-    uint32_t first_count, second_count;
-} Visible;
-
-static inline Visible visible_of(const Plan *plan)
-{
-    return (Visible){.first = plan->columns, .first_count = plan->columns_count};
-}
-
-/* The current row of an enclosing query: columns are found by id. */
-typedef struct OuterFrame {
-    const struct OuterFrame *up;
-    Visible visible;
-    const Batch *batch;
-    uint32_t row;
-} OuterFrame;
 
 struct Worker {
     Query *query;
@@ -89,6 +72,8 @@ struct Query {
     bool below_limit;                /* so is what is built now: not all rows may be wanted */
     const struct Stage *early_end;   /* a last stage that wants only a row or two; or NULL */
     int64_t *budget;                 /* see budget.h; NULL: unlimited */
+    const struct Fused *declined;    /* its nodes are being built for the CPU */
+    bool avoids_device;              /* so is everything below them */
     uint64_t rows_modified;
     Mutex lock; /* of the two below, which any worker may add to */
     SharedSubquery *subqueries;
@@ -243,6 +228,8 @@ struct RowStore *query_find_cte(const Query *query, uint32_t id);
 
 /* Adds the steps that run `plan` into `to`: build.c, and one function an operator. */
 Status build_plan(Query *query, const Plan *plan, Stage *to);
+/* The same for the CPU, and without counting the node itself. */
+Status build_node(Query *query, const Plan *plan, Stage *to);
 
 #define BUILD_DEF(name) Status build_##name(Query *query, const Plan *plan, Stage *to);
 BUILD_DEF(scan)

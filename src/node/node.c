@@ -12,6 +12,7 @@
 #include "exec/graph/cache.h"
 #include "func/extension/extension.h"
 #include "func/model/runtime.h"
+#include "gpu/gpu.h"
 #include "node/audit_upkeep.h"
 #include "node/auto_analyze.h"
 #include "node/eraser.h"
@@ -97,6 +98,10 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
         .keys = kms_provider_from_settings(node->scope, node->settings),
     };
 
+    gpu_configure(settings_string(node->settings, SETTING_GPU_DEVICE),
+                  (uint64_t)settings_int(node->settings, SETTING_GPU_MEMORY_LIMIT));
+    if (settings_int(node->settings, SETTING_GPU) != GPU_OFF) /* so that a cluster learns of it */
+        gpu_device(settings_int(node->settings, SETTING_GPU) == GPU_FORCE);
     return storage_open(ctx, &storage, &node->storage);
 }
 

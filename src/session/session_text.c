@@ -3,6 +3,7 @@
 // Results that are text made here: SHOW's value and EXPLAIN's lines, one text column. One thread at
 // a time.
 #include "session/session_text.h"
+#include "exec/offload/offload.h"
 #include "session/explain/explain_tree.h"
 
 #include "os/clock.h"
@@ -372,6 +373,23 @@ done:
     return st;
 }
 
+static Status forecast_devices(Session *session, const Run *what, const PlannedStatement *plan,
+                               ExecCounters *marks)
+{
+    Status st = OK;
+    const Snapshot *snapshot;
+    ExecEnv env;
+
+    if (settings_int(session->settings, SETTING_GPU) == GPU_OFF)
+        return OK;
+    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    session_exec_env(session, snapshot, what->params, what->params_count, &env);
+    offload_mark_plan(session->request.scope, plan, &env, marks);
+    txn_statement_end(session->txn);
+done:
+    return st;
+}
+
 Status session_explain(Session *session, Run *run)
 {
     Status st = OK;
@@ -393,13 +411,13 @@ Status session_explain(Session *session, Run *run)
     TRY(session_plan(session, what.ast, what.text, &params, &params_count, &plan));
     planning_ns = clock_mono_ns() - planning_ns;
     int64_t running_ns = clock_mono_ns();
-    if (options.analyze) {
-        counters.count = plan.nodes_count;
-        counters.nodes = scope_new_array(session->request.scope, ExecCounter, counters.count);
-        TRY(run_counted(session, run, &what, &plan, &counters));
-    }
+    counters = (ExecCounters){
+        plan.nodes_count, scope_new_array(session->request.scope, ExecCounter, plan.nodes_count),
+        !options.analyze};
+    TRY(options.analyze ? run_counted(session, run, &what, &plan, &counters)
+                        : forecast_devices(session, &what, &plan, &counters));
     running_ns = clock_mono_ns() - running_ns;
-    plan_print(&text, plan.plan, options.costs, options.analyze ? &counters : NULL);
+    plan_print(&text, plan.plan, options.costs, &counters);
     if (options.summary)
         strbuf_printf(&text, "Planning Time: %.3f ms\n", (double)planning_ns / 1e6);
     if (options.summary && options.analyze)

@@ -42,7 +42,7 @@ from wire import Client, Server, wait_for  # noqa: E402
 TPCH_GUIDES = ("README.md", "docs/tutorial.md")
 GUIDES = (*TPCH_GUIDES, "docs/shell.md", "docs/server.md", "docs/settings.md", "docs/sql.md",
           "docs/storage.md", "docs/spot.md", "docs/http.md",
-          "docs/access-control.md", "docs/encryption.md", "docs/tenants.md")
+          "docs/access-control.md", "docs/encryption.md", "docs/tenants.md", "docs/gpu.md")
 FENCE = re.compile(r"^```(\w+)([^\n]*)\n(.*?)^```$", re.M | re.S)
 MADE = re.compile(r"^<!-- (\$ [^\n]*) -->\n(.*?)^<!-- end -->$", re.M | re.S)
 PROMPT = re.compile(r"^\w*([-=('\"*])[*!]?[#>] ?")

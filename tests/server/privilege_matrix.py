@@ -269,6 +269,7 @@ OWN_STATEMENTS = {
     **dict.fromkeys(each("SELECT dbaspot_{}()", "rotate_master_key", "rotate_data_key", "reencrypt"), set()),
     "SELECT FROM dbaspot.tls": {"analyst"},
     "TABLE dbaspot.authentication_rules": {"analyst"},
+    "SELECT FROM dbaspot.devices LIMIT 1": {"analyst"},
     "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},

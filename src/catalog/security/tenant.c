@@ -33,7 +33,6 @@ static const char *const tenant_views[] = {"retention_policies",
                                            "tiers",
                                            "usage",
                                            "user_attributes",
-                                           "retention",
                                            "legal_holds"};
 
 Oid role_tenant(const Object *role)

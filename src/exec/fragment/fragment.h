@@ -20,6 +20,7 @@ typedef struct FragmentTask {
     uint32_t set;
     StrBuf pieces; /* their ids, by shard, then by relation */
     StrBuf request;
+    bool wants_device;
     uint32_t node; /* set by `start`, as is the rest */
     void *call;
     bool has_output; /* from its start, not yet fetched */

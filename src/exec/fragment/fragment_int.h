@@ -9,7 +9,7 @@
 #include "exec/exec_int.h"
 #include "exec/fragment/fragment.h"
 
-#define FRAGMENT_FORMAT 3u
+#define FRAGMENT_FORMAT 4u
 
 typedef enum FragmentOutput { OUTPUT_BATCH = 1, OUTPUT_COUNTER = 2 } FragmentOutput;
 

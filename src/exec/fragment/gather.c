@@ -55,7 +55,9 @@ static void take_counter(const ExecCounters *counters, ByteReader *reader)
     if (reader->bad)
         return;
     ExecCounter *counter = &counters->nodes[id];
-    counter->loops = 1;
+    uint8_t device = bytes_take_u8(reader), was_run = bytes_take_u8(reader);
+    counter->device = device ? device : counter->device;
+    counter->loops |= was_run;
     counter->rows += bytes_take_u64(reader);
     uint64_t ns = bytes_take_u64(reader), slowest = counter->remote_ns;
     counter->remote_ns = MAX(slowest, ns);
@@ -130,6 +132,8 @@ static Status encode_common(Query *query, Gather *self)
     bytes_put_u8(&self->common, FRAGMENT_FORMAT);
     bytes_put_u64(&self->common, env->work_mem);
     bytes_put_u32(&self->common, env->counters ? env->counters->count : 0);
+    bytes_put_u8(&self->common, env->gpu);
+    bytes_put_u8(&self->common, env->gpu_hash);
     bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
     Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
     filters_encode(query, &self->parts, &self->common);
@@ -207,6 +211,8 @@ static Status start(Query *query, Scope *scope, Gather *self)
     Status st = OK;
 
     self->tasks = scope_new_array(scope, FragmentTask, self->shards.count);
+    for (uint32_t i = 0; i < self->shards.count; i++)
+        self->tasks[i].wants_device = query->env->gpu != GPU_OFF;
     for (uint32_t shard = self->first_shard; shard < self->end_shard; shard++)
         add_shard(scope, self, shard);
     TRY(self->ops->start(query->ctx, scope, query->env->snapshot, self->tasks, self->tasks_count));

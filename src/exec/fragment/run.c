@@ -172,10 +172,12 @@ static Status put_counters(Ctx *ctx, Run *run, const ExecCounters *counters)
     strbuf_clear(out);
     for (uint32_t id = 0; id < counters->count; id++) {
         const ExecCounter *counter = &counters->nodes[id];
-        if (counter->loops == 0)
+        if (counter->loops == 0 && counter->device == DEVICE_UNUSED)
             continue;
         bytes_put_u8(out, OUTPUT_COUNTER);
         bytes_put_u32(out, id);
+        bytes_put_u8(out, counter->device);
+        bytes_put_u8(out, counter->loops > 0);
         bytes_put_u64(out, counter->rows);
         bytes_put_u64(out, counter->ns);
         for (int i = 0; i < TIER_COUNTS; i++)
@@ -199,7 +201,10 @@ Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str 
     ExecCounters counters = {.count = bytes_take_u32(&reader)};
     int64_t begin_ns = clock_mono_ns();
 
-    reader.bad |= format != FRAGMENT_FORMAT || counters.count > PLAN_NODES_MAX;
+    limited.gpu = bytes_take_u8(&reader);
+    limited.gpu_hash = bytes_take_u8(&reader);
+    reader.bad |=
+        format != FRAGMENT_FORMAT || limited.gpu > GPU_FORCE || counters.count > PLAN_NODES_MAX;
     TRY(decode(&run, &reader));
     counters.nodes = scope_new_array(own, ExecCounter, counters.count + 1);
     limited.counters = counters.count ? &counters : NULL;

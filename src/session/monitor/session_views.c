@@ -7,6 +7,7 @@
 #include "catalog/system_views.h"
 #include "session/audit/audit.h"
 #include "session/functions/functions.h"
+#include "session/monitor/devices.h"
 #include "session/monitor/encryption.h"
 #include "session/monitor/replication.h"
 #include "session/retention/retention.h"
@@ -179,6 +180,8 @@ Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
         return write_prepared(arg, writer);
     if (strcmp(name, "pg_stat_statements") == 0)
         return statement_stats_write(arg, writer);
+    if (strcmp(name, "devices") == 0)
+        return devices_write_view(arg, writer);
     if (strcmp(name, "tenants") == 0)
         return tenancy_write_view(arg, writer);
     if (strcmp(name, "audit") == 0)

@@ -51,7 +51,7 @@ static void search_plan(Search *search, Plan *plan)
                            ? plan->virtual_table.view->name
                            : "";
     search->is_local |= strcmp(view, "encryption_keys") == 0 || strcmp(view, "tls") == 0 ||
-                        strcmp(view, "authentication_rules") == 0;
+                        strcmp(view, "authentication_rules") == 0 || strcmp(view, "devices") == 0;
     search->has_table |= plan->kind == PLAN_SCAN || plan->kind == PLAN_MODIFY;
     plan_each_expr(plan, search_expr, search);
     search_plan(search, plan->children[0]);

@@ -4,6 +4,7 @@
 // See directive.h.
 #include "shard/balance/directive.h"
 
+#include "gpu/gpu.h"
 #include "shard/delegate/delegate.h"
 #include "shard/set/replicas.h"
 
@@ -221,6 +222,7 @@ Status directive_serve(Ctx *ctx, Served *call)
                   load_measure(&service->meter, clock_mono_ns(),
                                clock_processor_ns() / service->cores, service->fragments_count));
     mutex_unlock(&service->mutex);
+    bytes_put_u8(&answer, gpu_device_if_open() != NULL);
     bytes_put_u8(&answer, settings_int(service->settings, SETTING_NODE_ROLE) == 0);
     replicas_direct(service->replicas, directive, &answer);
     bytes_put_u32(call->reply, shard_home_view(service).self);

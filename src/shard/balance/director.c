@@ -19,6 +19,7 @@ typedef struct KnownNode {
     Timestamp horizon;
     int64_t answered_ns;
     uint32_t load;
+    bool has_device;
     bool is_unreachable; /* from here */
 } KnownNode;
 
@@ -142,6 +143,7 @@ static void take_answers(Director *director, Str answers, bool takes_reports)
         known->is_unreachable |= !is_live;
         known->horizon = is_live ? bytes_take_u64(&answer) : known->horizon;
         known->load = is_live ? bytes_take_u32(&answer) : 0;
+        known->has_device = is_live && bytes_take_u8(&answer);
         known->answered_ns = is_live ? clock_mono_ns() : known->answered_ns;
         if ((is_live || director->health[i] >= HEALTH_BEHIND) &&
             clock_mono_ns() - known->answered_ns < self->service->timeout_ns)
@@ -204,7 +206,8 @@ static Str direct_nodes(Scope *scope, const Director *director, Timestamp reach_
             directive->unreachable.ids[directive->unreachable.count++] = known->id;
         else if (director->health[i] == HEALTH_GOOD)
             directive->loads.nodes[directive->loads.count++] =
-                (NodeLoad){known->id, known->load, region_number(&director->members, i)};
+                (NodeLoad){known->id, known->load, (uint16_t)region_number(&director->members, i),
+                           known->has_device};
     }
     mutex_unlock(&self->mutex);
     directive_broadcast(self, directive, answers);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A task costs its node's load, more on a follower, which must first catch up with its leader and
-// has colder caches, and more across regions. See load.h.
+// has colder caches, and more across regions or without the GPU that it asks for. See load.h.
 #include "shard/balance/load.h"
 
-#define FOLLOWER_COST (LOAD_UNIT / 2)
-#define REGION_COST   (4 * LOAD_UNIT)
-#define SAMPLE_NS_MIN INT64_C(50000000)
+#define FOLLOWER_COST  (LOAD_UNIT / 2)
+#define REGION_COST    (4 * LOAD_UNIT)
+#define NO_DEVICE_COST (3 * LOAD_UNIT)
+#define SAMPLE_NS_MIN  INT64_C(50000000)
 
 uint32_t load_measure(LoadMeter *meter, int64_t now_ns, int64_t busy_ns, uint32_t fragments)
 {
@@ -29,9 +30,10 @@ static NodeLoad *find(NodeLoads *loads, NodeId id)
     return NULL;
 }
 
-static uint32_t cost_of(const NodeLoad *node, const NodeLoad *coordinator, NodeId leader)
+static uint32_t cost_of(const NodeLoad *node, const NodeLoad *coordinator, const TaskPlace *task)
 {
-    return node->load + (node->id == leader ? 0 : FOLLOWER_COST) +
+    return node->load + (node->id == task->node ? 0 : FOLLOWER_COST) +
+           (task->wants_device && !node->has_device ? NO_DEVICE_COST : 0) +
            (node->region == coordinator->region ? 0 : REGION_COST);
 }
 
@@ -51,8 +53,7 @@ void load_place(NodeLoads *loads, NodeId coordinator, TaskPlace *tasks, uint32_t
         best->load -= LOAD_UNIT;
         for (uint32_t i = 0; i < task->replicas.count; i++) {
             NodeLoad *node = find(loads, task->replicas.ids[i]);
-            best = node && cost_of(node, own, task->node) < cost_of(best, own, task->node) ? node
-                                                                                           : best;
+            best = node && cost_of(node, own, task) < cost_of(best, own, task) ? node : best;
         }
         best->load += LOAD_UNIT;
         task->node = best->id;

@@ -13,7 +13,8 @@
 typedef struct NodeLoad {
     NodeId id;
     uint32_t load;
-    uint32_t region; /* equal for the nodes of one region */
+    uint16_t region; /* equal for the nodes of one region */
+    uint16_t has_device;
 } NodeLoad;
 
 /* Of the live nodes. */
@@ -31,6 +32,7 @@ typedef struct LoadMeter {
 typedef struct TaskPlace {
     NodeList replicas;
     NodeId node; /* at first the set's leader */
+    bool wants_device;
 } TaskPlace;
 
 /* `busy_ns` is the process's processor time so far, per core. */

@@ -74,7 +74,7 @@ static void choose_replicas(RemoteTxn *self, FragmentTask *tasks, uint32_t count
     mutex_lock(&coordinator->mutex);
     for (uint32_t i = 0; i < count; i++)
         places[i] = (TaskPlace){coordinator->table.sets[tasks[i].set].members,
-                                coordinator->leaders[tasks[i].set]};
+                                coordinator->leaders[tasks[i].set], tasks[i].wants_device};
     mutex_unlock(&coordinator->mutex);
     load_place(&loads, shard_home_view(coordinator->service).self, places, count);
     for (uint32_t i = 0; i < count; i++)

@@ -7,6 +7,8 @@
 
 #include "storage/table/table.h"
 
+typedef enum DeviceUse { DEVICE_UNUSED, DEVICE_USED, DEVICE_FAILED } DeviceUse;
+
 typedef struct ExecCounter {
     _Atomic uint64_t rows, batches, loops;
     _Atomic uint64_t own_ns; /* of all threads, at this node */
@@ -16,11 +18,13 @@ typedef struct ExecCounter {
     _Atomic uint64_t remote_ns; /* in a fragment: as `ns`, on the slowest data node */
     _Atomic uint64_t sent_bytes, received_bytes; /* of a gather, as are these: */
     _Atomic uint32_t nodes, shards;              /* 0: it ran on the coordinator */
+    _Atomic uint8_t device;                      /* a DeviceUse */
 } ExecCounter;
 
 typedef struct ExecCounters {
     uint32_t count;
     ExecCounter *nodes;
+    bool is_forecast; /* nothing has run, and only `device` is set */
 } ExecCounters;
 
 #endif

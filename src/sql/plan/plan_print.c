@@ -16,14 +16,14 @@ typedef struct PlanPrinter {
     Scope *scope;
     bool costs;
     bool qualified;
-    const ExecCounters *counters;
+    const ExecCounters *counters, *marks;
     uint32_t subplans_count;
 } PlanPrinter;
 
 /* What the nodes above leave for the line of the node below. */
 typedef struct Above {
     const Plan *numbers; /* whose estimate and counters are shown; NULL: the node's own */
-    ExprList filter;
+    ExprList filter, gpu_filter;
     ExprList exprs;           /* computed from its rows: only their subqueries are shown */
     ARRAY(const Plan *) ctes; /* PLAN_CTE nodes */
 } Above;
@@ -125,6 +125,12 @@ static int column_width(SqlType type)
     return type.oid == OID_NUMERIC ? 12 : 32;
 }
 
+static DeviceUse device_use(const PlanPrinter *p, const Plan *plan)
+{
+    return p->marks && plan->node_id < p->marks->count ? p->marks->nodes[plan->node_id].device
+                                                       : DEVICE_UNUSED;
+}
+
 static void print_numbers(PlanPrinter *p, const Plan *plan)
 {
     int width = 0;
@@ -137,8 +143,8 @@ static void print_numbers(PlanPrinter *p, const Plan *plan)
     if (p->counters && plan->node_id < p->counters->count) {
         const ExecCounter *counter = &p->counters->nodes[plan->node_id];
         uint64_t loops = counter->loops;
-        if (loops == 0)
-            strbuf_append_c(p->out, " (never executed)");
+        if (loops == 0) /* rows are not counted inside a kernel */
+            strbuf_append_c(p->out, counter->device == DEVICE_USED ? "" : " (never executed)");
         else
             strbuf_printf(p->out, " (actual time=%.3f..%.3f rows=%.0f loops=%llu)", 0.0,
                           (double)counter->ns / 1e6 / (double)loops,
@@ -188,9 +194,15 @@ static int print_head(PlanPrinter *p, const Plan *plan, int indent, const char *
                       const Above *above)
 {
     int inner = begin_node(p, indent);
+    DeviceUse use = above ? device_use(p, plan) : DEVICE_UNUSED;
 
+    strbuf_append_c(p->out, use == DEVICE_USED ? "GPU " : "");
     strbuf_append_c(p->out, title);
     print_numbers(p, above && above->numbers ? above->numbers : plan);
+    if (use == DEVICE_FAILED) {
+        append_indent(p, inner);
+        strbuf_append_c(p->out, "GPU Fallback: CPU\n");
+    }
     print_error(p, above && above->numbers ? above->numbers : plan, inner);
     return inner;
 }
@@ -377,6 +389,7 @@ static void print_filter(PlanPrinter *p, int indent, const ExprList *own, const 
     for (uint32_t i = 0; i < above->filter.count; i++)
         array_push(p->scope, &all, above->filter.data[i]);
     print_condition(p, indent, "Filter: ", &all);
+    print_condition(p, indent, "GPU Filter: ", &above->gpu_filter);
     print_computed(p, indent, &above->exprs);
     for (uint32_t i = 0; i < above->ctes.count; i++) {
         const Plan *cte = above->ctes.data[i];
@@ -639,8 +652,9 @@ static void print_through(PlanPrinter *p, const Plan *plan, int indent, Above ab
     if (above.numbers == NULL)
         above.numbers = plan;
     if (plan->kind == PLAN_FILTER) {
+        ExprList *list = device_use(p, plan) == DEVICE_USED ? &above.gpu_filter : &above.filter;
         for (uint32_t i = 0; i < plan->filter.conditions.count; i++)
-            array_push(p->scope, &above.filter, plan->filter.conditions.data[i]);
+            array_push(p->scope, list, plan->filter.conditions.data[i]);
         print_node(p, plan->children[0], indent, above);
         return;
     }
@@ -731,7 +745,8 @@ void plan_print(StrBuf *out, const Plan *plan, bool costs, const ExecCounters *c
                            .scope = scope_open(NULL, "explain"),
                            .costs = costs,
                            .qualified = count_relations(plan) > 1,
-                           .counters = counters};
+                           .counters = counters && !counters->is_forecast ? counters : NULL,
+                           .marks = counters};
 
     print_node(&printer, plan, 0, (Above){0});
     scope_close(printer.scope);
