@@ -54,6 +54,7 @@ def bad_models_are_refused(program):
             fails(c, create("m", content), "0A000")
         fails(c, create("m", good + field(7, field(15, field(3, 1 << 20, 1 << 20)))), "54000")
         fails(c, create("m", linear(*[1] * 300000)), "54000")
+        fails(c, create("m" * 64, good), "42622")
         fails(c, "SELECT dbaspot.create_model('m', NULL)", "22004")
         equal(c.rows("TABLE dbaspot.models"), [])
         chance = random.Random(1)  # a damaged model is refused or runs, and the server lives
@@ -119,6 +120,7 @@ def cheap_filters_run_first(program):
                      "t JOIN parts USING (part) WHERE predict('byte', i) >= 90 AND name = 'p0'",
                      "t WHERE predict('byte', i) >= 90 AND part IN (SELECT part FROM parts WHERE name = 'p0')"):
             equal(c.value(f"SELECT count(*) FROM {rest}"), "10")
+        equal(column(c, "SELECT predict('byte', i) FROM t ORDER BY abs(i - 7) LIMIT 3"), ["6", "7", "8"])
         c.rows("""CREATE ROLE ann; GRANT SELECT ON t TO ann; SELECT dbaspot.grant_model('byte', 'ann');
                   ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (predict('byte', part) = 1); SET ROLE ann""")
         equal(c.value("SELECT count(*) FROM t WHERE 1 / part = 1"), "100")  # a policy stays first: hidden rows would divide by 0
@@ -143,7 +145,7 @@ def versions_and_dependencies(program):
         equal((other.value("EXECUTE p"), c.value(create("m", linear(5)))), ("2", "3"))
         c.rows(f"CREATE SCHEMA s; SET search_path = s, public; {create('m', linear(7))}")
         equal(c.rows("SELECT predict('m', 1), * FROM v"), [["7", "5", "2"]])
-        expect("dbaspot.predict('m@1'" in c.value("SELECT pg_get_viewdef('v')"), "the view's definition")
+        expect("dbaspot.predict('public.m@1'" in c.value("SELECT pg_get_viewdef('v')"), "the view's definition")
         fails(c, "DROP SCHEMA s", "2BP01")
         c.rows("DROP SCHEMA s CASCADE; RESET search_path")
         other.close()
@@ -206,10 +208,12 @@ def runs_are_bounded(program):
         c.rows(";".join([create("endless", endless), create("greedy", greedy), create("fine", linear(2))]))
         fails(c, "SELECT predict('greedy', 1)", "53200")
         started = time.monotonic()
-        fails(c, "SET statement_timeout = 200; SELECT predict('endless', 1)", "57014")
+        c.rows("CREATE TABLE t AS SELECT generate_series(1, 5000) i; ANALYZE t")  # the optimiser tries conditions on its sample
+        for query in ("SELECT predict('endless', 1)", "SELECT FROM t, t u WHERE predict('endless', t.i) > 0 AND t.i = u.i"):
+            fails(c, f"SET statement_timeout = 200; {query}", "57014")
         expect(time.monotonic() - started < 10, "the run was not stopped")
         c.rows(";".join(create(f"m{i}", linear(i)) for i in range(70)))  # more than the cache holds
-        equal(c.value("SELECT count(provider) FROM dbaspot.models"), "64")
+        expect(1 < int(c.value("SELECT count(provider) FROM dbaspot.models")) < 70, "the cache has no limit")
         equal(c.value("SELECT predict('fine', 1)"), "2")
 
 

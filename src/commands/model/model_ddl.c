@@ -116,6 +116,8 @@ static Status create_model(Ddl *d, Request *r)
     ModelCode code = {.name = r->name.name.ptr, .content = r->ast->args[1]};
     Model model = {.head.object = {.kind = OBJECT_MODEL, .name = r->name.name}};
 
+    if (r->name.name.len > NAME_BYTES_MAX)
+        FAIL(d->ctx, E_NAME_TOO_LONG, "a model's name has at most %d bytes", NAME_BYTES_MAX);
     TRY(ddl_creation_schema(d, &r->name, AST_PERMANENT, &model.head.object.schema));
     const ClassObject *existing = catalog_same_identity(d->catalog, d->scope, &model.head);
     if (existing)

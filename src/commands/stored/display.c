@@ -5,6 +5,7 @@
 #include "commands/stored/stored.h"
 
 #include "sql/ast_walk.h"
+#include "sql/bind/model/bind_model.h"
 #include "sql/parse/parse.h"
 
 typedef struct Display {
@@ -19,6 +20,31 @@ AstName ddl_display_name(const BindEnv *env, const Object *object)
 
     return (AstName){.name = object->name,
                      .schema = schema && !ddl_is_visible(env, object) ? schema->name : (Str){0}};
+}
+
+/* The literal in a call of predict() must find the model under the reader's search path. */
+static void display_model(Display *display, AstFuncCall *call, const Object *model)
+{
+    StrBuf *text = scope_new(display->scope, StrBuf);
+    AstNode *literal = call->args.count ? call->args.items[0] : NULL;
+    int32_t version = 0;
+    Ctx ctx;
+
+    while (literal && literal->kind == AST_CAST)
+        literal = ((AstCast *)literal)->arg;
+    if (literal == NULL || !ast_is_string(literal))
+        return;
+    ctx_init(&ctx);
+    if (model_parse_name(&ctx, display->scope, ((AstConst *)literal)->text, &(AstName){0},
+                         &version) == OK) {
+        strbuf_init_in(text, display->scope);
+        ddl_append_name(text, &display->env, model);
+        if (version)
+            strbuf_printf(text, "@%d", version);
+        ((AstConst *)literal)->text = strbuf_str(text);
+    }
+    ctx_free(&ctx);
+    call->name.schema = STR("dbaspot");
 }
 
 /* Only resolved literals change: those that print as they are stored. */
@@ -74,8 +100,8 @@ static bool visit(void *arg, AstNode **node)
     AstName *name = stored_routine_name(*node);
     const Object *routine =
         name ? catalog_by_oid(display->env.catalog, stored_routine_oid(name)) : NULL;
-    if (routine && routine->kind == OBJECT_MODEL)
-        name->schema = STR("dbaspot");
+    if (routine && routine->kind == OBJECT_MODEL && (*node)->kind == AST_FUNC_CALL)
+        display_model(display, (AstFuncCall *)*node, routine);
     else if (routine && routine->kind != OBJECT_EXTENSION)
         *name = ddl_display_name(&display->env, routine);
     display->changed |= routine != NULL;

@@ -193,7 +193,13 @@ static Status run_rows(Gather *g, Vector *out)
             padded[i] = g->rows.at[MIN(i, g->rows.count - 1)];
         g->rows.at = padded;
     }
-    TRY(ctx_check_cancel(g->call->ctx));
+    /* The optimiser, which tries conditions on sample rows, has a work limit and cannot be
+     * cancelled. */
+    TRY(ctx_charge(g->call->ctx, UINT32_MAX));
+    if (g->call->state == NULL) { /* no eviction between batches */
+        TRY(runtime_load(g->call->ctx, g->call->state_scope, model));
+        g->call->state = (void *)model;
+    }
     for (uint32_t i = 0; i < model->signature.inputs.count; i++)
         TRY(gather_input(g, i, &inputs[i]));
     TRY(runtime_run(g->call->ctx, g->scope, model, inputs, g->bound->output, &output));

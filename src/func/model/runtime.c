@@ -14,6 +14,8 @@
 
 #define API_VERSION     22
 #define SESSIONS_MAX    64
+/* Weights lie in the arena too, so idle sessions get one part of it in so many. */
+#define CACHE_SHARE     4
 #define CANCEL_CHECK_NS INT64_C(20000000)
 
 enum { ORT_LOG_FATAL = 4, ORT_ARENA_ALLOCATOR = 1, ORT_MEMORY_DEFAULT = 0, ORT_ARENA_DEFAULT = -1 };
@@ -61,7 +63,7 @@ Status ort_check(Ctx *ctx, OrtStatus *status, Status code, const char *what)
         (strstr(message.ptr, "is smaller than requested bytes") ||
          strstr(message.ptr, "Failed to allocate memory") || strstr(message.ptr, "bad_alloc"))) {
         st = error_raise(ctx, E_OUT_OF_MEMORY, "%s: out of memory", what);
-        error_hint(ctx, "The setting model_memory limits the tensors of all running models.");
+        error_hint(ctx, "The setting model_memory limits the weights and tensors of all models.");
     } else if (st == OK) {
         st = error_raise(ctx, code, "%s: %.*s", what, (int)message.len, message.ptr);
     }
@@ -198,7 +200,7 @@ static Cached *evict_locked(uint32_t count_max)
 
     for (Cached **link = &runtime.cache; *link;) {
         Cached *entry = *link;
-        bool fits = count < count_max && (!count || bytes + entry->bytes <= runtime.memory_bytes);
+        bool fits = count < count_max && bytes + entry->bytes <= runtime.memory_bytes / CACHE_SHARE;
         if (entry->users || (entry->session && fits)) {
             bytes += entry->bytes;
             count++;
@@ -360,13 +362,10 @@ done:
 
 Status runtime_load(Ctx *ctx, Scope *scope, const ModelCode *model)
 {
-    Scope *held = scope_open(scope, "model");
     const Ort *api;
     OrtSession *session;
-    Status st = ort_session(ctx, held, model, &api, &session);
 
-    scope_close(held);
-    return st;
+    return ort_session(ctx, scope, model, &api, &session);
 }
 
 const char *runtime_provider(Str digest)

@@ -29,7 +29,8 @@ typedef struct ModelOutput {
 
 /* Each open node holds the runtime until its scope ends. The first that names a library decides. */
 void runtime_attach(Scope *node, Str library, size_t memory_bytes);
-/* 55000 without the runtime; 22023 if it refuses the model. */
+/* Keeps the model loaded until `scope` ends. 55000 without the runtime; 22023 if it refuses the
+ * model. */
 Status runtime_load(Ctx *ctx, Scope *scope, const ModelCode *model);
 /* `inputs` are in the signature's order. The output lives until `scope` ends. 38000 if the model
    fails, 53200 beyond model_memory. */

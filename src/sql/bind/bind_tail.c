@@ -3,7 +3,9 @@
 // The end of every query, be it a SELECT, VALUES or a set operation: the projection of its targets,
 // then DISTINCT, ORDER BY, row locks, LIMIT, and the removal of what only these needed.
 #include "sql/bind/query_int.h"
+
 #include "sql/bind/types/bind_collation.h"
+#include "sql/plan/effects.h"
 
 Plan *bind_over(Binder *b, PlanKind kind, Plan *child)
 {
@@ -190,7 +192,8 @@ static bool is_sort_key(const Tail *tail, uint32_t target)
 }
 
 /* As in PostgreSQL, volatile and set-returning targets that are no sort keys are computed after
-   ORDER BY and DISTINCT ON. False if there are none; *sets: all set-returning calls can wait. */
+   ORDER BY and DISTINCT ON; with a LIMIT, so are predictions. False if there are none; *sets: all
+   set-returning calls can wait. */
 static bool postpones_targets(const Level *level, const Tail *tail, bool *sets)
 {
     bool any = false;
@@ -204,7 +207,7 @@ static bool postpones_targets(const Level *level, const Tail *tail, bool *sets)
         if (is_sort_key(tail, i))
             *sets = *sets && !bind_uses_set(level, expr);
         else
-            any |= expr_is_volatile(expr);
+            any |= expr_is_volatile(expr) || (tail->limit && expr_runs_model(expr));
     }
     return any || *sets;
 }

@@ -4,19 +4,7 @@
 // See model_filter.h.
 #include "sql/optimise/model_filter.h"
 
-static bool find_model(void *found, Expr *expr)
-{
-    *(bool *)found |= expr->kind == EXPR_FUNC && expr->func.info->runs_model;
-    return true;
-}
-
-static bool runs_model(Expr *condition)
-{
-    bool found = false;
-
-    expr_walk(condition, find_model, &found);
-    return found;
-}
+#include "sql/plan/effects.h"
 
 /* Takes them out of `conditions` and appends them to `out`. */
 static void take_model_filters(Optimiser *o, ExprList *conditions, ExprList *out)
@@ -24,7 +12,7 @@ static void take_model_filters(Optimiser *o, ExprList *conditions, ExprList *out
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < conditions->count; i++) {
-        if (runs_model(conditions->data[i]))
+        if (expr_runs_model(conditions->data[i]))
             array_push(o->scope, out, conditions->data[i]);
         else
             conditions->data[kept++] = conditions->data[i];
@@ -73,7 +61,7 @@ void model_filters_after_joins(Block *b)
     for (BlockRel *rel = b->rels; b->rels_count > 1 && rel < b->rels + b->rels_count; rel++) {
         bool has_model = false;
         for (uint32_t i = 0; rel->op == JOIN_INNER && i < rel->local.count; i++)
-            has_model |= runs_model(rel->local.data[i]);
+            has_model |= expr_runs_model(rel->local.data[i]);
         if (has_model && joins_reduce(b, rel))
             take_model_filters(b->o, &rel->local, &b->late);
     }

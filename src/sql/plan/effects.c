@@ -39,6 +39,20 @@ bool expr_is_partial(const Expr *expr)
     return found;
 }
 
+static bool find_model(void *found, Expr *expr)
+{
+    *(bool *)found |= expr->kind == EXPR_FUNC && expr->func.info->runs_model;
+    return true;
+}
+
+bool expr_runs_model(const Expr *expr)
+{
+    bool found = false;
+
+    expr_walk((Expr *)expr, find_model, &found);
+    return found;
+}
+
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value)
 {
     Expr *expr = expr_new(scope, EXPR_CASE, value->type, 3);

@@ -20,6 +20,8 @@ static inline bool datum_stalls_loop(const Datum *value)
 /* True if it is undefined for ordinary values, as a cast from text or a division is. Queries guard
    these with conditions; expr_can_fail also counts overflows and every function call. */
 bool expr_is_partial(const Expr *expr);
+/* True if it calls predict(), which is worth evaluating on as few rows as possible. */
+bool expr_runs_model(const Expr *expr);
 /* CASE WHEN guard THEN value END */
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value);
 /* True if calls in the list may use one sequence, so that it must be evaluated row by row. */
