@@ -42,7 +42,7 @@ void ort_watch(OrtWatch *watch);
 void ort_unwatch(OrtWatch *watch);
 
 /* Loads the model unless it is cached. It stays loaded until `scope` ends. */
-Status ort_session(Ctx *ctx, Scope *scope, const ModelCode *model, const Ort **ort,
+Status ort_session(Ctx *ctx, Scope *scope, const ModelCode *model, const Ort **api,
                    OrtSession **out);
 /* Releases a status. A failure is raised as `code`, unless cancellation or memory caused it. */
 Status ort_check(Ctx *ctx, OrtStatus *status, Status code, const char *what);
