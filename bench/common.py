@@ -23,7 +23,7 @@ RESULTS = os.path.join(ROOT, "bench", "results")
 # Told apart with any kind of colour blindness; each bar has its name beside it, too.
 COLORS = {"dbaspot": "#d55e00", "postgres": "#0072b2", "sqlite": "#56b4e9", "duckdb": "#e69f00",
           "myrocks": "#009e73", "clickhouse": "#cc79a7",
-          "etcd": "#009e73", "limit": "#888888",
+          "etcd": "#009e73", "kuzu": "#009e73", "limit": "#888888",
           "encrypted": "#d55e00", "plain": "#0072b2", "on": "#d55e00", "off": "#0072b2",
           "secured": "#d55e00", "device": "#d55e00", "cpu": "#0072b2"}
 

@@ -123,6 +123,18 @@ await scenario("the console", nodes[2].url, async () => {
     for (const text of ["no subscription", "not an edge", "No other site", "No conflict"]) await see(text);
 });
 
+await scenario("a graph result", nodes[0].url, async () => {
+    await open("Console");
+    await run(`SELECT create_graph('drawn'); SELECT * FROM cypher('drawn', $$
+        CREATE p = (a:P {name: $name})-[:K {since: 1999}]->(b:P {name: 'Bo'})-[:L]->(:Q)<-[:L]-(a), (b)-[e:SELF]->(b)
+        RETURN p, e $$, agtype_build_map('name', $text$${MARKUP}$text$::text)) AS (p agtype, e agtype)`);
+    await see("SELF", page.locator(".graph"));
+    assert.deepEqual([await page.locator(".vertex").count(), await page.locator(".edge").count()], [3, 4]);
+    await page.locator(".vertex").first().focus();
+    await see(MARKUP, page.locator(".properties"));
+    await shot("graph");
+});
+
 await scenario("a lock wait", nodes[2].url, async () => {
     let token;
     const post = async (path, data) =>

@@ -206,7 +206,7 @@ STATEMENTS = {
     "REINDEX": ["REINDEX TABLE s.t", "REINDEX INDEX s.i", ("REINDEX SCHEMA s",),
                 ("REINDEX DATABASE matrix",)],
     "CHECKPOINT": ["CHECKPOINT"],
-    "LOAD": ["LOAD 'plpgsql'"],
+    "LOAD": ["LOAD 'auto_explain'"],
     "DISCARD": [("DISCARD ALL",), "DISCARD TEMP"],
     "DECLARE_CURSOR": each("DECLARE c CURSOR {} FOR TABLE s.t", "", "WITH HOLD"),
     "FETCH": ["DECLARE c CURSOR FOR TABLE s.v; FETCH c"],
@@ -252,9 +252,18 @@ OWN_SETUP = ["CREATE TABLE open.aging (at date) WITH (expire_column = at, expire
              "SET ROLE owner", INCREMENTAL.format("s.live"), "GRANT ALL ON s.live TO grantee, outsider",
              "GRANT SELECT ON s.live TO reader; RESET ROLE",
              "INSERT INTO s.t SELECT generate_series(10, 2000)", "VACUUM s.t", "SELECT * FROM s.t WHERE id = 1"]
+OWN_SETUP += ["SELECT create_graph('net'), declare_graph('map'); ALTER SCHEMA net OWNER TO owner; "
+              "ALTER SCHEMA map OWNER TO owner; ALTER VIEW map._ag_graph_v1 OWNER TO owner; "
+              "SELECT FROM cypher('net', 'CREATE ()-[:T]->()') AS (a agtype); "
+              "ALTER TABLE net._ag_label_vertex OWNER TO owner; ALTER TABLE net._ag_label_edge OWNER TO owner"]
 OWNERS = {"owner", "heir"}
 READERS = OWNERS | {"grantee", "reader", "analyst", "read-only"}
 OWN_STATEMENTS = {
+    **dict.fromkeys(each("SELECT * FROM cypher('net', '{} RETURN 1') AS (a int)", "MATCH ()", "MATCH ()-[*]->()"),
+                    OWNERS | {"analyst", "read-only"}),
+    **dict.fromkeys(each("SELECT * FROM cypher('net', 'MATCH (a) {} RETURN 1') AS (a int)", "CREATE ()", "MERGE (:New)",
+                         "SET a.n = 1", "DETACH DELETE a"), OWNERS),
+    **dict.fromkeys(each("SELECT {}", "drop_graph('net', true)", "add_vertex_table('map', 'T', 's.t')"), OWNERS),
     "TABLE s.live": READERS,
     "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,
@@ -291,6 +300,8 @@ OWN_STATEMENTS = {
 # record a refusal, so none can hide access that PostgreSQL denies.
 NON_WRITERS = ["reader", "stranger", "analyst"]
 DIFFERENCES = {
+    # No library can be loaded, by anybody.
+    "LOAD 'auto_explain'": ("0A000", [*ROLES, "read-only"]),
     # Both refuse, but check in a different order.
     **dict.fromkeys(["INSERT INTO s.m VALUES (2)", "UPDATE s.m SET id = 3", "DELETE FROM s.m"],
                     ("42809", [*NON_WRITERS, "read-only"])),

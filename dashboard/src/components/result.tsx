@@ -2,9 +2,10 @@
 //
 // One statement's result as a grid, a chart or a plan.
 import type { Result } from "dbaspot";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { count, isNumeric, spreadsheet, text } from "../format";
 import { Chart } from "./chart";
+import { drawingOf, Graph } from "./graph";
 import { Plan, planOf } from "./plan";
 
 const PAGE_ROWS = 200;
@@ -64,7 +65,10 @@ function ResultChart({ result: { columns, values } }: { result: Result }) {
 }
 
 export function ResultView({ result }: { result: Result }) {
-    const [showsChart, setShowsChart] = useState(false);
+    const [chosen, setChosen] = useState("Graph");
+    const drawing = useMemo(() => drawingOf(result), [result]);
+    const views = drawing ? ["Graph", "Grid", "Chart"] : ["Grid", "Chart"];
+    const view = views.includes(chosen) ? chosen : "Grid";
     const { command, rowCount, columns, values } = result;
     const plan = planOf(result);
     const rows = `${rowCount.toLocaleString("en")} ${rowCount === 1 ? "row" : "rows"}`;
@@ -88,15 +92,16 @@ export function ResultView({ result }: { result: Result }) {
                     {values.length < rowCount && `The first ${values.length.toLocaleString("en")} of `}
                     {rows}
                 </h2>
-                <button aria-pressed={!showsChart} onClick={() => setShowsChart(false)}>
-                    Grid
-                </button>
-                <button aria-pressed={showsChart} onClick={() => setShowsChart(true)}>
-                    Chart
-                </button>
+                {views.map((name) => (
+                    <button aria-pressed={name === view} onClick={() => setChosen(name)}>
+                        {name}
+                    </button>
+                ))}
                 <button onClick={() => download(result)}>Export CSV</button>
             </div>
-            {showsChart ? <ResultChart result={result} /> : <Grid result={result} />}
+            {view === "Graph" && drawing && <Graph drawing={drawing} />}
+            {view === "Chart" && <ResultChart result={result} />}
+            {view === "Grid" && <Grid result={result} />}
         </section>
     );
 }
