@@ -202,6 +202,7 @@ def test_explosions_obey_limits(server):
     with fresh(server, "UNWIND range(1, 12) AS i CREATE ({n: i})") as c:
         cypher(c, "MATCH (a), (b) CREATE (a)-[:K]->(b)")
         same(flat(c, "MATCH ({n: 1})-[*]->(b) RETURN count(DISTINCT b)"), [12])
+        same(flat(c, "MATCH (a {n: 1}) RETURN EXISTS { (a)-[*]->({n: 13}) }"), [False])
         same(len(cypher(c, "MATCH p = ({n: 1})-[*40..]->() RETURN p LIMIT 3")), 3)
         c.rows("SET statement_timeout = 200")
         for text in ("MATCH ({n: 1})-[*]->() RETURN count(*)", "MATCH ({n: 1})-[*500..]->(b) RETURN b"):

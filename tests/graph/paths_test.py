@@ -97,6 +97,26 @@ def test_shortest_paths(server):
                     same(sorted(map(tuple, ask("shortestPath", 1, "a.n, b.n"))), sorted(p for p in lengths if lengths[p]), what)
 
 
+def test_neighbourhoods_of_a_large_graph(server):
+    """A small part of a large stored graph is read through its indexes; a large part is not."""
+    graph = nx.gnm_random_graph(3000, 9000, seed=1, directed=True)
+    with Client(server) as c:
+        c.rows(f"""DROP SCHEMA IF EXISTS g CASCADE; SELECT create_graph('g');
+            INSERT INTO g._ag_label_vertex SELECT n, '[]', '{{}}' FROM generate_series(0, 2999) n;
+            INSERT INTO g._ag_label_edge SELECT row_number() OVER (), 'E', *, '{{}}'
+            FROM (VALUES {", ".join(map(str, graph.edges))}) e""")
+        c.rows("BEGIN; ALTER TABLE g._ag_label_vertex ENABLE ROW LEVEL SECURITY; CREATE ROLE odd;"
+               "CREATE POLICY p ON g._ag_label_vertex USING (id % 7 > 0); GRANT USAGE ON SCHEMA g TO odd;"
+               "GRANT SELECT ON ALL TABLES IN SCHEMA g TO odd; SET LOCAL ROLE odd")
+        graph.remove_nodes_from(range(0, 3000, 7))
+        for arrow, followed in (("-[{}]->", graph), ("<-[{}]-", graph.reverse()), ("-[{}]-", graph.to_undirected())):
+            for start, hops in enumerate((1, 2, 2, 3, 3, 7), 1):
+                pattern = "(a)" + arrow.format(f"*0..{hops}") + "(b)"
+                found = cypher(c, f"MATCH p = shortestPath({pattern}) WHERE id(a) = {start} RETURN id(b), length(p)", 2)
+                same(dict(found), nx.single_source_shortest_path_length(followed, start, hops), pattern)
+        same(cypher(c, "MATCH (a)-[*0..2]-(b) WHERE id(a) = 7 RETURN b"), [])
+
+
 def test_long_trail(server):
     """Beyond the depth at which used edges move to a bitmap."""
     with Client(server) as c:
@@ -106,4 +126,4 @@ def test_long_trail(server):
 
 
 if __name__ == "__main__":
-    main([test_trails, test_shortest_paths, test_long_trail], Server)
+    main([test_trails, test_shortest_paths, test_neighbourhoods_of_a_large_graph, test_long_trail], Server)

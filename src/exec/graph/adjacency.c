@@ -87,6 +87,13 @@ Adjacency *adjacency_new(Scope *owner, MemoryPool *pool, size_t bytes_max)
     return graph;
 }
 
+Adjacency *adjacency_ref(Adjacency *graph, Scope *owner)
+{
+    atomic_fetch_add(&graph->refs, 1);
+    scope_defer(owner, adjacency_unref, graph);
+    return graph;
+}
+
 void adjacency_unref(void *adjacency)
 {
     Adjacency *graph = adjacency;

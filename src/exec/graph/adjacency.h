@@ -56,6 +56,8 @@ typedef struct Adjacency {
 
 /* Its one reference belongs to `owner`. Building fails with 53200 beyond bytes_max. */
 Adjacency *adjacency_new(Scope *owner, MemoryPool *pool, size_t bytes_max);
+/* Adds a reference that belongs to `owner`. */
+Adjacency *adjacency_ref(Adjacency *graph, Scope *owner);
 void adjacency_unref(void *adjacency);
 Status adjacency_add_vertex(Ctx *ctx, Adjacency *graph, int64_t id);
 /* Ignores an edge unless both its vertices have been added. */

@@ -73,9 +73,7 @@ Adjacency *adjacency_cache_get(AdjacencyCache *cache, Scope *scope, const Adjace
         adjacency_unref(take(cache, at).adjacency);
     } else if (at < cache->count && key->changed_ts <= key->read_ts) {
         put_first(cache, take(cache, at));
-        found = cache->entries[0].adjacency;
-        atomic_fetch_add(&found->refs, 1);
-        scope_defer(scope, adjacency_unref, found);
+        found = adjacency_ref(cache->entries[0].adjacency, scope);
     }
     mutex_unlock(&cache->mutex);
     return found;

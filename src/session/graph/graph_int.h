@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SESSION_GRAPH_GRAPH_INT_H
 #define DBASPOT_SESSION_GRAPH_GRAPH_INT_H
 
+#include "exec/graph/adjacency.h"
 #include "session/graph/graph.h"
 #include "sql/cypher/compile.h"
 
@@ -38,6 +39,20 @@ Status graph_traverse(Session *session, FuncCall *call, const Datum *arg);
 Status graph_fetch_path(Session *session, FuncCall *call, const Datum *arg, Datum *out);
 /* update.c */
 Status graph_update(Session *session, FuncCall *call, const Datum *arg);
+
+/* topology.c: the edges of some types and properties, as one statement sees them. */
+typedef struct Topology Topology;
+/* What a traversal can reach. */
+typedef struct Region {
+    int64_t start;
+    bool follows[2];
+    int64_t hops;
+} Region;
+/* `types` and `properties` must live as long as `scope`. */
+Status topology_open(Session *session, Scope *scope, const Graph *graph, Str types, Str properties,
+                     Topology **out);
+/* A structure that covers at least the region, and is valid until `scope` ends. */
+Status topology_load(Topology *topology, Scope *scope, const Region *region, Adjacency **out);
 
 /* write.c: applies an updating query's writes, and remembers what they did to entities. */
 typedef struct GraphWriter GraphWriter;

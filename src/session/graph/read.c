@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// cypher_traverse and agtype_fetch_path. A statement loads the topology once, with queries that run
-// as the caller at the statement's snapshot. It shares the result with other statements only if
-// that is the same for every role that may read the tables.
+// cypher_traverse and agtype_fetch_path. A statement keeps the topologies that it has opened and
+// the entities that it has fetched until it ends.
 #include "session/graph/graph_int.h"
 
-#include "catalog/external/property.h"
-#include "catalog/security/policy.h"
-#include "exec/graph/cache.h"
 #include "exec/graph/traversal.h"
 #include "func/kernel.h"
-#include "storage/write/load.h"
 
 #define FETCHED_BYTES_MAX ((size_t)16 << 20)
+#define FILTERED_MAX      8
+
+typedef struct Topologies {
+    Scope *scope;
+    StrMap *by_key; /* edge types, then properties */
+} Topologies;
 
 /* One statement's use of one graph. */
 typedef struct GraphReader {
@@ -21,8 +22,7 @@ typedef struct GraphReader {
     Oid role;
     Scope *scope;
     Graph graph;
-    StrMap *adjacencies; /* by edge types and properties */
-    size_t held_bytes;
+    Topologies topologies[2]; /* without and with properties */
     NestedQuery *lookups[2];
     Scope *fetched_scope;
     U64Map *fetched[2]; /* vertices and edges by id */
@@ -53,8 +53,8 @@ static Status find_reader(Session *session, Str name, GraphReader **out)
     }
     Scope *scope = scope_open(session->scope, "graph reader");
     GraphReader *reader = *out = scope_new(scope, GraphReader);
-    *reader = (GraphReader){state->graph_readers, state->active, session->role, scope,
-                            .adjacencies = strmap_new(scope)};
+    *reader =
+        (GraphReader){state->graph_readers, state->active, session->role, scope, .graph = {0}};
     Status st = graph_open(session, scope, name, &reader->graph);
     if (st == OK)
         state->graph_readers = reader;
@@ -63,164 +63,34 @@ static Status find_reader(Session *session, Str name, GraphReader **out)
     return st;
 }
 
-// --- loading the topology -----------------------------------------------------------------------
-
-/* What a query's result depends on. */
-typedef struct Sources {
-    const Snapshot *snapshot;
-    Storage *storage;
-    bool is_private; /* to this statement */
-    Timestamp changed_ts;
-    StrBuf name;
-} Sources;
-
-static void check_expr(void *arg, Expr **expr)
-{
-    ((Sources *)arg)->is_private |= !expr_is_immutable(*expr) || expr_has_subquery(*expr);
-}
-
-static void check_plan(Sources *sources, Plan *plan)
-{
-    if (plan == NULL)
-        return;
-    plan_each_expr(plan, check_expr, sources);
-    check_plan(sources, plan->children[0]);
-    check_plan(sources, plan->children[1]);
-    if (plan->kind != PLAN_SCAN) {
-        sources->is_private |= plan->children[0] == NULL && plan->kind != PLAN_VALUES;
-        return;
-    }
-    const WriteSet *own = sources->snapshot->own;
-    RelationId relation = plan->scan.table->relation_id;
-
-    sources->is_private |=
-        relation_is_sharded(relation) || plan->scan.table->definition ||
-        (own && (writeset_has_relation(own, relation) || writeset_has_load(own, relation)));
-    sources->changed_ts =
-        MAX(sources->changed_ts, storage_relation_changed(sources->storage, relation));
-    strbuf_append(&sources->name, &relation, sizeof relation);
-}
-
-/* Binding also checks the caller's privileges, which a cached result must not bypass. */
-static Status check_query(Session *session, Scope *scope, const AstNode *query, Sources *sources)
-{
-    Status st = OK;
-    PlannedStatement statement;
-    BindEnv env;
-
-    session_bind_env(session, &env, NULL, 0);
-    TRY(sql_bind(&session->ctx, scope, &env, query, &statement));
-    check_plan(sources, statement.plan);
-    for (uint32_t i = 0; i < statement.tables_count; i++) {
-        const Object *object = catalog_by_oid(session->catalog, statement.tables[i]);
-        sources->is_private |= object->version == UINT64_MAX ||
-                               catalog_is_temp(session->catalog, object) ||
-                               property_is_true(object, PROPERTY_ROW_SECURITY);
-        strbuf_append(&sources->name, &object->oid, sizeof object->oid);
-        strbuf_append(&sources->name, &object->version, sizeof object->version);
-    }
-done:
-    return st;
-}
-
-static Status load_batch(void *adjacency, Ctx *ctx, const Batch *batch)
-{
-    Status st = OK;
-    const Vector *column = batch->columns;
-
-    for (uint32_t k = 0; k < batch->columns_count; k++) {
-        if (column[k].type.oid != OID_INT8)
-            FAIL(ctx, E_DATATYPE_MISMATCH, "the ids of a graph must be of type bigint");
-    }
-    for (uint32_t i = 0; i < batch->rows_count; i++) {
-        int64_t id = vector_at(&column[0], int64_t, i);
-        if (vector_is_null(&column[0], i))
-            continue;
-        if (batch->columns_count == 1)
-            TRY(adjacency_add_vertex(ctx, adjacency, id));
-        else if (!vector_is_null(&column[1], i) && !vector_is_null(&column[2], i))
-            TRY(adjacency_add_edge(ctx, adjacency, id, vector_at(&column[1], int64_t, i),
-                                   vector_at(&column[2], int64_t, i)));
-    }
-done:
-    return st;
-}
-
-static Status load(Session *session, Scope *scope, AstNode *const queries[2], Adjacency *adjacency)
-{
-    Status st = OK;
-
-    for (uint32_t i = 0; i < 2; i++) {
-        NestedResult result = {.scope = scope, .sink = &(ExecSink){load_batch, adjacency}};
-        TRY(graph_run(session, graph_query(scope, queries[i]), NULL, 0, &result));
-    }
-    TRY(adjacency_finish(&session->ctx, adjacency));
-done:
-    return st;
-}
-
-static Status open_adjacency(Session *session, GraphReader *reader, Str types, Str properties,
-                             Adjacency **out)
-{
-    Status st = OK;
-    Scope *scope = scope_open(reader->scope, "adjacency queries");
-    const NestedFrame *frame = session->nested.frame;
-    Node *node = session->node;
-    Sources sources = {.snapshot = &frame->inherited, .storage = node->storage};
-    Names names = {0};
-
-    /* A serializable transaction must record its reads. */
-    sources.is_private = !frame->inherits || frame->inherited.observer || txn_past(session->txn);
-    strbuf_append_str(&sources.name, types);
-    strbuf_append_str(&sources.name, properties);
-    for (Str items = ag_items(types), type; ag_next(&items, &type);) {
-        if (ag_kind(type) != AG_STRING)
-            FAIL(&session->ctx, E_INVALID_PARAMETER_VALUE,
-                 "the types of a traversal must be strings");
-        array_push(scope, &names, ag_string(type));
-    }
-    AstNode *queries[] = {cypher_vertex_ids(scope, &reader->graph),
-                          cypher_edge_ids(scope, &reader->graph, names, properties)};
-    TRY(check_query(session, scope, queries[0], &sources));
-    TRY(check_query(session, scope, queries[1], &sources));
-    AdjacencyKey key = {strbuf_str(&sources.name), sources.changed_ts, frame->inherited.read_ts};
-    *out = sources.is_private ? NULL : adjacency_cache_get(node->adjacencies, reader->scope, &key);
-    if (*out)
-        goto done;
-    *out = adjacency_new(reader->scope, storage_pool(node->storage), graph_memory(session));
-    TRY(load(session, scope, queries, *out));
-    if (!sources.is_private)
-        adjacency_cache_put(node->adjacencies, &key, *out,
-                            memory_pool_share(storage_pool(node->storage)));
-done:
-    strbuf_free(&sources.name);
-    scope_close(scope);
-    return st;
-}
-
-static Status find_adjacency(Session *session, FuncCall *call, const Datum *arg, Adjacency **out)
+/* Properties may vary by row, so only a few topologies that depend on them are kept. */
+static Status find_topology(Session *session, FuncCall *call, const Datum *arg, Topology **out)
 {
     Status st = OK;
     Str types = graph_value(&arg[1]), properties = graph_value(&arg[2]);
-    GraphReader *reader;
+    GraphReader *reader = NULL;
 
     if (ag_kind(types) != AG_LIST || ag_kind(properties) != AG_MAP)
         FAIL(&session->ctx, E_INVALID_PARAMETER_VALUE,
              "a traversal needs a list of types and a map of properties");
     TRY(find_reader(session, datum_str(&arg[0]), &reader));
+    Topologies *known = &reader->topologies[ag_count(properties) > 0];
     char *both = scope_alloc(call->state_scope, types.len + properties.len);
     Str key = str_make(both, types.len + properties.len);
     memcpy(both, types.ptr, types.len);
     memcpy(both + types.len, properties.ptr, properties.len);
-    *out = strmap_get(reader->adjacencies, key);
+    *out = known->scope ? strmap_get(known->by_key, key) : NULL;
     if (*out)
         return OK;
-    TRY(open_adjacency(session, reader, types, properties, out));
-    /* Properties that vary by row would otherwise pile up structures without bound. */
-    reader->held_bytes += scope_data_bytes((*out)->scope);
-    if (strmap_count(reader->adjacencies) && reader->held_bytes / 2 > graph_memory(session))
-        FAIL(&session->ctx, E_OUT_OF_MEMORY, "the traversals of the statement exceed work_mem");
-    strmap_put(reader->adjacencies, str_copy(reader->scope, key), *out);
+    if (!known->scope || (ag_count(properties) && strmap_count(known->by_key) == FILTERED_MAX)) {
+        scope_close(known->scope);
+        known->scope = scope_open(reader->scope, "topologies");
+        known->by_key = strmap_new(known->scope);
+    }
+    key = str_copy(known->scope, key);
+    TRY(topology_open(session, known->scope, &reader->graph, str_make(key.ptr, types.len),
+                      str_make(key.ptr + types.len, properties.len), out));
+    strmap_put(known->by_key, key, *out);
 done:
     return st;
 }
@@ -282,15 +152,19 @@ Status graph_traverse(Session *session, FuncCall *call, const Datum *arg)
 {
     Status st = OK;
     int32_t flags = arg[3].is_null ? 0 : arg[3].int32;
+    Topology *topology = NULL;
     Adjacency *graph = NULL;
 
     for (uint32_t i = 3; i < (flags & TRAVERSE_TO_TARGET ? 8 : 7); i++) {
         if (arg[i].is_null)
             return OK;
     }
-    TRY(find_adjacency(session, call, arg, &graph));
+    Region region = {
+        arg[6].int64, {flags & TRAVERSE_OUTGOING, flags & TRAVERSE_INCOMING}, arg[5].int64};
+    TRY(find_topology(session, call, arg, &topology));
+    TRY(topology_load(topology, call->state_scope, &region, &graph));
     TraversalSpec spec = {.graph = graph,
-                          .follows = {flags & TRAVERSE_OUTGOING, flags & TRAVERSE_INCOMING},
+                          .follows = {region.follows[OUTGOING], region.follows[INCOMING]},
                           .min = arg[4].int64,
                           .max = arg[5].int64,
                           .start = key_set_find(&graph->vertices, arg[6].int64),

@@ -135,6 +135,8 @@ AstNode *compile_query(Compiler *c, Block *outer, const CypherQuery *query, Name
         block->outer = outer;
         for (uint32_t i = 0; i < part->clauses.count; i++)
             compile_clause(c, block, &part->clauses.data[i]);
+        if (!returns) /* the body of EXISTS */
+            block_allow_distinct(c, block, (Terms){0});
         for (uint32_t i = 0; returns && part == query && i < block->variables.count; i++)
             array_push(c->b.scope, columns, block->variables.data[i].name);
         bool same = query->next == NULL || (returns && block->variables.count == columns->count);

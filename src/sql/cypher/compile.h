@@ -56,6 +56,9 @@ Status cypher_compile(Ctx *ctx, Scope *scope, const Graph *graph, Str text, AstN
 AstNode *cypher_vertex_ids(Scope *scope, const Graph *graph);
 /* SELECT id, start, end of the edges that have one of the types (none: any) and the properties. */
 AstNode *cypher_edge_ids(Scope *scope, const Graph *graph, Names types, Str properties);
+/* The same for the edges that start, or end, at vertex $1, and whose other vertex exists. */
+AstNode *cypher_edges_at(Scope *scope, const Graph *graph, Names types, Str properties,
+                         bool at_end);
 /* SELECT the vertex with id $1, or the edge with id $1 from $2 to $3. */
 AstNode *cypher_lookup(Scope *scope, const Graph *graph, bool is_edge);
 

@@ -140,6 +140,8 @@ AstNode *traverse_path(Compiler *c, const Traverse *traverse);
 
 /* project.c */
 void compile_projection(Compiler *c, Block *block, const CypherClause *clause);
+/* Lets traversals find each end once, where the number of paths to it cannot change the result. */
+void block_allow_distinct(const Compiler *c, const Block *block, Terms aggregates);
 /* Appends the value to a subquery's columns, and returns it as seen from outside. */
 Value compile_export(Compiler *c, Value value, Str alias, Nodes *columns);
 

@@ -315,18 +315,37 @@ AstNode *cypher_vertex_ids(Scope *scope, const Graph *graph)
     return &block_select(&c, &block, NODES(ref_id(&c, e->id)))->node;
 }
 
+/* `near`, if given, is the id of the edges' first vertex in the item's order. */
+static AstNode *select_edges(Compiler *c, const PatternItem *item, Str properties, AstNode *near)
+{
+    Block block = {0};
+    const Element *e = element_scan(c, &block, item, true);
+
+    if (ag_count(properties))
+        block_add_condition(c, &block,
+                            CALL_AGE(&c->b, "agtype_has_properties", e->properties,
+                                     build_value(&c->b, properties)));
+    if (near) {
+        const Element *far = element_scan(c, &block, &(PatternItem){0}, false);
+        block_add_condition(c, &block, ref_equals(c, e->near, (Ref){near, 0, true}));
+        block_add_condition(c, &block, ref_equals(c, e->far, far->id));
+    }
+    return &block_select(c, &block, NODES(ref_id(c, e->id), ref_id(c, e->start), ref_id(c, e->end)))
+                ->node;
+}
+
 AstNode *cypher_edge_ids(Scope *scope, const Graph *graph, Names types, Str properties)
 {
     Compiler c = {.b = {scope, graph->functions}, .graph = graph};
-    Block block = {0};
-    const Element *e =
-        element_scan(&c, &block, &(PatternItem){.labels = types, .points_right = true}, true);
 
-    if (ag_count(properties))
-        block_add_condition(
-            &c, &block,
-            CALL_AGE(&c.b, "agtype_has_properties", e->properties, build_value(&c.b, properties)));
-    return &block_select(&c, &block,
-                         NODES(ref_id(&c, e->id), ref_id(&c, e->start), ref_id(&c, e->end)))
-                ->node;
+    return select_edges(&c, &(PatternItem){.labels = types, .points_right = true}, properties,
+                        NULL);
+}
+
+AstNode *cypher_edges_at(Scope *scope, const Graph *graph, Names types, Str properties, bool at_end)
+{
+    Compiler c = {.b = {scope, graph->functions}, .graph = graph};
+    PatternItem item = {.labels = types, .points_left = at_end, .points_right = !at_end};
+
+    return select_edges(&c, &item, properties, build_param(&c.b, 1));
 }

@@ -107,8 +107,7 @@ static bool is_simple(const Term *term)
            (term->kind == TERM_PROPERTY && is_simple(term->args.data[0]));
 }
 
-/* Lets traversals find each end once, where the number of paths to it cannot change the result. */
-static void allow_distinct(const Compiler *c, const Block *block, Terms aggregates)
+void block_allow_distinct(const Compiler *c, const Block *block, Terms aggregates)
 {
     bool allowed = !c->is_random;
 
@@ -125,7 +124,8 @@ static VariableList group(Compiler *c, Block *block, Items items, Terms aggregat
 {
     VariableList computed = {0}, values = {0};
 
-    for (const Projected *item = items.data; item < items.data + items.count; item++) {
+    for (uint32_t at = 0; at < items.count; at++) {
+        const Projected *item = &items.data[at];
         if (!has_aggregate(c, item->term))
             array_push(c->b.scope, &computed,
                        (Variable){item->term->kind == TERM_VARIABLE ? item->term->name : (Str){0},
@@ -137,9 +137,10 @@ static VariableList group(Compiler *c, Block *block, Items items, Terms aggregat
         array_push(c->b.scope, &computed,
                    (Variable){.term = aggregates.data[i],
                               .value = compile_aggregate(c, block, aggregates.data[i])});
-    allow_distinct(c, block, aggregates);
+    block_allow_distinct(c, block, aggregates);
     close_block(c, block, computed, keys);
-    for (const Projected *item = items.data; item < items.data + items.count; item++) {
+    for (uint32_t at = 0; at < items.count; at++) {
+        const Projected *item = &items.data[at];
         bool was_ok = c->status == OK;
         Value value = has_aggregate(c, item->term) ? compile_term(c, block, item->term)
                                                    : block->variables.data[key++].value;
@@ -215,7 +216,8 @@ static void order_and_limit(Compiler *c, Block *block, const CypherClause *claus
  * variables mean there. */
 static void forget_shadowed_terms(VariableList values, Items items)
 {
-    for (const Projected *item = items.data; item < items.data + items.count; item++) {
+    for (uint32_t at = 0; at < items.count; at++) {
+        const Projected *item = &items.data[at];
         bool renames = item->is_aliased && !(item->term->kind == TERM_VARIABLE &&
                                              str_equal(item->term->name, item->name));
         for (uint32_t i = 0; renames && i < values.count; i++) {
@@ -249,7 +251,7 @@ void compile_projection(Compiler *c, Block *block, const CypherClause *clause)
             array_push(c->b.scope, &values, earlier);
     }
     if (clause->distinct)
-        allow_distinct(c, block, aggregates);
+        block_allow_distinct(c, block, aggregates);
     close_block(c, block, values, 0)->distinct = clause->distinct && values.count;
     if (clause->order.count || clause->skip || clause->limit)
         order_and_limit(c, block, clause);

@@ -107,6 +107,7 @@ static AstNode *pattern_exists(Compiler *c, Block *block, const Term *term)
     Block *inner = inner_block(c, block);
 
     compile_match(c, inner, term->query->clauses.data);
+    block_allow_distinct(c, inner, (Terms){0});
     if (inner->variables.count)
         compile_fail(c, E_UNDEFINED_COLUMN,
                      "a pattern in an expression cannot bind variable `%.*s`",
