@@ -198,6 +198,21 @@ def test_declared_graph(server):
         fails(c, statement("MATCH (p:Person) RETURN p", graph="shop"), "42501")
 
 
+def test_every_kind_of_change_reaches_traversals(server):
+    with Server(server.program, "--row-group-rows=1000") as own, Client(own) as c:
+        c.rows("""CREATE TABLE v (n int PRIMARY KEY) PARTITION BY RANGE (n);
+            CREATE TABLE low PARTITION OF v FOR VALUES FROM (0) TO (9); CREATE TABLE high PARTITION OF v DEFAULT;
+            INSERT INTO v SELECT generate_series(0, 19); CREATE TABLE e (k int PRIMARY KEY, a int, b int);
+            SELECT declare_graph('g'); SELECT add_vertex_table('g', 'V', 'v');
+            SELECT add_edge_table('g', 'E', 'e', 'a', 'V', 'b', 'V')""")
+        load = "INSERT INTO e SELECT k, 0, k % 19 + 1 FROM generate_series(1, 20000) k"
+        for change, reached in (("", 0), ("BEGIN; " + load, 19), ("ROLLBACK", 0), (load, 19), ("VACUUM", 19),
+                                ("DELETE FROM high WHERE n = 19", 18), ("ALTER TABLE v DETACH PARTITION high", 8),
+                                ("TRUNCATE e", 0)):
+            c.rows(change)
+            same(flat(c, "MATCH ({n: 0})-[*]->(b) RETURN count(DISTINCT b)"), [reached], change)
+
+
 def test_explosions_obey_limits(server):
     with fresh(server, "UNWIND range(1, 12) AS i CREATE ({n: i})") as c:
         cypher(c, "MATCH (a), (b) CREATE (a)-[:K]->(b)")

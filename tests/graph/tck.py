@@ -50,7 +50,7 @@ def read_scenarios(path):
     for title, steps in blocks:
         tables = [table for text, _, table in steps if text.startswith("Examples")]
         steps = background + [step for step in steps if not step[0].startswith("Examples")]
-        for values in [dict(zip(t[0], row)) for t in tables for row in t[1:]] or [{}]:
+        for values in [dict(zip(t[0], row, strict=True)) for t in tables for row in t[1:]] or [{}]:
             def fill(text, values=values):
                 return text and re.sub(r"<(\w+)>", lambda m: values.get(m[1], m[0]), text)
             yield title, [[fill(text), fill(doc), [[fill(c) for c in row] for row in table]]

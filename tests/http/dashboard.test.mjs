@@ -123,7 +123,8 @@ await scenario("the console", nodes[2].url, async () => {
     for (const text of ["no subscription", "not an edge", "No other site", "No conflict"]) await see(text);
 });
 
-await scenario("a graph result", nodes[0].url, async () => {
+await scenario("a graph result", single, async () => {
+    await signIn("postgres");
     await open("Console");
     await run(`SELECT create_graph('drawn'); SELECT * FROM cypher('drawn', $$
         CREATE p = (a:P {name: $name})-[:K {since: 1999}]->(b:P {name: 'Bo'})-[:L]->(:Q)<-[:L]-(a), (b)-[e:SELF]->(b)
