@@ -262,8 +262,18 @@ static const char *definition_of(CommandCall *call, bool is_view)
     if (is_view)
         strbuf_append_c(&sql,
                         "SELECT 'CREATE OR REPLACE VIEW ' || pg_catalog.quote_ident(n.nspname) "
-                        "|| '.' || pg_catalog.quote_ident(c.relname) || E' AS\\n' || "
-                        "pg_catalog.pg_get_viewdef(c.oid, true) FROM pg_catalog.pg_class c "
+                        "|| '.' || pg_catalog.quote_ident(c.relname) || "
+                        "COALESCE(E'\\n WITH (' || (SELECT pg_catalog.string_agg(o.option_name || "
+                        "'=' || CASE WHEN pg_catalog.quote_ident(o.option_value) = o.option_value "
+                        "THEN o.option_value ELSE pg_catalog.quote_literal(o.option_value) END, "
+                        "', ') FROM pg_catalog.pg_options_to_table(c.reloptions) o "
+                        "WHERE o.option_name <> 'check_option') || ')', '') || E' AS\\n' || "
+                        "pg_catalog.rtrim(pg_catalog.pg_get_viewdef(c.oid, true), ';') || "
+                        "CASE WHEN 'check_option=local' = ANY (c.reloptions) "
+                        "THEN E'\\n WITH LOCAL CHECK OPTION;' "
+                        "WHEN 'check_option=cascaded' = ANY (c.reloptions) "
+                        "THEN E'\\n WITH CASCADED CHECK OPTION;' ELSE ';' END "
+                        "FROM pg_catalog.pg_class c "
                         "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
                         "WHERE c.relkind IN ('v', 'm') AND c.oid = ");
     else

@@ -251,15 +251,82 @@ done:
 
 static Status add_triggers(Relation *relation)
 {
+    static const struct {
+        const char *mode, *heading;
+    } groups[] = {{"O", "Triggers:"},
+                  {"D", "Disabled user triggers:"},
+                  {"A", "Triggers firing always:"},
+                  {"R", "Triggers firing on replica only:"}};
     Rows rows;
     Status st = OK;
 
     TRY(ask(relation, &rows,
-            "SELECT pg_catalog.substr(pg_catalog.pg_get_triggerdef(t.oid, true), 16) "
+            "SELECT pg_catalog.pg_get_triggerdef(t.oid, true), t.tgenabled "
             "FROM pg_catalog.pg_trigger t WHERE t.tgrelid = %s AND NOT t.tgisinternal "
             "ORDER BY t.tgname",
             relation->oid));
-    add_part(relation, "Triggers:", &rows);
+    for (size_t g = 0; g < ARRAY_COUNT(groups); g++) {
+        for (uint32_t i = 0, shown = 0; i < rows.rows.count; i++) {
+            const char *text = strstr(rows_value(&rows, i, 0), " TRIGGER ");
+            if (text == NULL || strcmp(rows_value(&rows, i, 1), groups[g].mode) != 0)
+                continue;
+            if (shown++ == 0)
+                add_footer(relation, groups[g].heading);
+            add_footer(relation,
+                       scope_printf(relation->scope, "    %s", text + strlen(" TRIGGER ")));
+        }
+    }
+done:
+    return st;
+}
+
+static Status add_policies(Relation *relation)
+{
+    Rows flags, rows;
+    Status st = OK;
+
+    TRY(ask(relation, &flags,
+            "SELECT relrowsecurity, relforcerowsecurity FROM pg_catalog.pg_class WHERE oid = %s",
+            relation->oid));
+    TRY(ask(relation, &rows,
+            "SELECT 'POLICY \"' || p.polname || '\"' || "
+            "CASE WHEN p.polpermissive THEN '' ELSE ' AS RESTRICTIVE' END || "
+            "CASE p.polcmd WHEN 'r' THEN ' FOR SELECT' WHEN 'a' THEN ' FOR INSERT' "
+            "WHEN 'w' THEN ' FOR UPDATE' WHEN 'd' THEN ' FOR DELETE' ELSE '' END || "
+            "CASE WHEN p.polroles = '{0}' THEN '' ELSE E'\\n      TO ' || "
+            "pg_catalog.array_to_string(ARRAY(SELECT r.rolname FROM pg_catalog.pg_roles r "
+            "WHERE r.oid = ANY (p.polroles) ORDER BY 1), ',') END || "
+            "COALESCE(E'\\n      USING (' || pg_catalog.pg_get_expr(p.polqual, p.polrelid) || "
+            "')', '') || COALESCE(E'\\n      WITH CHECK (' || "
+            "pg_catalog.pg_get_expr(p.polwithcheck, p.polrelid) || ')', '') "
+            "FROM pg_catalog.pg_policy p WHERE p.polrelid = %s ORDER BY p.polname",
+            relation->oid));
+    bool is_enabled = flags.rows.count && rows_value(&flags, 0, 0)[0] == 't';
+    bool is_forced = is_enabled && rows_value(&flags, 0, 1)[0] == 't';
+    const char *heading = is_forced         ? "Policies (forced row security enabled):"
+                          : !is_enabled     ? "Policies (row security disabled):"
+                          : rows.rows.count ? "Policies:"
+                                            : "Policies (row security enabled):";
+    if (is_enabled && rows.rows.count == 0)
+        add_footer(relation, scope_printf(relation->scope, "%s (none)", heading));
+    add_part(relation, heading, &rows);
+done:
+    return st;
+}
+
+static Status add_options(Relation *relation)
+{
+    Rows rows;
+    Status st = OK;
+
+    if (!relation->is_verbose)
+        return OK;
+    TRY(ask(relation, &rows,
+            "SELECT 'Options: ' || pg_catalog.array_to_string(reloptions, ', ') "
+            "FROM pg_catalog.pg_class WHERE oid = %s AND reloptions IS NOT NULL",
+            relation->oid));
+    for (uint32_t i = 0; i < rows.rows.count; i++)
+        add_footer(relation, rows_value(&rows, i, 0));
 done:
     return st;
 }
@@ -350,6 +417,7 @@ static Status read_parts(Relation *relation, Rows *columns)
         TRY(add_constraints(relation, "Check constraints:", "c"));
         TRY(add_constraints(relation, "Foreign-key constraints:", "f"));
         TRY(add_references(relation));
+        TRY(add_policies(relation));
         if (relation->kind == 'm')
             TRY(add_view_definition(relation));
         TRY(add_triggers(relation));
@@ -357,6 +425,7 @@ static Status read_parts(Relation *relation, Rows *columns)
         TRY(add_access_method(relation));
         break;
     }
+    TRY(add_options(relation));
 done:
     return st;
 }
