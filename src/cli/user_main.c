@@ -16,13 +16,23 @@
 
 #define PASSWORD_BYTES_MAX 1024
 
+/* What an encrypted or audited directory needs in order to open. */
+static const struct {
+    const char *flag, *variable, *name;
+} open_settings[] = {
+    {"--encryption-key", "DBASPOT_ENCRYPTION_KEY", "encryption_key"},
+    {"--encryption-key-file", "DBASPOT_ENCRYPTION_KEY_FILE", "encryption_key_file"},
+    {"--audit-dir", "DBASPOT_AUDIT_DIR", "audit_dir"},
+    {"--audit-key", "DBASPOT_AUDIT_KEY", "audit_key"},
+};
+
 typedef struct UserCommand {
     const char *action;
     const char *name;
     const char *dir;
     const char *url;
     const char *password_file;
-    const char *key, *key_file;
+    const char *settings[ARRAY_COUNT(open_settings)];
     bool superuser, create_db, create_role, no_password;
 } UserCommand;
 
@@ -44,7 +54,9 @@ static void usage(FILE *out)
         "  --url URL              a running server: postgresql://postgres@127.0.0.1:5432/postgres\n"
         "  --password-file FILE   take the password from FILE's first line\n"
         "  --encryption-key URIS, --encryption-key-file FILE\n"
-        "                         the key of an encrypted data directory\n\n"
+        "                         the key of an encrypted data directory\n"
+        "  --audit-dir DIR, --audit-key URIS\n"
+        "                         the audit log of an audited data directory, and its key\n\n"
         "The password is asked for on the terminal, or is standard input's first line.\n",
         out);
 }
@@ -62,12 +74,14 @@ static bool *switch_of(UserCommand *command, const char *arg)
 
 static const char **value_of(UserCommand *command, Str flag)
 {
-    return str_is(flag, "--data")                  ? &command->dir
-           : str_is(flag, "--url")                 ? &command->url
-           : str_is(flag, "--password-file")       ? &command->password_file
-           : str_is(flag, "--encryption-key")      ? &command->key
-           : str_is(flag, "--encryption-key-file") ? &command->key_file
-                                                   : NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(open_settings); i++) {
+        if (str_is(flag, open_settings[i].flag))
+            return &command->settings[i];
+    }
+    return str_is(flag, "--data")            ? &command->dir
+           : str_is(flag, "--url")           ? &command->url
+           : str_is(flag, "--password-file") ? &command->password_file
+                                             : NULL;
 }
 
 static bool read_args(int argc, char **argv, UserCommand *out)
@@ -175,16 +189,18 @@ static Status connect_target(Ctx *ctx, const UserCommand *command, Target *out)
         Str message = str_trim(str_from(PQerrorMessage(out->server)));
         return error_raise(ctx, E_CONNECTION_FAILURE, "%.*s", (int)message.len, message.ptr);
     }
-    const char *key_file =
-        command->key_file ? command->key_file : getenv("DBASPOT_ENCRYPTION_KEY_FILE");
-    const char *key = command->key ? command->key : getenv("DBASPOT_ENCRYPTION_KEY");
-    dbaspot_setting keys[] = {{"encryption_key", key ? key : ""},
-                              {"encryption_key_file", key_file ? key_file : ""}};
-    if (dbaspot_open_with(command->dir, keys, ARRAY_COUNT(keys), &out->db) == 0 &&
+    dbaspot_setting settings[ARRAY_COUNT(open_settings)];
+    for (size_t i = 0; i < ARRAY_COUNT(open_settings); i++) {
+        const char *value =
+            command->settings[i] ? command->settings[i] : getenv(open_settings[i].variable);
+        settings[i] = (dbaspot_setting){open_settings[i].name, value ? value : ""};
+    }
+    if (dbaspot_open_with(command->dir, settings, ARRAY_COUNT(settings), &out->db) == 0 &&
         dbaspot_connect(out->db, &out->conn) == 0)
         return OK;
     error_raise(ctx, E_CONNECTION_FAILURE, "%s", dbaspot_open_error());
-    error_hint(ctx, "If a server has the directory open, give --url instead of --data.");
+    if (out->db == NULL)
+        error_hint(ctx, "If a server has the directory open, give --url instead of --data.");
     return E_CONNECTION_FAILURE;
 }
 

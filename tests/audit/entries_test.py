@@ -177,6 +177,15 @@ def test_sql_cannot_change_it(site):
 
 
 @case
+def test_user_command_is_audited(site):
+    start(site).stop()
+    command = ("user", "add", "ann", "--no-password", "--data", site.data("a"))
+    site.run(*command, fails="audit_dir is not set")
+    site.run(*command, "--audit-dir", site.root / "a-audit")
+    same(one(entries(site), "CREATE ROLE ann")["outcome"], "committed")
+
+
+@case
 def test_work_stops_without_the_log(site):
     server, directory = start(site), site.root / "a-audit"
     with Client(server) as client, Client(server) as writer:
