@@ -66,7 +66,7 @@ static Status find_identity(Ctx *ctx, Session *session, const SessionOptions *op
         FAIL(ctx, E_INVALID_AUTHORIZATION, "role \"%.*s\" %s", (int)options->user.len,
              options->user.ptr, role ? "is not permitted to log in" : "does not exist");
     database = catalog_database(catalog, options->database);
-    if (database == NULL)
+    if (database == NULL || tenancy_hides_database(catalog, &role->object, &database->object))
         FAIL(ctx, E_INVALID_CATALOG_NAME, "database \"%.*s\" does not exist",
              (int)options->database.len, options->database.ptr);
     /* Embedded and internal sessions, such as those of `dbaspot check`, ignore ALLOW_CONNECTIONS.

@@ -63,7 +63,10 @@ def a_tenant_sees_nothing_of_another(program):
                          "SELECT dbaspot.set_user_attribute('{}', 'a', 'b')"):
             found, unused = outcome(acme, template.format("zebra")), outcome(acme, template.format("yak"))
             expect(found == unused and found[0] == "error", f"{template}: {found} and {unused}")
-        for user, other in (("acme", "zebra"), ("acme", "postgres"), ("acme", "template1"), ("operator", "acme")):
+        admin.rows("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+        for other in ("zebra", "postgres", "yak"):
+            equal(refusal(server, user="acme", database=other), "3D000")
+        for user, other in (("acme", "template1"), ("operator", "acme")):
             equal(refusal(server, user=user, database=other), "42501")
         zebra.rows("ROLLBACK")
         zebra.rows("ROLLBACK PREPARED 'zebra'")

@@ -110,6 +110,13 @@ static void take_limits(Session *session, const Catalog *catalog)
                                    .stored_bytes = &self->use->stored_bytes};
 }
 
+bool tenancy_hides_database(const Catalog *catalog, const Object *role, const Object *database)
+{
+    Oid tenant = role_tenant(role);
+
+    return tenant && !tenant_sees(tenant, database, catalog_by_oid(catalog, database->owner));
+}
+
 Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog)
 {
     Oid tenant = catalog_tenant_of(catalog, session->login_role);

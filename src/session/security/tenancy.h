@@ -22,6 +22,8 @@ typedef struct Tenancy {
 
 Tenants *tenants_new(Scope *scope, uint32_t cores);
 
+/* Whether the role belongs to a tenant for which the database does not exist. */
+bool tenancy_hides_database(const Catalog *catalog, const Object *role, const Object *database);
 /* When the session opens: 42501 for a database outside the role's tenant. */
 Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog);
 /* When a transaction begins: takes the present limits, and measures the storage if that is due. */
