@@ -9,6 +9,7 @@
 #include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
 #include "catalog/partition/views.h"
+#include "catalog/retention/policy.h"
 #include "catalog/routine/views.h"
 #include "catalog/security/policy.h"
 #include "catalog/table_layout.h"
@@ -190,6 +191,7 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
 
 static bool write_table_class(void *arg, const Object *object)
 {
+    const ViewWalk *walk = arg;
     const Table *table = (const Table *)object;
 
     write_class_row(
@@ -201,7 +203,8 @@ static bool write_table_class(void *arg, const Object *object)
                          .kind = table->definition ? 'm' : 'r',
                          .columns = table->columns_count,
                          .checks = table->checks_count,
-                         .options = table->options});
+                         .options = retention_shown_options(walk->catalog,
+                                                            writer_scope(walk->writer), table)});
     return true;
 }
 

@@ -37,6 +37,7 @@ static const OptionInfo known_options[] = {
     {"incremental", OPTION_TABLE, VALUE_BOOL, 0, 0},
     {"expire_column", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"expire_after", OPTION_TABLE, VALUE_TEXT, 0, 0},
+    {"expire_awaits", OPTION_TABLE, VALUE_NUMBER, 1, INT32_MAX},
     {"multi_writer", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"conflict_function", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},

@@ -3,6 +3,7 @@
 """Retention policies, legal holds, and erasure, which is checked by searching the files for planted values."""
 
 import random
+import subprocess
 
 from audited import (SEED, AuditedCluster, Client, case, code, entries, expect, having, holding, kill, same, sql, start, url,
                      value, wait_for, wire)
@@ -47,6 +48,7 @@ def test_policies_are_checked(site):
                 ("alter table t set (expire_column = nope, expire_after = '1 day')", "42703"),
                 ("alter table t set (expire_column = at, expire_after = 'soon')", "22007"),
                 ("alter table t set (expire_column = at, expire_after = '-1 day')", "22023"),
+                ("alter table t set (expire_awaits = 1.5)", "22023"),
                 (f"create temp table u (at date) {POLICY}", "42809"),
                 ("alter table t set (expire_column = at, expire_after = 'P1Y2D')", None),
                 ("alter table t drop at", "2BP01"), ("alter table t rename at to \"When\"", None),
@@ -103,6 +105,41 @@ def test_partitions_and_failures(site):
     becomes(server, "select last_error ~ 'foreign key' from dbaspot.retention_policies where table_name = 'parent'", [["t"]])
     sql(server, "delete from child")
     becomes(server, "table parent", [])
+
+
+@case
+def test_quoted_columns_in_options(site):
+    server = site.start("a")
+    sql(server, """create table t (at date, "At" date) with (expire_column = "At", expire_after = '1 day', bloom = "At")""",
+        """create table u (at date, "At" date) with (expire_column = At, expire_after = '1 day', bloom = 'At')""")
+    same(sql(server, "select reloptions[1], reloptions[3] from pg_class where relname in ('t', 'u') order by relname"),
+         [['expire_column="At"', 'bloom="At"'], ["expire_column=at", "bloom=at"]])
+
+
+@case
+def test_nothing_expires_during_a_restore(site):
+    """pg_restore creates holds, other triggers and foreign keys after it has loaded the rows."""
+    server, dump = site.start("a"), site.root / "dump"
+    sql(server, f"create table held (id int, at date) {POLICY}", HOLD.format("h", "held", "when (old.id = 1)"),
+        f"create table p (id int, at date) partition by list (id) {POLICY}", "create table p1 partition of p default",
+        HOLD.format("h", "p", "when (old.id = 1)"), f"create table parent (id int primary key, at date) {POLICY}",
+        "create table child (id int references parent on delete cascade)", f"create table plain (id int, at date) {POLICY}",
+        *(f"insert into {name} values (1, '2001-01-01'), (2, '2001-01-01')" for name in ("held", "p", "parent", "plain")),
+        "insert into child values (1)")
+    subprocess.run(["pg_dump", "-Fc", "-f", dump, url(server)], check=True)
+    copy = site.start("b", *FAST)
+    counts = "select " + ", ".join(f"(select count(*) from {name})" for name in ("held", "p", "parent", "child", "plain"))
+    subprocess.run(["pg_restore", "--section=pre-data", "--section=data", "-d", url(copy), dump], check=True)
+    now = value(copy, "select now() + interval '0.1 s'")
+    becomes(copy, f"select table_name from dbaspot.retention_policies where last_run > '{now}' and last_error ~ '0 of 1' "
+            "order by 1", [["held"], ["p1"], ["parent"]])
+    becomes(copy, counts, [["2", "2", "2", "1", "0"]])
+    subprocess.run(["pg_restore", "--section=post-data", "-d", url(copy), dump], check=True)
+    becomes(copy, counts, [["1", "1", "0", "0", "0"]])
+    options = "select relname, reloptions from pg_class where reloptions is not null order by 1"
+    same(sql(copy, options), sql(server, options))
+    sql(copy, "drop trigger h on held", "drop trigger h on p")
+    becomes(copy, counts, [["0"] * 5])
 
 
 @case

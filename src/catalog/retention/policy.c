@@ -41,3 +41,60 @@ ClassObjects retention_holds(const Catalog *catalog, Scope *scope, Oid table)
     }
     return holds;
 }
+
+uint32_t retention_guards(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    uint32_t count = catalog_parts(catalog, scope, OBJECT_TRIGGER, table->object.oid).count;
+
+    for (; table; table = catalog_partition_parent(catalog, scope, table->object.oid)) {
+        for (uint32_t i = 0; i < table->referrers_count; i++) {
+            const Table *referrer = (const Table *)catalog_by_oid(catalog, table->referrers[i]);
+            for (uint32_t k = 0; referrer && k < referrer->foreign_keys_count; k++)
+                count += referrer->foreign_keys[k].references == table->object.oid;
+        }
+    }
+    return count;
+}
+
+/* Where the option begins in the table's options; their length if it is absent. */
+static size_t awaits_at(Str options)
+{
+    const Str name = STR(RETENTION_AWAITS "=");
+
+    for (size_t at = 0; at + name.len <= options.len; at++) {
+        if ((at == 0 || options.ptr[at - 1] == ',') &&
+            memcmp(options.ptr + at, name.ptr, name.len) == 0)
+            return at;
+    }
+    return options.len;
+}
+
+uint32_t retention_awaited(const Table *table)
+{
+    size_t at = awaits_at(table->options) + strlen(RETENTION_AWAITS "=");
+    uint32_t count = 0;
+
+    if (at < table->options.len)
+        (void)table_layout_next_id(&(Str){table->options.ptr + at, table->options.len - at},
+                                   &count);
+    return count;
+}
+
+Str retention_shown_options(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    Str options = table->options;
+
+    if (!retention_policy_in_force(catalog, scope, table).column ||
+        catalog_partition_key(catalog, scope, table->object.oid))
+        return options;
+    uint32_t guards = retention_guards(catalog, scope, table);
+    if (guards <= retention_awaited(table))
+        return options;
+    size_t at = awaits_at(options), end = at;
+    while (end < options.len && options.ptr[end] != ',')
+        end++;
+    const char *text = options.len ? options.ptr : "";
+    return str_from(scope_printf(scope, "%.*s%s" RETENTION_AWAITS "=%u%.*s", (int)at, text,
+                                 at && at == options.len ? "," : "", guards,
+                                 (int)(options.len - end), text + end));
+}

@@ -28,4 +28,16 @@ static inline bool object_is_legal_hold(const Object *object)
 /* Triggers; a partition has copies of its ancestors'. */
 ClassObjects retention_holds(const Catalog *catalog, Scope *scope, Oid table);
 
+/* A dump creates triggers, holds among them, and foreign keys after it has loaded the rows. So that
+   no row expires in between, pg_class shows their number as this option, and a table that is
+   created with it expires nothing until it has as many again. */
+#define RETENTION_AWAITS "expire_awaits"
+
+/* The table's triggers, and the foreign keys that refer to it or to an ancestor. */
+uint32_t retention_guards(const Catalog *catalog, Scope *scope, const Table *table);
+/* The stored value of RETENTION_AWAITS; 0 if there is none. */
+uint32_t retention_awaited(const Table *table);
+/* The table's options as pg_class shows them. */
+Str retention_shown_options(const Catalog *catalog, Scope *scope, const Table *table);
+
 #endif

@@ -45,11 +45,23 @@ done:
     return st;
 }
 
+static Status check_count(Ddl *d, Str value)
+{
+    Str rest = value;
+    uint32_t count;
+
+    return table_layout_next_id(&rest, &count) && rest.len == 0
+               ? OK
+               : error_raise(d->ctx, E_INVALID_PARAMETER_VALUE,
+                             "parameter \"" RETENTION_AWAITS "\" must be an integer");
+}
+
 Status retention_stored_value(Ddl *d, const TableDraft *draft, Str name, Str *value)
 {
-    return str_is(name, "expire_column")  ? store_column(d, draft, value)
-           : str_is(name, "expire_after") ? store_interval(d, value)
-                                          : OK;
+    return str_is(name, "expire_column")    ? store_column(d, draft, value)
+           : str_is(name, "expire_after")   ? store_interval(d, value)
+           : str_is(name, RETENTION_AWAITS) ? check_count(d, *value)
+                                            : OK;
 }
 
 static Status check_policy(Ddl *d, const Table *table)

@@ -625,6 +625,23 @@ done:
     return st;
 }
 
+/* Options that list columns fold the case of unquoted names. The parser has already done that to an
+   identifier, and has removed its quotes. */
+static Str requoted_column(Ddl *d, const TableDraft *draft, const AstOption *option, Str value)
+{
+    StrBuf quoted = {0};
+
+    if (!option->value || !ast_is(option->value, AST_TYPE_NAME) ||
+        !(str_is(option->name, "bloom") || str_is(option->name, "shard_key") ||
+          str_is(option->name, "expire_column")) ||
+        ddl_column_at(draft->columns.data, draft->columns.count, value) == UINT32_MAX)
+        return value;
+    ident_append(&quoted, value);
+    value = str_copy(d->scope, strbuf_str(&quoted));
+    strbuf_free(&quoted);
+    return value;
+}
+
 Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft, Str *out)
 {
     Status st = OK;
@@ -643,6 +660,7 @@ Status ddl_options_text(Ddl *d, const AstList *options, const TableDraft *draft,
             value = STR("true");
         if (str_is(option->name, "oids") || option->space.len)
             continue; /* WITH (oids = false): what old dumps say; there is no TOAST table */
+        value = requoted_column(d, draft, option, value);
         if (str_is(option->name, "bloom"))
             TRY(bloom_ids(d, draft, value, &value));
         if (str_is(option->name, "incremental")) {

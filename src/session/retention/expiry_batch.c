@@ -24,6 +24,22 @@ static void append_age_test(StrBuf *sql, RetentionPolicy policy)
     sql_quote_literal(sql, policy.after);
 }
 
+/* Of a table that is being restored: fails, or ends the wait. */
+static Status build_resumption(Session *session, Scope *scope, const Table *table, StrBuf *sql)
+{
+    uint32_t guards = retention_guards(session->catalog, scope, table);
+
+    if (guards < retention_awaited(table))
+        return error_raise(&session->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                           "only %u of %u triggers and foreign keys are restored; "
+                           "reset " RETENTION_AWAITS " to expire rows without the rest",
+                           guards, retention_awaited(table));
+    strbuf_append_c(sql, "ALTER TABLE ");
+    append_table(sql, session->catalog, &table->object);
+    strbuf_append_c(sql, " RESET (" RETENTION_AWAITS ")");
+    return OK;
+}
+
 /* Leaves `sql` empty if nothing can expire. A hold that is placed later makes the statement fail.
  */
 static Status build_batch(Session *session, Scope *scope, Oid oid, StrBuf *sql)
@@ -69,7 +85,9 @@ Status session_prepare_expiry(Session *session, Scope *scope, Oid table, StrBuf 
     session->login_role = session->session_role = object->owner;
     TRY(tenancy_enter(&session->ctx, session, session->catalog));
     session_switch_role(session, object->owner, true);
-    TRY(build_batch(session, scope, table, sql));
+    TRY(retention_awaited((const Table *)object)
+            ? build_resumption(session, scope, (const Table *)object, sql)
+            : build_batch(session, scope, table, sql));
 done:
     return st;
 }
