@@ -11,7 +11,7 @@ import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
-from answers import equal, outcome
+from answers import equal, fails, outcome
 from postgres import Postgres
 from sharded import ShardedServer
 from wire import Client, Server, expect, main
@@ -166,6 +166,26 @@ def dumps_and_psql_show_policies_as_postgres_does(program):
             equal(run("psql", servers[0], "-X", "-c", rows, database), run("psql", servers[1], "-X", "-c", rows))
 
 
+def definitions_need_no_usage_on_their_schemas(program):
+    script = """
+        CREATE ROLE reader; CREATE SCHEMA shut; CREATE TYPE shut.mood AS ENUM ('x'); CREATE TABLE shut.t (id int, m shut.mood);
+        CREATE FUNCTION shut.f(bigint) RETURNS bool LANGUAGE sql AS 'SELECT true';
+        CREATE VIEW v AS SELECT id, shut.f(id) FROM shut.t WHERE m = 'x';
+        CREATE FUNCTION g(a bigint) RETURNS bool LANGUAGE sql BEGIN ATOMIC SELECT shut.f(a); END;
+        CREATE TABLE t (r int); CREATE POLICY p ON t USING (EXISTS (SELECT 1 FROM shut.t s WHERE id = r AND shut.f(id)))"""
+    shown = []
+    with Server(program) as ours, Postgres() as peer:
+        for server in (ours, peer):
+            with Client(server) as client:
+                client.rows(script)
+                client.rows("SET ROLE reader")
+                shown.append(client.rows("SELECT pg_get_viewdef('v'::regclass), pg_get_functiondef('g'::regproc), qual "
+                                         "FROM pg_policies"))
+                for sql in ("TABLE shut.t", "SELECT shut.f(1)", "CREATE TEMP VIEW w AS SELECT shut.f(1)"):
+                    fails(client, sql, "42501")
+    equal(*shown)
+
+
 if __name__ == "__main__":
     main([the_script_has_postgres_outcomes, random_policies_give_postgres_rows, random_policies_hold_on_shards,
-          dumps_and_psql_show_policies_as_postgres_does])
+          dumps_and_psql_show_policies_as_postgres_does, definitions_need_no_usage_on_their_schemas])

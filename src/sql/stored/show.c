@@ -484,6 +484,8 @@ static Status bind_copy(Show *s, AstNode **tree)
     stored_trace_init(s->scope, &s->trace, &s->env);
     s->trace.nodes = u64map_new(s->scope);
     s->trace.columns = u64map_new(s->scope);
+    /* Not for an expression: pg_get_expr() takes any text. */
+    s->trace.ignores_usage = s->is_query || s->is_condition;
     TRY(parse(s, stored_text(s->scope, *tree), tree));
     if (ast_is(*tree, AST_INSERT)) {
         s->target_name = &((AstInsert *)*tree)->table->name;
@@ -542,8 +544,10 @@ static void hide_default_names(AstNode *statement)
 static Str show(Show s, Str sql, bool pretty)
 {
     Scope *outer = s.scope;
-    ShowStyle style = {
-        .scope = scope_open(outer, "definition"), .pretty = pretty, .indent = s.is_body};
+    ShowStyle style = {.scope = scope_open(outer, "definition"),
+                       .pretty = pretty,
+                       .indent = s.is_body,
+                       .is_expression = !s.is_query};
     AstNode *tree = NULL;
     Ctx ctx;
 

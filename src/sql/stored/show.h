@@ -20,6 +20,7 @@ typedef struct ShowStyle {
     Scope *scope;
     bool pretty; /* only the parentheses that precedence needs */
     int indent;
+    bool is_expression; /* so every query in it is a subquery */
 } ShowStyle;
 
 Str show_print_expr(ShowStyle style, AstNode *expr);

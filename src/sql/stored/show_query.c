@@ -156,7 +156,8 @@ static void print_targets(const Printer *p, const AstList *targets)
             show_line(p->out, p->margin, "    ");
         show_append(p->out, text);
         if (target->name.ptr == NULL ||
-            (p->margin > 0 && is_constant && str_is(target->name, "?column?")) ||
+            ((p->margin > 0 || p->style.is_expression) && is_constant &&
+             str_is(target->name, "?column?")) ||
             (path && path->count && str_equal(path->items[path->count - 1], target->name)))
             continue;
         put(p, " AS ");

@@ -24,9 +24,15 @@ typedef struct BindTrace {
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
     /* Only for display (show.h), else NULL. */
-    U64Map *nodes;   /* address of an AstNode, and of its Expr -> NodeTrace */
-    U64Map *columns; /* trace_key -> the qualified AstColumnRef */
+    U64Map *nodes;      /* address of an AstNode, and of its Expr -> NodeTrace */
+    U64Map *columns;    /* trace_key -> the qualified AstColumnRef */
+    bool ignores_usage; /* the text is the catalog's, so the reader needs no USAGE on its schemas */
 } BindTrace;
+
+static inline bool trace_ignores_usage(const BindEnv *env)
+{
+    return env->trace && env->trace->ignores_usage;
+}
 
 static inline uint64_t trace_key(int32_t location)
 {

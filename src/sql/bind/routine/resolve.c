@@ -17,7 +17,8 @@ Status routine_find_visible(Ctx *ctx, Scope *scope, const BindEnv *env, ObjectKi
     *out = (ClassObjects){0};
     if (all.count && name->schema.ptr) {
         const Schema *schema = catalog_schema(env->catalog, name->schema);
-        TRY(acl_check_schema_name(ctx, env->catalog, env->role, name->schema));
+        if (!trace_ignores_usage(env))
+            TRY(acl_check_schema_name(ctx, env->catalog, env->role, name->schema));
         path = schema ? &schema->object.oid : NULL;
         path_count = schema != NULL;
     }
