@@ -54,7 +54,8 @@ static void set_session(Expiry *self, Session *session)
 }
 
 /* One batch; self->rows tells whether there may be more. */
-static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table)
+static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table,
+                     bool skips_kept)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "expiry");
@@ -67,9 +68,11 @@ static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *databa
     Session *session = own.session;
     TRY(session_parameter(ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
     set_session(self, session);
-    st = session_prepare_expiry(session, scope, table, &sql);
+    st = session_prepare_expiry(session, scope, table, skips_kept, &sql);
     if (st == OK && sql.len)
         st = own_session_query(&own, strbuf_c(&sql));
+    if (st != OK)
+        self->rows = 0;
     error_adopt(ctx, session_ctx(session));
     set_session(self, NULL);
 done:
@@ -77,6 +80,22 @@ done:
     strbuf_free(&sql);
     scope_close(scope);
     return st;
+}
+
+/* One row that cannot go must not keep all others. `ctx` keeps the first attempt's error. */
+static void expire_table(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table)
+{
+    Ctx second;
+
+    if (expire(ctx, self, superuser, database, table, false) == OK || event_is_set(&self->stopping))
+        return;
+    const char *state = error_code(&ctx->error);
+    if (strncmp(state, "23", 2) != 0 && strcmp(state, "55000") != 0) /* a constraint, a hold */
+        return;
+    ctx_init(&second);
+    if (expire(&second, self, superuser, database, table, true) != OK)
+        error_clear(&second);
+    ctx_free(&second);
 }
 
 static bool expire_database(Expiry *self, Scope *scope, const Object *database)
@@ -96,8 +115,7 @@ static bool expire_database(Expiry *self, Scope *scope, const Object *database)
         if (!retention_policy_in_force(catalog, scope, (const Table *)table).column ||
             catalog_partition_key(catalog, scope, table->oid))
             continue;
-        if (expire(&ctx, self, own_session_role(catalog), database, table->oid) != OK)
-            self->rows = 0;
+        expire_table(&ctx, self, own_session_role(catalog), database, table->oid);
         node_note_expiry(self->node, table->oid, self->rows, ctx.error.message);
         has_more |= self->rows == EXPIRY_BATCH_ROWS;
         error_clear(&ctx);

@@ -108,6 +108,24 @@ def test_partitions_and_failures(site):
 
 
 @case
+def test_kept_rows_do_not_stop_expiry(site):
+    server = site.start("a", *FAST)
+    sql(server, "create role ann", "grant create on schema public to ann", "set role ann", "begin",
+        f"create table t (id int primary key, at date) {POLICY}", "create table strict (t int references t)",
+        "alter table strict enable row level security, force row level security",
+        "create policy only_insert on strict for insert with check (true)",
+        "create table child (id int primary key, t int references t on delete cascade)",
+        "create table grandchild (child int references child on delete cascade, n int)",
+        "create table nulled (t int references t on delete set null)", HOLD.format("h", "nulled", ""),
+        HOLD.format("h", "child", "when (old.id = 20)"), HOLD.format("h", "grandchild", "when (old.n = 1)"),
+        "insert into t select g, '2001-01-01' from generate_series(1, 6000) g", "insert into strict values (1), (null)",
+        "insert into child values (20, 2), (30, 3), (50, 5)", "insert into grandchild values (30, 1), (50, null)",
+        "insert into nulled values (4)", "commit")
+    becomes(server, "select rows_expired, last_error is not null from dbaspot.retention_policies", [["5996", "t"]])
+    same(sql(server, "select id from t union all select id from child order by 1"), [[n] for n in ("1", "2", "3", "4", "20", "30")])
+
+
+@case
 def test_quoted_columns_in_options(site):
     server = site.start("a")
     sql(server, """create table t (at date, "At" date) with (expire_column = "At", expire_after = '1 day', bloom = "At")""",

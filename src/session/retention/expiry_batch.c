@@ -4,17 +4,123 @@
 // See retention.h.
 #include "session/retention/retention.h"
 
+#include "catalog/partition/partition.h"
 #include "commands/retention/retention_ddl.h"
 #include "session/session_int.h"
 #include "sql/deparse.h"
 
-static void append_table(StrBuf *sql, const Catalog *catalog, const Object *table)
+#define CASCADE_DEPTH_MAX   4
+#define STATEMENT_BYTES_MAX 65536u /* beyond it, no further foreign key is followed */
+
+static void append_name(StrBuf *sql, const Catalog *catalog, const Object *table)
 {
-    strbuf_append_c(sql, "ONLY ");
     sql_quote_identifier(sql, catalog_by_oid(catalog, table->schema)->name);
     strbuf_append_char(sql, '.');
     sql_quote_identifier(sql, table->name);
 }
+
+static void append_table(StrBuf *sql, const Catalog *catalog, const Object *table)
+{
+    strbuf_append_c(sql, "ONLY ");
+    append_name(sql, catalog, table);
+}
+
+// --- rows that a foreign key keeps --------------------------------------------------------------
+
+typedef struct Keepers {
+    Session *session;
+    Scope *scope;
+    BindEnv *env;
+    StrBuf *sql;
+    uint32_t count;
+} Keepers;
+
+static void append_column(StrBuf *sql, const Table *table, uint32_t id)
+{
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].id == id)
+            sql_quote_identifier(sql, table->columns[i].name);
+    }
+}
+
+static Status append_kept(Keepers *k, const Table *table, uint32_t depth);
+
+/* Whether the referring row `old` makes the key's action fail. */
+static Status append_refusal(Keepers *k, const Table *child, const ForeignKey *key, uint32_t depth)
+{
+    Status st = OK;
+    ClassObjects holds = retention_holds(k->session->catalog, k->scope, child->object.oid);
+    bool cascades = key->on_delete == FOREIGN_KEY_CASCADE;
+
+    if (key->on_delete == FOREIGN_KEY_NO_ACTION || key->on_delete == FOREIGN_KEY_RESTRICT) {
+        strbuf_append_c(k->sql, "true");
+        return OK;
+    }
+    strbuf_append_c(k->sql, "false");
+    for (uint32_t i = 0; i < holds.count; i++) {
+        const Trigger *hold = (const Trigger *)holds.data[i];
+        Str condition = STR("true");
+        if (!cascades && !(hold->type & TRIGGER_UPDATE))
+            continue;
+        if (hold->when_sql.len)
+            TRY(ddl_hold_condition(&k->session->ctx, k->scope, k->env, hold, &condition));
+        strbuf_printf(k->sql, " OR (%.*s)", STR_ARGS(condition));
+    }
+    if (cascades && depth < CASCADE_DEPTH_MAX) {
+        strbuf_append_c(k->sql, " OR NOT (true");
+        TRY(append_kept(k, child, depth + 1));
+        strbuf_append_char(k->sql, ')');
+    }
+done:
+    return st;
+}
+
+static Status append_key(Keepers *k, const Table *table, const Table *child, const ForeignKey *key,
+                         uint32_t depth)
+{
+    Status st = OK;
+
+    k->count++;
+    strbuf_append_c(k->sql, " AND NOT EXISTS (SELECT FROM (SELECT * FROM ");
+    append_name(k->sql, k->session->catalog, &child->object);
+    strbuf_append_c(k->sql, " AS old WHERE ");
+    TRY(append_refusal(k, child, key, depth));
+    strbuf_append_c(k->sql, ") AS child");
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        strbuf_append_c(k->sql, i ? " AND child." : " WHERE child.");
+        append_column(k->sql, child, key->columns[i]);
+        strbuf_append_c(k->sql, " = old.");
+        append_column(k->sql, table, key->referenced_columns[i]);
+    }
+    strbuf_append_char(k->sql, ')');
+done:
+    return st;
+}
+
+/* Appends conjuncts that are false if deleting the row `old` would fail on a foreign key. Tables of
+   other owners are left out: their holds' conditions must not run with this owner's rights. */
+static Status append_kept(Keepers *k, const Table *table, uint32_t depth)
+{
+    Status st = OK;
+    const Catalog *catalog = k->session->catalog;
+
+    for (; table; table = catalog_partition_parent(catalog, k->scope, table->object.oid)) {
+        for (uint32_t i = 0; i < table->referrers_count; i++) {
+            const Table *child = (const Table *)catalog_by_oid(catalog, table->referrers[i]);
+            if (!child || child->object.owner != k->session->role)
+                continue;
+            for (uint32_t n = 0; n < child->foreign_keys_count; n++) {
+                const ForeignKey *key = &child->foreign_keys[n];
+                if (key->references == table->object.oid && k->sql->len < STATEMENT_BYTES_MAX)
+                    TRY(append_key(k, table, child, key, depth));
+            }
+        }
+    }
+done:
+    return st;
+}
+
+// --- the statement ------------------------------------------------------------------------------
 
 static void append_age_test(StrBuf *sql, RetentionPolicy policy)
 {
@@ -42,7 +148,7 @@ static Status build_resumption(Session *session, Scope *scope, const Table *tabl
 
 /* Leaves `sql` empty if nothing can expire. A hold that is placed later makes the statement fail.
  */
-static Status build_batch(Session *session, Scope *scope, Oid oid, StrBuf *sql)
+static Status build_batch(Session *session, Scope *scope, Oid oid, bool skips_kept, StrBuf *sql)
 {
     Status st = OK;
     const Catalog *catalog = session->catalog;
@@ -69,12 +175,18 @@ static Status build_batch(Session *session, Scope *scope, Oid oid, StrBuf *sql)
                                &condition));
         strbuf_printf(sql, " AND (%.*s) IS NOT TRUE", STR_ARGS(condition));
     }
+    Keepers keepers = {.session = session, .scope = scope, .env = &env, .sql = sql};
+    if (skips_kept)
+        TRY(append_kept(&keepers, (const Table *)table, 1));
     strbuf_printf(sql, " LIMIT %u)", EXPIRY_BATCH_ROWS);
+    if (skips_kept && keepers.count == 0)
+        strbuf_clear(sql);
 done:
     return st;
 }
 
-Status session_prepare_expiry(Session *session, Scope *scope, Oid table, StrBuf *sql)
+Status session_prepare_expiry(Session *session, Scope *scope, Oid table, bool skips_kept,
+                              StrBuf *sql)
 {
     Status st = OK;
     const Object *object = catalog_by_oid(session->catalog, table);
@@ -87,7 +199,7 @@ Status session_prepare_expiry(Session *session, Scope *scope, Oid table, StrBuf 
     session_switch_role(session, object->owner, true);
     TRY(retention_awaited((const Table *)object)
             ? build_resumption(session, scope, (const Table *)object, sql)
-            : build_batch(session, scope, table, sql));
+            : build_batch(session, scope, table, skips_kept, sql));
 done:
     return st;
 }

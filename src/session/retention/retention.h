@@ -33,8 +33,10 @@ typedef struct NodeRetention {
 NodeRetention *node_retention_new(Scope *scope);
 #define EXPIRY_BATCH_ROWS 5000u
 /* Gives a superuser's new session the rights of the table's owner, for good, and appends the DELETE
-   of one batch, unless no row can expire. */
-Status session_prepare_expiry(Session *session, Scope *scope, Oid table, StrBuf *sql);
+   of one batch, unless no row can expire. `skips_kept` is for a second attempt: it leaves out the
+   rows that foreign keys keep, and appends nothing if there is no such key. */
+Status session_prepare_expiry(Session *session, Scope *scope, Oid table, bool skips_kept,
+                              StrBuf *sql);
 /* `error` may be NULL. */
 void node_note_expiry(Node *node, Oid table, uint64_t rows, const char *error);
 
