@@ -83,6 +83,8 @@ def a_hardened_server_passes(program):
             equal((with_verdict(found, "fail"), with_verdict(found, "unknown")), ({"external_master_key"}, set()))
             equal(with_verdict(found, "review"), {"mutual_tls", "password_expiry", "audit_checkpoints", "redundancy"})
             run(program, "security", "report", url, "--framework=sox", "--strict")
+            run(program, "shell", url, "-c", "SELECT dbaspot.create_tenant('acme'), dbaspot.set_tenant_limit('acme', 'regions', 'eu')")
+            expect("residency" in with_verdict(report(program, url), "review"), "the archive may be elsewhere")
             rules = ("shell", url, "-Atc", "TABLE dbaspot.authentication_rules")
             equal(run(program, *rules), "1|hostssl|all|all|127.0.0.0/8|cert|verify-full\n2|host|all|all|all|reject|\n")
             (folder / "hba").write_text('hostssl all all all cert\nhost a,"all" +staff ::1/128 trust\n')
