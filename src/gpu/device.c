@@ -3,6 +3,7 @@
 // The list of devices, the choice of one, its memory budget and its transfers. The list is made
 // once and never changes. See gpu.h.
 #include "gpu/backend.h"
+#include "os/host.h"
 
 #include <stdio.h>
 
@@ -42,14 +43,19 @@ static bool is_wanted(const GpuDevice *device, uint32_t number)
     return strcmp(all.wanted, device->backend->name) == 0 || strstr(device->name, all.wanted);
 }
 
+static void load_drivers(void *arg UNUSED)
+{
+    all.count = gpu_cuda.discover(all.devices, DEVICES_MAX);
+    all.count += gpu_opencl.discover(all.devices + all.count, DEVICES_MAX - all.count);
+}
+
 /* REQUIRES(all.mutex). */
 static void discover(void)
 {
     if (all.is_discovered)
         return;
     all.is_discovered = true;
-    all.count = gpu_cuda.discover(all.devices, DEVICES_MAX);
-    all.count += gpu_opencl.discover(all.devices + all.count, DEVICES_MAX - all.count);
+    host_keep_signals(load_drivers, NULL);
     for (uint32_t i = 0; i < all.count; i++) {
         GpuDevice *device = &all.devices[i];
         uint64_t usual = device->memory_bytes / 4 * 3;

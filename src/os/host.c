@@ -9,7 +9,9 @@
 
 #include <dlfcn.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define CANCEL_CHECK_NS INT64_C(50000000)
 
@@ -67,4 +69,33 @@ Status host_sleep_until(Ctx *ctx, int64_t deadline_ns)
             return st;
         event_wait_until(&never, MIN(deadline_ns, now_ns + CANCEL_CHECK_NS));
     }
+}
+
+static bool is_ours(const struct sigaction *action)
+{
+    static const char here = 0;
+    const void *address;
+    Dl_info handler, own;
+
+    memcpy(&address, &action->sa_handler, sizeof address);
+    return dladdr(address, &handler) && dladdr(&here, &own) && handler.dli_fbase == own.dli_fbase;
+}
+
+void host_keep_signals(void (*start)(void *arg), void *arg)
+{
+    enum { STANDARD_SIGNALS = 32 };
+    struct sigaction before[STANDARD_SIGNALS] = {0}, now;
+    stack_t stack;
+
+    (void)sigaltstack(NULL, &stack);
+    for (int i = 1; i < STANDARD_SIGNALS; i++)
+        (void)sigaction(i, NULL, &before[i]);
+    start(arg);
+    for (int i = 1; i < STANDARD_SIGNALS; i++) {
+        /* Another of our threads may have installed one meanwhile. */
+        if (sigaction(i, NULL, &now) == 0 && now.sa_handler != before[i].sa_handler &&
+            !is_ours(&now))
+            (void)sigaction(i, &before[i], NULL);
+    }
+    (void)sigaltstack(&stack, NULL);
 }

@@ -16,6 +16,9 @@ void host_set_variable(const char *name, const char *value);
 bool host_load_function(const char *library, const char *name, void *out);
 /* Why that has just failed on this thread. */
 const char *host_load_error(void);
+/* Runs a library's start-up, then undoes what it did to the process's signal handlers and this
+ * thread's signal stack. LLVM replaces both. */
+void host_keep_signals(void (*start)(void *arg), void *arg);
 /* Waits until the socket has input or has failed, or for `timeout_ms`. False: it has not. */
 bool host_wait_readable(int fd, int timeout_ms);
 bool host_wait_writable(int fd, int timeout_ms);

@@ -5,6 +5,9 @@
     tests/gpu/device_test.py DBASPOT [TEST...]
 """
 
+import re
+from pathlib import Path
+
 import suites
 from answers import equal, fails
 from sharded import ShardedCluster
@@ -111,6 +114,17 @@ def auto_measures_before_it_chooses(program):
         equal(client.rows("TABLE dbaspot.devices"), [])
 
 
+def drivers_leave_signals_alone(program):
+    with device_server(program) as (server, client):
+        def caught():
+            return re.search(r"SigCgt:.*", Path(f"/proc/{server.process.pid}/status").read_text())[0]
+
+        before = caught()
+        client.rows("CREATE TABLE t AS SELECT 1 AS i")
+        compare(client, "SELECT sum(i) FROM t")
+        equal((caught(), counters(client, "pipelines")), (before, [3]))
+
+
 def fragments_run_on_the_node_with_a_device(program):
     with suites.environment(program), ShardedCluster(program, size=2, flags=("--gpu-device=none", "--dbaspot-fragment-rows=0")) as cluster:
         equipped = cluster.add("--gpu-device=opencl", "--dbaspot-gpu=force")
@@ -141,4 +155,5 @@ def random_queries_equal_the_cpus(program):
 if __name__ == "__main__":
     main([results_equal_the_cpus, inputs_larger_than_the_memory_stream, the_cpu_raises_errors_and_takes_large_values,
           the_cache_follows_snapshots, an_exploding_join_can_be_cancelled, auto_measures_before_it_chooses,
-          fragments_run_on_the_node_with_a_device, tpch_answers_equal_the_cpus, random_queries_equal_the_cpus])
+          drivers_leave_signals_alone, fragments_run_on_the_node_with_a_device,
+          tpch_answers_equal_the_cpus, random_queries_equal_the_cpus])

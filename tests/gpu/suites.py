@@ -52,8 +52,7 @@ QUERIES = [
 @contextmanager
 def environment(program, **variables):
     own = {"POCL_CACHE_DIR": str(Path(program).resolve().parent / "pocl"), "POCL_WORK_GROUP_SPECIALIZATION": "0",
-           "POCL_WORK_GROUP_METHOD": "loops", "OCL_ICD_VENDORS": "pocl.icd",
-           "LSAN_OPTIONS": f"suppressions={HERE / 'leaks.supp'}:print_suppressions=0"}
+           "POCL_WORK_GROUP_METHOD": "loops", "OCL_ICD_VENDORS": "pocl.icd"}
     with mock.patch.dict(os.environ, {**own, **variables}):
         yield
 
