@@ -15,11 +15,11 @@
 #define EXPLAIN_COLUMN "QUERY PLAN"
 
 /* A statement without a plan whose result is one text column. */
-static void text_statement(Scope *scope, const char *column, PlannedStatement *out)
+static void text_statement(Scope *scope, const char *column, Oid type, PlannedStatement *out)
 {
     *out = (PlannedStatement){.result_columns_count = 1};
     out->result_columns = scope_new(scope, PlanColumn);
-    out->result_columns[0] = (PlanColumn){.type = sql_type(OID_TEXT), .name = column};
+    out->result_columns[0] = (PlanColumn){.type = sql_type(type), .name = column};
     out->result_tables = scope_new(scope, Oid);
     out->result_attnums = scope_new(scope, int16_t);
 }
@@ -129,6 +129,8 @@ static Status infer_params(Session *session, Prepared *prepared, const AstNode *
     return OK;
 }
 
+static Oid explain_type(Session *session, const AstExplain *ast);
+
 Status session_describe_utility(Session *session, Prepared *prepared)
 {
     const AstNode *ast = prepared->statement->body;
@@ -155,14 +157,18 @@ Status session_describe_utility(Session *session, Prepared *prepared)
     if (ast->kind == AST_SHOW && str_is(((const AstShow *)ast)->name, "all"))
         show_all_statement(prepared->scope, &prepared->plan);
     else
-        text_statement(prepared->scope, column, &prepared->plan);
+        text_statement(prepared->scope, column,
+                       ast->kind == AST_EXPLAIN ? explain_type(session, (const AstExplain *)ast)
+                                                : OID_TEXT,
+                       &prepared->plan);
     prepared->plan.params = prepared->params;
     prepared->plan.params_count = prepared->params_count;
     prepared->plan.scope = scope_open(session->scope, "plan");
     return OK;
 }
 
-Status session_send_text(Session *session, const char *column, const Str *lines, uint32_t count)
+static Status send_values(Session *session, const char *column, Oid type, const Str *lines,
+                          uint32_t count)
 {
     Status st = OK;
     Scope *scope = session->request.scope;
@@ -170,13 +176,13 @@ Status session_send_text(Session *session, const char *column, const Str *lines,
     const Run *run = &session->request.run;
     PlannedStatement statement;
 
-    text_statement(scope, column, &statement);
+    text_statement(scope, column, type, &statement);
     if (sink->columns && run->want_columns)
         TRY(sink->columns(sink->arg, &session->ctx, &statement));
     for (uint32_t first = 0; sink->batch && first < count; first += BATCH_ROWS_MAX) {
         uint32_t rows = MIN(count - first, BATCH_ROWS_MAX);
         Vector texts;
-        vector_init_flat(&texts, scope, sql_type(OID_TEXT), rows);
+        vector_init_flat(&texts, scope, sql_type(type), rows);
         for (uint32_t i = 0; i < rows; i++)
             vector_flat(&texts, StrView)[i] =
                 strview_make(lines[first + i].ptr, lines[first + i].len);
@@ -185,6 +191,11 @@ Status session_send_text(Session *session, const char *column, const Str *lines,
     }
 done:
     return st;
+}
+
+Status session_send_text(Session *session, const char *column, const Str *lines, uint32_t count)
+{
+    return send_values(session, column, OID_TEXT, lines, count);
 }
 
 typedef struct ExplainFormat {
@@ -261,6 +272,21 @@ static Status read_options(Session *session, const AstExplain *ast, ExplainOptio
         out->summary = out->analyze;
 done:
     return st;
+}
+
+static Oid format_type(const ExplainFormat *format)
+{
+    return format->write == explain_json ? OID_JSON : OID_TEXT;
+}
+
+static Oid explain_type(Session *session, const AstExplain *ast)
+{
+    ExplainOptions options;
+
+    if (read_options(session, ast, &options) == OK)
+        return format_type(options.format);
+    error_clear(&session->ctx); /* running it reports that */
+    return OID_TEXT;
 }
 
 static Status discard_batch(void *arg, Ctx *ctx, const Batch *batch)
@@ -349,7 +375,7 @@ static Status send_document(Session *session, const ExplainFormat *format, Str t
     explain_tree_read(session->request.scope, text, &tree);
     format->write(&document, &tree);
     Str value = strbuf_str(&document);
-    Status st = session_send_text(session, EXPLAIN_COLUMN, &value, 1);
+    Status st = send_values(session, EXPLAIN_COLUMN, format_type(format), &value, 1);
     strbuf_free(&document);
     return st;
 }

@@ -21,6 +21,18 @@ def expect_kinds(messages, expected):
     expect(kinds(messages) == expected, f"{kinds(messages)} instead of {expected}: {messages}")
 
 
+def test_explain_as_json_has_that_type(server):
+    with Client(server) as c:
+        for options, oid in (("FORMAT json", 114), ("ANALYZE, FORMAT 'JSON'", 114), ("FORMAT yaml", 25), ("COSTS", 25)):
+            text = f"EXPLAIN ({options}) SELECT 1"
+            c.send(parse(text), describe("S"), bind(results=[1]), describe("P"), execute(), SYNC)
+            answer = c.until_ready() + c.run(text)
+            types = [m.body[-12:-8] for m in answer if m.kind == "T"]
+            expect(error_of(answer) is None and types == [int32(oid)] * 3, answer)
+        c.send(parse("EXPLAIN (FORMAT none) SELECT 1"), describe("S"), bind(), execute(), SYNC)
+        expect(error_of(c.until_ready()) == "0A000", "an unknown format")
+
+
 def test_explain_infers_parameters(server):
     with Client(server) as c:
         c.send(parse("EXPLAIN ANALYZE SELECT $1 + 1, $2", types=(0, 701)), describe("S"),
