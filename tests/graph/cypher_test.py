@@ -78,6 +78,22 @@ def test_text_forms_and_casts(server):
         fails(c, "SELECT drop_graph('public', true)", "3F000")
 
 
+def test_lists_arrays_and_vectors(server):
+    with fresh(server) as c:
+        same(c.rows("""SELECT * FROM cypher('g', $$RETURN [2, null, 1], ['a,b', 'NULL'], ['2020-01-02'], [], null,
+                ['x', [1]], 7$$) AS (a int[], b text[], c date[], d real[], e int[], f jsonb[], g int[])"""),
+             [["{2,NULL,1}", '{"a,b","NULL"}', "{2020-01-02}", "{}", None, r'{"\"x\"",[1]}', "{7}"]])
+        same(c.rows("SELECT * FROM cypher('g', 'MATCH (a) RETURN labels(a) ORDER BY a.n DESC') AS (l text[])"),
+             [["{P,Q}"], ["{P}"], ["{P}"]])
+        same(c.rows("SELECT * FROM cypher('g', 'CREATE (a {v: [1]}) RETURN a.v, a.w') AS (v int[], w int[])"),
+             [["{1}", None]])
+        same(c.value("SELECT count(*) FROM cypher('g', 'MATCH (a {v: [1]}) RETURN a') AS (a agtype)"), "1")
+        fails(c, "SELECT * FROM cypher('g', 'RETURN [[1]]') AS (a int[])", "22023")
+        c.rows("CREATE EXTENSION IF NOT EXISTS vector")
+        same(c.rows("""SELECT * FROM cypher('g', 'RETURN $v[1], $v', agtype_build_map('v', '[0.1,2.5]'::vector))
+                AS (a real, v vector(2))"""), [["2.5", "[0.1,2.5]"]])
+
+
 def test_joins_views_and_parameters(server):
     with fresh(server) as c:
         same(c.rows("""SELECT id, m FROM generate_series(1, 2) id, cypher('g',
@@ -237,10 +253,18 @@ def test_dump_and_restart(server):
         same(flat(c, REACHED), [2, 3])
         same(flat(c, "MATCH (:Person {id: 1})-[*]->(:Item) RETURN count(*)", graph="shop"), [2])
         same(c.rows("TABLE reached"), [["2"], ["3"]])
+        same(c.rows("TABLE a.stored UNION ALL TABLE a.constant UNION ALL TABLE a.declared"), [["2"], ["1"], ["2"]])
+        same(c.rows("SELECT a.stored(), a.constant(), a.declared()"), [["2", "1", "2"]])
     with Server(server.program) as source, Server(server.program) as target:
         with fresh(source) as c:
             make_shop(c)
             c.rows(f"CREATE VIEW reached AS {statement(REACHED)}")
+            c.rows("CREATE SCHEMA a")  # pg_dump sorts it before the graphs
+            for name, text, graph in (("stored", "MATCH ({n: 1})-[*]->(b) RETURN count(b)", "g"),
+                                      ("constant", "RETURN 1", "g"),
+                                      ("declared", "MATCH (:Person {id: 1})-[:KNOWS*]->(b) RETURN count(b)", "shop")):
+                c.rows(f"CREATE VIEW a.{name} AS {statement(text, graph=graph)}")
+                c.rows(f"CREATE FUNCTION a.{name}() RETURNS int RETURN ({statement(text, graph=graph)})::int")
             c.rows("VACUUM")
         where = ["-h", "127.0.0.1", "-U", "postgres", "-p"]
         dump = subprocess.run(["pg_dump", *where, str(source.port)], capture_output=True, check=True).stdout

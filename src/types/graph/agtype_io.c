@@ -4,6 +4,7 @@
 // and its casts. A vertex's labels are printed as one string, joined by colons.
 #include "types/array.h"
 #include "types/cast_int.h"
+#include "types/contrib/embedding.h"
 #include "types/float.h"
 #include "types/graph/agtype.h"
 #include "types/numeric.h"
@@ -339,6 +340,15 @@ done:
     return st;
 }
 
+static void put_embedding(StrBuf *out, Str value)
+{
+    size_t opened = ag_open(out, AG_LIST);
+
+    for (uint32_t i = 0; i < embedding_dimensions(value); i++)
+        ag_put_float(out, embedding_at(value, i));
+    ag_close(out, opened);
+}
+
 Status ag_put_datum(Ctx *ctx, StrBuf *out, const Datum *value, const TypeIoContext *io)
 {
     Status st = OK;
@@ -356,6 +366,7 @@ Status ag_put_datum(Ctx *ctx, StrBuf *out, const Datum *value, const TypeIoConte
     case OID_FLOAT8: ag_put_float(out, value->float64); return OK;
     case OID_FLOAT4: ag_put_float(out, value->float32); return OK;
     case OID_TEXT: ag_put_string(out, datum_str(value)); return OK;
+    case OID_VECTOR: put_embedding(out, datum_str(value)); return OK;
     default: break;
     }
     if (type_is_array(type_info(type)))

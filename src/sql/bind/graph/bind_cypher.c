@@ -9,6 +9,8 @@
 #include "sql/bind/row_shape.h"
 #include "sql/cypher/build.h"
 #include "sql/cypher/compile.h"
+#include "sql/stored/trace.h"
+#include "types/array.h"
 
 bool bind_lacks_graphs(Binder *b, const char *extension)
 {
@@ -48,15 +50,34 @@ static Status read_literal(Binder *b, const AstFuncCall *call, uint32_t at, Str 
     return st;
 }
 
+/* Types without a cast from agtype are read from a string's text. */
+static AstNode *castable(const Builder *build, AstNode *value, Oid type)
+{
+    return cast_find(OID_AGTYPE, type, CAST_EXPLICIT) == CAST_FUNCTION || type == OID_AGTYPE
+               ? value
+               : build_cast(build, value, "text");
+}
+
+/* The items of a list, as an array that casts to one of `element`. */
+static AstNode *castable_items(const Builder *build, AstNode *list, Oid element)
+{
+    AstNode *items =
+        build_lateral_call(build, CALL_AGE(build, "agtype_unwind", list), STR("_item"));
+    AstNode *item = castable(build, build_column(build, STR("_item"), STR("c1")), element);
+    AstSelect *select = build_select(build, NODES(item), NODES(items), NULL);
+
+    return build_case(build, NODES(build_logic(build, AST_NOT, NODES(build_is_null(build, list))),
+                                   build_sublink(build, AST_SUBLINK_ARRAY, &select->node), NULL));
+}
+
 static AstNode *typed_column(const Builder *build, AstNode *value, const AstColumnDef *definition,
                              Oid type)
 {
     AstCast *cast = BUILD(build, AST_CAST, AstCast);
 
-    /* Other types are read from a string's text. */
-    cast->arg = cast_find(OID_AGTYPE, type, CAST_EXPLICIT) == CAST_FUNCTION || type == OID_AGTYPE
-                    ? value
-                    : build_cast(build, value, "text");
+    cast->arg = type_is_array(type_info(type))
+                    ? castable_items(build, value, array_element_type(sql_type(type)).oid)
+                    : castable(build, value, type);
     cast->type = definition->type;
     return &cast->node;
 }
@@ -108,6 +129,24 @@ static AstNode *pass_parameters(const Builder *build, const AstFuncCall *call, N
     return build_column(build, STR("_parameters"), STR("c1"));
 }
 
+static void depend_on(Binder *b, const Object *relation)
+{
+    if (b->env->trace) /* a view */
+        stored_add_reference(b->scope, &b->env->trace->keys, relation->oid);
+    else if (b->env->defines && b->env->variables) /* a routine's body */
+        bind_use_table(b, relation->oid, TABLE_ACCESS_SHARE);
+}
+
+/* Definitions depend on the relations that make a schema a graph, so dumps restore those first. */
+static void depend_on_graph(Binder *b, const Graph *graph)
+{
+    if (b->stored_depth > 0)
+        return;
+    depend_on(b, catalog_relation(b->env->catalog, graph->schema->object.oid, STR(GRAPH_MARKER)));
+    for (uint32_t i = 0; graph->is_stored && i < graph->tables.count; i++)
+        depend_on(b, graph->tables.data[i].relation);
+}
+
 Status bind_cypher(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
 {
     Status st = OK;
@@ -133,6 +172,7 @@ Status bind_cypher(Binder *b, Level *level, const AstRangeFunction *ast, Plan **
     TRY(read_literal(b, call, 1, &text));
     TRY(bind_at(b, location, graph_find(b->ctx, b->scope, b->env->catalog, b->role, name, &graph)));
     bind_trace_extension(b, GRAPH_EXTENSION, location);
+    depend_on_graph(b, &graph);
     Builder build = {b->scope, graph.functions};
     AstNode *parameters = pass_parameters(&build, call, &from);
     TRY(bind_at(b, call->args.items[1]->location,
