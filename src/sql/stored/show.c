@@ -554,6 +554,8 @@ static Str show(Show s, Str sql, bool pretty)
     ctx_init(&ctx);
     s.ctx = &ctx;
     s.scope = style.scope;
+    if (s.env.variable_refs) /* binding grows the list in this scope */
+        s.env.variable_refs = scope_new(s.scope, VariableRefs);
     Status st = make_explicit(&s, sql, &tree);
 
     error_clear(&ctx);
