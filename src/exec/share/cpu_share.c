@@ -132,7 +132,9 @@ static void adjust_locked(CpuShares *shares, int64_t elapsed_ns)
             second = a;
         }
     }
-    round.is_saturated = second && is_saturated_locked(shares, elapsed_ns);
+    /* An account that is held back must not hold the others back in turn. */
+    bool is_least_limited = least && least->limit;
+    round.is_saturated = second && is_saturated_locked(shares, elapsed_ns) && !is_least_limited;
     for (CpuAccount *a = shares->first; a; a = a->next) {
         const CpuAccount *other = a == least ? second : least;
         round.used = a->cores;
