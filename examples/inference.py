@@ -8,8 +8,6 @@
 The server needs the setting `onnxruntime`. Everything is rolled back at the end.
 """
 
-# mypy: disable-error-code="import-not-found"
-
 import sys
 
 import psycopg

@@ -4,7 +4,6 @@
 
     bank.py EXPORT_DIRECTORY
 """
-# mypy: disable-error-code="import-not-found"
 
 import os
 import sys
