@@ -58,6 +58,15 @@ def the_cpu_raises_errors_and_takes_large_values(program):
         equal(fallbacks(client), [0, 0, len(cases) + 1])
 
 
+def filtered_rows_raise_no_errors(program):
+    with device_server(program) as (_, client):
+        client.rows("""CREATE DOMAIN small AS int CHECK (VALUE < 2); CREATE TABLE t (i int, s text, unit text);
+            INSERT INTO t VALUES (1, 't', 'day'), (2, 'no such.thing', 'timezone')""")
+        for done, value in enumerate(("s::regclass", "to_tsquery(s)", "i::small::text", "date_trunc(unit, timestamp '2020-01-01')::text")):
+            equal(compare(client, f"SELECT count({value}) FROM t WHERE i = 1", ["linear"])[1], [[b"1"]])
+            equal(fallbacks(client), [0, 0, done + 1])
+
+
 def the_cache_follows_snapshots(program):
     with device_server(program, "--row-group-rows=1000") as (server, client), Client(server) as old:
         def hits(session=client):
@@ -154,6 +163,6 @@ def random_queries_equal_the_cpus(program):
 
 if __name__ == "__main__":
     main([results_equal_the_cpus, inputs_larger_than_the_memory_stream, the_cpu_raises_errors_and_takes_large_values,
-          the_cache_follows_snapshots, an_exploding_join_can_be_cancelled, auto_measures_before_it_chooses,
+          filtered_rows_raise_no_errors, the_cache_follows_snapshots, an_exploding_join_can_be_cancelled, auto_measures_before_it_chooses,
           drivers_leave_signals_alone, fragments_run_on_the_node_with_a_device,
           tpch_answers_equal_the_cpus, random_queries_equal_the_cpus])

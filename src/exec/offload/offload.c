@@ -143,16 +143,27 @@ static bool prefers_device(const Fused *fused, const GpuDevice *device, const Pi
 
 // --- running ------------------------------------------------------------------------------------
 
+/* By the class of its SQLSTATE. A value may be a name or a query, so syntax errors are among them.
+ */
+static bool can_depend_on_value(Status status)
+{
+    static const char *const classes[] = {"0A", "21", "22", "23", "3D", "3F", "42", "54"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(classes); i++) {
+        if (strncmp(error_sqlstate(status), classes[i], 2) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Errors of the data count too: the device may have met a row that the CPU never evaluates. */
 static bool count_fallback(GpuDevice *device, Status status)
 {
-    const char *state = error_sqlstate(status);
     GpuCounter counter = status == E_DEVICE_FAILED   ? GPU_DEVICE_FALLBACKS
                          : status == E_OUT_OF_MEMORY ? GPU_MEMORY_FALLBACKS
                                                      : GPU_VALUE_FALLBACKS;
 
-    if (counter == GPU_VALUE_FALLBACKS && strncmp(state, "22", 2) != 0 &&
-        strncmp(state, "21", 2) != 0 && strncmp(state, "54", 2) != 0)
+    if (counter == GPU_VALUE_FALLBACKS && !can_depend_on_value(status))
         return false;
     device->counters[counter]++;
     return true;
