@@ -32,6 +32,7 @@ static bool suggests_secret(Str text)
         ['a'] = {{"apikey", 6}},
         ['c'] = {{"crypt", 5}, {"credential", 10}, {"connection", 10}},
         ['h'] = {{"hmac", 4}},
+        ['i'] = {{"identified", 10}}, /* a password in the syntax of MySQL and Oracle */
         ['p'] = {{"passw", 5}, {"passphrase", 10}, {"pwd", 3}},
         ['s'] = {{"secret", 6}},
         ['t'] = {{"token", 5}},

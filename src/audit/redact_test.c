@@ -40,6 +40,7 @@ static void redacts_secrets(void **state UNUSED)
         {"SELECT f('postgresql://u:x@h', 5)", "SELECT f('***', 5)"},
         {"SELECT pgp_sym_encrypt($1, 'x')", "SELECT pgp_sym_encrypt($1, '***')"},
         {"SET app.api_key = 'x'", "SET app.api_key = '***'"},
+        {"CREATE USER u IDENTIFIED BY 'x'", "CREATE USER u IDENTIFIED BY '***'"},
         {"select secret /* x", "select secret  "},
     };
 
