@@ -3,12 +3,13 @@
 // The first pass: what later passes may rely on. Expressions are simplified, conditions are lists
 // of conjuncts, there are no RIGHT joins, and no two subquery expressions share a plan (the binder
 // copies expressions, but not the plans in them).
-#include "sql/optimise/optimise_int.h"
+#include "sql/optimise/inline_limit.h"
 #include "sql/optimise/single_row.h"
 
 typedef struct Normaliser {
     Optimiser *o;
-    U64Map *seen; /* subquery plans met */
+    U64Map *seen;  /* subquery plans met */
+    U64Map *added; /* for inline_limit */
     Status status;
 } Normaliser;
 
@@ -85,6 +86,7 @@ static void normalise_plan(Normaliser *n, Plan **slot)
             normalise_plan(n, &plan->children[i]);
     }
     plan_each_expr(plan, normalise_expr, n);
+    inline_limit(n->o, n->added, plan);
     if (plan->kind == PLAN_JOIN) {
         split_conditions(n->o, &plan->join.conditions);
         single_row_inline(n->o, plan, &plan->join.conditions);
@@ -107,7 +109,7 @@ static void normalise_plan(Normaliser *n, Plan **slot)
 
 Status normalise(Optimiser *o, Plan **plan)
 {
-    Normaliser n = {.o = o, .seen = u64map_new(o->scope)};
+    Normaliser n = {.o = o, .seen = u64map_new(o->scope), .added = u64map_new(o->scope)};
 
     normalise_plan(&n, plan);
     return n.status;
