@@ -89,6 +89,7 @@ def test_lists_arrays_and_vectors(server):
              [["{1}", None]])
         same(c.value("SELECT count(*) FROM cypher('g', 'MATCH (a {v: [1]}) RETURN a') AS (a agtype)"), "1")
         fails(c, "SELECT * FROM cypher('g', 'RETURN [[1]]') AS (a int[])", "22023")
+        same(c.rows("SELECT to_agtype('{{1,2,3},{4,5,NULL}}'::int[]), to_agtype('{}'::int[])"), [["[[1, 2, 3], [4, 5, null]]", "[]"]])
         c.rows("CREATE EXTENSION IF NOT EXISTS vector")
         same(c.rows("""SELECT * FROM cypher('g', 'RETURN $v[1], $v', agtype_build_map('v', '[0.1,2.5]'::vector))
                 AS (a real, v vector(2))"""), [["2.5", "[0.1,2.5]"]])
@@ -214,6 +215,38 @@ def test_declared_graph(server):
         fails(c, statement("MATCH (p:Person) RETURN p", graph="shop"), "42501")
 
 
+def test_declared_keys_compare_as_in_sql(server):
+    big = 10 ** 20  # its neighbours are the same float
+    with Client(server) as c:
+        c.rows("CREATE EXTENSION IF NOT EXISTS citext")
+        for key, end, vertices, edges in (
+                ("numeric", "numeric(30, 2)", (0, 10, big + 1, big + 2), (0, 10, big + 1)),
+                ("citext", "citext", ("a", "B", "c", "d"), ("A", "b", "C")),
+                ("varchar(3)", "text", ("a", "b", "c", "C"), ("a", "b", "c")),
+                ("interval", "interval", ("1 day", "2 days", "3 days", "4 days"), ("24h", "48h", "72h"))):
+            c.rows(f"""BEGIN; CREATE TABLE kv (k {key} PRIMARY KEY, n serial);
+                CREATE TABLE ke (x int, y numeric, a {end}, b {end}, PRIMARY KEY (x, y));
+                INSERT INTO kv VALUES {", ".join(f"('{k}')" for k in vertices)};
+                INSERT INTO ke VALUES (0, {big + 1}, '{edges[0]}', '{edges[1]}'), (0, {big + 2}, '{edges[1]}', '{edges[2]}');
+                SELECT declare_graph('k'); SELECT add_vertex_table('k', 'V''s', 'kv');
+                SELECT add_edge_table('k', 'E', 'ke', 'a', 'V''s', 'b', 'V''s')""")
+            for path in ("-->()-->", "-[*2]->"):
+                same(cypher(c, f"MATCH (a){path}(b) RETURN a.n, b.n", 2, graph="k"), [[1, 3]], key + path)
+            fails(c, 'DROP VIEW k."V\'s"', "2BP01")
+            c.rows("ROLLBACK")
+
+
+def test_rand_is_drawn_once_for_each_use(server):
+    with fresh(server) as c:
+        rows = "UNWIND range(1, 200) AS i "
+        same(flat(c, rows + "RETURN DISTINCT CASE toInteger(rand() * 2) WHEN 0 THEN 0 WHEN 1 THEN 1 END AS v ORDER BY v"), [0, 1])
+        for text, count in ((rows + "RETURN [x IN [1] | rand()]", 200), (rows + "RETURN [x IN [rand()] | x]", 200),
+                            ("MATCH (a) RETURN [x IN [1] | rand()]", 3),
+                            ("UNWIND [1, 1, 1] AS i RETURN [x IN [1] | rand()]", 3),
+                            ("UNWIND [y IN [1, 2] | [x IN [1] | rand()]] AS v RETURN v", 2)):
+            same(len({value for value, in flat(c, text)}), count, text)
+
+
 def test_every_kind_of_change_reaches_traversals(server):
     with Server(server.program, "--row-group-rows=1000") as own, Client(own) as c:
         c.rows("""CREATE TABLE v (n int PRIMARY KEY) PARTITION BY RANGE (n);
@@ -238,13 +271,19 @@ def test_explosions_obey_limits(server):
         c.rows("SET statement_timeout = 200")
         for text in ("MATCH ({n: 1})-[*]->() RETURN count(*)", "MATCH ({n: 1})-[*500..]->(b) RETURN b"):
             fails(c, statement(text), "57014")
+        many = "age_range('1', '200000')", "(SELECT jsonb_object_agg(i, i)::agtype FROM generate_series(1, 50000) i)"
+        fails(c, f"SELECT agtype_has_labels(v, v) FROM (SELECT {many[0]} OFFSET 0) s (v)", "57014")
+        fails(c, f"SELECT agtype_has_properties(v, v) FROM (SELECT {many[1]} OFFSET 0) s (v)", "57014")
         c.rows("SET statement_timeout = '60s'; SET work_mem = '1MB'")
         fails(c, statement("MATCH ({n: 1})-[*]->(b) SET b.x = 1"), "53200")
         fails(c, statement("RETURN range(1, 1000000000000)"), "54000")
         for text in ("RETURN " + "(" * 5000 + "1" + ")" * 5000, "RETURN 1" + "+1" * 5000, "RETURN " + "NOT " * 5000 + "true",
                      "MATCH ()" + "-->()" * 5000 + " RETURN 1", "WITH 1 AS a " * 5000 + "RETURN a",
+                     "RETURN " + "[({x: " * 30 + "1" + "})-->() | 1]" * 30,
+                     "CREATE ({x: " + "[({x: " * 30 + "1" + "})-->() | 1]" * 30 + "})",
                      "RETURN " + "CASE " * 40 + "1" + " WHEN 1 THEN 1 WHEN 2 THEN 2 END" * 40):
             fails(c, statement(text), "54001")
+        same(flat(c, "UNWIND [1, 2] AS a " + "WITH a + a AS a " * 60 + "WHERE a < 2 ^ 61 RETURN a"), [2 ** 60])
         fails(c, "SELECT '" + "[" * 5000 + "'::agtype", "22P02")
 
 

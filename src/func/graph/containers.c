@@ -137,13 +137,18 @@ Status cypher_eval_parameter(const CypherCall *c)
 
 Status cypher_eval_has_labels(const CypherCall *c)
 {
+    Status st = OK;
     Str own = ag_kind(c->arg[0]) == AG_LIST ? c->arg[0] : ag_item(c->arg[0], AG_LABELS);
     bool all = true;
 
-    for (Str wanted = ag_items(c->arg[1]), label; all && ag_next(&wanted, &label);)
+    for (Str wanted = ag_items(c->arg[1]), label; all && ag_next(&wanted, &label);) {
+        if (own.len > CYPHER_LONG_BYTES)
+            TRY(ctx_check_cancel(c->ctx));
         all = ag_kind(own) == AG_LIST ? ag_contains(own, label) : str_equal(own, label);
+    }
     ag_put_bool(c->out, all);
-    return OK;
+done:
+    return st;
 }
 
 /* A trail lists the ids of vertices and edges in turn. The second argument may be one edge's id. */

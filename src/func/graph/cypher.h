@@ -9,7 +9,9 @@
 #include "types/graph/agtype.h"
 
 /* The id of a row of a declared graph is its table's number above so many bits of its key. */
-#define GRAPH_KEY_BITS 48
+#define GRAPH_KEY_BITS    48
+/* Before each pass over a longer value, a kernel checks for cancellation. */
+#define CYPHER_LONG_BYTES 4096
 
 typedef enum CypherOp {
 #define CYPHER(id, ...) id,

@@ -6,6 +6,7 @@
 #include "func/agg.h"
 #include "func/datum_kernel.h"
 #include "func/graph/cypher.h"
+#include "types/key.h"
 #include "types/ops.h"
 
 const CypherFunction cypher_functions[] = {
@@ -100,7 +101,7 @@ Status func_cypher(KERNEL_PARAMS)
         for (uint32_t k = 0; k < c.count; k++) {
             if (function->required >= 0)
                 arg[k] = vector_is_null(args[k], row) ? AG_NULL_VALUE : vector_str(args[k], row);
-            if (arg[k].len > 4096)
+            if (arg[k].len > CYPHER_LONG_BYTES)
                 TRY(ctx_check_cancel(c.ctx));
             is_null |= function->strict && ag_is_null(arg[k]);
         }
@@ -160,6 +161,22 @@ done:
     return st;
 }
 
+/* The same bytes exactly for keys that SQL finds equal. The two may be numerics of different
+   scales, which have different index keys. */
+static void put_key(StrBuf *out, const Datum *key)
+{
+    if (key->type.oid != OID_NUMERIC) {
+        key_append_part(out, key);
+        return;
+    }
+    type_output_datum(out, key, NULL);
+    if (memchr(out->ptr, '.', out->len) == NULL)
+        return;
+    while (out->ptr[out->len - 1] == '0')
+        out->len--;
+    out->len -= out->ptr[out->len - 1] == '.';
+}
+
 /* An integer key is kept in the id. Any other is hashed, which gives a negative id. */
 Status func_graph_id(KERNEL_PARAMS)
 {
@@ -174,7 +191,7 @@ Status func_graph_id(KERNEL_PARAMS)
         if (type != OID_INT8 && type != OID_INT4 && type != OID_INT2) {
             Datum key = element_from_vector(args[1], i);
             strbuf_clear(&text);
-            TRY(ag_put_datum(call->ctx, &text, &key, call->io));
+            put_key(&text, &key);
             KERNEL_RESULT(uint64_t) = (uint64_t)hash_xxh128(text.ptr, text.len, table) | UINT64_C(1)
                                                                                              << 63;
             continue;

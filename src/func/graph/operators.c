@@ -182,13 +182,18 @@ Status cypher_eval_in_list(const CypherCall *c)
 
 Status cypher_eval_has_properties(const CypherCall *c)
 {
+    Status st = OK;
     bool all = true;
 
     for (Str items = ag_items(c->arg[1]), key, value;
-         all && ag_next(&items, &key) && ag_next(&items, &value);)
+         all && ag_next(&items, &key) && ag_next(&items, &value);) {
+        if (c->arg[0].len > CYPHER_LONG_BYTES)
+            TRY(ctx_check_cancel(c->ctx));
         all = equality(ag_member(c->arg[0], ag_string(key)), value) == EQUAL;
+    }
     ag_put_bool(c->out, all);
-    return OK;
+done:
+    return st;
 }
 
 // --- conversion ---------------------------------------------------------------------------------

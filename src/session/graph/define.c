@@ -5,6 +5,7 @@
 #include "session/graph/graph_int.h"
 
 #include "catalog/external/external.h"
+#include "sql/deparse.h"
 
 typedef struct Definition {
     Session *session;
@@ -81,8 +82,11 @@ static Status append_key(Definition *d, const Table *table, bool is_single, StrB
     for (uint32_t i = 0; i < key->columns_count; i++) {
         for (const Column *column = table->columns; column < table->columns + table->columns_count;
              column++) {
-            if (column->id == key->columns[i].column)
-                strbuf_printf(sql, "%c%s", i ? ',' : '(', graph_quote(d->scope, column->name));
+            if (column->id != key->columns[i].column)
+                continue;
+            strbuf_printf(sql, "%c%s", i ? ',' : '(', graph_quote(d->scope, column->name));
+            if (key->columns_count > 1 && column->type.oid == OID_NUMERIC) /* a float would round */
+                strbuf_append_c(sql, "::pg_catalog.text");
         }
     }
     strbuf_append_char(sql, ')');
@@ -121,6 +125,16 @@ done:
     return st;
 }
 
+/* A true condition that makes an edge's view depend on a vertex's. A vertex label that is added
+   again gets another number, and would have no edges. */
+static void append_dependency(Definition *d, const char *keyword, Str label, StrBuf *sql)
+{
+    strbuf_append_c(sql, keyword);
+    sql_quote_literal(
+        sql, str_from(scope_printf(d->scope, "%s.%s", d->schema, graph_quote(d->scope, label))));
+    strbuf_append_c(sql, "::pg_catalog.regclass IS NOT NULL");
+}
+
 static Status add_table(Definition *d, const Datum *arg, bool is_edge)
 {
     Status st = OK;
@@ -147,10 +161,15 @@ static Status add_table(Definition *d, const Datum *arg, bool is_edge)
         TRY(append_end(d, table, &arg[3], "_start_", &sql));
         TRY(append_end(d, table, &arg[5], "_end_", &sql));
     }
-    TRY(RUN(d, "CREATE VIEW %s.%s WITH (security_invoker = true) AS SELECT %s, * FROM %s.%s",
-            d->schema, graph_quote(d->scope, datum_str(&arg[1])), strbuf_c(&sql),
-            graph_quote(d->scope, catalog_by_oid(d->session->catalog, object->schema)->name),
-            graph_quote(d->scope, object->name)));
+    strbuf_printf(&sql, ", * FROM %s.%s",
+                  graph_quote(d->scope, catalog_by_oid(d->session->catalog, object->schema)->name),
+                  graph_quote(d->scope, object->name));
+    if (is_edge) {
+        append_dependency(d, " WHERE ", datum_str(&arg[4]), &sql);
+        append_dependency(d, " AND ", datum_str(&arg[6]), &sql);
+    }
+    TRY(RUN(d, "CREATE VIEW %s.%s WITH (security_invoker = true) AS SELECT %s", d->schema,
+            graph_quote(d->scope, datum_str(&arg[1])), strbuf_c(&sql)));
     /* The caller's privileges on the table decide, so the view needs no grants of its own. */
     TRY(RUN(d, "GRANT SELECT ON %s.%s TO PUBLIC", d->schema,
             graph_quote(d->scope, datum_str(&arg[1]))));

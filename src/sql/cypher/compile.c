@@ -4,6 +4,8 @@
 // OPTIONAL MATCH becomes a lateral left join, and UNWIND a lateral function.
 #include "sql/cypher/compile_int.h"
 
+#include "sql/ast_walk.h"
+
 #include <stdio.h>
 
 void compile_fail(Compiler *c, Status status, const char *format, ...)
@@ -153,6 +155,32 @@ AstNode *compile_query(Compiler *c, Block *outer, const CypherQuery *query, Name
     return build_union(&c->b, build_list(selects), query->union_all);
 }
 
+static bool count_node(void *count, AstNode **node UNUSED)
+{
+    return ++*(uint32_t *)count <= CYPHER_SQL_NODES_MAX;
+}
+
+/* The compiler shares subtrees, and the binder expands them: nesting can multiply their size. */
+static void check_size(Compiler *c, const CompiledCypher *compiled)
+{
+    uint32_t count = 0;
+
+    ast_walk(&(AstNode *){compiled->select}, count_node, &count);
+    for (uint32_t i = 0; i < compiled->steps.count; i++) {
+        const GraphStep *step = &compiled->steps.data[i];
+        ast_walk(&(AstNode *){(AstNode *)step->query}, count_node, &count);
+        for (uint32_t k = 0; k < step->writes.count + step->on_match.count; k++) {
+            const GraphWrite *write = k < step->writes.count
+                                          ? &step->writes.data[k]
+                                          : &step->on_match.data[k - step->writes.count];
+            ast_walk(&(AstNode *){(AstNode *)write->target}, count_node, &count);
+            ast_walk(&(AstNode *){(AstNode *)write->value}, count_node, &count);
+        }
+    }
+    if (count > CYPHER_SQL_NODES_MAX)
+        compile_fail(c, E_STATEMENT_TOO_COMPLEX, "Cypher query has too many expressions");
+}
+
 Status cypher_compile(Ctx *ctx, Scope *scope, const Graph *graph, Str text, AstNode *parameters,
                       CompiledCypher *out)
 {
@@ -168,5 +196,7 @@ Status cypher_compile(Ctx *ctx, Scope *scope, const Graph *graph, Str text, AstN
         compile_program(&c, query, out);
     else
         out->select = compile_query(&c, NULL, query, &out->columns);
+    if (c.status == OK)
+        check_size(&c, out);
     return c.status;
 }

@@ -11,6 +11,7 @@
 #define CYPHER_SOURCES_MAX   256 /* items of FROM and subqueries in one SELECT */
 #define CYPHER_VARIABLES_MAX 10000
 #define CYPHER_TERMS_MAX     500000
+#define CYPHER_SQL_NODES_MAX 1000000u
 
 typedef struct Block Block;
 

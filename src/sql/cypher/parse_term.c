@@ -206,6 +206,8 @@ static Term *parse_case(Parser *p)
     Term *term = make(p, TERM_CASE, NULL);
     Term *subject = parser_is(p, p->at, "WHEN") ? NULL : parser_term(p);
 
+    if (subject)
+        term->op = CY_EQ;
     parser_expect(p, "WHEN");
     do {
         add(p, term, subject ? apply(p, CY_EQ, subject, parser_term(p)) : parser_term(p));

@@ -49,7 +49,7 @@ typedef enum TermKind {
     TERM_IS_NULL,
     TERM_REGEX,
     TERM_CALL, /* name(args), in lower case; count(*) has no arguments */
-    TERM_CASE, /* conditions and results in turn, then the default */
+    TERM_CASE, /* conditions and results in turn, then the default; op: CY_EQ with a subject */
     /* These five bind `name` to each item of args[0], for the filter args[1]. */
     TERM_COMPREHENSION, /* args[2] is the result */
     TERM_ALL,

@@ -169,6 +169,41 @@ static unsigned item_kinds(const Term *list)
     return kinds;
 }
 
+static bool calls_rand(const Term *term)
+{
+    bool found = term->kind == TERM_CALL && str_is(term->name, "rand");
+
+    for (uint32_t i = 0; !found && i < term->args.count; i++)
+        found = calls_rand(term->args.data[i]);
+    return found;
+}
+
+static AstNode *value_is_null(Compiler *c, Value value)
+{
+    return build_is_null(&c->b, value.element ? value.element->id.key
+                                : value.id    ? value.id
+                                : value.truth ? value.truth
+                                              : compile_sql(c, value));
+}
+
+/* A true condition that reads the variables. SQL runs a subquery that reads none only once. */
+static AstNode *correlation(Compiler *c, const Block *block)
+{
+    const Builder *b = &c->b;
+    AstNode *random = build_call(b, STR("pg_catalog"), "random", (AstList){0});
+    Nodes any = {0};
+
+    array_push(b->scope, &any, build_op(b, random, "<", &build_int(b, 2)->node));
+    for (; block; block = block->outer) {
+        for (uint32_t i = 0; i < block->variables.count; i++) {
+            Value value = block->variables.data[i].value;
+            if (!value.traverse && !value.parts)
+                array_push(b->scope, &any, value_is_null(c, value));
+        }
+    }
+    return build_logic(b, AST_OR, build_list(any));
+}
+
 /* A list comprehension or a quantifier: a subquery over the list's items. */
 static Value compile_iteration(Compiler *c, Block *block, const Term *term)
 {
@@ -198,7 +233,7 @@ static Value compile_iteration(Compiler *c, Block *block, const Term *term)
     }
     /* The list is evaluated once; if it is null, so is the result. */
     AstSelect *once = build_select(b, NODES(CALL_AGE(b, "agtype_list", compile_sql(c, source))),
-                                   (AstList){0}, NULL);
+                                   (AstList){0}, calls_rand(term) ? correlation(c, block) : NULL);
     AstNode *is_given = build_logic(b, AST_NOT, NODES(build_is_null(b, list)));
     result = build_sublink(b, AST_SUBLINK_SCALAR,
                            &build_select(b, NODES(result),
@@ -232,18 +267,25 @@ static Value compile_logic(Compiler *c, Block *block, const Term *term)
                              build_list(args)));
 }
 
+/* A random subject must be evaluated once, as SQL's simple CASE does. */
 static Value compile_case(Compiler *c, Block *block, const Term *term)
 {
+    const Term *subject = term->op == CY_EQ ? term->args.data[0]->args.data[0] : NULL;
+    bool is_simple = subject && calls_rand(subject);
     Nodes args = {0};
 
     for (uint32_t i = 0; i < term->args.count; i++) {
         const Term *arg = term->args.data[i];
-        bool is_condition = i % 2 == 0 && i + 1 < term->args.count;
+        bool is_when = i % 2 == 0 && i + 1 < term->args.count;
         array_push(c->b.scope, &args,
-                   is_condition ? compile_condition(c, block, arg)
-                                : compile_sql(c, compile_term(c, block, arg)));
+                   is_when && !is_simple
+                       ? compile_condition(c, block, arg)
+                       : compile_sql(c, compile_term(c, block, is_when ? arg->args.data[1] : arg)));
     }
-    return (Value){IS_ANY, .sql = build_case(&c->b, build_list(args))};
+    AstCase *choice = (AstCase *)build_case(&c->b, build_list(args));
+    if (is_simple)
+        choice->arg = compile_sql(c, compile_term(c, block, subject));
+    return (Value){IS_ANY, .sql = &choice->node};
 }
 
 /* The pattern must match the whole string. A leading (?i) ignores case. */
@@ -287,11 +329,7 @@ static Value compile_strict(Compiler *c, Block *block, const Term *term)
         return property_of(c, args.data[0], term->name);
     if (term->kind == TERM_REGEX)
         return compile_regex(c, args.data[0], array_last(&args));
-    Value arg = args.data[0];
-    return truth(build_is_null(&c->b, arg.element ? arg.element->id.key
-                                      : arg.id    ? arg.id
-                                      : arg.truth ? arg.truth
-                                                  : compile_sql(c, arg)));
+    return truth(value_is_null(c, args.data[0]));
 }
 
 Value compile_term(Compiler *c, Block *block, const Term *term)

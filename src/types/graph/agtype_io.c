@@ -324,15 +324,19 @@ const TypeOps agtype_ops = {.io = {agtype_input, agtype_output, agtype_receive, 
 
 // --- casts --------------------------------------------------------------------------------------
 
-static Status put_array(Ctx *ctx, StrBuf *out, const Datum *value, const TypeIoContext *io)
+/* The next slice of the array along `dimension`, whose first element is *at. */
+static Status put_array(Ctx *ctx, StrBuf *out, const ArrayView *view, int32_t dimension,
+                        uint32_t *at, const TypeIoContext *io)
 {
     Status st = OK;
     size_t opened = ag_open(out, AG_LIST);
-    ArrayView view;
 
-    array_view(datum_str(value), &view);
-    for (uint32_t i = 0; i < view.count; i++) {
-        Datum element = array_get(&view, i);
+    for (int32_t i = 0; view->count && i < view->lengths[dimension]; i++) {
+        if (dimension + 1 < view->dimensions) {
+            TRY(put_array(ctx, out, view, dimension + 1, at, io));
+            continue;
+        }
+        Datum element = array_get(view, (*at)++);
         TRY(ag_put_datum(ctx, out, &element, io));
     }
     ag_close(out, opened);
@@ -369,8 +373,11 @@ Status ag_put_datum(Ctx *ctx, StrBuf *out, const Datum *value, const TypeIoConte
     case OID_VECTOR: put_embedding(out, datum_str(value)); return OK;
     default: break;
     }
-    if (type_is_array(type_info(type)))
-        return put_array(ctx, out, value, io);
+    if (type_is_array(type_info(type))) {
+        ArrayView view;
+        array_view(datum_str(value), &view);
+        return put_array(ctx, out, &view, 0, &(uint32_t){0}, io);
+    }
     /* The result must not depend on the session's settings. */
     standard.date_style = standard.interval_style = standard.float_shorter = 0;
     standard.bytea_escape = false;
