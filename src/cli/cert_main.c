@@ -20,11 +20,15 @@ static const char usage[] =
     "Usage: dbaspot cert ca DIR              ca.crt and cluster-ca.crt, the authorities\n"
     "       dbaspot cert server DIR HOST...  server.HOST.crt, for the SQL and HTTP ports\n"
     "       dbaspot cert client DIR USER     client.USER.crt\n"
-    "       dbaspot cert node DIR NAME       node.NAME.crt, for the cluster port\n\n"
+    "       dbaspot cert node DIR NAME       node.NAME.crt, for the cluster port\n"
+    "       dbaspot cert revoke DIR [CRT...] ca.crl and cluster-ca.crl, the revocation lists\n\n"
     "Makes a certificate and, beside it, its private key (.key). A HOST is a DNS name or an IP\n"
-    "address; the first names the files. An existing authority is never replaced.\n\n"
+    "address; the first names the files. An existing authority is never replaced. `revoke` adds\n"
+    "the certificates in the files CRT to their authority's list, and creates missing lists.\n\n"
     "  --days N  Validity: 3650 for authorities and 365 for others by default.\n"
     "  --force   Replace an existing certificate, to renew it.\n";
+
+static const char *const authorities[] = {"ca", "cluster-ca"};
 
 typedef struct CertCommand {
     Scope *scope;
@@ -87,18 +91,17 @@ done:
 
 static Status make_authorities(Ctx *ctx, const CertCommand *command)
 {
-    static const char *const stems[] = {"ca", "cluster-ca"};
     Status st = OK;
     bool exists, made = false;
 
     TRY(files_make_dir(ctx, files_os(), command->dir));
-    for (size_t i = 0; i < ARRAY_COUNT(stems); i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(authorities); i++) {
         CertificateRequest request = {.common_name = i ? "dbaspot cluster CA" : "dbaspot CA",
                                       .days = command->days ? (int)command->days : AUTHORITY_DAYS};
 
-        TRY(has_certificate(ctx, command, stems[i], &exists));
+        TRY(has_certificate(ctx, command, authorities[i], &exists));
         if (!exists)
-            TRY(issue(ctx, command, stems[i], &request));
+            TRY(issue(ctx, command, authorities[i], &request));
         made = made || !exists;
     }
     if (!made)
@@ -134,6 +137,58 @@ done:
     return st;
 }
 
+static const char *path_of(const CertCommand *command, const char *stem, const char *extension)
+{
+    return scope_printf(command->scope, "%s/%s.%s", command->dir, stem, extension);
+}
+
+static Status make_list(Ctx *ctx, const CertCommand *command, const char *authority,
+                        const char *const *certs, bool *listed, StrBuf *out)
+{
+    const char *path = path_of(command, authority, "crl");
+    bool exists = false;
+    Status st = files_exists(ctx, files_os(), path, &exists);
+    Revocation revocation = {.issuer_cert_file = path_of(command, authority, "crt"),
+                             .issuer_key_file = path_of(command, authority, "key"),
+                             .list_file = exists ? path : NULL,
+                             .cert_files = certs};
+
+    return st == OK ? certificate_revoke(ctx, &revocation, listed, out) : st;
+}
+
+/* Nothing is written unless every certificate can be revoked. */
+static Status revoke_certificates(Ctx *ctx, const CertCommand *command, const char *const *certs,
+                                  uint32_t count)
+{
+    Status st = OK;
+    StrBuf lists[ARRAY_COUNT(authorities)] = {0};
+    bool *listed = scope_new_array(command->scope, bool, count + 1), is_locked = false;
+    File *lock = NULL;
+
+    /* Of two commands at once, one would overwrite the other's entries. */
+    TRY(file_open(ctx, files_os(), path_of(command, "revoke", "lock"), FILE_WRITE | FILE_CREATE,
+                  &lock));
+    TRY(file_lock(ctx, lock, &is_locked));
+    if (!is_locked)
+        FAIL(ctx, E_OBJECT_IN_USE, "another command is changing the lists in \"%s\"", command->dir);
+    for (size_t i = 0; i < ARRAY_COUNT(authorities); i++)
+        TRY(make_list(ctx, command, authorities[i], certs, listed, &lists[i]));
+    for (uint32_t i = 0; i < count; i++) {
+        if (!listed[i])
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" was not issued by an authority in \"%s\"",
+                 certs[i], command->dir);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(authorities); i++)
+        TRY(write_file(ctx, command, path_of(command, authorities[i], "crl"), strbuf_str(&lists[i]),
+                       S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH));
+    TRY(files_sync_dir(ctx, files_os(), command->dir));
+done:
+    file_close(lock);
+    for (size_t i = 0; i < ARRAY_COUNT(authorities); i++)
+        strbuf_free(&lists[i]);
+    return st;
+}
+
 /* False: wrong usage. */
 static bool run(Ctx *ctx, CertCommand *command, char **argv)
 {
@@ -152,6 +207,8 @@ static bool run(Ctx *ctx, CertCommand *command, char **argv)
     command->dir = words.data[1];
     if (strcmp(kind, "ca") == 0 && count == 2)
         (void)make_authorities(ctx, command);
+    else if (strcmp(kind, "revoke") == 0)
+        (void)revoke_certificates(ctx, command, words.data + 2, count - 2);
     else if (takes_one ? count == 3 : strcmp(kind, "server") == 0 && count >= 3)
         (void)make_leaf(ctx, command, kind, words.data + 2);
     else

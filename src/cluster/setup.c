@@ -33,7 +33,15 @@ static TlsOptions certificate_files(const Settings *settings)
 {
     return (TlsOptions){.cert_file = text_of(settings, SETTING_CLUSTER_CERT_FILE),
                         .key_file = text_of(settings, SETTING_CLUSTER_KEY_FILE),
-                        .ca_file = text_of(settings, SETTING_CLUSTER_CA_FILE)};
+                        .ca_file = text_of(settings, SETTING_CLUSTER_CA_FILE),
+                        .crl_file = text_of(settings, SETTING_CLUSTER_CRL_FILE)};
+}
+
+static Status check_revocations(Ctx *ctx, const TlsOptions *files)
+{
+    return files->crl_file && !files->ca_file
+               ? error_raise(ctx, E_CONFIG_FILE, "cluster_crl_file needs cluster_ca_file")
+               : OK;
 }
 
 TlsContext *cluster_tls(const Cluster *cluster)
@@ -44,8 +52,9 @@ TlsContext *cluster_tls(const Cluster *cluster)
 Status cluster_load_certificate(Ctx *ctx, const Settings *settings, TlsContext **out)
 {
     TlsOptions files = certificate_files(settings);
+    Status st = check_revocations(ctx, &files);
 
-    return files.cert_file ? tls_peer_context_new(ctx, &files, (Str){0}, out) : OK;
+    return st == OK && files.cert_file ? tls_peer_context_new(ctx, &files, (Str){0}, out) : st;
 }
 
 static Status load_credentials(Ctx *ctx, Cluster *cluster)
@@ -60,6 +69,7 @@ static Status load_credentials(Ctx *ctx, Cluster *cluster)
         FAIL(ctx, E_CONFIG_FILE,
              "a cluster node needs either cluster_secret_file, or all of cluster_cert_file, "
              "cluster_key_file and cluster_ca_file");
+    TRY(check_revocations(ctx, &files));
     if (secret_file) {
         TRY(files_read_all(ctx, cluster->scratch, files_os(), secret_file, &secret));
         if (secret.len >= 3 && memcmp(secret.ptr, "\xEF\xBB\xBF", 3) == 0) /* byte order mark */

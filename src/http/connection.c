@@ -180,6 +180,7 @@ static void note_tls_peer(HttpConnection *connection)
 
     peer->origin.tls_version = tls_version(connection->tls);
     peer->origin.tls_cipher = tls_cipher(connection->tls);
+    peer->origin.tls_peer = tls_peer(connection->tls);
     peer->has_certificate = tls_has_peer(connection->tls);
     if (name.len && name.len < sizeof peer->certificate_name && !memchr(name.ptr, 0, name.len))
         memcpy(peer->certificate_name, name.ptr, name.len);
@@ -300,6 +301,8 @@ void http_connection_attach(HttpConnection *connection, HttpLoop *loop)
     struct sockaddr *address = (struct sockaddr *)&connection->peer.origin.address;
     int length = sizeof connection->peer.origin.address;
 
+    config_unref(loop->config); /* a revocation must not wait for the next tick */
+    loop->config = server_config(loop->base->server);
     connection->loop = loop;
     connection->destination = NULL;
     connection->phase = PHASE_READING;

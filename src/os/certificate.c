@@ -20,22 +20,21 @@ typedef struct Identity {
     EVP_PKEY *key;
 } Identity;
 
-static Status load_issuer(Ctx *ctx, const CertificateRequest *request, Identity *out)
+static Status load_issuer(Ctx *ctx, const char *cert_file, const char *key_file, Identity *out)
 {
     Status st = OK;
-    BIO *cert = BIO_new_file(request->issuer_cert_file, "r");
-    BIO *key = BIO_new_file(request->issuer_key_file, "r");
+    BIO *cert = BIO_new_file(cert_file, "r");
+    BIO *key = BIO_new_file(key_file, "r");
 
     out->cert = cert ? PEM_read_bio_X509(cert, NULL, NULL, NULL) : NULL;
     out->key = key ? PEM_read_bio_PrivateKey(key, NULL, NULL, "") : NULL;
     if (!out->cert || !out->key)
-        FAIL(ctx, E_CONFIG_FILE, "could not load \"%s\"",
-             out->cert ? request->issuer_key_file : request->issuer_cert_file);
+        FAIL(ctx, E_CONFIG_FILE, "could not load \"%s\"", out->cert ? key_file : cert_file);
     if (X509_check_private_key(out->cert, out->key) != 1 || X509_check_ca(out->cert) == 0)
-        FAIL(ctx, E_CONFIG_FILE, "\"%s\" is not an authority with the key in \"%s\"",
-             request->issuer_cert_file, request->issuer_key_file);
+        FAIL(ctx, E_CONFIG_FILE, "\"%s\" is not an authority with the key in \"%s\"", cert_file,
+             key_file);
     if (X509_cmp_current_time(X509_get0_notAfter(out->cert)) <= 0)
-        FAIL(ctx, E_CONFIG_FILE, "the authority \"%s\" has expired", request->issuer_cert_file);
+        FAIL(ctx, E_CONFIG_FILE, "the authority \"%s\" has expired", cert_file);
 done:
     BIO_free(cert);
     BIO_free(key);
@@ -145,7 +144,7 @@ Status certificate_make(Ctx *ctx, const CertificateRequest *request, StrBuf *cer
     if (!own.cert || !own.key)
         FAIL(ctx, E_INTERNAL, "could not generate a key");
     if (request->issuer_cert_file)
-        TRY(load_issuer(ctx, request, &issuer));
+        TRY(load_issuer(ctx, request->issuer_cert_file, request->issuer_key_file, &issuer));
     TRY(set_names(ctx, request, own.cert));
     if (!sign(request, &own, issuer.cert ? &issuer : &own) || !append_pem(&own, false, cert) ||
         !append_pem(&own, true, key))
@@ -154,6 +153,123 @@ done:
     X509_free(own.cert);
     X509_free(issuer.cert);
     EVP_PKEY_free(own.key);
+    EVP_PKEY_free(issuer.key);
+    ERR_clear_error();
+    return st;
+}
+
+// --- revocation lists ---------------------------------------------------------------------------
+
+static Status load_list(Ctx *ctx, const char *path, const Identity *issuer, X509_CRL **out)
+{
+    BIO *file = BIO_new_file(path, "r");
+
+    *out = file ? PEM_read_bio_X509_CRL(file, NULL, NULL, NULL) : NULL;
+    BIO_free(file);
+    if (*out && X509_CRL_verify(*out, issuer->key) == 1)
+        return OK;
+    return error_raise(ctx, E_CONFIG_FILE, "\"%s\" is not a revocation list of its authority",
+                       path);
+}
+
+static bool add_entry(X509_CRL *list, X509 *cert, ASN1_TIME *now)
+{
+    X509_REVOKED *entry = NULL;
+
+    if (X509_CRL_get0_by_serial(list, &entry, X509_get0_serialNumber(cert)))
+        return true;
+    entry = X509_REVOKED_new();
+    bool added = entry && X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(cert)) &&
+                 X509_REVOKED_set_revocationDate(entry, now) && X509_CRL_add0_revoked(list, entry);
+    if (!added)
+        X509_REVOKED_free(entry);
+    return added;
+}
+
+static Status list_certificate(Ctx *ctx, X509_CRL *list, const Identity *issuer, const char *path,
+                               bool *listed)
+{
+    Status st = OK;
+    BIO *file = BIO_new_file(path, "r");
+    X509 *cert = file ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
+    ASN1_TIME *now = X509_gmtime_adj(NULL, 0);
+
+    if (!cert)
+        FAIL(ctx, E_CONFIG_FILE, "could not load \"%s\"", path);
+    if (X509_verify(cert, issuer->key) != 1)
+        goto done;
+    if (X509_cmp(cert, issuer->cert) == 0)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" is an authority; replace it instead", path);
+    if (!now || !add_entry(list, cert, now))
+        FAIL(ctx, E_INTERNAL, "could not add to the revocation list");
+    *listed = true;
+done:
+    ASN1_TIME_free(now);
+    X509_free(cert);
+    BIO_free(file);
+    return st;
+}
+
+/* RFC 5280 asks for a rising number, and for the key id that tells apart issuers of one name. */
+static bool set_list_extensions(X509_CRL *list, const Identity *issuer)
+{
+    ASN1_INTEGER *old = X509_CRL_get_ext_d2i(list, NID_crl_number, NULL, NULL);
+    ASN1_INTEGER *number = ASN1_INTEGER_new();
+    AUTHORITY_KEYID key = {.keyid = (ASN1_OCTET_STRING *)X509_get0_subject_key_id(issuer->cert)};
+    uint64_t last = 0;
+    bool ok = number && (!old || ASN1_INTEGER_get_uint64(&last, old)) &&
+              ASN1_INTEGER_set_uint64(number, last + 1) &&
+              X509_CRL_add1_ext_i2d(list, NID_crl_number, number, 0, X509V3_ADD_REPLACE) == 1 &&
+              (!key.keyid || X509_CRL_add1_ext_i2d(list, NID_authority_key_identifier, &key, 0,
+                                                   X509V3_ADD_REPLACE) == 1);
+
+    ASN1_INTEGER_free(old);
+    ASN1_INTEGER_free(number);
+    return ok;
+}
+
+static bool sign_list(X509_CRL *list, const Identity *issuer, StrBuf *out)
+{
+    ASN1_TIME *start = X509_gmtime_adj(NULL, -CLOCK_SKEW_SECONDS);
+    BIO *memory = BIO_new(BIO_s_mem());
+    char *bytes = NULL;
+    bool ok = start && memory && X509_CRL_set_version(list, X509_CRL_VERSION_2) &&
+              X509_CRL_set_issuer_name(list, X509_get_subject_name(issuer->cert)) &&
+              X509_CRL_set1_lastUpdate(list, start) &&
+              X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(issuer->cert)) &&
+              set_list_extensions(list, issuer) && X509_CRL_sort(list) &&
+              X509_CRL_sign(list, issuer->key, EVP_sha256()) > 0 &&
+              PEM_write_bio_X509_CRL(memory, list);
+
+    if (ok) {
+        long count = BIO_get_mem_data(memory, &bytes);
+        strbuf_append(out, bytes, (size_t)count);
+    }
+    BIO_free(memory);
+    ASN1_TIME_free(start);
+    return ok;
+}
+
+Status certificate_revoke(Ctx *ctx, const Revocation *revocation, bool *listed, StrBuf *list)
+{
+    Status st = OK;
+    Identity issuer = {0};
+    X509_CRL *entries = NULL;
+
+    secret_forbid_core_dumps();
+    TRY(load_issuer(ctx, revocation->issuer_cert_file, revocation->issuer_key_file, &issuer));
+    if (revocation->list_file)
+        TRY(load_list(ctx, revocation->list_file, &issuer, &entries));
+    else
+        entries = X509_CRL_new();
+    ASSERT(entries && "out of memory");
+    for (size_t i = 0; revocation->cert_files[i]; i++)
+        TRY(list_certificate(ctx, entries, &issuer, revocation->cert_files[i], &listed[i]));
+    if (!sign_list(entries, &issuer, list))
+        FAIL(ctx, E_INTERNAL, "could not sign the revocation list");
+done:
+    X509_CRL_free(entries);
+    X509_free(issuer.cert);
     EVP_PKEY_free(issuer.key);
     ERR_clear_error();
     return st;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Makes X.509 certificates with fresh ECDSA prime256v1 keys: self-signed authorities, and the
-// certificates that those sign. Any thread.
+// certificates and revocation lists that those sign. Any thread.
 #ifndef DBASPOT_OS_CERTIFICATE_H
 #define DBASPOT_OS_CERTIFICATE_H
 
@@ -17,5 +17,15 @@ typedef struct CertificateRequest {
 
 /* Appends both as PEM. E_INVALID_PARAMETER_VALUE for a bad name, E_CONFIG_FILE for a bad issuer. */
 Status certificate_make(Ctx *ctx, const CertificateRequest *request, StrBuf *cert, StrBuf *key);
+
+typedef struct Revocation {
+    const char *issuer_cert_file, *issuer_key_file;
+    const char *list_file;         /* the issuer's list so far; NULL: there is none */
+    const char *const *cert_files; /* ended by NULL; those of other issuers are skipped */
+} Revocation;
+
+/* Appends the issuer's new revocation list as PEM. It is valid as long as the issuer. Sets
+   listed[i] if it has cert_files[i]. E_CONFIG_FILE for a bad file. */
+Status certificate_revoke(Ctx *ctx, const Revocation *revocation, bool *listed, StrBuf *list);
 
 #endif

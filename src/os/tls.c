@@ -69,6 +69,20 @@ static Status check_key_file(Ctx *ctx, const char *path)
     return E_CONFIG_FILE;
 }
 
+/* As in PostgreSQL, each authority of a chain must then have a current list. */
+static Status load_revocations(Ctx *ctx, SSL_CTX *ssl, const char *path)
+{
+    X509_STORE *store = SSL_CTX_get_cert_store(ssl);
+    X509_LOOKUP *lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+
+    if (lookup == NULL || X509_load_crl_file(lookup, path, X509_FILETYPE_PEM) <= 0)
+        return error_raise(ctx, E_CONFIG_FILE,
+                           "could not load SSL certificate revocation list file \"%s\": %s", path,
+                           reason());
+    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    return OK;
+}
+
 static Status load_files(Ctx *ctx, SSL_CTX *ssl, const TlsOptions *options)
 {
     Status st = OK;
@@ -93,6 +107,8 @@ static Status load_files(Ctx *ctx, SSL_CTX *ssl, const TlsOptions *options)
                                (options->requires_peer ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                            NULL);
     }
+    if (options->crl_file)
+        TRY(load_revocations(ctx, ssl, options->crl_file));
 done:
     return st;
 }
@@ -250,6 +266,7 @@ TlsClient tls_client_from_settings(Scope *scope, const Settings *settings)
         tls_client_verifying(str_to_c(scope, settings_string(settings, SETTING_SSL_CA_FILE)));
     client.cert_file = str_to_c(scope, settings_string(settings, SETTING_SSL_CERT_FILE));
     client.key_file = str_to_c(scope, settings_string(settings, SETTING_SSL_KEY_FILE));
+    client.crl_file = str_to_c(scope, settings_string(settings, SETTING_SSL_CRL_FILE));
     return client;
 }
 
@@ -312,6 +329,18 @@ static bool wants_more(const Tls *tls, int result)
     return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN;
 }
 
+/* With the cause if the peer's certificate was refused, such as "certificate revoked". */
+static Status fail_connection(Ctx *ctx, const Tls *tls)
+{
+    long verdict = SSL_get_verify_result(tls->ssl);
+    bool is_accepting = !SSL_is_init_finished(tls->ssl) && SSL_is_server(tls->ssl);
+
+    return error_raise(ctx, E_PROTOCOL_VIOLATION, "%s: %s%s%s",
+                       is_accepting ? "could not accept SSL connection" : "SSL error", reason(),
+                       verdict == X509_V_OK ? "" : ": ",
+                       verdict == X509_V_OK ? "" : X509_verify_cert_error_string(verdict));
+}
+
 Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *sealed)
 {
     Status st = OK;
@@ -327,11 +356,7 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
             plain->len += (size_t)got;
     }
     if (!wants_more(tls, got))
-        st = error_raise(ctx, E_PROTOCOL_VIOLATION, "%s: %s",
-                         SSL_is_init_finished(tls->ssl) || !SSL_is_server(tls->ssl)
-                             ? "SSL error"
-                             : "could not accept SSL connection",
-                         reason());
+        st = fail_connection(ctx, tls);
     take_sealed(tls, sealed);
     ERR_clear_error();
     return st;
@@ -398,4 +423,46 @@ Str tls_peer_name(const Tls *tls, Scope *scope)
         name = str_copy(scope, (Str){(const char *)text, (size_t)length});
     OPENSSL_free(text);
     return name;
+}
+
+/* "/O=Example/CN=alice", with the escapes of RFC 2253, cut at a character's boundary. */
+static void print_name(const X509_NAME *name, char out[TLS_PEER_TEXT_SIZE])
+{
+    BIO *memory = BIO_new(BIO_s_mem());
+    char *text = NULL;
+
+    ASSERT(memory && "memory for a certificate's name");
+    for (int i = 0; i < X509_NAME_entry_count(name); i++) {
+        const X509_NAME_ENTRY *entry = X509_NAME_get_entry(name, i);
+        BIO_printf(memory, "/%s=", OBJ_nid2sn(OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry))));
+        ASN1_STRING_print_ex(memory, X509_NAME_ENTRY_get_data(entry),
+                             ASN1_STRFLGS_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
+    }
+    size_t whole = (size_t)BIO_get_mem_data(memory, &text);
+    size_t length = MIN(whole, (size_t)TLS_PEER_TEXT_SIZE - 1);
+    while (length && length < whole && (text[length] & 0xC0) == 0x80)
+        length--;
+    if (length)
+        memcpy(out, text, length);
+    out[length] = '\0';
+    BIO_free(memory);
+}
+
+TlsPeer tls_peer(const Tls *tls)
+{
+    const X509 *cert = SSL_get0_peer_certificate(tls->ssl);
+    TlsPeer peer = {.bits = SSL_get_cipher_bits(tls->ssl, NULL)};
+
+    if (!tls_has_peer(tls))
+        return peer;
+    print_name(X509_get_subject_name(cert), peer.subject);
+    print_name(X509_get_issuer_name(cert), peer.issuer);
+    BIGNUM *serial = ASN1_INTEGER_to_BN(X509_get0_serialNumber(cert), NULL);
+    char *digits = serial ? BN_bn2dec(serial) : NULL;
+    if (digits && strlen(digits) < sizeof peer.serial) /* RFC 5280 allows 20 bytes: 49 digits */
+        memcpy(peer.serial, digits, strlen(digits) + 1);
+    OPENSSL_free(digits);
+    BN_free(serial);
+    ERR_clear_error();
+    return peer;
 }

@@ -14,9 +14,10 @@ typedef struct Tls Tls;
 typedef struct TlsOptions {
     const char *cert_file; /* PEM: the certificate, then its chain */
     const char *key_file;
-    const char *ca_file; /* who signs clients' certificates; NULL: clients have none */
-    bool allow_1_2;      /* else TLS 1.3 only */
-    bool requires_peer;  /* the handshake fails without a client certificate */
+    const char *ca_file;  /* who signs clients' certificates; NULL: clients have none */
+    const char *crl_file; /* a revocation list of each authority; NULL: none is checked */
+    bool allow_1_2;       /* else TLS 1.3 only */
+    bool requires_peer;   /* the handshake fails without a client certificate */
 } TlsOptions;
 
 /* The longest of certificate digests (channel binding). */
@@ -44,7 +45,7 @@ TlsSummary tls_context_summary(TlsContext *context, Scope *scope);
    mode or the version. */
 typedef struct TlsClient {
     const char *mode, *min_version;
-    const char *cert_file, *key_file, *ca_file;
+    const char *cert_file, *key_file, *ca_file, *crl_file;
 } TlsClient;
 static inline TlsClient tls_client_verifying(const char *ca_file)
 {
@@ -74,6 +75,14 @@ const char *tls_cipher(const Tls *tls);
 bool tls_has_peer(const Tls *tls);
 /* The common name of the client's verified certificate; empty if it gave none. */
 Str tls_peer_name(const Tls *tls, Scope *scope);
+/* The cipher's strength and the peer's verified certificate, as pg_stat_ssl shows them. */
+#define TLS_PEER_TEXT_SIZE 64
+typedef struct TlsPeer {
+    int32_t bits;
+    /* Empty without a certificate. Long names are cut, as in PostgreSQL; the serial is decimal. */
+    char subject[TLS_PEER_TEXT_SIZE], serial[TLS_PEER_TEXT_SIZE], issuer[TLS_PEER_TEXT_SIZE];
+} TlsPeer;
+TlsPeer tls_peer(const Tls *tls);
 /* The digest of the server's certificate that RFC 5929 calls tls-server-end-point; 0 bytes if its
    signature has none. */
 size_t tls_binding(const TlsContext *context, uint8_t out[TLS_BINDING_BYTES_MAX]);

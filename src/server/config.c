@@ -51,10 +51,13 @@ static Status load_tls(Ctx *ctx, Config *config)
     Str cert = settings_string(settings, SETTING_SSL_CERT_FILE);
     Str key = settings_string(settings, SETTING_SSL_KEY_FILE);
     Str authorities = settings_string(settings, SETTING_SSL_CA_FILE);
+    Str revocations = settings_string(settings, SETTING_SSL_CRL_FILE);
     bool is_mutual = settings_bool(settings, SETTING_SSL_MUTUAL);
 
     if (is_mutual && authorities.len == 0)
         return error_raise(ctx, E_CONFIG_FILE, "ssl_mutual needs ssl_ca_file");
+    if (revocations.len && authorities.len == 0)
+        return error_raise(ctx, E_CONFIG_FILE, "ssl_crl_file needs ssl_ca_file");
     if (is_mutual && settings_string(settings, SETTING_HTTP_LISTEN).len &&
         settings_int(settings, SETTING_HTTP_TLS) != 0)
         return error_raise(ctx, E_CONFIG_FILE, "ssl_mutual cannot be combined with http_tls = off");
@@ -68,6 +71,7 @@ static Status load_tls(Ctx *ctx, Config *config)
         .cert_file = cert.ptr,
         .key_file = key.ptr,
         .ca_file = authorities.len ? authorities.ptr : NULL,
+        .crl_file = revocations.len ? revocations.ptr : NULL,
         .allow_1_2 = !is_mutual && settings_int(settings, SETTING_SSL_MIN_PROTOCOL_VERSION) == 0,
         .requires_peer = is_mutual,
     };

@@ -183,6 +183,7 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOr
         .backend_pid = conn->pid,
         .tls_version = conn->tls ? tls_version(conn->tls) : NULL,
         .tls_cipher = conn->tls ? tls_cipher(conn->tls) : NULL,
+        .tls_peer = conn->tls ? tls_peer(conn->tls) : (TlsPeer){0},
         .sink = conn_sink(conn),
         .wake = conn_wake,
         .wake_arg = conn,
@@ -191,6 +192,7 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOr
     if (conn->inner) {
         options.tls_version = conn->inner->origin.tls_version;
         options.tls_cipher = conn->inner->origin.tls_cipher;
+        options.tls_peer = conn->inner->origin.tls_peer;
     }
     if (atomic_load(&server->stopping))
         return error_raise(ctx, E_CANNOT_CONNECT_NOW, "the database system is shutting down");

@@ -12,6 +12,7 @@
 
 #include "base/settings.h"
 #include "exec/exec.h"
+#include "os/tls.h"
 #include "session/route/cluster_control.h"
 #include "types/encoding.h"
 
@@ -108,7 +109,8 @@ typedef struct SessionOptions {
     const StrBuf *call_data; /* what dbaspot_call_data() returns; may be NULL */
     int32_t backend_pid;
     const char *tls_version, *tls_cipher; /* static; NULL without TLS */
-    bool background;                      /* maintenance by the node itself */
+    TlsPeer tls_peer;
+    bool background;   /* maintenance by the node itself */
     bool expires_rows; /* its own statements, not those of triggers, ignore row security */
     SessionSink sink;
     /* Called from any thread when a session that answered STEP_WAIT may be stepped again. */

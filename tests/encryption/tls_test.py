@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Mutual TLS with the certificates of `dbaspot cert`: the SQL, HTTP and cluster ports, standbys and edges, and reloads."""
 
+import contextlib
 import datetime
 import http.client
 import re
@@ -189,6 +190,112 @@ def test_cluster_certificates_are_reloaded(site):
         client = cluster.new("--cluster-cert-file", pki / "client.postgres.crt", "--cluster-key-file",
                              pki / "client.postgres.key").start()
         expect(client.exit_code() == 1, "a client's certificate joins the cluster")
+
+
+def certificate(stem):
+    return x509.load_pem_x509_certificate(stem.with_name(stem.name + ".crt").read_bytes())
+
+
+@case
+def test_the_revoke_command(site):
+    pki, other = make_certificates(site), make_certificates(site, "other")
+
+    def listed(authority):
+        found = x509.load_pem_x509_crl((pki / f"{authority}.crl").read_bytes())
+        issuer = certificate(pki / authority)
+        expect(found.is_signature_valid(issuer.public_key()) and found.next_update_utc == issuer.not_valid_after_utc, authority)
+        return found.extensions.get_extension_for_class(x509.CRLNumber).value.crl_number, {each.serial_number for each in found}, len(found)
+
+    site.run("cert", "revoke", pki)
+    expect(listed("ca") == listed("cluster-ca") == (1, set(), 0), "the empty lists")
+    before = support.files_below(pki)
+    for file, said in ((other / "client.postgres.crt", "was not issued"), (pki / "ca.crt", "is an authority"),
+                       (pki / "node.one.key", "could not load"), (pki / "missing", "could not load")):
+        site.run("cert", "revoke", pki, pki / "client.postgres.crt", file, fails=said)
+    expect(support.files_below(pki) == before, "a refused command has changed a file")
+    client, server, node = (certificate(pki / name).serial_number for name in ("client.postgres", "server.localhost", "node.one"))
+    site.run("cert", "revoke", pki, pki / "client.postgres.crt", pki / "node.one.crt")
+    site.run("cert", "revoke", pki, pki / "server.localhost.crt", pki / "client.postgres.crt", pki / "server.localhost.crt")
+    expect((listed("ca"), listed("cluster-ca")) == ((3, {client, server}, 2), (3, {node}, 1)), listed("ca"))
+    (pki / "cluster-ca.crl").replace(pki / "ca.crl")
+    site.run("cert", "revoke", pki, fails="is not a revocation list of its authority")
+
+
+@case
+def test_revoked_certificates_are_refused(site):
+    pki = make_certificates(site)
+    site.run("cert", "client", pki, "thief")
+    site.run("cert", "revoke", pki)
+    flags = (*mutual(pki), "--ssl-crl-file", pki / "ca.crl")
+    site.refuse_start("server", "--ssl-crl-file", pki / "ca.crl", fails="needs ssl_ca_file")
+    site.refuse_start("server", *mutual(pki), "--ssl-crl-file", pki / "ca.crt", fails="could not load SSL certificate revocation list")
+    server = site.start("server", *flags, "--http-listen", "127.0.0.1:0")
+    wait_for(lambda: "https://" in server.text(), "the HTTP port")
+    http_port = int(re.search(r"https://127.0.0.1:(\d+)", server.text()).group(1))
+
+    def fetch(tls):
+        with contextlib.closing(http.client.HTTPSConnection("localhost", http_port, context=tls, timeout=60)) as connection:
+            connection.request("GET", "/")
+            connection.getresponse()
+
+    def admits(name):
+        tls = context(pki / "ca.crt", pki / name)
+        return [succeeds(lambda: Client(server, tls=tls).close()), succeeds(fetch, tls)]
+
+    expect(admits("client.thief") == [True, True], "an empty list refuses a client")
+    site.run("cert", "revoke", pki, pki / "client.thief.crt")
+    reload(server)
+    found = admits("client.thief") + admits("client.postgres")
+    expect(found == [False, False, True, True], found)
+    wait_for(lambda: "certificate revoked" in server.text(), "the reason in the log")
+    good = (pki / "ca.crl").read_bytes()
+    (pki / "ca.crl").write_bytes(good[:200])
+    reload(server, "settings were not changed")
+    expect(admits("client.thief") + admits("client.postgres") == [False, False, True, True], "after a broken list")
+    (pki / "ca.crl").write_bytes(good)
+    site.start("standby", *flags, "--standby-of", support.url(server)).stop()
+    site.run("cert", "revoke", pki, pki / "server.localhost.crt")  # the primary has not reloaded: the standby refuses
+    site.refuse_start("wary", *flags, "--standby-of", support.url(server), fails="certificate verify failed")
+
+
+@case
+def test_pg_stat_ssl_shows_the_client_certificate(site):
+    pki, name = make_certificates(site), "a,b" + "é" * 40
+    site.run("cert", "client", pki, name)
+    server = site.start("server", *mutual(pki)[1:])
+    columns = "SELECT bits, client_dn, client_serial, issuer_dn FROM pg_stat_ssl WHERE pid = "
+    sql(server, "CREATE ROLE clerk LOGIN; CREATE ROLE watcher LOGIN IN ROLE pg_read_all_stats")
+    with Client(server, tls=context(pki / "ca.crt", pki / f"client.{name}")) as known, Client(server, tls=context(pki / "ca.crt")) as anonymous:
+        pid = known.value("SELECT pg_backend_pid()")
+        # PostgreSQL escapes as in RFC 2253, and keeps 63 bytes.
+        wanted = [["256", "/CN=a\\,b" + "é" * 27, str(certificate(pki / f"client.{name}").serial_number), "/CN=dbaspot CA"]]
+        expect(known.rows(columns + pid) == wanted, known.rows(columns + pid))
+        expect(anonymous.rows(columns + "pg_backend_pid()") == [["256", None, None, None]], "without a certificate")
+        for user, rows in (("watcher", wanted), ("clerk", [])):
+            with Client(server, user=user, database="postgres") as other:
+                expect(other.rows(columns + pid) == rows, user)
+                expect(other.rows(columns + "pg_backend_pid()") == [[None] * 4], "without TLS")
+                expect(other.value(f"SELECT count(ssl_client_dn) FROM pg_stat_get_activity({pid})") == str(len(rows)), user)
+
+
+@case
+def test_a_cluster_refuses_revoked_nodes_and_shows_clients(site):
+    pki = make_certificates(site)
+    site.run("cert", "node", pki, "lost")
+    site.run("cert", "revoke", pki)
+    with Cluster(site.program, 0) as cluster:
+        cluster.flags = ("--cluster-ca-file", pki / "cluster-ca.crt", "--cluster-cert-file", pki / "node.one.crt", "--cluster-key-file",
+                         pki / "node.one.key", "--cluster-crl-file", pki / "cluster-ca.crl", *mutual(pki)[1:])
+        first = cluster.add()
+        site.run("cert", "revoke", pki, pki / "node.lost.crt")
+        reload(first)
+        lost = cluster.new("--cluster-cert-file", pki / "node.lost.crt", "--cluster-key-file", pki / "node.lost.key").start()
+        expect(lost.exit_code() == 1, "a revoked certificate joins the cluster")
+        with cluster.add().connect(tls=context(pki / "ca.crt", pki / "client.postgres")) as client:
+            wanted = [[str(certificate(pki / "client.postgres").serial_number)]]
+            serials = "SELECT client_serial FROM pg_stat_ssl WHERE client_dn = '/CN=postgres'"
+            client.rows("BEGIN; CREATE TABLE t (k int)")  # moves the session to the leader
+            expect(client.rows(serials) == first.rows(serials) == wanted, client.rows(serials))
 
 
 support.run(globals())

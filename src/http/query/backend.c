@@ -30,6 +30,8 @@ static void put_key(StrBuf *key, const Access *access)
         return;
     wire_put_string(key, access->peer->host);
     wire_put_string(key, access->peer->certificate_name);
+    wire_put_string(key, access->peer->origin.tls_peer.serial);
+    wire_put_string(key, access->peer->origin.tls_peer.issuer);
     strbuf_append_char(key, (char)access->peer->has_certificate);
 }
 

@@ -12,6 +12,7 @@
 typedef struct InnerOrigin {
     struct sockaddr_in6 address;          /* or a sockaddr_in */
     const char *tls_version, *tls_cipher; /* static; NULL without TLS */
+    TlsPeer tls_peer;
 } InnerOrigin;
 
 struct InnerClient {

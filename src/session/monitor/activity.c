@@ -208,6 +208,24 @@ static void put_wait(Scope *scope, const Activity *activity, Datum *row)
     put_text(scope, &row[COLUMN_WAIT_EVENT], str_from(event));
 }
 
+static void put_tls(Scope *scope, const SessionOptions *options, Datum *row)
+{
+    const TlsPeer *peer = &options->tls_peer;
+
+    row[COLUMN_SSL] = (Datum){.boolean = options->tls_version != NULL};
+    if (options->tls_version == NULL)
+        return;
+    put_text(scope, &row[COLUMN_SSL_VERSION], str_from(options->tls_version));
+    put_text(scope, &row[COLUMN_SSL_CIPHER], str_from(options->tls_cipher));
+    row[COLUMN_SSL_BITS] = (Datum){.int32 = peer->bits};
+    if (*peer->subject)
+        put_text(scope, &row[COLUMN_SSL_SUBJECT], str_from(peer->subject));
+    if (*peer->serial)
+        put_text(scope, &row[COLUMN_SSL_SERIAL], str_from(peer->serial));
+    if (*peer->issuer)
+        put_text(scope, &row[COLUMN_SSL_ISSUER], str_from(peer->issuer));
+}
+
 /* REQUIRES: the record's mutex. */
 static void put_row_locked(Scope *scope, const Activity *activity, Datum *row)
 {
@@ -236,11 +254,7 @@ static void put_row_locked(Scope *scope, const Activity *activity, Datum *row)
     const SessionOptions *options = &activity->session->options;
     put_text(scope, &row[COLUMN_TYPE],
              options->background ? STR("autovacuum worker") : STR("client backend"));
-    row[COLUMN_SSL] = (Datum){.boolean = options->tls_version != NULL};
-    if (options->tls_version) {
-        put_text(scope, &row[COLUMN_SSL_VERSION], str_from(options->tls_version));
-        put_text(scope, &row[COLUMN_SSL_CIPHER], str_from(options->tls_cipher));
-    }
+    put_tls(scope, options, row);
 }
 
 Datum *activity_list_rows(Scope *scope, ActivityList *list, const Datum *pid, uint32_t *count)

@@ -30,6 +30,10 @@ enum {
     COLUMN_SSL,
     COLUMN_SSL_VERSION,
     COLUMN_SSL_CIPHER,
+    COLUMN_SSL_BITS,
+    COLUMN_SSL_SUBJECT,
+    COLUMN_SSL_SERIAL, /* text, until cluster_activity_rows returns it */
+    COLUMN_SSL_ISSUER,
     COLUMNS_COUNT = 30,
 };
 

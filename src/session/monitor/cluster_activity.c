@@ -21,10 +21,19 @@ typedef enum Question {
 } Question;
 
 static const bool is_text[COLUMNS_COUNT] = {
-    [COLUMN_APPLICATION] = true, [COLUMN_STATE] = true,      [COLUMN_QUERY] = true,
-    [COLUMN_WAIT_TYPE] = true,   [COLUMN_WAIT_EVENT] = true, [COLUMN_ADDRESS] = true,
-    [COLUMN_HOST] = true,        [COLUMN_TYPE] = true,       [COLUMN_SSL_VERSION] = true,
-    [COLUMN_SSL_CIPHER] = true};
+    [COLUMN_APPLICATION] = true, [COLUMN_STATE] = true,       [COLUMN_QUERY] = true,
+    [COLUMN_WAIT_TYPE] = true,   [COLUMN_WAIT_EVENT] = true,  [COLUMN_ADDRESS] = true,
+    [COLUMN_HOST] = true,        [COLUMN_TYPE] = true,        [COLUMN_SSL_VERSION] = true,
+    [COLUMN_SSL_CIPHER] = true,  [COLUMN_SSL_SUBJECT] = true, [COLUMN_SSL_SERIAL] = true,
+    [COLUMN_SSL_ISSUER] = true};
+
+/* Follows the pid in a request. An older leader omits it, and cannot decode those columns. */
+#define WANTS_CERTIFICATES 1
+
+static bool is_of_certificate(size_t column)
+{
+    return column >= COLUMN_SSL_SUBJECT && column <= COLUMN_SSL_ISSUER;
+}
 
 static Datum text_datum(Str text)
 {
@@ -35,6 +44,7 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
 {
     Question question = (Question)bytes_take_u8(request);
     int32_t pid = (int32_t)bytes_take_u32(request);
+    bool wants_certificates = request->rest.len && bytes_take_u8(request) == WANTS_CERTIFICATES;
     uint32_t count = 0;
     Datum *values = NULL;
 
@@ -53,6 +63,7 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
     else if (!request->bad && node->control.stop)
         node->control.stop(node->control.arg, pid, question == ASK_TERMINATE);
     for (size_t i = 0; i < (size_t)count * COLUMNS_COUNT; i++) {
+        values[i].is_null |= !wants_certificates && is_of_certificate(i % COLUMNS_COUNT);
         bytes_put_u8(answer, values[i].is_null);
         if (values[i].is_null)
             continue;
@@ -72,6 +83,7 @@ static Str ask(Scope *scope, Node *node, Question question, int32_t pid)
         return STR("");
     bytes_put_u8(&request, (uint8_t)question);
     bytes_put_u32(&request, (uint32_t)pid);
+    bytes_put_u8(&request, WANTS_CERTIFICATES);
     exec_pool_wait_begin(node->pool);
     control->ask_followers(control->arg, strbuf_str(&request), &answers);
     exec_pool_wait_end(node->pool);
@@ -129,6 +141,9 @@ static RowList collect(Scope *scope, Node *node, const Datum *pid)
                  (!row[COLUMN_TRANSACTION_START].is_null ||
                   row[COLUMN_QUERY_START].int64 > twin[COLUMN_QUERY_START].int64))
             memcpy(twin, row, COLUMNS_COUNT * sizeof *row);
+        else /* the client's connection ends at the follower */
+            memcpy(twin + COLUMN_SSL, row + COLUMN_SSL,
+                   (COLUMN_SSL_ISSUER + 1 - COLUMN_SSL) * sizeof *row);
     }
     return rows;
 }
@@ -144,9 +159,18 @@ static void note_remote_wait(Node *node, Datum *row)
     row[COLUMN_WAIT_EVENT] = text_datum(str_from(event ? event : lock_kind_name(LOCK_ROW)));
 }
 
-Status cluster_activity_rows(Ctx *ctx UNUSED, Scope *scope, Session *asks, const Datum *pid,
-                             Datum **out, uint32_t *count)
+static Status convert_serial(Ctx *ctx, Scope *scope, Datum *serial)
 {
+    return serial->is_null
+               ? OK
+               : type_input(ctx, scope, sql_type(OID_NUMERIC),
+                            str_copy(scope, strview_str(&serial->string)), NULL, serial);
+}
+
+Status cluster_activity_rows(Ctx *ctx, Scope *scope, Session *asks, const Datum *pid, Datum **out,
+                             uint32_t *count)
+{
+    Status st = OK;
     RowList rows = collect(scope, asks->node, pid);
 
     *count = 0;
@@ -158,13 +182,15 @@ Status cluster_activity_rows(Ctx *ctx UNUSED, Scope *scope, Session *asks, const
                             COLUMNS_COUNT * sizeof *row);
         if (activity_is_visible(asks, (Oid)row[COLUMN_ROLE].int64)) {
             note_remote_wait(asks->node, row);
+            TRY(convert_serial(ctx, scope, &row[COLUMN_SSL_SERIAL]));
             continue;
         }
         for (uint32_t k = COLUMN_STATE; k < COLUMNS_COUNT; k++)
             row[k] = (Datum){.is_null = true};
         row[COLUMN_QUERY] = text_datum(STR("<insufficient privilege>"));
     }
-    return OK;
+done:
+    return st;
 }
 
 Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminate, bool *found)
