@@ -177,22 +177,28 @@ static TlsClient tls_of(Scope *scope, const ConnectionOptions *options)
     return tls;
 }
 
+/* PostgreSQL, and a dbaspot without that setting, take it for a custom one. */
+static const char *setup_sql(Scope *scope, Str region)
+{
+    StrBuf *sql = scope_new(scope, StrBuf);
+
+    strbuf_init_in(sql, scope);
+    strbuf_append_str(sql, STR(SETUP));
+    if (region.len)
+        connection_append_quoted(sql, "; SET replication.region = ", region, '\'');
+    return strbuf_c(sql);
+}
+
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out)
 {
     /* The connection string can override what precedes it. */
-    static const char *const keys[] = {"keepalives_idle",
-                                       "keepalives_interval",
-                                       "tcp_user_timeout",
-                                       "sslcert",
-                                       "sslkey",
-                                       "sslrootcert",
-                                       "dbname",
-                                       "sslmode",
-                                       "ssl_min_protocol_version",
-                                       "client_encoding",
-                                       "fallback_application_name",
-                                       "replication",
-                                       NULL};
+    static const char *const keys[] = {"keepalives_idle",  "keepalives_interval",
+                                       "tcp_user_timeout", "sslcert",
+                                       "sslkey",           "sslrootcert",
+                                       "sslcrl",           "dbname",
+                                       "sslmode",          "ssl_min_protocol_version",
+                                       "client_encoding",  "fallback_application_name",
+                                       "replication",      NULL};
     static Once once = ONCE_INIT;
     Status st = OK;
     TlsClient tls = tls_of(scope, options);
@@ -202,6 +208,7 @@ Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options,
                             tls.cert_file,
                             tls.key_file,
                             tls.ca_file,
+                            tls.crl_file,
                             str_to_c(scope, options->info),
                             tls.mode,
                             tls.min_version,
@@ -234,7 +241,7 @@ Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options,
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE,
              "only superusers may use a remote server that asks for no password");
     pq.setnonblocking(self->conn, true);
-    TRY(connection_execute(ctx, self, SETUP));
+    TRY(connection_execute(ctx, self, setup_sql(scope, options->region)));
 done:
     return st;
 }

@@ -14,6 +14,7 @@ typedef struct ConnectionOptions {
     Str info;                /* a connection string */
     const char *application; /* unless that names one */
     int64_t timeout_seconds; /* for connecting; 0: none */
+    Str region;              /* stated as replication.region, unless empty */
     bool needs_password, replicates;
     const SessionInfo *session; /* whose pool thread waits; may be NULL */
     TlsClient tls; /* the server's own identity: only for a URL that its administrator set */

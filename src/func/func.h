@@ -98,6 +98,7 @@ struct SessionInfo {
     RequestOrigin origin;
     Oid tenant;                     /* of the role that logged in; 0: none */
     uint64_t generation;            /* changes with the settings and the role; never 0 */
+    const TypeIoContext *io;        /* for views that print values; may be NULL */
     _Atomic uint64_t *random_state; /* random()'s; NULL: every call draws entropy, no setseed */
     /* Anything that needs the catalog, the transaction or the settings goes through these; NULL in
        unit tests. Implemented by api/session. */
@@ -137,6 +138,9 @@ typedef struct SessionHooks {
     /* The calling thread begins or ends a long wait (pg_sleep). */
     void (*waits)(void *session, bool begins);
     Status (*notify)(void *session, Str channel, Str payload);
+    /* Fails if a connected standby is outside the regions of a tenant, as this transaction has
+     * them. */
+    Status (*check_standbys)(void *session, Ctx *ctx);
     /* One row of a function of server/server.def, as in datum_kernel.h. */
     Status (*call)(FuncCall *call, const Datum *arg, Datum *out);
 } SessionHooks;

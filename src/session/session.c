@@ -17,6 +17,7 @@
 #include "os/random.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
+#include "session/security/residency.h"
 #include "session/stream/slots.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
@@ -131,6 +132,8 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     session->temp = catalog_temp_new(node->catalogs, session->scope);
     mutex_init(&session->sequence_mutex);
     TRY(find_identity(ctx, session, options));
+    if (!options->background) /* maintenance, such as expiry, goes on */
+        TRY(residency_check_node(ctx, session));
     TRY(random_entropy(ctx, &session->random_state, sizeof session->random_state));
     session->info = (SessionInfo){
         .database = str_copy(session->scope, options->database),
@@ -140,6 +143,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
         .tenant = session->info.tenant,
         .backend_pid = options->backend_pid ? options->backend_pid
                                             : atomic_fetch_add(&node->sessions_count, 1) + 1,
+        .io = &session->io,
         .random_state = &session->random_state,
         .hooks = &session_hooks,
         .session = session,

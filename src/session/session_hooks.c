@@ -21,6 +21,7 @@
 #include "session/monitor/replication.h"
 #include "session/notify/notify.h"
 #include "session/route/delegation.h"
+#include "session/security/residency.h"
 #include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
@@ -362,6 +363,7 @@ const SessionHooks session_hooks = {
     .write_view = session_write_view,
     .advisory = session_advisory,
     .waits = hook_waits,
+    .check_standbys = residency_check_standbys,
 };
 
 static const SystemView *find_system_view(const AstName *name)

@@ -19,7 +19,11 @@ typedef struct AstPolicy {
     AstNode *visible, *check;
 } AstPolicy;
 
-/* Has no syntax: a function such as dbaspot.create_tenant() runs it as a nested statement. */
+/* The one AstAdminCall that has a syntax. Its arguments are the role, the provider and the label.
+ */
+#define AST_SECURITY_LABEL "SECURITY LABEL"
+
+/* A function such as dbaspot.create_tenant() runs it as a nested statement. */
 typedef struct AstAdminCall {
     AstNode node;
     const char *function;

@@ -75,7 +75,7 @@ def a_hardened_server_passes(program):
         (folder / "hba").write_text("hostssl all all 127.0.0.0/8 cert\nhost all all all reject\n")
         flags = (f"--ssl-cert-file={pki}/server.127.0.0.1.crt", f"--ssl-key-file={pki}/server.127.0.0.1.key", f"--ssl-ca-file={pki}/ca.crt",
                  f"--hba-file={folder}/hba", f"--encryption-key=file:{folder}/key", f"--audit-dir={folder}/audit",
-                 f"--archive={folder}/archive", "--idle-session-timeout=10min", "--idle-in-transaction-session-timeout=1min")
+                 f"--archive={folder}/archive", "--region=eu", "--idle-session-timeout=10min", "--idle-in-transaction-session-timeout=1min")
         with Server(program, *flags) as server:
             url = f"{url_of(server)}?sslmode=require&sslcert={pki}/client.postgres.crt&sslkey={pki}/client.postgres.key"
             wait_for(lambda: "log_archive" in with_verdict(report(program, url), "pass"), "the archive")

@@ -289,6 +289,8 @@ OWN_STATEMENTS = {
     "TABLE dbaspot.identity_columns": {*ROLES, "read-only"},  # public, like pg_sequence
     **dict.fromkeys(each("SELECT dbaspot.{}", "create_tenant('new')", "set_tenant_limit('acme', 'memory', '1GB')",
                          "set_role_tenant('spare', 'acme')", "set_user_attribute('spare', 'a', 'b')"), set()),
+    """SECURITY LABEL FOR dbaspot ON ROLE spare IS '{"attributes": {"a": "b"}}'""": set(),
+    "SELECT FROM pg_shseclabel WHERE label LIKE '%desk%'": OWNERS | {"read-only"},
     "SELECT dbaspot.grant_schema('s', 'spare', 'read')": OWNERS,
     "SELECT dbaspot.user_attribute('desk'), dbaspot.request_attribute('protocol')": {*ROLES, "read-only"},
     "TABLE dbaspot.user_attributes": OWNERS | {"read-only"},

@@ -70,6 +70,24 @@ const char *catalog_pinned_regions(const Catalog *catalog, Oid database)
     return tenant ? tenant_limit_text(catalog_by_oid(catalog, tenant), TENANT_REGIONS) : NULL;
 }
 
+Str regions_next(Str *list)
+{
+    const char *blank = list->len ? memchr(list->ptr, ' ', list->len) : NULL;
+    Str region = {list->ptr, blank ? (size_t)(blank - list->ptr) : list->len};
+
+    *list = blank ? (Str){blank + 1, list->len - region.len - 1} : (Str){0};
+    return region;
+}
+
+bool regions_include(const char *list, Str region)
+{
+    for (Str rest = str_from(list); rest.len;) {
+        if (str_equal(regions_next(&rest), region))
+            return true;
+    }
+    return false;
+}
+
 bool tenant_sees(Oid tenant, const Object *shared, const Object *role)
 {
     if (role_tenant(role) == tenant)
@@ -96,17 +114,28 @@ bool catalog_shows_database(const Catalog *catalog, Oid database)
            catalog_tenant_of(catalog, database) == session->tenant;
 }
 
+bool catalog_shows_attributes(const Catalog *catalog, const Object *role)
+{
+    Oid reader = catalog_session(catalog)->role, tenant = role_tenant(role);
+
+    return acl_has_role(catalog, reader, role->oid) ||
+           (tenant && acl_has_role(catalog, reader, tenant));
+}
+
+bool catalog_shows_limits(const Catalog *catalog)
+{
+    const SessionInfo *session = catalog_session(catalog);
+
+    return session->tenant || acl_has_role(catalog, session->role, ROLE_READ_ALL_STATS);
+}
+
 // --- views --------------------------------------------------------------------------------------
 
-/* A role sees its own attributes, and those that it may set. */
 static bool write_attributes(void *writer, const Object *role)
 {
-    const Catalog *catalog = writer_catalog(writer);
-    Oid reader = catalog_session(catalog)->role, tenant = role_tenant(role);
     Property attribute;
 
-    if (!acl_has_role(catalog, reader, role->oid) &&
-        !(tenant && acl_has_role(catalog, reader, tenant)))
+    if (!catalog_shows_attributes(writer_catalog(writer), role))
         return true;
     for (Str rest = role->properties; property_next(&rest, PROPERTY_ATTRIBUTE, &attribute);) {
         writer_text(writer, role->name);

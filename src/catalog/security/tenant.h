@@ -11,6 +11,13 @@
 #define PROPERTY_LIMIT     "limit."     /* of a tenant: a name of tenant_limits.def follows */
 #define PROPERTY_ATTRIBUTE "attribute." /* the attribute's name follows */
 
+/* A role's security label, and the keys of its JSON object. */
+#define LABEL_PROVIDER   "dbaspot"
+#define LABEL_TENANT     "tenant"
+#define LABEL_MEMBERS    "members"
+#define LABEL_LIMITS     "limits"
+#define LABEL_ATTRIBUTES "attributes"
+
 #define TENANT_CPU_SHARE_DEFAULT 100
 
 typedef enum TenantLimit {
@@ -30,13 +37,21 @@ const char *tenant_limit_text(const Object *tenant, TenantLimit limit);
 int64_t tenant_limit(const Object *tenant, TenantLimit limit);
 /* The regions of the database's tenant, separated by blanks; NULL if it is not pinned. */
 const char *catalog_pinned_regions(const Catalog *catalog, Oid database);
+/* Takes the first region off such a list. */
+Str regions_next(Str *list);
+bool regions_include(const char *list, Str region);
 /* Whether a session of `tenant` sees a role, or a database whose owner is `role`. */
 bool tenant_sees(Oid tenant, const Object *shared, const Object *role);
 /* False for views about the whole node, which are empty for the session of a tenant. */
 bool tenant_sees_view(const SystemView *view);
 /* False if the handle's session belongs to a tenant and the database is not one of its own. */
 bool catalog_shows_database(const Catalog *catalog, Oid database);
+/* A session sees the attributes of its own role, and those that it may set. */
+bool catalog_shows_attributes(const Catalog *catalog, const Object *role);
+/* Whether the session sees the limits of the tenants that it sees. */
+bool catalog_shows_limits(const Catalog *catalog);
 
+Status view_pg_shseclabel(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 Status view_dbaspot_user_attributes(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 Status view_dbaspot_tenant_objects(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
 Status view_dbaspot_tenants(Ctx *ctx, RowWriter *writer, const Catalog *catalog);

@@ -59,11 +59,12 @@ const char *subscription_publications_sql(Scope *scope, const Subscription *subs
 }
 
 Status subscription_connect(Ctx *ctx, Scope *scope, const Subscription *subscription,
-                            const SessionInfo *session, Connection **out)
+                            const SessionInfo *session, const Settings *settings, Connection **out)
 {
     ConnectionOptions options = {.info = subscription->connection,
                                  .application = subscription->head.object.name.ptr,
                                  .timeout_seconds = CONNECT_SECONDS,
+                                 .region = settings_string(settings, SETTING_REGION),
                                  .replicates = true,
                                  .session = session};
     Status st = connection_open(ctx, scope, &options, out);

@@ -32,9 +32,10 @@ const SubscribedTable *subscribed_table(const Catalog *catalog, Scope *scope, Oi
 /* Its publications as a list of SQL literals. */
 const char *subscription_publications_sql(Scope *scope, const Subscription *subscription);
 
-/* A replication connection with an empty search path. `session` as in ConnectionOptions. */
+/* A replication connection with an empty search path. `session` as in ConnectionOptions; `settings`
+ * give the region that it states. */
 Status subscription_connect(Ctx *ctx, Scope *scope, const Subscription *subscription,
-                            const SessionInfo *session, Connection **out);
+                            const SessionInfo *session, const Settings *settings, Connection **out);
 /* A valid name needs no escaping. */
 Status slot_check_name(Ctx *ctx, Str name);
 

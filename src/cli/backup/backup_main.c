@@ -59,7 +59,8 @@ static Status create(Ctx *ctx, BackupCommand *command)
     BackupSource *source;
     const char *id;
 
-    TRY(upstream_connect(ctx, command->scope, command->url, &(TlsClient){0}, NULL, &upstream));
+    TRY(upstream_connect(ctx, command->scope, command->url, &(UpstreamIdentity){0}, NULL,
+                         &upstream));
     TRY(upstream_open_source(ctx, upstream, 0, &source));
     BackupManifest sets = {0};
     TRY(create_parts(ctx, command, upstream, source, &sets));

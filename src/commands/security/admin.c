@@ -52,6 +52,20 @@ static Status put_property(Ddl *d, const Role *role, const char *prefix, Propert
 
 // --- attributes ---------------------------------------------------------------------------------
 
+Status ddl_find_administered_role(Ddl *d, Str name, const Role **out)
+{
+    Status st = OK;
+
+    TRY(find_role(d, name, out));
+    Oid tenant = role_tenant(&(*out)->object);
+    if (!ddl_current_role(d)->superuser &&
+        !(tenant && acl_has_role(d->catalog, d->bind->role, tenant)))
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
+             "must be superuser or the role's tenant to set its attributes");
+done:
+    return st;
+}
+
 static Status set_user_attribute(Ddl *d, const Str *args)
 {
     Status st = OK;
@@ -59,12 +73,7 @@ static Status set_user_attribute(Ddl *d, const Str *args)
     uint32_t others = 0;
     Property other;
 
-    TRY(find_role(d, args[0], &role));
-    Oid tenant = role_tenant(&role->object);
-    if (!ddl_current_role(d)->superuser &&
-        !(tenant && acl_has_role(d->catalog, d->bind->role, tenant)))
-        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE,
-             "must be superuser or the role's tenant to set its attributes");
+    TRY(ddl_find_administered_role(d, args[0], &role));
     if (args[1].len == 0 || args[1].len > NAME_BYTES_MAX || args[2].len > ATTRIBUTE_BYTES_MAX)
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
              "an attribute has a name of 1 to %d bytes and a value of at most %d", NAME_BYTES_MAX,
@@ -80,20 +89,42 @@ done:
 
 // --- tenants ------------------------------------------------------------------------------------
 
+static Status check_tenant_name(Ddl *d, Str name)
+{
+    /* Without underscores, no tenant's prefix is the start of another's. */
+    if (name.len == 0 || name.len > NAME_BYTES_MAX / 2 || !islower((unsigned char)name.ptr[0]) ||
+        strspn(name.ptr, "abcdefghijklmnopqrstuvwxyz0123456789") != name.len ||
+        str_is(name, "pg") || str_is(name, "public") || str_is(name, "none")) {
+        error_raise(d->ctx, E_INVALID_NAME, "invalid tenant name \"%s\"", name.ptr);
+        error_hint(d->ctx, "Use up to %d lower-case letters and digits.", NAME_BYTES_MAX / 2);
+        return E_INVALID_NAME;
+    }
+    return OK;
+}
+
+Status ddl_make_tenant(Ddl *d, Str name)
+{
+    Status st = OK;
+    const Role *role;
+
+    if (!ddl_current_role(d)->superuser)
+        FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be superuser to create a tenant");
+    TRY(check_tenant_name(d, name));
+    TRY(find_role(d, name, &role));
+    Object head = role->object;
+    tenant_enrol(d->scope, &head, head.oid);
+    TRY(ddl_put_head(d, &role->object, &head));
+done:
+    return st;
+}
+
 static Status create_tenant(Ddl *d, const Str *args)
 {
     Status st = OK;
     Str name = args[0];
     Role role = {.inherit = true, .create_db = true, .create_role = true, .connection_limit = -1};
 
-    /* Without underscores, no tenant's prefix is the start of another's. */
-    if (name.len == 0 || name.len > NAME_BYTES_MAX / 2 || !islower((unsigned char)name.ptr[0]) ||
-        strspn(name.ptr, "abcdefghijklmnopqrstuvwxyz0123456789") != name.len ||
-        str_is(name, "pg") || str_is(name, "public") || str_is(name, "none")) {
-        st = error_raise(d->ctx, E_INVALID_NAME, "invalid tenant name \"%s\"", name.ptr);
-        error_hint(d->ctx, "Use up to %d lower-case letters and digits.", NAME_BYTES_MAX / 2);
-        goto done;
-    }
+    TRY(check_tenant_name(d, name));
     if (catalog_role(d->catalog, name))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "role \"%s\" already exists", name.ptr);
     role.object = ddl_new_object(d, OBJECT_ROLE, 0, name);
@@ -157,8 +188,10 @@ static Status set_tenant_limit(Ddl *d, const Str *args)
         TRY(limits[limit].kind == LIMIT_REGIONS ? parse_regions(d, args[2], &value)
                                                 : parse_number(d, limit, args[2], &value));
     TRY(put_property(d, tenant, PROPERTY_LIMIT, (Property){limits[limit].name, value}));
-    if (limit == TENANT_REGIONS)
+    if (limit == TENANT_REGIONS && value) {
         TRY(ddl_check_tenant_residency(d, oid));
+        TRY(d->bind->session->hooks->check_standbys(d->bind->session->session, d->ctx));
+    }
 done:
     return st;
 }
@@ -194,7 +227,8 @@ Status ddl_admin_call(Ddl *d, const AstAdminCall *ast)
     } calls[] = {{"dbaspot_set_user_attribute", set_user_attribute, 2, false},
                  {"dbaspot_create_tenant", create_tenant, 1, true},
                  {"dbaspot_set_tenant_limit", set_tenant_limit, 2, true},
-                 {"dbaspot_set_role_tenant", set_role_tenant, 1, true}};
+                 {"dbaspot_set_role_tenant", set_role_tenant, 1, true},
+                 {AST_SECURITY_LABEL, ddl_security_label, 1, false}};
     size_t at = 0;
 
     if (ddl_is_model_call(ast))

@@ -10,25 +10,12 @@
 #include "catalog/table_layout.h"
 #include "txn/remote.h"
 
-static Str next_region(Str *list)
-{
-    const char *blank = list->len ? memchr(list->ptr, ' ', list->len) : NULL;
-    Str region = {list->ptr, blank ? (size_t)(blank - list->ptr) : list->len};
-
-    *list = blank ? (Str){blank + 1, list->len - region.len - 1} : (Str){0};
-    return region;
-}
-
 static bool is_within(Str regions, const char *allowed)
 {
     bool all_found = regions.len > 0;
 
-    while (all_found && regions.len) {
-        Str region = next_region(&regions);
-        all_found = false;
-        for (Str rest = str_from(allowed); rest.len;)
-            all_found |= str_equal(next_region(&rest), region);
-    }
+    while (all_found && regions.len)
+        all_found = regions_include(allowed, regions_next(&regions));
     return all_found;
 }
 
@@ -60,7 +47,7 @@ static bool check_table(void *arg, const Object *object)
     if (txn_can_shard(d->txn)
             ? relation_is_sharded(table->relation_id) && is_within(layout.regions, regions) &&
                   layout.multi_writer.len == 0
-            : is_within(settings_string(d->bind->server_settings, SETTING_REGION), regions))
+            : regions_include(regions, settings_string(d->bind->server_settings, SETTING_REGION)))
         return true;
     error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
                 "table \"%s\" would be stored outside its tenant's regions (%s)", object->name.ptr,

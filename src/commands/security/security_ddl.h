@@ -25,6 +25,13 @@ bool ddl_display_policy(Scope *scope, const BindEnv *env, Str text, bool pretty,
 
 /* admin.c */
 Status ddl_admin_call(Ddl *d, const AstAdminCall *ast);
+/* 42501 unless the current role is a superuser or that role's tenant. */
+Status ddl_find_administered_role(Ddl *d, Str name, const Role **out);
+/* Turns an existing role into a tenant. `name` is terminated. */
+Status ddl_make_tenant(Ddl *d, Str name);
+
+/* label_ddl.c: the arguments of AST_SECURITY_LABEL. */
+Status ddl_security_label(Ddl *d, const Str *args);
 
 /* tenant_guard.c: sets the role's tenant; 0: none. */
 void tenant_enrol(Scope *scope, Object *role, Oid tenant);

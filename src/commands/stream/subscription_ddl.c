@@ -194,7 +194,8 @@ static Status store(Ddl *d, Subscription *subscription, Steps steps)
     TRY(ddl_class_put(d, &subscription->head));
     if (!steps.connects)
         return OK;
-    TRY(subscription_connect(d->ctx, d->scope, subscription, d->bind->session, &publisher));
+    TRY(subscription_connect(d->ctx, d->scope, subscription, d->bind->session,
+                             d->bind->server_settings, &publisher));
     TRY(refresh_tables(d, publisher, subscription, steps.copies_data));
     if (!steps.creates_slot)
         return OK;
@@ -285,7 +286,8 @@ static Status drop(Ddl *d, const AstReplication *ast, Subscription subscription)
     if (slot.len == 0)
         return OK;
     TRY(check_no_block(d, ast));
-    st = subscription_connect(d->ctx, d->scope, &subscription, d->bind->session, &publisher);
+    st = subscription_connect(d->ctx, d->scope, &subscription, d->bind->session,
+                              d->bind->server_settings, &publisher);
     if (st == OK)
         st = connection_execute(
             d->ctx, publisher,

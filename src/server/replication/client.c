@@ -53,12 +53,33 @@ static void ignore_notice(void *arg UNUSED, const char *message UNUSED)
 {
 }
 
+/* The startup options that libpq would send, and then the region. Empty without a region. */
+static void put_options(StrBuf *out, const PQconninfoOption *options, Str region)
+{
+    const char *given = host_variable("PGOPTIONS");
+
+    if (region.len == 0)
+        return;
+    for (; options->keyword; options++) {
+        if (options->val && strcmp(options->keyword, "options") == 0)
+            given = options->val;
+    }
+    strbuf_printf(out, "%s -c replication.region=", given ? given : "");
+    for (size_t i = 0; i < region.len; i++) {
+        if (region.ptr[i] == ' ' || region.ptr[i] == '\\')
+            strbuf_append_char(out, '\\');
+        strbuf_append_char(out, region.ptr[i]);
+    }
+}
+
 /* The caller finishes *out, also after an error. */
-static Status open_connection(Ctx *ctx, const char *url, const TlsClient *tls,
+static Status open_connection(Ctx *ctx, const char *url, const UpstreamIdentity *identity,
                               const char *replication, PGconn **out)
 {
     PQconninfoOption *options = is_ambiguous(url) ? NULL : PQconninfoParse(url, NULL);
     const char *database = host_variable("PGDATABASE") ? NULL : "postgres";
+    const TlsClient *tls = &identity->tls;
+    StrBuf startup = {0};
 
     if (!options) {
         error_raise(ctx, E_INVALID_PARAMETER_VALUE, "invalid server URL");
@@ -70,6 +91,7 @@ static Status open_connection(Ctx *ctx, const char *url, const TlsClient *tls,
         if (option->val && strcmp(option->keyword, "dbname") == 0)
             database = NULL;
     }
+    put_options(&startup, options, identity->region);
     PQconninfoFree(options);
     /* The first dbname is expanded, and overrides what precedes it. */
     const char *keys[] = {"connect_timeout",
@@ -77,10 +99,12 @@ static Status open_connection(Ctx *ctx, const char *url, const TlsClient *tls,
                           "sslcert",
                           "sslkey",
                           "sslrootcert",
+                          "sslcrl",
                           "dbname",
                           "dbname",
                           "sslmode",
                           "ssl_min_protocol_version",
+                          "options",
                           "replication",
                           NULL};
     const char *values[] = {"5",
@@ -88,13 +112,16 @@ static Status open_connection(Ctx *ctx, const char *url, const TlsClient *tls,
                             tls->cert_file,
                             tls->key_file,
                             tls->ca_file,
+                            tls->crl_file,
                             url,
                             database,
                             tls->mode,
                             tls->min_version,
+                            startup.len ? strbuf_c(&startup) : NULL,
                             replication,
                             NULL};
     *out = PQconnectdbParams(keys, values, 1);
+    strbuf_free(&startup);
     PQsetNoticeProcessor(*out, ignore_notice, NULL);
     return PQstatus(*out) == CONNECTION_OK ? OK : fail_connection(ctx, *out);
 }
@@ -107,7 +134,7 @@ static void release(void *arg)
     strbuf_free(&upstream->response);
 }
 
-Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const TlsClient *tls,
+Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const UpstreamIdentity *identity,
                         const _Atomic bool *hurry, Upstream **out)
 {
     Upstream *upstream = *out = scope_new(scope, Upstream);
@@ -115,7 +142,7 @@ Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const TlsClient
     upstream->scope = scope;
     upstream->hurry = hurry;
     scope_defer(scope, release, upstream);
-    return open_connection(ctx, url, tls, REPLICATION_PROTOCOL, &upstream->conn);
+    return open_connection(ctx, url, identity, REPLICATION_PROTOCOL, &upstream->conn);
 }
 
 const char *upstream_address(const Upstream *upstream)
@@ -257,7 +284,7 @@ Status upstream_promote(Ctx *ctx, const char *url)
     PGconn *conn = NULL;
     PGresult *result = NULL;
 
-    TRY(open_connection(ctx, url, &(TlsClient){0}, NULL, &conn));
+    TRY(open_connection(ctx, url, &(UpstreamIdentity){0}, NULL, &conn));
     result = PQexec(conn, "SELECT pg_catalog.pg_promote()");
     if (PQresultStatus(result) != PGRES_TUPLES_OK)
         st = fail_result(ctx, conn, result);

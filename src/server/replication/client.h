@@ -10,11 +10,16 @@
 #include "server/replication/protocol.h"
 
 typedef struct Upstream Upstream;
+/* How the client presents itself. */
+typedef struct UpstreamIdentity {
+    TlsClient tls;
+    Str region; /* stated as replication.region, unless empty */
+} UpstreamIdentity;
 typedef Status (*UpstreamReceive)(Ctx *ctx, void *arg, Str message);
 
 /* `url` is any libpq connection string. Connected until `scope` closes. While *hurry (may be NULL)
    is set, a silent server is given up on within seconds. */
-Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const TlsClient *tls,
+Status upstream_connect(Ctx *ctx, Scope *scope, const char *url, const UpstreamIdentity *identity,
                         const _Atomic bool *hurry, Upstream **out);
 /* "host:port" */
 const char *upstream_address(const Upstream *upstream);

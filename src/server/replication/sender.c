@@ -13,6 +13,7 @@
 #include "os/host.h"
 #include "server/route/route.h"
 #include "session/monitor/replication.h"
+#include "session/security/residency.h"
 #include "shard/backup/cluster_backup.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
@@ -38,6 +39,8 @@ typedef struct Sender {
     BackupSource *source;
     BackupSources parts;
     uint64_t provisional_slot;
+    bool is_backup;
+    uint64_t permitted_version; /* see residency_check_copy */
     LogCursor *cursor;
     StrBuf records;
     int64_t poll_ns;
@@ -53,6 +56,20 @@ static const char *slot_name(const Sender *sender, uint64_t id)
 static Status fail_command(Ctx *ctx)
 {
     return error_raise(ctx, E_PROTOCOL_VIOLATION, "invalid replication command");
+}
+
+static Status check_residency(Ctx *ctx, Sender *sender)
+{
+    return residency_check_copy(ctx, sender->conn->session, &sender->permitted_version);
+}
+
+/* A backup is checked only if it states a region: tenants with disjoint regions would otherwise
+   make a cluster impossible to back up. */
+static Status check_checkpoint_residency(Ctx *ctx, Sender *sender)
+{
+    return sender->is_backup && residency_receiver(sender->conn->session).len == 0
+               ? OK
+               : check_residency(ctx, sender);
 }
 
 /* --- checkpoints ---------------------------------------------------------------------------- */
@@ -78,6 +95,8 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
 
     if (sender->checkpoint)
         return fail_command(ctx);
+    sender->is_backup = args[0] == 0;
+    TRY(check_checkpoint_residency(ctx, sender));
     sender->checkpoint = scope_open(sender->scope, "checkpoint");
     if (args[0])
         TRY(shard_refuse_standby(ctx, sender->storage));
@@ -128,6 +147,7 @@ static Status run_fetch(Ctx *ctx, Sender *sender, const uint64_t *args)
 
     if (!chunk || args[1] > chunk->bytes || args[2] > chunk->bytes - args[1])
         return fail_command(ctx);
+    st = check_checkpoint_residency(ctx, sender);
     strbuf_reserve(out, args[2] + MESSAGE_BYTES);
     for (uint64_t sent = 0; sent < args[2] && st == OK; sent += MESSAGE_BYTES) {
         size_t start = wire_begin(out, 'd');
@@ -168,6 +188,10 @@ static Status send_records(Ctx *ctx, Sender *sender, bool is_current)
 {
     StrBuf *out = &sender->conn->out;
     uint8_t flag = is_current;
+    Status st = check_residency(ctx, sender);
+
+    if (st != OK)
+        return st;
     size_t start = wire_begin(out, 'd');
     Str records = {strbuf_c(&sender->records), sender->records.len};
 
@@ -176,7 +200,7 @@ static Status send_records(Ctx *ctx, Sender *sender, bool is_current)
     strbuf_append_str(out, records);
     wire_end(out, start);
     strbuf_clear(&sender->records);
-    Status st = conn_hand_over(sender->conn, ctx);
+    st = conn_hand_over(sender->conn, ctx);
     return st == OK ? ctx_check_cancel(ctx) : st;
 }
 
@@ -214,6 +238,7 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
 
     TRY(run_verify(ctx, sender, args));
     TRY(shard_refuse_standby(ctx, sender->storage));
+    TRY(check_residency(ctx, sender));
     if (!sender->cursor || log_cursor_ts(sender->cursor) != after_ts) {
         log_cursor_free(sender->cursor);
         sender->cursor = log_cursor_new(sender->storage, after_ts);
@@ -224,6 +249,7 @@ static Status run_stream(Ctx *ctx, Sender *sender, const uint64_t *args)
         Server *server = sender->conn->loop->server;
         atomic_fetch_add(&server->streams_count, 1);
         sender->stream.slot = scope_strdup(sender->scope, slot_name(sender, args[3]));
+        sender->stream.region = str_copy(sender->scope, residency_receiver(sender->conn->session));
         sender->stream.pid = sender->conn->pid;
         replication_stream_add(node_replication(server->node), &sender->stream);
     }

@@ -37,11 +37,12 @@ static Status connect_primary(Ctx *ctx, Scope *scope, Server *server, const _Ato
                               Upstream **out)
 {
     Config *config = server_config(server);
-    TlsClient tls = tls_client_from_settings(scope, config->settings);
+    UpstreamIdentity identity = {tls_client_from_settings(scope, config->settings),
+                                 settings_string(server->settings, SETTING_REGION)};
 
     config_unref(config);
     return upstream_connect(ctx, scope, settings_string(server->settings, SETTING_STANDBY_OF).ptr,
-                            &tls, hurry, out);
+                            &identity, hurry, out);
 }
 
 /* --- seeding -------------------------------------------------------------------------------- */

@@ -26,6 +26,7 @@ typedef struct ReplicationLink {
 typedef struct ReplicationStream {
     struct ReplicationStream *next;
     const char *slot;
+    Str region; /* as it stated it */
     int32_t pid;
     _Atomic bool has_caught_up; /* it has reached the end of the log at least once */
 } ReplicationStream;

@@ -195,8 +195,7 @@ static bool write_tenant(void *arg, const Object *role)
     int64_t share = tenant_limit(role, TENANT_CPU_SHARE), sessions = 0;
     const char *regions = tenant_limit_text(role, TENANT_REGIONS);
 
-    if (role_tenant(role) != role->oid ||
-        !(l->session->info.tenant || acl_has_role(catalog, l->session->role, ROLE_READ_ALL_STATS)))
+    if (role_tenant(role) != role->oid || !catalog_shows_limits(catalog))
         return true;
     const TenantUse *use = find_use(l->session->node->tenants, role->oid);
     for (size_t i = 0; i < l->sessions_count; i++)

@@ -193,7 +193,8 @@ static Status start(Ctx *ctx, Scope *scope, Following *self)
     TRY(progress_get(ctx, self->follower->own.session->catalog, subscription->head.object.oid,
                      &self->done_lsn));
     self->follower->applied_lsn = self->done_lsn;
-    TRY(subscription_connect(ctx, scope, subscription, NULL, &self->publisher));
+    TRY(subscription_connect(ctx, scope, subscription, NULL, self->follower->own.session->settings,
+                             &self->publisher));
     TRY(check_slot(ctx, scope, self));
     for (uint32_t i = 0; i < subscription->publications_count; i++)
         connection_append_quoted(&names, i ? "," : "", subscription->publications[i], '"');

@@ -4,6 +4,7 @@
 // nor any set commits at or below it. See reader.h.
 #include "session/stream/reader.h"
 
+#include "session/security/residency.h"
 #include "session/session_int.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/journal.h"
@@ -38,6 +39,7 @@ Status slot_reader_open(Ctx *ctx, Scope *scope, Session *session, const AstSende
     strbuf_init_in(&self->next_key, scope);
     scope_defer(scope, release, session);
     TRY(slot_acquire(ctx, session, start->slot, start->lsn, &self->slot));
+    TRY(residency_check_stream(ctx, session));
     TRY(pgoutput_open(ctx, scope, session->catalog, start, &self->messages, &self->output));
     finish_through(self, MAX(start->lsn, self->slot.confirmed_ts));
 done:
@@ -139,6 +141,7 @@ Status slot_reader_step(Ctx *ctx, SlotReader *self, Timestamp limit_ts)
     TRY(ctx_check_cancel(ctx));
     TRY(txn_begin(ctx, node->txns, &(TxnOptions){.read_only = true}, &txn));
     TRY(txn_statement_begin(ctx, txn, false, &snapshot));
+    TRY(residency_check_stream(ctx, self->session));
     Timestamp ts = MIN(snapshot->cluster_ts, limit_ts);
     if (ts <= self->done_ts)
         goto done;

@@ -6,6 +6,7 @@
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/monitor/replication.h"
+#include "session/security/residency.h"
 #include "session/session_int.h"
 #include "session/session_snapshot.h"
 #include "session/stream/reader.h"
@@ -140,6 +141,7 @@ static Status create_slot(Session *session, Scope *scope, const AstSenderCommand
     Txn *pin;
 
     TRY(choose_snapshot(session, command, &snapshot));
+    TRY(residency_check_stream(&session->ctx, session)); /* the initial copy would follow */
     if (str_is(snapshot, "use"))
         TRY(session_txn_ensure(session));
     TRY(slot_create(&session->ctx, session, command->slot, command->plugin, command->is_temporary,

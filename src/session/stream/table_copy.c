@@ -82,12 +82,13 @@ done:
     return st;
 }
 
-static Status open_snapshot(Ctx *ctx, Scope *scope, const Subscription *subscription,
-                            Connection **out, uint64_t *lsn)
+static Status open_snapshot(Ctx *ctx, Scope *scope, const Follower *self, Connection **out,
+                            uint64_t *lsn)
 {
     Status st = OK;
+    const Subscription *subscription = self->subscription;
 
-    TRY(subscription_connect(ctx, scope, subscription, NULL, out));
+    TRY(subscription_connect(ctx, scope, subscription, NULL, self->own.session->settings, out));
     TRY(connection_execute(ctx, *out, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"));
     TRY(connection_execute(
         ctx, *out,
@@ -117,7 +118,7 @@ Status follower_copy_tables(Ctx *ctx, Scope *scope, Follower *self)
         if (copied_lsn || !((const SubscribedTable *)parts.data[i])->copies_data)
             continue;
         if (!publisher)
-            TRY(open_snapshot(ctx, own, self->subscription, &publisher, &lsn));
+            TRY(open_snapshot(ctx, own, self, &publisher, &lsn));
         TRY(copy_table(ctx, own, self, publisher, parts.data[i]->parent));
         TRY(follower_commit(ctx, self, parts.data[i]->object.oid, lsn));
     }

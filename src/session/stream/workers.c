@@ -9,6 +9,7 @@
 #include "catalog/system_views.h"
 #include "foreign/connection.h"
 #include "os/clock.h"
+#include "session/security/residency.h"
 #include "session/session_int.h"
 #include "session/stream/follower.h"
 #include "types/scalar/lsn.h"
@@ -125,6 +126,7 @@ static void worker_main(void *arg)
                          catalog_by_oid(worker->catalog, head->database)->name, head->name,
                          &(SessionSink){.copy_in = accept_copy}, &follower->own));
     set_session(worker, follower->own.session);
+    TRY(residency_check_node(&ctx, follower->own.session));
     TRY(follower_run(&ctx, scope, follower));
 done:
     if (st != STATUS_RETRY && !worker->is_cancelled) {

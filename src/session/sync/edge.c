@@ -11,6 +11,7 @@
 #include "os/host.h"
 #include "os/random.h"
 #include "session/own_session.h"
+#include "session/security/residency.h"
 #include "session/session_int.h"
 #include "session/sync/schema.h"
 #include "sync/link.h"
@@ -22,7 +23,8 @@
     "SET synchronous_commit = on; SET timezone = UTC; SET datestyle = ISO; "    \
     "SET intervalstyle = postgres; SET dbaspot.concurrency = pessimistic; SET " \
     "dbaspot.consistency = read_committed; "                                    \
-    "SET default_transaction_isolation = 'read committed'; SELECT current_database()::text"
+    "SET default_transaction_isolation = 'read committed'; "                    \
+    "SELECT current_database()::text, current_setting('region')"
 
 struct Edge {
     SyncLink link;
@@ -112,6 +114,7 @@ static Status open_sites(Edge *self, Scope *scope)
 
     mutex_lock(&self->node->settings_mutex);
     options.tls = tls_client_from_settings(scope, self->node->settings);
+    options.region = str_copy(scope, settings_string(self->node->settings, SETTING_REGION));
     mutex_unlock(&self->node->settings_mutex);
     TRY(connection_open(ctx, scope, &options, &self->centre));
     TRY(connection_execute(ctx, self->centre, SETUP));
@@ -123,6 +126,10 @@ static Status open_sites(Edge *self, Scope *scope)
         TRY(run(self, scope, strbuf_c(&create)));
     }
     TRY(open_session(self, catalog, database));
+    TRY(residency_check_node(ctx, self->session));
+    /* The centre is the receiver of what this site uploads. */
+    TRY(session_parameter(ctx, self->session, STR("replication.region"),
+                          str_from(connection_value(self->centre, 0, 1))));
     TRY(run(self, scope, SETUP));
     st = session_prepare_handle(self->session, STR(CALL), &self->prepared);
     if (st != OK)

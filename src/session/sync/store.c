@@ -6,6 +6,7 @@
 #include "catalog/acl.h"
 #include "func/datum_kernel.h"
 #include "os/clock.h"
+#include "session/security/residency.h"
 #include "session/session_int.h"
 #include "session/sync/rows.h"
 #include "session/sync/sync.h"
@@ -284,6 +285,7 @@ Status session_sync_call(Session *session, FuncCall *call, const Datum *arg, Dat
     st = answer(session, scope, strview_str(&arg->string), &reply);
     nested_leave(session);
     TRY(st);
+    TRY(residency_check_stream(&session->ctx, session));
     TRY(sync_message_encode(&session->ctx, call->scope, &reply, &bytes));
     TRY(kernel_return(bytes, out));
 done:

@@ -161,6 +161,19 @@ static AstNode *convert_comment(Parse *p, const CommentStmt *comment)
     return &out->node;
 }
 
+static AstNode *convert_security_label(Parse *p, const SecLabelStmt *label)
+{
+    AstAdminCall *out = PARSE_NEW(p, AST_ADMIN_CALL, AstAdminCall, -1);
+
+    if (label->objtype != OBJECT_ROLE)
+        return parse_unsupported_statement(p, "SECURITY LABEL on this kind of object");
+    out->function = AST_SECURITY_LABEL;
+    out->args[0] = parse_str(p, strVal(label->object));
+    out->args[1] = parse_str(p, label->provider);
+    out->args[2] = parse_str(p, label->label);
+    return &out->node;
+}
+
 // --- ALTER TABLE -------------------------------------------------------------------------------
 
 static const struct {
@@ -368,6 +381,7 @@ AstNode *parse_alter_statement(Parse *p, const Node *node)
     case T_AlterObjectSchemaStmt: return convert_set_schema(p, (const AlterObjectSchemaStmt *)node);
     case T_AlterOwnerStmt: return convert_set_owner(p, (const AlterOwnerStmt *)node);
     case T_CommentStmt: return convert_comment(p, (const CommentStmt *)node);
+    case T_SecLabelStmt: return convert_security_label(p, (const SecLabelStmt *)node);
     case T_AlterTableStmt: return convert_alter_table(p, (const AlterTableStmt *)node);
     case T_GrantStmt: return convert_grant(p, (const GrantStmt *)node);
     case T_GrantRoleStmt: return convert_grant_role(p, (const GrantRoleStmt *)node);

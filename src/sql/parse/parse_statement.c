@@ -104,7 +104,6 @@ static const struct {
     {T_CreateOpClassStmt, "CREATE OPERATOR CLASS"},
     {T_CreateOpFamilyStmt, "CREATE OPERATOR FAMILY"},
     {T_AlterOpFamilyStmt, "ALTER OPERATOR FAMILY"},
-    {T_SecLabelStmt, "SECURITY LABEL"},
     {T_CreateStatsStmt, "CREATE STATISTICS"},
     {T_AlterStatsStmt, "ALTER STATISTICS"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SECURITY LABEL ON ROLE, which restores what catalog/security/role_label.c shows. Each key of the
+// label replaces that part of the role's state, through the calls behind the administration
+// functions and so with their privilege checks.
+#include "commands/security/security_ddl.h"
+
+#include "catalog/security/tenant.h"
+#include "types/jsonb.h"
+
+#define EMPTY_LABEL "{\"" LABEL_TENANT "\": null, \"" LABEL_ATTRIBUTES "\": {}}"
+
+static Status call(Ddl *d, const char *function, Str first, Str second, Str third)
+{
+    Status st = ctx_check_cancel(d->ctx);
+
+    return st == OK ? ddl_admin_call(
+                          d, &(AstAdminCall){.function = function, .args = {first, second, third}})
+                    : st;
+}
+
+static Status fail_label(Ddl *d)
+{
+    error_raise(d->ctx, E_INVALID_PARAMETER_VALUE, "invalid security label");
+    error_hint(d->ctx, "A label is a JSON object with the keys \"" LABEL_TENANT
+                       "\" (a name), \"" LABEL_MEMBERS "\" (an array of names), \"" LABEL_LIMITS
+                       "\" and \"" LABEL_ATTRIBUTES "\" (objects of strings).");
+    return E_INVALID_PARAMETER_VALUE;
+}
+
+static Str terminated(Ddl *d, Str text)
+{
+    return str_from(str_to_c(d->scope, text));
+}
+
+static Status take_string(Ddl *d, Str value, Str *out)
+{
+    if (jsonb_kind(value) != JSON_STRING)
+        return fail_label(d);
+    *out = terminated(d, jsonb_string(value));
+    return OK;
+}
+
+static Status set_tenant(Ddl *d, Str role, Str value)
+{
+    Status st = OK;
+    Str tenant = {0};
+
+    if (jsonb_kind(value) != JSON_NULL)
+        TRY(take_string(d, value, &tenant));
+    TRY(str_equal(tenant, role) ? ddl_make_tenant(d, role)
+                                : call(d, "dbaspot_set_role_tenant", role, tenant, (Str){0}));
+done:
+    return st;
+}
+
+static Status add_members(Ddl *d, Str tenant, Str members)
+{
+    Status st = OK;
+    Str member = {0};
+
+    if (jsonb_kind(members) != JSON_ARRAY)
+        return fail_label(d);
+    for (uint32_t i = 0; i < jsonb_count(members); i++) {
+        TRY(take_string(d, jsonb_at(members, i), &member));
+        TRY(call(d, "dbaspot_set_role_tenant", member, tenant, (Str){0}));
+    }
+done:
+    return st;
+}
+
+static Status replace_properties(Ddl *d, Str role, Str values, const char *prefix,
+                                 const char *function)
+{
+    Status st = OK;
+    Str value = {0}, old = str_copy(d->scope, catalog_role(d->catalog, role)->object.properties);
+    Property property;
+    uint32_t at;
+
+    if (jsonb_kind(values) != JSON_OBJECT)
+        return fail_label(d);
+    while (property_next(&old, prefix, &property)) {
+        if (!jsonb_find(values, str_from(property.name), &at))
+            TRY(call(d, function, role, str_from(property.name), (Str){0}));
+    }
+    for (uint32_t i = 0; i < jsonb_count(values); i++) {
+        TRY(take_string(d, jsonb_at(values, i), &value));
+        TRY(call(d, function, role, terminated(d, jsonb_key_at(values, i)), value));
+    }
+done:
+    return st;
+}
+
+static Status set_limits(Ddl *d, Str role, Str values)
+{
+    return replace_properties(d, role, values, PROPERTY_LIMIT, "dbaspot_set_tenant_limit");
+}
+
+static Status set_attributes(Ddl *d, Str role, Str values)
+{
+    return replace_properties(d, role, values, PROPERTY_ATTRIBUTE, "dbaspot_set_user_attribute");
+}
+
+static Status apply_label(Ddl *d, Str role, Str label)
+{
+    /* In this order: a role has members and limits only once it is a tenant. */
+    static const struct {
+        const char *key;
+        Status (*apply)(Ddl *d, Str role, Str value);
+    } parts[] = {{LABEL_TENANT, set_tenant},
+                 {LABEL_MEMBERS, add_members},
+                 {LABEL_LIMITS, set_limits},
+                 {LABEL_ATTRIBUTES, set_attributes}};
+    Status st = OK;
+    uint32_t known = 0, at;
+
+    if (jsonb_kind(label) != JSON_OBJECT)
+        return fail_label(d);
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        if (!jsonb_find(label, str_from(parts[i].key), &at))
+            continue;
+        TRY(parts[i].apply(d, role, jsonb_at(label, at)));
+        known++;
+    }
+    if (known != jsonb_count(label))
+        return fail_label(d);
+done:
+    return st;
+}
+
+Status ddl_security_label(Ddl *d, const Str *args)
+{
+    Status st = OK;
+    Str name = args[0], provider = args[1], text = args[2].ptr ? args[2] : STR(EMPTY_LABEL);
+    JsonbBuilder *builder = jsonb_builder_new(d->scope);
+    const Role *role;
+    StrView label;
+
+    if (provider.ptr && !str_is(provider, LABEL_PROVIDER))
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "security label provider \"%.*s\" is not loaded",
+             STR_ARGS(provider));
+    TRY(ddl_find_administered_role(d, name, &role));
+    TRY(jsonb_put_text(d->ctx, builder, text));
+    TRY(jsonb_take(d->ctx, builder, d->scope, &label));
+    TRY(apply_label(d, terminated(d, name), strview_str(&label)));
+done:
+    return st;
+}
