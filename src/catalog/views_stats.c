@@ -13,7 +13,7 @@
 static void write_values(const ViewWalk *walk, SqlType type, const Datum *values, uint32_t count)
 {
     RowWriter *w = walk->writer;
-    const TypeIoContext io = {0};
+    const SessionInfo *session = catalog_session(walk->catalog);
     const TypeInfo *info = type_info(type.oid);
     Datum array = {.type = sql_type(info->array)};
     StrBuf text;
@@ -25,7 +25,7 @@ static void write_values(const ViewWalk *walk, SqlType type, const Datum *values
         return;
     }
     strbuf_init(&text);
-    type_output_datum(&text, &array, &io);
+    type_output_datum(&text, &array, session ? session->io : NULL);
     writer_text(w, str_copy(writer_scope(w), strbuf_str(&text)));
     strbuf_free(&text);
 }
