@@ -73,13 +73,16 @@ const SettingInfo *setting_info(SettingId id)
     return &setting_rows[id];
 }
 
+static const uint8_t name_lengths[SETTINGS_COUNT] = {
+#define SETTING(id, name, ...) [id] = sizeof(name) - 1,
+#include "base/settings.def"
+#undef SETTING
+};
+
+/* REQUIRES: their lengths are equal. */
 static bool same_name(Str name, const char *row)
 {
-    size_t length = strlen(row);
-
-    if (name.len != length)
-        return false;
-    for (size_t i = 0; i < length; i++) {
+    for (size_t i = 0; i < name.len; i++) {
         char a = name.ptr[i] == '-' ? (row[i] == '.' ? '.' : '_') : name.ptr[i];
         if (!str_equal_nocase((Str){&a, 1}, (Str){row + i, 1}))
             return false;
@@ -89,9 +92,12 @@ static bool same_name(Str name, const char *row)
 
 SettingId setting_find(Str name)
 {
-    for (int id = 0; id < SETTINGS_COUNT; id++) {
-        if (same_name(name, setting_rows[id].name))
-            return (SettingId)id;
+    const uint8_t *end = name_lengths + SETTINGS_COUNT;
+
+    for (const uint8_t *at = name_lengths;
+         name.len <= UINT8_MAX && (at = memchr(at, (int)name.len, (size_t)(end - at))); at++) {
+        if (same_name(name, setting_rows[at - name_lengths].name))
+            return (SettingId)(at - name_lengths);
     }
     return SETTINGS_COUNT;
 }

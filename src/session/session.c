@@ -114,6 +114,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     session->node = node;
     session->scope = scope_open(NULL, "session");
     scope_set_pool(session->scope, storage_pool(node->storage));
+    session->parsed.owner = session->scope;
     session->txn_scope = scope_open(session->scope, "transaction");
     session->request.scope = scope_open(session->scope, "request");
     session->options = *options;

@@ -20,6 +20,7 @@
 #include "session/stream/stream.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
+#include "sql/stored/parse_cache.h"
 
 typedef enum Block {
     BLOCK_NONE,     /* each statement commits by itself */
@@ -157,6 +158,7 @@ struct Session {
     int64_t now_ns, now_us;          /* for the next statement; 0: ask the clocks. us: since 2000 */
     int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
     StrBuf slow_plan;
+    ParseCache parsed;
     Routing routing;
     Tenancy tenancy;
     NestedState nested;

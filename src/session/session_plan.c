@@ -137,6 +137,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
                            ? txn_snapshot_ts(session->txn)
                            : 0,
         .avoided_index = &session->avoided_index,
+        .parsed = &session->parsed,
         .is_referential = session->plans_referential || (session->options.expires_rows && !frame),
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,

@@ -54,6 +54,7 @@ typedef struct BindEnv {
     /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */
     Timestamp snapshot_ts;
     bool *avoided_index;       /* set when the optimiser passes over such an index */
+    struct ParseCache *parsed; /* stored/parse_cache.h; may be NULL */
     const Datum *param_values; /* for a plan that runs once, with these; else NULL */
 } BindEnv;
 

@@ -186,6 +186,16 @@ def definitions_need_no_usage_on_their_schemas(program):
     equal(*shown)
 
 
+def a_session_can_use_more_policies_than_it_caches(program):
+    with Server(program) as server, Client(server) as client:
+        client.rows("""CREATE ROLE reader; CREATE TABLE t AS SELECT generate_series(1, 50) id; GRANT SELECT ON t TO reader;
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (false)""")
+        for limit in [*range(40), 0, 39]:
+            client.rows(f"RESET ROLE; ALTER POLICY p ON t USING (id <= {limit} AND id::text <> '{'x' * 1000}'); SET ROLE reader")
+            equal([client.value("SELECT count(*) FROM t") for _ in range(2)], [str(limit)] * 2)
+
+
 if __name__ == "__main__":
     main([the_script_has_postgres_outcomes, random_policies_give_postgres_rows, random_policies_hold_on_shards,
-          dumps_and_psql_show_policies_as_postgres_does, definitions_need_no_usage_on_their_schemas])
+          dumps_and_psql_show_policies_as_postgres_does, definitions_need_no_usage_on_their_schemas,
+          a_session_can_use_more_policies_than_it_caches])

@@ -5,6 +5,7 @@
 #include "catalog/routine/routine.h"
 
 #include "catalog/acl.h"
+#include "types/numeric.h"
 
 static const ClassField param_fields[] = {
     CLASS_FIELD(RoutineParam, name),
@@ -145,7 +146,12 @@ const Routine *catalog_routine(const Catalog *catalog, Oid oid)
 
 Str cast_object_name(Scope *scope, Oid source, Oid target)
 {
-    return str_from(scope_printf(scope, "%u:%u", source, target));
+    char text[48]; /* not printed: the binder asks for every cast */
+    size_t length = int64_format(text, source);
+
+    text[length++] = ':';
+    length += int64_format(text + length, target);
+    return str_copy(scope, str_make(text, length));
 }
 
 const UserCast *catalog_cast(const Catalog *catalog, Scope *scope, Oid source, Oid target)

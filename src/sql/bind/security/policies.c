@@ -8,7 +8,7 @@
 #include "catalog/external/property.h"
 #include "catalog/security/policy.h"
 #include "sql/plan/leakproof.h"
-#include "sql/stored/stored.h"
+#include "sql/stored/parse_cache.h"
 
 /* The tables whose policies' subqueries are being bound. */
 typedef struct PolicyFrame {
@@ -62,10 +62,10 @@ static Level *row_level(const Subject *s, const AstTableRef *ref)
     RangeItem *item = bind_add_item(b, level, ref->name.name, s->table->columns_count);
     for (uint32_t i = 0; i < s->table->columns_count; i++) {
         const Column *column = &s->table->columns[i];
+        const char *label = s->item ? s->item->scan->columns[i].name
+                                    : bind_qualified_name(b, ref->name.name, column->name);
         item->columns[i] = (RangeColumn){
-            .name = column->name,
-            .expr = expr_column(b->scope, s->ids[i], column->type,
-                                bind_qualified_name(b, ref->name.name, column->name))};
+            .name = column->name, .expr = expr_column(b->scope, s->ids[i], column->type, label)};
     }
     item->table = s->table;
     item->table_name = s->table->object.name;
@@ -97,7 +97,7 @@ static Status bind_policy_condition(const Subject *s, const PolicyCondition *con
     const struct TriggerFiring *trigger = b->env->trigger;
     InheritedLock *lock = b->next_lock;
     ViewPlace place;
-    AstNode *query;
+    const AstNode *query;
 
     bind_enter_view(b, &view, &place);
     for (uint32_t i = 0; i < b->env->search_path_count; i++)
@@ -108,7 +108,7 @@ static Status bind_policy_condition(const Subject *s, const PolicyCondition *con
     if (condition->has_subquery)
         TRY(check_recursion(s));
     b->policies = &frame;
-    TRY(stored_parse_query(b->ctx, b->scope, condition->query_sql, &query));
+    TRY(parse_cache_query(b->ctx, b->env->parsed, b->scope, condition->query_sql, &query));
     const AstSelect *select = (const AstSelect *)query;
     TRY(bind_condition(b, row_level(s, (const AstTableRef *)select->from.items[0]), CLAUSE_WHERE,
                        select->where, "POLICY", out));
