@@ -11,6 +11,9 @@
 
 /* A run takes fewer rows when they are wide. */
 #define RUN_ELEMENTS_MAX (1 << 21)
+/* Columns are transposed a cache line at a time, so that all of them stream from memory at once. */
+#define BLOCK_ROWS       16
+#define PREFETCH_BYTES   512
 
 typedef struct Gather {
     FuncCall *call;
@@ -63,8 +66,10 @@ static void transpose_quads(const Vector *const *columns, uint32_t first, uint32
 {
     const Quad *from[4];
 
-    for (int i = 0; i < 4; i++)
+    for (int i = 0; i < 4; i++) {
         from[i] = (const Quad *)((const uint32_t *)columns[i]->values + first);
+        __builtin_prefetch((const void *)((uintptr_t)from[i] + PREFETCH_BYTES));
+    }
     for (uint32_t i = 0; i < rows / 4; i++, to += 4 * width) {
         Quad low01 = __builtin_shufflevector(from[0][i], from[1][i], 0, 4, 1, 5),
              high01 = __builtin_shufflevector(from[0][i], from[1][i], 2, 6, 3, 7),
@@ -90,9 +95,12 @@ static void gather_columns(const Vector *const *columns, uint32_t width, const P
     for (uint32_t column = 0; column < width; column++)
         is_dense &= columns[column]->form == VECTOR_FLAT;
     uint32_t done = is_dense ? rows->size / 4 * 4 : 0;
-    for (uint32_t column = 0; done && column < width; column += 4) {
-        uint32_t start = MIN(column, width - 4); /* the last four may overlap those before */
-        transpose_quads(columns + start, rows->at[0], done, width, (uint32_t *)data + start);
+    for (uint32_t row = 0; row < done; row += BLOCK_ROWS) {
+        for (uint32_t column = 0; column < width; column += 4) {
+            uint32_t start = MIN(column, width - 4); /* the last four may overlap those before */
+            transpose_quads(columns + start, rows->at[0] + row, MIN(done - row, BLOCK_ROWS), width,
+                            (uint32_t *)data + (size_t)row * width + start);
+        }
     }
     for (uint32_t column = 0; column < width; column++) {
         const Vector v = *columns[column];
