@@ -87,6 +87,23 @@ static void count(const ExpansionState *state, uint32_t loops, uint32_t made, ui
     }
 }
 
+/* Within one input row the value is constant, and expressions of it are computed once. */
+static void repeat_input(const ExpansionState *state, const Vector *input, Vector *out)
+{
+    if (state->sources[0] != state->sources[state->count - 1]) {
+        vector_slice(out, state->scope, input, state->sources, state->count);
+        return;
+    }
+    uint32_t row = state->sources[0];
+    *out =
+        (Vector){.type = input->type,
+                 .phys = input->phys,
+                 .form = VECTOR_CONST,
+                 .validity = vector_is_null(input, row) ? scope_new(state->scope, uint64_t) : NULL,
+                 .values = (char *)input->values +
+                           (size_t)vector_index(input, row) * phys_size[input->phys]};
+}
+
 static Status emit(ExpansionState *state)
 {
     Status st = OK;
@@ -100,8 +117,7 @@ static Status emit(ExpansionState *state)
     worker->batch = state->scope;
     TRY(ctx_check_cancel(worker->ctx));
     for (uint32_t i = 0; i < self->input_width; i++)
-        vector_slice(&state->pairs[i], state->scope, &state->in->columns[i], state->sources,
-                     state->count);
+        repeat_input(state, &state->in->columns[i], &state->pairs[i]);
     if (state->filter)
         TRY(filter_run(worker, state->filter, &pairs, &pairs, NULL));
     count(state, 0, state->count, pairs.rows_count);
@@ -121,11 +137,16 @@ static void put(ExpansionState *state, uint32_t column, const Datum *value)
     vector_put_datum(&state->results[column], state->scope, state->count, state->capacity, value);
 }
 
-static Status end_row(ExpansionState *state, uint32_t source, int64_t ordinal)
+/* Completes `rows` rows of one input row; *ordinal counts them. */
+static Status end_rows(ExpansionState *state, uint32_t source, uint32_t rows, int64_t *ordinal)
 {
-    if (state->self->has_ordinality)
-        vector_flat(&state->results[state->self->set_width], int64_t)[state->count] = ordinal;
-    state->sources[state->count++] = source;
+    for (uint32_t i = 0; state->self->has_ordinality && i < rows; i++)
+        vector_flat(&state->results[state->self->set_width], int64_t)[state->count + i] =
+            *ordinal + i + 1;
+    for (uint32_t *to = state->sources + state->count, i = 0; i < rows; i++)
+        to[i] = source;
+    *ordinal += rows;
+    state->count += rows;
     return state->count == state->capacity ? emit(state) : OK;
 }
 
@@ -143,32 +164,35 @@ static Status expand_array(ExpansionState *state, const Vector *arrays, uint32_t
             Datum element = array_get(&view, i);
             put(state, 0, &element);
         }
-        TRY(end_row(state, row, ++*made));
+        TRY(end_rows(state, row, 1, made));
     }
 done:
     return st;
 }
 
-static Status put_value(ExpansionState *state, uint32_t column, const Vector *from, uint32_t row)
+/* Copies `rows` values, from row `first` on, behind the collected rows. */
+static Status put_values(ExpansionState *state, uint32_t column, const Vector *from, uint32_t first,
+                         uint32_t rows)
 {
     Status st = OK;
+    Vector *result = &state->results[column];
     size_t size = phys_size[from->phys];
 
-    if (from->form == VECTOR_FLAT && from->validity == NULL &&
-        from->phys == state->results[column].phys) {
-        char *to = (char *)state->results[column].values + state->count * size;
-        if (size == sizeof(int64_t))
-            memcpy(to, (const int64_t *)from->values + row, sizeof(int64_t));
-        else
-            memcpy(to, (const char *)from->values + row * size, size);
-        return value_payload(from->phys, to)
-                   ? value_own(state->worker->ctx, state->scope, from->phys, to)
-                   : OK;
+    if (from->form == VECTOR_FLAT && from->validity == NULL && from->phys == result->phys) {
+        char *to = memcpy((char *)result->values + state->count * size,
+                          (const char *)from->values + first * size, rows * size);
+        for (uint32_t i = 0; phys_has_payload(from->phys) && i < rows; i++, to += size) {
+            if (value_payload(from->phys, to))
+                TRY(value_own(state->worker->ctx, state->scope, from->phys, to));
+        }
+        return OK;
     }
-    Datum value = datum_from_vector(from, row);
-    if (!value.is_null)
-        TRY(value_own(state->worker->ctx, state->scope, from->phys, value.bytes));
-    put(state, column, &value);
+    for (uint32_t i = 0; i < rows; i++) {
+        Datum value = datum_from_vector(from, first + i);
+        if (!value.is_null)
+            TRY(value_own(state->worker->ctx, state->scope, from->phys, value.bytes));
+        vector_put_datum(result, state->scope, state->count + i, state->capacity, &value);
+    }
 done:
     return st;
 }
@@ -182,10 +206,11 @@ static Status expand_call(ExpansionState *state, uint32_t row, int64_t *made)
     do {
         TRY(ctx_check_cancel(state->worker->ctx));
         TRY(set_cursor_next(state->cursor, &part));
-        for (uint32_t i = 0; i < part.rows_count; i++) {
+        for (uint32_t first = 0, rows; first < part.rows_count; first += rows) {
+            rows = MIN(part.rows_count - first, state->capacity - state->count);
             for (uint32_t k = 0; k < part.columns_count; k++)
-                TRY(put_value(state, k, &part.columns[k], i));
-            TRY(end_row(state, row, ++*made));
+                TRY(put_values(state, k, &part.columns[k], first, rows));
+            TRY(end_rows(state, row, rows, made));
         }
     } while (part.rows_count && !pipeline_stops(state->worker->pipeline));
 done:
@@ -212,7 +237,7 @@ static Status expansion_push(Worker *worker, Stage *stage, void *arg, const Batc
             continue;
         for (uint32_t k = 0; k < self->set_width + self->has_ordinality; k++)
             put(state, k, &(Datum){.type = state->results[k].type, .is_null = true});
-        TRY(end_row(state, row, 0));
+        TRY(end_rows(state, row, 1, &made));
     }
     if (state->count)
         TRY(emit(state));
