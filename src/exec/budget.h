@@ -9,8 +9,11 @@
 #include "exec/exec.h"
 
 /* In rows that pass an operator; about two milliseconds in all. */
-#define BUDGET_OF_LOOP   200000
-#define BUDGET_OF_LOOKUP 50 /* also of starting a batch */
+#define BUDGET_OF_LOOP      200000
+#define BUDGET_OF_LOOKUP    50 /* also of starting a batch */
+#define BUDGET_OF_POSTING   3
+/* Functions have a budget of their own, in the units of ctx_charge. */
+#define BUDGET_OF_FUNCTIONS 2000000
 
 /* Also checks for cancellation. */
 static inline Status budget_spend(Ctx *ctx, int64_t *budget, uint64_t work)

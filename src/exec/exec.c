@@ -127,6 +127,7 @@ done:
 static Status lift_budget(Query *query, void *arg UNUSED)
 {
     query->budget = NULL;
+    query->ctx->work_left = 0;
     return OK;
 }
 
@@ -151,7 +152,7 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
 {
     Status st = OK;
     Scope *own = scope_open(scope, "query");
-    bool parts = has_parts(statement->plan);
+    bool parts = has_parts(statement->plan), is_metered = false;
     ResultStage *result = scope_new(own, ResultStage);
     const SnapshotOverlay *overlays;
 
@@ -167,6 +168,8 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
     if (env->rows_sent && statement->is_cheap && !statement->is_short) {
         query->budget = scope_new(own, int64_t);
         *query->budget = BUDGET_OF_LOOP;
+        ctx->work_left = BUDGET_OF_FUNCTIONS;
+        is_metered = true;
     }
     if (statement->is_short || statement->is_small || query->budget || statement->runs_routines ||
         (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
@@ -187,6 +190,13 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
     if (rows_affected)
         *rows_affected = is_modification(statement->plan) ? query->rows_modified : result->rows;
 done:
+    /* Another limit with this status fails again on the pool. */
+    if (is_metered && ctx->work_left && st == E_PROGRAM_LIMIT_EXCEEDED) {
+        error_clear(ctx);
+        st = STATUS_TO_POOL;
+    }
+    if (is_metered)
+        ctx->work_left = 0;
     scope_close(own);
     return st;
 }

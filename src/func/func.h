@@ -66,13 +66,17 @@ typedef struct FuncInfo {
     bool template_arg; /* takes its column definition list as a last argument: a record of NULLs */
     bool restricted;   /* only superusers may call it */
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
+    bool charges_work; /* calls ctx_charge in proportion to its time, whatever its growth */
     uint16_t cost;     /* relative to an integer comparison = 1 */
     const char
-        *column_names;     /* of a set function with several columns: "a,b"; types in `columns` */
-    const char *example;   /* "expression => text result", run as a test */
-    const Oid *columns;    /* types of column_names */
-    bool in_session;       /* must run on the session's thread, as a routine does */
-    bool runs_model;       /* made for one call of predict(); `variant` identifies the model */
+        *column_names;   /* of a set function with several columns: "a,b"; types in `columns` */
+    const char *example; /* "expression => text result", run as a test */
+    const Oid *columns;  /* types of column_names */
+    bool in_session;     /* must run on the session's thread, as a routine does */
+    bool runs_model;     /* made for one call of predict(); `variant` identifies the model */
+    /* Of a set function: whether one call never repeats a value of its first column. An argument
+       is NULL unless it is constant. May be NULL. */
+    bool (*has_key)(const Datum *const *args);
     const char *extension; /* that must be installed to call it; NULL for a core function */
 } FuncInfo;
 

@@ -99,7 +99,7 @@ static Status next(Worker *worker, Source *source, void *arg, Batch *out)
         const Str *keys = self->candidates.keys.data + state->next;
         uint32_t count = MIN(state->end - state->next, MORSEL_ROWS);
         state->next += count;
-        TRY(ctx_check_cancel(worker->ctx));
+        TRY(budget_spend(worker->ctx, worker->query->budget, (uint64_t)count * BUDGET_OF_LOOKUP));
         scope_reset(worker->batch);
         TRY(table_get_many(worker->ctx, worker->batch, self->table->snapshot,
                            &scan->table->relation, state->codec, keys, count, found, out));

@@ -142,8 +142,9 @@ static Status read_postings(Search *s, Postings *p)
                  (uint32_t)MIN(s->limit, RESERVED_MAX) + ENTRIES_PER_READ);
     do {
         size_t bytes = 1;
-        TRY(ctx_check_cancel(s->call.ctx));
         TRY(table_raw_scan_next(s->call.ctx, scan, keys, values, ENTRIES_PER_READ, &count));
+        TRY(budget_spend(s->call.ctx, s->query->budget,
+                         BUDGET_OF_LOOKUP + (uint64_t)count * BUDGET_OF_POSTING));
         for (uint32_t i = 0; i < count; i++)
             bytes += values[i].len;
         TRY(scope_alloc_data(s->call.ctx, s->call.scope, bytes, &copy));

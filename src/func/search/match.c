@@ -45,7 +45,7 @@ static Status find_lexeme(const Matcher *m, const TsNode *node, Places *out, boo
                 TRY(ts_words_add(m->call->ctx, m->call->scope, &out->at, word));
         }
     }
-    TRY(ctx_charge(m->call->ctx, 1 + end - first));
+    TRY(ctx_charge(m->call->ctx, (uint64_t)TS_STEP_WORK * (1 + end - first)));
 done:
     return st;
 }

@@ -92,6 +92,7 @@ static Status standard_rank(Ranking *r, double *out)
     uint32_t count = 0, first, end;
 
     add_terms(r, r->query);
+    TRY(ctx_charge(r->matcher.call->ctx, (uint64_t)TS_STEP_WORK * r->terms.count));
     if (r->terms.count > 1)
         qsort(r->terms.data, r->terms.count, sizeof *r->terms.data, by_lexeme);
     for (uint32_t i = 0; i < r->terms.count; i++) {
@@ -106,9 +107,12 @@ static Status standard_rank(Ranking *r, double *out)
                            &first, &end);
              first < end; first++) {
             found[i] = entry_at(r, first);
-            TRY(ctx_charge(r->matcher.call->ctx, (uint64_t)count * found[i].positions_count));
-            for (uint32_t k = 0; conjunction && k < i; k++)
+            uint64_t work = (uint64_t)TS_STEP_WORK * found[i].positions_count;
+            TRY(ctx_charge(r->matcher.call->ctx, work));
+            for (uint32_t k = 0; conjunction && k < i; k++) {
+                TRY(ctx_charge(r->matcher.call->ctx, 1 + work * found[k].positions_count));
                 rank = proximity_rank(r, &found[i], &found[k], rank);
+            }
             if (!conjunction)
                 rank = frequency_rank(r, &found[i], rank);
         }

@@ -9,6 +9,9 @@
 #include "types/search/config.h"
 #include "types/search/tsquery.h"
 
+/* Units of ctx_charge for looking up a lexeme, or comparing two positions. */
+#define TS_STEP_WORK 16
+
 typedef enum TokenKind {
     TOKEN_BLANK, /* also protocols and entities: not indexed */
     TOKEN_TAG,

@@ -236,7 +236,7 @@ static bool note_unmetered(void *arg, Expr *expr)
         *(bool *)arg |= !is_metered(expr->subquery.plan);
     else if (expr->kind == EXPR_FUNC && expr->func.info->volatility == VOLATILE)
         *(bool *)arg = true;
-    else
+    else if (expr->kind != EXPR_FUNC || !expr->func.info->charges_work)
         note_long(arg, expr);
     return true;
 }
@@ -255,9 +255,8 @@ static bool is_metered(const Plan *plan)
         return true;
     switch (plan->kind) {
     case PLAN_SCAN:
-        found =
-            plan->scan.terms || (plan->scan.method == SCAN_FULL && !plan->scan.branches.count &&
-                                 !plan->scan.stops_early && plan->scan.rows_read > SHORT_READ_MAX);
+        found = plan->scan.method == SCAN_FULL && !plan->scan.terms && !plan->scan.branches.count &&
+                !plan->scan.stops_early && plan->scan.rows_read > SHORT_READ_MAX;
         break;
     case PLAN_FUNCTION: found = plan->rows_estimate > SHORT_ROWS_MAX; break;
     case PLAN_MODIFY:
