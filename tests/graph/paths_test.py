@@ -68,6 +68,11 @@ def test_trails(server):
                         text, what = f"{before}MATCH {pattern} RETURN ", f"seed {seed} {name} {before}{pattern}"
                         same(sorted(cypher(c, text + "a.n, b.n, [e IN r | e.k]", 3, graph=name)), sorted(found), what)
                         same(sorted(cypher(c, text + "DISTINCT a.n, b.n", 2, graph=name)), pairs, what)
+                    for a in list(graph)[:3]:
+                        text = f"MATCH (a:V {{n: {a}}}) MATCH {pattern} RETURN count(DISTINCT b)"
+                        same(cypher(c, text, graph=name), [[sum(start == a for start, _ in pairs)]], text)
+                    text = f"MATCH {pattern} RETURN count(DISTINCT b)"
+                    same(cypher(c, text, graph=name), [[len({b for _, b in pairs})]], text)
                 count = sum(len(keys) == 3 for a in graph for _, keys in trails(graph, a, 3))
                 for steps in (["", "", ""], ["*2", ""], ["*1", "*2"]):
                     pattern = "()" + "".join(arrow.format(step) + "()" for step in steps)

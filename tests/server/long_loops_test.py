@@ -79,6 +79,34 @@ def functions_on_large_stored_values_leave_the_event_loop(server):
         expect(error_of(answer) == "57014", str(answer))
 
 
-main([functions_on_large_stored_values_leave_the_event_loop,
+def inverted_searches_leave_the_event_loop_when_they_grow(server):
+    with Client(server) as c:
+        c.rows("""CREATE TABLE tagged (id int PRIMARY KEY, n int, tags int[]); CREATE INDEX ON tagged USING gin (tags);
+            INSERT INTO tagged SELECT i, 0, ARRAY[i, -1] FROM generate_series(1, 4000) i;
+            INSERT INTO tagged VALUES (0, 0, array_fill(-2, ARRAY[3000])), (-1, 0, array_fill(-3, ARRAY[30000]) || -4)""")
+        # Too many rows for the loop's budget, then too many comparisons.
+        for condition, count in (("tags && ARRAY[-1]", 4000), ("tags @> (SELECT array_fill(-2, ARRAY[3000]))", 1),
+                                 ("tags @> (SELECT tags FROM tagged WHERE id = 0)", 1)):
+            expect(c.value(f"SELECT count(*) FROM tagged WHERE {condition}") == str(count), condition)
+            expect(len(c.rows(f"UPDATE tagged SET n = n + 1 WHERE {condition} RETURNING id")) == count, condition)
+        expect(c.value("SELECT sum(n) FROM tagged") == "4002", "a restarted statement applies once")
+        c.rows("SET statement_timeout = 20")
+        answer = c.run("SELECT id FROM tagged WHERE tags @> ARRAY[-4] AND tags && array_replace(tags[:30000], -3, -5)")
+        expect(error_of(answer) == "57014", str(answer))
+
+
+def a_unique_index_proves_nothing_about_older_snapshots(server):
+    with Client(server) as c, Client(server) as old:
+        c.rows("CREATE TABLE twins (id int PRIMARY KEY, v int NOT NULL); INSERT INTO twins VALUES (1, 7), (2, 7)")
+        old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1 FROM pg_class LIMIT 1")
+        c.rows("DELETE FROM twins WHERE id = 2")
+        c.rows("CREATE UNIQUE INDEX ON twins (v)")
+        expect(old.rows("SELECT count(DISTINCT v), count(v) FROM twins") == [["1", "2"]], "count(DISTINCT)")
+        expect(error_of(old.run("SELECT (SELECT id FROM twins WHERE v = x) FROM generate_series(7, 9) x")) == "21000",
+               "a scalar subquery")
+
+
+main([inverted_searches_leave_the_event_loop_when_they_grow, a_unique_index_proves_nothing_about_older_snapshots,
+      functions_on_large_stored_values_leave_the_event_loop,
       parquet_footers_are_read_off_the_event_loop,
       limit_ends_a_set_returning_function, statement_timeout_interrupts_expressions], Server)

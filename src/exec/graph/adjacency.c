@@ -5,6 +5,7 @@
 #include "exec/graph/adjacency.h"
 
 #include "base/hash.h"
+#include "exec/tuple.h"
 
 #include <stdatomic.h>
 
@@ -46,6 +47,15 @@ uint32_t key_set_find(const KeySet *set, int64_t key)
     if (guess < set->consecutive)
         return (uint32_t)guess;
     return *find_slot(set, key);
+}
+
+void key_set_gather(const KeySet *set, const uint32_t *at, uint32_t count, int64_t *out)
+{
+    const int64_t *keys = set->keys.data;
+    uint32_t consecutive = set->consecutive;
+
+    for (uint32_t i = 0; i < count; i++)
+        out[i] = at[i] < consecutive ? (int64_t)((uint64_t)keys[0] + at[i]) : keys[at[i]];
 }
 
 Status key_set_add(Ctx *ctx, Scope *scope, KeySet *set, int64_t key)
@@ -133,11 +143,10 @@ static Status sort_side(Ctx *ctx, Adjacency *graph, uint32_t side)
     Status st = OK;
     size_t vertices = graph->vertices.count, edges = graph->edges_count;
     const uint32_t *ends = graph->ends.data;
-    void *memory;
+    uint64_t *memory; /* zeroed, and in huge pages like other memory that is read at random */
 
-    TRY(scope_alloc_data(ctx, graph->scope, (vertices + 2 + 2 * edges) * sizeof(uint32_t),
-                         &memory));
-    uint32_t *first = memset(memory, 0, (vertices + 2) * sizeof(uint32_t));
+    TRY(hash_slots_alloc(ctx, graph->scope, vertices / 2 + 2 + edges, &memory));
+    uint32_t *first = (uint32_t *)memory;
     Neighbours *to = &graph->sides[side];
     *to = (Neighbours){first, first + vertices + 2, first + vertices + 2 + edges};
     for (size_t e = 0; e < edges; e++)

@@ -44,6 +44,9 @@ static inline int64_t key_set_at(const KeySet *set, uint32_t at)
     return ((const int64_t *)set->keys.data)[at];
 }
 
+/* key_set_at for each of `count` numbers. */
+void key_set_gather(const KeySet *set, const uint32_t *at, uint32_t count, int64_t *out);
+
 typedef struct Adjacency {
     Scope *scope;
     _Atomic uint32_t refs;

@@ -10,6 +10,7 @@
 #define NO_EDGE       UINT32_MAX
 #define SCANNED_STEPS 32 /* a trail's first edges are searched, the later ones kept in a bitmap */
 #define CHECK_EVERY   4096
+#define PREFETCHED    8 /* vertices of the queue */
 
 /* Iterates over a vertex's edges. */
 typedef struct Cursor {
@@ -239,15 +240,33 @@ done:
     return st;
 }
 
-/* Appends the unseen neighbours of one side of a vertex. */
-static Status add_neighbours(Ctx *ctx, Traversal *t, const Neighbours *side, uint32_t from,
+/* The queue's next vertices are known, so their two cache misses can overlap with this one's.
+   GCC drops calls of a function that only prefetches, unless it is inlined first. */
+static ALWAYS_INLINE void prefetch_neighbours(const Traversal *t, const Neighbours *side,
+                                              uint32_t position)
+{
+    const uint32_t *queue = t->ends.data;
+
+    if (position + 2 * PREFETCHED < t->ends_count)
+        __builtin_prefetch(&side->first[queue[position + 2 * PREFETCHED]]);
+    if (position + PREFETCHED < t->ends_count) {
+        const uint32_t *first = &side->first[queue[position + PREFETCHED]];
+        __builtin_prefetch(&side->vertices[first[0]]);
+        __builtin_prefetch(&side->vertices[first[1]]);
+    }
+}
+
+/* Appends the unseen neighbours on one side of the vertex at `position` in the queue. */
+static Status add_neighbours(Ctx *ctx, Traversal *t, const Neighbours *side, uint32_t position,
                              uint64_t *seen)
 {
+    uint32_t from = ((const uint32_t *)t->ends.data)[position];
     size_t count = t->ends_count, first = side->first[from], last = side->first[from + 1];
     size_t needed = (count + last - first + 1) * sizeof(uint32_t);
     Status st = needed > t->ends.bytes ? growing_reserve(ctx, t->scope, &t->ends, needed) : OK;
     uint32_t *ends = t->ends.data;
 
+    prefetch_neighbours(t, side, position);
     for (size_t at = first; st == OK && at < last; at++) {
         uint32_t vertex = ends[count] = side->vertices[at];
         count += !bitmap_get(seen, vertex);
@@ -277,8 +296,7 @@ static Status find_ends(Ctx *ctx, Traversal *t)
         for (uint32_t end = t->ends_count; at < end; at++) {
             for (uint32_t side = 0; side < 2; side++) {
                 if (spec->follows[side])
-                    TRY(add_neighbours(ctx, t, &spec->graph->sides[side],
-                                       ((uint32_t *)t->ends.data)[at], seen));
+                    TRY(add_neighbours(ctx, t, &spec->graph->sides[side], at, seen));
             }
         }
     }
@@ -415,14 +433,24 @@ done:
     return st;
 }
 
+uint32_t traversal_take_ends(Traversal *t, uint32_t max, const uint32_t **out)
+{
+    uint32_t count = t->next < t->ends_count ? MIN(max, t->ends_count - t->next) : 0;
+
+    *out = count ? (const uint32_t *)t->ends.data + t->next : NULL;
+    t->next += count;
+    return count;
+}
+
 Status traversal_next(Ctx *ctx, Traversal *t, FoundPath *out)
 {
     const TraversalSpec *spec = &t->spec;
 
     *out = (FoundPath){.end = NO_VERTEX};
     if (t->ends_count) {
-        if (t->next < t->ends_count)
-            out->end = ((const uint32_t *)t->ends.data)[t->next++];
+        const uint32_t *end;
+        if (traversal_take_ends(t, 1, &end))
+            out->end = *end;
         return OK;
     }
     if (spec->kind == TRAVERSAL_TRAILS)

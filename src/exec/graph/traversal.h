@@ -39,5 +39,7 @@ typedef struct Traversal Traversal;
 
 Status traversal_open(Ctx *ctx, Scope *scope, const TraversalSpec *spec, Traversal **out);
 Status traversal_next(Ctx *ctx, Traversal *traversal, FoundPath *out);
+/* Takes up to `max` results at once, if they are ends that have all been found; else returns 0. */
+uint32_t traversal_take_ends(Traversal *traversal, uint32_t max, const uint32_t **out);
 
 #endif

@@ -59,6 +59,29 @@ Status cypher_properties(Ctx *ctx, Str value, Str *out);
 /* 54000 or 53200 unless a result of this size can be built. */
 Status cypher_check_size(const CypherCall *c, uint128_t bytes);
 
+/* The flags of cypher_traverse(graph, types, properties, flags, min, max, start, target). */
+enum {
+    TRAVERSE_OUTGOING = 1 << 0,
+    TRAVERSE_INCOMING = 1 << 1,
+    TRAVERSE_ONE_SHORTEST = 1 << 2,
+    TRAVERSE_ALL_SHORTEST = 1 << 3,
+    TRAVERSE_TO_TARGET = 1 << 4,
+    TRAVERSE_TRAIL = 1 << 5,    /* the ids along each path are wanted */
+    TRAVERSE_REVERSED = 1 << 6, /* and are listed from the end to the start */
+    TRAVERSE_DISTINCT = 1 << 7  /* equal rows may be left out */
+};
+
+/* Whether a traversal gives each end once, whatever the number of paths to it. */
+static inline bool traverse_ends_once(int32_t flags, int64_t min)
+{
+    return flags & TRAVERSE_ONE_SHORTEST ||
+           (flags & TRAVERSE_DISTINCT && !(flags & (TRAVERSE_ALL_SHORTEST | TRAVERSE_TRAIL)) &&
+            min <= 1);
+}
+
+/* FuncInfo.has_key of cypher_traverse. */
+bool traverse_has_key(const Datum *const *args);
+
 /* The rows of a set function that runs in the session, which leaves this in FuncCall.state. */
 typedef struct GraphRows {
     Status (*next)(struct GraphRows *self, FuncCall *call, Batch *out, bool *finished);

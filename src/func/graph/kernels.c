@@ -238,6 +238,11 @@ Status set_graph_rows(FuncCall *call, const Datum *args, uint32_t args_count UNU
     return st == OK && rows ? rows->next(rows, call, out, done) : st;
 }
 
+bool traverse_has_key(const Datum *const *args)
+{
+    return args[3] && args[4] && traverse_ends_once(args[3]->int32, args[4]->int64);
+}
+
 // --- sum ----------------------------------------------------------------------------------------
 
 typedef struct SumState {

@@ -131,7 +131,13 @@ static Status next_paths(GraphRows *rows, FuncCall *call, Batch *out, bool *fini
     PathRows *self = (PathRows *)rows;
     bool has_trail = self->flags & TRAVERSE_TRAIL;
     FoundPath path;
+    const uint32_t *ends;
+    uint32_t count = traversal_take_ends(self->traversal, BATCH_ROWS_MAX - out->rows_count, &ends);
 
+    key_set_gather(&self->graph->vertices, ends, count,
+                   vector_flat(&out->columns[0], int64_t) + out->rows_count);
+    for (StrView none = kernel_string(AG_EMPTY_LIST); count > 0; count--)
+        vector_flat(&out->columns[1], StrView)[out->rows_count++] = none;
     for (uint32_t row = out->rows_count; row < BATCH_ROWS_MAX; out->rows_count = ++row) {
         if (has_trail && row && scope_data_bytes(call->scope) > FETCHED_BYTES_MAX)
             break;
@@ -175,11 +181,10 @@ Status graph_traverse(Session *session, FuncCall *call, const Datum *arg)
     if (spec.start == NO_VERTEX || (flags & TRAVERSE_TO_TARGET && spec.target == NO_VERTEX) ||
         spec.max < MAX(spec.min, 0))
         return OK;
-    spec.kind = flags & TRAVERSE_ONE_SHORTEST   ? TRAVERSAL_ONE_SHORTEST
-                : flags & TRAVERSE_ALL_SHORTEST ? TRAVERSAL_ALL_SHORTEST
-                : flags & TRAVERSE_DISTINCT && !spec.wants_steps && spec.min <= 1
-                    ? TRAVERSAL_ENDS
-                    : TRAVERSAL_TRAILS;
+    spec.kind = flags & TRAVERSE_ONE_SHORTEST         ? TRAVERSAL_ONE_SHORTEST
+                : flags & TRAVERSE_ALL_SHORTEST       ? TRAVERSAL_ALL_SHORTEST
+                : traverse_ends_once(flags, spec.min) ? TRAVERSAL_ENDS
+                                                      : TRAVERSAL_TRAILS;
     PathRows *rows = scope_new(call->state_scope, PathRows);
     *rows = (PathRows){.rows = {next_paths}, .graph = graph, .flags = flags};
     strbuf_init_in(&rows->trail, call->state_scope);

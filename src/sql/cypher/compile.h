@@ -6,21 +6,10 @@
 #ifndef DBASPOT_SQL_CYPHER_COMPILE_H
 #define DBASPOT_SQL_CYPHER_COMPILE_H
 
+#include "func/graph/cypher.h"
 #include "sql/ast.h"
 #include "sql/cypher/graph.h"
 #include "sql/cypher/syntax.h"
-
-/* The flags of cypher_traverse(graph, types, properties, flags, min, max, start, target). */
-enum {
-    TRAVERSE_OUTGOING = 1 << 0,
-    TRAVERSE_INCOMING = 1 << 1,
-    TRAVERSE_ONE_SHORTEST = 1 << 2,
-    TRAVERSE_ALL_SHORTEST = 1 << 3,
-    TRAVERSE_TO_TARGET = 1 << 4,
-    TRAVERSE_TRAIL = 1 << 5,    /* the ids along each path are wanted */
-    TRAVERSE_REVERSED = 1 << 6, /* and are listed from the end to the start */
-    TRAVERSE_DISTINCT = 1 << 7  /* equal rows may be left out */
-};
 
 /* One write for each row. Its queries get the parameters as $1 and the row, a list, as $2. */
 typedef struct GraphWrite {

@@ -118,3 +118,27 @@ void drop_duplicates(Optimiser *o, Plan *plan)
     if (o->statement->joins_tried && !o->env->planner.as_written && !paths_are_off(o))
         visit(&(Walk){.o = o}, plan, false);
 }
+
+void drop_needless_distinct(Optimiser *o, Plan *plan)
+{
+    AggregatePlan *aggregate = &plan->aggregate;
+
+    if (aggregate->sets_count || o->env->planner.as_written || paths_are_off(o))
+        return;
+    for (uint32_t i = 0; i < aggregate->aggs.count; i++) {
+        const Expr *agg = aggregate->aggs.data[i];
+        IdSet key = {0};
+        if (!agg->agg.distinct || agg->agg.info->is_routine ||
+            strcmp(agg->agg.info->name, "count") != 0 || agg->args[0]->kind != EXPR_COLUMN)
+            continue;
+        idset_add(o->scope, &key, agg->args[0]->column.id);
+        for (uint32_t k = 0; k < aggregate->groups.count; k++) {
+            if (aggregate->groups.data[k]->kind == EXPR_COLUMN)
+                idset_add(o->scope, &key, aggregate->groups.data[k]->column.id);
+        }
+        if (!plan_is_unique(o, plan->children[0], &key))
+            continue;
+        aggregate->aggs.data[i] = expr_copy(o->scope, agg);
+        aggregate->aggs.data[i]->agg.distinct = false;
+    }
+}

@@ -9,5 +9,7 @@
 
 /* REQUIRES: join methods are chosen and unused columns pruned. */
 void drop_duplicates(Optimiser *o, Plan *plan);
+/* count(DISTINCT x) becomes count(x) where x is a key within each group. */
+void drop_needless_distinct(Optimiser *o, Plan *plan);
 
 #endif

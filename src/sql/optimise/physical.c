@@ -3,6 +3,7 @@
 // Physical choices that need no columns' places: how tables are read, LIMIT and ORDER BY as one
 // top-N sort or as a scan in order, aggregation methods.
 #include "sql/optimise/access.h"
+#include "sql/optimise/duplicates.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/plan/effects.h"
 
@@ -93,6 +94,8 @@ void physical_plan(Optimiser *o, Plan **slot)
     }
     if (plan->kind == PLAN_SCAN)
         choose_scan(o, plan);
-    if (plan->kind == PLAN_AGGREGATE)
+    if (plan->kind == PLAN_AGGREGATE) {
         plan->aggregate.method = plan->aggregate.groups.count ? AGG_HASH : AGG_PLAIN;
+        drop_needless_distinct(o, plan);
+    }
 }

@@ -2,6 +2,7 @@
 //
 // What can be proven of a plan's rows: keys, columns without NULLs; and of conditions: that they
 // fail on NULLs, that they separate into two sides. Always on the safe side.
+#include "sql/optimise/index_match.h"
 #include "sql/optimise/optimise_int.h"
 
 // --- keys --------------------------------------------------------------------------------------
@@ -17,7 +18,7 @@ static bool position_in(const Plan *scan, uint32_t position, const IdSet *column
     return false;
 }
 
-static bool index_in(const Plan *scan, const Index *index, const IdSet *columns)
+static bool index_in(Optimiser *o, const Plan *scan, const Index *index, const IdSet *columns)
 {
     const Table *table = scan->scan.table;
 
@@ -31,7 +32,8 @@ static bool index_in(const Plan *scan, const Index *index, const IdSet *columns)
             (!table->columns[at].not_null && !index->nulls_not_distinct && !index->primary))
             return false;
     }
-    return index->columns_count > 0;
+    /* A snapshot from before the index may hold duplicates. */
+    return index->columns_count > 0 && index_is_readable(o, index);
 }
 
 /* One row by its key; below an index join it is one for each row of the other side. */
@@ -56,7 +58,7 @@ static bool scan_is_unique(Optimiser *o, const Plan *scan, const IdSet *columns)
     for (uint32_t i = 0; i < table->key_columns_count && all; i++)
         all = position_in(scan, table->key_column_at[i], columns);
     for (uint32_t i = 0; i < table->indexes_count && !all; i++)
-        all = index_in(scan, table->indexes[i], columns);
+        all = index_in(o, scan, table->indexes[i], columns);
     return all;
 }
 
@@ -101,8 +103,8 @@ static bool join_is_unique(Optimiser *o, const Plan *plan, const IdSet *columns)
     case JOIN_LEFT: break;
     default: return false;
     }
-    if (plan->join.dependent)
-        return false;
+    if (plan->join.dependent) /* the right side is unique for each row of the left */
+        return plan_is_unique(o, left, columns) && plan_is_unique(o, right, columns);
     if (plan_is_unique(o, left, columns)) {
         IdSet matched = matched_columns(o, plan, right);
         return plan_is_unique(o, right, columns) || plan_is_unique(o, right, &matched);
@@ -121,6 +123,21 @@ static bool aggregate_is_unique(const Plan *plan, const IdSet *columns)
             return false;
     }
     return true;
+}
+
+static bool function_is_unique(const Plan *plan, const IdSet *columns)
+{
+    const Expr *call = plan->function.call;
+    const Datum *constants[FUNC_ARGS_MAX] = {0};
+
+    if (call->kind != EXPR_FUNC || !call->func.info->has_key ||
+        !idset_has(columns, plan->columns[0].id))
+        return false;
+    for (uint32_t i = 0; i < MIN(call->args_count, FUNC_ARGS_MAX); i++) {
+        if (call->args[i]->kind == EXPR_CONST && !call->args[i]->constant.is_null)
+            constants[i] = &call->args[i]->constant;
+    }
+    return call->func.info->has_key(constants);
 }
 
 static bool limit_is_one(const Expr *limit)
@@ -149,6 +166,7 @@ bool plan_is_unique(Optimiser *o, const Plan *plan, const IdSet *columns)
     switch (plan->kind) {
     case PLAN_SCAN: return scan_is_unique(o, plan, columns);
     case PLAN_VALUES: return plan->values.rows_count <= 1;
+    case PLAN_FUNCTION: return function_is_unique(plan, columns);
     case PLAN_FILTER:
     case PLAN_WINDOW:
     case PLAN_LOCK_ROWS: return plan_is_unique(o, plan->children[0], columns);
