@@ -11,6 +11,7 @@
 #include "commands/materialized.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/retention/purge.h"
 #include "commands/retention/retention_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
@@ -218,6 +219,7 @@ static Status execute_shared(Ddl *d, const AstNode *ast)
     case AST_ADMIN_CALL: return ddl_admin_call(d, (const AstAdminCall *)ast);
     case AST_GRANT_ROLE: return ddl_grant_role(d, (const AstGrantRole *)ast);
     case AST_REINDEX: return ddl_reindex(d, (const AstReindex *)ast);
+    case AST_VACUUM: return ddl_vacuum_full(d, (const AstVacuum *)ast);
     default: break;
     }
     return error_raise(d->ctx, E_INTERNAL, "%s is no data definition", ast_kind_name(ast->kind));

@@ -9,6 +9,8 @@
 #include "session/session_int.h"
 #include "sql/deparse.h"
 
+#define CANCEL_CHECK_NS INT64_C(50000000)
+
 static void wake(void *arg)
 {
     OwnSession *own = arg;
@@ -49,13 +51,22 @@ Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
 /* Until it is woken, or has waited longer than its settings allow. */
 static void wait_for_wake(OwnSession *own)
 {
-    int64_t deadline_ns;
+    for (;;) {
+        int64_t deadline_ns = session_deadline_ns(own->session);
 
-    while ((deadline_ns = session_deadline_ns(own->session)) != INT64_MAX &&
-           !event_wait_until(&own->woken, deadline_ns))
-        session_cancel_overdue(own->session, clock_mono_ns());
-    if (deadline_ns == INT64_MAX)
-        event_wait(&own->woken);
+        if (own->caller_cancel)
+            deadline_ns = MIN(deadline_ns, clock_mono_ns() + CANCEL_CHECK_NS);
+        if (deadline_ns == INT64_MAX) {
+            event_wait(&own->woken);
+            return;
+        }
+        if (event_wait_until(&own->woken, deadline_ns))
+            return;
+        if (own->caller_cancel && *own->caller_cancel)
+            session_cancel(own->session, CANCEL_USER);
+        else
+            session_cancel_overdue(own->session, clock_mono_ns());
+    }
 }
 
 Status own_session_finish(OwnSession *own)
@@ -64,6 +75,10 @@ Status own_session_finish(OwnSession *own)
 
     do {
         event_init(&own->woken);
+        /* A running statement watches one flag: the caller's, until a wait has been cancelled. */
+        if (own->caller_cancel)
+            session_ctx(own->session)->cancel =
+                own->session->cancel ? &own->session->cancel : own->caller_cancel;
         step = session_step(own->session, true);
         if (step == STEP_WAIT)
             wait_for_wake(own);

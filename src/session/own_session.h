@@ -11,6 +11,7 @@
 typedef struct OwnSession {
     Session *session;
     Event woken;
+    _Atomic bool *caller_cancel; /* if set, cancels its statements too */
 } OwnSession;
 
 /* A role that may do everything; empty: there is none. Lives as long as the catalog's handle. */

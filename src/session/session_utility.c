@@ -305,8 +305,11 @@ static Status vacuum(Session *session, Run *run)
                       ast->vacuum ? OPTION_VACUUM : OPTION_ANALYZE));
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &wants_statistics));
+    option = ast_option_find(&ast->options, "full");
+    bool is_full = false, erases = false;
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &is_full));
     option = ast_option_find(&ast->options, "erase");
-    bool erases = false;
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &erases));
     if (erases && ast->tables.count)
@@ -318,6 +321,11 @@ static Status vacuum(Session *session, Run *run)
         TRY(settle(session, &list));
     if (wants_statistics)
         TRY(analyze(session, run, &list));
+    if (is_full && !session->read_only && !node_is_replica(session->node)) {
+        Run rewrite = *run; /* run_ddl resets its scope, which has the list */
+        rewrite.scope = scope_open(run->scope, "vacuum full");
+        TRY(run_ddl(session, &rewrite));
+    }
     if (ast->vacuum)
         count_maintenance(session, &list, USAGE_VACUUMS, USAGE_LAST_VACUUM);
     if (wants_statistics && session->options.background)

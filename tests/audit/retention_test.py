@@ -234,6 +234,44 @@ def test_erase_leaves_no_trace(site):
 
 
 @case
+def test_erase_removes_dropped_columns(site):
+    server = site.start("a", "--row-group-rows", "50")
+    words = {name: planted() for name in ("rows", "file", "partition", "held", "default", "locked")}
+    sql(server, "create role ann", "create table r (id serial primary key, note text, n int unique, twice int generated always as (n * 2) stored)",
+        "create table f (note text, r int references r) with (tier = columns, compression = none)",
+        "create table p (id int, note text) partition by list (id)", "create table p1 partition of p default",
+        "create table h (id int, note text)", "create table locked (id int, note text)",
+        f"insert into r (note, n) values ('{words['rows']}', 7)", f"insert into f select '{words['file']}', 1 from generate_series(1, 99)",
+        f"insert into p values (1, '{words['partition']}')", f"insert into h values (1, '{words['held']}')",
+        f"insert into locked values (1, '{words['locked']}')", f"alter table h add other text default '{words['default']}'",
+        "alter table h drop other", "vacuum analyze", *(f"alter table {name} drop note" for name in ("r", "f", "p", "h", "locked")),
+        "alter table r add later int default 5", HOLD.format("hold", "h", ""), "create view v as select * from r",
+        "alter table h owner to ann", "alter table h enable row level security, force row level security")
+    same([name for name, word in words.items() if not traces(site.data("a"), word)], [])
+    with Client(server) as reader:
+        reader.rows("begin; lock locked in access share mode")
+        warnings = erase(server, "set lock_timeout = '300ms'")
+        same([warning for warning in warnings if "dropped columns" in warning],
+             ["values of dropped columns remain in table public.locked of database postgres"])
+        reader.rows("lock h")
+        for setting, state in (("lock_timeout", "55P03"), ("statement_timeout", "57014")):
+            with Client(server) as client:
+                client.rows(f"set {setting} = '100ms'")
+                same(code(client, "vacuum (erase)"), state)
+    with Client(server) as reader, Client(server) as client:
+        reader.rows("begin; lock locked, r in access share mode")
+        client.rows("set lock_timeout = '50ms'")
+        same([code(client, text) for text in ("vacuum full locked", "vacuum full r", "set role ann", "vacuum full")],
+             ["55P03", None, None, None])
+    same(erase(server), [])
+    same([name for name, word in words.items() if traces(site.data("a"), word)], [])
+    same(sql(server, "select v.*, (select count(*) from f), p.*, h.*, locked.* from v, p, h, locked where n = 7"),
+         [["1", "7", "14", "5", "99", "1", "1", "1"]])
+    with Client(server) as client:
+        same([code(client, text) for text in ("delete from r", "delete from h", "insert into r (n) values (7)")], ["23503", "55000", "23505"])
+
+
+@case
 def test_erase_reports_and_resumes(site):
     server, word = start(site), planted()
     sql(server, "create table t (id text primary key)", "create publication p for table t",
@@ -275,6 +313,10 @@ def test_cluster(program):
         for name in "ts":
             follower.rows(f"update {name} set at = at - 99 where id <> 'stays'")
         wait_for(lambda: follower.rows("select id from t union all select id from s") == [["stays"]] * 2, "expiry")
+        words.append(planted())
+        for name in "ts":
+            for text in (f"alter table {name} add note text", f"update {name} set note = '{words[-1]}'", f"alter table {name} drop note"):
+                follower.rows(text)
         erase(follower, "set lock_timeout = '60s'")
         same(follower.rows("select erased from dbaspot.erasure where kind = 'node'"), [["t"]] * 3)
         same([trace for node in cluster.nodes for word in words for trace in traces(node.data, word)], [])

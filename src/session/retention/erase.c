@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // VACUUM (ERASE). It first replaces the live rows that may quote deleted ones (statistics, journal
-// entries), then commits the request, and waits for the nodes. See retention.h.
+// entries, rows with dropped columns), then commits the request, and waits for the nodes. See
+// retention.h.
 #include "session/retention/erase_report.h"
 
 #include "catalog/acl.h"
+#include "commands/retention/purge.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "session/audit/node_audit.h"
 #include "session/own_session.h"
 #include "session/session_int.h"
+#include "sql/deparse.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/journal.h"
 #include "txn/remote.h"
@@ -64,7 +67,61 @@ static int64_t patience_ms(const Session *session)
     return ms ? ms : PATIENCE_MS;
 }
 
-static Status renew_statistics(Session *session, Scope *scope, Str database)
+typedef struct Leftovers {
+    Scope *scope;
+    const Catalog *catalog;
+    ARRAY(const char *) names; /* quoted */
+} Leftovers;
+
+static bool add_leftover(void *arg, const Object *table)
+{
+    Leftovers *found = arg;
+    StrBuf name = {0};
+
+    if (!table_keeps_dropped_columns(found->catalog, found->scope, (const Table *)table))
+        return true;
+    sql_quote_identifier(&name, catalog_by_oid(found->catalog, table->schema)->name);
+    strbuf_append_char(&name, '.');
+    sql_quote_identifier(&name, table->name);
+    array_push(found->scope, &found->names, str_to_c(found->scope, strbuf_str(&name)));
+    strbuf_free(&name);
+    return true;
+}
+
+static Leftovers find_leftovers(Scope *scope, const OwnSession *own)
+{
+    Leftovers found = {.scope = scope, .catalog = own->session->catalog};
+
+    catalog_refresh(own->session->catalog);
+    catalog_each(found.catalog, OBJECT_TABLE, add_leftover, &found);
+    return found;
+}
+
+/* A table that cannot be rewritten now is reported, and does not keep the rest from being erased.
+ */
+static Status purge_dropped_columns(Session *session, Scope *scope, OwnSession *own, Str database)
+{
+    Status st = OK;
+    Leftovers found = find_leftovers(scope, own);
+
+    for (uint32_t i = 0; i < found.names.count; i++) {
+        const char *name = found.names.data[i];
+        if (own_session_query(own, scope_printf(scope, "VACUUM (FULL) %s", name)) == OK)
+            continue;
+        TRY(ctx_check_cancel(&session->ctx));
+        session_notice(session, NOTICE_WARNING, "01000", "could not rewrite table %s: %s", name,
+                       session_ctx(own->session)->error.message);
+    }
+    found = find_leftovers(scope, own);
+    for (uint32_t i = 0; i < found.names.count; i++)
+        session_notice(session, NOTICE_WARNING, "01000",
+                       "values of dropped columns remain in table %s of database %.*s",
+                       found.names.data[i], STR_ARGS(database));
+done:
+    return st;
+}
+
+static Status renew_database(Session *session, Scope *scope, Str database)
 {
     Status st = OK;
     Ctx *ctx = &session->ctx;
@@ -74,8 +131,9 @@ static Status renew_statistics(Session *session, Scope *scope, Str database)
                          &(SessionSink){0}, &own));
     TRY(session_parameter(ctx, own.session, STR("lock_timeout"),
                           str_from(scope_printf(scope, "%lld", (long long)patience_ms(session)))));
-    session_ctx(own.session)->cancel = &session->cancel;
+    own.caller_cancel = &session->cancel;
     session_switch_role(own.session, session->role, true);
+    TRY(purge_dropped_columns(session, scope, &own, database));
     st = own_session_query(&own, "ANALYZE");
     error_adopt(ctx, session_ctx(own.session));
 done:
@@ -187,7 +245,7 @@ static Status erase(Session *session, Scope *scope)
     catalog_each(catalog_open(session->node->catalogs, scope, 0, NULL), OBJECT_DATABASE,
                  add_database, &databases);
     for (uint32_t i = 0; i < databases.names.count; i++)
-        TRY(renew_statistics(session, scope, databases.names.data[i]));
+        TRY(renew_database(session, scope, databases.names.data[i]));
     TRY(await_journals(session));
     TRY(request(&session->ctx, session->node, &ts));
     TRY(await_nodes(session, scope_open(scope, "erase report"), ts, &report));
