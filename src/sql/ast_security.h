@@ -28,6 +28,7 @@ typedef struct AstAdminCall {
     AstNode node;
     const char *function;
     Str args[3];     /* absent: NULL */
+    bool on_schema;  /* AST_SECURITY_LABEL names a schema instead of a role */
     int32_t *result; /* of a function that returns an integer */
 } AstAdminCall;
 

@@ -5,6 +5,8 @@
     build/venv/bin/python tests/inference/model_test.py DBASPOT [TEST...]
 """
 
+import base64
+import json
 import random
 import struct
 import time
@@ -14,6 +16,7 @@ from models import (BOOL, DOUBLE, FLOAT, FLOAT16, INT64, STRING, UINT8, attribut
 
 from answers import column, equal, fails, outcome  # isort: skip
 from fixture import Cluster, case, sql
+from label_test import literal as quoted, tool
 from wire import Client, Server, bind, error_of, execute, expect, main, message, parse, wait_for
 
 RUNTIME = runtime_flag()
@@ -197,6 +200,50 @@ def privileges(program):
         equal(admin.rows("TABLE dbaspot.models"), [])
 
 
+def pg_dump_carries_models(program):
+    listing = "SELECT schema_name, name, version, is_current, owner, acl, sha256 FROM dbaspot.models ORDER BY 1, 2, 3"
+    odd = '"S s"."a""@1"'
+    with Server(program, RUNTIME) as source, Client(source) as c, Server(program, RUNTIME) as target, Client(target) as copy:
+        for client in (c, copy):
+            client.rows("CREATE ROLE ann LOGIN; CREATE ROLE bob LOGIN")
+        c.rows('CREATE SCHEMA "S s"; CREATE ROLE gone')
+        for weight in (2, 3, 4, 5):
+            c.rows(create("m", linear(weight)))
+        c.rows(f"""{create(odd, linear(*range(50000)))}; SELECT dbaspot.set_current_model('m@3'); SELECT dbaspot.drop_model('m@2');
+            SELECT dbaspot.grant_model('m', 'bob'), dbaspot.grant_model('{odd}', 'public'), dbaspot.set_model_owner('m', 'ann');
+            CREATE VIEW v AS SELECT predict('m', 1) AS now, predict('m@1', 1) AS old""")
+        wanted = c.rows(listing)
+        c.rows("SELECT dbaspot.grant_model('m', 'gone')")
+        restored = tool("psql", target, "-Xq", "-v", "ON_ERROR_STOP=1", script=tool("pg_dump", source).stdout)
+        expect(b'role "gone" does not exist, skipping' in restored.stderr, restored.stderr)
+        equal((copy.rows(listing), copy.rows("TABLE v")), (wanted, [["4", "2"]]))
+        copy.rows("CREATE DATABASE archived")
+        tool("pg_restore", target, "-d", "archived", script=tool("pg_dump", source, "-Fc").stdout)
+        with Client(target, user="postgres", database="archived") as archived:
+            equal(archived.rows(listing), wanted)
+        for schema, text in c.rows("SELECT objname, label FROM pg_seclabels ORDER BY label DESC"):  # again, in another order
+            copy.rows(f"SECURITY LABEL ON SCHEMA {schema} IS {quoted(text)}")
+        equal((copy.rows(listing), copy.value(create("m", linear(6)))), (wanted, "5"))
+
+        def label(schema="public", **changes):
+            value = dict(model="m", version=1, current=1, owner="ann", grantees=[], content=base64.b64encode(linear(9)).decode())
+            return f"SECURITY LABEL ON SCHEMA {schema} IS {quoted(json.dumps(value | changes))}"
+
+        fails(copy, label(), "42710")
+        fails(copy, label("missing"), "3F000")
+        for changes in (dict(version=0), dict(version=2 ** 31 - 1), dict(current="1"), dict(grantees=[1]), dict(model=""), dict(extra=1),
+                        dict(content="?"), dict(version=9, content=""), dict(version=9, content="AAAA")):
+            fails(copy, label(**changes), "22023")
+        fails(copy, "SECURITY LABEL ON SCHEMA public IS NULL", "22023")
+        with Client(target, user="bob", database="postgres") as bob:
+            equal(bob.rows("SELECT FROM pg_seclabel UNION ALL SELECT FROM pg_seclabels"), [])
+            fails(bob, label(model="new"), "42501")
+            copy.rows("GRANT CREATE ON SCHEMA public TO bob")
+            fails(bob, label(version=9), "42501")
+            bob.rows(label(model="new", owner="postgres"))
+            equal(bob.value("SELECT owner FROM dbaspot.models WHERE name = 'new'"), "bob")
+
+
 def runs_are_bounded(program):
     body = graph([node("Identity", "go", "again"), node("Neg", "v", "w")], [port("i", INT64), port("go", BOOL), port("v", FLOAT, None, 1)],
                  [port("again", BOOL), port("w", FLOAT, None, 1)])
@@ -243,4 +290,4 @@ def models_survive_failover_and_restore(site):
 
 if __name__ == "__main__":
     main([a_missing_runtime_is_reported, bad_models_are_refused, arguments_and_results, cheap_filters_run_first,
-          versions_and_dependencies, privileges, runs_are_bounded, models_survive_failover_and_restore])
+          versions_and_dependencies, privileges, pg_dump_carries_models, runs_are_bounded, models_survive_failover_and_restore])

@@ -122,12 +122,20 @@ static Status create_model(Ddl *d, Request *r)
     const ClassObject *existing = catalog_same_identity(d->catalog, d->scope, &model.head);
     if (existing)
         TRY(open_model(d, &existing->object, &r->model));
+    const ModelVersion *same =
+        r->model && r->version ? model_version(d->catalog, d->scope, r->model, r->version) : NULL;
+    if (same && str_equal(same->content, code.content))
+        return OK;
+    if (same)
+        FAIL(d->ctx, E_DUPLICATE_OBJECT, "model \"%s\" already has another version %d",
+             r->name.name.ptr, r->version);
     TRY(check_content(d, r->model, &code));
     if (r->model)
         model = *r->model;
     else
         model.head.object = ddl_new_object(d, OBJECT_MODEL, model.head.object.schema, r->name.name);
-    model.current = ++model.latest;
+    model.current = r->version ? r->version : model.latest + 1;
+    model.latest = MAX(model.latest, model.current);
     ModelVersion version = {.number = model.current,
                             .created_us = d->bind->session->transaction_start_us,
                             .digest = code.digest,
@@ -214,6 +222,7 @@ typedef struct ModelCall {
 static const ModelCall *find_call(const AstAdminCall *ast)
 {
     static const ModelCall calls[] = {{"dbaspot_create_model", create_model, 2, false},
+                                      {MODEL_RESTORE_CALL, create_model, 2, true},
                                       {"dbaspot_set_current_model", set_current_model, 1, true},
                                       {"dbaspot_drop_model", drop_model, 1, true},
                                       {"dbaspot_grant_model", change_grant, 2, false},

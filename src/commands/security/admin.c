@@ -227,10 +227,11 @@ Status ddl_admin_call(Ddl *d, const AstAdminCall *ast)
     } calls[] = {{"dbaspot_set_user_attribute", set_user_attribute, 2, false},
                  {"dbaspot_create_tenant", create_tenant, 1, true},
                  {"dbaspot_set_tenant_limit", set_tenant_limit, 2, true},
-                 {"dbaspot_set_role_tenant", set_role_tenant, 1, true},
-                 {AST_SECURITY_LABEL, ddl_security_label, 1, false}};
+                 {"dbaspot_set_role_tenant", set_role_tenant, 1, true}};
     size_t at = 0;
 
+    if (strcmp(ast->function, AST_SECURITY_LABEL) == 0)
+        return ddl_security_label(d, ast);
     if (ddl_is_model_call(ast))
         return ddl_model_call(d, ast);
     while (at < ARRAY_COUNT(calls) && strcmp(calls[at].function, ast->function) != 0)

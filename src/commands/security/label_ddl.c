@@ -2,10 +2,11 @@
 //
 // SECURITY LABEL ON ROLE, which restores what catalog/security/role_label.c shows. Each key of the
 // label replaces that part of the role's state, through the calls behind the administration
-// functions and so with their privilege checks.
+// functions and so with their privilege checks. Labels of schemas are models.
 #include "commands/security/security_ddl.h"
 
 #include "catalog/security/tenant.h"
+#include "commands/model/model_ddl.h"
 #include "types/jsonb.h"
 
 #define EMPTY_LABEL "{\"" LABEL_TENANT "\": null, \"" LABEL_ATTRIBUTES "\": {}}"
@@ -128,10 +129,11 @@ done:
     return st;
 }
 
-Status ddl_security_label(Ddl *d, const Str *args)
+Status ddl_security_label(Ddl *d, const AstAdminCall *ast)
 {
     Status st = OK;
-    Str name = args[0], provider = args[1], text = args[2].ptr ? args[2] : STR(EMPTY_LABEL);
+    Str name = ast->args[0], provider = ast->args[1];
+    Str text = ast->args[2].ptr ? ast->args[2] : STR(EMPTY_LABEL);
     JsonbBuilder *builder = jsonb_builder_new(d->scope);
     const Role *role;
     StrView label;
@@ -139,10 +141,12 @@ Status ddl_security_label(Ddl *d, const Str *args)
     if (provider.ptr && !str_is(provider, LABEL_PROVIDER))
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "security label provider \"%.*s\" is not loaded",
              STR_ARGS(provider));
-    TRY(ddl_find_administered_role(d, name, &role));
+    if (!ast->on_schema)
+        TRY(ddl_find_administered_role(d, name, &role));
     TRY(jsonb_put_text(d->ctx, builder, text));
     TRY(jsonb_take(d->ctx, builder, d->scope, &label));
-    TRY(apply_label(d, terminated(d, name), strview_str(&label)));
+    TRY(ast->on_schema ? ddl_restore_model(d, name, strview_str(&label))
+                       : apply_label(d, terminated(d, name), strview_str(&label)));
 done:
     return st;
 }

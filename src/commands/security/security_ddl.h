@@ -30,8 +30,8 @@ Status ddl_find_administered_role(Ddl *d, Str name, const Role **out);
 /* Turns an existing role into a tenant. `name` is terminated. */
 Status ddl_make_tenant(Ddl *d, Str name);
 
-/* label_ddl.c: the arguments of AST_SECURITY_LABEL. */
-Status ddl_security_label(Ddl *d, const Str *args);
+/* label_ddl.c */
+Status ddl_security_label(Ddl *d, const AstAdminCall *ast);
 
 /* tenant_guard.c: sets the role's tenant; 0: none. */
 void tenant_enrol(Scope *scope, Object *role, Oid tenant);

@@ -165,9 +165,10 @@ static AstNode *convert_security_label(Parse *p, const SecLabelStmt *label)
 {
     AstAdminCall *out = PARSE_NEW(p, AST_ADMIN_CALL, AstAdminCall, -1);
 
-    if (label->objtype != OBJECT_ROLE)
+    if (label->objtype != OBJECT_ROLE && label->objtype != OBJECT_SCHEMA)
         return parse_unsupported_statement(p, "SECURITY LABEL on this kind of object");
     out->function = AST_SECURITY_LABEL;
+    out->on_schema = label->objtype == OBJECT_SCHEMA;
     out->args[0] = parse_str(p, strVal(label->object));
     out->args[1] = parse_str(p, label->provider);
     out->args[2] = parse_str(p, label->label);
