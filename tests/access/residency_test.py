@@ -12,6 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from answers import column, equal, fails, outcome
+from sharded import ShardedCluster
 from tenant_test import add_tenant, refusal
 from wire import Client, Server, expect, main, query, wait_for
 
@@ -181,6 +182,26 @@ def edges_stay_in_the_regions(program):
                 await_rows(site, 3)
 
 
+def a_cluster_checks_streams_and_restores(program):
+    with ShardedCluster(program, size=1, flags=("--region=us",)) as cluster, ShardedCluster(program, size=0) as second:
+        abroad, home = cluster.leader(), cluster.add("--region=eu")
+        with abroad.connect() as admin:
+            add_tenant(admin, "acme")
+            admin.rows(pin("eu"))
+        in_acme(abroad, "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+        create = "CREATE_REPLICATION_SLOT s TEMPORARY LOGICAL pgoutput"
+        relayed = dict(user="postgres", database="acme", replication="database")
+        with home.connect(**relayed) as unknown, home.connect(**relayed, options="-c replication.region=eu") as known:
+            fails(unknown, create, "42501")
+            known.rows(create)
+        founder = second.new("--region=us")
+        run(program, "backup", abroad.url, "--to", cluster.directory / "backup")
+        run(program, "restore", "--from", cluster.directory / "backup", "--data", founder.data)
+        equal(refusal(founder.start().ready(), user="acme", database="acme"), "55000")
+        second.add("--region=eu")
+        await_rows(founder, 1)  # once the table has moved to that node
+
+
 if __name__ == "__main__":
     main([standbys_stay_in_the_regions, a_misplaced_server_keeps_the_rows_but_serves_none, change_streams_stay_in_the_regions,
-          edges_stay_in_the_regions])
+          edges_stay_in_the_regions, a_cluster_checks_streams_and_restores])
