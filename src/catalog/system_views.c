@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "catalog/acl.h"
 #include "catalog/external/column_acl.h"
+#include "catalog/external/external.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"
 #include "catalog/view_int.h"
@@ -139,8 +140,10 @@ static void build(void)
         parse_columns(row->columns, view);
         if (row->query)
             view->query = make_query(view, row->query);
-        strmap_put(tables.by_name,
-                   str_from(scope_printf(tables.scope, "%s.%s", row->schema, row->name)), view);
+        /* No schema's name is empty, so only system_view_of_graphs finds these. */
+        const char *schema = strcmp(row->schema, GRAPH_VIEWS_SCHEMA) == 0 ? "" : row->schema;
+        strmap_put(tables.by_name, str_from(scope_printf(tables.scope, "%s.%s", schema, row->name)),
+                   view);
         u64map_put(tables.by_oid, view->oid, view);
     }
 }
@@ -156,6 +159,14 @@ const SystemView *system_view_find(Str schema, Str name)
     key[schema.len] = '.';
     memcpy(key + schema.len + 1, name.ptr, name.len);
     return strmap_get(tables.by_name, (Str){key, schema.len + name.len + 1});
+}
+
+const SystemView *system_view_of_graphs(const Catalog *catalog, Oid schema, Str name)
+{
+    const SystemView *view = system_view_find(STR(""), name);
+    const Object *extension = view ? catalog_extension(catalog, "age") : NULL;
+
+    return extension && extension->schema == schema ? view : NULL;
 }
 
 const SystemView *system_view_by_oid(Oid oid)

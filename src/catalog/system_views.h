@@ -34,6 +34,9 @@ typedef struct SystemView {
 
 /* NULL if there is none. */
 const SystemView *system_view_find(Str schema, Str name);
+/* AGE's catalogs exist only in the schema of the installed extension, and pg_class omits them. */
+#define GRAPH_VIEWS_SCHEMA "ag_catalog"
+const SystemView *system_view_of_graphs(const Catalog *catalog, Oid schema, Str name);
 const SystemView *system_view_by_oid(Oid oid);
 /* All of them; pg_class shows them too. */
 const SystemView *system_view_rows(uint32_t *count);

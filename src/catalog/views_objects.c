@@ -283,6 +283,8 @@ static bool is_hidden(const Catalog *catalog, const SystemView *view)
 {
     if (strcmp(view->schema, "dbaspot") == 0)
         return !catalog_extension(catalog, OWN_VIEWS_EXTENSION);
+    if (strcmp(view->schema, GRAPH_VIEWS_SCHEMA) == 0)
+        return true;
     return strcmp(view->name, "pg_stat_statements") == 0 && !catalog_extension(catalog, view->name);
 }
 

@@ -375,9 +375,12 @@ static Status input_class(Session *session, Ctx *ctx, const AstName *name, int64
 {
     const SystemView *view = find_system_view(name);
     const Object *object = view ? NULL : session_find_relation(session, name);
+    const Schema *schema = name->schema.len ? catalog_schema(session->catalog, name->schema) : NULL;
 
+    if (view == NULL && object == NULL && schema)
+        view = system_view_of_graphs(session->catalog, schema->object.oid, name->name);
     if (view == NULL && object == NULL) {
-        if (name->schema.len && catalog_schema(session->catalog, name->schema) == NULL)
+        if (name->schema.len && schema == NULL)
             return error_raise(ctx, E_INVALID_SCHEMA_NAME, "schema \"%.*s\" does not exist",
                                (int)name->schema.len, name->schema.ptr);
         return error_raise(ctx, E_UNDEFINED_TABLE, "relation \"%.*s%s%.*s\" does not exist",

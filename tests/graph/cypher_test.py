@@ -215,6 +215,30 @@ def test_declared_graph(server):
         fails(c, statement("MATCH (p:Person) RETURN p", graph="shop"), "42501")
 
 
+def test_catalogs(server):
+    labels = "SELECT l.name, id, kind, relation FROM ag_label l JOIN ag_graph g ON graph = graphid WHERE g.name = '{}' ORDER BY id"
+    vertices, edges = "g._ag_label_vertex", "g._ag_label_edge"
+    own = [["_ag_label_vertex", "1", "v", vertices], ["_ag_label_edge", "2", "e", edges]]
+    with Server(server.program) as alone, Client(alone) as c:
+        fails(c, "TABLE ag_catalog.ag_graph", "42P01")
+        same(c.value("SELECT to_regclass('ag_catalog.ag_graph')"), None)
+        c.rows("CREATE EXTENSION age; SET search_path = public, ag_catalog")
+        same(c.rows("SELECT count(*), to_regclass('ag_catalog.ag_label') FROM ag_graph"), [["0", "ag_catalog.ag_label"]])
+        fresh(alone).close()
+        make_shop(c)
+        same(c.rows("SELECT name, namespace, graphid = namespace FROM ag_catalog.ag_graph ORDER BY 1"), [["g", "g", "t"], ["shop", "shop", "t"]])
+        same(c.rows(labels.format("g")), [*own, ["P", "3", "v", vertices], ["Q", "4", "v", vertices], ["K", "5", "e", edges]])
+        same(c.rows(labels.format("shop")), [[name, str(i + 1), kind, f'shop."{name}"'] for i, (name, kind) in
+                                             enumerate((("Item", "v"), ("Person", "v"), ("BOUGHT", "e"), ("KNOWS", "e")))])
+        c.rows("CREATE VIEW graphs AS SELECT name FROM ag_graph; CREATE ROLE ann; SET ROLE ann")
+        same(c.rows(labels.format("g")), own, "without privileges")
+        c.rows(f"""RESET ROLE; GRANT USAGE ON SCHEMA g TO ann; GRANT SELECT ON {vertices} TO ann; ALTER TABLE {vertices} ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY hide ON {vertices} USING (properties -> 'n' <> 3); SET ROLE ann""")
+        same(c.rows(labels.format("g")), [*own, ["P", "3", "v", vertices]], "under a policy")
+        c.rows("RESET ROLE; SELECT drop_graph(name, true) FROM ag_graph WHERE name = 'g'; RESET search_path")
+        same(c.rows("TABLE graphs"), [["shop"]])
+
+
 def test_declared_keys_compare_as_in_sql(server):
     big = 10 ** 20  # its neighbours are the same float
     with Client(server) as c:
@@ -292,12 +316,14 @@ def test_dump_and_restart(server):
         same(flat(c, REACHED), [2, 3])
         same(flat(c, "MATCH (:Person {id: 1})-[*]->(:Item) RETURN count(*)", graph="shop"), [2])
         same(c.rows("TABLE reached"), [["2"], ["3"]])
+        same(c.value("TABLE graphs"), "9")
         same(c.rows("TABLE a.stored UNION ALL TABLE a.constant UNION ALL TABLE a.declared"), [["2"], ["1"], ["2"]])
         same(c.rows("SELECT a.stored(), a.constant(), a.declared()"), [["2", "1", "2"]])
     with Server(server.program) as source, Server(server.program) as target:
         with fresh(source) as c:
             make_shop(c)
             c.rows(f"CREATE VIEW reached AS {statement(REACHED)}")
+            c.rows("CREATE VIEW graphs AS SELECT count(*) FROM ag_graph, ag_catalog.ag_label WHERE graph = graphid")
             c.rows("CREATE SCHEMA a")  # pg_dump sorts it before the graphs
             for name, text, graph in (("stored", "MATCH ({n: 1})-[*]->(b) RETURN count(b)", "g"),
                                       ("constant", "RETURN 1", "g"),

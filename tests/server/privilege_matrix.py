@@ -264,6 +264,8 @@ OWN_STATEMENTS = {
     **dict.fromkeys(each("SELECT * FROM cypher('net', 'MATCH (a) {} RETURN 1') AS (a int)", "CREATE ()", "MERGE (:New)",
                          "SET a.n = 1", "DETACH DELETE a"), OWNERS),
     **dict.fromkeys(each("SELECT {}", "drop_graph('net', true)", "add_vertex_table('map', 'T', 's.t')"), OWNERS),
+    "SELECT FROM ag_label WHERE name = 'T'": OWNERS | {"analyst", "read-only"},
+    "TABLE ag_graph": {*ROLES, "read-only"},
     "TABLE s.live": READERS,
     "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,
     "ALTER TABLE s.blind SET (multi_writer = columns); SELECT": OWNERS,

@@ -75,10 +75,11 @@ Status graph_call(Session *session, FuncCall *call, const Datum *arg, Datum *out
                            "the name of a graph cannot be null");
     Status st = nested_enter(session, &frame);
     if (st == OK) {
-        st = str_is(name, "cypher_traverse")     ? graph_traverse(session, call, arg)
-             : str_is(name, "agtype_fetch_path") ? graph_fetch_path(session, call, arg, out)
-             : str_is(name, "cypher_update")     ? graph_update(session, call, arg)
-                                                 : graph_define(session, call, arg);
+        st = str_is(name, "cypher_traverse")        ? graph_traverse(session, call, arg)
+             : str_is(name, "agtype_fetch_path")    ? graph_fetch_path(session, call, arg, out)
+             : str_is(name, "agtype_labels_in_use") ? graph_labels(session, call, arg, out)
+             : str_is(name, "cypher_update")        ? graph_update(session, call, arg)
+                                                    : graph_define(session, call, arg);
         nested_leave(session);
     }
     if (st != OK && call->ctx != &session->ctx)

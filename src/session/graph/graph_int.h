@@ -37,6 +37,8 @@ Status graph_define(Session *session, FuncCall *call, const Datum *arg);
 /* read.c */
 Status graph_traverse(Session *session, FuncCall *call, const Datum *arg);
 Status graph_fetch_path(Session *session, FuncCall *call, const Datum *arg, Datum *out);
+/* The labels of a stored graph's vertices or edges; NULL if the role may not read them. */
+Status graph_labels(Session *session, FuncCall *call, const Datum *arg, Datum *out);
 /* update.c */
 Status graph_update(Session *session, FuncCall *call, const Datum *arg);
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// cypher_traverse and agtype_fetch_path. A statement keeps the topologies that it has opened and
-// the entities that it has fetched until it ends.
+// cypher_traverse, agtype_fetch_path and agtype_labels_in_use. A statement keeps the topologies
+// that it has opened and the entities that it has fetched until it ends.
 #include "session/graph/graph_int.h"
 
+#include "catalog/acl.h"
 #include "exec/graph/traversal.h"
 #include "func/kernel.h"
 
@@ -259,5 +260,49 @@ Status graph_fetch_path(Session *session, FuncCall *call, const Datum *arg, Datu
     out->string = kernel_string(entity);
 done:
     strbuf_free(&path);
+    return st;
+}
+
+// --- labels -------------------------------------------------------------------------------------
+
+static bool may_read(const Session *session, Str graph, const char *table)
+{
+    const Catalog *catalog = session->catalog;
+    const Schema *schema = catalog_schema(catalog, graph);
+    const Object *rows =
+        schema ? catalog_relation(catalog, schema->object.oid, str_from(table)) : NULL;
+
+    return rows && acl_privileges(catalog, session->role, &schema->object) & ACL_USAGE &&
+           acl_privileges(catalog, session->role, rows) & ACL_SELECT;
+}
+
+Status graph_labels(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    Str name = datum_str(&arg[0]);
+    bool of_edges = arg[1].boolean;
+    Scope *scope = scope_open(call->scope, "labels");
+    NestedResult result = {.scope = scope, .keep = KEEP_FIRST};
+    NestedQuery *query;
+    Graph graph;
+
+    out->is_null = !may_read(session, name, of_edges ? GRAPH_EDGES : GRAPH_VERTICES);
+    if (out->is_null)
+        goto done;
+    TRY(graph_open(session, scope, name, &graph));
+    const char *labels =
+        of_edges ? scope_printf(scope, "%s." GRAPH_EDGES, graph_quote(scope, name))
+                 : scope_printf(scope,
+                                "(SELECT DISTINCT labels FROM %s." GRAPH_VERTICES
+                                ") v, %s.agtype_unwind(labels) l (label)",
+                                graph_quote(scope, name), graph_quote(scope, graph.functions));
+    TRY(graph_parse(
+        session, scope,
+        scope_printf(scope, "SELECT ARRAY(SELECT DISTINCT label::pg_catalog.text FROM %s)", labels),
+        &query));
+    TRY(graph_run(session, query, NULL, 0, &result));
+    *out = datum_copy(call->scope, result.first);
+done:
+    scope_close(scope);
     return st;
 }

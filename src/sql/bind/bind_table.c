@@ -72,6 +72,8 @@ static bool find_in_schema(Binder *b, const Schema *schema, Str name, const Obje
     if (*out == NULL && str_is(name, "pg_stat_statements") &&
         bind_sees_extension(b, "pg_stat_statements", schema->object.name))
         *view_out = system_view_find(STR("pg_catalog"), name);
+    if (*out == NULL && *view_out == NULL)
+        *view_out = system_view_of_graphs(b->env->catalog, schema->object.oid, name);
     return *out != NULL || *view_out != NULL;
 }
 
@@ -135,6 +137,11 @@ static Status find_relation(Binder *b, const AstName *name, int32_t location, co
         if (find_in_schema(b, (const Schema *)schema, name->name, out, view_out))
             goto done;
     }
+    /* Like AGE's functions, its catalogs need no search path. Stored queries rely on that. */
+    const Object *age = catalog_extension(catalog, "age");
+    *view_out = age ? system_view_of_graphs(catalog, age->schema, name->name) : NULL;
+    if (*view_out)
+        goto done;
     TRY(no_relation(b, name, location));
 done:
     return st;
