@@ -118,6 +118,10 @@ def test_export_resumes(site):
         follower.wait()
     site.run(*export)
     same(exported(), wanted)
+    other = site.root / "other"
+    other.write_text("kept\n" * 100000)
+    site.run(*export[:4], other, *export[5:])
+    same(other.stat().st_size, 500000)
     segment.write_bytes(earlier)
     site.run(*export, fails="no longer has entry")
 

@@ -30,6 +30,7 @@ typedef struct Export {
     AuditStyle style;
     AuditCheckpoint done; /* of the last block that has been rendered */
     File *output;
+    const char *output_path; /* absolute; empty: none */
     uint64_t output_bytes;
     StrBuf payload, round;
 } Export;
@@ -83,17 +84,18 @@ done:
     return st;
 }
 
-/* The file is one line: the size of the output, and a checkpoint. */
-static Status read_state(Ctx *ctx, Export *self, bool *exists)
+/* The file has the size of the output, a checkpoint and, on a second line, the output's path. */
+static Status read_state(Ctx *ctx, Export *self, bool *is_same_output)
 {
     Status st = OK;
     const AuditCommand *command = self->command;
+    bool exists = false;
     Str text;
 
-    *exists = false;
+    *is_same_output = false;
     if (command->state)
-        TRY(files_exists(ctx, files_os(), command->state, exists));
-    if (!*exists)
+        TRY(files_exists(ctx, files_os(), command->state, &exists));
+    if (!exists)
         return OK;
     TRY(files_read_all(ctx, command->scope, files_os(), command->state, &text));
     self->output_bytes = strtoull(str_to_c(command->scope, text), NULL, 10);
@@ -101,6 +103,8 @@ static Status read_state(Ctx *ctx, Export *self, bool *exists)
         (self->done.block && !audit_checkpoint_is_signed(&self->done, self->keys->signing)))
         FAIL(ctx, E_CONFIG_FILE, "\"%s\" is not the state of an export of this log",
              command->state);
+    const char *path = strchr(str_to_c(command->scope, text), '\n');
+    *is_same_output = path && strcmp(path + 1, self->output_path) == 0;
 done:
     return st;
 }
@@ -113,21 +117,21 @@ static Status write_state(Ctx *ctx, const Export *self)
         return OK;
     strbuf_printf(&line, "%llu ", (unsigned long long)self->output_bytes);
     audit_checkpoint_print(&line, &self->done);
-    strbuf_append_char(&line, '\n');
+    strbuf_printf(&line, "\n%s", self->output_path);
     Status st = audit_file_replace(ctx, files_os(), self->command->state, strbuf_str(&line));
     strbuf_free(&line);
     return st;
 }
 
-/* A file that is shorter than the state says has been rotated. */
-static Status open_output(Ctx *ctx, Export *self, bool has_state)
+/* A file that is shorter than the state says has been rotated. Another file is never cut. */
+static Status open_output(Ctx *ctx, Export *self, bool is_same_output)
 {
     Status st = OK;
     uint64_t size;
 
     TRY(file_open(ctx, files_os(), self->command->output, FILE_WRITE | FILE_CREATE, &self->output));
     TRY(file_size(ctx, self->output, &size));
-    if (has_state && size > self->output_bytes)
+    if (is_same_output && size > self->output_bytes)
         return file_truncate(ctx, self->output, self->output_bytes);
     self->output_bytes = size;
     TRY(write_state(ctx, self));
@@ -259,16 +263,18 @@ done:
 Status audit_command_export(Ctx *ctx, const AuditCommand *command)
 {
     Status st = OK;
-    Export self = {.command = command};
-    bool has_state;
+    Export self = {.command = command,
+                   .output_path =
+                       command->output ? files_absolute(command->scope, command->output) : ""};
+    bool is_same_output;
 
     if (command->syslog)
         signal(SIGPIPE, SIG_IGN);
     TRY(audit_keys_open(ctx, command->scope, &command->dir, false, &self.keys));
     TRY(choose_style(ctx, &self));
-    TRY(read_state(ctx, &self, &has_state));
+    TRY(read_state(ctx, &self, &is_same_output));
     if (command->output)
-        TRY(open_output(ctx, &self, has_state));
+        TRY(open_output(ctx, &self, is_same_output));
     TRY(export_blocks(ctx, &self));
 done:
     file_close(self.output);
