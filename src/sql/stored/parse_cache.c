@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A map from text to tree, limited by the total length of the texts. See parse_cache.h.
+// A map from text to tree, limited by the total length of the texts. The binder reaches it through
+// BindEnv.parsed; see parse_cache.h.
 #include "sql/stored/parse_cache.h"
 
 #include "sql/stored/stored.h"
