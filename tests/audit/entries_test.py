@@ -186,6 +186,18 @@ def test_user_command_is_audited(site):
 
 
 @case
+def test_cached_traversals(site):
+    server = start(site)
+    walk = "select * from cypher('g', $$ match (a)-[*]->(b) return count(*) $$) as (n int) -- "
+    sql(server, "select create_graph('g')", "select * from cypher('g', $$ create ()-[:E]->() $$) as (n int)",
+        walk + "loads", walk + "cached")
+    server.stop()
+    for turn in ("loads", "cached"):
+        read = [name for _, _, access, name in accesses(one(entries(site), walk + turn)) if access == "read"]
+        expect(any("_ag_label_edge" in name for name in read), f"{turn}: {read}")
+
+
+@case
 def test_work_stops_without_the_log(site):
     server, directory = start(site), site.root / "a-audit"
     with Client(server) as client, Client(server) as writer:

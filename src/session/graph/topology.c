@@ -9,6 +9,7 @@
 #include "catalog/external/property.h"
 #include "catalog/security/policy.h"
 #include "exec/graph/cache.h"
+#include "session/audit/audit.h"
 #include "storage/write/load.h"
 
 /* Exploring is counted in edges read. It may take this share of the table, but less if the whole
@@ -53,7 +54,8 @@ static void check_plan(Sources *sources, Plan *plan)
     strbuf_append(&sources->name, &relation, sizeof relation);
 }
 
-/* Binding also checks the caller's privileges, which a cached result must not bypass. */
+/* Also checks the caller's privileges and audits the read, which a cached result must not bypass.
+ */
 static Status check_query(Session *session, Scope *scope, const AstNode *query, Sources *sources)
 {
     Status st = OK;
@@ -66,6 +68,7 @@ static Status check_query(Session *session, Scope *scope, const AstNode *query, 
         if (statement.plan->columns[i].type.oid != OID_INT8)
             FAIL(&session->ctx, E_DATATYPE_MISMATCH, "the ids of a graph must be of type bigint");
     }
+    session_audit_plan(session, &statement);
     check_plan(sources, statement.plan);
     for (uint32_t i = 0; i < statement.tables_count; i++) {
         const Object *object = catalog_by_oid(session->catalog, statement.tables[i]);
