@@ -586,14 +586,44 @@ static Status float_overflow(Ctx *ctx)
     return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "value out of range: overflow");
 }
 
-#define FLOAT_AGG(prefix)                                                                \
-    AGG_BYTES(prefix, FloatState)                                                        \
-    AGG_UPDATES(prefix, FloatState, ,                                                    \
-                if (!add_float(s, float_at(v, at), 1)) return float_overflow(call->ctx)) \
-    Status agg_##prefix##_combine(AggCall *call, void *into, const void *from)           \
-    {                                                                                    \
-        const FloatState *f = from;                                                      \
-        return add_float(into, f->sum, f->count) ? OK : float_overflow(call->ctx);       \
+static Status agg_float_update(AggCall *, const Vector *const *, uint32_t, void *const *);
+static Status agg_float_update_one(AggCall *, const Vector *const *, uint32_t, void *);
+AGG_UPDATES(float, FloatState, ,
+            if (!add_float(s, float_at(v, at), 1)) return float_overflow(call->ctx))
+
+/* A finite total had no overflow on the way, so the rows need no check of their own. */
+static bool add_finite_floats(FloatState *s, const Vector *v, uint32_t rows)
+{
+    double sum = s->sum;
+
+    if (v->form != VECTOR_FLAT || v->validity)
+        return false;
+    for (uint32_t at = 0; at < rows; at++)
+        sum += float_at(v, at);
+    if (!__builtin_isfinite(sum))
+        return false;
+    *s = (FloatState){sum, s->count + rows};
+    return true;
+}
+
+#define FLOAT_AGG(prefix)                                                                   \
+    AGG_BYTES(prefix, FloatState)                                                           \
+    Status agg_##prefix##_update(AggCall *call, const Vector *const *in, uint32_t rows,     \
+                                 void *const *states)                                       \
+    {                                                                                       \
+        return agg_float_update(call, in, rows, states);                                    \
+    }                                                                                       \
+    Status agg_##prefix##_update_one(AggCall *call, const Vector *const *in, uint32_t rows, \
+                                     void *state)                                           \
+    {                                                                                       \
+        return add_finite_floats(state, in[0], rows)                                        \
+                   ? OK                                                                     \
+                   : agg_float_update_one(call, in, rows, state);                           \
+    }                                                                                       \
+    Status agg_##prefix##_combine(AggCall *call, void *into, const void *from)              \
+    {                                                                                       \
+        const FloatState *f = from;                                                         \
+        return add_float(into, f->sum, f->count) ? OK : float_overflow(call->ctx);          \
     }
 
 FLOAT_AGG(sum_float)
