@@ -55,10 +55,11 @@ if(TARGET dbaspot)
 endif()
 
 # The wire suite again, under each of tests/configs. These and sql/restart take a quarter of the files each
-# (tools/slt-files), and the files that were written for them.
+# (tools/slt-files), and the files that were written for them. A few large files take half a minute each and are left
+# to make soak.
 set(share_flush "QUARTER=0;ALSO=^storage/")
-set(share_memory "QUARTER=2;ALSO=^(join/large|select/order_limit)")
-set(share_columns "QUARTER=3;ALSO=^storage/")
+set(share_memory "QUARTER=2;ALSO=^(join/large|select/order_limit);EXCEPT=^dml/load")
+set(share_columns "QUARTER=3;ALSO=^storage/;EXCEPT=^(select/first_rows|join/dense_keys|window/large)")
 if(TARGET dbaspot)
   file(GLOB configs CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}/configs" configs/*)
   foreach(config ${configs})

@@ -200,7 +200,7 @@ def main():
     tests = select(list_tests(arguments.build_dir), arguments)
     times_path = os.path.join(arguments.build_dir, "test_times.json")
     times = read_times(times_path)
-    tests.sort(key=lambda t: -times.get(t.name, 0.0))
+    tests.sort(key=lambda t: (-times.get(t.name, 0.0), -t.timeout_s))  # the longest first
     report = Report(arguments.verbose)
     with ThreadPoolExecutor(max(1, arguments.jobs)) as pool:
         list(pool.map(lambda t: report.add(t, run_test(t)), [t for t in tests if not t.serial]))

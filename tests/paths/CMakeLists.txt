@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The SQL suite with fast paths off, a quarter of it (all with SOAK=1) with them forced, and random queries that aim at them.
+# A part of the SQL suite (all with SOAK=1) with fast paths off and with them forced, and random queries that aim at them.
 if(TARGET dbaspot)
   foreach(mode off force)
     add_test(NAME "paths/${mode}"
@@ -8,6 +8,7 @@ if(TARGET dbaspot)
     set_tests_properties("paths/${mode}" PROPERTIES LABELS sql TIMEOUT 600
       ENVIRONMENT "CONFIG=tests/paths/${mode}")
   endforeach()
+  set_property(TEST "paths/off" APPEND PROPERTY ENVIRONMENT "QUARTER=0" "ALSO=^(select|subquery)/")
   set_property(TEST "paths/force" APPEND PROPERTY ENVIRONMENT "QUARTER=1")
   add_test(NAME "paths/concurrent" COMMAND tests/paths/concurrent_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
