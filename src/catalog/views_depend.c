@@ -6,7 +6,10 @@
 #include "catalog/class/class.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/partition/partition.h"
+#include "catalog/partition/views.h"
 #include "catalog/routine/routine.h"
+#include "catalog/stream/publication.h"
 #include "catalog/types/row_type.h"
 #include "catalog/types/text_search.h"
 #include "catalog/view_int.h"
@@ -168,18 +171,50 @@ static void write_default_depends(RowWriter *w, const Table *table, const Column
         write_depend(w, self, (Part){CLASS_RELATION, sequence, 0}, "n");
 }
 
-static void write_index_depends(RowWriter *w, const Index *index)
+static void write_collation_depend(const ViewWalk *walk, Part self, Oid collation)
 {
-    Part self = {index->constraint ? CLASS_CONSTRAINT : CLASS_RELATION,
-                 index->constraint ? index->constraint_oid : index->object.oid, 0};
+    if (collation >= OID_USER_MIN)
+        write_edge(walk, self, (Dependency){.oid = collation});
+}
 
+/* An index, or the constraint that owns it. */
+static Part index_part(const Index *index)
+{
+    return index->constraint ? (Part){CLASS_CONSTRAINT, index->constraint_oid, 0}
+                             : (Part){CLASS_RELATION, index->object.oid, 0};
+}
+
+static void write_index_depends(const ViewWalk *walk, const Index *index)
+{
+    RowWriter *w = walk->writer;
+    const Index *parent = (const Index *)view_partition_parent(w, &index->object);
+    Part self = index_part(index), relation = {CLASS_RELATION, index->object.oid, 0};
+
+    if (parent)
+        write_depend(w, self, index_part(parent), "P");
+    write_text_depends(walk, relation, index->predicate_sql);
     if (index->constraint)
-        write_depend(w, (Part){CLASS_RELATION, index->object.oid, 0}, self, "i");
+        write_depend(w, relation, self, "i");
     for (uint32_t i = 0; i < index->columns_count; i++) {
         uint32_t column = index->columns[i].column;
         int number = column == UINT32_MAX ? 0 : view_attnum(column);
         write_depend(w, self, (Part){CLASS_RELATION, index->table, number}, "a");
+        write_text_depends(walk, relation, index->columns[i].expr_sql);
+        write_collation_depend(walk, relation, index->columns[i].collation);
     }
+}
+
+static void write_partition_depends(const ViewWalk *walk, const Object *table)
+{
+    RowWriter *w = walk->writer;
+    const PartitionKey *key = catalog_partition_key(walk->catalog, writer_scope(w), table->oid);
+    const Object *parent = view_partition_parent(w, table);
+    Part self = {CLASS_RELATION, table->oid, 0};
+
+    if (parent)
+        write_depend(w, self, (Part){CLASS_RELATION, parent->oid, 0}, "a");
+    for (uint32_t i = 0; key && i < key->columns_count; i++)
+        write_text_depends(walk, self, key->columns[i].sql);
 }
 
 static void write_key_depends(RowWriter *w, const Table *table, const ForeignKey *key)
@@ -204,12 +239,13 @@ static bool write_table_depends(void *arg, const Object *object)
 
     write_in_schema(w, object);
     write_expression_depends(arg, table);
+    write_partition_depends(arg, object);
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (table->columns[i].default_sql.len && table->columns[i].generated == GENERATED_NONE)
             write_default_depends(w, table, &table->columns[i]);
     }
     for (uint32_t i = 0; i < table->indexes_count; i++)
-        write_index_depends(w, table->indexes[i]);
+        write_index_depends(arg, table->indexes[i]);
     for (uint32_t i = 0; i < table->foreign_keys_count; i++)
         write_key_depends(w, table, &table->foreign_keys[i]);
     for (uint32_t i = 0; i < table->checks_count; i++) {
@@ -249,8 +285,18 @@ static const View *query_of(const Object *object)
     return object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
 }
 
+/* Memberships in publications are one class, but PostgreSQL lists them in two catalogs. */
+static Oid membership_catalog(const PublicationMember *member)
+{
+    enum { PG_PUBLICATION_REL = 6106, PG_PUBLICATION_NAMESPACE = 6237 };
+
+    return member->head.parent ? PG_PUBLICATION_REL : member->schema ? PG_PUBLICATION_NAMESPACE : 0;
+}
+
 static Part part_of(const Object *object)
 {
+    if (object->kind == OBJECT_PUBLICATION_MEMBER)
+        return (Part){membership_catalog((const PublicationMember *)object), object->oid, 0};
     if (object_class(object->kind))
         return (Part){object_class(object->kind)->catalog, object->oid, 0};
     if (object->kind == OBJECT_INDEX && ((const Index *)object)->primary)
@@ -310,6 +356,7 @@ static bool write_column_type_depends(void *arg, const Object *object)
                      view_attnum(object->kind == OBJECT_TABLE ? column->id : i)};
         if (type >= OID_USER_MIN)
             write_depend(w, part, (Part){CLASS_TYPE, type, 0}, "n");
+        write_collation_depend(arg, part, column->collation);
     }
     return true;
 }
@@ -348,6 +395,7 @@ static bool write_type_depends(void *arg, const Object *object)
         write_depend(w, (Part){CLASS_TYPE, type_info(object->oid)->array, 0}, self, "i");
     else if (base >= OID_USER_MIN)
         write_depend(w, self, (Part){CLASS_TYPE, base, 0}, "n");
+    write_collation_depend(arg, self, type->collation);
     write_text_depends(arg, self, type->default_sql);
     for (uint32_t i = 0; i < type->checks_count; i++)
         write_text_depends(arg, (Part){CLASS_CONSTRAINT, type->checks[i].oid, 0},

@@ -6,6 +6,7 @@ import difflib
 import os
 import re
 import subprocess
+import tempfile
 
 from cases import expect, main
 from postgres import Postgres
@@ -63,6 +64,23 @@ ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO PUBLIC;
 CREATE FUNCTION total(extra int) RETURNS bigint
   BEGIN ATOMIC SELECT sum(twice(balance)) + extra FROM account; END;
 """
+PUBLISHED = """
+CREATE SCHEMA sales;
+CREATE TABLE sales.sold (id int PRIMARY KEY, n int, m mood);
+CREATE PUBLICATION some_rows FOR TABLE account (id) WHERE (id > 0), event;
+CREATE PUBLICATION a_schema FOR TABLES IN SCHEMA sales;
+CREATE PUBLICATION everything FOR ALL TABLES;
+CREATE POLICY own ON sales.sold USING (n = zero() AND id IN (SELECT id FROM account));
+CREATE COLLATION sales.bytes (locale = 'C');
+CREATE TYPE sales.pair AS (m mood, t text COLLATE sales.bytes);
+CREATE DOMAIN sales.code AS text COLLATE sales.bytes;
+CREATE TABLE sales.named (t text COLLATE sales.bytes, u text, g int GENERATED ALWAYS AS (twice(length(u))) STORED);
+CREATE INDEX ON sales.named (u COLLATE sales.bytes) WHERE twice(g) > 0;
+CREATE TABLE sales.split (n int) PARTITION BY LIST (twice(n));
+CREATE VIEW sales.sorted AS SELECT u COLLATE sales.bytes, 'sad'::mood FROM sales.named;
+CREATE SEQUENCE sales.ticket;
+CREATE VIEW sales.next AS SELECT nextval('sales.ticket');
+"""
 DESCRIBE = "".join(f"\\{command}\n" for command in (
     "df", "df+ twice", "sf twice", "sf rich", "sf pay", "da", "do", "dC account", "d account", "dt",
     "di", "dP", "d event", "d early", "d late"))
@@ -112,4 +130,32 @@ def code_survives_a_dump():
                 same_lines(psql(where, f"restored{i}", USE), expected)
 
 
-main([code_survives_a_dump])
+def prerequisites(where, archive):
+    """For each entry of an archive, all that pg_restore waits for before it restores that entry."""
+    run(["pg_dump", "-Fc", "-f", archive, "ordered"], where)
+    entries = re.findall(r"(?m)^(\d+); \d+ \d+ (.*)(?:\n;\tdepends on: (.*))?", run(["pg_restore", "-lv", archive], where))
+    names = {number: name for number, name, _ in entries}
+    direct = {number: [n for n in needs.split() if n in names] for number, _, needs in entries}
+
+    def closure(number):
+        return {name for n in direct[number] for name in (names[n], *closure(n))}
+
+    return {name: closure(number) for number, name in names.items()}
+
+
+def archives_have_postgresqls_entries_and_order():
+    """pg_restore --jobs runs whatever does not depend on each other at the same time."""
+    with Postgres() as peer, tempfile.TemporaryDirectory() as directory:
+        found = []
+        for where in (peer.where, None):
+            psql(where, "postgres", "CREATE DATABASE ordered")
+            psql(where, "ordered", "SET client_min_messages = error;" + SCHEMA + MORE + PUBLISHED)
+            found.append(prerequisites(where, directory + "/archive"))
+        theirs, ours = found
+        expect(sorted(ours.keys() ^ theirs.keys()), [], "entries of one system only")
+        expect({name: needs - ours[name] for name, needs in theirs.items() if needs - ours[name]}, {}, "missing dependencies")
+        psql(None, "postgres", "CREATE DATABASE parallel")
+        run(["pg_restore", "-j4", "-d", "parallel", directory + "/archive"], None)
+
+
+main([code_survives_a_dump, archives_have_postgresqls_entries_and_order])

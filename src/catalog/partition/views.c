@@ -7,7 +7,7 @@
 #include "catalog/partition/partition.h"
 #include "func/index/opclass.h"
 
-static const Object *parent_of(RowWriter *w, const Object *relation)
+const Object *view_partition_parent(RowWriter *w, const Object *relation)
 {
     const Catalog *catalog = writer_catalog(w);
     const Index *index = (const Index *)relation;
@@ -34,7 +34,7 @@ void view_partition_class(RowWriter *writer, const Object *relation)
         if (!is_index)
             writer_int(writer_override(writer, "relam"), 0);
     }
-    if (parent_of(writer, relation) == NULL)
+    if (view_partition_parent(writer, relation) == NULL)
         return;
     writer_bool(writer_override(writer, "relispartition"), true);
     if (!is_index)
@@ -64,7 +64,7 @@ void view_partition_constraint(RowWriter *writer, const Table *table, Str name, 
 
 static bool write_inherits(void *w, const Object *relation)
 {
-    const Object *parent = parent_of(w, relation);
+    const Object *parent = view_partition_parent(w, relation);
 
     if (parent == NULL)
         return true;
