@@ -117,7 +117,8 @@ struct Session {
     bool search_path_stale;           /* or the role: names may mean other things */
     bool avoided_index; /* see BindEnv: plans are made again in the next transaction */
     uint32_t plan_generation;
-    uint64_t plan_epoch; /* identifies the role, search path and planner settings */
+    uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
+    uint64_t plan_epoch;      /* identifies the role, search path and planner settings */
     Activity *activity;
     ExecProgress progress;
     AdvisoryLocks *advisory; /* those that outlast a transaction */

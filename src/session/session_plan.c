@@ -5,8 +5,10 @@
 #include "session/session_constraints.h"
 #include "session/session_int.h"
 
+#include "base/hash.h"
 #include "catalog/acl.h"
 #include "session/session_spot.h"
+#include "sql/cypher/graph.h"
 #include "sql/ident.h"
 
 #define SEARCH_PATH_MAX  64
@@ -91,6 +93,16 @@ static PlannerSettings planner_settings(const Session *session)
         .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
 
+static void check_prepared_cypher(Session *session)
+{
+    Str graph = settings_custom(session->settings, STR(PREPARED_GRAPH));
+    Str query = settings_custom(session->settings, STR(PREPARED_CYPHER));
+    uint64_t hash = graph.len && query.len ? hash_combine(hash_str(graph), hash_str(query)) : 0;
+
+    session->plan_generation += hash != session->prepared_cypher;
+    session->prepared_cypher = hash;
+}
+
 void session_check_names(Session *session)
 {
     PlannerSettings settings = planner_settings(session);
@@ -101,6 +113,7 @@ void session_check_names(Session *session)
     StrMap *epochs = session->nested.epochs;
 
     resolve_search_path(session);
+    check_prepared_cypher(session);
     memcpy(words + 4, session->search_path, session->search_path_count * sizeof(Oid));
     /* Numbered, not counted up: plans stay valid across a call that switches the role and back. */
     Str key = {(const char *)words, (4 + session->search_path_count) * sizeof *words};

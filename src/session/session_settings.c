@@ -7,6 +7,7 @@
 #include "session/session_past.h"
 
 #include "catalog/acl.h"
+#include "sql/cypher/graph.h"
 #include "txn/read_only.h"
 #include "types/datetime.h"
 
@@ -190,6 +191,8 @@ static Status set_custom(Session *session, Str name, Str value, bool local)
     }
     remember(session, local);
     settings_set_custom(session->settings, name, value);
+    if (str_equal_nocase(name, STR(PREPARED_GRAPH)) || str_equal_nocase(name, STR(PREPARED_CYPHER)))
+        session->search_path_stale = true;
     session->info.generation++;
     if (!local && session->settings_after)
         settings_set_custom(session->settings_after, name, value);

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from graphs import same, statement  # noqa: E402
 from nodes import Cluster  # noqa: E402
-from wire import main, wait_for  # noqa: E402
+from wire import Client, main, wait_for  # noqa: E402
 
 REACHED = statement("MATCH ({n: 0})-[*]->(b) RETURN count(DISTINCT b)")
 
@@ -32,6 +32,12 @@ def test_cluster(program):
             for node in cluster.nodes:
                 same(node.rows(REACHED), [[str(n + 1)]])
                 wait_for(lambda node=node, n=n: node.local(REACHED) == [[str(n + 1)]], "a local read")
+
+        with Client(follower) as c:
+            c.rows("SELECT age_prepare_cypher('g', 'RETURN 1'); PREPARE again AS SELECT * FROM cypher(NULL, NULL) AS (v agtype)")
+            for text, value in (("CREATE (a {m: 7}) RETURN a.m", "7"), ("MATCH (a {m: 7}) RETURN count(a)", "1"), ("RETURN 2", "2")):
+                c.rows(f"SELECT age_prepare_cypher('g', '{text}')")
+                same(c.rows("EXECUTE again"), [[value]])
 
         follower.rows("CREATE TABLE v (n int PRIMARY KEY, next int) WITH (shard_key = 'n', shards = 3)")
         follower.rows("INSERT INTO v SELECT n, n + 1 FROM generate_series(0, 49) n")

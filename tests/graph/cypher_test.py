@@ -239,6 +239,31 @@ def test_catalogs(server):
         same(c.rows("TABLE graphs"), [["shop"]])
 
 
+def test_prepared_cypher(server):
+    """AGE's drivers send the query to age_prepare_cypher(), and then call cypher(NULL, NULL)."""
+    call = "SELECT * FROM cypher(NULL, NULL) AS (v agtype)"
+    with fresh(server) as c, Client(server) as other:
+        fails(c, call, "55000")
+        for arguments in ("NULL, 'RETURN 1'", "'g', NULL"):
+            fails(c, f"SELECT age_prepare_cypher({arguments})", "22004")
+        same(c.value("SELECT * FROM age_prepare_cypher('g', 'CREATE (a {n: 4}) RETURN a.n')"), "t")
+        same(c.rows(call), [["4"]])
+        c.rows(f"PREPARE again AS {call}; CREATE FUNCTION pg_temp.again() RETURNS agtype LANGUAGE plpgsql AS $$BEGIN RETURN ({call}); END$$")
+        for text, value in (("MATCH (a) RETURN count(a)", "4"), (f"RETURN size('{'x' * 100000}')", "100000"), ("RETURN '$$'", '"$$"')):
+            c.rows(f"SELECT age_prepare_cypher('g', $q${text}$q$)")
+            for sql in (call, "EXECUTE again", "SELECT pg_temp.again()"):
+                same(c.rows(sql), [[value]], sql)
+        fails(other, call, "55000")
+        fails(c, "SELECT * FROM cypher('g', NULL) AS (v agtype)", "42601")
+        for definition in ("VIEW v AS {}", "MATERIALIZED VIEW v AS {}", "FUNCTION f() RETURNS agtype RETURN ({})",
+                           "POLICY p ON g._ag_label_vertex USING (EXISTS ({}))"):
+            fails(c, "CREATE " + definition.format(call), "0A000")
+        c.rows("DISCARD ALL")
+        fails(c, call, "55000")
+        c.rows("CREATE ROLE preparer; SET ROLE preparer; SELECT age_prepare_cypher('g', 'MATCH (a) RETURN a')")
+        fails(c, call, "42501")
+
+
 def test_declared_keys_compare_as_in_sql(server):
     big = 10 ** 20  # its neighbours are the same float
     with Client(server) as c:

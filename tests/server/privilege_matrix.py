@@ -265,6 +265,7 @@ OWN_STATEMENTS = {
                          "SET a.n = 1", "DETACH DELETE a"), OWNERS),
     **dict.fromkeys(each("SELECT {}", "drop_graph('net', true)", "add_vertex_table('map', 'T', 's.t')"), OWNERS),
     "SELECT FROM ag_label WHERE name = 'T'": OWNERS | {"analyst", "read-only"},
+    "SELECT age_prepare_cypher('net', 'MATCH (a) RETURN a')": {*ROLES, "read-only"},
     "TABLE ag_graph": {*ROLES, "read-only"},
     "TABLE s.live": READERS,
     "SELECT dbaspot_clear_conflicts('s.t', now())": OWNERS,

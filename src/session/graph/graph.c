@@ -62,6 +62,19 @@ size_t graph_memory(Session *session)
     return env.work_mem;
 }
 
+static Status prepare_cypher(Session *session, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+
+    if (arg[1].is_null)
+        FAIL(&session->ctx, E_NULL_VALUE_NOT_ALLOWED, "a Cypher query cannot be null");
+    TRY(session_set(session, STR(PREPARED_GRAPH), strview_str(&arg[0].string), false));
+    TRY(session_set(session, STR(PREPARED_CYPHER), strview_str(&arg[1].string), false));
+    out->boolean = true;
+done:
+    return st;
+}
+
 Status graph_call(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
     Str name = str_from(call->func->name);
@@ -73,8 +86,9 @@ Status graph_call(Session *session, FuncCall *call, const Datum *arg, Datum *out
     if (arg[0].is_null)
         return error_raise(call->ctx, E_NULL_VALUE_NOT_ALLOWED,
                            "the name of a graph cannot be null");
-    Status st = nested_enter(session, &frame);
-    if (st == OK) {
+    bool prepares = str_is(name, "age_prepare_cypher");
+    Status st = prepares ? prepare_cypher(session, arg, out) : nested_enter(session, &frame);
+    if (st == OK && !prepares) {
         st = str_is(name, "cypher_traverse")        ? graph_traverse(session, call, arg)
              : str_is(name, "agtype_fetch_path")    ? graph_fetch_path(session, call, arg, out)
              : str_is(name, "agtype_labels_in_use") ? graph_labels(session, call, arg, out)

@@ -10,6 +10,10 @@
 #include "catalog/catalog.h"
 
 #define GRAPH_EXTENSION  "age"
+/* The custom settings in which age_prepare_cypher() leaves the arguments of cypher(NULL, NULL).
+ * As settings, they follow a session between the nodes of a cluster. */
+#define PREPARED_GRAPH   "age.prepared_graph"
+#define PREPARED_CYPHER  "age.prepared_cypher"
 #define GRAPH_MARKER     "_ag_graph_v1"
 #define GRAPH_VERTICES   "_ag_label_vertex"
 #define GRAPH_EDGES      "_ag_label_edge"

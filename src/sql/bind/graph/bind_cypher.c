@@ -50,6 +50,46 @@ static Status read_literal(Binder *b, const AstFuncCall *call, uint32_t at, Str 
     return st;
 }
 
+static bool is_null_literal(const AstNode *node)
+{
+    return ast_is(node, AST_CONST) && ((const AstConst *)node)->kind == AST_CONST_NULL;
+}
+
+/* The session plans its statements again when these settings change. */
+static Status read_prepared(Binder *b, int32_t location, const char *setting, Str *out)
+{
+    Status st = OK;
+    const SessionInfo *info = b->env->session;
+    bool found = false;
+
+    if (b->env->trace || (b->env->defines && b->env->variables))
+        return bind_unsupported(b, location, "cypher(NULL, NULL) in a definition is");
+    if (info && info->hooks)
+        TRY(info->hooks->setting_get(info->session, b->ctx, b->scope, str_from(setting), true, out,
+                                     &found));
+    if (!found || out->len == 0)
+        BIND_FAIL(b, location, E_NOT_IN_PREREQUISITE_STATE,
+                  "cypher(NULL, NULL) needs a graph and a query from age_prepare_cypher()");
+    *out = str_copy(b->scope, *out);
+done:
+    return st;
+}
+
+static Status read_arguments(Binder *b, const AstFuncCall *call, Str *graph, Str *query)
+{
+    Status st = OK;
+
+    if (is_null_literal(call->args.items[0]) && is_null_literal(call->args.items[1])) {
+        TRY(read_prepared(b, call->node.location, PREPARED_GRAPH, graph));
+        TRY(read_prepared(b, call->node.location, PREPARED_CYPHER, query));
+    } else {
+        TRY(read_literal(b, call, 0, graph));
+        TRY(read_literal(b, call, 1, query));
+    }
+done:
+    return st;
+}
+
 /* Types without a cast from agtype are read from a string's text. */
 static AstNode *castable(const Builder *build, AstNode *value, Oid type)
 {
@@ -168,8 +208,7 @@ Status bind_cypher(Binder *b, Level *level, const AstRangeFunction *ast, Plan **
                   "a column definition list is required for functions returning \"record\"");
     if (ast->ordinality)
         return bind_unsupported(b, location, "cypher() WITH ORDINALITY is");
-    TRY(read_literal(b, call, 0, &name));
-    TRY(read_literal(b, call, 1, &text));
+    TRY(read_arguments(b, call, &name, &text));
     TRY(bind_at(b, location, graph_find(b->ctx, b->scope, b->env->catalog, b->role, name, &graph)));
     bind_trace_extension(b, GRAPH_EXTENSION, location);
     depend_on_graph(b, &graph);
