@@ -191,7 +191,13 @@ static void decrypt(HttpConnection *connection, Str received)
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (tls_receive(&ctx, connection->tls, received, &connection->in, &connection->sealed) != OK) {
+    Status st = tls_receive(&ctx, connection->tls, received, &connection->in, &connection->sealed);
+    if (st != OK) {
+        log_write(connection->loop->http->server->log,
+                  &(LogRecord){.level = LOG_LEVEL_LOG,
+                               .message = ctx.error.message,
+                               .sqlstate = error_sqlstate(st),
+                               .client = str_from(connection->peer.host)});
         strbuf_clear(&connection->out);
         flush(connection); /* the alert */
         close_now(connection);

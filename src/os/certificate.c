@@ -6,6 +6,7 @@
 
 #include "os/secret.h"
 
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -20,16 +21,25 @@ typedef struct Identity {
     EVP_PKEY *key;
 } Identity;
 
+/* REQUIRES: errno is still that of opening the file, if `file` is NULL. */
+static Status fail_load(Ctx *ctx, const char *path, const BIO *file, const char *expected)
+{
+    return error_raise(ctx, E_CONFIG_FILE, "could not load \"%s\": %s%s", path,
+                       file ? "it is not " : strerror(errno), file ? expected : "");
+}
+
 static Status load_issuer(Ctx *ctx, const char *cert_file, const char *key_file, Identity *out)
 {
     Status st = OK;
-    BIO *cert = BIO_new_file(cert_file, "r");
-    BIO *key = BIO_new_file(key_file, "r");
+    BIO *cert = BIO_new_file(cert_file, "r"), *key = NULL;
 
     out->cert = cert ? PEM_read_bio_X509(cert, NULL, NULL, NULL) : NULL;
+    if (!out->cert)
+        TRY(fail_load(ctx, cert_file, cert, "a PEM certificate"));
+    key = BIO_new_file(key_file, "r");
     out->key = key ? PEM_read_bio_PrivateKey(key, NULL, NULL, "") : NULL;
-    if (!out->cert || !out->key)
-        FAIL(ctx, E_CONFIG_FILE, "could not load \"%s\"", out->cert ? key_file : cert_file);
+    if (!out->key)
+        TRY(fail_load(ctx, key_file, key, "an unencrypted PEM private key"));
     if (X509_check_private_key(out->cert, out->key) != 1 || X509_check_ca(out->cert) == 0)
         FAIL(ctx, E_CONFIG_FILE, "\"%s\" is not an authority with the key in \"%s\"", cert_file,
              key_file);
@@ -192,14 +202,15 @@ static Status list_certificate(Ctx *ctx, X509_CRL *list, const Identity *issuer,
     Status st = OK;
     BIO *file = BIO_new_file(path, "r");
     X509 *cert = file ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
-    ASN1_TIME *now = X509_gmtime_adj(NULL, 0);
+    ASN1_TIME *now = NULL;
 
     if (!cert)
-        FAIL(ctx, E_CONFIG_FILE, "could not load \"%s\"", path);
+        TRY(fail_load(ctx, path, file, "a PEM certificate"));
     if (X509_verify(cert, issuer->key) != 1)
         goto done;
     if (X509_cmp(cert, issuer->cert) == 0)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" is an authority; replace it instead", path);
+    now = X509_gmtime_adj(NULL, 0);
     if (!now || !add_entry(list, cert, now))
         FAIL(ctx, E_INTERNAL, "could not add to the revocation list");
     *listed = true;

@@ -42,9 +42,14 @@ static Mutex replacement_mutex = MUTEX_INIT;
 /* What the library says; its queue is empty then. */
 static const char *reason(void)
 {
-    unsigned long code = ERR_peek_last_error();
+    unsigned long first = ERR_peek_error(), code = ERR_peek_last_error();
     const char *text = code ? ERR_reason_error_string(code) : NULL;
 
+    /* These two only name the part of the library that failed. The first error has the cause. */
+    if (ERR_GET_REASON(code) == ERR_R_SYS_LIB && ERR_SYSTEM_ERROR(first))
+        text = strerror(ERR_GET_REASON(first));
+    else if (ERR_GET_REASON(code) == ERR_R_PEM_LIB)
+        text = "not valid PEM data of the expected kind";
     ERR_clear_error();
     return text ? text : "unknown error";
 }

@@ -210,7 +210,7 @@ def test_the_revoke_command(site):
     expect(listed("ca") == listed("cluster-ca") == (1, set(), 0), "the empty lists")
     before = support.files_below(pki)
     for file, said in ((other / "client.postgres.crt", "was not issued"), (pki / "ca.crt", "is an authority"),
-                       (pki / "node.one.key", "could not load"), (pki / "missing", "could not load")):
+                       (pki / "node.one.key", "not a PEM certificate"), (pki / "missing", "No such file")):
         site.run("cert", "revoke", pki, pki / "client.postgres.crt", file, fails=said)
     expect(support.files_below(pki) == before, "a refused command has changed a file")
     client, server, node = (certificate(pki / name).serial_number for name in ("client.postgres", "server.localhost", "node.one"))
@@ -229,6 +229,9 @@ def test_revoked_certificates_are_refused(site):
     flags = (*mutual(pki), "--ssl-crl-file", pki / "ca.crl")
     site.refuse_start("server", "--ssl-crl-file", pki / "ca.crl", fails="needs ssl_ca_file")
     site.refuse_start("server", *mutual(pki), "--ssl-crl-file", pki / "ca.crt", fails="could not load SSL certificate revocation list")
+    for flag in ("--ssl-crl-file", "--ssl-cert-file", "--ssl-ca-file"):
+        site.refuse_start("server", *flags, flag, pki / "missing", fails="No such file")
+    site.refuse_start("server", *flags, "--ssl-crl-file", pki / "ca.crt", fails="not valid PEM")
     server = site.start("server", *flags, "--http-listen", "127.0.0.1:0")
     wait_for(lambda: "https://" in server.text(), "the HTTP port")
     http_port = int(re.search(r"https://127.0.0.1:(\d+)", server.text()).group(1))
@@ -247,7 +250,7 @@ def test_revoked_certificates_are_refused(site):
     reload(server)
     found = admits("client.thief") + admits("client.postgres")
     expect(found == [False, False, True, True], found)
-    wait_for(lambda: "certificate revoked" in server.text(), "the reason in the log")
+    wait_for(lambda: server.text().count("certificate revoked") == 2, "the reason in the log, for each port")
     good = (pki / "ca.crl").read_bytes()
     (pki / "ca.crl").write_bytes(good[:200])
     reload(server, "settings were not changed")
