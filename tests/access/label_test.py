@@ -85,6 +85,7 @@ def a_label_needs_the_privileges_of_the_functions(program):
                                 ("acme_app", {"tenant": "acme_app"}), ("acme", {"members": ["spare"]}), ("postgres", {})):
                 fails(acme, label(role, value), "42501")
             fails(acme, label("zebra", {}), "42704")
+            fails(acme, label("acme_app", {"limits": {}}), "42501")
             for value in ({}, {"tenant": "spare"}, {"tenant": "acme"}, {"attributes": {"a": "b"}}):
                 fails(manager, label("spare", value), "42501")
             with Client(server, user="acme_app", database="acme") as app:

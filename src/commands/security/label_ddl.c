@@ -6,6 +6,7 @@
 #include "commands/security/security_ddl.h"
 
 #include "catalog/security/tenant.h"
+#include "commands/acl/privilege.h"
 #include "commands/model/model_ddl.h"
 #include "types/jsonb.h"
 
@@ -108,10 +109,11 @@ static Status apply_label(Ddl *d, Str role, Str label)
     static const struct {
         const char *key;
         Status (*apply)(Ddl *d, Str role, Str value);
-    } parts[] = {{LABEL_TENANT, set_tenant},
-                 {LABEL_MEMBERS, add_members},
-                 {LABEL_LIMITS, set_limits},
-                 {LABEL_ATTRIBUTES, set_attributes}};
+        bool needs_superuser;
+    } parts[] = {{LABEL_TENANT, set_tenant, true},
+                 {LABEL_MEMBERS, add_members, true},
+                 {LABEL_LIMITS, set_limits, true},
+                 {LABEL_ATTRIBUTES, set_attributes, false}};
     Status st = OK;
     uint32_t known = 0, at;
 
@@ -120,6 +122,9 @@ static Status apply_label(Ddl *d, Str role, Str label)
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
         if (!jsonb_find(label, str_from(parts[i].key), &at))
             continue;
+        if (parts[i].needs_superuser && !ddl_current_role(d)->superuser)
+            FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be superuser to set the %s of a role",
+                 parts[i].key);
         TRY(parts[i].apply(d, role, jsonb_at(label, at)));
         known++;
     }
