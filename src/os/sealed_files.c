@@ -329,7 +329,9 @@ static int truncate_file(File *base, uint64_t bytes)
     if (!error && file->cipher && file->form == SEALED_PAGES)
         error = sealed_pages_truncate(file, bytes);
     else if (!error && file->cipher)
-        error = bytes == file->bytes ? 0 : ENOTSUP;
+        error = sealed_journal_load(file);
+    if (!error && bytes != file->bytes) /* a journal cannot be cut */
+        error = ENOTSUP;
     rwlock_unlock(&file->lock);
     return error;
 }

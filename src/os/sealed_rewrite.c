@@ -207,9 +207,13 @@ static Status encrypt_file(Ctx *ctx, Rewrite *rewrite, bool is_journal)
     TRY(file_read_some(ctx, rewrite->source, magic, sizeof magic, 0, &got));
     if (got == 0)
         goto done;
-    if (got == sizeof magic && memcmp(magic, SEALED_MAGIC, sizeof magic) == 0 &&
-        sealed_open(rewrite->sealed, rewrite->path, FILE_READ, &rewrite->draft) == 0)
-        goto done; /* by an earlier attempt */
+    if (got == sizeof magic && memcmp(magic, SEALED_MAGIC, sizeof magic) == 0) {
+        int error = sealed_open(rewrite->sealed, rewrite->path, FILE_READ, &rewrite->draft);
+        if (!error)
+            goto done;        /* by an earlier attempt */
+        if (error != EBADMSG) /* it may be encrypted, and must not be again */
+            TRY(fail_open(ctx, error, rewrite->path));
+    }
     TRY(copy_to_draft(ctx, rewrite, is_journal));
     TRY(files_rename(ctx, below, rewrite->draft_path, rewrite->path));
 done:

@@ -4,6 +4,7 @@
 // pages and of journals. storage/keys/rotation_test.c has the crashes.
 #include "os/sealed_files.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -87,9 +88,63 @@ static void open_files_move_to_the_new_key(void **state UNUSED)
     sealed_files_free(files);
 }
 
+static int opens_until_failure;
+
+static int open_or_fail(Files *files UNUSED, const char *path, uint32_t flags, File **out)
+{
+    return --opens_until_failure == 0 ? EMFILE
+                                      : files_os()->ops->open(files_os(), path, flags, out);
+}
+
+static bool is_never_journal(const char *name UNUSED)
+{
+    return false;
+}
+
+static void a_failed_open_does_not_encrypt_twice(void **state UNUSED)
+{
+    const char *folder = scope_printf(scope, "%s/twice", dir);
+    const char *path = scope_printf(scope, "%s/file", folder);
+    FilesOps ops = *files_os()->ops;
+    Files failing = {.ops = &ops}, *files = sealed_files_new(&failing, new_key);
+    File *file;
+    int number = 5;
+
+    ops.open = open_or_fail;
+    assert_int_equal(ops.make_dir(files_os(), folder), 0);
+    assert_int_equal(file_open(&ctx, files, path, FILE_WRITE | FILE_CREATE, &file), OK);
+    assert_int_equal(file_write(&ctx, file, &number, sizeof number, 0), OK);
+    file_close(file);
+    for (int at = 1; at <= 3; at++) {
+        opens_until_failure = at;
+        if (sealed_files_encrypt(&ctx, files, folder, is_never_journal) != OK)
+            error_clear(&ctx);
+        opens_until_failure = 0;
+        assert_int_equal(file_open(&ctx, files, path, FILE_READ, &file), OK);
+        expect_and_close(file, number, 0);
+    }
+    sealed_files_free(files);
+}
+
+static void a_reopened_journal_knows_its_length(void **state UNUSED)
+{
+    Files *files = sealed_files_new(files_os(), new_key);
+
+    file_close(create(files, 200, FILE_JOURNAL));
+    File *file = open_file(files, 200, FILE_WRITE);
+    assert_int_equal(files->ops->truncate(file, 0), ENOTSUP);
+    assert_int_equal(files->ops->truncate(file, sizeof(int)), 0);
+    expect_and_close(file, 200, 0);
+    sealed_files_free(files);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(open_files_move_to_the_new_key)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(open_files_move_to_the_new_key),
+        cmocka_unit_test(a_failed_open_does_not_encrypt_twice),
+        cmocka_unit_test(a_reopened_journal_knows_its_length),
+    };
 
     ASSERT(setrlimit(RLIMIT_NOFILE, &(struct rlimit){FILES_LIMIT, FILES_LIMIT}) == 0);
     ASSERT(mkdtemp(dir));
