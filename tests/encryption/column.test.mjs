@@ -27,6 +27,14 @@ test("the shared vectors", async () => {
     }
 });
 
+test("a key may be wiped as soon as create returns", async () => {
+    const vector = vectors.valid.find(({ mode, text }) => mode === "deterministic" && text);
+    const key = bytes(vector.key);
+    const pending = ColumnCipher.create({ column: vector.column, keys: [key], mode: vector.mode });
+    key.fill(0);
+    assert.deepEqual(await (await pending).encrypt(vector.text), bytes(vector.stored));
+});
+
 test("any change to a value is detected", async () => {
     const vector = vectors.valid[0];
     const cipher = await cipherOf(vector);

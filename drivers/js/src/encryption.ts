@@ -57,8 +57,9 @@ function utf8(text: string) {
 }
 
 async function deriveKey(secret: Uint8Array, column: string): Promise<ColumnKey> {
+    const copy = concat(secret); // before any await: the caller may wipe its key meanwhile
     const { subtle } = await webCrypto();
-    const root = await subtle.importKey("raw", concat(secret), "HKDF", false, ["deriveBits", "deriveKey"]);
+    const root = await subtle.importKey("raw", copy, "HKDF", false, ["deriveBits", "deriveKey"]);
     const hkdf = (purpose: string) => ({
         name: "HKDF",
         hash: "SHA-256",
