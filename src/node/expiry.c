@@ -22,8 +22,17 @@ struct Expiry {
     Event stopping, ended;
     Mutex mutex;
     Session *session; /* to be cancelled; guarded by the mutex */
-    uint64_t rows;    /* of the last statement */
+    uint64_t rows;    /* that the last batch has deleted */
+    uint64_t found;   /* that it has tried to delete, if a trigger may skip some */
+    Scope *scope;     /* until no table has a backlog */
+    U64Map *skipped;  /* Skipped by table */
 };
+
+/* The rows that triggers have kept, for each of the two attempts. The next batch starts after them.
+ */
+typedef struct Skipped {
+    uint64_t rows[2];
+} Skipped;
 
 typedef struct ObjectList {
     Scope *scope;
@@ -38,11 +47,12 @@ static bool add_object(void *arg, const Object *object)
     return true;
 }
 
-static Status count_rows(void *arg, Ctx *ctx UNUSED, const char *tag UNUSED)
+static Status count_rows(void *arg, Ctx *ctx UNUSED, const char *tag)
 {
     Expiry *self = arg;
 
-    self->rows = session_rows_affected(self->session);
+    *(strncmp(tag, "SELECT", 6) == 0 ? &self->found : &self->rows) =
+        session_rows_affected(self->session);
     return OK;
 }
 
@@ -53,7 +63,19 @@ static void set_session(Expiry *self, Session *session)
     mutex_unlock(&self->mutex);
 }
 
-/* One batch; self->rows tells whether there may be more. */
+static bool is_full(const Expiry *self)
+{
+    return MAX(self->rows, self->found) == EXPIRY_BATCH_ROWS;
+}
+
+static Skipped *skipped_of(Expiry *self, Oid table)
+{
+    if (!u64map_get(self->skipped, table))
+        u64map_put(self->skipped, table, scope_new(self->scope, Skipped));
+    return u64map_get(self->skipped, table);
+}
+
+/* One batch; is_full tells whether there may be more. */
 static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table,
                      bool skips_kept)
 {
@@ -61,18 +83,20 @@ static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *databa
     Scope *scope = scope_open(NULL, "expiry");
     OwnSession own = {0};
     StrBuf sql = {0};
+    uint64_t *skipped = &skipped_of(self, table)->rows[skips_kept];
 
-    self->rows = 0;
+    self->rows = self->found = 0;
     TRY(own_session_open(ctx, self->node, superuser, database->name, STR("retention"),
                          &(SessionSink){.arg = self, .complete = count_rows}, &own));
     Session *session = own.session;
     TRY(session_parameter(ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
     set_session(self, session);
-    st = session_prepare_expiry(session, scope, table, skips_kept, &sql);
+    st = session_prepare_expiry(session, scope, (ExpiryBatch){table, skips_kept, *skipped}, &sql);
     if (st == OK && sql.len)
         st = own_session_query(&own, strbuf_c(&sql));
     if (st != OK)
-        self->rows = 0;
+        self->rows = self->found = 0;
+    *skipped += self->found - MIN(self->found, self->rows);
     error_adopt(ctx, session_ctx(session));
     set_session(self, NULL);
 done:
@@ -116,8 +140,15 @@ static bool expire_database(Expiry *self, Scope *scope, const Object *database)
             catalog_partition_key(catalog, scope, table->oid))
             continue;
         expire_table(&ctx, self, own_session_role(catalog), database, table->oid);
+        Skipped *skipped = skipped_of(self, table->oid);
+        if (skipped->rows[0]) /* unless there is an error already */
+            error_raise(&ctx, E_TRIGGERED_DATA_CHANGE, "a trigger has kept %llu expired rows",
+                        (unsigned long long)skipped->rows[0]);
         node_note_expiry(self->node, table->oid, self->rows, ctx.error.message);
-        has_more |= self->rows == EXPIRY_BATCH_ROWS;
+        if (is_full(self))
+            has_more = true;
+        else
+            *skipped = (Skipped){0};
         error_clear(&ctx);
     }
     return has_more;
@@ -160,6 +191,10 @@ static void run(void *arg)
         int64_t started_ns = clock_mono_ns();
         if (started_ns < due_ns)
             continue;
+        if (!has_more) {
+            scope_reset(self->scope);
+            self->skipped = u64map_new(self->scope);
+        }
         has_more = expire_all(self);
         ended_ns = clock_mono_ns();
         worked_ns = ended_ns - started_ns;
@@ -174,6 +209,7 @@ Status expiry_start(Ctx *ctx, Node *node, Expiry **out)
     Expiry *self = *out = mem_alloc_zero(sizeof *self);
 
     self->node = node;
+    self->scope = scope_open(NULL, "expiry backlog");
     mutex_init(&self->mutex);
     event_init(&self->stopping);
     event_init(&self->ended);
@@ -188,6 +224,7 @@ void expiry_stop(Expiry *self)
     if (self->thread.started)
         own_session_cancel_until(&self->ended, &self->mutex, &self->session);
     thread_join(&self->thread);
+    scope_close(self->scope);
     mutex_free(&self->mutex);
     mem_free(self);
 }

@@ -126,6 +126,22 @@ def test_kept_rows_do_not_stop_expiry(site):
 
 
 @case
+def test_skipped_rows_do_not_stop_expiry(site):
+    """The trigger keeps more than a batch, and a foreign key keeps a row behind those."""
+    server = site.start("a", *FAST)
+    sql(server, "begin", f"create table t (id int primary key, at date) {POLICY}", "create table child (t int references t)",
+        "create function skip() returns trigger language plpgsql as $$ begin return null; end $$",
+        "create trigger skip before delete on t for each row when (old.id <= 5100) execute function skip()",
+        "insert into t select g, '2001-01-01' from generate_series(1, 5200) g", "insert into child values (5150)", "commit")
+    becomes(server, "select count(*), max(id) from t", [["5101", "5150"]])
+    sql(server, "delete from child")
+    becomes(server, "select rows_expired, last_error from dbaspot.retention_policies",
+            [["100", "a trigger has kept 5100 expired rows"]])
+    sql(server, "drop trigger skip on t")
+    becomes(server, "select rows_expired, last_error from dbaspot.retention_policies", [["5200", None]])
+
+
+@case
 def test_quoted_columns_in_options(site):
     server = site.start("a")
     sql(server, """create table t (at date, "At" date) with (expire_column = "At", expire_after = '1 day', bloom = "At")""",

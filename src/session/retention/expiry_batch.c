@@ -146,50 +146,70 @@ static Status build_resumption(Session *session, Scope *scope, const Table *tabl
     return OK;
 }
 
+static bool may_skip_rows(const Catalog *catalog, Scope *scope, Oid table)
+{
+    const uint32_t skipping = TRIGGER_ROW | TRIGGER_BEFORE | TRIGGER_DELETE;
+    ClassObjects triggers = catalog_parts(catalog, scope, OBJECT_TRIGGER, table);
+
+    for (uint32_t i = 0; i < triggers.count; i++) {
+        const Trigger *trigger = (const Trigger *)triggers.data[i];
+        if ((trigger->type & skipping) == skipping && !object_is_legal_hold(&trigger->head.object))
+            return true;
+    }
+    return false;
+}
+
 /* Leaves `sql` empty if nothing can expire. A hold that is placed later makes the statement fail.
  */
-static Status build_batch(Session *session, Scope *scope, Oid oid, bool skips_kept, StrBuf *sql)
+static Status build_batch(Session *session, Scope *scope, ExpiryBatch batch, StrBuf *sql)
 {
     Status st = OK;
     const Catalog *catalog = session->catalog;
-    const Object *table = catalog_by_oid(catalog, oid);
+    const Object *table = catalog_by_oid(catalog, batch.table);
     RetentionPolicy policy = retention_policy_in_force(catalog, scope, (const Table *)table);
-    ClassObjects holds = retention_holds(catalog, scope, oid);
+    ClassObjects holds = retention_holds(catalog, scope, batch.table);
     BindEnv env;
     Str condition;
+    StrBuf *rows = scope_new(scope, StrBuf);
 
     for (uint32_t i = 0; i < holds.count; i++)
         policy.column = ((const Trigger *)holds.data[i])->when_sql.len ? policy.column : NULL;
     if (!policy.column)
         return OK;
     session_bind_env(session, &env, NULL, 0);
-    strbuf_append_c(sql, "DELETE FROM ");
-    append_table(sql, catalog, table);
-    append_age_test(sql, policy);
-    strbuf_append_c(sql, " AND ctid IN (SELECT ctid FROM ");
-    append_table(sql, catalog, table);
-    strbuf_append_c(sql, " AS old");
-    append_age_test(sql, policy);
+    strbuf_init_in(rows, scope);
+    strbuf_append_c(rows, "SELECT ctid FROM ");
+    append_table(rows, catalog, table);
+    strbuf_append_c(rows, " AS old");
+    append_age_test(rows, policy);
     for (uint32_t i = 0; i < holds.count; i++) {
         TRY(ddl_hold_condition(&session->ctx, scope, &env, (const Trigger *)holds.data[i],
                                &condition));
-        strbuf_printf(sql, " AND (%.*s) IS NOT TRUE", STR_ARGS(condition));
+        strbuf_printf(rows, " AND (%.*s) IS NOT TRUE", STR_ARGS(condition));
     }
-    Keepers keepers = {.session = session, .scope = scope, .env = &env, .sql = sql};
-    if (skips_kept)
+    Keepers keepers = {.session = session, .scope = scope, .env = &env, .sql = rows};
+    if (batch.skips_kept)
         TRY(append_kept(&keepers, (const Table *)table, 1));
-    strbuf_printf(sql, " LIMIT %u)", EXPIRY_BATCH_ROWS);
-    if (skips_kept && keepers.count == 0)
-        strbuf_clear(sql);
+    if (batch.skips_kept && keepers.count == 0)
+        return OK;
+    if (may_skip_rows(catalog, scope, batch.table)) {
+        strbuf_append_c(rows, " ORDER BY ");
+        sql_quote_identifier(rows, policy.column->name);
+        strbuf_printf(rows, ", ctid OFFSET %llu", (unsigned long long)batch.offset);
+        strbuf_printf(sql, "%s LIMIT %u; ", strbuf_c(rows), EXPIRY_BATCH_ROWS);
+    }
+    strbuf_append_c(sql, "DELETE FROM ");
+    append_table(sql, catalog, table);
+    append_age_test(sql, policy);
+    strbuf_printf(sql, " AND ctid IN (%s LIMIT %u)", strbuf_c(rows), EXPIRY_BATCH_ROWS);
 done:
     return st;
 }
 
-Status session_prepare_expiry(Session *session, Scope *scope, Oid table, bool skips_kept,
-                              StrBuf *sql)
+Status session_prepare_expiry(Session *session, Scope *scope, ExpiryBatch batch, StrBuf *sql)
 {
     Status st = OK;
-    const Object *object = catalog_by_oid(session->catalog, table);
+    const Object *object = catalog_by_oid(session->catalog, batch.table);
 
     if (!object)
         return OK;
@@ -199,7 +219,7 @@ Status session_prepare_expiry(Session *session, Scope *scope, Oid table, bool sk
     session_switch_role(session, object->owner, true);
     TRY(retention_awaited((const Table *)object)
             ? build_resumption(session, scope, (const Table *)object, sql)
-            : build_batch(session, scope, table, skips_kept, sql));
+            : build_batch(session, scope, batch, sql));
 done:
     return st;
 }

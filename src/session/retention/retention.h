@@ -32,11 +32,17 @@ typedef struct NodeRetention {
 /* Lives in `scope`. */
 NodeRetention *node_retention_new(Scope *scope);
 #define EXPIRY_BATCH_ROWS 5000u
+typedef struct ExpiryBatch {
+    Oid table;
+    /* For a second attempt: leaves out the rows that foreign keys keep. There is no statement if
+       there is no such key. */
+    bool skips_kept;
+    uint64_t offset; /* the oldest rows, which a trigger has kept, are passed over */
+} ExpiryBatch;
 /* Gives a superuser's new session the rights of the table's owner, for good, and appends the DELETE
-   of one batch, unless no row can expire. `skips_kept` is for a second attempt: it leaves out the
-   rows that foreign keys keep, and appends nothing if there is no such key. */
-Status session_prepare_expiry(Session *session, Scope *scope, Oid table, bool skips_kept,
-                              StrBuf *sql);
+   of one batch, unless no row can expire. If a trigger may skip rows, a SELECT of the batch's rows
+   precedes it. */
+Status session_prepare_expiry(Session *session, Scope *scope, ExpiryBatch batch, StrBuf *sql);
 /* `error` may be NULL. */
 void node_note_expiry(Node *node, Oid table, uint64_t rows, const char *error);
 
