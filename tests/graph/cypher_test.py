@@ -296,6 +296,34 @@ def test_rand_is_drawn_once_for_each_use(server):
             same(len({value for value, in flat(c, text)}), count, text)
 
 
+def test_more_hops_than_one_block_has_relations(server):
+    """A chain of 42 edges has three paths of 40."""
+    with fresh(server) as c:
+        flat(c, "CREATE " + "-[:NEXT]->".join(f"(:Link {{n: {n}}})" for n in range(43)))
+        same(flat(c, "MATCH (a:Link)" + "-[:NEXT]->()" * 39 + "-[:NEXT]->(b) RETURN a.n * 100 + b.n AS v ORDER BY v"), [40, 141, 242])
+
+
+def test_rand_is_drawn_once_in_a_chain(server):
+    with fresh(server) as c:
+        rows = "UNWIND range(1, 200) AS i "
+        for middle in ("rand()", "[x IN [1] | rand()][0]", "[(a {name: 'none'})-->() | 1][0] + rand()"):
+            same(flat(c, rows + f"WITH i WHERE 0.5 < {middle} < 0.5 RETURN count(*)"), [0], middle)
+        same(flat(c, rows + "RETURN DISTINCT 0 <= rand() < 0.5 AS v ORDER BY v"), [False, True])
+        same(flat(c, "RETURN [null < rand() < 2, null < rand() < 0, -1 < rand() < 1 < 2]"), [[None, False, True]])
+        same(flat(c, rows + "RETURN -1 < rand() < count(*)"), [True])
+
+
+def test_rand_is_drawn_once_in_merge(server):
+    with fresh(server) as c:
+        rows = "UNWIND range(1, 200) AS i "
+        same(flat(c, rows + "MERGE (n:Die {a: toInteger(rand() * 3), b: [x IN [2] | toInteger(rand() * x)]}) RETURN count(*)"), [200])
+        same(flat(c, "MATCH (n:Die) RETURN count(*)"), [6])
+        flat(c, "CREATE (:Hub)")
+        flat(c, "MATCH (h:Hub) " + rows + "MERGE (h)-[:R {w: CASE toInteger(rand() * 2) WHEN 0 THEN 'a' WHEN 1 THEN 'b' END}]->(h)")
+        same(flat(c, "MATCH (:Hub)-[r]->() RETURN r.w ORDER BY r.w"), ["a", "b"])
+        same(len(flat(c, "MERGE (n:One {v: rand()}) RETURN *")), 1)
+
+
 def test_every_kind_of_change_reaches_traversals(server):
     with Server(server.program, "--row-group-rows=1000") as own, Client(own) as c:
         c.rows("""CREATE TABLE v (n int PRIMARY KEY) PARTITION BY RANGE (n);

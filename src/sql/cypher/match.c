@@ -78,7 +78,9 @@ static void add_edge(Match *m, const PatternItem *item, Value edge)
             compile_fail(c, E_DUPLICATE_ALIAS, "relationship `%.*s` occurs twice in one MATCH",
                          (int)item->name.len, item->name.ptr);
     }
-    for (uint32_t i = 0; i < m->edges.count; i++) {
+    if (c->status == OK)
+        c->status = ctx_charge(c->ctx, m->edges.count);
+    for (uint32_t i = 0; i < m->edges.count && c->status == OK; i++) {
         Value a = m->edges.data[i].traverse ? m->edges.data[i] : edge,
               b = m->edges.data[i].traverse ? edge : m->edges.data[i];
         if (a.traverse == NULL) {

@@ -28,6 +28,7 @@ typedef struct Parser {
     Str text;
     ARRAY(CypherToken) tokens;
     uint32_t at, depth;
+    uint32_t rand_calls; /* so far */
     Status status;
     StrBuf buffer;
 } Parser;

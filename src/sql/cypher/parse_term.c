@@ -53,6 +53,7 @@ static Term *add(Parser *p, Term *term, Term *arg)
     array_push(p->scope, &term->args, arg);
     term->height = MAX(term->height, arg->height + 1);
     term->size += arg->size;
+    term->is_random |= arg->is_random;
     if (term->height > CYPHER_DEPTH_MAX || term->size > 4 * CYPHER_TOKENS_MAX)
         too_deep(p);
     return term;
@@ -227,6 +228,8 @@ static Term *parse_call(Parser *p)
     for (char *c = (char *)term->name.ptr; c < term->name.ptr + term->name.len; c++)
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c + 'a' - 'A') : *c;
     parser_expect(p, "(");
+    term->is_random = str_is(term->name, "rand");
+    p->rand_calls += term->is_random;
     for (size_t i = 0; i < ARRAY_COUNT(quantifiers); i++) {
         if (term->kind == TERM_CALL && str_is(term->name, quantifiers[i]))
             term = parse_iteration(p, (TermKind)(TERM_ALL + i));
@@ -359,6 +362,26 @@ static bool take_operator(Parser *p, Precedence level, CypherOp *out)
     return false;
 }
 
+static Term *operand_at(Parser *p, Str list, uint32_t at)
+{
+    return apply(p, CY_INDEX, named(p, TERM_VARIABLE, list), scalar(p, AG_INT, at));
+}
+
+/* Evaluates each operand of a chain once: any(v IN [[a, b, c]] WHERE v[0] < v[1] < v[2]). */
+static Term *share_operands(Parser *p, const Term *chain)
+{
+    Term *any = named(p, TERM_ANY, STR("\0operands")), *all = make(p, TERM_AND, NULL);
+    Term *operands = apply(p, CY_LIST, chain->args.data[0]->args.data[0], NULL);
+
+    for (uint32_t i = 0; i < chain->args.count; i++) {
+        const Term *link = chain->args.data[i];
+        add(p, operands, link->args.data[1]);
+        add(p, all,
+            apply(p, link->op, operand_at(p, any->name, i), operand_at(p, any->name, i + 1)));
+    }
+    return add(p, add(p, any, apply(p, CY_LIST, operands, NULL)), all);
+}
+
 /* a < b < c means a < b AND b < c. */
 static Term *parse_comparisons(Parser *p, Term *left)
 {
@@ -369,6 +392,10 @@ static Term *parse_comparisons(Parser *p, Term *left)
         add(p, all, apply(p, op, left, right));
         left = right;
     }
+    for (uint32_t i = 1; i < all->args.count && p->status == OK; i++) {
+        if (all->args.data[i]->args.data[0]->is_random)
+            return share_operands(p, all);
+    }
     return all->args.count > 1 ? all : all->args.count ? all->args.data[0] : left;
 }
 
@@ -378,8 +405,12 @@ static Term *parse_level(Parser *p, Precedence level)
     static const TermKind kinds[] = {TERM_OR, TERM_XOR, TERM_AND};
     CypherOp op;
 
-    if (level == AT_UNARY)
-        return parse_unary(p);
+    if (level == AT_UNARY) {
+        uint32_t rand_calls = p->rand_calls;
+        Term *unary = parse_unary(p);
+        unary->is_random |= p->rand_calls != rand_calls;
+        return unary;
+    }
     if (level == AT_NOT && parser_take(p, "NOT"))
         return make(p, TERM_NOT, parse_nested(p, AT_NOT));
     Term *term = parse_level(p, level + 1);

@@ -67,6 +67,7 @@ struct Term {
     Str name;
     Terms args;
     bool distinct;
+    bool is_random; /* it calls rand(), perhaps in `query` */
     CypherQuery *query;
     uint32_t height;
     uint64_t size; /* in terms, without those of `query` */
@@ -90,7 +91,7 @@ typedef enum ChangeKind {
     /* The compiler makes these three from patterns. */
     CHANGE_NEW_VERTEX,
     CHANGE_NEW_EDGE,
-    CHANGE_NAME_PATH
+    CHANGE_NAME_PATH /* stores a path, or any other value, in a slot */
 } ChangeKind;
 
 typedef struct Change {

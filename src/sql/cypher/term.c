@@ -169,15 +169,6 @@ static unsigned item_kinds(const Term *list)
     return kinds;
 }
 
-static bool calls_rand(const Term *term)
-{
-    bool found = term->kind == TERM_CALL && str_is(term->name, "rand");
-
-    for (uint32_t i = 0; !found && i < term->args.count; i++)
-        found = calls_rand(term->args.data[i]);
-    return found;
-}
-
 static AstNode *value_is_null(Compiler *c, Value value)
 {
     return build_is_null(&c->b, value.element ? value.element->id.key
@@ -233,7 +224,7 @@ static Value compile_iteration(Compiler *c, Block *block, const Term *term)
     }
     /* The list is evaluated once; if it is null, so is the result. */
     AstSelect *once = build_select(b, NODES(CALL_AGE(b, "agtype_list", compile_sql(c, source))),
-                                   (AstList){0}, calls_rand(term) ? correlation(c, block) : NULL);
+                                   (AstList){0}, term->is_random ? correlation(c, block) : NULL);
     AstNode *is_given = build_logic(b, AST_NOT, NODES(build_is_null(b, list)));
     result = build_sublink(b, AST_SUBLINK_SCALAR,
                            &build_select(b, NODES(result),
@@ -271,7 +262,7 @@ static Value compile_logic(Compiler *c, Block *block, const Term *term)
 static Value compile_case(Compiler *c, Block *block, const Term *term)
 {
     const Term *subject = term->op == CY_EQ ? term->args.data[0]->args.data[0] : NULL;
-    bool is_simple = subject && calls_rand(subject);
+    bool is_simple = subject && subject->is_random;
     Nodes args = {0};
 
     for (uint32_t i = 0; i < term->args.count; i++) {
@@ -339,7 +330,7 @@ Value compile_term(Compiler *c, Block *block, const Term *term)
     if (++c->terms > CYPHER_TERMS_MAX)
         compile_fail(c, E_STATEMENT_TOO_COMPLEX, "Cypher query has too many expressions");
     if (c->status == OK)
-        c->status = ctx_check_cancel(c->ctx);
+        c->status = ctx_charge(c->ctx, 1);
     if (c->status != OK)
         return (Value){0};
     const Variable *found = term->kind == TERM_VARIABLE ? block_find(block, term->name) : NULL;

@@ -146,6 +146,38 @@ static AstNode *select_rows(Compiler *c, const Block *block, const Block *shape)
     return &block_select(c, block, NODES(compile_container(c, CY_LIST, slots)))->node;
 }
 
+/* Turns the term's random parts into hidden variables, which `writes` fill. */
+static void draw_term(Compiler *c, Block *block, Term *term, GraphWrites *writes)
+{
+    if (term == NULL || !term->is_random || c->status != OK)
+        return;
+    if (term->args.count && term->kind < TERM_COMPREHENSION) {
+        term->is_random = false; /* its parent may share it with a sibling */
+        for (uint32_t i = 0; i < term->args.count; i++)
+            draw_term(c, block, term->args.data[i], writes);
+        return;
+    }
+    Value value = compile_term(c, block, term);
+    Str name = compile_alias(c, "-drawn");
+    *(char *)name.ptr = '\0'; /* no query can spell it */
+    GraphWrite write = {.kind = CHANGE_NAME_PATH, .value = select_value(c, value)};
+    write.slot = add_slot(c, block, name, value.kinds);
+    array_push(c->b.scope, writes, write);
+    *term = (Term){.kind = TERM_VARIABLE, .name = name, .size = 1};
+}
+
+/* MERGE creates what it has searched for, so a step before it draws the pattern's random values. */
+static void draw_pattern(Compiler *c, Block *block, const Pattern *pattern, CompiledCypher *out)
+{
+    GraphStep step = {.kind = STEP_WRITE};
+
+    for (uint32_t i = 0; i < pattern->items.count; i++)
+        draw_term(c, block, pattern->items.data[i].properties, &step.writes);
+    step.width = block->variables.count;
+    if (step.writes.count)
+        array_push(c->b.scope, &out->steps, step);
+}
+
 /* `block` is over one row, and gains the clause's variables. */
 static GraphStep compile_write(Compiler *c, Block *block, const CypherClause *clause)
 {
@@ -178,7 +210,14 @@ void compile_program(Compiler *c, const CypherQuery *query, CompiledCypher *out)
     c->parameters = build_param(b, 1);
     while (clause < end && c->status == OK) {
         if (clause->kind >= CYPHER_CREATE) {
-            array_push(b->scope, &out->steps, compile_write(c, block, clause++));
+            uint32_t first = block->variables.count;
+            if (clause->kind == CYPHER_MERGE)
+                draw_pattern(c, block, clause->patterns.data, out);
+            uint32_t drawn = block->variables.count;
+            GraphStep step = compile_write(c, block, clause++);
+            array_push(b->scope, &out->steps, step);
+            while (first < drawn) /* RETURN * leaves out what has no name */
+                block->variables.data[first++].name = (Str){0};
             continue;
         }
         Str alias = compile_alias(c, "row");
