@@ -102,10 +102,18 @@ static void a_cross_join_exhausts_its_budget(void **state)
     assert_false(runs_at_once(*state, "EXECUTE pairs"));
 }
 
+static void many_joins_are_planned_on_the_pool(void **state)
+{
+    assert_true(runs_at_once(*state, "PREPARE few AS SELECT FROM line a, line b, line c"));
+    runs_at_once(*state, "CREATE VIEW four AS SELECT FROM line a, line b, line c, line d");
+    assert_false(runs_at_once(*state, "PREPARE many AS SELECT FROM four a, four b, four c"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_ranges_run_at_once),
+        cmocka_unit_test(many_joins_are_planned_on_the_pool),
         cmocka_unit_test(a_cross_join_exhausts_its_budget),
         cmocka_unit_test(the_beginning_of_a_long_range_is_small),
         cmocka_unit_test(what_must_be_read_before_a_limit_counts),

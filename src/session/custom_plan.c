@@ -65,7 +65,7 @@ static bool is_due(Prepared *prepared)
     return misses < MISSES_MAX || misses % RETRY_RUNS == 0 || cost > GENERIC_COST_ALWAYS;
 }
 
-void custom_plan_try(Session *session, Run *run)
+Status custom_plan_try(Session *session, Run *run)
 {
     Prepared *prepared = run->prepared;
     PlannedStatement *plan = &run->plan;
@@ -74,13 +74,14 @@ void custom_plan_try(Session *session, Run *run)
     /* A portal that is fetched in parts outlives the run. */
     if (prepared == NULL || run->params_count == 0 || run->has_plan || run->rows_max ||
         (run->portal && (run->portal->rows || run->portal->done)))
-        return;
+        return OK;
+    uint32_t misses = prepared->custom_misses;
     int64_t mode = settings_int(session->settings, SETTING_PLAN_CACHE_MODE);
     if (mode == CACHE_MODE_GENERIC || (mode == CACHE_MODE_AUTO && !is_due(prepared)))
-        return;
+        return OK;
     for (uint32_t i = 0; i < run->params_count; i++) {
         if (datum_stalls_loop(&run->params[i]))
-            return;
+            return OK;
     }
     session_bind_env(session, &env, prepared->params, prepared->params_count);
     env.text = prepared->text;
@@ -88,7 +89,8 @@ void custom_plan_try(Session *session, Run *run)
     env.param_values = run->params;
     *plan = (PlannedStatement){.scope = scope_open(session->scope, "plan")};
     catalog_pin(session->catalog, plan->scope);
-    if (sql_bind(&session->ctx, plan->scope, &env, prepared->statement->body, plan) == OK &&
+    Status st = sql_bind(&session->ctx, plan->scope, &env, prepared->statement->body, plan);
+    if (st == OK &&
         sql_optimise(&session->ctx, plan->scope, &env, session->node->storage, plan) == OK)
         run->has_plan = mode == CACHE_MODE_CUSTOM ||
                         plan->tables_count * GAIN_MIN < prepared->plan.tables_count ||
@@ -98,4 +100,8 @@ void custom_plan_try(Session *session, Run *run)
         prepared->custom_misses = 0;
     else
         session_plan_free(plan);
+    if (st != STATUS_TO_POOL)
+        return OK;
+    prepared->custom_misses = misses;
+    return st;
 }

@@ -8,7 +8,8 @@
 
 #include "session/session_int.h"
 
-/* Sets run->plan and run->has_plan if a custom plan is clearly cheaper than the prepared one. */
-void custom_plan_try(Session *session, Run *run);
+/* Sets run->plan and run->has_plan if a custom plan is clearly cheaper than the prepared one.
+   Fails only with STATUS_TO_POOL. */
+Status custom_plan_try(Session *session, Run *run);
 
 #endif

@@ -485,7 +485,7 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
     if (run->phase == RUN_PREPARE) {
         TRY(session_txn_ensure(session));
         TRY(take_plan(session, run));
-        custom_plan_try(session, run);
+        TRY(custom_plan_try(session, run));
         run->phase = RUN_EXECUTE;
     }
     if (session->routing.context.enabled && !session->nested.frame)

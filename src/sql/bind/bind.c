@@ -30,12 +30,22 @@ Status bind_at(Binder *b, int32_t location, Status st)
     return st;
 }
 
+/* Views and Cypher make large trees of short texts. */
+#define LOOP_NODES_MAX 4096
+
+static Status check_progress(Binder *b)
+{
+    if (b->env->on_loop && b->nodes_bound >= LOOP_NODES_MAX)
+        return error_raise(b->ctx, STATUS_TO_POOL, "too large to plan on the event loop");
+    return ctx_check_cancel(b->ctx);
+}
+
 Status bind_enter(Binder *b, int32_t location)
 {
     if (b->depth < BIND_DEPTH_MAX) {
         b->depth++;
         b->nodes_bound++;
-        return b->nodes_bound % 1024 ? OK : ctx_check_cancel(b->ctx);
+        return b->nodes_bound % 1024 ? OK : check_progress(b);
     }
     Status st = error_raise(b->ctx, E_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
     error_hint(b->ctx, "The statement nests expressions or queries more than %d deep.",

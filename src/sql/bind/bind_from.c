@@ -77,8 +77,13 @@ done:
     return st;
 }
 
+/* Ordering the joins of more takes milliseconds. */
+#define LOOP_SOURCES_MAX 10
+
 Status bind_from_item(Binder *b, Level *level, const AstNode *node, Plan **out)
 {
+    if (node->kind != AST_JOIN && ++b->sources_bound > LOOP_SOURCES_MAX && b->env->on_loop)
+        return error_raise(b->ctx, STATUS_TO_POOL, "too many joins to plan on the event loop");
     Status st = bind_enter(b, node->location);
 
     if (st != OK)

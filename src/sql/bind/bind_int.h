@@ -192,6 +192,7 @@ typedef struct Binder {
     uint32_t ctes_next;
     uint32_t depth;
     uint64_t nodes_bound;
+    uint32_t sources_bound; /* items of FROM other than joins */
     uint64_t nodes_repeated;
     uint32_t views_depth;
     const View *view;  /* whose text is being bound: it knows what its names mean */

@@ -56,7 +56,21 @@ static uint32_t count_rels(const Plan *plan)
 /* One place is left for a sibling. */
 static bool fits(const Block *b, const Plan *plan)
 {
-    return b->rels_count + count_rels(plan) + 2 <= BLOCK_RELATIONS_MAX;
+    return b->rels_count + count_rels(plan) + b->peeled + 2 <= BLOCK_RELATIONS_MAX;
+}
+
+/* A longer chain of joins becomes nested blocks, each of which handles all conditions below it.
+   With several relations in each, there are fewer of them. */
+static bool peel(Block *b, const Plan *plan)
+{
+    const uint32_t peeled_max = 5;
+
+    if (plan->kind != PLAN_JOIN || plan->join.type != JOIN_INNER || plan->join.dependent ||
+        b->peeled == peeled_max || b->rels_count + b->peeled + 4 > BLOCK_RELATIONS_MAX ||
+        count_rels(plan->children[1]) > 1)
+        return false;
+    b->peeled++;
+    return true;
 }
 
 /* JOINs that are to keep their order, as join_collapse_limit has it. */
@@ -73,7 +87,7 @@ static bool keeps_order(const Block *b, const Plan *join, const Plan *side)
    own. */
 static void flatten_side(Block *b, const Plan *join, Plan *plan)
 {
-    if (fits(b, plan) && !keeps_order(b, join, plan))
+    if (!keeps_order(b, join, plan) && (fits(b, plan) || peel(b, plan)))
         flatten(b, plan, true);
     else
         add_rel(b, plan);

@@ -86,6 +86,7 @@ typedef struct BlockColumn {
 typedef struct Block {
     Optimiser *o;
     uint32_t rels_count;
+    uint32_t peeled; /* joins taken off a tree that is too large for one block */
     BlockRel *rels;
     ExprList conditions;         /* as found; emptied into the following */
     ARRAY(BlockCond) conds;      /* over several relations, or over operators' columns */

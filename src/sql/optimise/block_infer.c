@@ -129,12 +129,6 @@ static Expr *about(Block *b, const Expr *cond, const Expr *column, Expr *other)
     return expr_substitute(b->o, cond, map);
 }
 
-static void add_once(Block *b, ExprList *list, Expr *cond)
-{
-    if (!list_has(list, cond))
-        array_push(b->o->scope, list, cond);
-}
-
 /* The right sides of operators that are joined with the column by an equality. */
 static void derive_for_operators(Block *b, const Expr *cond, const Expr *column,
                                  const EqualClass *class)
@@ -152,7 +146,7 @@ static void derive_for_operators(Block *b, const Expr *cond, const Expr *column,
                 !same_class_type(outer, column))
                 continue;
             if (outer->column.id == column->column.id || (class && class_of(b, outer) == class))
-                add_once(b, &rel->local, about(b, cond, column, inner));
+                list_add_once(b->o, &rel->local, about(b, cond, column, inner));
         }
     }
 }
@@ -167,7 +161,8 @@ static void derive_values(Block *b, const Expr *cond)
     for (uint32_t i = 0; class && i < class->members.count; i++) {
         const ClassMember *member = &class->members.data[i];
         if (member->column->column.id != column->column.id)
-            add_once(b, &b->rels[member->rel].local, about(b, cond, column, member->column));
+            list_add_once(b->o, &b->rels[member->rel].local,
+                          about(b, cond, column, member->column));
     }
     derive_for_operators(b, cond, column, class);
 }
@@ -209,7 +204,7 @@ static void derive_from_or(Block *b, BlockCond *cond)
         expr_conjuncts(b->o->scope, derived, &parts);
         cond->share = MIN(cond->share / selectivity_of_list(b->o, &parts), 1);
         for (uint32_t j = 0; j < parts.count; j++)
-            add_once(b, &b->rels[i].local, parts.data[j]);
+            list_add_once(b->o, &b->rels[i].local, parts.data[j]);
     }
 }
 
@@ -255,7 +250,7 @@ static void place_condition(Block *b, Expr *cond)
     }
     for (uint32_t i = 0; i < b->rels_count; i++) {
         if (mask == rel_bit(i) && b->rels[i].op == JOIN_INNER) {
-            add_once(b, &b->rels[i].local, cond);
+            list_add_once(b->o, &b->rels[i].local, cond);
             return;
         }
     }
@@ -276,7 +271,7 @@ static void place_operator_conditions(Block *b, uint32_t at)
         RelMask mask = block_mask(b, cond) & rel->left;
         bool plain = !is_late(b, cond) && rel->op != JOIN_ANTI_NULL && rel->op != JOIN_MARK;
         if (plain && mask == 0 && idset_overlaps(&used, &own)) {
-            add_once(b, &rel->local, cond);
+            list_add_once(b->o, &rel->local, cond);
             continue;
         }
         rel->required |= mask;
@@ -296,8 +291,8 @@ void block_infer(Block *b)
     for (uint32_t i = 0; i < all.count; i++) {
         if (is_class_equality(b, all.data[i]))
             add_equality(b, all.data[i]);
-        else if (!list_has(&others, all.data[i]))
-            array_push(b->o->scope, &others, all.data[i]);
+        else
+            list_add_once(b->o, &others, all.data[i]);
     }
     for (uint32_t i = 0; i < others.count; i++)
         place_condition(b, others.data[i]);

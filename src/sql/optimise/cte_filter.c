@@ -166,10 +166,8 @@ static Expr *any_of(Optimiser *o, const ExprList *conds)
 {
     ExprList distinct = {0};
 
-    for (uint32_t i = 0; i < conds->count; i++) {
-        if (!list_has(&distinct, conds->data[i]))
-            array_push(o->scope, &distinct, conds->data[i]);
-    }
+    for (uint32_t i = 0; i < conds->count; i++)
+        list_add_once(o, &distinct, conds->data[i]);
     if (distinct.count == 1)
         return distinct.data[0];
     Expr *any = expr_new(o->scope, EXPR_OR, sql_type(OID_BOOL), distinct.count);

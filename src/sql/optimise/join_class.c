@@ -30,6 +30,15 @@ static double member_distinct(Block *b, const ClassMember *member, bool *unique)
     return *unique && !scan ? MIN(distinct, MAX(rel->base_rows, 1)) : distinct;
 }
 
+static bool uses_other_column(const Expr *expr, ColumnId id)
+{
+    bool found = expr->kind == EXPR_COLUMN && expr->column.id != id;
+
+    for (uint32_t i = 0; i < expr->args_count && !found; i++)
+        found = uses_other_column(expr->args[i], id);
+    return found;
+}
+
 /* The share of values that the relation's conditions on this column alone let pass. */
 static double own_share(Block *b, const ClassMember *member)
 {
@@ -39,6 +48,8 @@ static double own_share(Block *b, const ClassMember *member)
 
     idset_add(b->o->scope, &alone, member->column->column.id);
     for (uint32_t i = 0; i < local->count; i++) {
+        if (uses_other_column(local->data[i], member->column->column.id))
+            continue; /* at less cost than with a set */
         IdSet used = idset_of_expr(b->o->scope, local->data[i]);
         if (idset_within(&used, &alone) && !idset_empty(&used))
             array_push(b->o->scope, &own, local->data[i]);

@@ -13,6 +13,12 @@
 
 #define ROW_PAIRS_MAX 30000 /* looked at, in all rows together */
 
+/* A cancelled search finds no order. */
+static bool is_cancelled(const JoinGraph *g)
+{
+    return ctx_check_cancel(g->b->o->ctx) != OK;
+}
+
 // --- dynamic programming -----------------------------------------------------------------------
 
 static void try_pair(const JoinGraph *g, const JoinNode *a, const JoinNode *b, JoinNode *best)
@@ -45,6 +51,8 @@ static const JoinNode *order_exactly(const JoinGraph *g, Scope *scope)
     for (RelMask set = 1; set <= all; set++) {
         if ((set & (set - 1)) == 0)
             continue;
+        if (is_cancelled(g))
+            return NULL;
         JoinNode *best = &nodes[set];
         RelMask lowest = set & -set, rest = set & ~lowest;
         /* `part` runs over the subsets of the rest; its complement holds the lowest relation. */
@@ -87,7 +95,7 @@ static const JoinNode *order_greedily(const JoinGraph *g, Scope *scope)
                 }
             }
         }
-        if (left == right)
+        if (left == right || is_cancelled(g))
             return NULL;
         JoinNode *joined = scope_new(scope, JoinNode);
         joined->rows = fewest;
@@ -110,6 +118,8 @@ static const JoinNode *order_row(const JoinGraph *g, Scope *scope, const uint32_
         graph_leaf(g, row[i], &nodes[i * count + i]);
     for (uint32_t length = 1; length < count; length++) {
         for (uint32_t first = 0; first + length < count; first++) {
+            if (is_cancelled(g))
+                return NULL;
             JoinNode *best = &nodes[first * count + first + length];
             for (uint32_t at = first; at < first + length; at++) {
                 const JoinNode *a = &nodes[first * count + at];
@@ -152,7 +162,7 @@ static bool row_from(const JoinGraph *g, uint32_t first, uint32_t *row)
                 row[at] = i;
             }
         }
-        if (isinf(fewest))
+        if (isinf(fewest) || is_cancelled(g))
             return false;
         set.set |= rel_bit(row[at]);
     }
@@ -306,6 +316,8 @@ Status block_join(Block *b, Plan **out)
 
     graph_init(graph, b);
     const JoinNode *best = choose_order(graph, b->o->scope);
+    if (is_cancelled(graph))
+        return E_QUERY_CANCELED;
     if (best == NULL)
         return error_raise(b->o->ctx, E_INTERNAL, "no order for %u relations", b->rels_count);
     *out = graph_plan(graph, best);

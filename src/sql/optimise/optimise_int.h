@@ -54,6 +54,7 @@ typedef struct Optimiser {
     U64Map *distributed; /* as `done`; NULL: the statement reaches no shard */
     U64Map *keys;        /* a scan's first ColumnId -> its KeyInfo array */
     U64Map *joins;       /* Plan * -> JoinChoice * */
+    U64Map *listed;      /* see list_add_once; NULL until a list is long */
     IdSet referenced;    /* columns that some expression reads */
     IdSet two_valued;    /* marks whose UNKNOWN counts as false */
     uint32_t trials;     /* subtrees planned once more, to compare costs */
@@ -106,6 +107,9 @@ Plan *plan_narrow(Scope *scope, Plan *child, const IdSet *keep);
 Expr *plan_column_expr(Scope *scope, const PlanColumn *column);
 
 bool list_has(const ExprList *list, const Expr *expr);
+/* Appends the expression unless it repeats one. In a long list, it finds only those that it has
+   appended itself. */
+void list_add_once(Optimiser *o, ExprList *list, Expr *expr);
 /* Simplified, in a copy (simplify.c). Also right where UNKNOWN and false differ. */
 Expr *simplify(Optimiser *o, const Expr *expr);
 /* No row of the plan passes: a plan without rows of the same columns. */

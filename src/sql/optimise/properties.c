@@ -109,9 +109,10 @@ static bool join_is_unique(Optimiser *o, const Plan *plan, const IdSet *columns)
         IdSet matched = matched_columns(o, plan, right);
         return plan_is_unique(o, right, columns) || plan_is_unique(o, right, &matched);
     }
+    if (plan->join.type != JOIN_INNER || !plan_is_unique(o, right, columns))
+        return false;
     IdSet matched = matched_columns(o, plan, left);
-    return plan->join.type == JOIN_INNER && plan_is_unique(o, right, columns) &&
-           plan_is_unique(o, left, &matched);
+    return plan_is_unique(o, left, &matched);
 }
 
 static bool aggregate_is_unique(const Plan *plan, const IdSet *columns)

@@ -6,11 +6,12 @@
 // three-valued answer, so that they hold everywhere, not only in WHERE.
 #include "sql/optimise/optimise_int.h"
 
+#include "base/hash.h"
 #include "catalog/types/collation.h"
 #include "types/array.h"
 
 #define ANY_VALUES_MAX 10000
-#define REPEATS_MAX    1000 /* longer lists are not searched for repetitions */
+#define SEARCHED_MAX   8u /* items of a list that are compared one by one */
 #define DAY_US         INT64_C(86400000000)
 #define DAYS_MAX       2000000 /* well within what both types hold */
 
@@ -34,6 +35,42 @@ bool list_has(const ExprList *list, const Expr *expr)
     return false;
 }
 
+/* The same for expressions that are equal. */
+static uint64_t expr_hash(const Expr *expr)
+{
+    uint64_t hash = hash_combine(expr->kind, expr->type.oid);
+
+    if (expr->kind == EXPR_COLUMN)
+        hash = hash_combine(hash, expr->column.id);
+    else if (expr->kind == EXPR_PARAM)
+        hash = hash_combine(hash, expr->param.at);
+    else if (expr->kind == EXPR_CONST && !expr->constant.is_null)
+        hash = hash_combine(hash, hash_str(datum_flat_bytes(&expr->constant)));
+    else if (expr->kind == EXPR_FUNC)
+        hash = hash_combine(hash, hash_str(str_from(expr->func.info->name)));
+    else if (expr->kind == EXPR_SUBQUERY)
+        hash = hash_combine(hash, (uintptr_t)expr->subquery.plan);
+    for (uint32_t i = 0; i < expr->args_count; i++)
+        hash = hash_combine(hash, expr_hash(expr_plain_arg(expr, i)));
+    return hash_u64(hash);
+}
+
+/* Optimiser.listed maps a list and a hash to a position. Lists share addresses, so it is a hint. */
+void list_add_once(Optimiser *o, ExprList *list, Expr *expr)
+{
+    if (list_has(&(ExprList){.data = list->data, .count = MIN(list->count, SEARCHED_MAX)}, expr))
+        return;
+    if (list->count >= SEARCHED_MAX) {
+        uint64_t key = hash_combine(expr_hash(expr), (uintptr_t)list);
+        o->listed = o->listed ? o->listed : u64map_new(o->scope);
+        uintptr_t at = (uintptr_t)u64map_get(o->listed, key);
+        if (at && at < list->count && expr_equal(list->data[at], expr) && !expr_is_volatile(expr))
+            return;
+        u64map_put(o->listed, key, (void *)(uintptr_t)list->count);
+    }
+    array_push(o->scope, list, expr);
+}
+
 /* Arguments of nested nodes of the same kind, each once; false if a constant decides. */
 static bool flatten(Optimiser *o, const Expr *expr, ExprKind kind, ExprList *out)
 {
@@ -49,8 +86,7 @@ static bool flatten(Optimiser *o, const Expr *expr, ExprKind kind, ExprList *out
                 return false;
             continue;
         }
-        if (out->count > REPEATS_MAX || !list_has(out, arg))
-            array_push(o->scope, out, arg);
+        list_add_once(o, out, arg);
     }
     return true;
 }

@@ -187,6 +187,20 @@ static void depend_on_graph(Binder *b, const Graph *graph)
         depend_on(b, graph->tables.data[i].relation);
 }
 
+/* Of a query that is compiled on an event loop. */
+#define LOOP_TERMS_MAX 2048
+
+static Status compile(Binder *b, const Graph *graph, Str text, AstNode *parameters,
+                      CompiledCypher *out)
+{
+    uint64_t work_left = b->ctx->work_left;
+
+    b->ctx->work_left = b->env->on_loop ? LOOP_TERMS_MAX : 0;
+    Status st = cypher_compile(b->ctx, b->scope, graph, text, parameters, out);
+    b->ctx->work_left = work_left;
+    return st == E_PROGRAM_LIMIT_EXCEEDED && b->env->on_loop ? STATUS_TO_POOL : st;
+}
+
 Status bind_cypher(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
 {
     Status st = OK;
@@ -214,8 +228,7 @@ Status bind_cypher(Binder *b, Level *level, const AstRangeFunction *ast, Plan **
     depend_on_graph(b, &graph);
     Builder build = {b->scope, graph.functions};
     AstNode *parameters = pass_parameters(&build, call, &from);
-    TRY(bind_at(b, call->args.items[1]->location,
-                cypher_compile(b->ctx, b->scope, &graph, text, parameters, &compiled)));
+    TRY(bind_at(b, call->args.items[1]->location, compile(b, &graph, text, parameters, &compiled)));
     AstNode *rows =
         compiled.select
             ? build_subquery(&build, compiled.select, STR("_cypher"), true)
