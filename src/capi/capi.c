@@ -276,6 +276,7 @@ int dbaspot_connect_to(dbaspot_db *db, const char *database, const char *user, d
                  .complete = take_tag,
                  .notice = take_notice,
                  .copy_in = begin_copy_in},
+        .keeps_time = true,
         .wake = wake,
         .wake_arg = conn,
     };

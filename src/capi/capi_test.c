@@ -5,6 +5,7 @@
 #include "dbaspot.h"
 
 #include "base/base.h"
+#include "base/str.h"
 #include "os/thread.h"
 
 #include <setjmp.h>
@@ -673,6 +674,31 @@ static void time_limits_hold_without_a_server(void **state UNUSED)
     assert_int_equal(dbaspot_query(conn, ENDLESS, NULL), DBASPOT_CANCELED);
     assert_string_equal(dbaspot_errmsg(conn), "canceling statement due to statement timeout");
     run("SET statement_timeout = 0");
+    assert_int_equal(dbaspot_query(conn, "SET statement_timeout = 50; " ENDLESS, NULL),
+                     DBASPOT_CANCELED);
+    run("SET transaction_timeout = 200");
+    assert_int_not_equal(dbaspot_query(conn, ENDLESS, NULL), DBASPOT_OK);
+    assert_non_null(strstr(dbaspot_errmsg(conn), "transaction timeout"));
+    run("RESET transaction_timeout");
+}
+
+static void preparing_has_a_time_limit(void **state UNUSED)
+{
+    dbaspot_stmt *stmt;
+    StrBuf sql = {0};
+
+    run("CREATE TEMP TABLE joined (a int)");
+    strbuf_append_c(&sql, "SELECT FROM joined t0");
+    for (int i = 1; i < 120; i++) {
+        strbuf_printf(&sql, " JOIN joined t%d ON true", i);
+        for (int k = 0; k < i; k++)
+            strbuf_printf(&sql, " AND t%d.a <> t%d.a", i, k);
+    }
+    run("SET statement_timeout = 20");
+    assert_int_equal(dbaspot_prepare(conn, strbuf_c(&sql), sql.len, &stmt), DBASPOT_CANCELED);
+    assert_string_equal(dbaspot_errmsg(conn), "canceling statement due to statement timeout");
+    run("RESET statement_timeout");
+    strbuf_free(&sql);
 }
 
 static _Atomic bool cancelled;
@@ -815,6 +841,7 @@ int main(void)
         cmocka_unit_test(progress_can_cancel),
         cmocka_unit_test(progress_grows),
         cmocka_unit_test(time_limits_hold_without_a_server),
+        cmocka_unit_test(preparing_has_a_time_limit),
         cmocka_unit_test(another_thread_cancels),
         cmocka_unit_test(threads_share_a_connection),
         cmocka_unit_test(rows_are_appended),

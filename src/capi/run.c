@@ -2,7 +2,7 @@
 //
 // Running a session's request for the C API. Short statements run on the caller's thread. A query
 // whose rows are many runs on a pool thread, as far ahead of its reader as the feed has room; so
-// does whatever somebody wants to watch (a progress function, a time limit). When another call
+// does whatever a progress function watches. When another call
 // needs the session, the rest of the rows is kept first. Called with the connection's lock.
 #include "capi/capi_int.h"
 
@@ -14,14 +14,8 @@
 
 static void wait_for_wake(dbaspot_conn *conn)
 {
-    int64_t deadline_ns;
-
     exec_pool_wait_begin(node_pool(conn->node));
-    while ((deadline_ns = session_deadline_ns(conn->session)) != INT64_MAX &&
-           !event_wait_until(&conn->woken, deadline_ns))
-        session_cancel_overdue(conn->session, clock_mono_ns());
-    if (deadline_ns == INT64_MAX)
-        event_wait(&conn->woken);
+    event_wait(&conn->woken);
     exec_pool_wait_end(node_pool(conn->node));
 }
 
@@ -57,8 +51,7 @@ static void run_feed(void *arg)
 
 static bool is_watched(const dbaspot_conn *conn)
 {
-    return conn->progress ||
-           settings_int(session_settings(conn->session), SETTING_STATEMENT_TIMEOUT);
+    return conn->progress != NULL;
 }
 
 /* The session's settings are the pool thread's from here on. */
@@ -84,12 +77,10 @@ static void wait_feed_locked(dbaspot_conn *conn)
         condition_wait(&feed->changed, &feed->lock);
         return;
     }
-    int64_t until_ns = MIN(now_ns + TICK_NS, session_deadline_ns(conn->session));
-    if (condition_wait_until(&feed->changed, &feed->lock, until_ns))
+    if (condition_wait_until(&feed->changed, &feed->lock, now_ns + TICK_NS))
         return;
     mutex_unlock(&feed->lock);
     now_ns = clock_mono_ns();
-    session_cancel_overdue(conn->session, now_ns);
     if (conn->progress && !feed->stopped) {
         double seconds = (double)(now_ns - feed->started_ns) / 1e9;
         feed->stopped = conn->progress(conn->progress_arg, seconds) != 0;

@@ -8,6 +8,9 @@
 #include "server/replication/protocol.h"
 #include "server/route/route.h"
 
+/* A pool thread may start a statement, and with it a deadline, without telling the loop. */
+#define POOL_LOOK_MS 100
+
 static int64_t after_ms(int64_t since_ns, int64_t ms)
 {
     return ms ? since_ns + ms * 1000000 : INT64_MAX;
@@ -29,6 +32,8 @@ static int64_t deadline(const Conn *conn)
     case CONN_AUTH:
         return MIN(limit_ns, after_ms(conn->opened_ns, conn->config->authentication_ms));
     case CONN_POOL:
+        limit_ns = MIN(limit_ns, after_ms(clock_mono_ns(), POOL_LOOK_MS));
+        /* fall through */
     case CONN_WAIT:
         if (conn->at_eof)
             limit_ns = MIN(limit_ns, conn->probe_ns);

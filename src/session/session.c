@@ -19,6 +19,7 @@
 #include "session/notify/notify.h"
 #include "session/security/residency.h"
 #include "session/stream/slots.h"
+#include "session/watchdog.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
 #include "txn/replica.h"
@@ -197,6 +198,9 @@ void session_close(Session *session)
         return;
     while (atomic_load(&session->durable_wakes)) /* API-2: the log's thread is about to finish */
         thread_yield();
+    watchdog_free(session->watchdog);
+    session->watchdog = NULL;
+    session->options.keeps_time = false;
     end_request(session);
     session_audit_end(session, false);
     stream_end_export(session);
@@ -322,10 +326,33 @@ int64_t session_deadline_of(const Session *session, SettingId timeout)
     return ms ? clock_mono_ns() + ms * 1000000 : INT64_MAX;
 }
 
+static void watch_deadlines(Session *session)
+{
+    if (session->options.keeps_time)
+        watchdog_arm(&session->watchdog, session);
+}
+
+static void start_timer(Session *session)
+{
+    session_set_deadline(&session->statement_deadline_ns,
+                         session_deadline_of(session, SETTING_STATEMENT_TIMEOUT));
+    watch_deadlines(session);
+}
+
+static void stop_timer(Session *session)
+{
+    if (UNLIKELY(session->watchdog)) {
+        watchdog_disarm(session->watchdog);
+        session_lock_wait_end(session);
+    }
+    session_set_deadline(&session->statement_deadline_ns, INT64_MAX);
+}
+
 void session_lock_wait_begin(Session *session)
 {
     session_set_deadline(&session->lock_deadline_ns,
                          session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+    watch_deadlines(session);
 }
 
 void session_lock_wait_end(Session *session)
@@ -411,11 +438,10 @@ static void start_run(Session *session, Str text, const AstNode *ast)
     session->info.statement_start_us = session->now_us;
     activity_run(session, text);
     session_audit_statement(session);
-    session_set_deadline(&session->statement_deadline_ns,
-                         session_deadline_of(session, SETTING_STATEMENT_TIMEOUT));
     if (session->txn == NULL) /* it may begin one */
         session_set_deadline(&session->transaction_deadline_ns,
                              session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
+    start_timer(session);
 }
 
 static void free_run(Session *session)
@@ -423,7 +449,7 @@ static void free_run(Session *session)
     session_run_free(&session->request.run);
     session->request.running = false;
     atomic_store_explicit(&session->progress.whole, 0, memory_order_relaxed);
-    session_set_deadline(&session->statement_deadline_ns, INT64_MAX);
+    stop_timer(session);
     if (session->txn == NULL)
         session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
 }
@@ -469,6 +495,19 @@ static void tell_reason(Session *session)
         error_raise(ctx, E_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
     else
         error_raise(ctx, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
+}
+
+void session_begin_preparing(Session *session)
+{
+    atomic_store_explicit(&session->cancel, false, memory_order_relaxed);
+    atomic_store_explicit(&session->cancel_reason, CANCEL_USER, memory_order_relaxed);
+    start_timer(session);
+}
+
+void session_end_preparing(Session *session)
+{
+    stop_timer(session);
+    tell_reason(session);
 }
 
 void session_fail(Session *session)
@@ -728,8 +767,12 @@ static SessionStep step_parse(Session *session, bool on_pool)
         return STEP_POOL;
     if (type_check_utf8(&session->ctx, request->text) != OK)
         return fail(session);
+    if (on_pool) /* on a loop it is short */
+        start_timer(session);
     Status st = session_prepare_text(session, request->name, request->text, request->types,
                                      request->types_count);
+    if (on_pool)
+        stop_timer(session);
     if (st == STATUS_TO_POOL)
         return STEP_POOL;
     return st == OK ? STEP_DONE : fail(session);

@@ -112,6 +112,7 @@ typedef struct SessionOptions {
     TlsPeer tls_peer;
     bool background;   /* maintenance by the node itself */
     bool expires_rows; /* its own statements, not those of triggers, ignore row security */
+    bool keeps_time;   /* it enforces its own timeouts: nobody calls session_cancel_overdue */
     SessionSink sink;
     /* Called from any thread when a session that answered STEP_WAIT may be stepped again. */
     void (*wake)(void *arg);

@@ -153,6 +153,7 @@ struct Session {
     _Atomic(CancelReason) cancel_reason;
     _Atomic int64_t statement_deadline_ns, transaction_deadline_ns; /* INT64_MAX: none */
     _Atomic int64_t lock_deadline_ns; /* INT64_MAX: none, or no wait */
+    struct Watchdog *watchdog;        /* NULL until options.keeps_time needs it */
     bool waits_for_lock;
     struct Replay *replay;           /* session_replay.h */
     uint32_t careful, careful_left;  /* session_concurrency.h: transactions that lock as they go */
@@ -173,6 +174,11 @@ static inline void session_set_deadline(_Atomic int64_t *deadline, int64_t ns)
 {
     atomic_store_explicit(deadline, ns, memory_order_release);
 }
+
+/* session.c: statement_timeout for preparing a statement outside a request. The second also puts
+   the reason into the error of a cancelled statement. */
+void session_begin_preparing(Session *session);
+void session_end_preparing(Session *session);
 
 /* session_txn.c */
 Status session_txn_ensure(Session *session);

@@ -138,9 +138,11 @@ Status session_prepare_typed(Session *session, Str text, const Oid *types, uint3
     Prepared *prepared = session_prepared_new(session, (Str){0}, text);
 
     error_clear(&session->ctx);
-    atomic_store_explicit(&session->cancel, false, memory_order_relaxed);
     TRY(type_check_utf8(&session->ctx, text));
-    TRY(prepare(session, prepared, types, count));
+    session_begin_preparing(session);
+    st = prepare(session, prepared, types, count);
+    session_end_preparing(session);
+    TRY(st);
     *out = prepared;
     return OK;
 done:
@@ -317,7 +319,9 @@ Prepared *route_find_prepared(Session *session, Str name)
 static Status revive(Session *session, Prepared *prepared)
 {
     Status st = OK;
+    bool on_loop = session->request.on_loop;
 
+    session->request.on_loop = false; /* a look-up cannot move to the pool */
     TRY(parse_dormant(session, prepared));
     prepared->twin.is_dormant = false; /* it may EXECUTE itself */
     if (prepared->statement)
@@ -327,6 +331,7 @@ static Status revive(Session *session, Prepared *prepared)
         st = session_result_changed(session);
     }
 done:
+    session->request.on_loop = on_loop;
     prepared->twin.is_dormant = st != OK;
     return st;
 }

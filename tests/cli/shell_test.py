@@ -51,6 +51,15 @@ def test_directory(program):
         run(program, path, "-c", "select 1")
 
 
+def test_timeouts_without_a_server(program):
+    for setting, text, message in (
+            ("statement_timeout", "select count(*) from generate_series(1, 1000000000000)", "statement timeout"),
+            ("statement_timeout", "select pg_sleep(100)", "statement timeout"),
+            ("transaction_timeout", "begin; select pg_sleep(100)", "transaction timeout")):
+        out, err = run(program, ":memory:", "-qAt", source=f"set {setting} = 200; {text}; rollback; reset all; select 7;")
+        expect(message in err and out.endswith("7\n"), out + err)
+
+
 def test_wrong_use(program):
     """Flags that are none, places that are none."""
     expect("there is no flag --nope" in run(program, "--nope", code=1)[1], "--nope")
@@ -338,7 +347,7 @@ def test_help_names_everything(program):
 
 
 if __name__ == "__main__":
-    main([test_directory, test_wrong_use, test_json, test_other_formats,
+    main([test_directory, test_timeouts_without_a_server, test_wrong_use, test_json, test_other_formats,
           test_scripts_include_scripts, test_start_file, test_full_disk, test_junk,
           test_long_lines, test_memory_is_bounded, test_copy_there_and_back,
           test_plan_as_a_page, test_plan_for_tools, test_storage_figures_move, test_rows_by_tier,

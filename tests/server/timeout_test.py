@@ -51,6 +51,30 @@ def test_cancel_query(server):
             expect(c.value("SELECT 1") == "1", "not alive")
 
 
+def test_planning_has_a_time_limit(server):
+    """Of a short text and a long one, in both protocols."""
+    hops = "SELECT * FROM cypher('hops', $$MATCH ()" + "-->()" * 120 + " RETURN 1$$) AS (a agtype)"
+    joins = "SELECT FROM rows2 t0" + "".join(
+        f" JOIN rows2 t{i} ON " + " AND ".join(f"t{i}.a <> t{k}.a" for k in range(i)) for i in range(1, 120))
+    with Client(server) as c:
+        c.rows("SELECT create_graph('hops')")
+        c.rows("SET statement_timeout = 20")
+        for text in (hops, joins):
+            for start in (query(text), parse(text) + SYNC):
+                c.send(start)
+                ended(c, "57014", "canceling statement due to statement timeout", time.monotonic())
+
+
+def test_time_limit_that_begins_on_a_pool_thread(server):
+    """The event loop has not seen these statements start."""
+    for before, text in (("SET statement_timeout = 100", LONG + " " * 20000),
+                         ("SELECT 1", f"SELECT pg_sleep(0); SET statement_timeout = 100; {LONG}")):
+        with Client(server) as c:
+            c.rows(before)
+            c.send(query(text))
+            ended(c, "57014", "canceling statement due to statement timeout", time.monotonic())
+
+
 def test_cancel_lock_wait(server):
     """A statement that waits for a row lock and one that waits for a table lock."""
     with Client(server) as holder, Client(server) as waiter:

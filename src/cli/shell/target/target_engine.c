@@ -140,6 +140,7 @@ static Status connect_session(Ctx *ctx, Target *target, const TargetAddress *add
                  .copy_in = begin_copy,
                  .copy_out = begin_copy,
                  .copy_row = take_copy_row},
+        .keeps_time = true,
         .wake = wake,
         .wake_arg = engine,
     };
