@@ -328,7 +328,7 @@ int64_t session_deadline_of(const Session *session, SettingId timeout)
 
 static void watch_deadlines(Session *session)
 {
-    if (session->options.keeps_time)
+    if (session->options.keeps_time && session_deadline_ns(session) != INT64_MAX)
         watchdog_arm(&session->watchdog, session);
 }
 

@@ -53,8 +53,6 @@ void watchdog_arm(Watchdog **watchdog, Session *session)
     int64_t deadline_ns = session_deadline_ns(session);
     Watchdog *self = *watchdog;
 
-    if (deadline_ns == INT64_MAX)
-        return;
     if (self == NULL) {
         self = *watchdog = mem_alloc_zero(sizeof *self);
         self->session = session;

@@ -143,7 +143,7 @@ Status push_conditions(Optimiser *o, Plan **slot, const ExprList *conditions)
     bool joins = plan->kind == PLAN_JOIN && plan->join.type != JOIN_FULL && !plan->join.dependent;
     ExprList conds = {0};
 
-    if (ctx_check_cancel(o->ctx) != OK)
+    if ((joins || conditions->count) && ctx_check_cancel(o->ctx) != OK)
         return E_QUERY_CANCELED;
     if (is_plain_filter(plan))
         list_append(o->scope, &conds, &plan->filter.conditions);
