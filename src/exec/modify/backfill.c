@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The rounds of an online index build or table rewrite; see backfill.h. One thread.
-// Each batch of rows is written in its own transaction.
+// The rows are written in many small transactions.
 #include "exec/modify/backfill.h"
 
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_changes.h"
 #include "storage/write/pressure.h"
 #include "types/cast.h"
+
+/* Commits become visible in order, so writers wait while this low-priority thread is preempted
+   inside one. A commit this small rarely spans more than one time slice. */
+#define COMMIT_ROWS_MAX 256
+
+uint32_t backfill_commit_rows(RelationId relation)
+{
+    return relation_is_sharded(relation) ? BATCH_ROWS_MAX : COMMIT_ROWS_MAX;
+}
 
 Status backfill_write(Ctx *ctx, TxnManager *txns, Txn **txn, Status (*fn)(void *arg), void *arg)
 {
@@ -38,23 +47,27 @@ typedef struct Pass {
     const Snapshot *snapshot;
     BackfillRows each;
     void *arg;
-    Batch rows;
+    Batch rows, part;
 } Pass;
 
 static Status call_with_rows(void *arg)
 {
     Pass *pass = arg;
 
-    return pass->each(pass->arg, &pass->rows);
+    return pass->each(pass->arg, &pass->part);
 }
 
 static Status write_batch(Pass *pass)
 {
     Worker *worker = pass->writer->worker;
     Status st = OK;
+    uint32_t most = backfill_commit_rows(pass->relation->id);
 
-    if (pass->rows.rows_count)
+    for (uint32_t first = 0; st == OK && first < pass->rows.rows_count; first += most) {
+        batch_range(&pass->part, worker->batch, &pass->rows, first,
+                    MIN(most, pass->rows.rows_count - first));
         st = backfill_write(worker->ctx, pass->txns, &pass->writer->txn, call_with_rows, pass);
+    }
     scope_reset(worker->batch);
     return st;
 }

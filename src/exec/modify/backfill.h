@@ -15,6 +15,8 @@ typedef struct Backfill {
     RelationId key_map;
 } Backfill;
 
+/* The most rows that one transaction should write; more on shards, where a commit costs more. */
+uint32_t backfill_commit_rows(RelationId relation);
 /* Runs `fn` with a new transaction in *txn, commits it, and restores *txn. */
 Status backfill_write(Ctx *ctx, TxnManager *txns, Txn **txn, Status (*fn)(void *arg), void *arg);
 

@@ -247,9 +247,14 @@ static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
         return put_batched(&entries);
     Worker *worker = build->writer.worker;
     Status st = storage_yield_to_flush(worker->ctx, worker->query->env->snapshot->view);
-    return st == OK ? backfill_write(worker->ctx, build->spec->backfill->txns, &build->writer.txn,
-                                     put_batched, &entries)
-                    : st;
+    uint32_t most = backfill_commit_rows(build->spec->index->relation_id);
+
+    for (uint64_t first = 0; st == OK && first < count; first += most) {
+        entries = (Entries){build, tuples + first, MIN(most, count - first)};
+        st = backfill_write(worker->ctx, build->spec->backfill->txns, &build->writer.txn,
+                            put_batched, &entries);
+    }
+    return st;
 }
 
 static Status write_sorted(Build *build)
