@@ -33,7 +33,9 @@ PLAIN = re.compile(r"^(\d+) passed, (\d+) failed$", re.M)
 SKIPPED_PART = re.compile(r"^ *skipped: ", re.M)
 
 SANITIZER_OPTIONS = {
-    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1",
+    # A quarter of the default quarantine: fresh pages cost the test servers much time.
+    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1"
+    ":quarantine_size_mb=64",
     # GCC 12's leak checker misreads the thread-local storage of libraries loaded by dlopen.
     "LSAN_OPTIONS": "intercept_tls_get_addr=0:print_suppressions=0:suppressions="
     + os.path.join(os.path.dirname(os.path.abspath(__file__)), "lsan.supp"),
