@@ -318,7 +318,7 @@ static Status attach(Ddl *d, const Table *parent, const Table *table, const AstP
         TRY(ddl_lock(d, other->table, TABLE_ACCESS_EXCLUSIVE));
         TRY(check_rows(d, other->table, "default partition"));
     }
-    TRY(ddl_inherit(d, parent->object.oid, oid));
+    TRY(ddl_inherit(d, parent->object.oid, oid, (OidList){0}));
     TRY(ddl_inherit_triggers(d, parent->object.oid, oid));
 done:
     return st;
@@ -331,7 +331,7 @@ Status ddl_create_partitioning(Ddl *d, Oid table, const AstCreateTable *ast)
 
     if (ast->partition_by)
         TRY(create_key(d, table_of(d, table), ast->partition_by));
-    TRY(ddl_propagate(d, table, true));
+    TRY(ddl_propagate(d, table, (OidList){0}, true));
     if (ast->partition_of == NULL)
         return OK;
     TRY(ddl_open(d, &((const AstTableRef *)ast->inherits.items[0])->name,

@@ -105,20 +105,41 @@ done:
     return st;
 }
 
-Status ddl_inherit(Ddl *d, Oid parent, Oid partition)
+OidList ddl_index_oids(Ddl *d, Oid table)
+{
+    const Table *now = alter_table_now(d, table);
+    OidList oids = {0};
+
+    for (uint32_t i = 0; i < now->indexes_count; i++)
+        array_push(d->scope, &oids, now->indexes[i]->object.oid);
+    return oids;
+}
+
+static bool is_listed(OidList oids, Oid oid)
+{
+    for (uint32_t i = 0; i < oids.count; i++) {
+        if (oids.data[i] == oid)
+            return true;
+    }
+    return false;
+}
+
+Status ddl_inherit(Ddl *d, Oid parent, Oid partition, OidList older)
 {
     Status st = OK;
     const Table *from = alter_table_now(d, parent);
+    OidList own = ddl_index_oids(d, partition);
 
     for (uint32_t i = 0; i < from->indexes_count; i++) {
-        if (!partition_matching_index(from, from->indexes[i], alter_table_now(d, partition)))
+        if (!is_listed(older, from->indexes[i]->object.oid) &&
+            !partition_matching_index(from, from->indexes[i], alter_table_now(d, partition)))
             TRY(copy_index(d, from->indexes[i], partition));
     }
     for (uint32_t i = 0; i < from->checks_count; i++)
         TRY(copy_constraint(d, from->checks[i].oid, from->checks[i].name, partition));
     for (uint32_t i = 0; i < from->foreign_keys_count; i++)
         TRY(copy_constraint(d, from->foreign_keys[i].oid, from->foreign_keys[i].name, partition));
-    TRY(ddl_propagate(d, partition, false));
+    TRY(ddl_propagate(d, partition, own, false));
 done:
     return st;
 }
@@ -136,7 +157,7 @@ static bool covers_key(const Index *index, const PartitionKey *key)
     return !index->exclusion;
 }
 
-Status ddl_propagate(Ddl *d, Oid table, bool only)
+Status ddl_propagate(Ddl *d, Oid table, OidList older, bool only)
 {
     Status st = OK;
     const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, table);
@@ -157,7 +178,7 @@ Status ddl_propagate(Ddl *d, Oid table, bool only)
     if (!only)
         TRY(ddl_open_partitions(d, table, TABLE_SHARE_ROW_EXCLUSIVE, &partitions));
     for (uint32_t i = 0; i < partitions.count; i++)
-        TRY(ddl_inherit(d, table, partitions.data[i]));
+        TRY(ddl_inherit(d, table, partitions.data[i], older));
 done:
     return st;
 }
@@ -269,10 +290,11 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
              command->name.ptr);
     if (!catalog_partition_key(d->catalog, d->scope, table))
         return action(d, table, command);
+    OidList older = ddl_index_oids(d, table);
     TRY(alter_with_partitions(d, table, command, only, action));
     /* As in PostgreSQL, only a key can be added to the parent alone. */
     if (kind == AST_ALTER_ADD_COLUMN || kind == AST_ALTER_ADD_CONSTRAINT)
-        TRY(ddl_propagate(d, table,
+        TRY(ddl_propagate(d, table, older,
                           only && command->constraint &&
                               command->constraint->kind != AST_CONSTR_CHECK &&
                               command->constraint->kind != AST_CONSTR_FOREIGN_KEY));

@@ -19,8 +19,11 @@ Status ddl_detach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast);
 Status ddl_open_partitions(Ddl *d, Oid table, TableLock lock, OidList *out);
 /* Checks the table's unique keys and, unless `only`, gives its partitions the indexes and
  * constraints that they lack. */
-Status ddl_propagate(Ddl *d, Oid table, bool only);
-Status ddl_inherit(Ddl *d, Oid parent, Oid partition);
+Status ddl_propagate(Ddl *d, Oid table, OidList older, bool only);
+/* Leaves out the `older` indexes: one that was made with ONLY gets its partitions' indexes by
+   statements of their own, as in a restore. */
+Status ddl_inherit(Ddl *d, Oid parent, Oid partition, OidList older);
+OidList ddl_index_oids(Ddl *d, Oid table);
 Status ddl_inherit_triggers(Ddl *d, Oid parent, Oid partition);
 /* Parses a definition that `function` (pg_get_indexdef ...) prints, after `prefix`. */
 Status ddl_parse_definition(Ddl *d, const char *function, Oid object, const char *prefix,

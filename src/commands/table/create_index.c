@@ -161,13 +161,14 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     TRY(ddl_check_index_spec(d, &spec));
     if (ast->where)
         TRY(add_predicate(d, table, ast->where, &spec));
+    OidList older = ddl_index_oids(d, table->object.oid);
     const Index *index = ddl_new_index(d, table, &spec, false);
     TRY(catalog_put(d->ctx, d->catalog, &index->object));
     table = (const Table *)catalog_by_oid(d->catalog, object->oid);
     if (online)
         return online_build_index(d, table, index);
     TRY(ddl_build_index(d, table, index));
-    TRY(ddl_propagate(d, table->object.oid, ast->table->only));
+    TRY(ddl_propagate(d, table->object.oid, older, ast->table->only));
 done:
     return st;
 }
