@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# The generators. Each folder registers its own tests.
+add_test(NAME "generate/differences" COMMAND tests/generate/differences_test.py
+  WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+set_tests_properties("generate/differences" PROPERTIES LABELS tidy TIMEOUT 60)
+
+# dbaspot_add_generator(NAME SCRIPT SECONDS [OPTION...]) registers the test generate/NAME.
+function(dbaspot_add_generator name script seconds)
+  add_test(NAME "generate/${name}"
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:dbaspot> --seconds ${seconds} ${ARGN}
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("generate/${name}" PROPERTIES LABELS generate TIMEOUT 400)
+endfunction()
+
+file(GLOB lists CONFIGURE_DEPENDS */CMakeLists.txt)
+foreach(list ${lists})
+  get_filename_component(folder "${list}" DIRECTORY)
+  add_subdirectory("${folder}")
+endforeach()
