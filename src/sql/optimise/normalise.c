@@ -62,19 +62,23 @@ static void split_conditions(Optimiser *o, ExprList *list)
     *list = out;
 }
 
-static void turn_round(Plan *plan)
+/* A RIGHT JOIN becomes a LEFT JOIN. Its parent may match columns by position, so a projection
+   restores their order (OPT-1). */
+static Plan *turn_round(Optimiser *o, const Plan *right_join)
 {
-    Plan *left = plan->children[0];
+    Plan *plan = plan_new(o->scope, PLAN_JOIN, right_join->columns_count);
 
-    plan->children[0] = plan->children[1];
-    plan->children[1] = left;
+    plan->join = right_join->join;
     plan->join.type = JOIN_LEFT;
+    plan->children[0] = right_join->children[1];
+    plan->children[1] = right_join->children[0];
     for (uint32_t i = 0; i < plan->columns_count; i++) {
         const Plan *first = plan->children[0];
         bool second = i >= first->columns_count;
         plan->columns[i] =
             second ? plan->children[1]->columns[i - first->columns_count] : first->columns[i];
     }
+    return plan_shaped(o->scope, plan, right_join->columns, right_join->columns_count);
 }
 
 static void normalise_plan(Normaliser *n, Plan **slot)
@@ -91,7 +95,7 @@ static void normalise_plan(Normaliser *n, Plan **slot)
         split_conditions(n->o, &plan->join.conditions);
         single_row_inline(n->o, plan, &plan->join.conditions);
         if (plan->join.type == JOIN_RIGHT)
-            turn_round(plan);
+            *slot = turn_round(n->o, plan);
     }
     if (plan->kind != PLAN_FILTER)
         return;
