@@ -68,6 +68,9 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
  */
 Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, const Table *table,
                      SqlType target, Expr **out);
+/* The value that INSERT gives a column that it leaves out: its default, its identity sequence's
+   next value, or NULL. */
+Status sql_bind_default(Ctx *ctx, Scope *scope, BindEnv *env, const Column *column, Expr **out);
 /* A type as written: 42704 if there is none of that name, errors of its modifiers. A domain gives
    the type it rests on, and itself in *domain (else NULL). */
 Status sql_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName *type, SqlType *out,

@@ -79,20 +79,16 @@ static Status bind_default(Session *session, CopyIn *copy, uint32_t at)
 {
     Status st = OK;
     const Column *column = &copy->table->columns[at];
-    Str sql = catalog_column_default(session->catalog, column);
     AstNode *ast;
     BindEnv env;
 
-    if (sql.len == 0) {
-        copy->defaults[at] = expr_null(copy->scope, column->type);
-        return OK;
-    }
     session_bind_env(session, &env, NULL, 0);
-    env.text = sql;
+    if (column->generated != GENERATED_STORED)
+        return sql_bind_default(&session->ctx, copy->scope, &env, column, &copy->defaults[at]);
+    env.text = catalog_column_default(session->catalog, column);
     env.stored = true;
-    TRY(sql_parse_expr(&session->ctx, copy->scope, sql, &ast));
-    TRY(sql_bind_expr(&session->ctx, copy->scope, &env, ast,
-                      column->generated == GENERATED_STORED ? copy->table : NULL, column->type,
+    TRY(sql_parse_expr(&session->ctx, copy->scope, env.text, &ast));
+    TRY(sql_bind_expr(&session->ctx, copy->scope, &env, ast, copy->table, column->type,
                       &copy->defaults[at]));
 done:
     return st;

@@ -300,6 +300,15 @@ done:
     return st;
 }
 
+Status sql_bind_default(Ctx *ctx, Scope *scope, BindEnv *env, const Column *column, Expr **out)
+{
+    Binder b;
+
+    binder_init(&b, ctx, scope, env);
+    b.is_expression = true;
+    return bind_default(&b, column, out);
+}
+
 Status sql_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName *type, SqlType *out,
                      const UserType **domain)
 {
