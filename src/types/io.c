@@ -151,7 +151,7 @@ bool type_has_binary(SqlType type)
     const TypeInfo *info = type_info(type.oid);
 
     return info && type.oid != OID_ACLITEM && type.oid != OID_ACLITEM_ARRAY &&
-           type.oid != OID_PG_NODE_TREE && find(type.oid) != &pseudo_io;
+           type.oid != OID_PG_NODE_TREE && (type.oid == OID_VOID || find(type.oid) != &pseudo_io);
 }
 
 /* A column that is being read: rows whose text is NULL are cleared in `validity` as met. */

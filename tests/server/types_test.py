@@ -133,5 +133,12 @@ def test_racing_writers_never_overlap(server):
             expect(counts == "40/40", f"{rule}: {counts}")
 
 
+def test_void_has_a_binary_form(server):
+    with Client(server) as client:
+        client.send(parse("SELECT pg_advisory_xact_lock(1), pg_sleep(0)"), bind(results=[1]), execute(), message("S"))
+        rows = [m.columns() for m in client.until_ready() if m.kind == "D"]
+        expect(rows == [[b"", b""]], f"{rows}")
+
+
 if __name__ == "__main__":
     main([value for name, value in list(globals().items()) if name.startswith("test_")], Server)
