@@ -197,6 +197,7 @@ def test_errors_and_privileges(site):
     server = site.start("a")
     sql(server, TABLES, "create view v as table a; create table parts (i int) partition by hash (i)",
         "create function one(int) returns int immutable return 1",
+        "create extension vector; create table points (e vector(2)); insert into points values ('[1,2]')",
         CREATE.format("m", "select g, sum(100 / n) from a group by g"))
     refused = [CREATE.format("r", query) for query in (
         "select distinct g from a", "select g from a order by g", "select g from a limit 1",
@@ -206,7 +207,7 @@ def test_errors_and_privileges(site):
         "select rank() over () from a", "table v", "table m", "table parts", "select one(g) from a",
         "select relname from pg_class", "select ctid t from a", "select g from a for update",
         "select g from a tablesample bernoulli (50) repeatable (1)",
-        "select count(*) from a where a is not null", "select a from a",
+        "select avg(e) from points", "select sum(e) from points", "select count(*) from a where a is not null", "select a from a",
         "select max(c) from (select count(*) c from a group by g) q")]
     refused += ["alter table a alter n type numeric"]
     refused += ["create table r (i int) with (incremental = on)", "create unique index on m (sum)",

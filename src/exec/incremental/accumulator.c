@@ -19,6 +19,12 @@ typedef struct WideSum {
     int64_t nans, plus_infinities, minus_infinities;
 } WideSum;
 
+/* Whether a sum of the type is kept exactly, so that a value can be removed from it again. */
+static bool can_subtract(SqlType type)
+{
+    return type_info(type.oid)->category == 'N' || type.oid == OID_INTERVAL;
+}
+
 AccumulatorKind accumulator_kind(const Expr *agg)
 {
     static const char *const names[] = {[ACCUMULATE_COUNT] = "count",
@@ -28,8 +34,11 @@ AccumulatorKind accumulator_kind(const Expr *agg)
                                         [ACCUMULATE_MAX] = "max"};
 
     for (size_t i = ACCUMULATE_COUNT; !agg->agg.info->is_routine && i < ARRAY_COUNT(names); i++) {
-        if (strcmp(agg->agg.info->name, names[i]) == 0)
-            return (AccumulatorKind)i;
+        if (strcmp(agg->agg.info->name, names[i]) != 0)
+            continue;
+        if ((i == ACCUMULATE_SUM || i == ACCUMULATE_AVG) && !can_subtract(agg->args[0]->type))
+            break;
+        return (AccumulatorKind)i;
     }
     return ACCUMULATE_NONE;
 }

@@ -33,7 +33,9 @@ static bool check_node(void *arg, Expr *expr)
     else if (calls && expr->func.info->result == OID_RECORD) /* ADD COLUMN would change them */
         check->refused = "row values";
     else if (expr->kind == EXPR_AGG && accumulator_kind(expr) == ACCUMULATE_NONE)
-        check->refused = scope_printf(check->scope, "the aggregate %s", expr->agg.info->name);
+        check->refused =
+            scope_printf(check->scope, "the aggregate %s(%s)", expr->agg.info->name,
+                         expr->args_count ? type_info(expr->args[0]->type.oid)->name : "*");
     else if (expr->kind == EXPR_AGG && expr->agg.distinct)
         check->refused = "DISTINCT in aggregates";
     return check->refused == NULL;
