@@ -79,6 +79,8 @@ def a_tenant_administers_only_itself(program):
         with Client(server, user="acme", database="acme") as acme:
             acme.rows("CREATE ROLE acme_app LOGIN; GRANT pg_read_all_data TO acme_app; GRANT acme_app TO acme")
             acme.rows("CREATE DATABASE acme_shop OWNER acme_app")
+            for view in ("pg_authid", "pg_shadow", "pg_user_mapping"):
+                fails(acme, f"SELECT count(*) FROM {view}", "42501")
             for sql, sqlstate in (("GRANT pg_read_server_files TO acme_app", "42501"), ("GRANT pg_monitor TO acme", "42501"),
                                   ("ALTER ROLE postgres PASSWORD 'x'", "42501"), ("CREATE ROLE app", "42602"),
                                   ("ALTER ROLE acme_app RENAME TO acmeapp", "42602"), ("CREATE DATABASE shop", "42602"),
