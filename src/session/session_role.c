@@ -91,6 +91,22 @@ void session_switch_role(Session *session, Oid role, bool restricted)
     session->search_path_stale = true;
 }
 
+Status session_become(Session *session, Oid role)
+{
+    Status st = OK;
+    Str name = catalog_by_oid(session->catalog, role)->name;
+
+    ASSERT(session->options.background && session->txn == NULL);
+    session->login_role = role;
+    TRY(settings_set(&session->ctx, session->settings, SETTING_SESSION_AUTHORIZATION, name));
+    session_apply_role(session);
+    TRY(tenancy_enter(&session->ctx, session, session->catalog));
+    session_switch_role(session, role, true);
+    session_keep_parameters(session);
+done:
+    return st;
+}
+
 Status session_run_as(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg)
 {
     Session *session = arg;

@@ -26,6 +26,9 @@ Status session_check_role(Session *session, SettingId id, Str name);
 void session_apply_role(Session *session);
 /* Changes the current role without the settings. While restricted, SET ROLE is refused. */
 void session_switch_role(Session *session, Oid role, bool restricted);
+/* Turns a new background session into one of `role`, as if that role had logged in: session_user,
+   current_user and the tenant change for good. */
+Status session_become(Session *session, Oid role);
 /* DdlHooks.run_as. */
 Status session_run_as(void *session, Oid role, Status (*fn)(void *arg), void *arg);
 /* 42501 if the name is qualified with a schema that the current role may not use. */

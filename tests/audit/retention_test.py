@@ -142,6 +142,20 @@ def test_skipped_rows_do_not_stop_expiry(site):
 
 
 @case
+def test_triggers_of_expiry_run_as_the_owner(site):
+    server = site.start("a", *FAST)
+    sql(server, "create role keeper", "grant create on schema public to keeper", "set role keeper", "begin",
+        f"create table t (id int primary key, at date) {POLICY}", "create table seen (who text)",
+        """create function note() returns trigger language plpgsql as $$ begin
+               insert into public.seen values (concat_ws(' ', session_user, current_user,
+                   current_setting('session_authorization'), current_setting('is_superuser')));
+               return old; end $$""",
+        "create trigger note before delete on t for each row execute function note()",
+        "insert into t values (1, '2001-01-01')", "commit")
+    becomes(server, "table seen", [["keeper keeper keeper off"]])
+
+
+@case
 def test_quoted_columns_in_options(site):
     server = site.start("a")
     sql(server, """create table t (at date, "At" date) with (expire_column = "At", expire_after = '1 day', bloom = "At")""",

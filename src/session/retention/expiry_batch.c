@@ -214,9 +214,7 @@ Status session_prepare_expiry(Session *session, Scope *scope, ExpiryBatch batch,
     if (!object)
         return OK;
     session->options.expires_rows = true;
-    session->login_role = session->session_role = object->owner;
-    TRY(tenancy_enter(&session->ctx, session, session->catalog));
-    session_switch_role(session, object->owner, true);
+    TRY(session_become(session, object->owner));
     TRY(retention_awaited((const Table *)object)
             ? build_resumption(session, scope, (const Table *)object, sql)
             : build_batch(session, scope, batch, sql));
