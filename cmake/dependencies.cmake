@@ -109,3 +109,14 @@ target_link_options(dbaspot_engine_deps INTERFACE "LINKER:--exclude-libs,libpg_q
 
 add_library(dbaspot_program_deps INTERFACE)
 target_link_libraries(dbaspot_program_deps INTERFACE PkgConfig::LIBPQ PkgConfig::LIBEDIT)
+
+# libbacktrace comes with GCC. Its header is copied, since GCC's other headers must not reach clang.
+foreach(file libbacktrace.a include/backtrace.h)
+  execute_process(COMMAND gcc -print-file-name=${file} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(NOT EXISTS "${path}")
+    message(FATAL_ERROR "Not found: GCC's ${file}.\nRun tools/setup, which installs what the build needs.")
+  endif()
+  file(COPY "${path}" DESTINATION "${CMAKE_BINARY_DIR}/backtrace")
+endforeach()
+set_property(SOURCE src/cli/stack_trace.c APPEND PROPERTY INCLUDE_DIRECTORIES "${CMAKE_BINARY_DIR}/backtrace")
+target_link_libraries(dbaspot_program_deps INTERFACE "${CMAKE_BINARY_DIR}/backtrace/libbacktrace.a")

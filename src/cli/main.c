@@ -4,6 +4,7 @@
 // One thread, from start to end.
 #include "cli/admin/admin.h"
 #include "cli/cli.h"
+#include "cli/stack_trace.h"
 #include "cli/workload/workload.h"
 
 #include <stdio.h>
@@ -70,6 +71,7 @@ static int help(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+    stack_trace_report_crashes();
     if (argc >= 2) {
         const Subcommand *found = find(argv[1]);
         if (found)

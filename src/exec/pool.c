@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "exec/share/cpu_share.h"
 #include "os/clock.h"
+#include "os/crash.h"
 
 /* A task that waits longer than this gets a thread of its own, if there are not too many. */
 #define PATIENCE_NS    10000000
@@ -149,7 +150,9 @@ static void pool_thread(void *arg)
             continue;
         bool detached = task->detached;
         cpu_share_switch(task->account);
+        crash_statement = task->statement;
         task->fn(task->arg);
+        crash_statement = NULL;
         cpu_share_switch(NULL);
         if (!detached)
             event_set(&task->done);
@@ -404,6 +407,7 @@ void pool_task_start(WorkerPool *pool, PoolTask *task, void (*fn)(void *arg), vo
     task->arg = arg;
     task->detached = false;
     task->account = cpu_share_current();
+    task->statement = task->detached ? NULL : crash_statement;
     event_init(&task->done);
     enqueue(pool, task);
 }

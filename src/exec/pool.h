@@ -13,6 +13,7 @@ typedef struct PoolTask {
     void (*fn)(void *arg);
     void *arg;
     struct CpuAccount *account; /* of the thread that started it */
+    const Str *statement;       /* that thread's crash_statement, unless the task is detached */
     bool queued;                /* no thread has begun it; guarded by the pool's mutex */
     bool detached;              /* nobody waits for it: it frees itself */
     Event done;

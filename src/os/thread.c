@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/crash.h"
 
 #include <errno.h>
 #include <linux/futex.h>
@@ -42,7 +43,9 @@ static void *thread_main(void *arg)
     ThreadStart start = *(ThreadStart *)arg;
 
     mem_free(arg);
+    void *signal_stack = crash_prepare_thread();
     start.fn(start.arg);
+    crash_release_thread(signal_stack);
     return NULL;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/crash.h"
 #include "os/file.h"
 #include "os/thread.h"
 #include "types/datetime.h"
@@ -64,6 +65,7 @@ Status log_configure(Ctx *ctx, Log *log, const Settings *settings)
     atomic_store(&log->level, (int)settings_int(settings, SETTING_LOG_MIN_MESSAGES));
     atomic_store(&log->format, (int)settings_int(settings, SETTING_LOG_FORMAT));
     mutex_lock(&log->mutex);
+    crash_set_log_file(path);
     File *old = log->file;
     log->file = file;
     log->at = at;

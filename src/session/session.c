@@ -14,6 +14,7 @@
 #include "catalog/external/property.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
+#include "os/crash.h"
 #include "os/random.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
@@ -903,11 +904,18 @@ static SessionStep step_request(Session *session, bool on_pool)
 
 SessionStep session_step(Session *session, bool on_pool)
 {
-    if (LIKELY(session->tenancy.cpu == NULL))
-        return step_request(session, on_pool);
-    CpuAccount *before = cpu_share_switch(session->tenancy.cpu);
-    SessionStep step = step_request(session, on_pool);
-    cpu_share_switch(before);
+    const Str *outer_statement = crash_statement;
+    SessionStep step;
+
+    crash_statement = &session->request.run.text;
+    if (LIKELY(session->tenancy.cpu == NULL)) {
+        step = step_request(session, on_pool);
+    } else {
+        CpuAccount *before = cpu_share_switch(session->tenancy.cpu);
+        step = step_request(session, on_pool);
+        cpu_share_switch(before);
+    }
+    crash_statement = outer_statement;
     return step;
 }
 

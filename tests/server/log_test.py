@@ -139,5 +139,31 @@ def test_ending_others(program):
                 expect(error_of(root.run("SELECT " + call)) == "42501", f"anybody may {call}")
 
 
+def test_a_crash_is_reported(program):
+    def cpu_ticks(thread):
+        with open(f"/proc/{server.process.pid}/task/{thread}/stat", encoding="ascii") as stat:
+            return int(stat.read().rsplit(")", 1)[1].split()[11])
+
+    def busy_thread():
+        threads = os.listdir(f"/proc/{server.process.pid}/task")
+        return next((int(t) for t in threads if cpu_ticks(t) > before.get(t, 0) + 30), None)
+
+    with tempfile.NamedTemporaryFile() as log:
+        server = Server(program, "--log-file", log.name, log=log.name, before=("prlimit", "--core=0"))
+        try:
+            with Client(server) as client:
+                before = {t: cpu_ticks(t) for t in os.listdir(f"/proc/{server.process.pid}/task")}
+                client.send(query("DO $$ BEGIN LOOP\nEND LOOP; END $$"))
+                wait_for(busy_thread, "a thread that runs the loop")
+                os.kill(busy_thread(), signal.SIGSEGV)  # Linux prefers the thread that is named
+                expect(server.process.wait(timeout=60) != 0, "the server has survived")
+        finally:
+            server.process.kill()
+            server.clean()
+        report = server.text().partition("crashed: segmentation fault\n")[2]
+        expect("STATEMENT: DO $$ BEGIN LOOP END LOOP; END $$" in report, server.text())
+        expect(" session_step (session.c:" in report, report)
+
+
 if __name__ == "__main__":
     main([value for name, value in list(globals().items()) if name.startswith("test_")])
