@@ -12,9 +12,6 @@
 #include "func/graph/cypher.h"
 #include "os/thread.h"
 
-/* Numbers for rows without PostgreSQL's oid: below OID_USER_MIN, above what PostgreSQL 15 uses. */
-#define OID_OWN_FIRST 14000u
-
 #define ARGS(...) .args = {__VA_ARGS__}, .args_count = sizeof((Oid[]){__VA_ARGS__}) / sizeof(Oid)
 
 static FuncInfo funcs[] = {
@@ -142,8 +139,6 @@ static void link_operator(OperatorInfo *op, const char *func)
 
 static void build(void)
 {
-    Oid next = OID_OWN_FIRST;
-
     tables.scope = scope_open(NULL, "functions");
     tables.funcs = strmap_new(tables.scope);
     tables.aggs = strmap_new(tables.scope);
@@ -152,21 +147,15 @@ static void build(void)
     tables.funcs_by_oid = u64map_new(tables.scope);
     tables.operators_by_oid = u64map_new(tables.scope);
     for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++) {
-        if (funcs[i].oid == 0)
-            funcs[i].oid = next++;
         add(tables.funcs, funcs[i].name, &funcs[i]);
         u64map_put(tables.funcs_by_oid, funcs[i].oid, &funcs[i]);
     }
     for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++) {
-        if (aggs[i].oid == 0)
-            aggs[i].oid = next++;
         add(tables.aggs, aggs[i].name, &aggs[i]);
     }
     for (uint32_t i = 0; i < ARRAY_COUNT(windows); i++)
         add(tables.windows, windows[i].name, &windows[i]);
     for (uint32_t i = 0; i < ARRAY_COUNT(operators); i++) {
-        if (operators[i].oid == 0)
-            operators[i].oid = next++;
         link_operator(&operators[i], operator_funcs[i]);
         add(tables.operators, operators[i].name, &operators[i]);
         u64map_put(tables.operators_by_oid, operators[i].oid, &operators[i]);

@@ -48,7 +48,7 @@ typedef struct CypherFunction {
 
 extern const CypherFunction cypher_functions[CYPHER_OPS_COUNT];
 
-#define CYPHER(id, name, body, ...) Status cypher_eval_##body(const CypherCall *c);
+#define CYPHER(id, oid, name, body, ...) Status cypher_eval_##body(const CypherCall *c);
 #include "func/graph/cypher.def"
 #undef CYPHER
 

@@ -10,7 +10,7 @@
 #include "types/ops.h"
 
 const CypherFunction cypher_functions[] = {
-#define CYPHER(id, name, body, type, required, all, strict, result, ...) \
+#define CYPHER(id, oid, name, body, type, required, all, strict, result, ...) \
     {name, cypher_eval_##body, type, required, all, strict, result, {__VA_ARGS__}},
 #include "func/graph/cypher.def"
 #undef CYPHER
