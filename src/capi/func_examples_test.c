@@ -61,11 +61,11 @@ static int run_example(Fixture *fixture, const char *name, const char *example, 
 static void examples_of_functions_hold(void **state)
 {
     uint32_t count;
-    const FuncInfo *rows = func_rows(&count);
+    const FuncInfo *const *rows = func_rows(&count);
     int failed = 0;
 
     for (uint32_t i = 0; i < count; i++)
-        failed += run_example(*state, rows[i].name, rows[i].example, "select ");
+        failed += run_example(*state, rows[i]->name, rows[i]->example, "select ");
     assert_int_equal(failed, 0);
 }
 

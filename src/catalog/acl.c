@@ -5,6 +5,7 @@
 #include "catalog/acl.h"
 #include "catalog/class/class.h"
 #include "catalog/security/policy.h"
+#include "catalog/security/tenant.h"
 
 /* Roles in roles; GRANT refuses circles, so this is never met. */
 #define DEPTH_MAX 64
@@ -238,4 +239,20 @@ Status acl_check_schema_name(Ctx *ctx, const Catalog *catalog, Oid role, Str nam
         return OK;
     return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
                        (int)name.len, name.ptr);
+}
+
+bool acl_has_privilege(const Catalog *catalog, Oid role, Privilege privilege)
+{
+    switch (privilege) {
+    case FOR_PUBLIC: return true;
+    case FOR_MONITOR: return acl_has_role(catalog, role, ROLE_MONITOR);
+    case FOR_READ_ALL_SETTINGS: return acl_has_role(catalog, role, ROLE_READ_ALL_SETTINGS);
+    case FOR_READ_ALL_STATS: return acl_has_role(catalog, role, ROLE_READ_ALL_STATS);
+    case FOR_READ_ALL_DATA: /* for a tenant it applies only within the tenant's databases */
+        return acl_has_role(catalog, role, ROLE_READ_ALL_DATA) &&
+               catalog_tenant_of(catalog, role) == 0;
+    case FOR_SUPERUSER:
+    case FOR_BINDER: break;
+    }
+    return acl_is_superuser(catalog, role);
 }

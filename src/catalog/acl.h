@@ -48,6 +48,8 @@ uint32_t acl_grantable(const Catalog *catalog, Oid role, const Object *object);
 bool acl_is_superuser(const Catalog *catalog, Oid role);
 /* The role has what `of` has: it is `of`, inherits from it, or is a superuser. */
 bool acl_has_role(const Catalog *catalog, Oid role, Oid of);
+/* Whether the role has what the declaration of a function or system view requires. */
+bool acl_has_privilege(const Catalog *catalog, Oid role, Privilege privilege);
 /* The role may become `of` (SET ROLE): as above, but members that do not inherit may too. */
 bool acl_is_member(const Catalog *catalog, Oid role, Oid of);
 /* Directly or through others, whatever it inherits; superusers only where they really are. */

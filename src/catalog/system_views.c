@@ -15,19 +15,18 @@
 #include "os/thread.h"
 #include "types/io.h"
 
-typedef struct ViewRow {
-    const char *schema;
-    const char *name;
-    Oid oid;
-    Status (*write)(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
-    const char *columns;
-    const char *query;
-} ViewRow;
+#define VIEWS_MAX 400
 
-static const ViewRow view_rows[] = {
-#define VIEW(schema, name, oid, function, columns) {schema, name, oid, function, columns, NULL},
-#define QUERY(schema, name, oid, columns, query)   {schema, name, oid, NULL, columns, query},
+static const SystemView view_rows[] = {
+#define ROW(schema_, name_, oid_, columns, ...) \
+    {.schema = (schema_), .name = (name_), .oid = (oid_), .columns_text = (columns), __VA_ARGS__},
+#define VIEW(schema, name, oid, function, placement_, privilege_, columns, ...)     \
+    ROW(schema, name, oid, columns, .write = (function), .placement = (placement_), \
+        .privilege = (privilege_), __VA_ARGS__)
+#define QUERY(schema, name, oid, privilege_, columns, query, ...) \
+    ROW(schema, name, oid, columns, .query_text = (query), .privilege = (privilege_), __VA_ARGS__)
 #include "catalog/system_views.def"
+#undef ROW
 #undef VIEW
 #undef QUERY
 };
@@ -35,7 +34,8 @@ static const ViewRow view_rows[] = {
 static struct {
     Once once;
     Scope *scope; /* never closed */
-    SystemView views[ARRAY_COUNT(view_rows)];
+    SystemView views[VIEWS_MAX];
+    uint32_t count;
     StrMap *by_name; /* "schema.name" */
     U64Map *by_oid;
 } tables = {.once = ONCE_INIT};
@@ -122,30 +122,40 @@ static const View *make_query(const SystemView *view, const char *query)
     return out;
 }
 
+static void add(const SystemView *row)
+{
+    ASSERT(tables.count < VIEWS_MAX && u64map_get(tables.by_oid, row->oid) == NULL);
+    SystemView *view = &tables.views[tables.count++];
+
+    *view = *row;
+    parse_columns(row->columns_text, view);
+    if (row->query_text)
+        view->query = make_query(view, row->query_text);
+    /* No schema's name is empty, so only system_view_of_graphs finds these. */
+    const char *schema = strcmp(row->schema, GRAPH_VIEWS_SCHEMA) == 0 ? "" : row->schema;
+    strmap_put(tables.by_name, str_from(scope_printf(tables.scope, "%s.%s", schema, row->name)),
+               view);
+    u64map_put(tables.by_oid, view->oid, view);
+}
+
 static void build(void)
 {
     tables.scope = scope_open(NULL, "system views");
     tables.by_name = strmap_new(tables.scope);
     tables.by_oid = u64map_new(tables.scope);
-    for (uint32_t i = 0; i < ARRAY_COUNT(view_rows); i++) {
-        SystemView *view = &tables.views[i];
-        const ViewRow *row = &view_rows[i];
-        *view = (SystemView){.schema = row->schema,
-                             .name = row->name,
-                             .oid = row->oid,
-                             .secret = strcmp(row->name, "pg_authid") == 0 ||
-                                       strcmp(row->name, "pg_user_mapping") == 0 ||
-                                       strcmp(row->name, "pg_shadow") == 0,
-                             .write = row->write};
-        parse_columns(row->columns, view);
-        if (row->query)
-            view->query = make_query(view, row->query);
-        /* No schema's name is empty, so only system_view_of_graphs finds these. */
-        const char *schema = strcmp(row->schema, GRAPH_VIEWS_SCHEMA) == 0 ? "" : row->schema;
-        strmap_put(tables.by_name, str_from(scope_printf(tables.scope, "%s.%s", schema, row->name)),
-                   view);
-        u64map_put(tables.by_oid, view->oid, view);
-    }
+    for (uint32_t i = 0; i < ARRAY_COUNT(view_rows); i++)
+        add(&view_rows[i]);
+}
+
+void system_view_register(const SystemView *row)
+{
+    once_run(&tables.once, build);
+    add(row);
+}
+
+bool system_view_allows(const SystemView *view, const Catalog *catalog, Oid role)
+{
+    return view->is_empty_if_denied || acl_has_privilege(catalog, role, view->privilege);
 }
 
 const SystemView *system_view_find(Str schema, Str name)
@@ -178,7 +188,7 @@ const SystemView *system_view_by_oid(Oid oid)
 const SystemView *system_view_rows(uint32_t *count)
 {
     once_run(&tables.once, build);
-    *count = ARRAY_COUNT(view_rows);
+    *count = tables.count;
     return tables.views;
 }
 
@@ -447,6 +457,21 @@ void writer_end(RowWriter *writer)
     array_last(&writer->batches).rows_count = writer->row;
 }
 
+static Status write_rows(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
+{
+    const SystemView *view = writer->scan->view;
+    const SessionInfo *session = catalog ? catalog_session(catalog) : NULL;
+
+    if (session && session->tenant && !view->for_tenants && strcmp(view->schema, "dbaspot") == 0)
+        return OK;
+    if (session && view->is_empty_if_denied &&
+        !acl_has_privilege(catalog, session->role, view->privilege))
+        return OK;
+    if (view->write)
+        return view->write(ctx, writer, catalog);
+    return session && session->session ? view->handler(session->session, ctx, writer) : OK;
+}
+
 Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
                            const SystemViewScan *scan, Batch **batches, uint32_t *count)
 {
@@ -460,9 +485,7 @@ Status system_view_batches(Ctx *ctx, Scope *scope, const Catalog *catalog,
         if (scan->column_at[i] != SYSTEM_VIEW_TABLEOID)
             writer.vector_at[scan->column_at[i]] = i;
     }
-    const SessionInfo *session = catalog ? catalog_session(catalog) : NULL;
-    if (session == NULL || session->tenant == 0 || tenant_sees_view(scan->view))
-        TRY(scan->view->write(ctx, &writer, catalog));
+    TRY(write_rows(ctx, &writer, catalog));
     *batches = writer.batches.data;
     *count = writer.batches.count;
 done:

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // System views: all of PostgreSQL 15's pg_catalog and information_schema, each a row of
-// system_views.def. A view has a function, which writes its rows from the catalog version that the
-// statement sees, or a query over other views, which the binder puts in its place. The table is
-// immutable after the first look-up; any thread.
+// system_views.def or of the declarations of a layer above. A view has a function, which writes its
+// rows from the catalog version that the statement sees, or a query over other views, which the
+// binder puts in its place. The table is immutable after the first look-up; any thread.
 #ifndef DBASPOT_CATALOG_SYSTEM_VIEWS_H
 #define DBASPOT_CATALOG_SYSTEM_VIEWS_H
 
@@ -19,18 +19,59 @@ typedef struct SystemViewColumn {
 
 typedef struct RowWriter RowWriter;
 
+/* How a value of a key column leads to catalog objects (view_keys.h). */
+typedef enum ViewKeyKind {
+    VIEW_KEY_NONE,
+    VIEW_KEY_OID,   /* of the object, or of a composite type's relation */
+    VIEW_KEY_PART,  /* of the object, or of some part of one, such as a constraint */
+    VIEW_KEY_TYPE,  /* the object's type, or the array of it */
+    VIEW_KEY_TABLE, /* of an index */
+    VIEW_KEY_NAME,
+} ViewKeyKind;
+
+typedef struct ViewKey {
+    const char *column;
+    ViewKeyKind kind;
+} ViewKey;
+
+#define VIEW_KEYS(...)        \
+    .keys = (const ViewKey[]) \
+    {                         \
+        __VA_ARGS__,          \
+        {                     \
+            0                 \
+        }                     \
+    }
+
 typedef struct SystemView {
     const char *schema;
     const char *name;
     Oid oid;
+    const char *columns_text; /* as system_views.def describes it */
+    /* One of these three gives the rows. */
+    Status (*write)(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
+    Status (*handler)(Session *session, Ctx *ctx, RowWriter *writer);
+    const char *query_text;
+    Placement placement;
+    Privilege privilege;
+    bool is_empty_if_denied; /* a role without the privilege gets no rows instead of an error */
+    /* Of a view in the schema dbaspot: it shows only the current database, or filters its rows. The
+       others are empty for tenants. */
+    bool for_tenants;
+    bool is_table;         /* in PostgreSQL, although its oid is that of a view */
+    const char *extension; /* pg_class lists it only if that is installed */
+    const ViewKey *keys;   /* ends with a zeroed element; may be NULL */
+    const char *help;      /* one sentence, which obj_description() shows; may be NULL */
+    /* Derived from the texts above. The query has tableoid as one more column. */
     uint32_t columns_count;
     const SystemViewColumn *columns;
-    bool secret; /* superusers only */
-    Status (*write)(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
-    /* Instead of `write`, else NULL: a view as users make them, but its query has tableoid as one
-       more column. */
     const View *query;
 } SystemView;
+
+/* Adds a view of a layer above. REQUIRES: no other thread uses the table yet. */
+void system_view_register(const SystemView *row);
+/* False if the role gets an error when it reads the view. */
+bool system_view_allows(const SystemView *view, const Catalog *catalog, Oid role);
 
 /* NULL if there is none. */
 const SystemView *system_view_find(Str schema, Str name);

@@ -7,9 +7,9 @@
 
 #include "catalog/system_views.h"
 
-#define VIEW(schema, name, oid, function, columns) \
+#define VIEW(schema, name, oid, function, ...) \
     Status function(Ctx *ctx, RowWriter *writer, const Catalog *catalog);
-#define QUERY(schema, name, oid, columns, query)
+#define QUERY(...)
 #include "catalog/system_views.def"
 #undef VIEW
 #undef QUERY

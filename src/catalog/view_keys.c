@@ -5,28 +5,6 @@
 #include "catalog/view_keys.h"
 #include "catalog/types/domain.h"
 
-typedef enum KeyKind {
-    KEY_NONE,
-    KEY_OID,   /* of the object, or of a composite type's relation */
-    KEY_PART,  /* of the object, or of some part of one, such as a constraint */
-    KEY_TYPE,  /* the object's type, or the array of it */
-    KEY_TABLE, /* of an index */
-    KEY_NAME,
-} KeyKind;
-
-static const struct {
-    const char *view, *column;
-    KeyKind kind;
-} keys[] = {
-    {"pg_attrdef", "adrelid", KEY_OID},     {"pg_attribute", "attrelid", KEY_OID},
-    {"pg_class", "oid", KEY_OID},           {"pg_class", "relname", KEY_NAME},
-    {"pg_constraint", "conrelid", KEY_OID}, {"pg_description", "objoid", KEY_PART},
-    {"pg_index", "indexrelid", KEY_OID},    {"pg_index", "indrelid", KEY_TABLE},
-    {"pg_namespace", "oid", KEY_OID},       {"pg_type", "oid", KEY_TYPE},
-    {"pg_type", "typname", KEY_NAME},       {"pg_collation", "oid", KEY_OID},
-    {"pg_sequence", "seqrelid", KEY_OID},   {"identity_columns", "relid", KEY_OID},
-};
-
 typedef struct Search {
     const Catalog *catalog;
     ObjectKind kind;
@@ -35,19 +13,19 @@ typedef struct Search {
     void *arg;
 } Search;
 
-static KeyKind key_kind(const SystemView *view, uint32_t column)
+static ViewKeyKind key_kind(const SystemView *view, uint32_t column)
 {
-    for (size_t i = 0; column < view->columns_count && i < ARRAY_COUNT(keys); i++) {
-        if (strcmp(keys[i].column, view->columns[column].name) == 0 &&
-            strcmp(keys[i].view, view->name) == 0)
-            return keys[i].kind;
+    for (const ViewKey *key = view->keys; key && key->column && column < view->columns_count;
+         key++) {
+        if (strcmp(key->column, view->columns[column].name) == 0)
+            return key->kind;
     }
-    return KEY_NONE;
+    return VIEW_KEY_NONE;
 }
 
 bool system_view_has_key(const SystemView *view, uint32_t column)
 {
-    return key_kind(view, column) != KEY_NONE;
+    return key_kind(view, column) != VIEW_KEY_NONE;
 }
 
 static Oid oid_of(const Datum *key)
@@ -83,25 +61,25 @@ static bool search_schema(void *arg, const Object *schema)
 }
 
 /* False if the key does not tell the objects. */
-static bool search_oid(const Search *search, KeyKind kind, Oid oid)
+static bool search_oid(const Search *search, ViewKeyKind kind, Oid oid)
 {
-    if (kind == KEY_TYPE && type_is_user(oid))
+    if (kind == VIEW_KEY_TYPE && type_is_user(oid))
         oid &= ~(Oid)1;
-    if (kind == KEY_TYPE)
+    if (kind == VIEW_KEY_TYPE)
         oid = domain_without_array(oid);
     const Object *object = catalog_by_oid(search->catalog, oid);
-    if (object == NULL && kind == KEY_TYPE && type_is_composite(oid))
+    if (object == NULL && kind == VIEW_KEY_TYPE && type_is_composite(oid))
         object = catalog_by_oid(search->catalog, type_relation(oid));
-    if (object == NULL && kind == KEY_OID)
+    if (object == NULL && kind == VIEW_KEY_OID)
         object = catalog_by_oid(search->catalog, type_of_relation(oid));
-    if (kind != KEY_TABLE) {
+    if (kind != VIEW_KEY_TABLE) {
         offer(search, object);
     } else if (object && object->kind == OBJECT_TABLE) {
         const Table *table = (const Table *)object;
         for (uint32_t i = 0; i < table->indexes_count; i++)
             offer(search, catalog_by_oid(search->catalog, table->indexes[i]->object.oid));
     }
-    return object || kind != KEY_PART;
+    return object || kind != VIEW_KEY_PART;
 }
 
 void view_each(RowWriter *writer, ObjectKind kind, bool (*visit)(void *arg, const Object *),
@@ -109,13 +87,14 @@ void view_each(RowWriter *writer, ObjectKind kind, bool (*visit)(void *arg, cons
 {
     const SystemViewScan *scan = writer_scan(writer);
     Search search = {.catalog = writer_catalog(writer), .kind = kind, .visit = visit, .arg = arg};
-    KeyKind key = scan->key ? key_kind(scan->view, scan->key_at) : KEY_NONE;
+    ViewKeyKind key = scan->key ? key_kind(scan->view, scan->key_at) : VIEW_KEY_NONE;
 
-    if (key == KEY_NAME)
+    if (key == VIEW_KEY_NAME)
         search.name = datum_str(scan->key);
     /* An array type has its element's name behind an underscore. */
     if (search.name.len && search.name.ptr[0] != '_')
         catalog_each(search.catalog, OBJECT_SCHEMA, search_schema, &search);
-    else if (key == KEY_NONE || key == KEY_NAME || !search_oid(&search, key, oid_of(scan->key)))
+    else if (key == VIEW_KEY_NONE || key == VIEW_KEY_NAME ||
+             !search_oid(&search, key, oid_of(scan->key)))
         catalog_each(search.catalog, kind, visit, arg);
 }

@@ -274,7 +274,7 @@ static bool write_composite_class(void *arg, const Object *object)
 
 bool view_is_table(const SystemView *view)
 {
-    return view->oid < 12000 || strncmp(view->name, "sql_", 4) == 0; /* sql_features … */
+    return view->oid < 12000 || view->is_table;
 }
 
 /* Views that PostgreSQL lacks always work, but are listed only with their extension: migration
@@ -285,7 +285,7 @@ static bool is_hidden(const Catalog *catalog, const SystemView *view)
         return !catalog_extension(catalog, OWN_VIEWS_EXTENSION);
     if (strcmp(view->schema, GRAPH_VIEWS_SCHEMA) == 0)
         return true;
-    return strcmp(view->name, "pg_stat_statements") == 0 && !catalog_extension(catalog, view->name);
+    return view->extension && !catalog_extension(catalog, view->extension);
 }
 
 static Oid schema_of(const SystemView *view)

@@ -85,19 +85,20 @@ static Oid io_function(const TypeInfo *type, const char *what)
 /* typdefault is for people, so it has names in place of the stored oids. */
 static Str shown_default(RowWriter *w, Str sql)
 {
-    const SessionInfo *session = catalog_session(writer_catalog(w));
-    Datum args[] = {datum_string(OID_TEXT, sql), {.type = sql_type(OID_OID)}};
-    Str shown = sql;
-    bool is_null;
-    Ctx ctx;
+    enum { PG_GET_EXPR = 1716 };
+    Datum args[] = {datum_string(OID_TEXT, sql), {.type = sql_type(OID_OID)}}, shown = {0};
+    Ctx ctx = {0};
+    FuncCall call = {.ctx = &ctx,
+                     .scope = writer_scope(w),
+                     .func = func_by_oid(PG_GET_EXPR),
+                     .args_count = ARRAY_COUNT(args),
+                     .session = catalog_session(writer_catalog(w))};
 
-    ctx_init(&ctx);
-    if (session && session->hooks &&
-        session->hooks->catalog_text(session->session, &ctx, writer_scope(w), "pg_get_expr", args,
-                                     2, &shown, &is_null) != OK)
-        shown = sql;
+    if (call.func && func_check_session(&call) == OK &&
+        call.func->handler(call.session->session, &call, args, &shown) == OK)
+        sql = str_copy(call.scope, datum_str(&shown));
     ctx_free(&ctx);
-    return shown;
+    return sql;
 }
 
 static void write_domain_part(RowWriter *w, const UserType *domain)
@@ -214,6 +215,7 @@ typedef struct ProcRow {
     bool strict;
     bool set;
     char volatility;
+    ParallelSafety parallel;
     Oid variadic;
     uint32_t args_count;
     uint32_t defaults_count;
@@ -239,6 +241,7 @@ static void write_proc(RowWriter *w, const ProcRow *p)
     writer_bool(w, p->strict);
     writer_bool(w, p->set);
     writer_text(w, (Str){&p->volatility, 1});
+    writer_text(writer_override(w, "proparallel"), (Str){&"sru"[p->parallel], 1});
     writer_int(w, p->args_count);
     writer_int(w, p->defaults_count);
     writer_int(w, p->result);
@@ -256,10 +259,10 @@ static bool is_listed(const Catalog *catalog, Oid type)
 Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     uint32_t count;
-    const FuncInfo *funcs = func_rows(&count);
+    const FuncInfo *const *funcs = func_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        const FuncInfo *f = &funcs[i];
+        const FuncInfo *f = funcs[i];
         if ((f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
@@ -269,6 +272,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
                                       .strict = f->strict,
                                       .set = f->set != NULL,
                                       .volatility = "isv"[f->volatility],
+                                      .parallel = f->parallel,
                                       .variadic = f->variadic,
                                       .args_count = f->args_count,
                                       .defaults_count = f->defaults_count,

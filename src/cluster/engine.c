@@ -6,8 +6,8 @@
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
+#include "retention/retention.h"
 #include "session/node_state.h"
-#include "session/retention/retention.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
 
@@ -358,7 +358,7 @@ static Status upkeep_locked(Ctx *ctx, Engine *engine)
     mutex_unlock(&engine->mutex);
     Status st = raftlog_trim(ctx, engine->cluster->log);
     if (st == OK && engine->node)
-        st = erase_log(ctx, engine, engine->node->retention);
+        st = erase_log(ctx, engine, node_retention(engine->node));
     mutex_lock(&engine->mutex);
     return st;
 }

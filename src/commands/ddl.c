@@ -20,70 +20,16 @@
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 #include "commands/types/composite.h"
-
-bool ddl_handles(AstKind kind)
-{
-    switch (kind) {
-    case AST_CREATE_TABLE:
-    case AST_CREATE_TABLE_AS:
-    case AST_CREATE_INDEX:
-    case AST_CREATE_VIEW:
-    case AST_REFRESH:
-    case AST_CREATE_SEQUENCE:
-    case AST_ALTER_SEQUENCE:
-    case AST_CREATE_COLLATION:
-    case AST_CREATE_COMPOSITE:
-    case AST_CREATE_ENUM:
-    case AST_ALTER_ENUM:
-    case AST_CREATE_DOMAIN:
-    case AST_ALTER_DOMAIN:
-    case AST_CREATE_SCHEMA:
-    case AST_CREATE_DATABASE:
-    case AST_ALTER_DATABASE:
-    case AST_ALTER_DATABASE_SET:
-    case AST_DROP_DATABASE:
-    case AST_CREATE_ROLE:
-    case AST_ALTER_ROLE:
-    case AST_ALTER_ROLE_SET:
-    case AST_CREATE_EXTENSION:
-    case AST_EXTERNAL:
-    case AST_REPLICATION:
-    case AST_DEFAULT_PRIVILEGES:
-    case AST_DROP_ROLE:
-    case AST_POLICY:
-    case AST_ADMIN_CALL:
-    case AST_DROP:
-    case AST_ALTER_TABLE:
-    case AST_RENAME:
-    case AST_SET_SCHEMA:
-    case AST_SET_OWNER:
-    case AST_COMMENT:
-    case AST_GRANT:
-    case AST_GRANT_ROLE:
-    case AST_TRUNCATE:
-    case AST_CREATE_ROUTINE:
-    case AST_ALTER_ROUTINE:
-    case AST_CREATE_AGGREGATE:
-    case AST_CREATE_OPERATOR:
-    case AST_CREATE_CAST:
-    case AST_CREATE_TRIGGER:
-    case AST_REINDEX: return true;
-    default: return false;
-    }
-}
+#include "sql/statement.h"
 
 bool ddl_needs_no_block(const AstNode *statement)
 {
     switch (statement->kind) {
-    case AST_CREATE_DATABASE:
-    case AST_DROP_DATABASE: return true;
-    case AST_CREATE_INDEX: return ((const AstCreateIndex *)statement)->concurrently;
-    case AST_DROP: return ((const AstDrop *)statement)->concurrently;
-    case AST_REINDEX: {
-        AstReindexKind kind = ((const AstReindex *)statement)->kind;
-        return kind == AST_REINDEX_SCHEMA || kind == AST_REINDEX_DATABASE ||
-               kind == AST_REINDEX_SYSTEM;
-    }
+#define PLANNED(...)
+#define DDL(kind, structure, tag, handler, in_block) STATEMENT_CASE(kind, structure, !(in_block))
+#define UTILITY(...)
+#define PROTOCOL(...)
+#include "sql/statements.def"
     default: return false;
     }
 }
@@ -182,49 +128,6 @@ done:
 
 // --- dispatch -----------------------------------------------------------------------------------
 
-static Status execute_shared(Ddl *d, const AstNode *ast)
-{
-    switch (ast->kind) {
-    case AST_CREATE_COLLATION: return ddl_create_collation(d, (const AstCreateCollation *)ast);
-    case AST_CREATE_COMPOSITE: return ddl_create_composite(d, (const AstCreateComposite *)ast);
-    case AST_CREATE_ENUM: return ddl_create_enum(d, (const AstCreateEnum *)ast);
-    case AST_ALTER_ENUM: return ddl_alter_enum(d, (const AstAlterEnum *)ast);
-    case AST_CREATE_DOMAIN: return ddl_create_domain(d, (const AstCreateDomain *)ast);
-    case AST_ALTER_DOMAIN: return ddl_alter_domain(d, (const AstAlterDomain *)ast);
-    case AST_CREATE_SCHEMA: return ddl_create_schema(d, (const AstCreateSchema *)ast);
-    case AST_CREATE_DATABASE: return ddl_create_database(d, (const AstCreateDatabase *)ast);
-    case AST_ALTER_DATABASE: return ddl_alter_database(d, (const AstAlterDatabase *)ast);
-    case AST_DROP_DATABASE: return ddl_drop_database(d, (const AstDropDatabase *)ast);
-    case AST_CREATE_ROLE: return ddl_create_role(d, (const AstCreateRole *)ast);
-    case AST_ALTER_ROLE: return ddl_alter_role(d, (const AstAlterRole *)ast);
-    case AST_DROP_ROLE: return ddl_drop_role(d, (const AstDropRole *)ast);
-    case AST_ALTER_DATABASE_SET: {
-        const AstAlterDatabaseSet *alter = (const AstAlterDatabaseSet *)ast;
-        return ddl_alter_defaults(d, NULL, alter->name, alter->set);
-    }
-    case AST_ALTER_ROLE_SET: {
-        const AstAlterRoleSet *alter = (const AstAlterRoleSet *)ast;
-        return ddl_alter_defaults(d, alter->role, alter->database, alter->set);
-    }
-    case AST_CREATE_EXTENSION: return ddl_create_extension(d, (const AstCreateExtension *)ast);
-    case AST_EXTERNAL: return ddl_external(d, (const AstExternal *)ast);
-    case AST_REPLICATION:
-        return (((const AstReplication *)ast)->action <= AST_ALTER_PUBLICATION
-                    ? ddl_publication
-                    : ddl_subscription)(d, (const AstReplication *)ast);
-    case AST_DEFAULT_PRIVILEGES:
-        return ddl_alter_default_privileges(d, (const AstDefaultPrivileges *)ast);
-    case AST_GRANT: return ddl_grant(d, (const AstGrant *)ast);
-    case AST_POLICY: return ddl_policy(d, (const AstPolicy *)ast);
-    case AST_ADMIN_CALL: return ddl_admin_call(d, (const AstAdminCall *)ast);
-    case AST_GRANT_ROLE: return ddl_grant_role(d, (const AstGrantRole *)ast);
-    case AST_REINDEX: return ddl_reindex(d, (const AstReindex *)ast);
-    case AST_VACUUM: return ddl_vacuum_full(d, (const AstVacuum *)ast);
-    default: break;
-    }
-    return error_raise(d->ctx, E_INTERNAL, "%s is no data definition", ast_kind_name(ast->kind));
-}
-
 static void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
 {
     *d = (Ddl){.ctx = ctx,
@@ -238,28 +141,14 @@ static void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
 static Status execute(Ddl *d, const AstNode *statement)
 {
     switch (statement->kind) {
-    case AST_CREATE_TABLE: return ddl_create_table(d, (const AstCreateTable *)statement);
-    case AST_CREATE_TABLE_AS: return ddl_create_table_as(d, (const AstCreateTableAs *)statement);
-    case AST_CREATE_INDEX: return ddl_create_index(d, (const AstCreateIndex *)statement);
-    case AST_REFRESH: return ddl_refresh(d, (const AstRefresh *)statement);
-    case AST_CREATE_VIEW: return ddl_create_view(d, (const AstCreateView *)statement);
-    case AST_CREATE_SEQUENCE: return ddl_create_sequence(d, (const AstCreateSequence *)statement);
-    case AST_ALTER_SEQUENCE: return ddl_alter_sequence(d, (const AstAlterSequence *)statement);
-    case AST_DROP: return ddl_drop(d, (const AstDrop *)statement);
-    case AST_ALTER_TABLE: return ddl_alter_table(d, (const AstAlterTable *)statement);
-    case AST_RENAME:
-    case AST_SET_SCHEMA: return ddl_rename_with_bodies(d, statement);
-    case AST_SET_OWNER: return ddl_set_owner(d, (const AstSetOwner *)statement);
-    case AST_COMMENT: return ddl_comment(d, (const AstComment *)statement);
-    case AST_TRUNCATE: return ddl_truncate(d, (const AstTruncate *)statement);
-    case AST_CREATE_ROUTINE: return ddl_create_routine(d, (const AstCreateRoutine *)statement);
-    case AST_ALTER_ROUTINE: return ddl_alter_routine(d, (const AstAlterRoutine *)statement);
-    case AST_CREATE_AGGREGATE: return ddl_create_aggregate(d, (const AstDefineRoutine *)statement);
-    case AST_CREATE_OPERATOR: return ddl_create_operator(d, (const AstDefineRoutine *)statement);
-    case AST_CREATE_CAST: return ddl_create_cast(d, (const AstCreateCast *)statement);
-    case AST_CREATE_TRIGGER: return ddl_create_trigger(d, (const AstCreateTrigger *)statement);
-    default: return execute_shared(d, statement);
+#define PLANNED(...)
+#define DDL(kind, structure, tag, handler, in_block) STATEMENT_CASE(kind, structure, handler)
+#define UTILITY(...)
+#define PROTOCOL(...)
+#include "sql/statements.def"
+    default: ASSERT(statement->kind == AST_VACUUM);
     }
+    return ddl_vacuum_full(d, (const AstVacuum *)statement);
 }
 
 static Status before_change(void *d, const Object *before, const Object *after)

@@ -34,10 +34,9 @@ typedef struct DdlEnv {
     uint64_t rows; /* out: rows of CREATE TABLE AS */
 } DdlEnv;
 
-/* True for the statements ddl_execute runs: CREATE/ALTER/DROP/RENAME/COMMENT/GRANT/TRUNCATE … */
-bool ddl_handles(AstKind kind);
 /* True if it may not run inside a transaction block (CREATE DATABASE …): 25001 is the caller's. */
 bool ddl_needs_no_block(const AstNode *statement);
+/* A DDL row of sql/statements.def, or the rewrite of VACUUM (FULL). */
 Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement);
 /* ANALYZE [table]: statistics into the catalog. `table` NULL: all of the database. */
 Status ddl_analyze(Ctx *ctx, Scope *scope, DdlEnv *env, const Table *table);

@@ -10,6 +10,7 @@
 #include "exec/row_store.h"
 #include "exec/trigger/trigger.h"
 #include "os/clock.h"
+#include "sql/plan/traits.h"
 #include "txn/frame.h"
 
 /* Then the whole statement restarts: the cause may be a stale plan. */
@@ -172,7 +173,7 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
         is_metered = true;
     }
     if (statement->is_short || statement->is_small || query->budget || statement->runs_routines ||
-        (query->workers_max > 1 && !plan_is_parallel_safe(statement->plan)))
+        (query->workers_max > 1 && plan_traits(statement->plan).needs_session_thread))
         query->workers_max = 1;
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);
     query->below_limit = env->wants_first_rows && !parts;

@@ -12,20 +12,28 @@
 #include "func/graph/cypher.h"
 #include "os/thread.h"
 
-#define ARGS(...) .args = {__VA_ARGS__}, .args_count = sizeof((Oid[]){__VA_ARGS__}) / sizeof(Oid)
-
-static FuncInfo funcs[] = {
-#define FUNC(oid_, name_, result_, kernel_, strict_, volatility_, cost_, args_, example_, ...) \
-    {.oid = (oid_),                                                                            \
-     .name = (name_),                                                                          \
-     .result = (result_),                                                                      \
-     .kernel = (kernel_),                                                                      \
-     .strict = (strict_),                                                                      \
-     .volatility = (volatility_),                                                              \
-     .cost = (cost_),                                                                          \
-     ARGS args_,                                                                               \
-     .example = (example_),                                                                    \
+static const FuncInfo funcs[] = {
+#define ROW(oid_, name_, result_, kernel_, strict_, volatility_, cost_, args_, example_, ...) \
+    {.oid = (oid_),                                                                           \
+     .name = (name_),                                                                         \
+     .result = (result_),                                                                     \
+     .kernel = (kernel_),                                                                     \
+     .strict = (strict_),                                                                     \
+     .volatility = (volatility_),                                                             \
+     .cost = (cost_),                                                                         \
+     FUNC_ARGS args_,                                                                         \
+     .example = (example_),                                                                   \
      ##__VA_ARGS__},
+/* A volatile function must state its placement, so it does not compile as FUNC. */
+#define FUNC(oid, name, result, kernel, strict, volatility, cost, ...)                  \
+    ROW(oid, name, result, kernel, strict, volatility,                                  \
+        (cost) + 0 * sizeof(struct { int use_state_func : (volatility) != VOLATILE; }), \
+        __VA_ARGS__)
+#define STATE_FUNC(oid, name, result, kernel, strict, volatility, cost, args, example, placement_, \
+                   privilege_, parallel_, help_, ...)                                              \
+    ROW(oid, name, result, kernel, strict, volatility, cost, args, example,                        \
+        .placement = (placement_), .privilege = (privilege_), .parallel = (parallel_),             \
+        .help = (help_), ##__VA_ARGS__)
 #define SET_FUNC(oid_, name_, result_, set_, strict_, args_, defaults_, ...) \
     {.oid = (oid_),                                                          \
      .name = (name_),                                                        \
@@ -33,22 +41,24 @@ static FuncInfo funcs[] = {
      .set = (set_),                                                          \
      .strict = (strict_),                                                    \
      .cost = 1,                                                              \
-     ARGS args_,                                                             \
+     FUNC_ARGS args_,                                                        \
      .defaults_count = (defaults_),                                          \
      .example = "",                                                          \
      ##__VA_ARGS__},
 #include "func/funcs.def"
 #include "func/sets.def"
+#undef ROW
 #undef FUNC
+#undef STATE_FUNC
 #undef SET_FUNC
 };
 
-static AggInfo aggs[] = {
+static const AggInfo aggs[] = {
 #define AGG(oid_, name_, result_, args_, prefix_, example_, ...) \
     {.oid = (oid_),                                              \
      .name = (name_),                                            \
      .result = (result_),                                        \
-     ARGS args_,                                                 \
+     FUNC_ARGS args_,                                            \
      .state_bytes = agg_##prefix_##_bytes,                       \
      .update = agg_##prefix_##_update,                           \
      .update_one = agg_##prefix_##_update_one,                   \
@@ -66,7 +76,7 @@ static const WindowInfo windows[] = {
      .name = (name_),                                        \
      .kind = WINDOW_##kind_,                                 \
      .result = (result_),                                    \
-     ARGS args_,                                             \
+     FUNC_ARGS args_,                                        \
      .example = (example_)},
 #include "func/windows.def"
 #undef WINDOW
@@ -103,6 +113,7 @@ static struct {
     StrMap *aggs;
     StrMap *windows;
     StrMap *operators;
+    ARRAY(const FuncInfo *) all_funcs;
     U64Map *funcs_by_oid;
     U64Map *operators_by_oid;
 } tables = {.once = ONCE_INIT};
@@ -137,6 +148,14 @@ static void link_operator(OperatorInfo *op, const char *func)
     ASSERT(op->func != NULL && "an operator's function is missing");
 }
 
+static void add_func(const FuncInfo *info)
+{
+    ASSERT(info->oid != OID_INVALID && u64map_get(tables.funcs_by_oid, info->oid) == NULL);
+    add(tables.funcs, info->name, info);
+    u64map_put(tables.funcs_by_oid, info->oid, (void *)info);
+    array_push(tables.scope, &tables.all_funcs, info);
+}
+
 static void build(void)
 {
     tables.scope = scope_open(NULL, "functions");
@@ -146,13 +165,10 @@ static void build(void)
     tables.operators = strmap_new(tables.scope);
     tables.funcs_by_oid = u64map_new(tables.scope);
     tables.operators_by_oid = u64map_new(tables.scope);
-    for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++) {
-        add(tables.funcs, funcs[i].name, &funcs[i]);
-        u64map_put(tables.funcs_by_oid, funcs[i].oid, &funcs[i]);
-    }
-    for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++) {
+    for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++)
+        add_func(&funcs[i]);
+    for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++)
         add(tables.aggs, aggs[i].name, &aggs[i]);
-    }
     for (uint32_t i = 0; i < ARRAY_COUNT(windows); i++)
         add(tables.windows, windows[i].name, &windows[i]);
     for (uint32_t i = 0; i < ARRAY_COUNT(operators); i++) {
@@ -237,11 +253,17 @@ const WindowInfo *window_rows(uint32_t *count)
     return windows;
 }
 
-const FuncInfo *func_rows(uint32_t *count)
+void func_register(const FuncInfo *info)
 {
     once_run(&tables.once, build);
-    *count = ARRAY_COUNT(funcs);
-    return funcs;
+    add_func(info);
+}
+
+const FuncInfo *const *func_rows(uint32_t *count)
+{
+    once_run(&tables.once, build);
+    *count = tables.all_funcs.count;
+    return tables.all_funcs.data;
 }
 
 const AggInfo *agg_rows(uint32_t *count)

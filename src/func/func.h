@@ -7,13 +7,11 @@
 #ifndef DBASPOT_FUNC_FUNC_H
 #define DBASPOT_FUNC_FUNC_H
 
+#include "func/session_info.h"
+#include "func/traits.h"
 #include "types/datum.h"
 
 #define FUNC_ARGS_MAX 8
-
-typedef struct TypeIoContext TypeIoContext; /* types/io.h: DateStyle, TimeZone, reg* names … */
-typedef struct SessionInfo SessionInfo;     /* below */
-typedef struct FuncCall FuncCall;
 
 typedef enum Volatility { IMMUTABLE, STABLE, VOLATILE } Volatility;
 
@@ -31,6 +29,16 @@ typedef Status (*FuncKernel)(FuncCall *call, const Vector *const *args, uint32_t
    argument is NULL. */
 typedef Status (*SetFunc)(FuncCall *call, const Datum *args, uint32_t args_count, Batch *out,
                           bool *done);
+
+/* The handler of a function that a layer above declares (catalog/declare/). It computes one row,
+   as in datum_kernel.h. */
+typedef Status (*FuncHandler)(Session *session, FuncCall *call, const Datum *arg, Datum *out);
+/* All rows of a set, one behind the other, in call->state_scope. */
+typedef struct FuncRows {
+    Datum *values;
+    uint32_t count;
+} FuncRows;
+typedef Status (*FuncSetHandler)(Session *session, FuncCall *call, const Datum *arg, FuncRows *out);
 
 /* Result type where it depends on the arguments (numeric scales, char lengths, anyelement). */
 typedef SqlType (*FuncDerive)(const SqlType *args, uint32_t args_count);
@@ -64,7 +72,6 @@ typedef struct FuncInfo {
     bool uses_sequence;
     bool is_routine;   /* user-defined: the first member of a RoutineCall */
     bool template_arg; /* takes its column definition list as a last argument: a record of NULLs */
-    bool restricted;   /* only superusers may call it */
     bool reads_narrow; /* its arguments may be narrow (FuncCall) */
     bool charges_work; /* calls ctx_charge in proportion to its time, whatever its growth */
     uint16_t cost;     /* relative to an integer comparison = 1 */
@@ -78,76 +85,22 @@ typedef struct FuncInfo {
        is NULL unless it is constant. May be NULL. */
     bool (*has_key)(const Datum *const *args);
     const char *extension; /* that must be installed to call it; NULL for a core function */
+    Placement placement;
+    Privilege privilege;
+    ParallelSafety parallel;
+    KnownFunc known;
+    bool writes; /* a statement that calls it is not read-only */
+    bool blocks; /* it may sleep or wait, so it must not run on an event loop */
+    bool leakproof;
+    bool is_hidden_from_tenants;
+    /* Whether the result changes only with SessionInfo.generation. `first` is the first argument if
+       that is a constant, else NULL. NULL: it may change at any time. */
+    bool (*is_session_constant)(const Datum *first);
+    const char *help; /* one sentence, which obj_description() shows; may be NULL */
+    FuncHandler handler;
+    FuncSetHandler set_handler;
+    const void *data; /* for the handler */
 } FuncInfo;
-
-/* How a session's client arrived, as the node that accepted it saw. */
-typedef struct RequestOrigin {
-    Str protocol, tls_identity, region;
-    bool is_shared; /* it serves clients with different addresses and certificates */
-} RequestOrigin;
-
-struct SessionInfo {
-    Str user;         /* current_user */
-    Oid role;         /* its oid */
-    Str session_user; /* who logged in, or SET SESSION AUTHORIZATION */
-    Str database;
-    Str schema;      /* current_schema(), empty if none */
-    Str search_path; /* comma-separated, as SHOW prints it */
-    int32_t backend_pid;
-    Oid temp_schema;              /* where its temporary objects lie, 0: none yet */
-    int64_t transaction_start_us; /* now(): microseconds since 2000-01-01 UTC */
-    int64_t statement_start_us;
-    Str client_address; /* empty for a Unix socket */
-    uint16_t client_port;
-    RequestOrigin origin;
-    Oid tenant;                     /* of the role that logged in; 0: none */
-    uint64_t generation;            /* changes with the settings and the role; never 0 */
-    const TypeIoContext *io;        /* for views that print values; may be NULL */
-    _Atomic uint64_t *random_state; /* random()'s; NULL: every call draws entropy, no setseed */
-    /* Anything that needs the catalog, the transaction or the settings goes through these; NULL in
-       unit tests. Implemented by api/session. */
-    const struct SessionHooks *hooks;
-    const struct RoutineHooks *routines; /* sql/plan/routine_call.h */
-    void *session;
-};
-
-/* What functions reach above their room: sequences, settings, catalog text. Results in `scope`. */
-typedef struct SessionHooks {
-    Status (*sequence_next)(void *session, Ctx *ctx, Oid sequence, int64_t *out);
-    Status (*sequence_current)(void *session, Ctx *ctx, Oid sequence, int64_t *out);
-    Status (*sequence_set)(void *session, Ctx *ctx, Oid sequence, int64_t value, bool is_called);
-    Status (*last_value)(void *session, Ctx *ctx, int64_t *out);
-    Status (*setting_get)(void *session, Ctx *ctx, Scope *scope, Str name, bool missing_ok,
-                          Str *out, bool *found);
-    Status (*setting_set)(void *session, Ctx *ctx, Str name, Str value, bool local);
-    /* Text about catalog objects: `what` is the function's name (pg_get_viewdef, format_type …). */
-    Status (*catalog_text)(void *session, Ctx *ctx, Scope *scope, const char *what,
-                           const Datum *args, uint32_t args_count, Str *out, bool *is_null);
-    /* Numbers about catalog objects: pg_table_is_visible, has_table_privilege, pg_relation_size …
-     */
-    Status (*catalog_number)(void *session, Ctx *ctx, const char *what, const Datum *args,
-                             uint32_t args_count, int64_t *out, bool *is_null);
-    /* Up to `max` sessions that keep this one waiting for a lock; returns how many. */
-    uint32_t (*blocking_pids)(void *session, int32_t pid, int32_t *out, uint32_t max);
-    /* What goes on in the server (pg_stat_get_activity, pg_lock_status): `count` rows of the
-       function's columns, one behind the other. */
-    Status (*status_rows)(void *session, Ctx *ctx, Scope *scope, const char *what,
-                          const Datum *args, Datum **out, uint32_t *count);
-    /* An advisory lock, by the function's name; `pair`: two integers, not a bigint. */
-    Status (*advisory)(void *session, Ctx *ctx, const char *function, uint64_t key, bool pair,
-                       bool *out);
-    /* The rows of a system view that the session knows (pg_settings …), for a RowWriter
-       (catalog/system_views.h). */
-    Status (*write_view)(void *session, Ctx *ctx, const char *name, void *writer);
-    /* The calling thread begins or ends a long wait (pg_sleep). */
-    void (*waits)(void *session, bool begins);
-    Status (*notify)(void *session, Str channel, Str payload);
-    /* Fails if a connected standby is outside the regions of a tenant, as this transaction has
-     * them. */
-    Status (*check_standbys)(void *session, Ctx *ctx);
-    /* One row of a function of server/server.def, as in datum_kernel.h. */
-    Status (*call)(FuncCall *call, const Datum *arg, Datum *out);
-} SessionHooks;
 
 struct FuncCall {
     Ctx *ctx;
@@ -208,6 +161,7 @@ typedef struct AggInfo {
     /* Writes the result of states[0..count) to out (flat, room for count), sets validity. */
     Status (*finish)(AggCall *call, void *const *states, uint32_t count, Vector *out);
     AggStateKind state_kind;
+    KnownAgg known;
     bool is_routine;    /* user-defined: the first member of a RoutineAggregate */
     bool zero_if_empty; /* else NULL */
     bool ordered;     /* the order of input matters (string_agg, array_agg): ORDER BY is honoured */
@@ -254,6 +208,21 @@ typedef struct OperatorInfo {
 
 /* E_ORIGIN_IS_SHARED if the session has no one client address. */
 Status func_check_origin(const FuncCall *call);
+/* Adds a function of a layer above. REQUIRES: no other thread uses the tables yet. */
+void func_register(const FuncInfo *info);
+/* The kernels of rows with a handler. They check the row's privilege, and then call the handler. */
+Status func_call_handler(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out);
+Status func_call_set_handler(FuncCall *call, const Datum *args, uint32_t args_count, Batch *out,
+                             bool *done);
+/* 0A000 without a session, 42501 if its role may not call the function. */
+Status func_check_session(FuncCall *call);
+/* For FuncInfo.is_session_constant. */
+bool func_always_constant(const Datum *first);
+bool func_setting_is_constant(const Datum *first);
+
+#define FUNC_ARGS(...) \
+    .args = {__VA_ARGS__}, .args_count = sizeof((Oid[]){__VA_ARGS__}) / sizeof(Oid)
+
 /* All overloads of a name; *count 0 if unknown. */
 const FuncInfo *const *func_overloads(Str name, uint32_t *count);
 const AggInfo *const *agg_overloads(Str name, uint32_t *count);
@@ -266,7 +235,7 @@ const AggInfo *agg_by_oid(Oid oid);
 const OperatorInfo *operator_by_oid(Oid oid);
 /* The operator with exactly these operand types, NULL if none. */
 const OperatorInfo *operator_exact(const char *name, Oid left, Oid right);
-const FuncInfo *func_rows(uint32_t *count);
+const FuncInfo *const *func_rows(uint32_t *count);
 const AggInfo *agg_rows(uint32_t *count);
 const WindowInfo *window_rows(uint32_t *count);
 const OperatorInfo *operator_rows(uint32_t *count);

@@ -11,11 +11,13 @@
 #include "func/variants.h"
 
 #define FUNC(oid, name, result, kernel, ...) Status kernel(KERNEL_PARAMS);
+#define STATE_FUNC                           FUNC
 #define SET_FUNC(oid, name, result, set, ...) \
     Status set(FuncCall *call, const Datum *args, uint32_t args_count, Batch *out, bool *done);
 #include "func/funcs.def"
 #include "func/sets.def"
 #undef FUNC
+#undef STATE_FUNC
 #undef SET_FUNC
 
 #define AGG(oid, name, result, args, prefix, ...)                                           \

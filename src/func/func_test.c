@@ -27,21 +27,21 @@ static void check_type(Oid oid)
 static void functions_are_consistent(void **state UNUSED)
 {
     uint32_t count;
-    const FuncInfo *rows = func_rows(&count);
+    const FuncInfo *const *rows = func_rows(&count);
     Scope *scope = scope_open(NULL, "test");
     U64Map *seen = u64map_new(scope);
 
     for (uint32_t i = 0; i < count; i++) {
-        check_name(rows[i].name);
-        if (u64map_get(seen, rows[i].oid))
-            fail_msg("oid %u is used twice: %s", rows[i].oid, rows[i].name);
-        u64map_put(seen, rows[i].oid, (void *)&rows[i]);
-        assert_ptr_equal(func_by_oid(rows[i].oid), &rows[i]);
-        assert_true((rows[i].kernel != NULL) != (rows[i].set != NULL));
-        assert_in_range(rows[i].args_count, 0, FUNC_ARGS_MAX);
-        check_type(rows[i].result);
-        for (uint32_t k = 0; k < rows[i].args_count; k++)
-            check_type(rows[i].args[k]);
+        check_name(rows[i]->name);
+        if (u64map_get(seen, rows[i]->oid))
+            fail_msg("oid %u is used twice: %s", rows[i]->oid, rows[i]->name);
+        u64map_put(seen, rows[i]->oid, (void *)rows[i]);
+        assert_ptr_equal(func_by_oid(rows[i]->oid), rows[i]);
+        assert_true((rows[i]->kernel != NULL) != (rows[i]->set != NULL));
+        assert_in_range(rows[i]->args_count, 0, FUNC_ARGS_MAX);
+        check_type(rows[i]->result);
+        for (uint32_t k = 0; k < rows[i]->args_count; k++)
+            check_type(rows[i]->args[k]);
     }
     scope_close(scope);
 }
@@ -56,13 +56,14 @@ static bool same_arguments(const FuncInfo *a, const FuncInfo *b)
 static void overloads_are_distinct(void **state UNUSED)
 {
     uint32_t count, overloads_count;
-    const FuncInfo *rows = func_rows(&count);
+    const FuncInfo *const *rows = func_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        const FuncInfo *const *overloads = func_overloads(str_from(rows[i].name), &overloads_count);
+        const FuncInfo *const *overloads =
+            func_overloads(str_from(rows[i]->name), &overloads_count);
         for (uint32_t k = 0; k < overloads_count; k++) {
-            if (overloads[k] != &rows[i] && same_arguments(overloads[k], &rows[i]))
-                fail_msg("%s has two rows with the same arguments", rows[i].name);
+            if (overloads[k] != rows[i] && same_arguments(overloads[k], rows[i]))
+                fail_msg("%s has two rows with the same arguments", rows[i]->name);
         }
     }
 }

@@ -64,38 +64,6 @@ KERNEL_ROWS(func_false, KERNEL_RESULT(uint8_t) = 0;)
 KERNEL_ROWS(func_pg_my_temp_schema,
             KERNEL_RESULT(int64_t) = call->session ? call->session->temp_schema : 0;)
 
-typedef struct StatusRows {
-    Datum *values;
-    uint32_t count;
-    uint32_t next;
-} StatusRows;
-
-Status set_status(FuncCall *call, const Datum *args, UNUSED uint32_t args_count, Batch *out,
-                  bool *done)
-{
-    Status st = OK;
-    StatusRows *rows = call->state;
-    const SessionHooks *hooks;
-    const Datum *value;
-
-    if (rows == NULL) {
-        call->state = rows = scope_new(call->state_scope, StatusRows);
-        TRY(need_hooks(call, &hooks));
-        TRY(hooks->status_rows(call->session->session, call->ctx, call->state_scope,
-                               call->func->name, args, &rows->values, &rows->count));
-    }
-    for (; out->rows_count < BATCH_ROWS_MAX && rows->next < rows->count; rows->next++) {
-        value = &rows->values[(size_t)rows->next * out->columns_count];
-        for (uint32_t i = 0; i < out->columns_count; i++)
-            vector_put_datum(&out->columns[i], call->scope, out->rows_count, BATCH_ROWS_MAX,
-                             &value[i]);
-        out->rows_count++;
-    }
-    *done = rows->next == rows->count;
-done:
-    return st;
-}
-
 Status set_empty(UNUSED FuncCall *call, UNUSED const Datum *args, UNUSED uint32_t args_count,
                  UNUSED Batch *out, bool *done)
 {
@@ -103,7 +71,18 @@ Status set_empty(UNUSED FuncCall *call, UNUSED const Datum *args, UNUSED uint32_
     return OK;
 }
 
+bool func_always_constant(const Datum *first UNUSED)
+{
+    return true;
+}
+
 /* --- settings --- */
+
+/* Only user-defined settings, whose names have a dot: built-in ones may follow the transaction. */
+bool func_setting_is_constant(const Datum *first)
+{
+    return first && memchr(datum_str(first).ptr, '.', datum_str(first).len);
+}
 
 KERNEL_TRY_ROWS(func_current_setting, {
     const SessionHooks *hooks;
@@ -168,52 +147,6 @@ KERNEL_TRY_ROWS(func_setval, {
 })
 
 /* --- what the catalog answers --- */
-
-static void row_datums(const FuncCall *call, const Vector *const *args, uint32_t row, Datum *out)
-{
-    for (uint32_t k = 0; k < call->args_count; k++)
-        out[k] = datum_from_vector(args[k], row);
-}
-
-KERNEL_TRY_ROWS(func_catalog_text, {
-    const SessionHooks *hooks;
-    Datum datums[FUNC_ARGS_MAX];
-    bool is_null = false;
-    Str text;
-    TRY(need_hooks(call, &hooks));
-    row_datums(call, args, i, datums);
-    TRY(hooks->catalog_text(call->session->session, call->ctx, call->scope, call->func->name,
-                            datums, call->args_count, &text, &is_null));
-    if (is_null)
-        KERNEL_NULL(i);
-    else
-        kernel_share_text(out, i, text);
-})
-
-static void put_number(Vector *out, uint32_t row, int64_t value)
-{
-    switch (out->phys) {
-    case PHYS_BOOL: vector_flat(out, uint8_t)[row] = value != 0; break;
-    case PHYS_INT32: vector_flat(out, int32_t)[row] = (int32_t)value; break;
-    case PHYS_STRING: vector_flat(out, StrView)[row] = (StrView){0}; break; /* void */
-    default: vector_flat(out, int64_t)[row] = value; break;
-    }
-}
-
-KERNEL_TRY_ROWS(func_catalog_number, {
-    const SessionHooks *hooks;
-    Datum datums[FUNC_ARGS_MAX];
-    bool is_null = false;
-    int64_t value;
-    TRY(need_hooks(call, &hooks));
-    row_datums(call, args, i, datums);
-    TRY(hooks->catalog_number(call->session->session, call->ctx, call->func->name, datums,
-                              call->args_count, &value, &is_null));
-    if (is_null)
-        KERNEL_NULL(i);
-    else
-        put_number(out, i, value);
-})
 
 #define BLOCKERS_MAX 256
 
@@ -356,25 +289,6 @@ KERNEL_ROWS(func_pg_column_size, {
     KERNEL_RESULT(int32_t) = info->length > 0               ? info->length
                              : args[0]->phys == PHYS_STRING ? (int32_t)KERNEL_STR(0).len + 1
                                                             : (int32_t)phys_size[args[0]->phys];
-})
-
-/* --- advisory locks --- */
-
-KERNEL_TRY_ROWS(func_advisory, {
-    const SessionHooks *hooks;
-    bool pair = call->args_count == 2;
-    uint64_t key = 0;
-    bool answer;
-    TRY(need_hooks(call, &hooks));
-    if (pair)
-        key = (uint64_t)(uint32_t)KERNEL_ARG(int32_t, 0) << 32 | (uint32_t)KERNEL_ARG(int32_t, 1);
-    else if (call->args_count)
-        key = (uint64_t)KERNEL_ARG(int64_t, 0);
-    TRY(hooks->advisory(call->session->session, call->ctx, call->func->name, key, pair, &answer));
-    if (call->func->result == OID_VOID)
-        kernel_share_text(out, i, STR(""));
-    else
-        KERNEL_RESULT(uint8_t) = answer;
 })
 
 /* --- pg_sleep --- */

@@ -7,6 +7,7 @@
 
 #include "audit/log.h"
 #include "base/memory.h"
+#include "node/node_int.h"
 #include "os/clock.h"
 #include "os/path.h"
 #include "session/audit/node_audit.h"
@@ -15,18 +16,12 @@
 #include "storage/sharded/shard_storage.h"
 #include "txn/journal/audit.h"
 
-#define ROUND_NS          INT64_C(500000000)
-#define LAST_ROUNDS_NS    INT64_C(1000000000)
 #define ROUND_ENTRIES_MAX 16384u
 
-struct AuditUpkeep {
+typedef struct AuditUpkeep {
     Node *node;
-    Thread thread;
-    Event stopping, ended;
-    _Atomic bool is_cancelled;
     StrBuf from; /* the key that the next round starts at */
-    bool has_warned;
-};
+} AuditUpkeep;
 
 typedef struct Round {
     WriteSet *deletions;
@@ -148,28 +143,44 @@ done:
     return st;
 }
 
-static void run(void *arg)
+Status audit_upkeep_step(Job *job)
 {
-    AuditUpkeep *self = arg;
-    Scope *scope = scope_open(NULL, "audit upkeep");
-    bool has_more = true; /* what a crash has left */
-    Ctx ctx;
+    bool has_more;
+    Status st = drain(job->ctx, job->scope, job->state, &has_more);
 
-    ctx_init(&ctx);
-    ctx.cancel = &self->is_cancelled;
-    for (bool is_last = false; !self->is_cancelled && (!is_last || has_more); error_clear(&ctx)) {
-        is_last = event_wait_until(&self->stopping, clock_mono_ns() + (has_more ? 0 : ROUND_NS));
-        bool fails = drain(&ctx, scope, self, &has_more) != OK; /* the next round tries again */
-        if (fails && !self->has_warned && !is_last)
-            node_warn(self->node, scope_printf(scope, "audit entries wait in the database: %s",
-                                               ctx.error.message));
-        self->has_warned = fails;
-    }
-    scope_close(scope);
-    event_set(&self->ended);
+    if (has_more)
+        job->rest_ns = 0;
+    return st;
 }
 
-Status audit_upkeep_start(Ctx *ctx, Node *node, AuditUpkeep **out)
+/* What is left stays in the database, for the next start or the next leader. */
+Status audit_upkeep_finish(Job *job, bool saves UNUSED)
+{
+    bool has_more = true;
+
+    while (has_more && !*job->ctx->cancel) {
+        if (drain(job->ctx, job->scope, job->state, &has_more) != OK)
+            error_clear(job->ctx);
+    }
+    return OK;
+}
+
+bool audit_upkeep_is_needed(const Node *node)
+{
+    return node->audit != NULL;
+}
+
+Status audit_upkeep_start(Job *job)
+{
+    AuditUpkeep *self = job->state = scope_new(job->lifetime, AuditUpkeep);
+
+    self->node = job->node;
+    strbuf_init_in(&self->from, job->lifetime);
+    job->rest_ns = 0; /* for what a crash has left */
+    return OK;
+}
+
+Status audit_upkeep_prepare(Ctx *ctx, Node *node)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "audit upkeep");
@@ -182,26 +193,7 @@ Status audit_upkeep_start(Ctx *ctx, Node *node, AuditUpkeep **out)
     /* After a restore, or with a clock that was set back, new commits must still sort last. */
     audit_log_status(node->audit, scope, &status);
     storage_raise_clock(node->storage, status.last_commit.ts);
-    AuditUpkeep *self = *out = mem_alloc_zero(sizeof *self);
-    self->node = node;
-    event_init(&self->stopping);
-    event_init(&self->ended);
-    TRY(thread_start(ctx, &self->thread, "audit upkeep", run, self));
 done:
     scope_close(scope);
     return st;
-}
-
-/* What is left stays in the database, for the next start or the next leader. */
-void audit_upkeep_stop(AuditUpkeep *self)
-{
-    if (!self)
-        return;
-    event_set(&self->stopping);
-    if (self->thread.started)
-        event_wait_until(&self->ended, clock_mono_ns() + LAST_ROUNDS_NS);
-    self->is_cancelled = true;
-    thread_join(&self->thread);
-    strbuf_free(&self->from);
-    mem_free(self);
 }

@@ -6,7 +6,7 @@
 // all the time takes no more than a hundredth of a thread, unless all of it has changed. The thread
 // has a low priority, reads one table at a time, and rests at least four times as long as it has
 // worked.
-#include "node/auto_analyze.h"
+#include "node/node_int.h"
 
 #include "base/map.h"
 #include "catalog/statistics.h"
@@ -31,17 +31,12 @@ typedef struct TableState {
     int64_t rests_until_ns;
 } TableState;
 
-struct AutoAnalyze {
+typedef struct AutoAnalyze {
     Node *node;
+    Ctx *ctx; /* the job's: it keeps the first error */
     Scope *scope;
     U64Map *tables; /* oid -> TableState * */
-    Thread thread;
-    Mutex mutex;
-    Condition stopping;
-    bool stopped;        /* REQUIRES(mutex) */
-    Session *session;    /* REQUIRES(mutex): what runs and may be cancelled */
-    int64_t interval_ns; /* between looks */
-};
+} AutoAnalyze;
 
 typedef struct Look {
     AutoAnalyze *keeper;
@@ -103,23 +98,13 @@ static bool look_at_table(void *arg, const Object *object)
 
 // --- analysing ----------------------------------------------------------------------------------
 
-/* False: the node is being closed. */
-static bool let_cancel(AutoAnalyze *keeper, Session *session)
-{
-    mutex_lock(&keeper->mutex);
-    bool goes_on = !keeper->stopped;
-    keeper->session = goes_on ? session : NULL;
-    mutex_unlock(&keeper->mutex);
-    return goes_on;
-}
-
 static void analyse(AutoAnalyze *keeper, const Catalog *catalog, OwnSession *own,
                     const Table *table)
 {
     const Object *schema = catalog_by_oid(catalog, table->object.schema);
     TableState *state = state_of(keeper, table);
 
-    if (schema == NULL || !let_cancel(keeper, own->session))
+    if (schema == NULL || *keeper->ctx->cancel)
         return;
     /* What is written from here on may be missed by it. */
     note_changes(keeper, table, state);
@@ -129,10 +114,11 @@ static void analyse(AutoAnalyze *keeper, const Catalog *catalog, OwnSession *own
         state->rows = rows;
         state->changed -= changed;
         state->ours = true;
+    } else {
+        own_session_report(own, keeper->ctx);
     }
     int64_t end_ns = clock_mono_ns();
     state->rests_until_ns = end_ns + TABLE_FACTOR * (end_ns - start_ns);
-    let_cancel(keeper, NULL);
 }
 
 static void look_at_database(AutoAnalyze *keeper, Scope *scope, const Object *database)
@@ -140,7 +126,7 @@ static void look_at_database(AutoAnalyze *keeper, Scope *scope, const Object *da
     static const SessionSink NOBODY = {0};
     Look look = {.keeper = keeper, .scope = scope};
     Catalog *catalog = catalog_open(keeper->node->catalogs, scope, database->oid, NULL);
-    OwnSession own;
+    OwnSession own = {.caller_cancel = keeper->ctx->cancel};
     Ctx ctx;
 
     catalog_each(catalog, OBJECT_TABLE, look_at_table, &look);
@@ -184,74 +170,24 @@ static void look(AutoAnalyze *keeper)
     scope_close(scope);
 }
 
-// --- the thread ---------------------------------------------------------------------------------
+// --- the job ------------------------------------------------------------------------------------
 
-static bool is_wanted(AutoAnalyze *keeper)
+Status auto_analyze_step(Job *job)
 {
-    Node *node = keeper->node;
+    int64_t start_ns = clock_mono_ns();
 
-    mutex_lock(&node->settings_mutex);
-    bool wanted = settings_bool(node->settings, SETTING_AUTOVACUUM);
-    keeper->interval_ns = settings_int(node->settings, SETTING_AUTOVACUUM_NAPTIME) * 1000000;
-    mutex_unlock(&node->settings_mutex);
-    return wanted;
+    if (node_setting(job->node, SETTING_AUTOVACUUM))
+        look(job->state);
+    int64_t rest_ns = (clock_mono_ns() - start_ns) * REST_FACTOR;
+    if (rest_ns > node_setting(job->node, SETTING_AUTOVACUUM_NAPTIME) * 1000000)
+        job->rest_ns = rest_ns;
+    return job->ctx->error.status;
 }
 
-/* False: there is nothing to wait for any more. */
-static bool rest(AutoAnalyze *keeper, int64_t ns)
+Status auto_analyze_start(Job *job)
 {
-    int64_t deadline_ns = clock_mono_ns() + ns;
+    AutoAnalyze *keeper = job->state = scope_new(job->lifetime, AutoAnalyze);
 
-    mutex_lock(&keeper->mutex);
-    while (!keeper->stopped && condition_wait_until(&keeper->stopping, &keeper->mutex, deadline_ns))
-        ;
-    bool stopped = keeper->stopped;
-    mutex_unlock(&keeper->mutex);
-    return !stopped;
-}
-
-static void keep(void *arg)
-{
-    AutoAnalyze *keeper = arg;
-    bool wanted = is_wanted(keeper);
-    int64_t worked_ns = 0;
-
-    thread_lower_priority();
-    while (rest(keeper, MAX(keeper->interval_ns, worked_ns * REST_FACTOR))) {
-        int64_t start_ns = clock_mono_ns();
-        if (wanted)
-            look(keeper);
-        worked_ns = clock_mono_ns() - start_ns;
-        wanted = is_wanted(keeper);
-    }
-}
-
-Status auto_analyze_start(Ctx *ctx, Node *node, AutoAnalyze **out)
-{
-    Scope *scope = scope_open(node->scope, "statistics");
-    AutoAnalyze *keeper = scope_new(scope, AutoAnalyze);
-
-    keeper->node = node;
-    keeper->scope = scope;
-    keeper->tables = u64map_new(scope);
-    mutex_init(&keeper->mutex);
-    condition_init(&keeper->stopping);
-    *out = keeper;
-    return thread_start(ctx, &keeper->thread, "statistics", keep, keeper);
-}
-
-void auto_analyze_stop(AutoAnalyze *keeper)
-{
-    if (keeper == NULL)
-        return;
-    mutex_lock(&keeper->mutex);
-    keeper->stopped = true;
-    if (keeper->session)
-        session_cancel(keeper->session, CANCEL_SHUTDOWN);
-    condition_broadcast(&keeper->stopping);
-    mutex_unlock(&keeper->mutex);
-    thread_join(&keeper->thread);
-    condition_free(&keeper->stopping);
-    mutex_free(&keeper->mutex);
-    scope_close(keeper->scope);
+    *keeper = (AutoAnalyze){job->node, job->ctx, job->lifetime, u64map_new(job->lifetime)};
+    return OK;
 }

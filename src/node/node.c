@@ -9,32 +9,21 @@
 #include "catalog/replica.h"
 #include "catalog/sequence.h"
 #include "catalog/table_layout.h"
-#include "exec/graph/cache.h"
 #include "func/extension/extension.h"
 #include "func/model/runtime.h"
 #include "gpu/gpu.h"
 #include "node/audit_upkeep.h"
-#include "node/auto_analyze.h"
-#include "node/eraser.h"
-#include "node/expiry.h"
+#include "node/node_int.h"
 #include "node/piece.h"
-#include "node/spot/prefetcher.h"
-#include "node/spot/upkeep.h"
-#include "node/stream_upkeep.h"
 #include "node/upgrade.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/kms/kms.h"
 #include "os/sysinfo.h"
-#include "plpgsql/plpgsql.h"
 #include "session/monitor/replication.h"
 #include "session/node_state.h"
 #include "session/notify/notify.h"
-#include "session/retention/retention.h"
 #include "session/security/tenancy.h"
-#include "session/stream/slots.h"
-#include "session/stream/workers.h"
-#include "session/sync/edge.h"
 #include "sql/sql.h"
 #include "storage/export/timeline.h"
 #include "storage/replica/replica.h"
@@ -105,15 +94,6 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
     return storage_open(ctx, &storage, &node->storage);
 }
 
-Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out)
-{
-    char *path = mem_printf("%s/" NODE_RAFT_STATE, dir);
-    Status st = files_exists(ctx, files_os(), path, out);
-
-    mem_free(path);
-    return st;
-}
-
 /* A commit outside the Raft log would make this replica differ from the others. */
 static Status refuse_cluster_member(Ctx *ctx, const char *dir)
 {
@@ -129,16 +109,25 @@ static Status refuse_cluster_member(Ctx *ctx, const char *dir)
     return E_CONFIG_FILE;
 }
 
-static Status start_upkeep(Ctx *ctx, Node *node)
+static Status open_features(Ctx *ctx, Node *node)
 {
     Status st = OK;
 
-    TRY(auto_analyze_start(ctx, node, &node->statistics));
-    TRY(spot_upkeep_start(ctx, node, &node->spot_upkeep));
-    TRY(stream_upkeep_start(ctx, node, &node->stream_upkeep));
-    TRY(expiry_start(ctx, node, &node->expiry));
+    features_register_all();
+    for (uint32_t slot = 0; feature_at(slot); slot++) {
+        if (feature_at(slot)->open_node)
+            TRY(feature_at(slot)->open_node(ctx, node, &node->features[slot]));
+    }
 done:
     return st;
+}
+
+static void close_features(Node *node)
+{
+    for (uint32_t slot = 0; feature_at(slot); slot++) {
+        if (node->features[slot] && feature_at(slot)->close_node)
+            feature_at(slot)->close_node(node->features[slot]);
+    }
 }
 
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
@@ -159,23 +148,21 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     node->temp_dir = node->dir ? scope_printf(node->scope, "%s/tmp", node->dir) : NULL;
     node->notify = notify_hub_new(node->scope);
     node->tenants = tenants_new(node->scope, node->threads);
-    node->adjacencies = adjacency_cache_new(node->scope);
     node->activity = activity_list_new();
     node->replication = replication_monitor_new(node->scope);
-    node->retention = node_retention_new(node->scope);
-    node->slots = slots_new(node->scope);
-    node->subscriptions = workers_new(node->scope, node);
     node->usage = usage_stats_new(node->scope);
     node->configured_us = node->started_us = clock_wall_us() - EPOCH_2000_US;
     node->statements =
         statement_stats_new((uint32_t)settings_int(node->settings, SETTING_PG_STAT_STATEMENTS_MAX));
     node->is_embedded = options->embedded;
-    TRY(edge_new(ctx, node->scope, node, &node->edge));
+    node->is_clustered = options->clustered;
+    node->has_writers =
+        !options->read_only && (options->clustered || options->served || options->embedded);
+    TRY(open_features(ctx, node));
     sql_set_evaluator(exec_evaluate);
     TRY(plugins_load(ctx, settings_string(node->settings, SETTING_PLUGINS)));
     runtime_attach(node->scope, settings_string(node->settings, SETTING_ONNXRUNTIME),
                    (size_t)settings_int(node->settings, SETTING_MODEL_MEMORY));
-    routine_register_plpgsql(&plpgsql_language);
     if (node->dir && !options->read_only && !options->clustered)
         TRY(refuse_cluster_member(ctx, node->dir));
     TRY(open_storage(ctx, node, options));
@@ -190,16 +177,12 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     TRY(exec_pool_open(ctx, node->threads, &node->pool));
     TRY(audit_upkeep_open_log(ctx, node, options));
     if (!options->read_only && !options->replica)
-        TRY(audit_upkeep_start(ctx, node, &node->audit_upkeep));
+        TRY(audit_upkeep_prepare(ctx, node));
     if (!options->read_only && !options->replica && !options->clustered)
         node_upgrade_indexes(node);
     if (!options->read_only && !options->replica)
-        TRY(start_upkeep(ctx, node));
-    if (node->dir)
-        TRY(prefetcher_start(ctx, node, &node->prefetcher));
-    if (node->dir && !options->read_only &&
-        (options->clustered || options->served || options->embedded))
-        TRY(eraser_start(ctx, node, options->clustered, &node->eraser));
+        TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_WRITABLE));
+    TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_OPEN));
     *out = node;
 done:
     if (st != OK)
@@ -223,10 +206,10 @@ Status node_lead(Ctx *ctx, Node *node, Outbox *outbox)
     if (!outbox)
         TRY(timeline_claim(ctx, node->storage));
     TRY(catalog_manager_promote(ctx, node->catalogs));
-    TRY(audit_upkeep_start(ctx, node, &node->audit_upkeep));
+    TRY(audit_upkeep_prepare(ctx, node));
     TRY(txn_manager_promote(ctx, atomic_load(&node->txns))); /* sessions write from here on */
-    TRY(start_upkeep(ctx, node));
-    prefetcher_warm(node->prefetcher);
+    TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_WRITABLE));
+    prefetcher_warm(node);
 done:
     return st;
 }
@@ -236,25 +219,9 @@ Status node_promote(Ctx *ctx, Node *node)
     return node_lead(ctx, node, NULL);
 }
 
-static void stop_upkeep(Node *node, bool saves)
-{
-    expiry_stop(node->expiry);
-    node->expiry = NULL;
-    stream_upkeep_stop(node->stream_upkeep, saves);
-    node->stream_upkeep = NULL;
-    spot_upkeep_stop(node->spot_upkeep);
-    if (node->spot_upkeep && saves)
-        prefetcher_save_keys(node);
-    node->spot_upkeep = NULL;
-    audit_upkeep_stop(node->audit_upkeep);
-    node->audit_upkeep = NULL;
-}
-
 Status node_quiesce(Ctx *ctx, Node *node)
 {
-    auto_analyze_stop(node->statistics);
-    node->statistics = NULL;
-    stop_upkeep(node, true);
+    jobs_stop(node_upkeep(node)->jobs, WHEN_WRITABLE, true);
     Status st = sequences_release(ctx, node->catalogs);
     return st == OK ? storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage))
                     : st;
@@ -276,12 +243,10 @@ static void close_node(Node *node, bool flushes)
 {
     if (node == NULL)
         return;
-    eraser_stop(node->eraser);
-    auto_analyze_stop(node->statistics);
-    stop_upkeep(node, flushes);
+    jobs_stop(node_upkeep(node)->jobs, WHEN_WRITABLE, flushes);
+    jobs_stop(node_upkeep(node)->jobs, WHEN_OPEN, flushes);
     audit_log_close(node->audit);
-    prefetcher_stop(node->prefetcher);
-    adjacency_cache_close(node->adjacencies);
+    close_features(node);
     exec_pool_close(node->pool);
     if (flushes)
         flush(node);

@@ -8,11 +8,6 @@
 #include "session/session.h"
 #include "storage/replica/outbox.h"
 
-/* In the data directory of a cluster member. */
-#define NODE_SETS_DIR   "sets"
-#define NODE_RAFT_DIR   "raft"
-#define NODE_RAFT_STATE NODE_RAFT_DIR "/state"
-
 typedef struct NodeOptions {
     const char *dir;          /* NULL: in memory */
     const Settings *settings; /* node-wide values (memory_limit, threads …); copied */
@@ -23,7 +18,6 @@ typedef struct NodeOptions {
     bool served;    /* a lone server opens it */
 } NodeOptions;
 
-Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out);
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);
 /* Makes the last commits before node_close, so that standbys can still get them. May be repeated.
    REQUIRES: no session runs statements any more. */

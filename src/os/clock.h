@@ -7,6 +7,9 @@
 
 #include "base/base.h"
 
+/* The wall clock's value at 2000-01-01 UTC, where SQL timestamps begin. */
+#define EPOCH_2000_US INT64_C(946684800000000)
+
 /* Where time comes from. The functions may be called from any thread. */
 typedef struct ClockSource {
     int64_t (*wall_us)(void *arg);

@@ -10,7 +10,6 @@
 #include "server/fastpath/fastpath.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
-#include "session/stream/stream.h"
 
 #include <stdio.h>
 

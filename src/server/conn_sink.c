@@ -8,7 +8,6 @@
 #include "server/conn_encoding.h"
 #include "server/fastpath/fastpath.h"
 #include "session/notify/notify.h"
-#include "session/stream/stream.h"
 
 /* A pool thread hands results over when it has this much. */
 #define OUT_PIECE_BYTES  ((size_t)64 << 10)

@@ -10,7 +10,7 @@
 #include "server/route/route.h"
 #include "session/audit/node_audit.h"
 #include "session/monitor/replication.h"
-#include "session/stream/stream.h"
+#include "stream/stream.h"
 
 #include <stdio.h>
 

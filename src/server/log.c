@@ -14,7 +14,6 @@
 #include <stdio.h>
 
 /* 2000-01-01 in microseconds since 1970. */
-#define EPOCH_2000_US       INT64_C(946684800000000)
 /* Of a statement's text. */
 #define STATEMENT_BYTES_MAX ((size_t)8 << 10)
 

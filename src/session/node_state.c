@@ -4,7 +4,9 @@
 // state. Thread-safe while the node is open.
 #include "session/node_state.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
+#include "os/file.h"
 #include "os/sysinfo.h"
 #include "txn/replica.h"
 
@@ -61,4 +63,22 @@ void node_warn(const Node *node, const char *message)
 bool node_is_replica(const Node *node)
 {
     return txn_manager_is_replica(atomic_load(&node->txns));
+}
+
+int64_t node_setting(Node *node, SettingId id)
+{
+    mutex_lock(&node->settings_mutex);
+    int64_t value = setting_info(id)->kind == SETTING_BOOL ? settings_bool(node->settings, id)
+                                                           : settings_int(node->settings, id);
+    mutex_unlock(&node->settings_mutex);
+    return value;
+}
+
+Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out)
+{
+    char *path = mem_printf("%s/" NODE_RAFT_STATE, dir);
+    Status st = files_exists(ctx, files_os(), path, out);
+
+    mem_free(path);
+    return st;
 }

@@ -9,6 +9,8 @@
 #include "session/monitor/statement_stats.h"
 #include "session/session.h"
 
+#define FEATURES_MAX 12
+
 struct Node {
     Scope *scope;
     Mutex settings_mutex;
@@ -30,28 +32,16 @@ struct Node {
     UsageStats *usage;
     struct NotifyHub *notify;
     struct Tenants *tenants;
-    struct AdjacencyCache *adjacencies;
     int64_t started_us;            /* since 2000 */
     _Atomic int64_t configured_us; /* when the settings were last loaded */
     struct ReplicationMonitor *replication;
-    struct Slots *slots;
-    struct SubscriptionWorkers *subscriptions;
-    struct Edge *edge;
     struct AuditLog *audit;           /* NULL: this node does not audit */
-    struct AuditUpkeep *audit_upkeep; /* NULL: that, or it accepts no writes */
     bool is_audit_waived, ends_audit; /* sessions need no log; audit_dir is "off" */
-    struct NodeRetention *retention;
-    struct Expiry *expiry; /* NULL: the node accepts no writes */
-    struct Eraser *eraser; /* NULL: it has no writable directory */
-    _Atomic uint64_t sync_conflicts;
-    bool is_embedded;
-    struct StreamUpkeep *stream_upkeep; /* NULL: the node accepts no writes */
-    _Atomic uint64_t journal_bytes;     /* of the whole cluster, as last measured */
-    _Atomic bool is_served;             /* `control` is set */
-    struct AutoAnalyze *statistics;     /* NULL: nobody keeps them fresh */
-    struct Prefetcher *prefetcher;      /* NULL: nothing is on disk */
-    struct SpotUpkeep *spot_upkeep;     /* NULL: the node accepts no writes */
-    _Atomic int32_t sessions_count;     /* ever opened without a backend_pid: theirs */
+    bool is_embedded, is_clustered;
+    bool has_writers;               /* it was opened for users, and not read-only */
+    _Atomic bool is_served;         /* `control` is set */
+    void *features[FEATURES_MAX];   /* their states, by slot (feature/feature.h) */
+    _Atomic int32_t sessions_count; /* ever opened without a backend_pid: theirs */
 };
 
 #endif

@@ -126,3 +126,13 @@ void own_session_cancel_until(Event *ended, Mutex *mutex, Session *const *sessio
         mutex_unlock(mutex);
     }
 }
+
+void own_session_report(OwnSession *own, Ctx *ctx)
+{
+    Ctx *failed = session_ctx(own->session);
+    Status status = failed->error.status;
+
+    if (status != E_LOCK_NOT_AVAILABLE && status != E_UNDEFINED_TABLE &&
+        status != E_INVALID_SCHEMA_NAME && strncmp(error_sqlstate(status), "40", 2) != 0)
+        error_adopt(ctx, failed);
+}

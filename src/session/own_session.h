@@ -31,6 +31,10 @@ Status own_session_run_with(OwnSession *own, const char *verb, const Object *sch
 Status own_session_finish(OwnSession *own);
 Status own_session_query(OwnSession *own, const char *sql);
 
+/* Moves the last statement's error into `ctx`, unless it only means that the statement must be
+   tried again: its table was locked, changed or dropped, or the node lost its leadership. */
+void own_session_report(OwnSession *own, Ctx *ctx);
+
 /* Cancels another thread's session, which the mutex guards, until that thread has ended. */
 void own_session_cancel_until(Event *ended, Mutex *mutex, Session *const *session);
 

@@ -19,7 +19,6 @@
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "session/security/residency.h"
-#include "session/stream/slots.h"
 #include "session/watchdog.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
@@ -204,9 +203,7 @@ void session_close(Session *session)
     session->options.keeps_time = false;
     end_request(session);
     session_audit_end(session, false);
-    stream_end_export(session);
-    if (session->stream.has_temporary_slots)
-        slots_release(session, true);
+    features_notify(session, FEATURE_SESSION_ENDS);
     statement_stats_tell(session);
     session_usage_flush(&session->usage);
     activity_leave(session);
@@ -368,8 +365,8 @@ bool session_awaits_log(const Session *session)
 
 static void start(Session *session, RequestKind kind)
 {
-    if (UNLIKELY(session->stream.exported))
-        stream_end_export(session);
+    if (UNLIKELY(session->features))
+        features_notify(session, FEATURE_REQUEST_STARTS);
     if (session->request.kind != REQUEST_NONE || session->request.running)
         end_request(session);
     if (session->failed.len)
@@ -705,9 +702,9 @@ static SessionStep step_query(Session *session, bool on_pool)
         if (is_long(request) && !on_pool)
             return STEP_POOL;
         if (type_check_utf8(&session->ctx, request->text) != OK ||
-            (session->stream.takes_commands &&
-             stream_parse_command(&session->ctx, request->scope, request->text,
-                                  &request->statements) != OK) ||
+            (session->takes_commands &&
+             features_dialect()->parse(&session->ctx, request->scope, request->text,
+                                       &request->statements) != OK) ||
             (request->statements.count == 0 &&
              sql_parse_lazily(&session->ctx, request->scope, request->text, &request->statements) !=
                  OK))
@@ -746,7 +743,7 @@ static void run_prepared(Session *session, Prepared *prepared, const Datum *para
 
     start_run(session, prepared->text, ast);
     run->held = session_prepared_ref(prepared);
-    run->prepared = session_is_planned(ast->kind) ? prepared : NULL;
+    run->prepared = statement_is_planned(ast->kind) ? prepared : NULL;
     run->params = params;
     run->params_count = prepared->params_count;
 }

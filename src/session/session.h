@@ -19,6 +19,12 @@
 typedef struct Node Node;
 typedef struct Session Session;
 
+/* In the data directory of a cluster member. */
+#define NODE_SETS_DIR   "sets"
+#define NODE_RAFT_DIR   "raft"
+#define NODE_RAFT_STATE NODE_RAFT_DIR "/state"
+
+Status node_is_cluster_member(Ctx *ctx, const char *dir, bool *out);
 /* What memory_limit comes to. */
 size_t node_memory_limit(const Settings *settings);
 WorkerPool *node_pool(Node *node);
@@ -28,6 +34,8 @@ bool node_is_replica(const Node *node);
 CatalogManager *node_catalog(Node *node);
 const Settings *node_settings(const Node *node);
 
+/* The present value of an integer or boolean setting of the node. Any thread. */
+int64_t node_setting(Node *node, SettingId id);
 /* For new sessions; those that are there keep theirs. Any thread. */
 void node_set_settings(Node *node, const Settings *settings);
 
@@ -167,6 +175,8 @@ SessionStep session_step(Session *session, bool on_pool);
 /* Time has passed since the last request: what comes next has just arrived. */
 void session_note_arrival(Session *session);
 Ctx *session_ctx(Session *session);
+/* START_REPLICATION is running. */
+bool session_is_streaming(const Session *session);
 /* The last STEP_WAIT is for the log: it comes soon. */
 bool session_awaits_log(const Session *session);
 /* Whether its thread has nothing else to do than to wait for the session's commits: it writes the

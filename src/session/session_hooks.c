@@ -12,17 +12,9 @@
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "catalog/types/domain.h"
-#include "commands/introspect/describe.h"
-#include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
-#include "session/functions/functions.h"
-#include "session/monitor/cluster_activity.h"
-#include "session/monitor/encryption.h"
-#include "session/monitor/replication.h"
-#include "session/notify/notify.h"
 #include "session/route/delegation.h"
 #include "session/security/residency.h"
-#include "session/session_snapshot.h"
 #include "sql/ident.h"
 #include "txn/lock.h"
 #include "txn/read_only.h"
@@ -198,137 +190,12 @@ static Status hook_setting_set(void *arg, Ctx *ctx, Str name, Str value, bool lo
     return st;
 }
 
-static Status hook_catalog_text(void *arg, Ctx *ctx, Scope *scope, const char *what,
-                                const Datum *args, uint32_t args_count, Str *out, bool *is_null)
-{
-    Session *session = arg;
-    BindEnv env;
-
-    if (strcmp(what, "obj_description") == 0 && args_count == 2 &&
-        str_is(strview_str(&args[1].string), "pg_largeobject"))
-        return large_comment(session, ctx, scope, (Oid)args[0].int64, out, is_null);
-    if (strcmp(what, "pg_export_snapshot") == 0)
-        return session_export_snapshot(session, ctx, scope, out);
-    session_bind_env(session, &env, NULL, 0);
-    return describe_text(ctx, scope, &env, what, args, args_count, out, is_null);
-}
-
-/* pg_reload_conf() and its like; *handled false: another function. */
-static Status control_server(Session *session, Ctx *ctx, const char *what, const Datum *args,
-                             int64_t *out, bool *handled)
-{
-    Status st = OK;
-    const NodeControl *control = &session->node->control;
-    bool reload = strcmp(what, "pg_reload_conf") == 0;
-    bool rotate = strcmp(what, "pg_rotate_logfile") == 0;
-    bool terminate = strcmp(what, "pg_terminate_backend") == 0;
-    bool reset = strcmp(what, "pg_stat_statements_reset") == 0;
-
-    bool reset_usage = strcmp(what, "pg_stat_reset") == 0;
-    *handled = reload || reset_usage || rotate || terminate || reset ||
-               strcmp(what, "pg_cancel_backend") == 0;
-    if (!*handled)
-        return OK;
-    if (reset)
-        return statement_stats_reset(ctx, session);
-    if (!reload && !rotate && !reset_usage) {
-        bool found;
-        TRY(cluster_activity_stop(ctx, session, args[0].int32, terminate, &found));
-        *out = found;
-        if (!*out)
-            session_notice(session, NOTICE_WARNING, "01000",
-                           "PID %d is not a PostgreSQL backend process", args[0].int32);
-        TRY(ctx_check_cancel(ctx)); /* it may have been this session */
-        goto done;
-    }
-    if (!acl_is_superuser(session->catalog, session->role))
-        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", what);
-    if (reset_usage) {
-        usage_reset(session->node->usage, session->database);
-        usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
-                  (uint64_t)session->info.statement_start_us);
-        *out = 0;
-        return OK;
-    }
-    if (reload)
-        *out = control->reload && control->reload(control->arg);
-    else
-        *out = control->rotate_log && control->rotate_log(control->arg);
-done:
-    return st;
-}
-
-static Status hook_catalog_number(void *arg, Ctx *ctx, const char *what, const Datum *args,
-                                  uint32_t args_count, int64_t *out, bool *is_null)
-{
-    Session *session = arg;
-    BindEnv env;
-    bool handled;
-    Status st = control_server(session, ctx, what, args, out, &handled);
-
-    if (st == OK && !handled)
-        st = session_cluster_function(session, ctx, what, args, out, &handled);
-    if (st == OK && !handled)
-        st = encryption_function(session, ctx, what, out, &handled);
-    if (st == OK && !handled)
-        st = replication_function(session, ctx, what, args, out, &handled);
-    if (st != OK || handled) {
-        *is_null = false;
-        return st;
-    }
-    if (strcmp(what, "pg_postmaster_start_time") == 0 || strcmp(what, "pg_conf_load_time") == 0) {
-        *out = strcmp(what, "pg_conf_load_time") ? session->node->started_us
-                                                 : atomic_load(&session->node->configured_us);
-        return OK;
-    }
-    if (strcmp(what, "pg_trigger_depth") == 0) {
-        *out = nested_trigger_depth(session);
-        *is_null = false;
-        return OK;
-    }
-    if (strncmp(what, "txid_current", 12) == 0) {
-        *is_null = session->txn == NULL || (what[12] && !txn_has_written(session->txn));
-        *out = *is_null ? 0 : (int64_t)txn_id(session->txn);
-        return OK;
-    }
-    session_bind_env(session, &env, NULL, 0);
-    return describe_number(ctx, &env, session->node->storage, what, args, args_count, out, is_null);
-}
-
 static uint32_t hook_blocking_pids(void *arg, int32_t pid, int32_t *out, uint32_t max)
 {
     const Session *session = arg;
     if (!tenancy_shows_backend(session, pid))
         return 0;
     return txn_manager_blockers(atomic_load(&session->node->txns), pid, out, max);
-}
-
-static Status hook_status_rows(void *arg, Ctx *ctx, Scope *scope, const char *what,
-                               const Datum *args, Datum **out, uint32_t *count)
-{
-    if (stream_is_function(what)) {
-        StreamRows rows;
-        Status st = stream_function_rows(arg, ctx, scope, what, args, &rows);
-        *out = rows.values;
-        *count = rows.count;
-        return st;
-    }
-    if (strcmp(what, "pg_ls_waldir") == 0)
-        return session_log_files(arg, ctx, scope, out, count);
-    if (strcmp(what, "pg_lock_status") == 0)
-        return session_lock_rows(arg, scope, out, count);
-    if (strcmp(what, "pg_listening_channels") == 0) {
-        *out = notify_channels(arg, scope, count);
-        return OK;
-    }
-    if (strcmp(what, "pg_partition_tree") == 0 || strcmp(what, "pg_partition_ancestors") == 0) {
-        *out = partition_tree_rows(((Session *)arg)->catalog, scope, (Oid)args[0].int64,
-                                   strcmp(what, "pg_partition_ancestors") == 0, count);
-        return OK;
-    }
-    if (strcmp(what, "pg_prepared_xact") == 0)
-        return session_prepared_rows(arg, scope, out, count);
-    return cluster_activity_rows(ctx, scope, arg, &args[0], out, count);
 }
 
 static void hook_waits(void *arg, bool begins)
@@ -341,27 +208,47 @@ static void hook_waits(void *arg, bool begins)
         exec_pool_wait_end(session->node->pool);
 }
 
-static Status hook_notify(void *arg, Str channel, Str payload)
+static Status hook_check_call(void *arg, FuncCall *call)
 {
-    return notify_command(
-        arg, &(AstNotify){.kind = AST_NOTIFY_NOTIFY, .channel = channel, .payload = payload});
+    const Session *session = arg;
+    const FuncInfo *info = call->func;
+
+    if ((info->privilege == FOR_BINDER ||
+         acl_has_privilege(session->catalog, session->role, info->privilege)) &&
+        !(info->is_hidden_from_tenants && session->info.tenant))
+        return OK;
+    return error_raise(call->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
+                       info->name);
+}
+
+static void hook_bind_env(void *session, BindEnv *out)
+{
+    session_bind_env(session, out, NULL, 0);
+}
+
+static Storage *hook_storage(void *session)
+{
+    return session_node(session)->storage;
+}
+
+static Txn *hook_txn(void *session)
+{
+    return session_txn(session);
 }
 
 const SessionHooks session_hooks = {
-    .notify = hook_notify,
+    .check_call = hook_check_call,
+    .cursor_key = session_cursor_key,
+    .bind_env = hook_bind_env,
+    .storage = hook_storage,
+    .txn = hook_txn,
     .sequence_next = hook_sequence_next,
     .sequence_current = hook_sequence_current,
     .sequence_set = hook_sequence_set,
     .last_value = hook_last_value,
     .setting_get = hook_setting_get,
     .setting_set = hook_setting_set,
-    .call = session_call_function,
-    .catalog_text = hook_catalog_text,
-    .catalog_number = hook_catalog_number,
     .blocking_pids = hook_blocking_pids,
-    .status_rows = hook_status_rows,
-    .write_view = session_write_view,
-    .advisory = session_advisory,
     .waits = hook_waits,
     .check_standbys = residency_check_standbys,
 };

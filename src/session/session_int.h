@@ -6,6 +6,8 @@
 #define DBASPOT_API_SESSION_INT_H
 
 #include "commands/ddl.h"
+#include "session/feature/registry.h"
+#include "session/functions/functions.h"
 #include "session/monitor/session_usage.h"
 #include "session/nested/state.h"
 #include "session/node_state.h"
@@ -17,9 +19,9 @@
 #include "session/session_report.h"
 #include "session/session_role.h"
 #include "session/session_txn.h"
-#include "session/stream/stream.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
+#include "sql/statement.h"
 #include "sql/stored/parse_cache.h"
 
 typedef enum Block {
@@ -164,9 +166,9 @@ struct Session {
     Routing routing;
     Tenancy tenancy;
     NestedState nested;
-    StreamState stream;
-    struct LargeDescriptors *large;
-    struct NotifyState *notify; /* NULL until LISTEN or NOTIFY */
+    bool takes_commands, is_streaming; /* see feature.h */
+    void **features;                   /* their states, by slot; NULL until one has any */
+    struct NotifyState *notify;        /* NULL until LISTEN or NOTIFY */
 };
 
 /* Without a full barrier, which each statement would pay for several times. */
@@ -181,25 +183,19 @@ void session_begin_preparing(Session *session);
 void session_end_preparing(Session *session);
 
 /* session_txn.c */
-Status session_txn_ensure(Session *session);
 /* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
 Status session_txn_commit(Session *session, bool *waits);
 /* After a failed statement: an explicit block is marked failed, everything else rolled back. */
 void session_txn_fail(Session *session);
 RunAnswer session_transaction_statement(Session *session, const AstTransaction *statement);
-Catalog *session_catalog(Session *session);
 
 /* session_plan.c */
-void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count);
 /* Binds and optimises; `out` has a scope of its own. */
 Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **params,
                     uint32_t *params_count, PlannedStatement *out);
 void session_plan_free(PlannedStatement *plan);
-bool session_is_planned(AstKind kind);
 /* After SET: plans that were made for another search path or role are made anew. */
 void session_check_names(Session *session);
-void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
-                      uint32_t params_count, ExecEnv *out);
 /* By search path or schema; NULL if there is none (no error is raised). */
 const Object *session_find_relation(Session *session, const AstName *name);
 
@@ -225,9 +221,6 @@ Status session_check_failed(Session *session, const AstNode *ast);
 
 /* session_utility.c: statements that need no plan. */
 RunAnswer session_utility(Session *session, Run *run, bool on_pool);
-bool session_utility_is_quick(AstKind kind);
-Status session_check_no_block(Session *session, const AstNode *ast);
-Status session_set(Session *session, Str name, Str value, bool local);
 void session_apply_settings(Session *session);
 void session_reset_settings(Session *session);                    /* RESET ALL */
 const Settings *session_initial_settings(const Session *session); /* restored by RESET */
@@ -251,15 +244,11 @@ Status session_prepare_inner(Session *session, const Run *run, Str name, const S
 Status session_execute_statement(Session *session, Run *run);
 Status session_prepare_statement(Session *session, Run *run);
 
-/* session_views.c, session_copy.c */
-Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer);
+/* session_copy.c */
 RunAnswer session_copy(Session *session, Run *run);
 RunAnswer session_copy_continue(Session *session, Run *run);
 void session_copy_free(Run *run);
 /* session_hooks.c */
 extern const SessionHooks session_hooks;
-
-void session_notice(Session *session, NoticeLevel level, const char *sqlstate, const char *format,
-                    ...) PRINTF_LIKE(4, 5);
 
 #endif

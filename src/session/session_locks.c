@@ -20,36 +20,70 @@ static Status take(Session *session, Ctx *ctx, const AdvisoryRequest *request, b
     return st;
 }
 
-/* The name says it all: pg_[try_]advisory_[xact_]lock[_shared], pg_advisory_unlock…. */
-Status session_advisory(void *arg, Ctx *ctx, const char *function, uint64_t key, bool pair,
-                        bool *out)
+static Status check_primary(const Session *session, const FuncCall *call)
 {
-    Session *session = arg;
+    if (!session->routing.context.enabled || !node_is_replica(session->node))
+        return OK;
+    return error_raise(call->ctx, E_READ_ONLY_TRANSACTION,
+                       "cannot execute %s() in a transaction that reads on a replica",
+                       call->func->name);
+}
+
+/* The key is a bigint, or a pair of integers. */
+static AdvisoryKey advisory_key(const Session *session, const FuncCall *call, const Datum *arg)
+{
+    if (call->args_count == 2)
+        return (AdvisoryKey){session->database, (uint32_t)arg[0].int32, (uint32_t)arg[1].int32,
+                             true};
+    return (AdvisoryKey){session->database, (uint32_t)((uint64_t)arg[0].int64 >> 32),
+                         (uint32_t)arg[0].int64, false};
+}
+
+Status session_advisory_lock(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    int variant = call->func->variant;
     AdvisoryRequest request = {
-        .key = {session->database, (uint32_t)(key >> 32), (uint32_t)key, pair},
-        .shared = strstr(function, "_shared") != NULL,
-        .transaction = strstr(function, "_xact_") != NULL,
-        .wait = strstr(function, "_try_") == NULL,
+        .key = advisory_key(session, call, arg),
+        .shared = variant & ADVISORY_IS_SHARED,
+        .transaction = variant & ADVISORY_IS_TRANSACTIONAL,
+        .wait = !(variant & ADVISORY_IS_ATTEMPT),
         .deadline_ns = session_deadline_of(session, SETTING_LOCK_TIMEOUT),
     };
+    bool is_granted = true;
 
-    if (session->routing.context.enabled && node_is_replica(session->node))
-        return error_raise(ctx, E_READ_ONLY_TRANSACTION,
-                           "cannot execute %s() in a transaction that reads on a replica",
-                           function);
-    *out = true;
-    if (strcmp(function, "pg_advisory_unlock_all") == 0) {
-        advisory_unlock_all(session->advisory);
-        return OK;
-    }
-    if (strstr(function, "_unlock") == NULL)
-        return take(session, ctx, &request, out);
-    *out = advisory_unlock(session->advisory, &request.key, request.shared);
-    if (!*out)
+    TRY(check_primary(session, call));
+    TRY(take(session, call->ctx, &request, &is_granted));
+    if (!request.wait)
+        out->boolean = is_granted;
+done:
+    return st;
+}
+
+Status session_advisory_unlock(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    AdvisoryKey key = advisory_key(session, call, arg);
+    bool is_shared = call->func->variant & ADVISORY_IS_SHARED;
+
+    TRY(check_primary(session, call));
+    out->boolean = advisory_unlock(session->advisory, &key, is_shared);
+    if (!out->boolean)
         session_notice(
             session, NOTICE_WARNING, "01000", "you don't own a lock of type %s",
-            lock_mode_name(LOCK_ADVISORY, request.shared ? ADVISORY_SHARED : ADVISORY_EXCLUSIVE));
-    return OK;
+            lock_mode_name(LOCK_ADVISORY, is_shared ? ADVISORY_SHARED : ADVISORY_EXCLUSIVE));
+done:
+    return st;
+}
+
+Status session_advisory_unlock_all(Session *session, FuncCall *call, const Datum *arg UNUSED,
+                                   Datum *out UNUSED)
+{
+    Status st = check_primary(session, call);
+
+    if (st == OK)
+        advisory_unlock_all(session->advisory);
+    return st;
 }
 
 /* --- pg_locks -------------------------------------------------------------------------------- */
@@ -126,21 +160,22 @@ static void put_what(const Session *session, const LockTag *tag, Datum *row)
         row[COLUMN_RELATION] = (Datum){.int64 = object ? object->oid : tag->object};
 }
 
-Status session_lock_rows(Session *session, Scope *scope, Datum **out, uint32_t *count)
+Status session_lock_rows(Session *session, FuncCall *call, const Datum *arg UNUSED, FuncRows *out)
 {
+    Scope *scope = call->state_scope;
     LockRow *locks;
 
-    lock_list(txn_manager_locks(atomic_load(&session->node->txns)), scope, &locks, count);
+    lock_list(txn_manager_locks(atomic_load(&session->node->txns)), scope, &locks, &out->count);
     uint32_t shown = 0;
-    for (uint32_t i = 0; i < *count; i++) {
+    for (uint32_t i = 0; i < out->count; i++) {
         if (tenancy_shows_backend(session, locks[i].pid))
             locks[shown++] = locks[i];
     }
-    *count = shown;
-    *out = scope_new_array(scope, Datum, (size_t)*count * COLUMNS_COUNT + 1);
-    for (uint32_t i = 0; i < *count; i++) {
+    out->count = shown;
+    out->values = scope_new_array(scope, Datum, (size_t)out->count * COLUMNS_COUNT + 1);
+    for (uint32_t i = 0; i < out->count; i++) {
         const LockRow *lock = &locks[i];
-        Datum *row = *out + (size_t)i * COLUMNS_COUNT;
+        Datum *row = out->values + (size_t)i * COLUMNS_COUNT;
         for (uint32_t k = 0; k < COLUMNS_COUNT; k++)
             row[k].is_null = true;
         put_what(session, &lock->tag, row);
@@ -158,20 +193,22 @@ Status session_lock_rows(Session *session, Scope *scope, Datum **out, uint32_t *
 
 /* --- pg_prepared_xacts ----------------------------------------------------------------------- */
 
-Status session_prepared_rows(Session *session, Scope *scope, Datum **out, uint32_t *count)
+Status session_prepared_rows(Session *session, FuncCall *call, const Datum *arg UNUSED,
+                             FuncRows *out)
 {
+    Scope *scope = call->state_scope;
     PreparedInfo *all;
 
-    txn_list_prepared(atomic_load(&session->node->txns), scope, &all, count);
+    txn_list_prepared(atomic_load(&session->node->txns), scope, &all, &out->count);
     uint32_t shown = 0;
-    for (uint32_t i = 0; i < *count; i++) {
+    for (uint32_t i = 0; i < out->count; i++) {
         if (catalog_shows_database(session->catalog, all[i].database))
             all[shown++] = all[i];
     }
-    *count = shown;
-    *out = scope_new_array(scope, Datum, (size_t)*count * 5 + 1);
-    for (uint32_t i = 0; i < *count; i++) {
-        Datum *row = *out + (size_t)i * 5;
+    out->count = shown;
+    out->values = scope_new_array(scope, Datum, (size_t)out->count * 5 + 1);
+    for (uint32_t i = 0; i < out->count; i++) {
+        Datum *row = out->values + (size_t)i * 5;
         row[0] = (Datum){.int64 = (uint32_t)all[i].transaction}; /* xid has 32 bits */
         row[1] = (Datum){.string = strview_make(all[i].name.ptr, all[i].name.len)};
         row[2] = (Datum){.int64 = all[i].prepared_us - EPOCH_2000_US};

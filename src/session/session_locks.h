@@ -14,12 +14,4 @@ int64_t session_deadline_of(const Session *session, SettingId timeout);
 void session_lock_wait_begin(Session *session);
 void session_lock_wait_end(Session *session);
 
-/* An advisory lock, by the function's name; `pair`: of two integers. */
-Status session_advisory(void *arg, Ctx *ctx, const char *function, uint64_t key, bool pair,
-                        bool *out);
-/* The rows of pg_lock_status(). */
-Status session_lock_rows(Session *session, Scope *scope, Datum **out, uint32_t *count);
-/* The rows of pg_prepared_xact(). */
-Status session_prepared_rows(Session *session, Scope *scope, Datum **out, uint32_t *count);
-
 #endif

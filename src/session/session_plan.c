@@ -15,12 +15,6 @@
 /* So many operators of a tenant fit in its memory quota before they spill. */
 #define TENANT_OPERATORS 8
 
-bool session_is_planned(AstKind kind)
-{
-    return kind == AST_SELECT || kind == AST_INSERT || kind == AST_UPDATE || kind == AST_DELETE ||
-           kind == AST_MERGE;
-}
-
 static void add_schema(Session *session, Oid oid)
 {
     for (uint32_t i = 0; i < session->search_path_count; i++) {

@@ -69,7 +69,7 @@ static Status plan_prepared(Session *session, Prepared *prepared)
     AstKind kind = prepared->statement->body->kind;
 
     TRY(session_check_failed(session, prepared->statement->body));
-    if (!session_is_planned(kind))
+    if (!statement_is_planned(kind))
         return session_describe_utility(session, prepared);
     catalog_refresh(session->catalog);
     TRY(session_plan(session, prepared->statement->body, prepared->text, &prepared->params,
@@ -430,7 +430,7 @@ Status session_execute_statement(Session *session, Run *run)
             TRY(cast_datum(&session->ctx, session->request.scope, &params[i], prepared->params[i],
                            false, &session->io, &params[i]));
     }
-    run->prepared = session_is_planned(prepared->statement->body->kind) ? prepared : NULL;
+    run->prepared = statement_is_planned(prepared->statement->body->kind) ? prepared : NULL;
     run->held = session_prepared_ref(prepared);
     run->ast = prepared->statement->body;
     run->text = prepared->text;

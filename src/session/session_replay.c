@@ -124,7 +124,7 @@ static void search_plan(const Plan *plan, bool *once)
 static bool may_repeat(const Run *run)
 {
     const PlannedStatement *plan = run->prepared ? &run->prepared->plan : &run->plan;
-    bool once = !session_is_planned(run->ast->kind) || run->rows_max || run->declared ||
+    bool once = !statement_is_planned(run->ast->kind) || run->rows_max || run->declared ||
                 (run->portal && (run->portal->rows || run->portal->cursor));
 
     if (!once)

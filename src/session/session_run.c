@@ -468,7 +468,7 @@ static void make_tag(Run *run)
 
     if (run->tag[0])
         return;
-    if (!session_is_planned(run->ast->kind)) {
+    if (!statement_is_planned(run->ast->kind)) {
         snprintf(run->tag, sizeof run->tag, "%s", command);
         return;
     }
@@ -536,7 +536,7 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     }
     if (run->phase == RUN_COPY)
         answer = on_pool ? session_copy_continue(session, run) : RUN_POOL;
-    else if (session_is_planned(run->ast->kind))
+    else if (statement_is_planned(run->ast->kind))
         answer = run_planned(session, run, on_pool);
     else
         answer = session_utility(session, run, on_pool);

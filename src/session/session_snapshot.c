@@ -20,9 +20,11 @@ const char *session_snapshot_name(Scope *scope, const Txn *txn)
                         (unsigned long long)txn_snapshot_ts(txn));
 }
 
-Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *out)
+Status session_export_snapshot(Session *session, FuncCall *call, const Datum *arg UNUSED,
+                               Datum *out)
 {
     Status st = OK;
+    Ctx *ctx = call->ctx;
     Timestamp read_ts = session->txn ? txn_snapshot_ts(session->txn) : 0;
     Txn *pin;
 
@@ -33,7 +35,7 @@ Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *ou
     TRY(txn_begin(ctx, atomic_load(&session->node->txns), &(TxnOptions){.read_only = true}, &pin));
     scope_defer(session->txn_scope, release_pin, pin);
     TRY(txn_read_past(ctx, pin, read_ts));
-    *out = str_from(session_snapshot_name(scope, session->txn));
+    *out = datum_string(OID_TEXT, str_from(session_snapshot_name(call->scope, session->txn)));
 done:
     return st;
 }

@@ -8,8 +8,6 @@
 #include "session/session.h"
 
 const char *session_snapshot_name(Scope *scope, const Txn *txn);
-/* pg_export_snapshot(). The identifier is valid until the session's transaction ends. */
-Status session_export_snapshot(Session *session, Ctx *ctx, Scope *scope, Str *out);
 /* SET TRANSACTION SNAPSHOT. The transaction becomes read-only. */
 Status session_import_snapshot(Session *session, Str identifier);
 

@@ -4,7 +4,7 @@
 // a time.
 #include "session/session_text.h"
 #include "exec/offload/offload.h"
-#include "session/explain/explain_tree.h"
+#include "explain/explain_tree.h"
 
 #include "os/clock.h"
 #include "session/audit/audit.h"
@@ -149,7 +149,7 @@ Status session_describe_utility(Session *session, Prepared *prepared)
     } else if (ast->kind != AST_EXPLAIN) {
         return OK;
     } else if (prepared->statement->params_max &&
-               session_is_planned(((const AstExplain *)ast)->statement->kind)) {
+               statement_is_planned(((const AstExplain *)ast)->statement->kind)) {
         Status st = infer_params(session, prepared, ((const AstExplain *)ast)->statement);
         if (st != OK)
             return st;
@@ -392,7 +392,7 @@ static Status explained(Session *session, const Run *run, Run *out)
                  .params_count = run->params_count};
     if (ast_is(out->ast, AST_EXECUTE))
         TRY(session_execute_statement(session, out));
-    if (!session_is_planned(out->ast->kind))
+    if (!statement_is_planned(out->ast->kind))
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "EXPLAIN %s is not supported",
              ast_command_tag(out->ast));
 done:

@@ -26,11 +26,6 @@
 /* A session's own thread waits for no slower disk. */
 #define LEAD_NS_MAX 1000000
 
-Catalog *session_catalog(Session *session)
-{
-    return session->catalog;
-}
-
 static Isolation isolation_from(int64_t choice)
 {
     static const Isolation by_choice[] = {ISOLATION_SERIALIZABLE, ISOLATION_REPEATABLE_READ,

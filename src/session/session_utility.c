@@ -11,26 +11,10 @@
 #include "catalog/acl.h"
 #include "commands/options.h"
 #include "session/notify/notify.h"
-#include "session/retention/retention.h"
 #include "session/session_snapshot.h"
 #include "txn/remote.h"
 
 #include <stdio.h>
-
-bool session_utility_is_quick(AstKind kind)
-{
-    switch (kind) {
-    case AST_TRANSACTION:
-    case AST_SET:
-    case AST_SHOW:
-    case AST_PREPARE:
-    case AST_DEALLOCATE:
-    case AST_DISCARD:
-    case AST_LOAD:
-    case AST_UNSUPPORTED: return true;
-    default: return false;
-    }
-}
 
 static Status not_supported(Session *session, const AstNode *ast)
 {
@@ -315,7 +299,7 @@ static Status vacuum(Session *session, Run *run)
     if (erases && ast->tables.count)
         FAIL(&session->ctx, E_SYNTAX, "VACUUM (ERASE) takes no tables: it covers all databases");
     if (erases)
-        return session_erase(session, run->scope);
+        return features_erasure()->run(session, run->scope);
     TRY(collect_tables(session, ast, &list));
     if (ast->vacuum)
         TRY(settle(session, &list));
@@ -464,55 +448,51 @@ static Status checkpoint(Session *session)
     return storage_checkpoint(&session->ctx, session->node->storage);
 }
 
-static Status utility(Session *session, Run *run)
+static RunAnswer transaction_statement(Session *session, Run *run, const AstTransaction *ast)
 {
-    const AstNode *ast = run->ast;
+    if ((ast->kind == AST_TX_COMMIT && session->block == BLOCK_FAILED) ||
+        (ast->kind == AST_TX_PREPARE && session->block != BLOCK_EXPLICIT))
+        snprintf(run->tag, sizeof run->tag, "ROLLBACK");
+    return session_transaction_statement(session, ast);
+}
 
-    if (ddl_handles(ast->kind))
-        return run_ddl(session, run);
-    switch (ast->kind) {
-    case AST_SET: return set_statement(session, (const AstSet *)ast);
-    case AST_SHOW: return show_statement(session, (const AstShow *)ast);
-    case AST_PREPARE: return session_prepare_statement(session, run);
-    case AST_DEALLOCATE: return deallocate(session, (const AstDeallocate *)ast);
-    case AST_DISCARD: return discard(session, (const AstDiscard *)ast);
-    case AST_NOTIFY: return notify_command(session, (const AstNotify *)ast);
-    case AST_LOCK: return lock_statement(session, (const AstLock *)ast);
-    case AST_SET_CONSTRAINTS:
-        return session_set_constraints(session, (const AstSetConstraints *)ast);
-    case AST_VACUUM: return vacuum(session, run);
-    case AST_CHECKPOINT: return checkpoint(session);
-    case AST_LOAD: return extension_load(&session->ctx, ((const AstLoad *)ast)->library);
-    case AST_EXPLAIN: return session_explain(session, run);
-    case AST_CALL:
-    case AST_DO: return routine_run_statement(session, run);
-    case AST_FETCH: return session_fetch(session, run);
-    case AST_CLOSE: return session_close_cursor(session, (const AstClose *)ast);
-    default: return not_supported(session, ast);
+static RunAnswer replication_command(Session *session, Run *run)
+{
+    Status st = features_dialect()->run(session, run->scope, run->ast);
+    RunAnswer answer = session_answer(session, st);
+
+    run->phase = RUN_EXECUTE;
+    return answer == RUN_OK && session_is_streaming(session) ? RUN_COPY_IN : answer;
+}
+
+static bool needs_pool(const AstNode *statement)
+{
+    switch (statement->kind) {
+#define PLANNED(...)
+#define DDL(...)
+#define UTILITY(kind, structure, tag, handler, need, pool) STATEMENT_CASE(kind, structure, pool)
+#define PROTOCOL                                           UTILITY
+#include "sql/statements.def"
+    default: return true;
     }
 }
 
 RunAnswer session_utility(Session *session, Run *run, bool on_pool)
 {
-    const AstNode *ast = run->ast;
+    const AstNode *statement = run->ast;
 
-    if (ast->kind == AST_TRANSACTION) {
-        const AstTransaction *statement = (const AstTransaction *)ast;
-        if ((statement->kind == AST_TX_COMMIT && session->block == BLOCK_FAILED) ||
-            (statement->kind == AST_TX_PREPARE && session->block != BLOCK_EXPLICIT))
-            snprintf(run->tag, sizeof run->tag, "ROLLBACK");
-        return session_transaction_statement(session, statement);
-    }
-    if (!on_pool && !session_utility_is_quick(ast->kind))
+    ASSERT(!statement_is_planned(statement->kind));
+    if (!on_pool && needs_pool(statement))
         return RUN_POOL;
-    if (run->phase == RUN_PREPARE)
+    if (run->phase == RUN_PREPARE && statement->kind != AST_TRANSACTION)
         catalog_refresh(session->catalog); /* privileges may have been revoked */
-    if (ast->kind == AST_SENDER_COMMAND) {
-        RunAnswer answer = session_answer(session, stream_run_command(session, run));
-        run->phase = RUN_EXECUTE;
-        return answer == RUN_OK && session_is_streaming(session) ? RUN_COPY_IN : answer;
+    switch (statement->kind) {
+#define PLANNED(...)
+#define DDL(...)
+#define UTILITY(kind, structure, tag, handler, ...) \
+    STATEMENT_CASE(kind, structure, session_answer(session, handler))
+#define PROTOCOL(kind, structure, tag, handler, ...) STATEMENT_CASE(kind, structure, handler)
+#include "sql/statements.def"
+    default: return session_answer(session, run_ddl(session, run));
     }
-    if (ast->kind == AST_COPY)
-        return session_copy(session, run);
-    return session_answer(session, utility(session, run));
 }

@@ -7,6 +7,7 @@
 #include "sql/ast_partition.h"
 #include "sql/ast_routine.h"
 #include "sql/deparse.h"
+#include "sql/statement.h"
 #include "types/datetime.h"
 
 #include <errno.h>
@@ -310,93 +311,17 @@ static const char *set_tag(AstSetKind kind)
     return kind == AST_SET_RESET || kind == AST_SET_RESET_ALL ? "RESET" : "SET";
 }
 
-/* Kinds whose tag never varies. */
-static const char *const fixed_tags[AST_KIND_COUNT] = {
-    [AST_SELECT] = "SELECT",
-    [AST_INSERT] = "INSERT",
-    [AST_UPDATE] = "UPDATE",
-    [AST_DELETE] = "DELETE",
-    [AST_MERGE] = "MERGE",
-    [AST_TRUNCATE] = "TRUNCATE TABLE",
-    [AST_CREATE_TABLE] = "CREATE TABLE",
-    [AST_CREATE_INDEX] = "CREATE INDEX",
-    [AST_CREATE_VIEW] = "CREATE VIEW",
-    [AST_REFRESH] = "REFRESH MATERIALIZED VIEW",
-    [AST_CREATE_SEQUENCE] = "CREATE SEQUENCE",
-    [AST_ALTER_SEQUENCE] = "ALTER SEQUENCE",
-    [AST_CREATE_ENUM] = "CREATE TYPE",
-    [AST_CREATE_COMPOSITE] = "CREATE TYPE",
-    [AST_CREATE_COLLATION] = "CREATE COLLATION",
-    [AST_ALTER_ENUM] = "ALTER TYPE",
-    [AST_CREATE_DOMAIN] = "CREATE DOMAIN",
-    [AST_ALTER_DOMAIN] = "ALTER DOMAIN",
-    [AST_CREATE_SCHEMA] = "CREATE SCHEMA",
-    [AST_CREATE_DATABASE] = "CREATE DATABASE",
-    [AST_ALTER_DATABASE] = "ALTER DATABASE",
-    [AST_ALTER_DATABASE_SET] = "ALTER DATABASE",
-    [AST_DROP_DATABASE] = "DROP DATABASE",
-    [AST_CREATE_ROLE] = "CREATE ROLE",
-    [AST_ALTER_ROLE] = "ALTER ROLE",
-    [AST_ALTER_ROLE_SET] = "ALTER ROLE",
-    [AST_DROP_ROLE] = "DROP ROLE",
-    [AST_COMMENT] = "COMMENT",
-    [AST_COPY] = "COPY",
-    [AST_EXPLAIN] = "EXPLAIN",
-    [AST_PREPARE] = "PREPARE",
-    [AST_EXECUTE] = "EXECUTE",
-    [AST_SHOW] = "SHOW",
-    [AST_LOCK] = "LOCK TABLE",
-    [AST_CREATE_EXTENSION] = "CREATE EXTENSION",
-    [AST_DEFAULT_PRIVILEGES] = "ALTER DEFAULT PRIVILEGES",
-    [AST_REINDEX] = "REINDEX",
-    [AST_CHECKPOINT] = "CHECKPOINT",
-    [AST_LOAD] = "LOAD",
-    [AST_DECLARE_CURSOR] = "DECLARE CURSOR",
-    [AST_SET_CONSTRAINTS] = "SET CONSTRAINTS",
-    [AST_DO] = "DO",
-    [AST_CALL] = "CALL",
-    [AST_CREATE_AGGREGATE] = "CREATE AGGREGATE",
-    [AST_CREATE_OPERATOR] = "CREATE OPERATOR",
-    [AST_CREATE_CAST] = "CREATE CAST",
-    [AST_CREATE_TRIGGER] = "CREATE TRIGGER",
-};
-
 const char *ast_command_tag(const AstNode *statement)
 {
     switch (statement->kind) {
-    case AST_STATEMENT: return ast_command_tag(((const AstStatement *)statement)->body);
-    case AST_UNSUPPORTED: return ((const AstUnsupported *)statement)->feature.ptr;
-    case AST_CREATE_TABLE_AS: return create_table_as_tag((const AstCreateTableAs *)statement);
-    case AST_CREATE_ROUTINE:
-        return ((const AstCreateRoutine *)statement)->is_procedure ? "CREATE PROCEDURE"
-                                                                   : "CREATE FUNCTION";
-    case AST_ALTER_ROUTINE: return alter_tags[((const AstAlterRoutine *)statement)->type];
-    case AST_DROP: return drop_tags[((const AstDrop *)statement)->type];
-    case AST_ALTER_TABLE: return alter_tags[((const AstAlterTable *)statement)->type];
-    case AST_EXTERNAL: return ((const AstExternal *)statement)->tag;
-    case AST_POLICY:
-        return ((const AstPolicy *)statement)->alters ? "ALTER POLICY" : "CREATE POLICY";
-    case AST_ADMIN_CALL: return ((const AstAdminCall *)statement)->function;
-    case AST_REPLICATION: return ((const AstReplication *)statement)->tag;
-    case AST_SENDER_COMMAND: return ((const AstSenderCommand *)statement)->tag;
-    case AST_RENAME: return rename_tag((const AstRename *)statement);
-    case AST_SET_SCHEMA: return alter_tags[((const AstSetSchema *)statement)->type];
-    case AST_SET_OWNER: return alter_tags[((const AstSetOwner *)statement)->type];
-    case AST_GRANT: return ((const AstGrant *)statement)->grant ? "GRANT" : "REVOKE";
-    case AST_GRANT_ROLE:
-        return ((const AstGrantRole *)statement)->grant ? "GRANT ROLE" : "REVOKE ROLE";
-    case AST_DEALLOCATE:
-        return ((const AstDeallocate *)statement)->name.ptr ? "DEALLOCATE" : "DEALLOCATE ALL";
-    case AST_SET: return set_tag(((const AstSet *)statement)->kind);
-    case AST_TRANSACTION: return transaction_tag(((const AstTransaction *)statement)->kind);
-    case AST_VACUUM: return ((const AstVacuum *)statement)->vacuum ? "VACUUM" : "ANALYZE";
-    case AST_DISCARD: return discard_tag(((const AstDiscard *)statement)->target);
-    case AST_FETCH: return ((const AstFetch *)statement)->move ? "MOVE" : "FETCH";
-    case AST_CLOSE:
-        return ((const AstClose *)statement)->cursor.ptr ? "CLOSE CURSOR" : "CLOSE CURSOR ALL";
-    case AST_NOTIFY: return notify_tag(((const AstNotify *)statement)->kind);
-    default: ASSERT(fixed_tags[statement->kind] != NULL); return fixed_tags[statement->kind];
+#define PLANNED(kind, structure, tag, ...) STATEMENT_CASE(kind, structure, tag)
+#define DDL                                PLANNED
+#define UTILITY                            PLANNED
+#define PROTOCOL                           PLANNED
+#include "sql/statements.def"
+    default: ASSERT(statement->kind == AST_STATEMENT);
     }
+    return ast_command_tag(((const AstStatement *)statement)->body);
 }
 
 // --- names of columns --------------------------------------------------------------------------

@@ -26,10 +26,11 @@ typedef struct AstPolicy {
 /* A function such as dbaspot.create_tenant() runs it as a nested statement. */
 typedef struct AstAdminCall {
     AstNode node;
-    const char *function;
-    Str args[3];     /* absent: NULL */
-    bool on_schema;  /* AST_SECURITY_LABEL names a schema instead of a role */
-    int32_t *result; /* of a function that returns an integer */
+    const char *function;         /* its name, for the tag and for messages */
+    const struct AdminCall *call; /* NULL: AST_SECURITY_LABEL */
+    Str args[3];                  /* absent: NULL */
+    bool on_schema;               /* AST_SECURITY_LABEL names a schema instead of a role */
+    int32_t *result;              /* of a function that returns an integer */
 } AstAdminCall;
 
 #endif

@@ -34,7 +34,7 @@ typedef uint32_t RelationId;
 #define RELATION_SHARD_OUTCOMES 22u
 #define RELATION_SHARD_PIECES   23u
 #define RELATION_SHARD_PREPARES 24u
-#define RELATION_JOURNAL        25u /* these three are described in session/stream/README.md */
+#define RELATION_JOURNAL        25u /* these three are described in stream/README.md */
 #define RELATION_SLOTS          26u
 #define RELATION_PROGRESS       27u
 #define RELATION_SYNC           28u /* these two: catalog/sync/versions.h */

@@ -34,7 +34,7 @@ BUGS = {
         "        return OK;\n    }\n"),
     "node_copy_fuzz": (
         "a quote inside a quoted field is written once",
-        "src/session/copy/copy_format.c",
+        "src/copy/copy_format.c",
         "if (value.ptr[i] == options->quote || value.ptr[i] == options->escape)",
         "if (value.ptr[i] == options->escape && options->escape != options->quote)"),
     "capi_arrow_arrow_fuzz": (

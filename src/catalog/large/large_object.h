@@ -50,4 +50,7 @@ typedef Status (*LargePageVisitor)(int64_t offset, Str data, void *arg);
 Status large_each_page(const LargeStore *store, const LargeObject *object, LargePageVisitor visit,
                        void *arg);
 
+/* views.c: empty if the object has no comment or does not exist. */
+Status large_comment(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid, Str *out);
+
 #endif

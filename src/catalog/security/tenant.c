@@ -14,27 +14,6 @@ static const char *const limit_properties[] = {
 #undef TENANT_LIMIT
 };
 
-/* Those of the schema dbaspot that show only the current database, or filter their rows. */
-static const char *const tenant_views[] = {"retention_policies",
-                                           "conflicts",
-                                           "files",
-                                           "identity_columns",
-                                           "index_shards",
-                                           "logical_slots",
-                                           "models",
-                                           "moving",
-                                           "nodes",
-                                           "published_tables",
-                                           "running",
-                                           "shards",
-                                           "spot",
-                                           "tenants",
-                                           "tenant_objects",
-                                           "tiers",
-                                           "usage",
-                                           "user_attributes",
-                                           "legal_holds"};
-
 Oid role_tenant(const Object *role)
 {
     const char *oid = role && role->properties.len ? property_get(role, PROPERTY_TENANT) : NULL;
@@ -95,15 +74,6 @@ bool tenant_sees(Oid tenant, const Object *shared, const Object *role)
     if (shared->kind == OBJECT_DATABASE)
         return shared->oid == OID_DATABASE_TEMPLATE0 || shared->oid == OID_DATABASE_TEMPLATE1;
     return ((const Role *)role)->superuser || role->oid == OID_ROLE_POSTGRES;
-}
-
-bool tenant_sees_view(const SystemView *view)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(tenant_views); i++) {
-        if (strcmp(view->name, tenant_views[i]) == 0)
-            return true;
-    }
-    return strcmp(view->schema, "dbaspot") != 0;
 }
 
 bool catalog_shows_database(const Catalog *catalog, Oid database)
@@ -171,11 +141,4 @@ Status view_dbaspot_tenant_objects(Ctx *ctx, RowWriter *writer, const Catalog *c
     catalog_each(catalog, OBJECT_DATABASE, write_member, writer);
     catalog_each(catalog, OBJECT_ROLE, write_member, writer);
     return ctx->error.status;
-}
-
-Status view_dbaspot_tenants(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
-{
-    const SessionInfo *session = catalog_session(catalog);
-
-    return session->hooks->write_view(session->session, ctx, "tenants", writer);
 }

@@ -42,8 +42,6 @@ Str regions_next(Str *list);
 bool regions_include(const char *list, Str region);
 /* Whether a session of `tenant` sees a role, or a database whose owner is `role`. */
 bool tenant_sees(Oid tenant, const Object *shared, const Object *role);
-/* False for views about the whole node, which are empty for the session of a tenant. */
-bool tenant_sees_view(const SystemView *view);
 /* False if the handle's session belongs to a tenant and the database is not one of its own. */
 bool catalog_shows_database(const Catalog *catalog, Oid database);
 /* A session sees the attributes of its own role, and those that it may set. */

@@ -332,7 +332,8 @@ static Status edit_relation(Ddl *d, const AstGrant *ast, const AstName *name, ui
 
     if (ddl_is_system_view(d, name)) {
         const SystemView *view = system_view_find(STR("pg_catalog"), name->name);
-        if (ast->grant && privileges == ACL_SELECT && (view == NULL || !view->secret))
+        if (ast->grant && privileges == ACL_SELECT &&
+            (view == NULL || view->privilege == FOR_PUBLIC || view->is_empty_if_denied))
             return OK; /* everybody has that */
         return ddl_unsupported(d, -1, "changing the privileges of system catalogs is", NULL);
     }

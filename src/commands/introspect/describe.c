@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Texts about catalog objects; see describe.h. One small function a SQL function, found by name.
+// Texts about catalog objects; see describe.h. text.def names the function for each SQL function.
 // Stored texts are shown with the names that hold now: sequences by name instead of oid, relations
 // of a view under their old names as aliases. Any thread that may read the catalog handle.
 #include "commands/introspect/describe.h"
@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/large/large_object.h"
 #include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/types/row_type.h"
@@ -18,6 +19,7 @@
 #include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
+#include "func/datum_kernel.h"
 #include "sql/deparse.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
@@ -530,10 +532,33 @@ static void give_comment(Describe *call, Str comment)
     strbuf_append_str(&call->out, comment);
 }
 
+/* Oids are unique only within a catalog, which the optional second argument names. */
+static bool asks_about(const Describe *call, const char *catalog)
+{
+    return call->args_count < 2 || str_is(arg_text(call, 1), catalog);
+}
+
 static Status describe_built_in(Describe *call, Oid oid)
 {
-    give_comment(call, str_from(text_search_comment(call->scope, oid)));
+    const FuncInfo *func = func_by_oid(oid);
+    const SystemView *view = system_view_by_oid(oid);
+
+    if (func && asks_about(call, "pg_proc"))
+        give_comment(call, str_from(func->help));
+    else if (view && asks_about(call, "pg_class"))
+        give_comment(call, str_from(view->help));
+    else
+        give_comment(call, str_from(text_search_comment(call->scope, oid)));
     return OK;
+}
+
+static Status describe_large_object(Describe *call, Oid oid)
+{
+    Str comment;
+    Status st = large_comment(call->ctx, call->scope, call->catalog, oid, &comment);
+
+    give_comment(call, comment);
+    return st;
 }
 
 static Status describe_object(Describe *call)
@@ -542,6 +567,8 @@ static Status describe_object(Describe *call)
     const Object *object = catalog_by_oid(call->catalog, oid);
     ConstraintSearch search = {.oid = oid};
 
+    if (call->args_count > 1 && asks_about(call, "pg_largeobject"))
+        return describe_large_object(call, oid);
     if (object) {
         give_comment(call, object->comment);
         return OK;
@@ -730,78 +757,125 @@ static Status describe_none(Describe *call UNUSED)
     return OK;
 }
 
-static const struct {
-    const char *name;
-    Status (*describe)(Describe *call);
-} texts[] = {
-    {"pg_get_viewdef", describe_view},
-    {"pg_get_constraintdef", describe_constraint},
-    {"pg_get_indexdef", describe_index},
-    {"pg_get_expr", describe_expr},
-    {"pg_get_serial_sequence", describe_serial},
-    {"pg_get_userbyid", describe_user},
-    {"obj_description", describe_object},
-    {"shobj_description", describe_object},
-    {"col_description", describe_column},
-    {"pg_describe_object", describe_any},
-    {"pg_get_function_arguments", describe_arguments},
-    {"pg_get_function_identity_arguments", describe_arguments},
-    {"pg_get_function_result", describe_result},
-    {"pg_get_function_sqlbody", describe_none},
-    {"pg_get_function_arg_default", describe_none},
-    {"current_schemas", describe_search_path},
-    {"pg_get_ruledef", describe_rule},
-    {"pg_get_triggerdef", describe_none},
-    {"pg_get_functiondef", describe_function},
-    {"pg_get_partkeydef", describe_none},
-    {"pg_get_partition_constraintdef", describe_none},
-    {"pg_get_statisticsobjdef", describe_none},
-    {"pg_get_statisticsobjdef_columns", describe_none},
-    {"pg_relation_filepath", describe_none},
-    {"pg_tablespace_location", describe_tablespace},
-};
+// --- routines, triggers and partitions ----------------------------------------------------------
 
-Status describe_text(Ctx *ctx, Scope *scope, const BindEnv *env, const char *what,
-                     const Datum *args, uint32_t args_count, Str *out, bool *is_null)
+static DefinitionRequest definition_request(Describe *call)
+{
+    return (DefinitionRequest){.ctx = call->ctx,
+                               .scope = call->scope,
+                               .env = call->env,
+                               .args = call->args,
+                               .args_count = call->args_count,
+                               .out = &call->out};
+}
+
+static Status describe_trigger(Describe *call)
+{
+    const Object *object = catalog_by_oid(call->catalog, (Oid)call->args[0].int64);
+    DefinitionRequest request = definition_request(call);
+
+    call->found = object && object->kind == OBJECT_TRIGGER;
+    return call->found ? definition_of_trigger(&request, (const Trigger *)object) : OK;
+}
+
+static Status describe_partition_part(Describe *call, void (*append)(DefinitionRequest *request))
+{
+    DefinitionRequest request = definition_request(call);
+
+    append(&request);
+    call->found = call->out.len > 0;
+    return OK;
+}
+
+static Status describe_partition_key(Describe *call)
+{
+    return describe_partition_part(call, partition_describe_key);
+}
+
+static Status describe_partition_constraint(Describe *call)
+{
+    return describe_partition_part(call, partition_describe_constraint);
+}
+
+static Status describe_expr_or_bound(Describe *call)
+{
+    Status st = describe_partition_part(call, partition_describe_bound);
+
+    return st != OK || call->found ? st : describe_expr(call);
+}
+
+// --- handlers -----------------------------------------------------------------------------------
+
+typedef Status (*Describer)(Describe *call);
+#define TEXT_OF(function)      \
+    .data = &(const Describer) \
+    {                          \
+        function               \
+    }
+
+/* `routine`: the user-defined routine whose part the function's variant asks for, or NULL. */
+static Status answer(FuncCall *function, const Datum *arg, const Routine *routine,
+                     const BindEnv *env, Datum *out)
 {
     Status st = OK;
-    Describe call = {.ctx = ctx,
-                     .scope = scope,
+    Describe call = {.ctx = function->ctx,
+                     .scope = function->scope,
                      .env = env,
                      .catalog = env->catalog,
-                     .args = args,
-                     .args_count = args_count};
+                     .args = arg,
+                     .args_count = function->args_count};
+    DefinitionRequest request = definition_request(&call);
 
-    *is_null = true;
-    for (uint32_t i = 0; i < args_count; i++) {
-        if (args[i].is_null)
-            return OK;
-    }
     strbuf_init(&call.out);
-    DefinitionRequest request = {.ctx = ctx,
-                                 .scope = scope,
-                                 .env = env,
-                                 .function = what,
-                                 .args = args,
-                                 .args_count = args_count,
-                                 .out = &call.out};
-    TRY(definition_describe(&request));
-    partition_describe(&request);
-    if (request.handled) {
-        *is_null = request.is_null;
-        *out = str_copy(scope, strbuf_str(&call.out));
-        goto done;
+    if (routine) {
+        TRY(definition_of_routine(&request, routine, (RoutinePart)function->func->variant));
+        call.found = !request.is_null;
+    } else {
+        TRY((*(const Describer *)function->func->data)(&call));
     }
-    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
-        if (strcmp(texts[i].name, what) != 0)
-            continue;
-        TRY(texts[i].describe(&call));
-        *is_null = !call.found;
-        *out = str_copy(scope, strbuf_str(&call.out));
-        goto done;
-    }
-    FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "function %s is not supported", what);
+    out->is_null = !call.found;
+    out->string = kernel_string(str_copy(call.scope, strbuf_str(&call.out)));
 done:
     strbuf_free(&call.out);
     return st;
 }
+
+Status describe_definition(Ctx *ctx, Scope *scope, const BindEnv *env, DefinitionKind kind,
+                           Oid object, Str *out)
+{
+    static const Describer describers[] = {[DEFINITION_CONSTRAINT] = describe_constraint,
+                                           [DEFINITION_INDEX] = describe_index,
+                                           [DEFINITION_TRIGGER] = describe_trigger};
+    Describe call = {.ctx = ctx,
+                     .scope = scope,
+                     .env = env,
+                     .catalog = env->catalog,
+                     .args = &(Datum){.type = sql_type(OID_OID), .int64 = object},
+                     .args_count = 1};
+    Status st = describers[kind](&call);
+
+    *out = str_copy(scope, strbuf_str(&call.out));
+    strbuf_free(&call.out);
+    return st;
+}
+
+static Status describe_text(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    BindEnv env;
+
+    call->session->hooks->bind_env(session, &env);
+    return answer(call, arg, NULL, &env, out);
+}
+
+static Status describe_routine_text(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    BindEnv env;
+
+    call->session->hooks->bind_env(session, &env);
+    return answer(call, arg, catalog_routine(env.catalog, (Oid)arg[0].int64), &env, out);
+}
+
+const Declaration describe_text_functions[] = {
+#define DECLARATIONS "commands/introspect/text.def"
+#include "catalog/declare/rows.def"
+};

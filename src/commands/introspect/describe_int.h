@@ -8,18 +8,10 @@
 #include "catalog/system_views.h"
 #include "sql/sql.h"
 
-typedef struct DescribeArgs {
-    const Datum *values;
-    uint32_t count;
-} DescribeArgs;
-
 /* NULL if there is none. */
 const Object *describe_find_relation(const BindEnv *env, const AstName *name);
 const SystemView *describe_find_system_view(const AstName *name);
 
-/* describe_privilege.c: no argument is NULL. */
-Status describe_privilege(Ctx *ctx, Scope *scope, const BindEnv *env, const char *what,
-                          const DescribeArgs *args, int64_t *out, bool *is_null);
 /* Resolves a name or an oid. An unknown name is 42704; an unknown oid gives 0. */
 Status describe_find_tablespace(Ctx *ctx, const Datum *arg, Oid *out);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Numbers and booleans about catalog objects: visibility, sizes, the state of sequences; see
-// describe.h. One small function a SQL function, found by name. Any thread that may read the
+// describe.h. numbers.def names the function for each SQL function. Any thread that may read the
 // catalog handle.
 #include "commands/introspect/describe.h"
 
@@ -13,6 +13,7 @@
 #include "catalog/types/row_type.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
+#include "commands/partition/partition_ddl.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 
@@ -22,7 +23,7 @@ typedef struct Measure {
     const BindEnv *env;
     const Catalog *catalog;
     Storage *storage;
-    const char *what;
+    int variant;
     const Datum *args;
     uint32_t args_count;
     int64_t out;
@@ -139,10 +140,7 @@ static Status operator_is_visible(Measure *m)
 static Status is_visible(Measure *m)
 {
     give(m, 1);
-    give_member_visibility(m, strstr(m->what, "opclass")    ? MEMBER_OPCLASS
-                              : strstr(m->what, "opfamily") ? MEMBER_OPFAMILY
-                              : strstr(m->what, "template") ? MEMBER_TEMPLATE
-                                                            : MEMBER_DICTIONARY);
+    give_member_visibility(m, (MemberClass)m->variant);
     return OK;
 }
 
@@ -256,8 +254,6 @@ static Status tablespace_size(Measure *m)
     Oid tablespace;
     Status st = describe_find_tablespace(m->ctx, &m->args[0], &tablespace);
 
-    if (st == OK && m->env->session && m->env->session->tenant)
-        return error_raise(m->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for tablespace");
     m->found = tablespace != 0;
     if (tablespace == TABLESPACE_DEFAULT)
         add_database_size(m, 0);
@@ -381,7 +377,7 @@ static Status is_updatable(Measure *m)
     enum { EVENT_DELETE = 16, EVENTS_ALL = 28 }; /* PostgreSQL's mask */
     const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
     const View *view = object && object->kind == OBJECT_VIEW ? (const View *)object : NULL;
-    bool of_column = strcmp(m->what, "pg_column_is_updatable") == 0;
+    bool of_column = m->variant;
     bool writes = object && object->kind == OBJECT_TABLE && !((const Table *)object)->definition;
     bool deletes = view && accepts_change(m, object, NULL);
 
@@ -393,71 +389,51 @@ static Status is_updatable(Measure *m)
     return OK;
 }
 
-static const struct {
-    const char *name;
-    Status (*measure)(Measure *m);
-} numbers[] = {
-    {"pg_table_is_visible", table_is_visible},
-    {"pg_type_is_visible", type_is_visible},
-    {"pg_function_is_visible", function_is_visible},
-    {"pg_operator_is_visible", operator_is_visible},
-    {"pg_opclass_is_visible", is_visible},
-    {"pg_opfamily_is_visible", is_visible},
-    {"pg_collation_is_visible", is_visible},
-    {"pg_conversion_is_visible", unknown},
-    {"pg_statistics_obj_is_visible", unknown},
-    {"pg_ts_config_is_visible", is_visible},
-    {"pg_ts_dict_is_visible", is_visible},
-    {"pg_ts_parser_is_visible", is_visible},
-    {"pg_ts_template_is_visible", is_visible},
-    {"pg_relation_size", fork_size},
-    {"pg_table_size", relation_size},
-    {"pg_total_relation_size", total_size},
-    {"pg_indexes_size", indexes_size},
-    {"pg_database_size", database_size},
-    {"pg_tablespace_size", tablespace_size},
-    {"pg_relation_is_updatable", is_updatable},
-    {"pg_column_is_updatable", is_updatable},
-    {"pg_relation_filenode", relation_filenode},
-    {"pg_sequence_last_value", sequence_last_value},
-    {"dbaspot_sequence_value", sequence_value},
-    {"dbaspot_sequence_is_called", sequence_is_called},
+typedef Status (*Measurer)(Measure *m);
+#define NUMBER_OF(function)   \
+    .data = &(const Measurer) \
+    {                         \
+        function              \
+    }
 
-};
-
-Status describe_number(Ctx *ctx, const BindEnv *env, Storage *storage, const char *what,
-                       const Datum *args, uint32_t args_count, int64_t *out, bool *is_null)
+static Status describe_number(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
-    Status st = OK;
-    Measure m = {.ctx = ctx,
-                 .scope = scope_open(NULL, "describe"),
-                 .env = env,
-                 .catalog = env->catalog,
-                 .storage = storage,
-                 .what = what,
-                 .args = args,
-                 .args_count = args_count};
+    const SessionHooks *hooks = call->session->hooks;
+    BindEnv env;
 
-    *is_null = true;
-    for (uint32_t i = 0; i < args_count; i++) {
-        if (args[i].is_null)
-            goto done;
-    }
-    if (strncmp(what, "has_", 4) == 0 || strcmp(what, "pg_has_role") == 0) {
-        TRY(describe_privilege(ctx, m.scope, env, what, &(DescribeArgs){args, args_count}, out,
-                               is_null));
-        goto done;
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
-        if (strcmp(numbers[i].name, what) != 0)
-            continue;
-        TRY(numbers[i].measure(&m));
-        *is_null = !m.found;
-        *out = m.out;
-        goto done;
-    }
-    FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "function %s is not supported", what);
-done:
-    scope_close(m.scope);
+    hooks->bind_env(session, &env);
+    Measure m = {.ctx = call->ctx,
+                 .scope = call->scope,
+                 .env = &env,
+                 .catalog = env.catalog,
+                 .storage = hooks->storage(session),
+                 .variant = call->func->variant,
+                 .args = arg,
+                 .args_count = call->args_count};
+    Status st = (*(const Measurer *)call->func->data)(&m);
+    out->is_null = !m.found;
+    if (out->type.oid == OID_BOOL)
+        out->boolean = m.out != 0;
+    else if (out->type.oid == OID_INT4)
+        out->int32 = (int32_t)m.out;
+    else
+        out->int64 = m.out;
     return st;
 }
+
+/* The variant asks for the ancestors instead of the descendants. */
+static Status describe_partition_tree(Session *session, FuncCall *call, const Datum *arg,
+                                      FuncRows *out)
+{
+    BindEnv env;
+
+    call->session->hooks->bind_env(session, &env);
+    out->values = partition_tree_rows(env.catalog, call->state_scope, (Oid)arg[0].int64,
+                                      call->func->variant, &out->count);
+    return OK;
+}
+
+const Declaration describe_number_functions[] = {
+#define DECLARATIONS "commands/introspect/numbers.def"
+#include "catalog/declare/rows.def"
+};

@@ -8,22 +8,40 @@
 #include "catalog/external/external.h"
 #include "catalog/routine/routine.h"
 #include "commands/ddl_int.h"
+#include "commands/introspect/describe.h"
 #include "commands/introspect/describe_int.h"
 #include "sql/ident.h"
 #include "types/io.h"
 
-typedef struct Question {
+typedef struct Question Question;
+
+/* What a function of privileges.def asks about. */
+typedef struct Inquiry {
+    /* *found false: there is no object with that oid, and the answer is NULL. */
+    Status (*answer)(Question *q, int64_t *out, bool *found);
+    ObjectKind kind;
+    bool counts_columns; /* privileges on columns count too */
+    bool names_column;   /* an argument names one */
+} Inquiry;
+
+#define ASKS(...)             \
+    .data = &(const Inquiry)  \
+    {                         \
+        .answer = __VA_ARGS__ \
+    }
+
+struct Question {
     Ctx *ctx;
     Scope *scope;
     const BindEnv *env;
-    const char *what;
+    const Inquiry *inquiry;
     Oid role;
     const Datum *object;
     const Datum *column;
     int attnum; /* of that column */
     Str privileges;
     uint32_t valid; /* the privileges that the kind of object has */
-} Question;
+};
 
 static bool is_text(const Datum *arg)
 {
@@ -114,16 +132,6 @@ static Status has_any(Question *q, uint32_t held, uint32_t grantable, int64_t *o
     return OK;
 }
 
-static ObjectKind kind_asked(const char *what)
-{
-    return strstr(what, "_database_")   ? OBJECT_DATABASE
-           : strstr(what, "_schema_")   ? OBJECT_SCHEMA
-           : strstr(what, "_server_")   ? OBJECT_SERVER
-           : strstr(what, "_wrapper_")  ? OBJECT_WRAPPER
-           : strstr(what, "_sequence_") ? OBJECT_SEQUENCE
-                                        : OBJECT_TABLE;
-}
-
 /* 42703 for a name that no column has; a number that none has gives NULL. */
 static Status check_column(Question *q, const Object *object, bool *found)
 {
@@ -156,7 +164,7 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
 {
     Status st = OK;
     const Catalog *catalog = q->env->catalog;
-    ObjectKind kind = kind_asked(q->what);
+    ObjectKind kind = q->inquiry->kind;
     const Object *object = NULL;
     const SystemView *view = NULL;
 
@@ -169,7 +177,7 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
     *found = object || view;
     q->valid = acl_all(kind);
     if (view)
-        return has_any(q, view->secret && !acl_is_superuser(catalog, q->role) ? 0 : ACL_SELECT,
+        return has_any(q, system_view_allows(view, catalog, q->role) ? ACL_SELECT : 0,
                        acl_is_superuser(catalog, q->role) ? ACL_SELECT : 0, out);
     if (object && q->column)
         TRY(check_column(q, object, found));
@@ -177,7 +185,7 @@ static Status has_privilege(Question *q, int64_t *out, bool *found)
         return OK;
     uint32_t held = acl_privileges(catalog, q->role, object);
     uint32_t grantable = acl_grantable(catalog, q->role, object);
-    if (strstr(q->what, "_column_")) {
+    if (q->inquiry->counts_columns) {
         held |= column_acl_held(catalog, q->role, object->oid, q->attnum, false);
         grantable |= column_acl_held(catalog, q->role, object->oid, q->attnum, true);
     }
@@ -186,7 +194,7 @@ done:
     return st;
 }
 
-static Status has_role(Question *q, int64_t *out)
+static Status has_role(Question *q, int64_t *out, bool *found UNUSED)
 {
     Status st = OK;
     const Catalog *catalog = q->env->catalog;
@@ -262,73 +270,101 @@ static Status find_by_reg_type(Question *q, Oid reg_type, Oid *out)
     return st;
 }
 
-/* Functions, types, languages and tablespaces have one privilege, which PUBLIC has or has not. */
-static Status has_fixed_privilege(Question *q, int64_t *out, bool *found)
+/* The object has one privilege, q->valid, which its owner has and PUBLIC may have. */
+static Status has_fixed_privilege(Question *q, Oid owner, bool is_public, int64_t *out)
+{
+    uint32_t owned = acl_has_role(q->env->catalog, q->role, owner) ? q->valid : 0;
+
+    return has_any(q, is_public ? q->valid : owned, owned, out);
+}
+
+static Status has_function_privilege(Question *q, int64_t *out, bool *found)
+{
+    const Catalog *catalog = q->env->catalog;
+    Oid oid;
+    Status st = find_by_reg_type(q, OID_REGPROCEDURE, &oid);
+
+    if (st != OK)
+        return st;
+    const Object *routine = (const Object *)catalog_routine(catalog, oid);
+    const FuncInfo *built_in = func_by_oid(oid);
+    *found = routine || describe_is_function(oid);
+    q->valid = ACL_EXECUTE;
+    if (routine)
+        return has_any(q, acl_privileges(catalog, q->role, routine),
+                       acl_grantable(catalog, q->role, routine), out);
+    return has_fixed_privilege(
+        q, OID_ROLE_POSTGRES,
+        built_in == NULL || acl_has_privilege(catalog, q->role, built_in->privilege), out);
+}
+
+static Status has_type_privilege(Question *q, int64_t *out, bool *found)
+{
+    Oid oid;
+    Status st = find_by_reg_type(q, OID_REGTYPE, &oid);
+
+    if (st != OK)
+        return st;
+    const TypeInfo *info = type_info(oid);
+    const Object *type =
+        catalog_by_oid(q->env->catalog, info && info->element ? info->element : oid);
+    *found = (type && type->kind == OBJECT_TYPE) || (info && !type_is_user(oid));
+    q->valid = ACL_USAGE;
+    return has_fixed_privilege(q, type ? type->owner : OID_ROLE_POSTGRES, true, out);
+}
+
+static Status has_language_privilege(Question *q, int64_t *out, bool *found)
 {
     static const Builtin languages[] = {
         {12, "internal"}, {13, "c"}, {14, "sql"}, {LANGUAGE_PLPGSQL, "plpgsql"}, {0, NULL}};
-    Status st = OK;
-    Oid oid, owner = OID_ROLE_POSTGRES;
-    bool is_public = true;
+    Oid oid;
+    Status st = find_builtin(q->ctx, "language", languages, q->object, &oid);
 
+    *found = oid != 0;
     q->valid = ACL_USAGE;
-    if (strstr(q->what, "_function_")) {
-        TRY(find_by_reg_type(q, OID_REGPROCEDURE, &oid));
-        *found = describe_is_function(oid);
-        is_public = func_by_oid(oid) == NULL || !func_by_oid(oid)->restricted;
-        q->valid = ACL_EXECUTE;
-        const Object *routine = (const Object *)catalog_routine(q->env->catalog, oid);
-        *found |= routine != NULL;
-        if (routine)
-            return has_any(q, acl_privileges(q->env->catalog, q->role, routine),
-                           acl_grantable(q->env->catalog, q->role, routine), out);
-    } else if (strstr(q->what, "_type_")) {
-        TRY(find_by_reg_type(q, OID_REGTYPE, &oid));
-        const TypeInfo *info = type_info(oid);
-        const Object *type =
-            catalog_by_oid(q->env->catalog, info && info->element ? info->element : oid);
-        *found = (type && type->kind == OBJECT_TYPE) || (info && !type_is_user(oid));
-        owner = type ? type->owner : owner;
-    } else if (strstr(q->what, "_language_")) {
-        TRY(find_builtin(q->ctx, "language", languages, q->object, &oid));
-        *found = oid != 0;
-    } else {
-        TRY(describe_find_tablespace(q->ctx, q->object, &oid));
-        *found = oid != 0;
-        is_public = false;
-        q->valid = ACL_CREATE;
-    }
-    uint32_t owned = acl_has_role(q->env->catalog, q->role, owner) ? q->valid : 0;
-    TRY(has_any(q, is_public ? q->valid : owned, owned, out));
-done:
-    return st;
+    return st == OK ? has_fixed_privilege(q, OID_ROLE_POSTGRES, true, out) : st;
 }
 
-Status describe_privilege(Ctx *ctx, Scope *scope, const BindEnv *env, const char *what,
-                          const DescribeArgs *args, int64_t *out, bool *is_null)
+static Status has_tablespace_privilege(Question *q, int64_t *out, bool *found)
+{
+    Oid oid;
+    Status st = describe_find_tablespace(q->ctx, q->object, &oid);
+
+    *found = oid != 0;
+    q->valid = ACL_CREATE;
+    return st == OK ? has_fixed_privilege(q, OID_ROLE_POSTGRES, false, out) : st;
+}
+
+static Status describe_privilege(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
     Status st = OK;
-    bool on_column = strstr(what, "column_privilege") && !strstr(what, "any_");
-    uint32_t last = args->count - 1;
-    uint32_t at = last - (on_column ? 2 : 1);
-    Question q = {.ctx = ctx, .scope = scope, .env = env, .what = what, .role = env->role};
+    const Inquiry *inquiry = call->func->data;
+    uint32_t last = call->args_count - 1;
+    uint32_t at = last - (inquiry->names_column ? 2 : 1);
+    int64_t answer = 1;
     bool found = true;
+    BindEnv env;
 
-    *out = 1;
-    ASSERT(args->count > (on_column ? 2u : 1u) && at <= 1);
+    ASSERT(at <= 1);
+    call->session->hooks->bind_env(session, &env);
+    Question q = {.ctx = call->ctx,
+                  .scope = call->scope,
+                  .env = &env,
+                  .inquiry = inquiry,
+                  .role = env.role,
+                  .object = &arg[at],
+                  .column = inquiry->names_column ? &arg[at + 1] : NULL,
+                  .privileges = strview_str(&arg[last].string)};
     if (at == 1)
-        TRY(find_role(&q, &args->values[0], &q.role));
-    q.object = &args->values[at];
-    q.column = on_column ? &args->values[at + 1] : NULL;
-    q.privileges = strview_str(&args->values[last].string);
-    if (strcmp(what, "pg_has_role") == 0)
-        TRY(has_role(&q, out));
-    else if (strstr(what, "_function_") || strstr(what, "_type_") || strstr(what, "_language_") ||
-             strstr(what, "_tablespace_"))
-        TRY(has_fixed_privilege(&q, out, &found));
-    else
-        TRY(has_privilege(&q, out, &found));
-    *is_null = !found;
+        TRY(find_role(&q, &arg[0], &q.role));
+    TRY(inquiry->answer(&q, &answer, &found));
+    out->boolean = answer != 0;
+    out->is_null = !found;
 done:
     return st;
 }
+
+const Declaration describe_privilege_functions[] = {
+#define DECLARATIONS "commands/introspect/privileges.def"
+#include "catalog/declare/rows.def"
+};

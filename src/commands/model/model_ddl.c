@@ -7,6 +7,7 @@
 #include "base/settings.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/security/admin_call.h"
 #include "func/model/runtime.h"
 #include "os/crypto.h"
 #include "sql/bind/model/bind_model.h"
@@ -191,7 +192,7 @@ static Status change_grant(Ddl *d, Request *r)
     Str name = r->ast->args[1];
     AstRole role = {.kind = str_is(name, "public") ? AST_ROLE_PUBLIC : AST_ROLE_NAME, .name = name};
     /* A model has the privileges of a function. */
-    AstGrant grant = {.grant = strcmp(r->ast->function, "dbaspot_grant_model") == 0,
+    AstGrant grant = {.grant = r->ast->call == &admin_call_grant_model,
                       .type = AST_OBJ_FUNCTION,
                       .grantees = {&(AstNode *){&role.node}, 1}};
 
@@ -213,45 +214,16 @@ done:
 // --- calls --------------------------------------------------------------------------------------
 
 typedef struct ModelCall {
-    const char *function;
     Status (*run)(Ddl *d, Request *r);
-    uint32_t required; /* leading arguments that must not be NULL */
     bool takes_version;
 } ModelCall;
 
-static const ModelCall *find_call(const AstAdminCall *ast)
-{
-    static const ModelCall calls[] = {{"dbaspot_create_model", create_model, 2, false},
-                                      {MODEL_RESTORE_CALL, create_model, 2, true},
-                                      {"dbaspot_set_current_model", set_current_model, 1, true},
-                                      {"dbaspot_drop_model", drop_model, 1, true},
-                                      {"dbaspot_grant_model", change_grant, 2, false},
-                                      {"dbaspot_revoke_model", change_grant, 2, false},
-                                      {"dbaspot_set_model_owner", set_model_owner, 2, false}};
-
-    for (size_t i = 0; i < ARRAY_COUNT(calls); i++) {
-        if (strcmp(calls[i].function, ast->function) == 0)
-            return &calls[i];
-    }
-    return NULL;
-}
-
-bool ddl_is_model_call(const AstAdminCall *ast)
-{
-    return find_call(ast) != NULL;
-}
-
-Status ddl_model_call(Ddl *d, const AstAdminCall *ast)
+static Status run_call(Ddl *d, const AstAdminCall *ast)
 {
     Status st = OK;
-    const ModelCall *call = find_call(ast);
+    const ModelCall *call = ast->call->data;
     Request r = {.ast = ast};
 
-    for (uint32_t i = 0; i < call->required; i++) {
-        if (ast->args[i].ptr == NULL)
-            FAIL(d->ctx, E_NULL_VALUE_NOT_ALLOWED, "argument %u of %s must not be null", i + 1,
-                 ast->function);
-    }
     TRY(model_parse_name(d->ctx, d->scope, ast->args[0], &r.name, &r.version));
     if (r.version && !call->takes_version)
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "%s takes a model's name without a version",
@@ -264,3 +236,13 @@ Status ddl_model_call(Ddl *d, const AstAdminCall *ast)
 done:
     return st;
 }
+
+const AdminCall admin_call_create_model = {run_call, 2, &(const ModelCall){create_model, false}};
+const AdminCall admin_call_restore_model = {run_call, 2, &(const ModelCall){create_model, true}};
+const AdminCall admin_call_set_current_model = {run_call, 1,
+                                                &(const ModelCall){set_current_model, true}};
+const AdminCall admin_call_drop_model = {run_call, 1, &(const ModelCall){drop_model, true}};
+const AdminCall admin_call_grant_model = {run_call, 2, &(const ModelCall){change_grant, false}};
+const AdminCall admin_call_revoke_model = {run_call, 2, &(const ModelCall){change_grant, false}};
+const AdminCall admin_call_set_model_owner = {run_call, 2,
+                                              &(const ModelCall){set_model_owner, false}};

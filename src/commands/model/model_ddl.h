@@ -8,11 +8,6 @@
 #include "commands/ddl_int.h"
 #include "sql/ast_security.h"
 
-bool ddl_is_model_call(const AstAdminCall *ast);
-Status ddl_model_call(Ddl *d, const AstAdminCall *ast);
-
-/* Has no function: as dbaspot_create_model, but the name says which version it is. */
-#define MODEL_RESTORE_CALL "restore model"
 /* model_restore.c: `label` is jsonb. */
 Status ddl_restore_model(Ddl *d, Str schema, Str label);
 

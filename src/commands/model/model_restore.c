@@ -7,6 +7,8 @@
 
 #include "catalog/acl.h"
 #include "catalog/model/model_label.h"
+#include "commands/security/admin_call.h"
+#include "commands/security/security_ddl.h"
 #include "os/crypto.h"
 #include "sql/bind/model/bind_model.h"
 #include "sql/ident.h"
@@ -72,14 +74,17 @@ static Str quote_name(Scope *scope, const AstName *name)
     return strbuf_str(text);
 }
 
-static Status call(Ddl *d, const char *function, const Dumped *dumped, int32_t version, Str second)
+static Status call(Ddl *d, const AdminCall *function, const Dumped *dumped, int32_t version,
+                   Str second)
 {
     Str name = version
                    ? str_from(scope_printf(d->scope, "%.*s@%d", STR_ARGS(dumped->quoted), version))
                    : dumped->quoted;
 
-    return ddl_model_call(
-        d, &(AstAdminCall){.function = function, .args = {name, second}, .result = &(int32_t){0}});
+    return ddl_admin_call(d, &(AstAdminCall){.function = AST_SECURITY_LABEL,
+                                             .call = function,
+                                             .args = {name, second},
+                                             .result = &(int32_t){0}});
 }
 
 /* The content matters more than its privileges, and pg_dump's --no-owner does not reach a label. So
@@ -93,13 +98,13 @@ static Status restore_privileges(Ddl *d, const Dumped *dumped)
         Str name = str_copy(d->scope, jsonb_string(jsonb_at(dumped->grantees, i)));
         TRY(ctx_check_cancel(d->ctx));
         if (str_is(name, "public") || catalog_role(d->catalog, name))
-            TRY(call(d, "dbaspot_grant_model", dumped, 0, name));
+            TRY(call(d, &admin_call_grant_model, dumped, 0, name));
         else
             ddl_notice(d, "01000", "role \"%s\" does not exist, skipping its grant on model \"%s\"",
                        name.ptr, dumped->name.name.ptr);
     }
     if (owner && acl_has_role(d->catalog, d->bind->role, owner->object.oid))
-        TRY(call(d, "dbaspot_set_model_owner", dumped, 0, dumped->owner));
+        TRY(call(d, &admin_call_set_model_owner, dumped, 0, dumped->owner));
     else
         ddl_notice(d, "01000", "cannot make \"%s\" the owner of model \"%s\", skipping",
                    dumped->owner.ptr, dumped->name.name.ptr);
@@ -119,10 +124,10 @@ Status ddl_restore_model(Ddl *d, Str schema, Str label)
         goto done;
     }
     dumped.quoted = quote_name(d->scope, &dumped.name);
-    TRY(call(d, MODEL_RESTORE_CALL, &dumped, dumped.version, dumped.content));
+    TRY(call(d, &admin_call_restore_model, &dumped, dumped.version, dumped.content));
     TRY(model_find(d->ctx, d->scope, d->bind, &dumped.name, &model));
     if (model_version(d->catalog, d->scope, model, dumped.current))
-        TRY(call(d, "dbaspot_set_current_model", &dumped, dumped.current, (Str){0}));
+        TRY(call(d, &admin_call_set_current_model, &dumped, dumped.current, (Str){0}));
     TRY(restore_privileges(d, &dumped));
 done:
     return st;

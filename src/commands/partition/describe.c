@@ -60,28 +60,31 @@ static void append_bound(DefinitionRequest *r, const Partition *partition)
     strbuf_append_c(r->out, partition->is_default ? "DEFAULT" : ")");
 }
 
-void partition_describe(DefinitionRequest *request)
+void partition_describe_key(DefinitionRequest *request)
 {
-    const Catalog *catalog = request->env->catalog;
-    const Datum *args = request->args;
-    Scope *scope = request->scope;
-    size_t before = request->out->len;
+    const PartitionKey *key =
+        catalog_partition_key(request->env->catalog, request->scope, (Oid)request->args[0].int64);
 
-    if (strcmp(request->function, "pg_get_partkeydef") == 0) {
-        const PartitionKey *key = catalog_partition_key(catalog, scope, (Oid)args[0].int64);
-        if (key)
-            append_key(request, key);
-    } else if (strcmp(request->function, "pg_get_partition_constraintdef") == 0) {
-        strbuf_append_str(request->out, ddl_display_expr(request->env, scope,
-                                                         partition_constraint(catalog, scope,
-                                                                              (Oid)args[0].int64)));
-    } else if (strcmp(request->function, "pg_get_expr") == 0 &&
-               str_is(datum_str(&args[0]), PARTITION_BOUND_NODE)) {
-        const Partition *partition = catalog_partition(catalog, scope, (Oid)args[1].int64);
-        if (partition)
-            append_bound(request, partition);
-    }
-    request->handled |= request->out->len > before;
+    if (key)
+        append_key(request, key);
+}
+
+void partition_describe_constraint(DefinitionRequest *request)
+{
+    Str condition =
+        partition_constraint(request->env->catalog, request->scope, (Oid)request->args[0].int64);
+
+    strbuf_append_str(request->out, ddl_display_expr(request->env, request->scope, condition));
+}
+
+void partition_describe_bound(DefinitionRequest *request)
+{
+    if (!str_is(datum_str(&request->args[0]), PARTITION_BOUND_NODE))
+        return;
+    const Partition *partition =
+        catalog_partition(request->env->catalog, request->scope, (Oid)request->args[1].int64);
+    if (partition)
+        append_bound(request, partition);
 }
 
 Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid table, bool ancestors,

@@ -24,16 +24,14 @@ done:
     return st;
 }
 
-Status ddl_parse_definition(Ddl *d, const char *function, Oid object, const char *prefix,
+Status ddl_parse_definition(Ddl *d, DefinitionKind kind, Oid object, const char *prefix,
                             AstNode **out)
 {
     Status st = OK;
     AstList parsed;
-    bool is_null;
     Str text;
 
-    TRY(describe_text(d->ctx, d->scope, d->bind, function,
-                      &(Datum){.type = sql_type(OID_OID), .int64 = object}, 1, &text, &is_null));
+    TRY(describe_definition(d->ctx, d->scope, d->bind, kind, object, &text));
     TRY(sql_parse(d->ctx, d->scope,
                   str_from(scope_printf(d->scope, "%s%.*s", prefix, STR_ARGS(text))), &parsed));
     *out = ((AstStatement *)parsed.items[0])->body;
@@ -45,11 +43,9 @@ done:
 static Str constraint_text(Ddl *d, Oid constraint)
 {
     Str text = {0}, suffix = STR(" NOT VALID");
-    bool is_null;
 
-    if (describe_text(d->ctx, d->scope, d->bind, "pg_get_constraintdef",
-                      &(Datum){.type = sql_type(OID_OID), .int64 = constraint}, 1, &text,
-                      &is_null) != OK)
+    if (describe_definition(d->ctx, d->scope, d->bind, DEFINITION_CONSTRAINT, constraint, &text) !=
+        OK)
         error_clear(d->ctx);
     if (text.len > suffix.len &&
         str_equal(str_make(text.ptr + text.len - suffix.len, suffix.len), suffix))
@@ -80,7 +76,7 @@ static Status copy_constraint(Ddl *d, Oid constraint, Str name, Oid partition)
         if (!partition_inherited_constraint(d->catalog, d->scope, table, key->name))
             TRY(ddl_drop_foreign_key(d, partition, key->oid));
     }
-    TRY(ddl_parse_definition(d, "pg_get_constraintdef", constraint, "ALTER TABLE t ADD ", &ast));
+    TRY(ddl_parse_definition(d, DEFINITION_CONSTRAINT, constraint, "ALTER TABLE t ADD ", &ast));
     AstConstraint *copy =
         ((AstAlterCommand *)((AstAlterTable *)ast)->commands.items[0])->constraint;
     copy->name = name;
@@ -96,7 +92,7 @@ static Status copy_index(Ddl *d, const Index *index, Oid partition)
 
     if (index->constraint)
         return copy_constraint(d, index->constraint_oid, (Str){0}, partition);
-    TRY(ddl_parse_definition(d, "pg_get_indexdef", index->object.oid, "", &ast));
+    TRY(ddl_parse_definition(d, DEFINITION_INDEX, index->object.oid, "", &ast));
     AstCreateIndex *create = (AstCreateIndex *)ast;
     create->name = (Str){0};
     create->table = (AstTableRef *)ddl_ast_table(d, catalog_by_oid(d->catalog, partition));

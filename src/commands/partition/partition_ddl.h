@@ -6,6 +6,7 @@
 #define DBASPOT_COMMANDS_PARTITION_PARTITION_DDL_H
 
 #include "catalog/partition/partition.h"
+#include "commands/introspect/describe.h"
 #include "commands/routine/definition.h"
 #include "commands/routine/routine_ddl.h"
 #include "sql/ast_partition.h"
@@ -26,7 +27,7 @@ Status ddl_inherit(Ddl *d, Oid parent, Oid partition, OidList older);
 OidList ddl_index_oids(Ddl *d, Oid table);
 Status ddl_inherit_triggers(Ddl *d, Oid parent, Oid partition);
 /* Parses a definition that `function` (pg_get_indexdef ...) prints, after `prefix`. */
-Status ddl_parse_definition(Ddl *d, const char *function, Oid object, const char *prefix,
+Status ddl_parse_definition(Ddl *d, DefinitionKind kind, Oid object, const char *prefix,
                             AstNode **out);
 
 typedef Status (*AlterAction)(Ddl *d, Oid table, const AstAlterCommand *command);
@@ -36,8 +37,11 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
                            AlterAction action);
 Status ddl_rename_hierarchy(Ddl *d, const AstRename *ast,
                             Status (*rename_one)(Ddl *d, const AstRename *ast));
-/* pg_get_partkeydef, pg_get_partition_constraintdef and the text of relpartbound. */
-void partition_describe(DefinitionRequest *request);
+/* pg_get_partkeydef, pg_get_partition_constraintdef, and pg_get_expr of relpartbound. They append
+   nothing for other objects. */
+void partition_describe_key(DefinitionRequest *request);
+void partition_describe_constraint(DefinitionRequest *request);
+void partition_describe_bound(DefinitionRequest *request);
 /* The rows of pg_partition_tree or pg_partition_ancestors. */
 Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid table, bool ancestors,
                            uint32_t *count);

@@ -184,26 +184,24 @@ static Status append_routine(DefinitionRequest *r, const Routine *routine)
     return OK;
 }
 
-static Status describe_routine(DefinitionRequest *r, const Routine *routine)
+Status definition_of_routine(DefinitionRequest *r, const Routine *routine, RoutinePart part)
 {
-    const char *what = r->function + strlen("pg_get_function");
-
-    if (strcmp(what, "def") == 0)
+    if (part == ROUTINE_DEFINITION)
         return append_routine(r, routine);
-    if (strcmp(what, "_result") == 0) {
+    if (part == ROUTINE_RESULT) {
         r->is_null = routine->kind == ROUTINE_PROCEDURE;
         append_result(r, routine);
-    } else if (strcmp(what, "_sqlbody") == 0) {
+    } else if (part == ROUTINE_SQL_BODY) {
         r->is_null = routine->body_path_count == 0;
         strbuf_append_str(r->out, ddl_display_body(r->env, r->scope, routine));
-    } else if (strcmp(what, "_arg_default") == 0) {
+    } else if (part == ROUTINE_ARGUMENT_DEFAULT) {
         uint32_t at = (uint32_t)r->args[1].int32 - 1;
         r->is_null = at >= routine->params_count || routine->params[at].default_sql.len == 0;
         if (!r->is_null)
             strbuf_append_str(r->out,
                               ddl_display_expr(r->env, r->scope, routine->params[at].default_sql));
     } else {
-        append_params(r, routine, false, strcmp(what, "_arguments") == 0);
+        append_params(r, routine, false, part == ROUTINE_ARGUMENTS);
     }
     return OK;
 }
@@ -235,7 +233,7 @@ static void append_transition(StrBuf *out, const char *side, Str name)
     sql_quote_identifier(out, name);
 }
 
-static Status describe_trigger(DefinitionRequest *r, const Trigger *trigger)
+Status definition_of_trigger(DefinitionRequest *r, const Trigger *trigger)
 {
     Status st = OK;
     const Catalog *catalog = r->env->catalog;
@@ -285,19 +283,4 @@ static Status describe_trigger(DefinitionRequest *r, const Trigger *trigger)
     strbuf_append_char(out, ')');
 done:
     return st;
-}
-
-Status definition_describe(DefinitionRequest *request)
-{
-    bool of_trigger = strcmp(request->function, "pg_get_triggerdef") == 0;
-
-    if (!of_trigger &&
-        strncmp(request->function, "pg_get_function", strlen("pg_get_function")) != 0)
-        return OK;
-    const Object *object = catalog_by_oid(request->env->catalog, (Oid)request->args[0].int64);
-    request->handled = object && object->kind == (of_trigger ? OBJECT_TRIGGER : OBJECT_ROUTINE);
-    if (!request->handled)
-        return OK;
-    return of_trigger ? describe_trigger(request, (const Trigger *)object)
-                      : describe_routine(request, (const Routine *)object);
 }

@@ -17,14 +17,22 @@ typedef struct DefinitionRequest {
     Ctx *ctx;
     Scope *scope;
     const BindEnv *env;
-    const char *function; /* "pg_get_functiondef" ... */
     const Datum *args;
     uint32_t args_count;
     StrBuf *out;
-    bool handled; /* out: the first argument is an object that this file describes */
     bool is_null;
 } DefinitionRequest;
 
-Status definition_describe(DefinitionRequest *request);
+typedef enum RoutinePart {
+    ROUTINE_DEFINITION,
+    ROUTINE_ARGUMENTS,
+    ROUTINE_IDENTITY_ARGUMENTS,
+    ROUTINE_ARGUMENT_DEFAULT, /* the request's second argument is its position */
+    ROUTINE_RESULT,
+    ROUTINE_SQL_BODY,
+} RoutinePart;
+
+Status definition_of_routine(DefinitionRequest *r, const Routine *routine, RoutinePart part);
+Status definition_of_trigger(DefinitionRequest *r, const Trigger *trigger);
 
 #endif

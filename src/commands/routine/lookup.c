@@ -125,7 +125,7 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
         for (uint32_t i = 0; i < count && (!name->schema.ptr || str_is(name->schema, "pg_catalog"));
              i++) {
             const FuncInfo *f = built_in[i];
-            if (f->kernel && !f->restricted && !f->variadic)
+            if (f->kernel && f->privilege == FOR_PUBLIC && !f->variadic)
                 consider((Str){(const char *)f->args, f->args_count * sizeof(Oid)}, types, exact,
                          (SupportFunction){f->oid, f->result, f->strict}, out);
         }

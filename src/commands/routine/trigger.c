@@ -172,7 +172,7 @@ Status ddl_inherit_triggers(Ddl *d, Oid parent, Oid partition)
         if (!(trigger.type & TRIGGER_ROW))
             continue;
         trigger.inherited_from = trigger.head.object.oid;
-        TRY(ddl_parse_definition(d, "pg_get_triggerdef", trigger.inherited_from, "", &ast));
+        TRY(ddl_parse_definition(d, DEFINITION_TRIGGER, trigger.inherited_from, "", &ast));
         TRY(put_trigger(d, catalog_by_oid(d->catalog, partition), (const AstCreateTrigger *)ast,
                         trigger));
     }

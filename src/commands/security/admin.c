@@ -8,6 +8,7 @@
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
 #include "commands/model/model_ddl.h"
+#include "commands/security/admin_call.h"
 #include "commands/table/sharding.h"
 
 #include <ctype.h>
@@ -66,8 +67,9 @@ done:
     return st;
 }
 
-static Status set_user_attribute(Ddl *d, const Str *args)
+static Status set_user_attribute(Ddl *d, const AstAdminCall *ast)
 {
+    const Str *args = ast->args;
     Status st = OK;
     const Role *role;
     uint32_t others = 0;
@@ -118,8 +120,9 @@ done:
     return st;
 }
 
-static Status create_tenant(Ddl *d, const Str *args)
+static Status create_tenant(Ddl *d, const AstAdminCall *ast)
 {
+    const Str *args = ast->args;
     Status st = OK;
     Str name = args[0];
     Role role = {.inherit = true, .create_db = true, .create_role = true, .connection_limit = -1};
@@ -168,8 +171,9 @@ done:
     return st;
 }
 
-static Status set_tenant_limit(Ddl *d, const Str *args)
+static Status set_tenant_limit(Ddl *d, const AstAdminCall *ast)
 {
+    const Str *args = ast->args;
     Status st = OK;
     const char *value = NULL;
     const Role *tenant;
@@ -197,8 +201,9 @@ done:
 }
 
 /* Moves a role, and with it the databases that it owns. */
-static Status set_role_tenant(Ddl *d, const Str *args)
+static Status set_role_tenant(Ddl *d, const AstAdminCall *ast)
 {
+    const Str *args = ast->args;
     Status st = OK;
     const Role *role, *tenant = NULL;
 
@@ -217,33 +222,19 @@ done:
     return st;
 }
 
+const AdminCall admin_call_set_user_attribute = {.run = set_user_attribute, .required = 2};
+const AdminCall admin_call_create_tenant = {.run = create_tenant, .required = 1};
+const AdminCall admin_call_set_tenant_limit = {.run = set_tenant_limit, .required = 2};
+const AdminCall admin_call_set_role_tenant = {.run = set_role_tenant, .required = 1};
+
 Status ddl_admin_call(Ddl *d, const AstAdminCall *ast)
 {
-    static const struct {
-        const char *function;
-        Status (*run)(Ddl *d, const Str *args);
-        uint32_t required; /* leading arguments that must not be NULL */
-        bool needs_superuser;
-    } calls[] = {{"dbaspot_set_user_attribute", set_user_attribute, 2, false},
-                 {"dbaspot_create_tenant", create_tenant, 1, true},
-                 {"dbaspot_set_tenant_limit", set_tenant_limit, 2, true},
-                 {"dbaspot_set_role_tenant", set_role_tenant, 1, true}};
-    size_t at = 0;
-
-    if (strcmp(ast->function, AST_SECURITY_LABEL) == 0)
+    if (ast->call == NULL)
         return ddl_security_label(d, ast);
-    if (ddl_is_model_call(ast))
-        return ddl_model_call(d, ast);
-    while (at < ARRAY_COUNT(calls) && strcmp(calls[at].function, ast->function) != 0)
-        at++;
-    ASSERT(at < ARRAY_COUNT(calls));
-    if (calls[at].needs_superuser && !ddl_current_role(d)->superuser)
-        return error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s",
-                           ast->function);
-    for (uint32_t i = 0; i < calls[at].required; i++) {
+    for (uint32_t i = 0; i < ast->call->required; i++) {
         if (ast->args[i].ptr == NULL)
             return error_raise(d->ctx, E_NULL_VALUE_NOT_ALLOWED,
                                "argument %u of %s must not be null", i + 1, ast->function);
     }
-    return calls[at].run(d, ast->args);
+    return ast->call->run(d, ast);
 }

@@ -2,22 +2,24 @@
 //
 // SECURITY LABEL ON ROLE, which restores what catalog/security/role_label.c shows. Each key of the
 // label replaces that part of the role's state, through the calls behind the administration
-// functions and so with their privilege checks. Labels of schemas are models.
+// functions. Labels of schemas are models.
 #include "commands/security/security_ddl.h"
 
 #include "catalog/security/tenant.h"
 #include "commands/acl/privilege.h"
 #include "commands/model/model_ddl.h"
+#include "commands/security/admin_call.h"
 #include "types/jsonb.h"
 
 #define EMPTY_LABEL "{\"" LABEL_TENANT "\": null, \"" LABEL_ATTRIBUTES "\": {}}"
 
-static Status call(Ddl *d, const char *function, Str first, Str second, Str third)
+static Status call(Ddl *d, const AdminCall *function, Str first, Str second, Str third)
 {
     Status st = ctx_check_cancel(d->ctx);
 
-    return st == OK ? ddl_admin_call(
-                          d, &(AstAdminCall){.function = function, .args = {first, second, third}})
+    return st == OK ? ddl_admin_call(d, &(AstAdminCall){.function = AST_SECURITY_LABEL,
+                                                        .call = function,
+                                                        .args = {first, second, third}})
                     : st;
 }
 
@@ -51,7 +53,7 @@ static Status set_tenant(Ddl *d, Str role, Str value)
     if (jsonb_kind(value) != JSON_NULL)
         TRY(take_string(d, value, &tenant));
     TRY(str_equal(tenant, role) ? ddl_make_tenant(d, role)
-                                : call(d, "dbaspot_set_role_tenant", role, tenant, (Str){0}));
+                                : call(d, &admin_call_set_role_tenant, role, tenant, (Str){0}));
 done:
     return st;
 }
@@ -65,14 +67,14 @@ static Status add_members(Ddl *d, Str tenant, Str members)
         return fail_label(d);
     for (uint32_t i = 0; i < jsonb_count(members); i++) {
         TRY(take_string(d, jsonb_at(members, i), &member));
-        TRY(call(d, "dbaspot_set_role_tenant", member, tenant, (Str){0}));
+        TRY(call(d, &admin_call_set_role_tenant, member, tenant, (Str){0}));
     }
 done:
     return st;
 }
 
 static Status replace_properties(Ddl *d, Str role, Str values, const char *prefix,
-                                 const char *function)
+                                 const AdminCall *function)
 {
     Status st = OK;
     Str value = {0}, old = str_copy(d->scope, catalog_role(d->catalog, role)->object.properties);
@@ -95,12 +97,12 @@ done:
 
 static Status set_limits(Ddl *d, Str role, Str values)
 {
-    return replace_properties(d, role, values, PROPERTY_LIMIT, "dbaspot_set_tenant_limit");
+    return replace_properties(d, role, values, PROPERTY_LIMIT, &admin_call_set_tenant_limit);
 }
 
 static Status set_attributes(Ddl *d, Str role, Str values)
 {
-    return replace_properties(d, role, values, PROPERTY_ATTRIBUTE, "dbaspot_set_user_attribute");
+    return replace_properties(d, role, values, PROPERTY_ATTRIBUTE, &admin_call_set_user_attribute);
 }
 
 static Status apply_label(Ddl *d, Str role, Str label)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CREATE, ALTER and DROP SUBSCRIPTION, all for superusers. The publisher's slot is created or
-// dropped last, since that cannot be undone. A worker (session/stream/) stops when its subscription
+// dropped last, since that cannot be undone. A worker (stream/) stops when its subscription
 // is locked.
 #include "base/map.h"
 #include "catalog/stream/subscription.h"

@@ -4,27 +4,13 @@
 // See session_value.h.
 #include "exec/share/session_value.h"
 
-static bool is_constant_text(const Expr *expr, Str *out)
-{
-    if (expr->kind != EXPR_CONST || expr->constant.is_null)
-        return false;
-    *out = datum_str(&expr->constant);
-    return true;
-}
-
 static bool reads_session(const Expr *call)
 {
-    const char *name = call->func.info->name;
-    Str first;
+    const Expr *first = call->args_count ? call->args[0] : NULL;
+    bool is_constant = first && first->kind == EXPR_CONST && !first->constant.is_null;
 
-    if (call->func.info->is_routine)
-        return false;
-    if (strcmp(name, "current_setting") == 0) /* built-in ones may follow the transaction */
-        return is_constant_text(call->args[0], &first) && memchr(first.ptr, '.', first.len);
-    if (strcmp(name, "dbaspot_request_attribute") == 0)
-        return is_constant_text(call->args[0], &first) && !str_is(first, "time");
-    return strcmp(name, "current_user") == 0 || strcmp(name, "session_user") == 0 ||
-           strcmp(name, "dbaspot_user_attribute") == 0;
+    return call->func.info->is_session_constant &&
+           call->func.info->is_session_constant(is_constant ? &first->constant : NULL);
 }
 
 bool session_value_suits(const Expr *expr)

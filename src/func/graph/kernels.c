@@ -225,19 +225,6 @@ Status set_agtype_unwind(FuncCall *call, const Datum *args, uint32_t args_count 
     return OK;
 }
 
-Status set_graph_rows(FuncCall *call, const Datum *args, uint32_t args_count UNUSED, Batch *out,
-                      bool *done)
-{
-    if (call->session == NULL || call->session->hooks == NULL)
-        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED, "%s() needs a session",
-                           call->func->name);
-    Status st = call->state ? OK : call->session->hooks->call(call, args, &(Datum){0});
-    GraphRows *rows = call->state;
-
-    *done = rows == NULL;
-    return st == OK && rows ? rows->next(rows, call, out, done) : st;
-}
-
 bool traverse_has_key(const Datum *const *args)
 {
     return args[3] && args[4] && traverse_ends_once(args[3]->int32, args[4]->int64);

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Kernels of server.def. Most need the transaction or the node, and pass each row to the session
-// (session/functions/).
+// Kernels of server.def, and the key of the row on which a cursor stands.
+// The contract of the latter stands in func.h.
 #include "func/datum_kernel.h"
 #include "types/scalar/lsn.h"
 
-DATUM_KERNEL(func_in_session)
+DATUM_KERNEL(func_cursor_key)
 {
-    if (call->session == NULL || call->session->hooks == NULL)
-        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED, "%s() needs a session",
-                           call->func->name);
-    return call->session->hooks->call(call, arg, out);
+    Status st = func_check_session(call);
+
+    return st == OK ? call->session->hooks->cursor_key(call->session->session, call, arg, out) : st;
 }
 
 DATUM_KERNEL(func_lsn_difference)
@@ -28,9 +27,5 @@ DATUM_KERNEL(func_zero)
     return OK;
 }
 
-const FuncInfo cursor_key_func = {.name = "current_of",
-                                  .kernel = func_in_session,
-
-                                  .volatility = STABLE,
-                                  .in_session = true,
-                                  .variant = SESSION_CURSOR_KEY};
+const FuncInfo cursor_key_func = {
+    .name = "current_of", .kernel = func_cursor_key, .volatility = STABLE, .in_session = true};

@@ -1,44 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See prefetcher.h. Errors are dropped: a reader that needs the row meets them again.
-// Predicted rows go before warming.
-#include "node/spot/prefetcher.h"
+// Two jobs. One fills the hot-row cache ahead of readers: first with predicted rows, then with the
+// saved hot keys after a start or a promotion. The other commits the hot keys, so that replicas and
+// backups have them too.
+#include "node/node_int.h"
 
 #include "os/clock.h"
 #include "storage/spot/spot.h"
 
-#define EXPIRY_NS INT64_C(60000000000)
-#define LIST_KEY  STR("hot")
+#define EXPIRY_NS   INT64_C(60000000000)
+#define SAVE_MIN_NS INT64_C(5000000000)
+#define SAVE_MAX_NS INT64_C(60000000000)
+#define LIST_KEY    STR("hot")
 
-struct Prefetcher {
+typedef struct Prefetcher {
     Node *node;
-    Thread thread;
-    _Atomic bool is_stopping, wants_warming;
+    int64_t expiry_ns;
     Scope *list;
     Str cold_keys; /* what is left to warm, in `list` */
-};
+} Prefetcher;
 
-bool prefetcher_save_keys(Node *node)
+static Status save_keys(Ctx *ctx, Node *node, bool *has_saved)
 {
     Status st = OK;
     StrBuf keys = {0};
     Txn *txn = NULL;
     Timestamp commit_ts = 0;
-    Ctx ctx;
 
-    ctx_init(&ctx);
     if (!spot_hot_keys(node->storage, &keys))
         goto done;
-    TRY(txn_begin(&ctx, node->txns, &(TxnOptions){0}, &txn));
-    TRY(txn_put_unlocked(&ctx, txn, RELATION_HOT_KEYS, LIST_KEY, strbuf_str(&keys)));
-    st = txn_commit(&ctx, txn, &commit_ts);
+    TRY(txn_begin(ctx, node->txns, &(TxnOptions){0}, &txn));
+    TRY(txn_put_unlocked(ctx, txn, RELATION_HOT_KEYS, LIST_KEY, strbuf_str(&keys)));
+    st = txn_commit(ctx, txn, &commit_ts);
     txn = NULL;
 done:
-    if (st != OK && txn)
+    if (txn)
         txn_abort(txn);
     strbuf_free(&keys);
-    ctx_free(&ctx);
-    return commit_ts != 0;
+    *has_saved = commit_ts != 0;
+    return st;
+}
+
+/* The interval doubles with each save. */
+Status prefetcher_save_step(Job *job)
+{
+    int64_t *interval_ns = job->state;
+    bool has_saved;
+    Status st = save_keys(job->ctx, job->node, &has_saved);
+
+    if (has_saved)
+        *interval_ns = MIN(2 * *interval_ns, SAVE_MAX_NS);
+    job->rest_ns = *interval_ns;
+    return st;
+}
+
+Status prefetcher_start_saving(Job *job)
+{
+    int64_t *interval_ns = job->state = scope_new(job->lifetime, int64_t);
+
+    *interval_ns = SAVE_MIN_NS;
+    return OK;
+}
+
+Status prefetcher_finish_saving(Job *job, bool saves)
+{
+    return saves ? save_keys(job->ctx, job->node, &(bool){false}) : OK;
 }
 
 static Status warm(Ctx *ctx, Prefetcher *self, const Snapshot *snapshot)
@@ -47,7 +73,7 @@ static Status warm(Ctx *ctx, Prefetcher *self, const Snapshot *snapshot)
     bool found;
     Str row;
 
-    if (atomic_exchange(&self->wants_warming, false)) {
+    if (atomic_exchange(&node_upkeep(self->node)->wants_warming, false)) {
         TRY(table_get(ctx, self->list, snapshot, RELATION_HOT_KEYS, LIST_KEY, &row, &found));
         self->cold_keys = found ? str_copy(self->list, row) : (Str){0};
     }
@@ -76,56 +102,45 @@ done:
     return st;
 }
 
-static void run(void *arg)
+Status prefetcher_step(Job *job)
 {
-    Prefetcher *self = arg;
-    int64_t expiry_ns = clock_mono_ns() + EXPIRY_NS;
-    Ctx ctx;
+    Prefetcher *self = job->state;
+    Storage *storage = job->node->storage;
+    bool is_warming = node_upkeep(job->node)->wants_warming || self->cold_keys.len;
+    bool has_request = spot_wait(storage, is_warming ? 0 : self->expiry_ns);
 
-    ctx_init(&ctx);
-    while (!self->is_stopping) {
-        bool is_warming = self->wants_warming || self->cold_keys.len;
-        bool has_request = spot_wait(self->node->storage, is_warming ? 0 : expiry_ns);
-        if ((has_request || is_warming) && work(&ctx, self, has_request) != OK)
-            error_clear(&ctx);
-        if (clock_mono_ns() >= expiry_ns) {
-            spot_expire(self->node->storage);
-            expiry_ns = clock_mono_ns() + EXPIRY_NS;
-        }
+    if (clock_mono_ns() >= self->expiry_ns) {
+        spot_expire(storage);
+        self->expiry_ns = clock_mono_ns() + EXPIRY_NS;
     }
-    ctx_free(&ctx);
+    return has_request || is_warming ? work(job->ctx, self, has_request) : OK;
 }
 
-Status prefetcher_start(Ctx *ctx, Node *node, Prefetcher **out)
+bool prefetcher_is_needed(const Node *node)
 {
-    Prefetcher *self = scope_new(node->scope, Prefetcher);
-
-    self->node = node;
-    self->list = scope_open(NULL, "hot keys");
-    Status st = thread_start(ctx, &self->thread, "prefetch", run, self);
-    if (st != OK)
-        scope_close(self->list);
-    *out = st == OK ? self : NULL;
-    prefetcher_warm(*out);
-    return st;
+    return node->dir != NULL;
 }
 
-void prefetcher_warm(Prefetcher *self)
+Status prefetcher_start(Job *job)
 {
-    if (self == NULL)
+    Prefetcher *self = job->state = scope_new(job->lifetime, Prefetcher);
+
+    self->node = job->node;
+    self->expiry_ns = clock_mono_ns() + EXPIRY_NS;
+    self->list = scope_open(job->lifetime, "hot keys");
+    prefetcher_warm(job->node);
+    return OK;
+}
+
+void prefetcher_wake(Job *job)
+{
+    spot_wake(job->node->storage);
+}
+
+void prefetcher_warm(Node *node)
+{
+    if (!prefetcher_is_needed(node))
         return;
-    mutex_lock(&self->node->settings_mutex);
-    self->wants_warming = settings_bool(self->node->settings, SETTING_SPOT);
-    mutex_unlock(&self->node->settings_mutex);
-    spot_wake(self->node->storage);
-}
-
-void prefetcher_stop(Prefetcher *self)
-{
-    if (self == NULL)
-        return;
-    self->is_stopping = true;
-    spot_wake(self->node->storage);
-    thread_join(&self->thread);
-    scope_close(self->list);
+    node_upkeep(node)->wants_warming = node_setting(node, SETTING_SPOT);
+    spot_wake(node->storage);
 }

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Views are folded with REFRESH MATERIALIZED VIEW CONCURRENTLY after a logging transaction has
-// ended or the catalog has changed. A view rests in proportion to what its fold cost. See upkeep.h.
-#include "node/spot/upkeep.h"
+// ended or the catalog has changed. A view rests in proportion to what its fold cost.
+#include "node/node_int.h"
 
 #include "base/map.h"
 #include "catalog/incremental/incremental.h"
-#include "node/spot/prefetcher.h"
 #include "os/clock.h"
 #include "session/own_session.h"
 #include "txn/spot/append.h"
@@ -15,8 +14,6 @@
 #define ROUND_NS     (SECOND_NS / 10)
 #define REST_FACTOR  10
 #define REST_MAX_NS  (5 * SECOND_NS)
-#define SAVE_MIN_NS  (5 * SECOND_NS)
-#define SAVE_MAX_NS  (60 * SECOND_NS)
 #define LOCK_TIMEOUT "100ms"
 
 /* What the views may have to catch up with. */
@@ -29,17 +26,14 @@ typedef struct ViewState {
     int64_t rests_until_ns;
 } ViewState;
 
-struct SpotUpkeep {
+typedef struct SpotUpkeep {
     Node *node;
+    Ctx *ctx; /* the job's: it keeps the first error */
     Scope *scope;
     U64Map *views;   /* oid -> ViewState * */
     Progress folded; /* by all views */
     bool has_views;
-    Thread thread;
-    Event stopping;
-    Mutex mutex;
-    Session *session; /* REQUIRES(mutex): what to cancel */
-};
+} SpotUpkeep;
 
 typedef struct Round {
     SpotUpkeep *self;
@@ -56,13 +50,6 @@ static bool is_same(Progress a, Progress b)
     return a.appends == b.appends && a.catalog_version == b.catalog_version;
 }
 
-static void set_session(SpotUpkeep *self, Session *session)
-{
-    mutex_lock(&self->mutex);
-    self->session = session;
-    mutex_unlock(&self->mutex);
-}
-
 static Status refresh(Round *round, const Object *view)
 {
     static const SessionSink nobody = {0};
@@ -75,15 +62,17 @@ static Status refresh(Round *round, const Object *view)
                              round->database->name, STR("incremental views"), &nobody,
                              &round->own));
         Session *session = round->own.session;
-        set_session(round->self, session);
+        round->own.caller_cancel = round->self->ctx->cancel;
         TRY(session_parameter(&ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
         TRY(session_parameter(&ctx, session, STR("statement_timeout"), STR("0")));
         TRY(session_parameter(&ctx, session, STR("default_transaction_read_only"), STR("off")));
         TRY(session_parameter(&ctx, session, STR("default_transaction_isolation"),
                               STR("read committed")));
     }
-    TRY(own_session_run(&round->own, "REFRESH MATERIALIZED VIEW CONCURRENTLY",
-                        catalog_by_oid(round->catalog, view->schema), view));
+    st = own_session_run(&round->own, "REFRESH MATERIALIZED VIEW CONCURRENTLY",
+                         catalog_by_oid(round->catalog, view->schema), view);
+    if (st != OK)
+        own_session_report(&round->own, round->self->ctx);
 done:
     ctx_free(&ctx);
     return st;
@@ -113,7 +102,7 @@ static bool fold_view(void *arg, const Object *object)
             state->folded = round->now;
     }
     round->is_complete &= is_same(state->folded, round->now);
-    return !event_is_set(&self->stopping);
+    return !*self->ctx->cancel;
 }
 
 static bool fold_database(void *arg, const Object *database)
@@ -124,10 +113,9 @@ static bool fold_database(void *arg, const Object *database)
     round->catalog = catalog_open(round->self->node->catalogs, round->scope, database->oid, NULL);
     round->own.session = NULL;
     catalog_each(round->catalog, OBJECT_TABLE, fold_view, round);
-    set_session(round->self, NULL);
     if (round->own.session)
         session_close(round->own.session);
-    return !event_is_set(&round->self->stopping);
+    return !*round->self->ctx->cancel;
 }
 
 static void fold_all(SpotUpkeep *self)
@@ -145,55 +133,24 @@ static void fold_all(SpotUpkeep *self)
     scope_close(round.scope);
 }
 
-static void run(void *arg)
+Status spot_fold_step(Job *job)
 {
-    SpotUpkeep *self = arg;
-    int64_t interval_ns = SAVE_MIN_NS, save_ns = clock_mono_ns() + interval_ns;
+    SpotUpkeep *self = job->state;
 
-    while (!event_wait_until(&self->stopping,
-                             clock_mono_ns() + (self->has_views ? ROUND_NS : SECOND_NS))) {
-        fold_all(self);
-        if (clock_mono_ns() < save_ns)
-            continue;
-        if (prefetcher_save_keys(self->node))
-            interval_ns = MIN(2 * interval_ns, SAVE_MAX_NS);
-        save_ns = clock_mono_ns() + interval_ns;
-    }
+    fold_all(self);
+    if (self->has_views)
+        job->rest_ns = ROUND_NS;
+    return job->ctx->error.status;
 }
 
-static void destroy(SpotUpkeep *self)
+Status spot_fold_start(Job *job)
 {
-    mutex_free(&self->mutex);
-    scope_close(self->scope);
-}
+    SpotUpkeep *self = job->state = scope_new(job->lifetime, SpotUpkeep);
 
-Status spot_upkeep_start(Ctx *ctx, Node *node, SpotUpkeep **out)
-{
-    Scope *scope = scope_open(NULL, "spot upkeep");
-    SpotUpkeep *self = scope_new(scope, SpotUpkeep);
-
-    self->node = node;
-    self->scope = scope;
-    self->views = u64map_new(scope);
+    self->node = job->node;
+    self->ctx = job->ctx;
+    self->scope = job->lifetime;
+    self->views = u64map_new(job->lifetime);
     self->folded.appends = UINT64_MAX;
-    event_init(&self->stopping);
-    mutex_init(&self->mutex);
-    Status st = thread_start(ctx, &self->thread, "spot upkeep", run, self);
-    if (st != OK)
-        destroy(self);
-    *out = st == OK ? self : NULL;
-    return st;
-}
-
-void spot_upkeep_stop(SpotUpkeep *self)
-{
-    if (self == NULL)
-        return;
-    event_set(&self->stopping);
-    mutex_lock(&self->mutex);
-    if (self->session)
-        session_cancel(self->session, CANCEL_SHUTDOWN);
-    mutex_unlock(&self->mutex);
-    thread_join(&self->thread);
-    destroy(self);
+    return OK;
 }

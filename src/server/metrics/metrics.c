@@ -2,13 +2,14 @@
 //
 // Counting, sampling and Prometheus's exposition format. While a cluster node reopens its database,
 // the values that come from the database are zero. See metrics.h.
+#include "edge/edge.h"
 #include "os/clock.h"
 #include "os/resources.h"
 #include "os/sysinfo.h"
 #include "server/route/route_int.h"
 #include "session/monitor/replication.h"
 #include "session/node_state.h"
-#include "session/sync/edge.h"
+#include "stream/stream.h"
 
 #define HISTOGRAM "dbaspot_query_duration_seconds"
 
@@ -111,8 +112,8 @@ static void read_sources(Loop *loop, Sources *out)
     if (server->cluster)
         read_cluster(server->cluster->cluster, out);
     out->edge = node_edge_status(server->node);
-    out->sync_conflicts = server->node->sync_conflicts;
-    out->journal_bytes = server->node->journal_bytes;
+    out->sync_conflicts = edge_conflicts_count(server->node);
+    out->journal_bytes = stream_journal_bytes(server->node);
     if (out->edge.state && out->is_leader)
         out->edge_lag_s =
             (clock_wall_us() - MAX(out->edge.synced_us, out->started_s * 1000000)) / 1000000;

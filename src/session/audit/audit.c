@@ -135,7 +135,7 @@ void session_audit_result(Session *session)
     uint64_t rows = session->request.run.rows;
 
     if (session->audit && session->audit->has_statement &&
-        (rows || session_is_planned(session->request.run.ast->kind)))
+        (rows || statement_is_planned(session->request.run.ast->kind)))
         audit_trail_add(session->audit->trail, (AuditItem){.kind = AUDIT_RESULT, .number = rows});
 }
 
@@ -353,7 +353,7 @@ static void write_secret(RowWriter *writer, bool is_shown, const char *text)
         writer_null(writer);
 }
 
-Status session_audit_write_view(Session *session, Ctx *ctx, void *writer)
+Status session_audit_write_view(Session *session, Ctx *ctx, RowWriter *writer)
 {
     Scope *scope = writer_scope(writer);
     bool is_shown = acl_has_role(session->catalog, session->role, ROLE_READ_ALL_SETTINGS);

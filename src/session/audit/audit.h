@@ -46,6 +46,5 @@ void session_audit_import(Session *session, ByteReader *reader);
 
 /* Opens a file that a statement writes; 42501 for one in the audit directory. */
 Status session_audit_create_file(Session *session, const char *path, File **out);
-Status session_audit_write_view(Session *session, Ctx *ctx, void *writer);
 
 #endif

@@ -5,10 +5,10 @@
 // batches. A batch that meets a lock is rolled back to its own savepoint and tried again when
 // woken, as its input cannot be asked for twice. One thread at a time.
 #include "catalog/acl.h"
+#include "copy/copy_parquet.h"
 #include "exec/insert.h"
 #include "os/file.h"
 #include "session/audit/audit.h"
-#include "session/copy/copy_parquet.h"
 #include "session/copy/copy_target.h"
 #include "sql/ident.h"
 #include "txn/read_only.h"
@@ -677,7 +677,7 @@ static CopyIn *current_copy(Session *session)
 void session_copy_data(Session *session, Str data)
 {
     if (session_is_streaming(session))
-        stream_receive(session, 'd', data);
+        features_dialect()->receive(session, 'd', data);
     CopyIn *copy = current_copy(session);
     if (copy)
         copy_parser_feed(copy->parser, data);
@@ -693,7 +693,7 @@ void session_copy_batch(Session *session, const Batch *rows)
 void session_copy_done(Session *session)
 {
     if (session_is_streaming(session))
-        stream_receive(session, 'c', STR(""));
+        features_dialect()->receive(session, 'c', STR(""));
     CopyIn *copy = current_copy(session);
     if (copy)
         copy->client_done = true;
@@ -702,7 +702,7 @@ void session_copy_done(Session *session)
 void session_copy_fail(Session *session, Str reason)
 {
     if (session_is_streaming(session))
-        stream_receive(session, 'f', reason);
+        features_dialect()->receive(session, 'f', reason);
     CopyIn *copy = current_copy(session);
     if (copy)
         copy->fail_reason = str_copy(copy->scope, reason);

@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The built-in functions that need the session's transaction, cursors or connection
-// (func/server/server.def). Private to this layer.
+// The handlers of functions.def. Private to this layer.
+// The thread that runs the statement.
 #ifndef DBASPOT_SESSION_FUNCTIONS_FUNCTIONS_H
 #define DBASPOT_SESSION_FUNCTIONS_FUNCTIONS_H
 
-#include "func/variants.h"
-#include "session/session_int.h"
+#include "catalog/declare/declare.h"
 
-/* SessionHooks.call */
-Status session_call_function(FuncCall *call, const Datum *arg, Datum *out);
-/* The rows of pg_ls_waldir(). */
-Status session_log_files(Session *session, Ctx *ctx, Scope *scope, Datum **out, uint32_t *count);
+/* Bits of the variants of the advisory lock functions. */
+enum { ADVISORY_IS_SHARED = 1, ADVISORY_IS_TRANSACTIONAL = 2, ADVISORY_IS_ATTEMPT = 4 };
 
-/* The lo_* functions. The session's thread. */
-Status large_call(Session *session, FuncCall *call, const Datum *arg, Datum *out);
-/* These two read at the running statement's snapshot, on any of its threads. */
-Status large_write_view(Session *session, Ctx *ctx, const char *name, void *writer);
-Status large_comment(Session *session, Ctx *ctx, Scope *scope, Oid oid, Str *out, bool *is_null);
+#define DECLARATIONS "session/functions/functions.def"
+#include "catalog/declare/prototypes.def"
+
+/* SessionHooks.cursor_key */
+Status session_cursor_key(void *session, FuncCall *call, const Datum *arg, Datum *out);
 
 #endif

@@ -284,15 +284,15 @@ static void write_name(const Catalog *catalog, Oid oid, RowWriter *writer)
     writer_text(writer, object ? object->name : STR("?"));
 }
 
-Status activity_write_running(Session *asks, void *writer)
+Status activity_write_running(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
-    ActivityList *list = asks->node->activity;
-    const Catalog *catalog = asks->catalog;
+    ActivityList *list = session->node->activity;
+    const Catalog *catalog = session->catalog;
 
     mutex_lock(&list->mutex);
     for (Activity *activity = list->first; activity; activity = activity->next) {
         mutex_lock(&activity->mutex);
-        if (activity->state == STATE_ACTIVE && activity_is_visible(asks, activity->role) &&
+        if (activity->state == STATE_ACTIVE && activity_is_visible(session, activity->role) &&
             catalog_shows_database(catalog, activity->session->database)) {
             double progress = session_progress(activity->session);
             writer_int(writer, activity->session->info.backend_pid);

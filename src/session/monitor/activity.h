@@ -7,11 +7,10 @@
 
 #include "catalog/catalog.h"
 #include "catalog/object.h"
+#include "os/clock.h"
 #include "os/thread.h"
 
 /* 2000-01-01, where timestamps begin, in microseconds since 1970. */
-#define EPOCH_2000_US INT64_C(946684800000000)
-
 typedef struct Session Session;
 /* Of a node. */
 typedef struct ActivityList ActivityList;
@@ -30,8 +29,6 @@ void activity_rest(Session *session);
 /* A transaction has begun, or ended (0, 0). */
 void activity_transaction(Session *session, uint64_t id, int64_t start_us);
 
-/* The rows of dbaspot.running, a RowWriter: the statements that run, and how far they are. */
-Status activity_write_running(Session *asks, void *writer);
 /* DdlHooks.vacate_database. */
 Status activity_vacate_database(void *session, const Object *database, bool force);
 /* Whether the session may see that role's statements. */

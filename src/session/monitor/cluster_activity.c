@@ -6,7 +6,6 @@
 
 #include "catalog/security/tenant.h"
 #include "session/monitor/activity_row.h"
-#include "session/retention/retention.h"
 #include "session/session_int.h"
 #include "txn/lock.h"
 #include "txn/remote.h"
@@ -54,7 +53,7 @@ void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBu
         return;
     }
     if (question == ASK_ERASURE) {
-        erase_describe_node(node, answer);
+        features_erasure()->describe_node(node, answer);
         return;
     }
     if (question == ASK_ROWS)

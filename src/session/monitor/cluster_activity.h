@@ -20,7 +20,7 @@ Status cluster_activity_stop(Ctx *ctx, Session *asks, int32_t pid, bool terminat
 void cluster_activity_serve(Scope *scope, Node *node, ByteReader *request, StrBuf *answer);
 /* dbaspot_metrics(): a JSON array with this node and, on the leader, the live followers. */
 Str cluster_activity_metrics(Scope *scope, Node *node, int32_t seconds);
-/* On the leader: erase_describe_node of the followers that answer. */
+/* On the leader: Erasure.describe_node of the followers that answer. */
 Str cluster_activity_erasures(Scope *scope, Node *node);
 
 #endif

@@ -54,12 +54,9 @@ void replication_link_advance(ReplicationLink *link, Timestamp commit_ts, uint32
 /* True if the problem is new, and so worth logging. */
 bool replication_link_fail(ReplicationLink *link, const Error *error);
 
+/* The role is a superuser or has REPLICATION. */
+bool replication_is_allowed(const Catalog *catalog, Oid oid);
 /* 42501 unless the session's role is, as of now, a superuser or has REPLICATION. */
 Status session_check_replication(Ctx *ctx, const Session *session);
-/* Writes the view of that name; false: it is not one of these. */
-bool replication_write_view(const Session *session, const char *name, void *writer);
-/* pg_promote() and pg_drop_replication_slot(); *handled false: another function. */
-Status replication_function(Session *session, Ctx *ctx, const char *name, const Datum *args,
-                            int64_t *out, bool *handled);
 
 #endif

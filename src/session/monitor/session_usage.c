@@ -42,7 +42,7 @@ static bool write_object(void *arg, const Object *object)
     return true;
 }
 
-Status session_usage_write(Session *session, void *writer)
+Status session_usage_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
     UsageWalk walk = {session->node->usage, writer};
 

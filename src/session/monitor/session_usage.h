@@ -20,8 +20,6 @@ typedef struct SessionUsage {
 void session_usage_flush(SessionUsage *usage);
 /* At the end of a transaction. */
 void session_usage_end(SessionUsage *usage, bool committed);
-/* The rows of dbaspot.usage, for a RowWriter. */
-Status session_usage_write(Session *session, void *writer);
 
 static inline void session_usage_point_read(SessionUsage *usage, Oid index, uint32_t rows)
 {

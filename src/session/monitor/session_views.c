@@ -1,19 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // System views that only the session can write: pg_settings, pg_prepared_statements, pg_cursors.
-// Called by the executor, through the session's hooks, on the session's thread.
+// Called by the executor, on the session's thread.
 #include "session/session_int.h"
 
 #include "catalog/system_views.h"
-#include "session/audit/audit.h"
-#include "session/functions/functions.h"
-#include "session/monitor/devices.h"
-#include "session/monitor/encryption.h"
-#include "session/monitor/replication.h"
-#include "session/retention/retention.h"
-#include "session/stream/workers.h"
-#include "session/sync/edge.h"
-#include "session/sync/sync.h"
 
 /* --- pg_settings --- */
 
@@ -108,7 +99,7 @@ static void write_setting(Session *session, Ctx *ctx, RowWriter *writer, Setting
 }
 
 /* Without the users' own, as in PostgreSQL. */
-static Status write_settings(Session *session, Ctx *ctx, RowWriter *writer)
+Status session_write_settings(Session *session, Ctx *ctx, RowWriter *writer)
 {
     Settings *defaults = settings_new();
 
@@ -122,7 +113,7 @@ static Status write_settings(Session *session, Ctx *ctx, RowWriter *writer)
 
 /* --- pg_prepared_statements --- */
 
-static Status write_prepared(Session *session, RowWriter *writer)
+Status session_write_prepared(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
     Scope *scope = writer_scope(writer);
     uint32_t at = 0;
@@ -150,7 +141,7 @@ static Status write_prepared(Session *session, RowWriter *writer)
 
 /* --- pg_cursors --- */
 
-static Status write_cursors(Session *session, RowWriter *writer)
+Status session_write_cursors(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
     uint32_t at = 0;
     Str name;
@@ -170,50 +161,4 @@ static Status write_cursors(Session *session, RowWriter *writer)
         writer_end(writer);
     }
     return OK;
-}
-
-Status session_write_view(void *arg, Ctx *ctx, const char *name, void *writer)
-{
-    if (strcmp(name, "pg_settings") == 0)
-        return write_settings(arg, ctx, writer);
-    if (strcmp(name, "pg_prepared_statements") == 0)
-        return write_prepared(arg, writer);
-    if (strcmp(name, "pg_stat_statements") == 0)
-        return statement_stats_write(arg, writer);
-    if (strcmp(name, "devices") == 0)
-        return devices_write_view(arg, writer);
-    if (strcmp(name, "tenants") == 0)
-        return tenancy_write_view(arg, writer);
-    if (strcmp(name, "audit") == 0)
-        return session_audit_write_view(arg, ctx, writer);
-    if (strcmp(name, "erasure") == 0)
-        return session_write_erasure(arg, ctx, writer);
-    if (strcmp(name, "retention_policies") == 0)
-        return session_write_policies(arg, writer);
-    if (strcmp(name, "nodes") == 0)
-        return session_write_nodes(arg, writer);
-    if (strcmp(name, "shards") == 0 || strcmp(name, "index_shards") == 0)
-        return session_write_shards(arg, ctx, name[0] == 'i', writer);
-    if (strcmp(name, "usage") == 0)
-        return session_usage_write(arg, writer);
-    if (strcmp(name, "running") == 0)
-        return activity_write_running(arg, writer);
-    if (strncmp(name, "pg_largeobject", strlen("pg_largeobject")) == 0)
-        return large_write_view(arg, ctx, name, writer);
-    if (strcmp(name, "logical_slots") == 0)
-        return stream_write_slots(arg, ctx, writer);
-    if (strcmp(name, "subscriptions") == 0)
-        return workers_write_view(arg, writer);
-    if (strcmp(name, "conflicts") == 0)
-        return conflicts_write_view(arg, ctx, writer);
-    if (strcmp(name, "sites") == 0)
-        return sites_write_view(arg, ctx, writer);
-    if (strcmp(name, "edge") == 0)
-        return edge_write_view(arg, writer);
-    if (encryption_write_view(arg, name, writer))
-        return OK;
-    if (replication_write_view(arg, name, writer))
-        return OK;
-    ASSERT(strcmp(name, "pg_cursors") == 0);
-    return write_cursors(arg, writer);
 }

@@ -270,7 +270,7 @@ static void write_row(RowWriter *writer, const Counted *counted, bool allowed)
     writer_end(writer);
 }
 
-Status statement_stats_write(Session *session, RowWriter *writer)
+Status statement_stats_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
     StatementStats *stats = session->node->statements;
 
@@ -289,13 +289,11 @@ Status statement_stats_write(Session *session, RowWriter *writer)
     return OK;
 }
 
-Status statement_stats_reset(Ctx *ctx, Session *session)
+Status statement_stats_reset(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+                             Datum *out UNUSED)
 {
     StatementStats *stats = session->node->statements;
 
-    if (!acl_is_superuser(session->catalog, session->role))
-        return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
-                           "permission denied for function pg_stat_statements_reset");
     for (uint32_t i = 0; i < GROUPS; i++) {
         mutex_lock(&stats->groups[i].mutex);
         clear_locked(&stats->groups[i]);

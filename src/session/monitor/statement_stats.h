@@ -29,8 +29,5 @@ typedef struct StatementTally {
 void statement_stats_note(Session *session, int64_t ns);
 /* What the session has counted is for all to see. */
 void statement_stats_tell(Session *session);
-Status statement_stats_write(Session *session, RowWriter *writer);
-/* Forgets all. */
-Status statement_stats_reset(Ctx *ctx, Session *session);
 
 #endif

@@ -31,6 +31,13 @@ typedef struct NestedFrame {
 /* The caller sets read_only, may_commit and trigger. 54001 if the stack is too deep. */
 Status nested_enter(Session *session, NestedFrame *frame);
 void nested_leave(Session *session);
+/* The innermost frame, and the innermost statement that runs routines; NULL if there is none. */
+const NestedFrame *nested_frame(const Session *session);
+const ActiveStatement *nested_active_statement(const Session *session);
+/* After STATUS_LOCK_WAIT: waits until the lock is granted. */
+Status nested_wait_for_lock(Session *session, Ctx *ctx);
+/* The table's triggers fire as with session_replication_role = replica; 0 ends that. */
+void nested_act_as_replica(Session *session, Oid table);
 /* The call stack, innermost first. */
 void nested_context(const Session *session, StrBuf *out);
 /* Valid until the next nested statement. */

@@ -369,7 +369,7 @@ static Status dispatch(Execution *e, NestedResult *result)
     const AstNode *ast = e->query->ast;
     NestedKeep keep = result->keep;
 
-    if (session_is_planned(ast->kind))
+    if (statement_is_planned(ast->kind))
         return run_planned(e, result);
     if (session->nested.frame->read_only && ast->kind != AST_FETCH && ast->kind != AST_CLOSE)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",

@@ -22,7 +22,6 @@ typedef struct NestedState {
     StrMap *epochs;   /* role, search path and planner settings -> plan_epoch */
     struct RoutineCache *cache;
     struct DeferredTriggers *deferred;
-    struct GraphReader *graph_readers; /* of the active statements, innermost first */
 } NestedState;
 
 void nested_init(Session *session);

@@ -279,8 +279,9 @@ void notify_close(Session *session)
     session->notify = NULL;
 }
 
-Datum *notify_channels(const Session *session, Scope *scope, uint32_t *count)
+Status notify_channels(Session *session, FuncCall *call, const Datum *arg UNUSED, FuncRows *out)
 {
+    Scope *scope = call->state_scope;
     ARRAY(Datum) rows = {0};
     void *value;
     Str channel;
@@ -288,8 +289,8 @@ Datum *notify_channels(const Session *session, Scope *scope, uint32_t *count)
     for (uint32_t at = 0;
          session->notify && strmap_next(session->notify->channels, &at, &channel, &value);)
         array_push(scope, &rows, datum_string(OID_TEXT, str_copy(scope, channel)));
-    *count = rows.count;
-    return rows.data;
+    *out = (FuncRows){rows.data, rows.count};
+    return OK;
 }
 
 void notify_deliver(Session *session, NotifyReceiver receive, void *arg)
@@ -314,4 +315,13 @@ void notify_deliver(Session *session, NotifyReceiver receive, void *arg)
         strbuf_free(&state->inbox);
     state->inbox.len = unread.len;
     mutex_unlock(&session->node->notify->mutex);
+}
+
+Status notify_send(Session *session, FuncCall *call, const Datum *arg, Datum *out UNUSED)
+{
+    AstNotify command = {.kind = AST_NOTIFY_NOTIFY,
+                         .channel = arg[0].is_null ? STR("") : datum_str(&arg[0]),
+                         .payload = arg[1].is_null ? STR("") : datum_str(&arg[1])};
+
+    return session_pass_error(session, call, notify_command(session, &command));
 }

@@ -25,8 +25,6 @@ void notify_wake_listeners(Session *session);
 /* Forgets the transaction's commands. */
 void notify_reset(Session *session);
 void notify_close(Session *session);
-/* The rows of pg_listening_channels. */
-Datum *notify_channels(const Session *session, Scope *scope, uint32_t *count);
 
 typedef void (*NotifyReceiver)(void *arg, int32_t pid, Str channel, Str payload);
 

@@ -45,29 +45,6 @@ static bool changes_unique_key(const Table *table, const bool *updated)
 
 // --- which statements ---------------------------------------------------------------------------
 
-static bool function_needs_leader(const FuncInfo *info)
-{
-    static const char *const local[] = {"random",
-                                        "clock_timestamp",
-                                        "timeofday",
-                                        "gen_random_uuid",
-                                        "nextval",
-                                        "currval",
-                                        "lastval",
-                                        "current_setting",
-                                        "pg_sleep",
-                                        "pg_backend_pid",
-                                        "dbaspot_cluster_node"};
-    static const char *const prefixes[] = {"pg_", "dbaspot_", "txid_"};
-    bool needs = info->volatility == VOLATILE && !info->extension;
-
-    for (size_t i = 0; info->volatility != IMMUTABLE && i < ARRAY_COUNT(prefixes); i++)
-        needs |= strncmp(info->name, prefixes[i], strlen(prefixes[i])) == 0;
-    for (size_t i = 0; needs && i < ARRAY_COUNT(local); i++)
-        needs = strcmp(info->name, local[i]) != 0;
-    return needs;
-}
-
 static void survey_plan(Survey *survey, Plan *plan);
 
 static bool survey_node(void *arg, Expr *expr)
@@ -77,8 +54,8 @@ static bool survey_node(void *arg, Expr *expr)
     if (expr->kind == EXPR_SUBQUERY)
         survey_plan(survey, expr->subquery.plan);
     if (expr->kind == EXPR_FUNC && expr->func.info) {
-        survey->needs_leader |= function_needs_leader(expr->func.info);
-        survey->uses_sequence |= strcmp(expr->func.info->name, "nextval") == 0;
+        survey->needs_leader |= expr->func.info->placement != ON_ANY_NODE;
+        survey->uses_sequence |= expr->func.info->known == KNOWN_NEXTVAL;
         survey->has_many_rows |= expr->func.info->set != NULL;
     }
     return !survey->needs_leader;

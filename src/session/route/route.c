@@ -8,8 +8,8 @@
 #include "catalog/temporary.h"
 #include "session/notify/notify.h"
 #include "session/route/delegation.h"
-#include "session/route/node_local.h"
 #include "session/session_int.h"
+#include "sql/plan/traits.h"
 #include "txn/replica.h"
 
 /* No statement that a follower would keep is longer; saves parsing twice. */
@@ -67,84 +67,75 @@ static Need need_of_set(const AstSet *set)
     }
 }
 
+static Need need_of_inner(Routed *routed, const AstNode *inner)
+{
+    routed->ast = inner;
+    return inner->kind == AST_SELECT ? NEED_READ : NEED_LEADER;
+}
+
+static Need need_of_cursor(Routed *routed, const AstDeclareCursor *cursor)
+{
+    routed->ast = cursor->query;
+    return cursor->hold ? NEED_LEADER : NEED_STAY;
+}
+
+static Need need_of_copy(Routed *routed, const AstCopy *copy)
+{
+    if (copy->is_from || copy->filename.ptr)
+        return NEED_LEADER;
+    return copy->query ? need_of_inner(routed, copy->query) : NEED_READ;
+}
+
+static Need need_of_execute(Session *session, Routed *routed, const AstExecute *execute)
+{
+    routed->prepared = route_find_prepared(session, execute->name);
+    if (!routed->prepared || !routed->prepared->statement)
+        return NEED_NOTHING;
+    routed->text = routed->prepared->text;
+    return need_of_inner(routed, routed->prepared->statement->body);
+}
+
 /* Leaves in `routed` the query inside the statement, if there is one. */
 static Need need_of(Session *session, Routed *routed)
 {
-    const AstNode *ast = routed->ast;
-    const AstCopy *copy = (const AstCopy *)ast;
+    const AstNode *statement = routed->ast;
 
-    switch (ast ? ast->kind : AST_DEALLOCATE) {
-    case AST_LOAD:
-    case AST_DEALLOCATE: return NEED_NOTHING;
-    case AST_TRANSACTION: return need_of_transaction((const AstTransaction *)ast);
-    case AST_SET: return need_of_set((const AstSet *)ast);
-    case AST_SHOW: return NEED_CATALOG;
-    case AST_SELECT: return NEED_READ;
-    case AST_CLOSE:
-    case AST_DISCARD: return NEED_LEADER_IF_ANY;
-    case AST_DECLARE_CURSOR:
-        routed->ast = ((const AstDeclareCursor *)ast)->query;
-        return ((const AstDeclareCursor *)ast)->hold ? NEED_LEADER : NEED_STAY;
-    case AST_COPY:
-        if (copy->is_from || copy->filename.ptr || !copy->query)
-            return copy->is_from || copy->filename.ptr ? NEED_LEADER : NEED_READ;
-        routed->ast = copy->query;
-        break;
-    case AST_EXPLAIN: routed->ast = ((const AstExplain *)ast)->statement; break;
-    case AST_PREPARE: routed->ast = ((const AstPrepare *)ast)->statement; break;
-    case AST_EXECUTE:
-        routed->prepared = route_find_prepared(session, ((const AstExecute *)ast)->name);
-        if (!routed->prepared || !routed->prepared->statement)
-            return NEED_NOTHING;
-        routed->ast = routed->prepared->statement->body;
-        routed->text = routed->prepared->text;
-        break;
+    if (statement == NULL)
+        return NEED_NOTHING;
+    switch (statement->kind) {
+#define PLANNED(kind, structure, tag, need) STATEMENT_CASE(kind, structure, need)
+#define DDL(...)
+#define UTILITY(kind, structure, tag, handler, need, pool) STATEMENT_CASE(kind, structure, need)
+#define PROTOCOL                                           UTILITY
+#include "sql/statements.def"
     default: return NEED_LEADER;
     }
-    return routed->ast->kind == AST_SELECT ? NEED_READ : NEED_LEADER;
-}
-
-static void search_plan(Plan *plan, bool *found);
-
-/* Functions that write nothing, but whose state only the leader has. */
-static bool search_node(void *arg, Expr *expr)
-{
-    static const char *const prefixes[] = {
-        "pg_advisory_", "pg_try_advisory_",   "pg_prepared_xact",
-        "pg_notify",    "dbaspot_rebalance_", "txid_",
-        "pg_logical_",  "pg_create_logical_", "pg_replication_slot_"};
-    bool *found = arg;
-
-    if (expr->kind == EXPR_SUBQUERY)
-        search_plan(expr->subquery.plan, found);
-    for (size_t i = 0; expr->kind == EXPR_FUNC && expr->func.info && i < ARRAY_COUNT(prefixes); i++)
-        *found = *found || strncmp(expr->func.info->name, prefixes[i], strlen(prefixes[i])) == 0;
-    return !*found;
-}
-
-static void search_expr(void *arg, Expr **expr)
-{
-    expr_walk(*expr, search_node, arg);
-}
-
-static void search_plan(Plan *plan, bool *found)
-{
-    if (!plan || *found)
-        return;
-    *found = plan->kind == PLAN_VIRTUAL && plan->virtual_table.view &&
-             (strstr(plan->virtual_table.view->name, "shards") ||
-              strcmp(plan->virtual_table.view->name, "erasure") == 0);
-    plan_each_expr(plan, search_expr, found);
-    search_plan(plan->children[0], found);
-    search_plan(plan->children[1], found);
 }
 
 static bool plan_needs_leader(Session *session UNUSED, const PlannedStatement *plan)
 {
-    bool found = !plan->reads_only;
+    return !plan->reads_only || plan_traits(plan->plan).has_placement[ON_LEADER];
+}
 
-    search_plan(plan->plan, &found);
-    return found;
+static bool plan_needs_client_node(Session *session UNUSED, const PlannedStatement *plan)
+{
+    PlanTraits traits = plan_traits(plan->plan);
+
+    return traits.has_placement[ON_CLIENT_NODE] && !traits.has_table;
+}
+
+/* Everything that is ON_CLIENT_NODE has "dbaspot" in its schema or name, so other short queries
+   need not be bound to find that out. */
+static bool may_need_client_node(Str text)
+{
+    Str word = STR("dbaspot");
+
+    for (size_t at = 0; text.len <= LOCAL_TEXT_BYTES_MAX && at + word.len <= text.len; at++) {
+        if ((text.ptr[at] | ' ') == 'd' &&
+            str_equal_nocase(str_make(text.ptr + at, word.len), word))
+            return true;
+    }
+    return false;
 }
 
 /* A read barrier says nothing about commits in the sets. */
@@ -195,9 +186,8 @@ bool session_is_bound(const Session *session)
         if (((const Portal *)portal)->cursor && ((const Portal *)portal)->cursor->kept)
             return true;
     }
-    return session->stream.has_temporary_slots || session->stream.exported ||
-           catalog_has_temp_objects(session->catalog) || advisory_holds_any(session->advisory) ||
-           notify_is_listening(session);
+    return features_bind_to_node(session) || catalog_has_temp_objects(session->catalog) ||
+           advisory_holds_any(session->advisory) || notify_is_listening(session);
 }
 
 bool session_can_move(const Session *session)
@@ -269,8 +259,8 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
     if (need == NEED_READ && routed->is_direct && session->block == BLOCK_NONE &&
-        node_local_is_possible(routed->text) &&
-        test_plan(session, routed, node_local_matches, false))
+        may_need_client_node(routed->text) &&
+        test_plan(session, routed, plan_needs_client_node, false))
         return ROUTE_HERE;
     if (can_move && coordinates_here(session, routed))
         return ROUTE_HERE;
@@ -289,7 +279,7 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
 
 static Route route(Session *session, Routed routed)
 {
-    routed.is_direct = routed.ast && session_is_planned(routed.ast->kind);
+    routed.is_direct = routed.ast && statement_is_planned(routed.ast->kind);
     Need need = need_of(session, &routed);
 
     if (session->block == BLOCK_FAILED)
@@ -453,4 +443,9 @@ bool session_take_cancel(Session *session)
 int64_t session_statement_timeout_ms(const Session *session)
 {
     return settings_int(session->settings, SETTING_STATEMENT_TIMEOUT);
+}
+
+bool session_in_recovery(const Session *session)
+{
+    return session->routing.context.is_relayed || node_is_replica(session->node);
 }

@@ -53,15 +53,4 @@ bool route_admit(Session *session, const AstNode *ast, Str text);
 Status route_check_lost(Session *session, const AstNode *ast);
 uint64_t route_result_shape(const PlannedStatement *plan);
 
-/* The client is connected to a standby, or to a cluster node other than the leader. */
-bool session_in_recovery(const Session *session);
-/* dbaspot.nodes, for a RowWriter. */
-Status session_write_nodes(Session *session, void *writer);
-/* pg_is_in_recovery() and the dbaspot_cluster_ functions; *handled false: another function. */
-Status session_cluster_function(Session *session, Ctx *ctx, const char *name, const Datum *args,
-                                int64_t *out, bool *handled);
-
-/* dbaspot.shards or dbaspot.index_shards, for a RowWriter. */
-Status session_write_shards(Session *session, Ctx *ctx, bool of_indexes, void *writer);
-
 #endif

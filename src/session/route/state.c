@@ -64,7 +64,7 @@ static void put_login(StrBuf *out, const Session *session)
 {
     bytes_put_u32(out, session->login_role);
     bytes_put_u32(out, session->database);
-    bytes_put_u8(out, session->stream.takes_commands);
+    bytes_put_u8(out, session->takes_commands);
     put_settings(out, session_initial_settings(session), NULL);
 }
 
@@ -76,7 +76,7 @@ static Status take_login(Ctx *ctx, ByteReader *reader, Session *session)
     Settings *unused = NULL; /* a session that takes its own state back has them */
     bool changed;
 
-    session->stream.takes_commands = bytes_take_u8(reader);
+    session->takes_commands = bytes_take_u8(reader);
     if (role != session->login_role || database != session->database)
         FAIL(ctx, E_ADMIN_SHUTDOWN,
              "terminating connection because its role or database was dropped");

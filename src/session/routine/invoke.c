@@ -5,7 +5,6 @@
 #include "exec/agg/agg_routine.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
-#include "session/graph/graph.h"
 #include "session/routine/routine_int.h"
 
 static Str save_setting(Session *session, Scope *scope, Str name)
@@ -229,8 +228,7 @@ static void leave(void *arg)
 {
     Session *session = arg;
 
-    if (session->nested.graph_readers)
-        graph_end_statement(session);
+    features_notify(session, FEATURE_STATEMENT_ENDS);
     session->nested.active = session->nested.active->outer;
     session->nested.waiter.in_place -= !session->request.on_loop;
 }

@@ -219,7 +219,7 @@ static bool write_tenant(void *arg, const Object *role)
     return true;
 }
 
-Status tenancy_write_view(Session *session, RowWriter *writer)
+Status tenancy_write_view(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 {
     Listing listing = {.session = session, .writer = writer};
 

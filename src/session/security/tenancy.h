@@ -33,7 +33,5 @@ void tenancy_commit(Session *session);
 Status tenancy_check_large_objects(Ctx *ctx, const Session *session);
 /* False if the asking session's tenant must not know of that session. Any thread of the query. */
 bool tenancy_shows_backend(const Session *asks, int32_t pid);
-/* dbaspot.tenants */
-Status tenancy_write_view(Session *session, RowWriter *writer);
 
 #endif

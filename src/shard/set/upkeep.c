@@ -3,7 +3,7 @@
 // Calls about a set's pieces as a whole: their sizes, and VACUUM.
 // The calls are listed in rpc/calls.def.
 #include "node/piece.h"
-#include "session/retention/retention.h"
+#include "retention/retention.h"
 #include "shard/set/participant.h"
 
 Status upkeep_serve_settle(Ctx *ctx, Served *call)

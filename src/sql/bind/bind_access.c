@@ -8,7 +8,6 @@
 #include "catalog/acl.h"
 #include "catalog/external/column_acl.h"
 #include "catalog/routine/shape.h"
-#include "catalog/security/tenant.h"
 #include "sql/bind/access.h"
 #include "sql/stored/trace.h"
 
@@ -124,12 +123,9 @@ Status bind_check_schema(Binder *b, const Schema *schema)
     return denied(b, "schema", schema->object.name);
 }
 
-/* Passwords are for superusers and pg_read_all_data. For a tenant's role, that role applies only
-   within the tenant's databases, and these views describe the whole server. */
 Status bind_check_system_view(Binder *b, const SystemView *view)
 {
-    if (!view->secret || (acl_has_role(b->env->catalog, b->role, ROLE_READ_ALL_DATA) &&
-                          catalog_tenant_of(b->env->catalog, b->role) == 0))
+    if (system_view_allows(view, b->env->catalog, b->role))
         return OK;
     return denied(b, "table", str_from(view->name));
 }

@@ -2,7 +2,7 @@
 //
 // Compiles Cypher to SQL syntax trees, which the binder then treats like any other query. A query
 // that only reads becomes one SELECT. An updating query becomes a program of steps, which
-// session/graph/ runs one after the other. Everything lies in the scope that is passed.
+// graph/ runs one after the other. Everything lies in the scope that is passed.
 #ifndef DBASPOT_SQL_CYPHER_COMPILE_H
 #define DBASPOT_SQL_CYPHER_COMPILE_H
 

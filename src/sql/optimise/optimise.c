@@ -67,16 +67,9 @@ static void survey_plan(Survey *s, const Plan *plan)
 
 static bool is_short_plan(const Plan *plan);
 
-/* Sleeps, or waits for a lock in place. */
 static bool blocks(const Expr *expr)
 {
-    return expr->kind == EXPR_FUNC && (strcmp(expr->func.info->name, "pg_promote") == 0 ||
-                                       strcmp(expr->func.info->name, "pg_cancel_backend") == 0 ||
-                                       strcmp(expr->func.info->name, "pg_terminate_backend") == 0 ||
-                                       strncmp(expr->func.info->name, "dbaspot_rotate_", 15) == 0 ||
-                                       strcmp(expr->func.info->name, "dbaspot_reencrypt") == 0 ||
-                                       strncmp(expr->func.info->name, "pg_sleep", 8) == 0 ||
-                                       strncmp(expr->func.info->name, "pg_advisory", 11) == 0);
+    return expr->kind == EXPR_FUNC && expr->func.info->blocks;
 }
 
 /* Bytes of a constant that multiplies the work on another argument harmlessly. */
@@ -92,7 +85,7 @@ static bool is_small_constant(const Expr *expr)
 /* A match with a short pattern that has no repetition, alternative or escape cannot backtrack. */
 static bool is_simple_match(const Expr *expr)
 {
-    if (expr->kind != EXPR_FUNC || strcmp(expr->func.info->name, "textregexeq") != 0 ||
+    if (expr->kind != EXPR_FUNC || expr->func.info->known != KNOWN_REGEX_MATCH ||
         expr->args_count != 2 || expr->args[1]->type.oid != OID_TEXT ||
         !is_small_constant(expr->args[1]) || expr->args[1]->constant.is_null)
         return false;

@@ -50,8 +50,7 @@ static bool is_leakproof_call(const Expr *expr)
 
     if (info->is_routine)
         return info->volatility != VOLATILE && ((const RoutineCall *)info)->routine->leakproof;
-    return is_comparison(expr) || strcmp(info->name, "now") == 0 ||
-           strcmp(info->name, "current_user") == 0;
+    return is_comparison(expr) || info->leakproof;
 }
 
 static bool find_row_dependence(void *found, Expr *expr)

@@ -245,24 +245,6 @@ static SqlType result_type(Binder *b, const Call *call, const FuncInfo *info, co
     return derived.oid == declared.oid || declared.oid == OID_INVALID ? derived : declared;
 }
 
-/* Volatile functions that change nothing: a statement that calls others writes. */
-static bool only_reads(const FuncInfo *info)
-{
-    static const char *const harmless[] = {"random",          "clock_timestamp", "timeofday",
-                                           "gen_random_uuid", "currval",         "lastval",
-                                           "current_setting"};
-
-    /* Those of the server's administration, locks, sleep. */
-    if (info->volatility != VOLATILE || (info->extension && !info->in_session) ||
-        strncmp(info->name, "pg_", 3) == 0)
-        return true;
-    for (uint32_t i = 0; i < ARRAY_COUNT(harmless); i++) {
-        if (strcmp(info->name, harmless[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
 static Status make_call(Binder *b, Level *level, const Call *call, const FuncInfo *info,
                         const Oid *declared, Expr **out)
 {
@@ -276,9 +258,10 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
         info = func_with_spread_array(b->scope, info);
     }
     /* Calls without a location are the binder's own. */
-    if (info->restricted && call->location >= 0 && !b->env->defines &&
-        !acl_is_superuser(b->env->catalog,
-                          b->env->view ? b->env->view->object.owner : b->env->role))
+    if (call->location >= 0 && !b->env->defines &&
+        !acl_has_privilege(b->env->catalog,
+                           b->env->view ? b->env->view->object.owner : b->env->role,
+                           info->privilege))
         FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", info->name);
     TRY(coerce_args(b, call, info, declared, &poly));
     if (type_is_polymorphic(info->result) && !poly.used)
@@ -296,7 +279,7 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
     bind_trace_extension(b, info->extension, call->location);
     TRY(bind_collate_call(b, &expr));
     b->runs_routines |= info->in_session;
-    if (!only_reads(info))
+    if (info->writes)
         b->writes = true;
     if (info->set)
         TRY(bind_set_call(b, level, expr, call->location, out));

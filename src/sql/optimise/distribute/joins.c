@@ -14,11 +14,11 @@
 /* A range that the coordinator looks up costs a round trip, as much as this many rows. */
 #define ROUND_TRIP_ROWS  100.0
 
-typedef struct Placement {
+typedef struct JoinPlacement {
     double cost;
     int stays;     /* the side; -1: neither */
     ExprList keys; /* by which the other is shuffled; empty: it is broadcast */
-} Placement;
+} JoinPlacement;
 
 static double values_of(const Plan *plan)
 {
@@ -121,7 +121,7 @@ static Spread joined(Optimiser *o, JoinType type, const Spread sides[2], int sta
     return spread;
 }
 
-static void offer(Placement *best, const Plan *join, const Spread sides[2], int stays,
+static void offer(JoinPlacement *best, const Plan *join, const Spread sides[2], int stays,
                   ExprList keys)
 {
     const Plan *moved = join->children[!stays];
@@ -134,14 +134,14 @@ static void offer(Placement *best, const Plan *join, const Spread sides[2], int 
              (keys.count == 0 && is_preserved(join->join.type, !stays)))
         return;
     if (cost < best->cost)
-        *best = (Placement){cost, stays, keys};
+        *best = (JoinPlacement){cost, stays, keys};
 }
 
-static Placement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
+static JoinPlacement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
 {
     const ScanPlan *scan = &join->children[1]->scan;
     double rows = join->children[0]->rows_estimate * (scan->unique_match ? 1 : ROUND_TRIP_ROWS);
-    Placement best = {HUGE_VAL, -1, {0}};
+    JoinPlacement best = {HUGE_VAL, -1, {0}};
 
     if (scan->method == SCAN_FULL) /* through several indexes */
         return best;
@@ -152,9 +152,9 @@ static Placement place_lookups(Optimiser *o, Plan *join, Spread sides[2])
     return best;
 }
 
-static Placement place_join(Optimiser *o, Plan *join, Spread sides[2])
+static JoinPlacement place_join(Optimiser *o, Plan *join, Spread sides[2])
 {
-    Placement best = {.stays = -1};
+    JoinPlacement best = {.stays = -1};
 
     sides[1] = distribute_plan(o, &join->children[1]);
     for (int side = 0; side < 2; side++)
@@ -175,7 +175,7 @@ Spread distribute_join(Optimiser *o, Plan *join)
 {
     bool looks_up = join->join.method == JOIN_INDEX;
     Spread sides[2] = {distribute_plan(o, &join->children[0])};
-    Placement best = looks_up ? place_lookups(o, join, sides) : place_join(o, join, sides);
+    JoinPlacement best = looks_up ? place_lookups(o, join, sides) : place_join(o, join, sides);
 
     if (best.stays < 0 || !distribute_can_ship(join)) {
         for (int side = 0; side < 2 - looks_up; side++)

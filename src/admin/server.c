@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The functions about the server process and its log. A log position is a commit timestamp, which a
+// standby shares with its primary.
+#include "admin/admin_int.h"
+
+#include "os/file.h"
+#include "session/monitor/cluster_activity.h"
+#include "session/monitor/replication.h"
+#include "storage/export/retention.h"
+#include "txn/remote.h"
+#include "types/scalar/lsn.h"
+
+Status admin_reload(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED, Datum *out)
+{
+    const NodeControl *control = &session_node(session)->control;
+
+    out->boolean = control->reload && control->reload(control->arg);
+    return OK;
+}
+
+Status admin_rotate_log(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+                        Datum *out)
+{
+    const NodeControl *control = &session_node(session)->control;
+
+    out->boolean = control->rotate_log && control->rotate_log(control->arg);
+    return OK;
+}
+
+Status admin_start_time(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+                        Datum *out)
+{
+    out->int64 = session_node(session)->started_us;
+    return OK;
+}
+
+Status admin_load_time(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED, Datum *out)
+{
+    out->int64 = session_node(session)->configured_us;
+    return OK;
+}
+
+Status admin_metrics(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    if (session_is_on_loop(session))
+        return STATUS_TO_POOL;
+    return kernel_return(cluster_activity_metrics(call->scope, session_node(session), arg[0].int32),
+                         out);
+}
+
+Status admin_log_position(Session *session, FuncCall *call, const Datum *arg UNUSED, Datum *out)
+{
+    const Node *node = session_node(session);
+    int variant = call->func->variant;
+    bool is_standby = node->replication->is_standby;
+    bool follows = variant == POSITION_REPLAY && !is_standby && session_in_recovery(session);
+    Timestamp ts = variant == POSITION_INSERT || follows ? txn_manager_cluster_ts(node->txns)
+                                                         : storage_durable_ts(node->storage);
+
+    if (variant == POSITION_REPLAY)
+        out->is_null = !is_standby && !follows;
+    else if (is_standby != (variant == POSITION_PAUSED))
+        return error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "recovery is %sin progress",
+                           is_standby ? "" : "not ");
+    if (out->type.oid == OID_TIMESTAMPTZ)
+        out->int64 = (int64_t)(ts >> TIMESTAMP_COUNTER_BITS) - EPOCH_2000_US;
+    else if (out->type.oid == OID_PG_LSN)
+        out->string = lsn_value(ts);
+    else if (out->type.oid == OID_TEXT) /* replay cannot be paused */
+        return kernel_return(STR("not paused"), out);
+    return OK;
+}
+
+Status admin_log_files(Session *session, FuncCall *call, const Datum *arg UNUSED, FuncRows *out)
+{
+    Status st = OK;
+    Ctx *ctx = call->ctx;
+    Scope *scope = call->state_scope;
+    const char *dir = retention_log_dir(scope, session_node(session)->storage);
+    uint32_t names_count = 0;
+    char **names = NULL;
+
+    if (dir)
+        TRY(files_list(ctx, scope, files_os(), dir, &names, &names_count));
+    Datum *value = out->values = scope_new_array(scope, Datum, 3 * names_count + 1);
+    for (uint32_t i = 0; i < names_count; i++) {
+        File *file = NULL;
+        FileStamp stamp;
+        if (file_open(ctx, files_os(), scope_printf(scope, "%s/%s", dir, names[i]), FILE_READ,
+                      &file) != OK) {
+            error_clear(ctx); /* removed since it was listed */
+        } else if (file_stamp(file, &stamp)) {
+            *value++ =
+                (Datum){.type = sql_type(OID_TEXT), .string = kernel_string(str_from(names[i]))};
+            *value++ = (Datum){.type = sql_type(OID_INT8), .int64 = (int64_t)stamp.bytes};
+            *value++ = (Datum){.type = sql_type(OID_TIMESTAMPTZ),
+                               .int64 = stamp.modified_ns / 1000 - EPOCH_2000_US};
+            out->count++;
+        }
+        file_close(file);
+    }
+done:
+    return st;
+}

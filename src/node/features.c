@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The features that every node has. Their jobs stop in the reverse of this order, so the audit job
+// takes the entries that the others have left.
+#include "admin/admin.h"
+#include "edge/edge.h"
+#include "graph/graph.h"
+#include "large/large.h"
+#include "node/node_int.h"
+#include "plpgsql/plpgsql.h"
+#include "retention/retention.h"
+#include "stream/stream.h"
+
+static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
+{
+    NodeUpkeep *self = *out = scope_new(node->scope, NodeUpkeep);
+
+    self->jobs = jobs_new(node);
+    return OK;
+}
+
+static const Declaration declarations[] = {
+#define DECLARATIONS "node/node.def"
+#include "catalog/declare/rows.def"
+};
+
+Feature upkeep_feature = {.declarations = declarations, .open_node = open_node};
+
+static void register_all(void)
+{
+    Feature *const features[] = {&upkeep_feature, &admin_feature, &large_feature,    &graph_feature,
+                                 &stream_feature, &edge_feature,  &retention_feature};
+
+    session_register_declarations();
+    routine_register_plpgsql(&plpgsql_language);
+    for (size_t i = 0; i < ARRAY_COUNT(features); i++)
+        feature_register(features[i]);
+}
+
+void features_register_all(void)
+{
+    static Once once = ONCE_INIT;
+
+    once_run(&once, register_all);
+}

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The server does not know where backups go, so each node lists the times at which it was copied,
+// in the file "copies" of its directory: a format byte, then timestamps. See erase_report.h.
+#include "retention/erase_report.h"
+
+#include "audit/keys.h"
+#include "catalog/acl.h"
+#include "catalog/system_views.h"
+#include "os/clock.h"
+#include "retention/retention_int.h"
+#include "session/monitor/cluster_activity.h"
+#include "session/monitor/replication.h"
+#include "storage/export/retention.h"
+#include "stream/slots.h"
+#include "txn/journal/sync.h"
+#include "types/datetime.h"
+
+#define COPIES_PATH   "%s/copies"
+#define COPIES_FORMAT 1u
+#define COPIES_MAX    100u
+
+static Str read_copies(Scope *scope, const char *dir)
+{
+    ByteReader file = {0};
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (!dir || files_read_all(&ctx, scope, files_os(), scope_printf(scope, COPIES_PATH, dir),
+                               &file.rest) != OK)
+        file.rest = (Str){0}; /* there have been none */
+    ctx_free(&ctx);
+    return bytes_take_u8(&file) == COPIES_FORMAT ? file.rest : STR("");
+}
+
+/* The first copy stays in the list for ever. */
+void erase_note_copy(Storage *storage)
+{
+    static Mutex mutex = MUTEX_INIT;
+    const char *dir = storage_writable_dir(storage);
+    StrBuf file = {0};
+    Ctx ctx;
+
+    if (!dir)
+        return;
+    Scope *scope = scope_open(NULL, "copies");
+    ctx_init(&ctx);
+    mutex_lock(&mutex);
+    ByteReader known = {.rest = read_copies(scope, dir)};
+    bytes_put_u8(&file, COPIES_FORMAT);
+    if (known.rest.len >= COPIES_MAX * sizeof(Timestamp)) {
+        bytes_put_u64(&file, bytes_take_u64(&known));
+        bytes_take_u64(&known);
+    }
+    strbuf_append_str(&file, known.rest);
+    bytes_put_u64(&file, storage_installed_ts(storage));
+    if (audit_file_replace(&ctx, files_os(), scope_printf(scope, COPIES_PATH, dir),
+                           strbuf_str(&file)) != OK)
+        error_clear(&ctx); /* a full disk must not prevent a backup */
+    mutex_unlock(&mutex);
+    strbuf_free(&file);
+    scope_close(scope);
+}
+
+static uint32_t list_members(Scope *scope, Node *node, ClusterNodeRow **out)
+{
+    const ClusterControl *cluster = &node->control.cluster;
+
+    if (cluster->arg)
+        return cluster->list(cluster->arg, scope, out);
+    *out = scope_new(scope, ClusterNodeRow);
+    (*out)->is_local = true;
+    return 1;
+}
+
+void erase_describe_node(Node *node, StrBuf *out)
+{
+    Scope *scope = scope_open(NULL, "erase state");
+    ClusterNodeRow *members;
+    uint32_t count = list_members(scope, node, &members), id = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        id = members[i].is_local ? members[i].id : id;
+    bytes_put_u32(out, id);
+    bytes_put_u64(out, node_retention(node)->erased_ts);
+    bytes_put_u8(out, (uint8_t)node_retention(node)->wait);
+    bytes_put_str(out, read_copies(scope, node->dir));
+    scope_close(scope);
+}
+
+// --- the report ---------------------------------------------------------------------------------
+
+static int64_t time_of(Timestamp ts)
+{
+    return (int64_t)(ts >> TIMESTAMP_COUNTER_BITS) - EPOCH_2000_US;
+}
+
+static void add(Scope *scope, EraseReport *report, const char *kind, const char *name,
+                const char *detail)
+{
+    array_push(scope, &report->places,
+               (ErasePlace){kind, scope_strdup(scope, name), detail, detail == NULL});
+}
+
+static void add_copies(Scope *scope, ByteReader copies, Timestamp ts, EraseReport *report)
+{
+    const char *detail = copies.rest.len >= COPIES_MAX * sizeof ts
+                             ? "it is older than the erasure, like others that are not listed"
+                             : "it is older than the erasure";
+    StrBuf time = {0};
+
+    while (copies.rest.len >= sizeof ts) {
+        Timestamp copied_ts = bytes_take_u64(&copies);
+        strbuf_clear(&time);
+        timestamptz_print(&time, time_of(copied_ts), NULL);
+        if (copied_ts <= ts)
+            add(scope, report, "backup", scope_printf(scope, "as of %s", strbuf_c(&time)), detail);
+    }
+    strbuf_free(&time);
+}
+
+static void add_node(Scope *scope, uint32_t id, Str answers, Timestamp ts, EraseReport *report)
+{
+    static const char *const waits[ERASE_WAITS_END] = {
+        [ERASE_WORKING] = "it is erasing",
+        [ERASE_SNAPSHOT] = "it waits for an older snapshot to end, or for version_retention",
+        [ERASE_LOG_READER] = "it keeps WAL for a backup, a standby or the archive",
+        [ERASE_REQUEST] = "it has not received the request yet",
+        [ERASE_RAFT_LOG] = "its Raft log has not been trimmed yet",
+        [ERASE_SHARDS] = "its replicas of shards have not finished",
+        [ERASE_FAILED] = "it has failed and will try again; see its log",
+    };
+    const char *name = id ? scope_printf(scope, "%u", id) : "local";
+
+    for (ByteReader reader = {.rest = answers}; reader.rest.len && !reader.bad;) {
+        uint32_t from = bytes_take_u32(&reader);
+        bool is_erased = bytes_take_u64(&reader) >= ts;
+        uint8_t wait = bytes_take_u8(&reader);
+        Str copies = bytes_take_str(&reader);
+        if (from != id || reader.bad || wait >= ERASE_WAITS_END)
+            continue;
+        add(scope, report, "node", name, is_erased ? NULL : waits[wait]);
+        add_copies(scope, (ByteReader){.rest = copies}, ts, report);
+        report->is_finished &= is_erased;
+        report->is_working |= !is_erased && wait == ERASE_WORKING;
+        return;
+    }
+    add(scope, report, "node", name, "it has not answered");
+    report->is_finished = false;
+}
+
+static Status add_consumers(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *report)
+{
+    Status st = OK;
+    RetentionStatus *log = scope_new(scope, RetentionStatus);
+    SlotList slots;
+
+    retention_status(node->storage, log);
+    for (uint32_t i = 0; i < log->slots_count; i++) {
+        if (strcmp(log->slots[i].name, ARCHIVE_SLOT) != 0)
+            add(scope, report, "standby", log->slots[i].name,
+                log->slots[i].ts > ts ? "it has the request; see dbaspot.erasure there"
+                                      : "it has not received the request yet");
+    }
+    TRY(slots_list(ctx, scope, node, &slots));
+    for (uint32_t i = 0; i < slots.count; i++)
+        add(scope, report, "slot", slots.data[i].name, "its consumer receives copies of rows");
+done:
+    return st;
+}
+
+Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *out)
+{
+    ClusterNodeRow *members;
+    uint32_t count = list_members(scope, node, &members);
+    StrBuf answers = {0};
+
+    *out = (EraseReport){.is_finished = true};
+    erase_describe_node(node, &answers);
+    strbuf_append_str(&answers, cluster_activity_erasures(scope, node));
+    for (uint32_t i = 0; i < count; i++)
+        add_node(scope, members[i].id, strbuf_str(&answers), ts, out);
+    strbuf_free(&answers);
+    mutex_lock(&node->settings_mutex);
+    if (settings_string(node->settings, SETTING_ARCHIVE).len)
+        add(scope, out, "archive", "of the WAL", "it has the commits that wrote them");
+    bool has_literals = settings_bool(node->settings, SETTING_AUDIT_LITERALS);
+    mutex_unlock(&node->settings_mutex);
+    if (node->audit && has_literals)
+        add(scope, out, "audit log", "of each node", "it has the constants of statements");
+    if (txn_manager_is_site(node->txns))
+        add(scope, out, "sites", "of multi-writer tables",
+            "each keeps the keys of deleted rows, and recorded conflicts");
+    return add_consumers(ctx, scope, node, ts, out);
+}
+
+Status erase_write_view(Session *session, Ctx *ctx, RowWriter *writer)
+{
+    Status st = OK;
+    EraseReport report = {0};
+    EraseRequest request;
+
+    if (session_is_on_loop(session))
+        return STATUS_TO_POOL;
+    TRY(erase_read_request(ctx, writer_scope(writer), session_node(session), &request));
+    Timestamp ts = request.ts;
+    if (ts)
+        TRY(erase_report(ctx, writer_scope(writer), session_node(session), ts, &report));
+    for (uint32_t i = 0; i < report.places.count; i++) {
+        const ErasePlace *place = &report.places.data[i];
+        writer_int(writer, time_of(ts));
+        writer_c(writer, place->kind);
+        writer_c(writer, place->name);
+        writer_bool(writer, place->is_erased);
+        if (place->detail)
+            writer_c(writer, place->detail);
+        else
+            writer_null(writer);
+        writer_end(writer);
+    }
+done:
+    return st;
+}

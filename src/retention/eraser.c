@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The file "erased" has a format byte and the last request that its directory has finished. It is
+// not replicated, so a copy erases once more. A node finishes after its replicas of sets.
+#include "retention/retention_int.h"
+
+#include "audit/keys.h"
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/host.h"
+#include "session/node_state.h"
+
+#define ERASED_PATH   "%s/erased"
+#define ERASED_FORMAT 1u
+#define RETRY_NS      INT64_C(5000000000)
+#define POLL_NS       INT64_C(50000000)
+
+static Timestamp read_erased(Ctx *ctx, Scope *scope, const char *dir)
+{
+    ByteReader file = {0};
+
+    if (files_read_all(ctx, scope, files_os(), scope_printf(scope, ERASED_PATH, dir), &file.rest) ==
+        OK)
+        return bytes_take_u8(&file) == ERASED_FORMAT ? bytes_take_u64(&file) : 0;
+    error_clear(ctx); /* none yet */
+    return 0;
+}
+
+static Status check_sets(Ctx *ctx, const Node *node, EraseRequest request, bool *are_done)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "sets");
+    bool is_here;
+
+    *are_done = true;
+    for (size_t i = 0; i < request.sets.len; i++) {
+        const char *dir =
+            scope_printf(scope, "%s/" NODE_SETS_DIR "/%u", node->dir, (uint8_t)request.sets.ptr[i]);
+        TRY(node_is_cluster_member(ctx, dir, &is_here));
+        *are_done &= !is_here || read_erased(ctx, scope, dir) >= request.ts;
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+static Status erase(Ctx *ctx, Node *node, EraseRequest request)
+{
+    Status st = OK;
+    Timestamp ts = request.ts;
+    NodeRetention *state = node_retention(node);
+    char *path = mem_printf(ERASED_PATH, node->dir);
+    StrBuf file = {0};
+    bool is_done;
+
+    state->raft_wanted_ts = ts;
+    TRY(storage_erase(ctx, node->storage, MIN(ts, storage_installed_ts(node->storage)),
+                      &state->wait));
+    state->wait = ERASE_RAFT_LOG;
+    while (node->is_clustered && state->raft_erased_ts < ts)
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    state->wait = ERASE_SHARDS;
+    while ((st = check_sets(ctx, node, request, &is_done)) == OK && !is_done)
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    TRY(st);
+    bytes_put_u8(&file, ERASED_FORMAT);
+    bytes_put_u64(&file, ts);
+    TRY(audit_file_replace(ctx, files_os(), path, strbuf_str(&file)));
+    state->erased_ts = ts;
+done:
+    state->wait = st == OK ? ERASE_REQUEST : ERASE_FAILED;
+    strbuf_free(&file);
+    mem_free(path);
+    return st;
+}
+
+Status eraser_step(Job *job)
+{
+    EraseRequest request;
+    Status st = erase_read_request(job->ctx, job->scope, job->node, &request);
+
+    if (st == OK && request.ts > node_retention(job->node)->erased_ts)
+        st = erase(job->ctx, job->node, request);
+    if (st != OK)
+        job->rest_ns = RETRY_NS;
+    return st;
+}
+
+bool eraser_is_needed(const Node *node)
+{
+    return node->dir && node->has_writers;
+}
+
+Status eraser_start(Job *job)
+{
+    node_retention(job->node)->erased_ts = read_erased(job->ctx, job->scope, job->node->dir);
+    return OK;
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The fields of a session that features may read and change.
+// See feature.h.
+#include "session/session_int.h"
+
+Node *session_node(const Session *session)
+{
+    return session->node;
+}
+
+Scope *session_scope(const Session *session)
+{
+    return session->scope;
+}
+
+const SessionInfo *session_info(const Session *session)
+{
+    return &session->info;
+}
+
+const SessionOptions *session_options(const Session *session)
+{
+    return &session->options;
+}
+
+Catalog *session_catalog(const Session *session)
+{
+    return session->catalog;
+}
+
+Oid session_database_oid(const Session *session)
+{
+    return session->database;
+}
+
+Oid session_role(const Session *session)
+{
+    return session->role;
+}
+
+Txn *session_txn(const Session *session)
+{
+    return session->txn;
+}
+
+bool session_is_read_only(const Session *session)
+{
+    return session->read_only;
+}
+
+bool session_is_on_loop(const Session *session)
+{
+    return session->request.on_loop;
+}
+
+bool session_is_streaming(const Session *session)
+{
+    return session->is_streaming;
+}
+
+bool session_awaits_repeatable_snapshot(const Session *session)
+{
+    return session->block == BLOCK_EXPLICIT && session->isolation == ISOLATION_REPEATABLE_READ &&
+           !(session->txn && txn_snapshot_ts(session->txn));
+}
+
+Status session_pass_error(Session *session, FuncCall *call, Status status)
+{
+    if (status != OK && call->ctx != &session->ctx)
+        error_adopt(call->ctx, &session->ctx);
+    return status;
+}
+
+void session_expire_rows(Session *session)
+{
+    ASSERT(session->options.background);
+    session->options.expires_rows = true;
+}
+
+void session_accept_commands(Session *session)
+{
+    session->takes_commands = true;
+}
+
+void session_set_streaming(Session *session, bool is_streaming)
+{
+    session->is_streaming = is_streaming;
+    if (!is_streaming)
+        return;
+    session_set_deadline(&session->statement_deadline_ns, INT64_MAX);
+    session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
+}
+
+const NestedFrame *nested_frame(const Session *session)
+{
+    return session->nested.frame;
+}
+
+const ActiveStatement *nested_active_statement(const Session *session)
+{
+    return session->nested.active;
+}
+
+Status nested_wait_for_lock(Session *session, Ctx *ctx)
+{
+    return session->nested.waiter.wait(session, ctx);
+}
+
+void nested_act_as_replica(Session *session, Oid table)
+{
+    session->nested.synced_table = table;
+}

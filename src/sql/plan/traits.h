@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the functions and system views in a plan declare, taken together. The router and the
+// executor decide from this where the plan runs, and on how many threads. Any thread.
+#ifndef DBASPOT_SQL_PLAN_TRAITS_H
+#define DBASPOT_SQL_PLAN_TRAITS_H
+
+#include "sql/plan/plan.h"
+
+typedef struct PlanTraits {
+    bool has_placement[ON_CLIENT_NODE + 1];
+    bool has_table;
+    /* Something in it changes state or asks the session, which belongs to one thread. */
+    bool needs_session_thread;
+} PlanTraits;
+
+/* Of the plan and its subqueries. */
+PlanTraits plan_traits(const Plan *plan);
+
+#endif

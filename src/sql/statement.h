@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What statements.def says of each kind of statement, and the helper for expanding its other
+// columns. Any thread.
+#ifndef DBASPOT_SQL_STATEMENT_H
+#define DBASPOT_SQL_STATEMENT_H
+
+#include "sql/ast.h"
+#include "sql/ast_partition.h"
+#include "sql/ast_routine.h"
+
+/* A case of a switch over statement->kind, which returns an expression over `ast`. */
+#define STATEMENT_CASE(kind, structure, value)                      \
+    case kind: {                                                    \
+        const structure *ast UNUSED = (const structure *)statement; \
+        return (value);                                             \
+    }
+
+/* A query or a modification, which is bound and planned. */
+static inline bool statement_is_planned(AstKind kind)
+{
+    static const bool is_planned[AST_KIND_COUNT] = {
+#define PLANNED(kind, ...) [kind] = true,
+#define DDL(...)
+#define UTILITY(...)
+#define PROTOCOL(...)
+#include "sql/statements.def"
+    };
+
+    return is_planned[kind];
+}
+
+#endif
