@@ -13,6 +13,7 @@
 #include "sql/plan/effects.h"
 #include "storage/write/writeset.h"
 #include "txn/delegated.h"
+#include "txn/frame.h"
 
 /* Charged for each entry of the map of pending rows, besides its key. */
 #define PENDING_ENTRY_BYTES 64
@@ -306,6 +307,7 @@ static Status start(Session *session, Scope *scope, Portal *portal, const Snapsh
                       &reader));
         scope_defer(portal->scope, end_reader, reader);
         TRY(txn_read_past(&session->ctx, reader, snapshot->cluster_ts));
+        txn_keep_snapshot(session->txn);
         lazy->opened_ts = snapshot->cluster_ts;
         lazy->opened_mark = txn_savepoint(session->txn).writes;
         lazy->had_loads = snapshot->manifest != NULL;

@@ -22,6 +22,9 @@ void txn_frame_pop(Txn *txn, const TxnFrame *frame);
 Snapshot txn_frame_snapshot(const TxnFrame *frame);
 /* The snapshot of the open statement; NULL if there is none, or if `txn` is NULL. */
 const Snapshot *txn_statement_snapshot(const Txn *txn);
+/* A cursor will read at the current snapshot again, so SERIALIZABLE must not move to a newer one.
+ */
+void txn_keep_snapshot(Txn *txn);
 /* Removes the end hooks with this function, just before the transaction ends. */
 void txn_forget_hooks(Txn *txn, TxnHook hook);
 

@@ -11,6 +11,7 @@
 #include "storage/overflow/overflow.h"
 #include "storage/write/gap.h"
 #include "storage/write/load.h"
+#include "txn/frame.h"
 #include "txn/journal/sync.h"
 
 /* A bulk writer trades its row locks of a relation for one escalated lock at this many. */
@@ -185,16 +186,14 @@ static Status newer_row(Ctx *ctx, bool live)
 Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot **snapshot)
 {
     TxnManager *manager = txn->manager;
-    bool was_stale = txn->is_stale, runs_again = txn->runs_again;
+    bool was_stale = txn->is_stale;
 
     if (txn->owner.granted)
         lock_collect(manager->locks, &txn->owner);
     txn_drop_view(txn);
     txn->is_stale = txn->runs_again = false;
-    if (runs_again && txn->serial)
-        serial_forget(txn->serial);
     Timestamp published_ts = was_stale ? txn_published_ts(manager) : 0;
-    if (was_stale && (txn->frames || txn->remote.txn ||
+    if (was_stale && (txn->frames || txn->remote.txn || txn->keeps_snapshot ||
                       !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts)))
         return newer_row(ctx, true);
     if (was_stale) {
@@ -253,8 +252,14 @@ void txn_consequence_end(Txn *txn, const Snapshot *outer)
     txn->snapshot = *outer;
 }
 
+void txn_keep_snapshot(Txn *txn)
+{
+    txn->keeps_snapshot = true;
+}
+
 void txn_statement_end(Txn *txn)
 {
+    txn->runs_again = false;
     txn_drop_view(txn);
     if (!one_snapshot(txn) && !txn->is_pinned && !txn->frames) {
         snapshot_withdraw(txn->slot);
@@ -272,6 +277,9 @@ void txn_undo_hooks(Txn *txn, uint32_t keep)
 
 void txn_statement_abort(Txn *txn)
 {
+    /* TXN-9: a wait outside a statement, as for a table lock, leaves earlier reads alone. */
+    if (txn->runs_again && txn->serial && txn->snapshot.view)
+        serial_forget(txn->serial);
     txn_undo_remote(txn, txn->statement_mark, false);
     if (txn->writes)
         writeset_rollback(txn->writes, txn->statement_mark);
@@ -880,6 +888,7 @@ void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
 
 void txn_undo_writes(Txn *txn, TxnSavepoint savepoint)
 {
+    txn->runs_again = false; /* the statement goes on, so its reads count */
     txn_undo_remote(txn, savepoint.writes, false);
     if (txn->writes)
         writeset_rollback(txn->writes, savepoint.writes);

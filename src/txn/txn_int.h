@@ -109,6 +109,7 @@ struct Txn {
     Status doom;            /* see txn_doom */
     bool is_stale;          /* a row was newer than the snapshot of a SERIALIZABLE transaction */
     bool runs_again;        /* the statement is undone and run again: it has read nothing yet */
+    bool keeps_snapshot;    /* see txn_keep_snapshot */
     bool writes_rows;       /* of tables */
     bool has_read;          /* a statement has begun: the isolation level stands */
     Timestamp past_ts;      /* it reads the database as of then; 0: as it is */
