@@ -230,6 +230,34 @@ KERNEL_TRY_ROWS(func_pg_blocking_pids, {
                       &KERNEL_RESULT(StrView)));
 })
 
+static Status is_blocked_by(FuncCall *call, int32_t pid, Str candidates, bool *out)
+{
+    Status st = OK;
+    const SessionHooks *hooks;
+    int32_t pids[BLOCKERS_MAX];
+    ArrayView array;
+
+    *out = false;
+    TRY(need_hooks(call, &hooks));
+    uint32_t count = hooks->blocking_pids(call->session->session, pid, pids, BLOCKERS_MAX);
+    array_view(candidates, &array);
+    for (uint32_t at = 0; at < array.count; at++) {
+        Datum candidate = array_get(&array, at);
+        if (candidate.is_null)
+            FAIL(call->ctx, E_NULL_VALUE_NOT_ALLOWED, "array must not contain nulls");
+        for (uint32_t k = 0; k < count; k++)
+            *out |= pids[k] == candidate.int32;
+    }
+done:
+    return st;
+}
+
+KERNEL_TRY_ROWS(func_session_is_blocked, {
+    bool is_blocked;
+    TRY(is_blocked_by(call, KERNEL_ARG(int32_t, 0), KERNEL_STR(1), &is_blocked));
+    KERNEL_RESULT(uint8_t) = is_blocked;
+})
+
 /* to_regclass and its like: NULL where the cast would fail. */
 KERNEL_TRY_ROWS(func_to_reg, {
     Ctx ctx;
