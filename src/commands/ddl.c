@@ -264,6 +264,8 @@ static Status execute(Ddl *d, const AstNode *statement)
 
 static Status before_change(void *d, const Object *before, const Object *after)
 {
+    if (((Ddl *)d)->unguarded)
+        return OK;
     Status st = ddl_guard_catalog(d, before, after);
 
     if (st == OK)

@@ -25,6 +25,8 @@ typedef struct Ddl {
     ARRAY(Oid) residents; /* see ddl_finish_residency */
     bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
     bool defers_copy;     /* table/online.h will place and fill the new relations */
+    bool unguarded;       /* catalog changes are not checked; see table/alter_rows.c */
+    struct Alteration *alteration; /* NULL unless work on rows is pending (table/alter_int.h) */
 } Ddl;
 
 typedef ARRAY(Str) StrList;
@@ -214,6 +216,8 @@ Status ddl_sequence_options(Ddl *d, Sequence *sequence, const AstList *options, 
 /* The sequence behind serial and identity columns, owned by the column. */
 Status ddl_owned_sequence(Ddl *d, const Object *table, const Column *column, const AstList *options,
                           Oid *out);
+/* Makes the sequence of an identity column count in another type. */
+Status ddl_retype_sequence(Ddl *d, Oid oid, Oid type);
 void ddl_owned_sequences(Ddl *d, Oid table, OidList *out);
 Status ddl_restart_sequence(Ddl *d, const Sequence *sequence, int64_t value);
 
@@ -236,6 +240,7 @@ Status ddl_validate_check(Ddl *d, const Table *table, const CheckConstraint *che
 /* The same for the conditions of a domain (0: none), in the table's columns of it. */
 Status ddl_validate_domain(Ddl *d, const Table *table, Oid domain);
 Status ddl_validate_not_null(Ddl *d, const Table *table, const Column *column);
+Status ddl_contains_nulls(Ddl *d, const Table *table, Str column);
 /* Builds an index that is in the catalog; `table` as in the catalog now. */
 Status ddl_build_index(Ddl *d, const Table *table, const Index *index);
 /* XX002 if its entries are not those of the table's rows. REQUIRES: TABLE_SHARE. */
@@ -246,13 +251,6 @@ AstNode *ddl_ast_column(Ddl *d, Str name);
 AstNode *ddl_ast_table(Ddl *d, const Object *table);
 
 Status ddl_drop_table_relations(Ddl *d, const Table *table);
-
-/* Copies the rows of `from` into the draft's table, which has a new relation and new relations for
-   its secondary indexes, and puts all of it into the catalog. values[i]: the new row's i-th column
-   over the old columns. */
-Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values);
-/* The values of a rewrite that changes no row: each column by its name. */
-AstNode **ddl_same_values(Ddl *d, const Table *from, const TableDraft *to);
 
 // --- dependencies (depend.c) --------------------------------------------------------------------
 

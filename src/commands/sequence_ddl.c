@@ -3,6 +3,7 @@
 // CREATE, ALTER SEQUENCE and the sequences behind serial and identity columns. A restart gives the
 // sequence another row to count in, so that it is undone with the transaction; the values
 // themselves are not transactional (catalog/sequence.h). One thread.
+#include "catalog/sequence.h"
 #include "commands/ddl_int.h"
 #include "commands/external/properties.h"
 
@@ -54,9 +55,17 @@ static int64_t type_min(Oid type)
     return type == OID_INT2 ? INT16_MIN : type == OID_INT4 ? INT32_MIN : INT64_MIN;
 }
 
-/* AS: bounds that were the old type's become the new one's. */
-static Status set_type(Ddl *d, Sequence *sequence, const AstOption *option, bool *reset_max,
-                       bool *reset_min)
+/* Bounds that were the old type's become the new one's. */
+static void change_type(Sequence *sequence, Oid type)
+{
+    if (sequence->type && sequence->max == type_max(sequence->type))
+        sequence->max = type_max(type);
+    if (sequence->type && sequence->min == type_min(sequence->type))
+        sequence->min = type_min(type);
+    sequence->type = type;
+}
+
+static Status set_type(Ddl *d, Sequence *sequence, const AstOption *option)
 {
     Status st = OK;
     const UserType *domain;
@@ -67,11 +76,7 @@ static Status set_type(Ddl *d, Sequence *sequence, const AstOption *option, bool
     if (type.oid != OID_INT2 && type.oid != OID_INT4 && type.oid != OID_INT8)
         FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
              "sequence type must be smallint, integer, or bigint");
-    if (sequence->type) {
-        *reset_max = sequence->max == type_max(sequence->type);
-        *reset_min = sequence->min == type_min(sequence->type);
-    }
-    sequence->type = type.oid;
+    change_type(sequence, type.oid);
 done:
     return st;
 }
@@ -83,8 +88,7 @@ static Status out_of_range(Ddl *d, const char *what, int64_t value, Oid type)
                        (long long)value, type_info(type)->sql_name);
 }
 
-static Status set_bounds(Ddl *d, Sequence *sequence, const SequenceOptions *options, bool reset_max,
-                         bool reset_min)
+static Status set_bounds(Ddl *d, Sequence *sequence, const SequenceOptions *options, bool is_new)
 {
     Status st = OK;
     bool ascending = sequence->increment > 0;
@@ -92,11 +96,11 @@ static Status set_bounds(Ddl *d, Sequence *sequence, const SequenceOptions *opti
 
     if (options->maxvalue && options->maxvalue->value)
         TRY(ast_option_int64(d->ctx, options->maxvalue, &sequence->max));
-    else if (options->maxvalue || reset_max)
+    else if (options->maxvalue || is_new)
         sequence->max = ascending ? type_max(type) : -1;
     if (options->minvalue && options->minvalue->value)
         TRY(ast_option_int64(d->ctx, options->minvalue, &sequence->min));
-    else if (options->minvalue || reset_min)
+    else if (options->minvalue || is_new)
         sequence->min = ascending ? 1 : type_min(type);
     if (sequence->max > type_max(type) || sequence->max < type_min(type))
         TRY(out_of_range(d, "MAXVALUE", sequence->max, type));
@@ -139,6 +143,12 @@ static Status set_values(Ddl *d, Sequence *sequence, const SequenceOptions *opti
             TRY(ast_option_int64(d->ctx, options->restart, &sequence->first));
         TRY(check_within(d, sequence, "RESTART", sequence->first));
         sequence->state = catalog_new_oid(d->catalog);
+    } else {
+        int64_t last;
+        bool is_called;
+
+        TRY(sequence_state(d->ctx, catalog_manager(d->catalog), sequence, &last, &is_called));
+        TRY(check_within(d, sequence, "RESTART", last));
     }
     if (options->cache) {
         TRY(ast_option_int64(d->ctx, options->cache, &sequence->cache));
@@ -205,8 +215,6 @@ Status ddl_sequence_options(Ddl *d, Sequence *sequence, const AstList *options, 
 {
     Status st = OK;
     SequenceOptions sorted;
-    bool reset_max = is_new;
-    bool reset_min = is_new;
 
     TRY(sort_options(d, options, &sorted));
     if (is_new) {
@@ -214,7 +222,7 @@ Status ddl_sequence_options(Ddl *d, Sequence *sequence, const AstList *options, 
         sequence->cache = 1;
     }
     if (sorted.as)
-        TRY(set_type(d, sequence, sorted.as, &reset_max, &reset_min));
+        TRY(set_type(d, sequence, sorted.as));
     if (sequence->type == 0)
         sequence->type = OID_INT8;
     if (sorted.increment) {
@@ -222,10 +230,25 @@ Status ddl_sequence_options(Ddl *d, Sequence *sequence, const AstList *options, 
         if (sequence->increment == 0)
             FAIL(d->ctx, E_INVALID_PARAMETER_VALUE, "INCREMENT must not be zero");
     }
-    TRY(set_bounds(d, sequence, &sorted, reset_max, reset_min));
+    TRY(set_bounds(d, sequence, &sorted, is_new));
     TRY(set_values(d, sequence, &sorted, is_new));
     if (sorted.owned_by)
         TRY(set_owner_column(d, sequence, sorted.owned_by));
+done:
+    return st;
+}
+
+Status ddl_retype_sequence(Ddl *d, Oid oid, Oid type)
+{
+    Status st = OK;
+    Sequence sequence = *(const Sequence *)catalog_by_oid(d->catalog, oid);
+
+    if (type != OID_INT2 && type != OID_INT4 && type != OID_INT8)
+        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
+             "identity column type must be smallint, integer, or bigint");
+    change_type(&sequence, type);
+    TRY(ddl_sequence_options(d, &sequence, NULL, false));
+    TRY(catalog_put(d->ctx, d->catalog, &sequence.object));
 done:
     return st;
 }

@@ -15,7 +15,18 @@ Status ddl_store_expr(Ddl *d, const AstNode *expr, const Table *table, SqlType t
     return stored_resolve_expr(d->ctx, d->scope, d->bind, table, target, out);
 }
 
-/* PostgreSQL shows a literal with its type; blank-padded char must not become char(1). */
+/* The standard's names "character" and "bit" imply a length of one. */
+static const char *name_without_length(Ddl *d, Oid type)
+{
+    Oid element = type_info(type)->element ? type_info(type)->element : type;
+
+    if (element != OID_BPCHAR && element != OID_BIT)
+        return ddl_type_name(d, sql_type(type));
+    return scope_printf(d->scope, "%s%s", element == OID_BIT ? "\"bit\"" : "bpchar",
+                        element == type ? "" : "[]");
+}
+
+/* PostgreSQL shows a literal with its type. */
 static Str literal_text(Ddl *d, const AstConst *literal, SqlType type)
 {
     StrBuf buf;
@@ -23,7 +34,7 @@ static Str literal_text(Ddl *d, const AstConst *literal, SqlType type)
     strbuf_init(&buf);
     sql_quote_literal(&buf, literal->text);
     strbuf_append_c(&buf, "::");
-    strbuf_append_c(&buf, type.oid == OID_BPCHAR ? "bpchar" : ddl_type_name(d, sql_type(type.oid)));
+    strbuf_append_c(&buf, name_without_length(d, type.oid));
     Str text = str_copy(d->scope, strbuf_str(&buf));
     strbuf_free(&buf);
     return text;

@@ -139,6 +139,19 @@ def fragments_avoid_a_busy_node(server):
             expect_equal(client.value("SELECT sum(v) FROM spread"), str(29 * turn))
 
 
+def columns_change_together(server):
+    with connect(server) as client:
+        client.rows("CREATE TABLE span (id int PRIMARY KEY, lo int CHECK (lo > 0), hi int UNIQUE) WITH (shards = 3);"
+                    "CREATE TABLE mark (span int REFERENCES span) WITH (shards = 2);"
+                    "INSERT INTO span SELECT g, g, g + 100 FROM generate_series(1, 20) g; INSERT INTO mark VALUES (20)")
+        client.rows("ALTER TABLE span ALTER lo TYPE bigint")
+        expect_error(client, "INSERT INTO span VALUES (21, 0, 0)", "23514")
+        expect_error(client, "ALTER TABLE span ALTER id TYPE bigint USING -id", "23503")
+        client.rows("ALTER TABLE span ALTER lo TYPE int USING hi, ALTER hi TYPE bigint USING lo, ADD UNIQUE (lo)")
+        expect_equal(client.rows("SELECT * FROM span WHERE hi = 7"), [["7", "107", "7"]])
+        expect_error(client, "INSERT INTO span VALUES (21, 107, 0)", "23505")
+
+
 def shards_need_privileges(server):
     with connect(server) as client:
         client.rows("CREATE ROLE low LOGIN; CREATE TABLE hidden (k int) WITH (shards = 2);"
@@ -152,4 +165,5 @@ def shards_need_privileges(server):
 
 if __name__ == "__main__":
     wire.main([options_are_checked_and_shown, keys_hold_off_the_shard_key, lock_waits_span_the_sets,
-               fragments_give_the_rows_of_unsharded_tables, fragments_avoid_a_busy_node, shards_need_privileges], ShardedServer)
+               fragments_give_the_rows_of_unsharded_tables, fragments_avoid_a_busy_node, columns_change_together,
+               shards_need_privileges], ShardedServer)

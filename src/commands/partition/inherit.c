@@ -199,27 +199,109 @@ static bool is_repeated(AstAlterKind kind)
            kind == AST_ALTER_ALL_TRIGGERS;
 }
 
-/* The parent's keys and checks reach a partition through ddl_inherit. */
-static Status plain_column(Ddl *d, Oid parent, AstAlterCommand *command)
+/* The partitions of a serial column draw from the parent's sequence. */
+static Status inherit_column(Ddl *d, Oid parent, AstAlterCommand *command)
 {
+    Status st = OK;
     const Table *table = alter_table_now(d, parent);
-    const AstList *all = &command->column->constraints;
-    AstColumnDef *column = scope_new(d->scope, AstColumnDef);
-    ARRAY(AstNode *) kept = {0};
+    const Column *added =
+        &table->columns[ddl_column_at(table->columns, table->columns_count, command->column->name)];
+    AstList parsed;
 
-    if (table->columns[ddl_column_at(table->columns, table->columns_count, command->column->name)]
-            .sequence)
-        return ddl_unsupported(
-            d, -1, "adding a serial or identity column to a table with partitions is", NULL);
-    for (uint32_t i = 0; i < all->count; i++) {
-        AstConstraintKind kind = ((const AstConstraint *)all->items[i])->kind;
-        if (kind != AST_CONSTR_CHECK && kind != AST_CONSTR_FOREIGN_KEY)
-            array_push(d->scope, &kept, all->items[i]);
+    if (column_is_identity(added))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION,
+             "cannot recursively add identity column to table that has child tables");
+    if (!added->sequence)
+        return OK;
+    const char *sql = scope_printf(d->scope, "ALTER TABLE t ADD c %s NOT NULL DEFAULT %.*s",
+                                   ddl_type_name(d, added->type), STR_ARGS(added->default_sql));
+
+    TRY(sql_parse(d->ctx, d->scope, str_from(sql), &parsed));
+    const AstAlterTable *alter = (const AstAlterTable *)((AstStatement *)parsed.items[0])->body;
+
+    command->column = ((const AstAlterCommand *)alter->commands.items[0])->column;
+    command->column->name = added->name;
+done:
+    return st;
+}
+
+static const CheckConstraint *find_check(const Table *table, Str name)
+{
+    for (uint32_t i = 0; i < table->checks_count; i++) {
+        if (str_equal(table->checks[i].name, name))
+            return &table->checks[i];
     }
-    *column = *command->column;
-    column->constraints = (AstList){kept.data, kept.count};
-    command->column = column;
-    return OK;
+    return NULL;
+}
+
+static bool is_not_null_everywhere(Ddl *d, const OidList *partitions, Str column)
+{
+    for (uint32_t i = 0; i < partitions->count; i++) {
+        const Table *table = alter_table_now(d, partitions->data[i]);
+        uint32_t at = ddl_column_at(table->columns, table->columns_count, column);
+
+        if (at != UINT32_MAX && !table->columns[at].not_null)
+            return false;
+    }
+    return true;
+}
+
+/* Why the command cannot leave out the partitions; NULL if it can. */
+static const char *only_obstacle(Ddl *d, const Table *table, const AstAlterCommand *command,
+                                 const OidList *partitions)
+{
+    const char *adds = "constraint must be added to child tables too";
+    const char *removes =
+        "cannot remove constraint from only the partitioned table when partitions exist";
+    const CheckConstraint *check = find_check(table, command->name);
+    const AstConstraint *added = command->constraint;
+
+    switch (command->kind) {
+    case AST_ALTER_ADD_COLUMN: return "column must be added to child tables too";
+    case AST_ALTER_DROP_COLUMN:
+        return "cannot drop column from only the partitioned table when partitions exist";
+    case AST_ALTER_COLUMN_TYPE:
+        return "type of inherited column must be changed in child tables too";
+    case AST_ALTER_DROP_NOT_NULL: return removes;
+    case AST_ALTER_SET_NOT_NULL:
+        return is_not_null_everywhere(d, partitions, command->name) ? NULL : adds;
+    case AST_ALTER_DROP_CONSTRAINT: return check ? removes : NULL;
+    case AST_ALTER_VALIDATE_CONSTRAINT:
+        return check && check->not_valid ? "constraint must be validated on child tables too"
+                                         : NULL;
+    case AST_ALTER_ADD_CONSTRAINT:
+        for (uint32_t i = 0; added->kind == AST_CONSTR_PRIMARY_KEY && i < added->columns.count;
+             i++) {
+            if (!is_not_null_everywhere(d, partitions, added->columns.items[i]))
+                return adds;
+        }
+        return added->kind == AST_CONSTR_CHECK ? adds : NULL;
+    default: return NULL;
+    }
+}
+
+static Status check_only(Ddl *d, Oid oid, const AstAlterCommand *command)
+{
+    Status st = OK;
+    const Table *table = alter_table_now(d, oid);
+    OidList partitions = {0};
+
+    if (command->kind == AST_ALTER_ADD_CONSTRAINT &&
+        command->constraint->kind == AST_CONSTR_FOREIGN_KEY)
+        FAIL(d->ctx, E_WRONG_OBJECT_TYPE,
+             "cannot use ONLY for foreign key on partitioned table \"%s\"", table->object.name.ptr);
+    TRY(ddl_open_partitions(d, oid, TABLE_ACCESS_SHARE, &partitions));
+    if (partitions.count == 0)
+        return OK;
+    if (command->kind == AST_ALTER_DROP_EXPRESSION)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
+             "ALTER TABLE / DROP EXPRESSION must be applied to child tables too");
+    const char *obstacle = only_obstacle(d, table, command, &partitions);
+
+    if (obstacle)
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "%s", obstacle);
+done:
+    return st;
 }
 
 static Status alter_with_partitions(Ddl *d, Oid oid, const AstAlterCommand *command, bool only,
@@ -244,16 +326,17 @@ static Status alter_with_partitions(Ddl *d, Oid oid, const AstAlterCommand *comm
     bool is_optional =
         command->kind == AST_ALTER_SET_DEFAULT || command->kind == AST_ALTER_DROP_DEFAULT ||
         command->kind == AST_ALTER_TRIGGER_MODE || command->kind == AST_ALTER_ALL_TRIGGERS;
-    if (is_repeated(command->kind) && !(only && is_optional))
+    bool is_skipped =
+        command->kind == AST_ALTER_ADD_COLUMN &&
+        ddl_column_at(table->columns, table->columns_count, command->column->name) != UINT32_MAX;
+    if (is_repeated(command->kind) && !(only && is_optional) && !is_skipped)
         TRY(ddl_open_partitions(d, oid, TABLE_ACCESS_EXCLUSIVE, &partitions));
-    if (only && partitions.count && changes_columns(command->kind))
-        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "the columns of partitions must be changed too");
     TRY(action(d, oid, command));
     for (uint32_t i = 0; i < partitions.count; i++) {
         AstAlterCommand copy = *command;
         copy.if_exists = true;
         if (copy.kind == AST_ALTER_ADD_COLUMN)
-            TRY(plain_column(d, oid, &copy));
+            TRY(inherit_column(d, oid, &copy));
         for (uint32_t k = 0; copy.kind == AST_ALTER_DROP_CONSTRAINT && k < table->indexes_count;
              k++) {
             const Index *index = partition_matching_index(table, table->indexes[k],
@@ -290,14 +373,12 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
              command->name.ptr);
     if (!catalog_partition_key(d->catalog, d->scope, table))
         return action(d, table, command);
+    if (only)
+        TRY(check_only(d, table, command));
     OidList older = ddl_index_oids(d, table);
     TRY(alter_with_partitions(d, table, command, only, action));
-    /* As in PostgreSQL, only a key can be added to the parent alone. */
-    if (kind == AST_ALTER_ADD_COLUMN || kind == AST_ALTER_ADD_CONSTRAINT)
-        TRY(ddl_propagate(d, table, older,
-                          only && command->constraint &&
-                              command->constraint->kind != AST_CONSTR_CHECK &&
-                              command->constraint->kind != AST_CONSTR_FOREIGN_KEY));
+    if (kind == AST_ALTER_ADD_CONSTRAINT)
+        TRY(ddl_propagate(d, table, older, only));
 done:
     return st;
 }

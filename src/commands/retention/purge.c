@@ -8,6 +8,7 @@
 #include "catalog/partition/partition.h"
 #include "catalog/sync/versions.h"
 #include "commands/ddl_int.h"
+#include "commands/table/rewrite.h"
 
 bool table_keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Table *table)
 {
@@ -47,7 +48,7 @@ static Status purge(Ddl *d, Oid oid)
         return OK;
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);
-    TRY(ddl_rewrite(d, table, &draft, ddl_same_values(d, table, &draft)));
+    TRY(ddl_rewrite(d, table, &draft, NULL));
 done:
     return st;
 }

@@ -22,8 +22,6 @@ Status ddl_with_truncate_triggers(Ddl *d, const OidList *tables,
                                   Status (*action)(Ddl *d, const OidList *tables,
                                                    const AstTruncate *ast),
                                   const AstTruncate *ast);
-/* 0A000 if a trigger's definition names the column. */
-Status ddl_check_trigger_columns(Ddl *d, Oid table, Str column);
 
 /* Shared inside this folder. */
 /* The oid of a type as routines declare it: a domain's own, and no modifiers. */

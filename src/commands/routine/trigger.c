@@ -265,23 +265,6 @@ done:
     return st;
 }
 
-Status ddl_check_trigger_columns(Ddl *d, Oid table, Str column)
-{
-    ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, table);
-    RowShape shape = row_shape_of_relation(catalog_by_oid(d->catalog, table));
-    uint32_t at = row_shape_find(&shape, column);
-
-    for (uint32_t i = 0; at < shape.count && i < all.count; i++) {
-        for (uint32_t k = 0; k < all.data[i]->depends_count; k++) {
-            const Dependency *edge = &all.data[i]->depends[k];
-            if (edge->oid == table && edge->attnum == shape.columns[at].id + 1)
-                return error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                                   "cannot alter type of a column used in a trigger definition");
-        }
-    }
-    return OK;
-}
-
 static Status open_truncate_triggers(Ddl *d, const ExecEnv *env, const Object *table)
 {
     Status st = OK;

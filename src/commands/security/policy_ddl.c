@@ -209,36 +209,6 @@ Status ddl_row_security(Ddl *d, Oid table, const AstAlterCommand *command)
     return ddl_put_head(d, object, &head);
 }
 
-typedef struct ColumnSearch {
-    Dependency column;
-    bool found;
-} ColumnSearch;
-
-static bool find_reader(void *arg, const Object *object)
-{
-    ColumnSearch *search = arg;
-    const ClassObject *policy = (const ClassObject *)object;
-
-    for (uint32_t i = 0; i < policy->depends_count; i++)
-        search->found |= policy->depends[i].oid == search->column.oid &&
-                         policy->depends[i].attnum == search->column.attnum;
-    return !search->found;
-}
-
-Status ddl_check_policy_columns(Ddl *d, Oid table, Str column)
-{
-    RowShape shape = row_shape_of_relation(catalog_by_oid(d->catalog, table));
-    uint32_t at = row_shape_find(&shape, column);
-
-    if (at == shape.count)
-        return OK;
-    ColumnSearch search = {.column = {.oid = table, .attnum = shape.columns[at].id + 1}};
-    catalog_each(d->catalog, OBJECT_ROW_POLICY, find_reader, &search);
-    return search.found ? error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                                      "cannot alter type of a column used in a policy definition")
-                        : OK;
-}
-
 Status ddl_policy_remove_role(Ddl *d, const Object *object, Oid role)
 {
     Status st = OK;

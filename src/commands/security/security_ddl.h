@@ -12,8 +12,6 @@
 Status ddl_policy(Ddl *d, const AstPolicy *ast);
 /* ENABLE, DISABLE, FORCE and NO FORCE ROW LEVEL SECURITY. */
 Status ddl_row_security(Ddl *d, Oid table, const AstAlterCommand *command);
-/* 0A000 if a policy reads the column. */
-Status ddl_check_policy_columns(Ddl *d, Oid table, Str column);
 /* For DROP OWNED. A policy without another role is dropped. */
 Status ddl_policy_remove_role(Ddl *d, const Object *object, Oid role);
 

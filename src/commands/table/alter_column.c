@@ -2,13 +2,12 @@
 //
 // ALTER TABLE: columns come and go, their defaults, NOT NULL, identity. A new column's default is
 // worked out once and stands in the schema for the rows that are there; only a volatile one (serial
-// too) has the table copied. One thread.
+// too) or a generation expression has the table rewritten. One thread.
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 
 #include "catalog/statistics.h"
 #include "commands/table/sharding.h"
-#include "sql/parse/parse.h"
 #include "types/cast.h"
 
 // --- what reads a column ------------------------------------------------------------------------
@@ -80,20 +79,24 @@ static Str value_sql(Ddl *d, const Column *column)
 }
 
 /* One value for all rows that are there, unless each needs its own. */
-static Status existing_value(Ddl *d, Column *column, bool *per_row)
+static Status existing_value(Ddl *d, TableChange *change, Column *column)
 {
     Status st = OK;
     Str sql = value_sql(d, column);
     Vector v;
     Expr *bound;
 
-    *per_row = column->generated == GENERATED_STORED;
-    if (sql.len == 0 || *per_row)
+    change->rewrites |= column->generated == GENERATED_STORED;
+    if (sql.len == 0 || column->generated == GENERATED_STORED)
         return OK;
     TRY(ddl_bind_stored(d, NULL, sql, column->type, &bound));
-    *per_row = expr_is_volatile(bound);
-    if (*per_row)
+    /* A stable function could read a table that awaits its rewrite. */
+    if (expr_is_volatile(bound) || (!expr_is_immutable(bound) && alter_any_rewrite(d))) {
+        array_push(d->scope, &change->conversions,
+                   (Conversion){.column_id = column->id, .value = bound});
+        change->rewrites = true;
         return OK;
+    }
     TRY(exec_eval(d->ctx, d->scope, bound, &d->env->exec, NULL, &v));
     Datum value = datum_from_vector(&v, 0);
     if (value.is_null) {
@@ -108,38 +111,6 @@ done:
     return st;
 }
 
-static Status add_with_rewrite(Ddl *d, const Table *from, TableDraft *draft)
-{
-    Status st = OK;
-    AstNode **values = ddl_same_values(d, from, draft);
-    const Column *column = &array_last(&draft->columns);
-
-    TRY(sql_parse_expr(d->ctx, d->scope, value_sql(d, column), &values[draft->columns.count - 1]));
-    ddl_draft_new_relation(d, draft);
-    TRY(ddl_rewrite(d, from, draft, values));
-done:
-    return st;
-}
-
-/* The column's own constraints, over rows that have it now. */
-static Status add_column_constraints(Ddl *d, Oid table, Str name, const ColumnParts *parts)
-{
-    Status st = OK;
-    const Table *now = alter_table_now(d, table);
-    uint32_t at = ddl_column_at(now->columns, now->columns_count, name);
-
-    if (now->columns[at].not_null && now->columns[at].missing.is_null)
-        TRY(ddl_validate_not_null(d, now, &now->columns[at]));
-    for (uint32_t i = 0; i < parts->checks.count; i++)
-        TRY(alter_add_constraint(d, table, parts->checks.data[i], name));
-    for (uint32_t i = 0; i < parts->keys.count; i++)
-        TRY(alter_add_constraint(d, table, parts->keys.data[i], name));
-    for (uint32_t i = 0; i < parts->references.count; i++)
-        TRY(alter_add_constraint(d, table, parts->references.data[i], name));
-done:
-    return st;
-}
-
 Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
@@ -148,7 +119,6 @@ Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command)
     Column column = {.name = ast->name};
     ColumnParts parts = {0};
     TableDraft draft;
-    bool per_row;
 
     if (ddl_column_at(from->columns, from->columns_count, ast->name) != UINT32_MAX) {
         const char *text =
@@ -166,14 +136,8 @@ Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command)
     TRY(ddl_column_finish(d, &from->object, &parts, &array_last(&draft.columns)));
     if (parts.computed)
         TRY(ddl_store_generated(d, &draft, draft.columns.count - 1, parts.computed));
-    TRY(existing_value(d, &array_last(&draft.columns), &per_row));
-    if (per_row)
-        TRY(add_with_rewrite(d, from, &draft));
-    else
-        TRY(alter_put(d, &draft, true));
-    TRY(ddl_validate_domain(d, alter_table_now(d, table), column.domain));
-    if (!per_row || parts.checks.count || parts.keys.count || parts.references.count)
-        TRY(add_column_constraints(d, table, ast->name, &parts));
+    TRY(existing_value(d, alter_change(d, table), &array_last(&draft.columns)));
+    TRY(alter_put(d, &draft, true));
 done:
     return st;
 }
@@ -345,7 +309,6 @@ Status alter_set_not_null(Ddl *d, Oid table, const AstAlterCommand *command)
     TRY(ddl_table_column(d, from, command->name, &at));
     if (from->columns[at].not_null)
         return OK;
-    TRY(ddl_validate_not_null(d, from, &from->columns[at]));
     ddl_draft_from(d, from, &draft);
     draft.columns.data[at].not_null = true;
     TRY(alter_put(d, &draft, false));

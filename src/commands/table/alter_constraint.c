@@ -11,27 +11,18 @@
 
 static Status add_check(Ddl *d, Oid table, const AstConstraint *ast)
 {
-    Status st = OK;
     TableDraft draft;
 
     ddl_draft_from(d, alter_table_now(d, table), &draft);
-    TRY(ddl_add_check(d, &draft, ast));
-    TRY(alter_put(d, &draft, false));
-    if (!ast->not_valid)
-        TRY(ddl_validate_check(d, alter_table_now(d, table), &array_last(&draft.checks)));
-done:
-    return st;
+    Status st = ddl_add_check(d, &draft, ast);
+
+    return st == OK ? alter_put(d, &draft, false) : st;
 }
 
 static Status add_unique(Ddl *d, Oid table, const IndexSpec *spec)
 {
-    Status st = OK;
-    const Index *index = ddl_new_index(d, alter_table_now(d, table), spec, false);
-
-    TRY(catalog_put(d->ctx, d->catalog, &index->object));
-    TRY(ddl_build_index(d, alter_table_now(d, table), index));
-done:
-    return st;
+    return catalog_put(d->ctx, d->catalog,
+                       &ddl_new_index(d, alter_table_now(d, table), spec, false)->object);
 }
 
 static Status add_primary_key(Ddl *d, Oid table, TableDraft *draft, const IndexSpec *spec)
@@ -40,20 +31,17 @@ static Status add_primary_key(Ddl *d, Oid table, TableDraft *draft, const IndexS
     const Table *from = alter_table_now(d, table);
     const Index **indexes = scope_new_array(d->scope, const Index *, from->indexes_count + 1);
 
-    for (uint32_t i = 0; i < from->columns_count; i++) {
-        if (draft->columns.data[i].not_null && !from->columns[i].not_null)
-            TRY(ddl_validate_not_null(d, from, &from->columns[i]));
-    }
+    alter_change(d, table)->rewrites = true;
     draft->key_count = 0;
     for (uint32_t i = 0; spec->unique && i < spec->columns_count; i++)
         draft->key_ids[draft->key_count++] = spec->columns[i].column;
-    ddl_draft_new_relation(d, draft);
     indexes[0] = ddl_new_index(d, &draft->table, spec, true);
     for (uint32_t i = 0; i < from->indexes_count; i++)
         indexes[i + 1] = from->indexes[i];
     draft->table.indexes = indexes;
     draft->table.indexes_count = from->indexes_count + 1;
-    TRY(ddl_rewrite(d, from, draft, ddl_same_values(d, from, draft)));
+    TRY(alter_put(d, draft, false));
+    TRY(catalog_put(d->ctx, d->catalog, &indexes[0]->object));
 done:
     return st;
 }
@@ -140,7 +128,7 @@ done:
     return st;
 }
 
-Status alter_add_constraint(Ddl *d, Oid table, const AstConstraint *ast, Str column)
+static Status add_constraint(Ddl *d, Oid table, const AstConstraint *ast, Str column)
 {
     Status st = OK;
     const Table *from = alter_table_now(d, table);
@@ -164,6 +152,19 @@ done:
     return st;
 }
 
+Status alter_add_constraint(Ddl *d, Oid table, const AstConstraint *ast, Str column)
+{
+    Status st = OK;
+    bool is_alone = alter_begin(d);
+
+    alter_change(d, table);
+    TRY(add_constraint(d, table, ast, column));
+    if (is_alone)
+        TRY(alter_finish(d));
+done:
+    return st;
+}
+
 // --- DROP, VALIDATE -----------------------------------------------------------------------------
 
 Status alter_drop_clustering(Ddl *d, Oid table, const Index *index)
@@ -175,8 +176,8 @@ Status alter_drop_clustering(Ddl *d, Oid table, const Index *index)
     const Table *from = alter_table_now(d, table);
     ddl_draft_from(d, from, &draft);
     draft.key_count = 0;
-    ddl_draft_new_relation(d, &draft);
-    TRY(ddl_rewrite(d, from, &draft, ddl_same_values(d, from, &draft)));
+    alter_change(d, table)->rewrites = true;
+    TRY(alter_put(d, &draft, false));
 done:
     return st;
 }
@@ -233,14 +234,12 @@ Status alter_validate_constraint(Ddl *d, Oid table, const AstAlterCommand *comma
     if (key) {
         ForeignKey valid = *key;
         valid.not_valid = false;
-        TRY(ddl_validate_foreign_key(d, from, key));
         return ddl_put_foreign_key(d, table, &valid);
     }
     ddl_draft_from(d, from, &draft);
     for (uint32_t i = 0; i < from->checks_count; i++) {
         if (!str_equal(from->checks[i].name, command->name))
             continue;
-        TRY(ddl_validate_check(d, from, &from->checks[i]));
         draft.checks.data[i].not_valid = false;
         return alter_put(d, &draft, false);
     }

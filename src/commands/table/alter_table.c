@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ALTER TABLE, VIEW, INDEX, SEQUENCE: the list of actions is run in PostgreSQL's order (what drops
-// first, then types, columns, constraints), each as a step of its own. One thread.
+// ALTER TABLE, VIEW, INDEX, SEQUENCE. The actions change the catalog in PostgreSQL's passes: drops,
+// types, new columns, then constraints. The rows follow once, at the end (alter_rows.c). One
+// thread.
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/properties.h"
@@ -13,6 +14,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
+#include "commands/table/rewrite.h"
 #include "commands/table/sharding.h"
 #include "commands/types/composite.h"
 #include "txn/remote.h"
@@ -129,7 +131,7 @@ static Status alter_options(Ddl *d, Oid oid, const AstAlterCommand *command)
     if (!d->defers_copy)
         TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
     if (rewrites) {
-        TRY(ddl_rewrite(d, from, &draft, ddl_same_values(d, from, &draft)));
+        TRY(ddl_rewrite(d, from, &draft, NULL));
         goto done;
     }
     TRY(alter_put(d, &draft, false));
@@ -144,15 +146,18 @@ typedef enum AlterPass {
     PASS_DROP,
     PASS_TYPE,
     PASS_ADD_COLUMN,
-    PASS_COLUMN,
+    PASS_NOT_NULL,
+    PASS_KEY,
     PASS_CONSTRAINT,
     PASS_REST,
-    PASS_COUNT
+    PASS_STORAGE, /* these read or move the rows themselves, so they follow alter_finish */
 } AlterPass;
 
-static AlterPass pass_of(AstAlterKind kind)
+typedef ARRAY(const AstAlterCommand *) CommandList;
+
+static AlterPass pass_of(const AstAlterCommand *command)
 {
-    switch (kind) {
+    switch (command->kind) {
     case AST_ALTER_DROP_COLUMN:
     case AST_ALTER_DROP_CONSTRAINT:
     case AST_ALTER_DROP_NOT_NULL:
@@ -161,11 +166,18 @@ static AlterPass pass_of(AstAlterKind kind)
     case AST_ALTER_DROP_IDENTITY: return PASS_DROP;
     case AST_ALTER_COLUMN_TYPE: return PASS_TYPE;
     case AST_ALTER_ADD_COLUMN: return PASS_ADD_COLUMN;
+    case AST_ALTER_SET_NOT_NULL: return PASS_NOT_NULL;
     case AST_ALTER_SET_DEFAULT:
-    case AST_ALTER_SET_NOT_NULL:
-    case AST_ALTER_ADD_IDENTITY:
-    case AST_ALTER_SET_IDENTITY: return PASS_COLUMN;
-    case AST_ALTER_ADD_CONSTRAINT: return PASS_CONSTRAINT;
+    case AST_ALTER_ADD_IDENTITY: return PASS_CONSTRAINT;
+    case AST_ALTER_ADD_CONSTRAINT:
+        return command->constraint->kind == AST_CONSTR_CHECK ||
+                       command->constraint->kind == AST_CONSTR_FOREIGN_KEY
+                   ? PASS_CONSTRAINT
+                   : PASS_KEY;
+    case AST_ALTER_SET_OPTIONS:
+    case AST_ALTER_RESET_OPTIONS:
+    case AST_ALTER_ATTACH:
+    case AST_ALTER_DETACH: return PASS_STORAGE;
     default: return PASS_REST;
     }
 }
@@ -233,11 +245,7 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
     switch (command->kind) {
     case AST_ALTER_ADD_COLUMN: return alter_add_column(d, oid, command);
     case AST_ALTER_DROP_COLUMN: return alter_drop_column(d, oid, command);
-    case AST_ALTER_COLUMN_TYPE:
-        return ddl_check_trigger_columns(d, oid, command->name) == OK &&
-                       ddl_check_policy_columns(d, oid, command->name) == OK
-                   ? alter_column_type(d, oid, command)
-                   : d->ctx->error.status;
+    case AST_ALTER_COLUMN_TYPE: return alter_column_type(d, oid, command);
     case AST_ALTER_ALL_TRIGGERS:
     case AST_ALTER_TRIGGER_MODE: return ddl_enable_triggers(d, oid, command);
     case AST_ALTER_SET_DEFAULT:
@@ -248,7 +256,7 @@ static Status run_action(Ddl *d, Oid oid, const AstAlterCommand *command)
     case AST_ALTER_SET_IDENTITY:
     case AST_ALTER_DROP_IDENTITY: return alter_identity(d, oid, command);
     case AST_ALTER_ADD_CONSTRAINT:
-        return alter_add_constraint(d, oid, command->constraint, (Str){0});
+        return alter_add_constraint(d, oid, command->constraint, command->name);
     case AST_ALTER_DROP_CONSTRAINT: return alter_drop_constraint(d, oid, command);
     case AST_ALTER_VALIDATE_CONSTRAINT: return alter_validate_constraint(d, oid, command);
     case AST_ALTER_ALTER_CONSTRAINT: return alter_constraint_timing(d, oid, command->constraint);
@@ -270,8 +278,76 @@ static Status alter_one(Ddl *d, Oid oid, const AstAlterCommand *command)
     RowChange change = ddl_row_change_begin(d, oid);
 
     TRY(ddl_check_multi_writer_action(d, oid, command));
+    if (d->alteration && catalog_by_oid(d->catalog, oid)->kind == OBJECT_TABLE)
+        alter_change(d, oid);
     TRY(run_action(d, oid, command));
     TRY(ddl_row_change_end(d, &change));
+done:
+    return st;
+}
+
+/* The constraints of a new column are added in their own passes. */
+static void queue_constraints(Ddl *d, const AstColumnDef *column, CommandList *commands)
+{
+    for (uint32_t i = 0; i < column->constraints.count; i++) {
+        AstConstraint *constraint = (AstConstraint *)column->constraints.items[i];
+
+        if (constraint->kind != AST_CONSTR_CHECK && constraint->kind != AST_CONSTR_FOREIGN_KEY &&
+            constraint->kind != AST_CONSTR_PRIMARY_KEY && constraint->kind != AST_CONSTR_UNIQUE)
+            continue;
+        AstAlterCommand *command = ast_new(d->scope, AST_ALTER_COMMAND, AstAlterCommand, -1);
+
+        command->kind = AST_ALTER_ADD_CONSTRAINT;
+        command->constraint = constraint;
+        command->name = column->name;
+        array_push(d->scope, commands, command);
+    }
+}
+
+static Status run_pass(Ddl *d, Oid oid, bool only, AlterPass pass, CommandList *commands)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < commands->count; i++) {
+        const AstAlterCommand *command = commands->data[i];
+
+        if (pass_of(command) != pass)
+            continue;
+        const Table *table = pass == PASS_ADD_COLUMN ? alter_table_now(d, oid) : NULL;
+
+        if (table && ddl_column_at(table->columns, table->columns_count, command->column->name) ==
+                         UINT32_MAX)
+            queue_constraints(d, command->column, commands);
+        TRY(ddl_alter_hierarchy(d, oid, command, only, alter_one));
+    }
+done:
+    return st;
+}
+
+static Status run_passes(Ddl *d, const Object *object, const AstAlterTable *ast)
+{
+    Status st = OK;
+    bool only = ast->table->only;
+    /* A drop that cascades to a column runs an ALTER TABLE within this one. */
+    bool is_outermost = alter_begin(d);
+    CommandList commands = {0};
+
+    for (uint32_t i = 0; i < ast->commands.count; i++) {
+        const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[i];
+
+        array_push(d->scope, &commands, command);
+        if (command->kind == AST_ALTER_COLUMN_TYPE)
+            TRY(ddl_alter_hierarchy(d, object->oid, command, only, alter_prepare_type));
+    }
+    TRY(run_pass(d, object->oid, only, PASS_DROP, &commands));
+    TRY(run_pass(d, object->oid, only, PASS_TYPE, &commands));
+    for (uint32_t i = 0; is_outermost && i < d->alteration->tables.count; i++)
+        TRY(alter_rebind_dependents(d, d->alteration->tables.data[i]));
+    for (AlterPass pass = PASS_ADD_COLUMN; pass < PASS_STORAGE; pass++)
+        TRY(run_pass(d, object->oid, only, pass, &commands));
+    if (is_outermost)
+        TRY(alter_finish(d));
+    TRY(run_pass(d, object->oid, only, PASS_STORAGE, &commands));
 done:
     return st;
 }
@@ -363,14 +439,7 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
     TRY(ddl_lock(d, object->oid, spec.lock));
     for (uint32_t i = 0; i < ast->commands.count; i++)
         TRY(check_action(d, object, (const AstAlterCommand *)ast->commands.items[i]));
-    for (int pass = 0; pass < PASS_COUNT; pass++) {
-        for (uint32_t i = 0; i < ast->commands.count; i++) {
-            const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[i];
-            if ((int)pass_of(command->kind) != pass)
-                continue;
-            TRY(ddl_alter_hierarchy(d, object->oid, command, ast->table->only, alter_one));
-        }
-    }
+    TRY(run_passes(d, object, ast));
     if (d->defers_copy)
         TRY(online_rewrite(d, (const Table *)object, alter_table_now(d, object->oid)));
 done:

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ALTER COLUMN … TYPE: where stored rows already are values of the new type only the catalog
-// changes; else the table is copied through the USING expression, or the assignment cast. Defaults
-// follow, CHECKs are looked at again. One thread.
+// ALTER COLUMN … TYPE, in three passes. The first binds each conversion over the old row. The
+// second changes the columns, unless something depends on their type. The third defines the checks,
+// indexes and foreign keys over them again. Where stored values are already of the new type, the
+// table is not rewritten. One thread.
+#include "catalog/class/class.h"
 #include "catalog/incremental/incremental.h"
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/foreign_key.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
 #include "sql/parse/parse.h"
-#include "types/cast.h"
+#include "sql/stored/show.h"
 
 static bool is_text(Oid oid)
 {
@@ -113,47 +116,6 @@ static Status check_views(Ddl *d, const Table *table, const Column *column)
     return st;
 }
 
-static Status no_cast(Ddl *d, const Column *column, SqlType type)
-{
-    Status st = error_raise(d->ctx, E_DATATYPE_MISMATCH,
-                            "column \"%.*s\" cannot be cast automatically to type %s",
-                            STR_ARGS(column->name), ddl_type_name(d, type));
-
-    error_hint(d->ctx, "You might need to specify \"USING %.*s::%s\".", STR_ARGS(column->name),
-               ddl_type_name(d, type));
-    return st;
-}
-
-/* The USING expression; a literal becomes one of the type. */
-static Status bind_using(Ddl *d, const Table *table, const AstAlterCommand *command, SqlType type,
-                         AstNode **out)
-{
-    Status st = OK;
-    const char *words = ddl_type_name(d, type);
-    Expr *bound;
-
-    *out = command->expr;
-    if (ast_is(command->expr, AST_CONST)) {
-        AstCast *cast = ast_new(d->scope, AST_CAST, AstCast, command->expr->location);
-        cast->arg = command->expr;
-        TRY(sql_parse_type(d->ctx, d->scope,
-                           type.oid == OID_BPCHAR && type.typmod < 0 ? STR("bpchar")
-                                                                     : str_from(words),
-                           &cast->type));
-        *out = &cast->node;
-    }
-    TRY(sql_bind_expr(d->ctx, d->scope, d->bind, *out, table, sql_type(OID_INVALID), &bound));
-    if (cast_find(bound->type.oid, type.oid, CAST_ASSIGNMENT) == CAST_NONE) {
-        st = error_raise(d->ctx, E_DATATYPE_MISMATCH,
-                         "result of USING clause for column \"%.*s\" cannot be cast automatically "
-                         "to type %s",
-                         STR_ARGS(command->name), words);
-        error_hint(d->ctx, "You might need to add an explicit cast.");
-    }
-done:
-    return st;
-}
-
 static Status check_default(Ddl *d, const Table *table, const Column *column)
 {
     Status st = OK;
@@ -172,190 +134,308 @@ done:
     return st;
 }
 
-/* The type stands in each index over the column too. */
-static Status retype_indexes(Ddl *d, Oid table, const Column *column)
-{
-    Status st = OK;
-    const Table *now = alter_table_now(d, table);
+/* Triggers, policies and the like keep the column's type in their definitions. */
+typedef struct UserSearch {
+    Dependency column;
+    const char *use;
+} UserSearch;
 
-    for (uint32_t i = 0; i < now->indexes_count; i++) {
-        Index index = *now->indexes[i];
-        IndexColumn *columns = scope_new_array(d->scope, IndexColumn, index.columns_count);
-        bool touched = false;
-        for (uint32_t k = 0; k < index.columns_count; k++) {
-            columns[k] = index.columns[k];
-            if (columns[k].column == column->id) {
-                columns[k].key.type = column->type;
-                touched = true;
-            }
+static bool find_class_user(void *arg, const Object *object)
+{
+    static const struct {
+        ObjectKind kind;
+        const char *use;
+    } users[] = {{OBJECT_TRIGGER, "in a trigger definition"},
+                 {OBJECT_ROW_POLICY, "in a policy definition"},
+                 {OBJECT_ROUTINE, "by a function or procedure"}};
+    UserSearch *search = arg;
+    const ClassObject *user = (const ClassObject *)object;
+
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
+        for (uint32_t k = 0; users[i].kind == object->kind && k < user->depends_count; k++) {
+            if (user->depends[k].oid == search->column.oid &&
+                user->depends[k].attnum == search->column.attnum)
+                search->use = users[i].use;
         }
-        index.columns = columns;
-        if (touched)
-            TRY(catalog_put(d->ctx, d->catalog, &index.object));
     }
+    return search->use == NULL;
+}
+
+static Status check_users(Ddl *d, const Table *table, uint32_t at)
+{
+    Status st = OK;
+    const Column *column = &table->columns[at];
+    UserSearch search = {.column = {.oid = table->object.oid, .attnum = column->id + 1}};
+
+    catalog_each(d->catalog, OBJECT_ANY_CLASS, find_class_user, &search);
+    if (search.use)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
+    TRY(check_views(d, table, column));
 done:
     return st;
 }
 
-/* An identity column's sequence counts in the column's type. */
-static Status retype_sequence(Ddl *d, const Column *column)
+/* Generation expressions are bound over the old table, as some of their columns may be converted.
+ */
+static Status check_generated_users(Ddl *d, const TableChange *change, const Table *now,
+                                    const Column *column)
 {
     Status st = OK;
-    Oid type = column->type.oid;
-
-    if (!column_is_identity(column))
-        return OK;
-    if (type != OID_INT2 && type != OID_INT4 && type != OID_INT8)
-        FAIL(d->ctx, E_INVALID_PARAMETER_VALUE,
-             "identity column type must be smallint, integer, or bigint");
-    Sequence sequence = *(const Sequence *)catalog_by_oid(d->catalog, column->sequence);
-    int64_t old_max = sequence.type == OID_INT2   ? INT16_MAX
-                      : sequence.type == OID_INT4 ? INT32_MAX
-                                                  : INT64_MAX;
-    int64_t new_max = type == OID_INT2 ? INT16_MAX : type == OID_INT4 ? INT32_MAX : INT64_MAX;
-    if (sequence.max == old_max || sequence.max > new_max)
-        sequence.max = new_max;
-    sequence.type = type;
-    TRY(catalog_put(d->ctx, d->catalog, &sequence.object));
-done:
-    return st;
-}
-
-/* CHECKs that read the column mean something else now. */
-static Status check_again(Ddl *d, Oid table, uint32_t column_id)
-{
-    Status st = OK;
-    const Table *now = alter_table_now(d, table);
     bool reads;
 
-    for (uint32_t i = 0; i < now->checks_count; i++) {
-        const CheckConstraint *check = &now->checks[i];
-        TRY(alter_expr_reads(d, now, check->expr_sql, sql_type(OID_BOOL), column_id, &reads));
-        if (reads && !check->not_valid)
-            TRY(ddl_validate_check(d, now, check));
+    for (const Column *user = change->before->columns;
+         user < change->before->columns + change->before->columns_count; user++) {
+        uint32_t at = ddl_column_by_id(now, user->id);
+
+        if (at == UINT32_MAX || now->columns[at].generated != GENERATED_STORED)
+            continue;
+        TRY(alter_expr_reads(d, change->before, user->default_sql, user->type, column->id, &reads));
+        if (!reads)
+            continue;
+        st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
+                         "cannot alter type of a column used by a generated column");
+        error_detail(d->ctx, "Column \"%.*s\" is used by generated column \"%.*s\".",
+                     STR_ARGS(column->name), STR_ARGS(user->name));
+        break;
     }
 done:
     return st;
 }
 
-/* Binds an index expression that reads the column again; `type`, if given, becomes its type. */
-static Status rebind(Ddl *d, const Table *table, uint32_t column_id, Str sql, SqlType *type,
-                     bool *stale)
+// --- the conversion -----------------------------------------------------------------------------
+
+static Status cannot_cast(Ddl *d, const AstAlterCommand *command, SqlType type)
+{
+    const char *words = ddl_type_name(d, type);
+
+    error_clear(d->ctx);
+    error_raise(d->ctx, E_DATATYPE_MISMATCH,
+                "%scolumn \"%.*s\" cannot be cast automatically to type %s",
+                command->expr ? "result of USING clause for " : "", STR_ARGS(command->name), words);
+    if (command->expr)
+        error_hint(d->ctx, "You might need to add an explicit cast.");
+    else
+        error_hint(d->ctx, "You might need to specify \"USING %.*s::%s\".", STR_ARGS(command->name),
+                   words);
+    return E_DATATYPE_MISMATCH;
+}
+
+Status alter_prepare_type(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
-    SqlType target = sql_type(type ? OID_INVALID : OID_BOOL);
-    bool reads;
-    Expr *bound;
+    TableChange *change = alter_change(d, table);
+    const Table *old = change->before;
+    const AstNode *value = command->expr ? command->expr : ddl_ast_column(d, command->name);
+    Conversion conversion = {.ast = command->column};
+    Expr *uncast = NULL;
+    uint32_t at;
+    char serial;
 
-    TRY(alter_expr_reads(d, table, sql, target, column_id, &reads));
-    if (!reads)
-        goto done;
-    TRY(ddl_bind_stored(d, table, sql, target, &bound));
-    if (!expr_is_immutable(bound))
-        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "functions in index %s must be marked IMMUTABLE",
-             type ? "expression" : "predicate");
-    if (type && !type_equal(*type, bound->type)) {
-        *type = bound->type;
-        *stale = true;
-    }
+    if (command->expr)
+        TRY(sql_bind_expr(d->ctx, d->scope, d->bind, value, old, sql_type(OID_INVALID), &uncast));
+    TRY(ddl_table_column(d, old, command->name, &at));
+    if (command->expr && old->columns[at].generated == GENERATED_STORED)
+        FAIL(d->ctx, E_INVALID_COLUMN_DEFINITION,
+             "cannot specify USING when altering type of generated column");
+    TRY(ddl_column_type(d, command->column, &conversion.typed, &serial));
+    if (serial)
+        FAIL(d->ctx, E_UNDEFINED_OBJECT, "type \"%.*s\" does not exist",
+             STR_ARGS(command->column->type->name.name));
+    SqlType type = conversion.typed.type;
+    bool is_column = !uncast || (uncast->kind == EXPR_COLUMN && uncast->column.id == at + 1);
+
+    st = sql_bind_expr(d->ctx, d->scope, d->bind, value, old, type, &conversion.value);
+    TRY(st == E_DATATYPE_MISMATCH ? cannot_cast(d, command, type) : st);
+    conversion.column_id = old->columns[at].id;
+    conversion.keeps_bytes = is_column && keeps_rows(old->columns[at].type, type);
+    array_push(d->scope, &change->conversions, conversion);
 done:
     return st;
-}
-
-/* Expression keys take the types that follow from the column's new one; *stale if any changes. */
-static Status retype_index_exprs(Ddl *d, TableDraft *draft, uint32_t column_id, bool *stale)
-{
-    Status st = OK;
-    Table table = draft->table;
-    const Index **indexes = scope_new_array(d->scope, const Index *, table.indexes_count + 1);
-
-    *stale = false;
-    table.columns = draft->columns.data;
-    for (uint32_t i = 0; i < table.indexes_count; i++) {
-        Index *index = (Index *)ddl_stored_exprs(d, d->scope, &table.indexes[i]->object).copy;
-        IndexColumn *keys = (IndexColumn *)index->columns;
-        for (uint32_t k = 0; k < index->columns_count; k++)
-            TRY(rebind(d, &table, column_id, keys[k].expr_sql, &keys[k].key.type, stale));
-        TRY(rebind(d, &table, column_id, index->predicate_sql, NULL, stale));
-        for (uint32_t k = 0; k < index->columns_count; k++) {
-            IndexColumn key = keys[k];
-            if (key.column == column_id)
-                key.key.type = table.columns[ddl_column_by_id(&table, column_id)].type;
-            TRY(ddl_check_index_column(d, index->method, &key));
-        }
-        indexes[i] = index;
-    }
-    draft->table.indexes = indexes;
-done:
-    return st;
-}
-
-static Status rewrite(Ddl *d, const Table *from, TableDraft *draft, uint32_t at, AstNode *using)
-{
-    AstNode **values = ddl_same_values(d, from, draft);
-
-    if (using)
-        values[at] = using;
-    ddl_draft_new_relation(d, draft);
-    return ddl_rewrite(d, from, draft, values);
 }
 
 Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
 {
     Status st = OK;
-    const Table *from = alter_table_now(d, table);
+    TableChange *change = alter_change(d, table);
+    const Table *now = alter_table_now(d, table);
+    const Conversion *conversion = change->conversions.data;
     TableDraft draft;
-    AstNode *using = NULL;
-    Column typed = {0};
-    SqlType type;
-    uint32_t at, user;
-    char serial;
+    uint32_t at;
 
-    TRY(ddl_table_column(d, from, command->name, &at));
-    if (command->expr && from->columns[at].generated == GENERATED_STORED)
-        FAIL(d->ctx, E_INVALID_COLUMN_DEFINITION,
-             "cannot specify USING when altering type of generated column");
-    TRY(ddl_column_type(d, command->column, &typed, &serial));
-    type = typed.type;
-    if (serial)
-        FAIL(d->ctx, E_UNDEFINED_OBJECT, "type \"%.*s\" does not exist",
-             STR_ARGS(command->column->type->name.name));
-    SqlType old = from->columns[at].type;
-    if (type_equal(old, type) && command->expr == NULL &&
-        typed.domain == from->columns[at].domain && typed.collation == from->columns[at].collation)
-        return OK;
-    TRY(ddl_generated_from(d, from, at, &user));
-    if (user != UINT32_MAX) {
-        st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
-                         "cannot alter type of a column used by a generated column");
-        error_detail(d->ctx, "Column \"%.*s\" is used by generated column \"%.*s\".",
-                     STR_ARGS(from->columns[at].name), STR_ARGS(from->columns[user].name));
-        goto done;
-    }
-    TRY(check_views(d, from, &from->columns[at]));
-    if (command->expr)
-        TRY(bind_using(d, from, command, type, &using));
-    else if (cast_find(old.oid, type.oid, CAST_ASSIGNMENT) == CAST_NONE)
-        TRY(no_cast(d, &from->columns[at], type));
-    ddl_draft_from(d, from, &draft);
+    TRY(ddl_table_column(d, now, command->name, &at));
+    while (conversion->ast != command->column)
+        conversion++;
+    ddl_draft_from(d, now, &draft);
     Column *column = &draft.columns.data[at];
-    column->type = type;
-    column->domain = typed.domain;
-    column->collation = typed.collation;
-    column->missing.type = type;
-    TRY(check_default(d, from, column));
+    const Column *old = &change->before->columns[ddl_column_by_id(change->before, column->id)];
+
+    if (!type_equal(column->type, old->type) || column->domain != old->domain)
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of column \"%.*s\" twice",
+             STR_ARGS(column->name));
+    column->type = conversion->typed.type;
+    column->domain = conversion->typed.domain;
+    column->collation = conversion->typed.collation;
+    if (conversion->keeps_bytes)
+        column->missing.type = column->type;
+    else
+        column->missing = datum_null(column->type);
+    if (column_is_identity(column))
+        TRY(ddl_retype_sequence(d, column->sequence, column->type.oid));
+    TRY(check_default(d, change->before, column));
+    TRY(check_users(d, now, at));
+    TRY(check_generated_users(d, change, now, column));
     alter_forget_statistics(d, &draft, column->id);
-    bool stale;
-    TRY(retype_index_exprs(d, &draft, column->id, &stale));
-    if (command->expr == NULL && !stale && keeps_rows(old, type)) {
-        TRY(alter_put(d, &draft, true));
-        TRY(retype_indexes(d, table, column));
-    } else {
-        TRY(rewrite(d, from, &draft, at, using));
+    change->rewrites |= !conversion->keeps_bytes;
+    TRY(alter_put(d, &draft, conversion->keeps_bytes));
+done:
+    return st;
+}
+
+// --- dependents ---------------------------------------------------------------------------------
+
+/* Defines an expression again if it reads a converted column; else *out is NULL. As in PostgreSQL,
+   the casts that were implicit in the old definition stay. */
+static Status rebind(Ddl *d, const TableChange *change, const StoredExpr *expr, Expr **out)
+{
+    Status st = OK;
+    const Table *now = alter_table_now(d, change->before->object.oid);
+    AstNode *ast;
+    bool reads;
+
+    *out = NULL;
+    TRY(alter_reads_retyped(d, change, *expr->sql, expr->target, &reads));
+    if (!reads)
+        return OK;
+    Str shown = show_expr(d->scope, d->bind, change->before,
+                          ddl_display_expr(d->bind, d->scope, *expr->sql), false);
+
+    st = sql_parse_expr(d->ctx, d->scope, shown, &ast);
+    if (st == OK)
+        st = ddl_store_expr(d, ast, now, expr->target, expr->sql);
+    if (st != OK)
+        d->ctx->error.position = 0; /* the client has not seen this text */
+    TRY(st);
+    TRY(ddl_bind_stored(d, now, *expr->sql, expr->target, out));
+done:
+    return st;
+}
+
+static Status rebind_checks(Ddl *d, const TableChange *change, const Table *now)
+{
+    Status st = OK;
+    StoredExprs exprs = ddl_stored_exprs(d, d->scope, &now->object);
+    Expr *bound;
+
+    for (uint32_t i = 0; i < exprs.count; i++) {
+        if (exprs.data[i].check)
+            TRY(rebind(d, change, &exprs.data[i], &bound));
     }
-    TRY(retype_sequence(d, column));
-    TRY(check_again(d, table, column->id));
-    TRY(ddl_validate_domain(d, alter_table_now(d, table), typed.domain));
+    TRY(catalog_put(d->ctx, d->catalog, exprs.copy));
+done:
+    return st;
+}
+
+static Status rebind_index_expr(Ddl *d, TableChange *change, Str *sql, SqlType *key_type)
+{
+    Status st = OK;
+    StoredExpr expr = {.sql = sql, .target = sql_type(key_type ? OID_INVALID : OID_BOOL)};
+    Expr *bound;
+
+    TRY(rebind(d, change, &expr, &bound));
+    if (bound == NULL)
+        return OK;
+    if (!expr_is_immutable(bound))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "functions in index %s must be marked IMMUTABLE",
+             key_type ? "expression" : "predicate");
+    if (key_type && !type_equal(*key_type, bound->type)) {
+        *key_type = bound->type;
+        change->rewrites = true;
+    }
+done:
+    return st;
+}
+
+static Status rebind_index(Ddl *d, TableChange *change, const Index *old)
+{
+    Status st = OK;
+    const Table *before = change->before;
+    bool is_touched = false, reads;
+
+    for (uint32_t i = 0; i < change->conversions.count; i++) {
+        const Conversion *conversion = &change->conversions.data[i];
+        const Column *column = &before->columns[ddl_column_by_id(before, conversion->column_id)];
+
+        TRY(alter_index_reads(d, before, old, column->id, &reads));
+        is_touched |= reads;
+        /* A collation decides the order of entries, and which rows a predicate selects. */
+        change->rewrites |= reads && column->collation != conversion->typed.collation;
+    }
+    if (!is_touched)
+        return OK;
+    Index *index = (Index *)ddl_stored_exprs(d, d->scope, &old->object).copy;
+    IndexColumn *keys = (IndexColumn *)index->columns;
+
+    TRY(rebind_index_expr(d, change, &index->predicate_sql, NULL));
+    for (IndexColumn *key = keys; key < keys + index->columns_count; key++) {
+        const Conversion *conversion = alter_retyped(change, key->column);
+
+        if (conversion)
+            key->key.type = conversion->typed.type;
+        TRY(rebind_index_expr(d, change, &key->expr_sql, &key->key.type));
+        TRY(ddl_check_index_column(d, index->method, key));
+    }
+    TRY(catalog_put(d->ctx, d->catalog, &index->object));
+done:
+    return st;
+}
+
+static bool is_any_retyped(const TableChange *change, const uint32_t *columns, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (alter_retyped(change, columns[i]))
+            return true;
+    }
+    return false;
+}
+
+static Status rebind_foreign_keys(Ddl *d, const TableChange *change, const Table *now)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < now->foreign_keys_count; i++) {
+        const ForeignKey *key = &now->foreign_keys[i];
+        if (is_any_retyped(change, key->columns, key->columns_count))
+            TRY(ddl_check_foreign_key_types(d, now, key));
+    }
+    for (uint32_t i = 0; i < now->referrers_count; i++) {
+        if (!d->defers_copy)
+            TRY(ddl_lock(d, now->referrers[i], TABLE_SHARE_ROW_EXCLUSIVE));
+        const Table *referrer = alter_table_now(d, now->referrers[i]);
+
+        for (uint32_t k = 0; k < referrer->foreign_keys_count; k++) {
+            const ForeignKey *key = &referrer->foreign_keys[k];
+            if (key->references == now->object.oid &&
+                is_any_retyped(change, key->referenced_columns, key->columns_count))
+                TRY(ddl_check_foreign_key_types(d, referrer, key));
+        }
+    }
+done:
+    return st;
+}
+
+Status alter_rebind_dependents(Ddl *d, TableChange *change)
+{
+    Status st = OK;
+    Oid table = change->before->object.oid;
+
+    if (change->conversions.count == 0)
+        return OK;
+    const Table *now = alter_table_now(d, table);
+
+    for (uint32_t i = 0; i < now->indexes_count; i++)
+        TRY(rebind_index(d, change, now->indexes[i]));
+    TRY(rebind_checks(d, change, alter_table_now(d, table)));
+    TRY(rebind_foreign_keys(d, change, alter_table_now(d, table)));
 done:
     return st;
 }

@@ -11,7 +11,6 @@
 #include "catalog/types/domain.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/online.h"
-#include "commands/table/sharding.h"
 #include "commands/template/template.h"
 #include "exec/insert.h"
 #include "exec/row_store.h"
@@ -145,11 +144,10 @@ typedef struct Copying {
     Inserter *inserter;
 } Copying;
 
-Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
-                      const ExecSink *sink)
+static Status run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
+                         const ExecSink *sink, const Copying *copying)
 {
     Status st = OK;
-    const Copying *copying = sink->arg;
 
     TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query));
     if (query->plan->rows_estimate <= BUFFERED_ROWS_MAX)
@@ -159,6 +157,12 @@ Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
     TRY(inserter_end_load(d->ctx, copying->inserter));
 done:
     return st;
+}
+
+Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
+                      const ExecSink *sink)
+{
+    return run_insert(d, query, snapshot, sink, sink->arg);
 }
 
 AstNode *ddl_ast_column(Ddl *d, Str name)
@@ -280,7 +284,7 @@ done:
     return st;
 }
 
-static Status contains_nulls(Ddl *d, const Table *table, Str column)
+Status ddl_contains_nulls(Ddl *d, const Table *table, Str column)
 {
     Status st = error_raise(d->ctx, E_NOT_NULL_VIOLATION,
                             "column \"%.*s\" of relation \"%.*s\" contains null values",
@@ -300,7 +304,7 @@ Status ddl_validate_not_null(Ddl *d, const Table *table, const Column *column)
     test->arg = ddl_ast_column(d, column->name);
     TRY(ddl_any_row(d, table, &test->node, &found));
     if (found)
-        TRY(contains_nulls(d, table, column->name));
+        TRY(ddl_contains_nulls(d, table, column->name));
 done:
     return st;
 }
@@ -375,19 +379,7 @@ Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
                                ddl_fresh_snapshot(d));
 }
 
-// --- rewrites -----------------------------------------------------------------------------------
-
-AstNode **ddl_same_values(Ddl *d, const Table *from, const TableDraft *to)
-{
-    AstNode **values = scope_new_array(d->scope, AstNode *, to->columns.count + 1);
-
-    for (uint32_t i = 0; i < to->columns.count; i++) {
-        uint32_t at = ddl_column_by_id(from, to->columns.data[i].id);
-        if (at != UINT32_MAX)
-            values[i] = ddl_ast_column(d, from->columns[at].name);
-    }
-    return values;
-}
+// --- copies -------------------------------------------------------------------------------------
 
 static Status copy_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
@@ -464,99 +456,6 @@ uint64_t ddl_copied_rows(const ExecSink *sink)
     return inserter_rows(((const Copying *)sink->arg)->inserter);
 }
 
-/* What the inserter says of one row becomes what ALTER TABLE says of the table. */
-static Status rewrite_error(Ddl *d, const Table *table, Status st)
-{
-    const Error *error = &d->ctx->error;
-    char *detail = error->detail ? scope_strdup(d->scope, error->detail) : NULL;
-    char *name = error->constraint_name ? scope_strdup(d->scope, error->constraint_name) : NULL;
-    char *column = error->column_name ? scope_strdup(d->scope, error->column_name) : NULL;
-
-    if (st == E_NOT_NULL_VIOLATION && column) {
-        error_clear(d->ctx);
-        return contains_nulls(d, table, str_from(column));
-    }
-    if (st != E_UNIQUE_VIOLATION || name == NULL)
-        return st;
-    char *tail = detail ? strstr(detail, " already exists.") : NULL;
-    if (tail)
-        *tail = '\0';
-    error_clear(d->ctx);
-    st = error_raise(d->ctx, E_UNIQUE_VIOLATION, "could not create unique index \"%s\"", name);
-    if (tail)
-        error_detail(d->ctx, "%s is duplicated.", detail);
-    error_object(d->ctx, str_to_c(d->scope, catalog_by_oid(d->catalog, table->object.schema)->name),
-                 str_to_c(d->scope, table->object.name), NULL, name);
-    return st;
-}
-
-static bool same_key(const Table *from, const TableDraft *to)
-{
-    if (from->key_columns_count != to->key_count)
-        return false;
-    for (uint32_t i = 0; i < to->key_count; i++) {
-        if (from->columns[from->key_column_at[i]].id != to->key_ids[i])
-            return false;
-    }
-    return true;
-}
-
-/* In the order of the new key, so that rows arrive where they stay. */
-static void add_order(Ddl *d, const Table *to, AstSelect *select)
-{
-    AstNode **keys = scope_new_array(d->scope, AstNode *, to->key_columns_count + 1);
-
-    for (uint32_t i = 0; i < to->key_columns_count; i++) {
-        AstSortKey *key = ast_new(d->scope, AST_SORT_KEY, AstSortKey, -1);
-        key->expr = ast_int(d, (int32_t)to->key_column_at[i] + 1);
-        keys[i] = &key->node;
-    }
-    select->order = (AstList){keys, to->key_columns_count};
-}
-
-/* Indexes for the new rows: of the same names and oids, over new relations. */
-static void renew_indexes(Ddl *d, Table *table)
-{
-    const Index **indexes = scope_new_array(d->scope, const Index *, table->indexes_count + 1);
-
-    for (uint32_t i = 0; i < table->indexes_count; i++) {
-        Index *index = scope_new(d->scope, Index);
-        IndexColumn *columns =
-            scope_new_array(d->scope, IndexColumn, table->indexes[i]->columns_count);
-        *index = *table->indexes[i];
-        for (uint32_t k = 0; k < index->columns_count; k++) {
-            columns[k] = index->columns[k];
-            uint32_t at = ddl_column_by_id(table, columns[k].column);
-            if (at != UINT32_MAX)
-                columns[k].key.type = table->columns[at].type;
-        }
-        index->columns = columns;
-        index->clustered = index->primary && table->key_columns_count;
-        index->relation_id =
-            index->clustered ? table->relation_id : sharding_index_relation(d, table);
-        indexes[i] = index;
-    }
-    table->indexes = indexes;
-}
-
-/* The table, its indexes, and their entries. */
-static Status put_rewritten(Ddl *d, const Table *table)
-{
-    Status st = OK;
-
-    TRY(catalog_put(d->ctx, d->catalog, &table->object));
-    for (uint32_t i = 0; i < table->indexes_count; i++)
-        TRY(catalog_put(d->ctx, d->catalog, &table->indexes[i]->object));
-    for (uint32_t i = 0; i < table->indexes_count; i++) {
-        const Index *index = table->indexes[i];
-        const Object *now = catalog_by_oid(d->catalog, table->object.oid);
-        if (!index->clustered && !d->defers_copy)
-            TRY(ddl_build_index(d, (const Table *)now, index));
-    }
-done:
-    return st;
-}
-
 Status ddl_drop_table_relations(Ddl *d, const Table *table)
 {
     Status st = OK;
@@ -572,31 +471,25 @@ done:
     return st;
 }
 
-Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, AstNode **values)
+Status ddl_copy_through(Ddl *d, const Table *from, const PositionList *order,
+                        const ExecSink *filter, const ExecSink *copy)
 {
     Status st = OK;
+    AstNode **columns = scope_new_array(d->scope, AstNode *, from->columns_count + 1);
+    AstNode **keys = scope_new_array(d->scope, AstNode *, order->count + 1);
     PlannedStatement query;
-    ExecSink sink;
 
-    ASSERT(to->table.relation_id != from->relation_id);
-    to->table.relation.schemas_count = 0;
-    for (uint32_t i = 0; i < to->columns.count; i++)
-        to->columns.data[i].missing = datum_null(to->columns.data[i].type);
-    TRY(ddl_draft_seal(d, to, true));
-    renew_indexes(d, &to->table);
-    AstSelect *select = ast_select(d, &from->object, values, to->columns.count);
-    if (!same_key(from, to))
-        add_order(d, &to->table, select);
-    if (!d->defers_copy) {
-        TRY(ddl_copy_sink(d, &to->table, &sink));
-        TRY(bind_stored_query(d, &select->node, &query));
-        st = ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink);
+    for (uint32_t i = 0; i < from->columns_count; i++)
+        columns[i] = ddl_ast_column(d, from->columns[i].name);
+    for (uint32_t i = 0; i < order->count; i++) {
+        AstSortKey *key = ast_new(d->scope, AST_SORT_KEY, AstSortKey, -1);
+        key->expr = ast_int(d, (int32_t)order->data[i] + 1);
+        keys[i] = &key->node;
     }
-    if (st != OK)
-        return rewrite_error(d, from, st);
-    TRY(put_rewritten(d, &to->table));
-    if (!d->defers_copy)
-        TRY(ddl_drop_table_relations(d, from));
+    AstSelect *select = ast_select(d, &from->object, columns, from->columns_count);
+    select->order = (AstList){keys, order->count};
+    TRY(bind_stored_query(d, &select->node, &query));
+    TRY(run_insert(d, &query, ddl_fresh_snapshot(d), filter, copy->arg));
 done:
     return st;
 }

@@ -12,6 +12,7 @@
 #include "commands/table/alter_int.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "sql/parse/parse.h"
+#include "types/cast.h"
 
 // --- putting and removing -----------------------------------------------------------------------
 
@@ -303,18 +304,13 @@ static Status choose_name(KeyDraft *k)
 
 // --- rows that are there ------------------------------------------------------------------------
 
-typedef struct Orphan {
-    KeyDraft *k;
-    bool found;
-} Orphan;
-
 /* The first row is the error. */
 static Status raise_orphan(void *arg, Ctx *ctx, const Batch *batch)
 {
-    Orphan *orphan = arg;
-    const ForeignKey *key = &orphan->k->key;
-    const Table *table = orphan->k->table, *referenced = orphan->k->referenced;
-    Ddl *d = orphan->k->d;
+    const KeyDraft *k = arg;
+    const ForeignKey *key = &k->key;
+    const Table *table = k->table, *referenced = k->referenced;
+    Ddl *d = k->d;
     StrBuf text;
 
     if (batch->rows_count == 0)
@@ -341,72 +337,83 @@ static Status raise_orphan(void *arg, Ctx *ctx, const Batch *batch)
     return st;
 }
 
-static Status incompatible(KeyDraft *k)
+/* Types of one B-tree operator family, which compare without a cast. */
+static int operator_family(Oid type)
 {
-    Ddl *d = k->d;
-    uint32_t at = 0;
-    const Column *own, *other;
+    static const Oid families[][3] = {{OID_INT2, OID_INT4, OID_INT8},
+                                      {OID_FLOAT4, OID_FLOAT8},
+                                      {OID_DATE, OID_TIMESTAMP, OID_TIMESTAMPTZ},
+                                      {OID_TEXT, OID_VARCHAR, OID_NAME},
+                                      {OID_INET, OID_CIDR}};
 
-    error_clear(d->ctx);
-    do {
-        own = foreign_key_column(k->table, k->columns[at]);
-        other = foreign_key_column(k->referenced, k->referenced_columns[at]);
-    } while (own->type.oid == other->type.oid && ++at < k->key.columns_count);
-    Status st =
-        error_raise(d->ctx, E_DATATYPE_MISMATCH,
-                    "foreign key constraint \"%.*s\" cannot be implemented", STR_ARGS(k->key.name));
-    error_detail(d->ctx, "Key columns \"%.*s\" and \"%.*s\" are of incompatible types: %s and %s.",
-                 STR_ARGS(own->name), STR_ARGS(other->name),
-                 type_format(d->scope, sql_type(own->type.oid)),
-                 type_format(d->scope, sql_type(other->type.oid)));
-    return st;
+    for (int i = 0; i < (int)ARRAY_COUNT(families); i++) {
+        if (type == families[i][0] || type == families[i][1] || type == families[i][2])
+            return i;
+    }
+    return -1;
 }
 
-/* Binding the query also tells whether the columns can be compared. */
-static Status check_rows(KeyDraft *k, bool has_rows)
+/* A referencing value is compared by the equality of the referenced column's index. */
+static bool can_reference(Oid own, Oid referenced)
+{
+    if (own == referenced ||
+        (operator_family(own) >= 0 && operator_family(own) == operator_family(referenced)))
+        return true;
+    return !type_info(own)->element && cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE;
+}
+
+Status ddl_check_foreign_key_types(Ddl *d, const Table *table, const ForeignKey *key)
+{
+    const Table *referenced = alter_table_now(d, key->references);
+
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        const Column *own = foreign_key_column(table, key->columns[i]);
+        const Column *other = foreign_key_column(referenced, key->referenced_columns[i]);
+
+        if (can_reference(own->type.oid, other->type.oid))
+            continue;
+        Status st = error_raise(d->ctx, E_DATATYPE_MISMATCH,
+                                "foreign key constraint \"%.*s\" cannot be implemented",
+                                STR_ARGS(key->name));
+        error_detail(
+            d->ctx, "Key columns \"%.*s\" and \"%.*s\" are of incompatible types: %s and %s.",
+            STR_ARGS(own->name), STR_ARGS(other->name), ddl_type_name(d, sql_type(own->type.oid)),
+            ddl_type_name(d, sql_type(other->type.oid)));
+        return st;
+    }
+    return OK;
+}
+
+static Status open_referenced_partitions(Ddl *d, Oid referenced)
 {
     Status st = OK;
-    Ddl *d = k->d;
-    ForeignKeyTables tables = {d->catalog, k->table, k->referenced};
-    Str text = foreign_key_sql(d->scope, &tables, &k->key, FOREIGN_KEY_VALIDATE, false);
-    Orphan orphan = {.k = k};
-    ExecSink sink = {raise_orphan, &orphan};
-    BindEnv bind = *d->bind;
-    PlannedStatement statement;
-    AstList parsed;
-
-    TRY(sql_parse(d->ctx, d->scope, text, &parsed));
-    const AstNode *query = ((const AstStatement *)parsed.items[0])->body;
-    bind.defines = true;
-    bind.text = (Str){0};
-    bind.params_count = 0;
-    st = sql_bind(d->ctx, d->scope, &bind, query, &statement);
-    if (st == E_UNDEFINED_FUNCTION)
-        return incompatible(k);
-    TRY(st);
-    ddl_permit(d, k->referenced->object.oid);
     OidList read = {0};
-    array_push(d->scope, &read, k->referenced->object.oid);
+
+    ddl_permit(d, referenced);
+    array_push(d->scope, &read, referenced);
     for (uint32_t i = 0; i < read.count; i++)
         TRY(ddl_open_partitions(d, read.data[i], TABLE_SHARE_ROW_EXCLUSIVE, &read));
-    if (has_rows)
-        TRY(ddl_run_query(d, query, ddl_fresh_snapshot(d), &sink));
 done:
     return st;
 }
 
 Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *key)
 {
-    KeyDraft k = {.d = d,
-                  .table = table,
-                  .referenced = alter_table_now(d, key->references),
-                  .columns = (uint32_t *)key->columns,
-                  .referenced_columns = (uint32_t *)key->referenced_columns,
-                  .key = *key};
-    Status st = ddl_lock(d, key->references, TABLE_ROW_SHARE);
+    Status st = OK;
+    AstList parsed;
 
-    k.referenced = alter_table_now(d, key->references);
-    return st == OK ? check_rows(&k, true) : st;
+    TRY(ddl_lock(d, key->references, TABLE_ROW_SHARE));
+    TRY(open_referenced_partitions(d, key->references));
+    KeyDraft k = {
+        .d = d, .table = table, .referenced = alter_table_now(d, key->references), .key = *key};
+    ForeignKeyTables tables = {d->catalog, table, k.referenced};
+
+    TRY(sql_parse(d->ctx, d->scope,
+                  foreign_key_sql(d->scope, &tables, key, FOREIGN_KEY_VALIDATE, false), &parsed));
+    TRY(ddl_run_query(d, ((const AstStatement *)parsed.items[0])->body, ddl_fresh_snapshot(d),
+                      &(ExecSink){raise_orphan, &k}));
+done:
+    return st;
 }
 
 // --- ADD ----------------------------------------------------------------------------------------
@@ -480,7 +487,8 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
     TRY(check_references_privilege(&k));
     TRY(resolve_delete_columns(&k));
     TRY(choose_name(&k));
-    TRY(check_rows(&k, has_rows && !ast->not_valid));
+    TRY(ddl_check_foreign_key_types(d, k.table, &k.key));
+    TRY(open_referenced_partitions(d, k.key.references));
     k.key.oid = catalog_new_oid(d->catalog);
     TRY(ddl_put_foreign_key(d, table, &k.key));
     TRY(put_referrer(d, k.key.references, table, true));

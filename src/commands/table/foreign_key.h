@@ -7,8 +7,11 @@
 
 #include "commands/ddl_int.h"
 
-/* FOREIGN KEY (…) REFERENCES …, or a column's REFERENCES; `has_rows`: they are checked. */
+/* FOREIGN KEY (…) REFERENCES …, or a column's REFERENCES. No rows are checked; without `has_rows`
+   the key is valid even if it says NOT VALID. */
 Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str column, bool has_rows);
+/* 42804 unless each column can be compared with the one that it references. */
+Status ddl_check_foreign_key_types(Ddl *d, const Table *table, const ForeignKey *key);
 /* 23503 if a row has no match. */
 Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *key);
 /* Puts a changed one back into its table. */

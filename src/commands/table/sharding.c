@@ -11,6 +11,7 @@
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "catalog/types/index_method.h"
+#include "commands/table/alter_int.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 #include "txn/remote.h"
@@ -221,8 +222,8 @@ bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
 
 static Status place(Ddl *d, const Table *table, const Index *index)
 {
-    if (d->defers_copy)
-        return OK;
+    if (d->defers_copy || alter_is_pending(d, table->object.oid))
+        return OK; /* its relations are not final yet */
     return table_place_shards(d->ctx, d->txn, table, index,
                               index ? index->relation_id : table->relation_id);
 }

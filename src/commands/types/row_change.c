@@ -5,6 +5,7 @@
 // rewrites the tables that store the type. See composite.h.
 #include "commands/acl/privilege.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/rewrite.h"
 #include "commands/types/composite.h"
 #include "sql/stored/stored.h"
 
@@ -54,23 +55,31 @@ static AstNode *integer(Ddl *d, uint32_t value)
 /* `added` and `at` as for dbaspot_row_reshape. */
 static Status rewrite(Ddl *d, const Table *table, Oid type, uint32_t at, Oid added)
 {
+    Status st = OK;
+    Expr **values = scope_new_array(d->scope, Expr *, table->columns_count);
     TableDraft draft;
 
+    if (alter_is_pending(d, table->object.oid))
+        FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type %s because %s uses it",
+             ddl_type_name(d, sql_type(type)), ddl_describe(d, &table->object));
     ddl_draft_from(d, table, &draft);
-    AstNode **values = ddl_same_values(d, table, &draft);
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (!catalog_type_contains(d->catalog, table->columns[i].type.oid, type))
             continue;
         AstFuncCall *call = ast_new(d->scope, AST_FUNC_CALL, AstFuncCall, -1);
-        AstNode *args[] = {values[i], integer(d, type), integer(d, at), integer(d, added)};
+        AstNode *args[] = {ddl_ast_column(d, table->columns[i].name), integer(d, type),
+                           integer(d, at), integer(d, added)};
         call->name = (AstName){.schema = STR("pg_catalog"), .name = STR("dbaspot_row_reshape")};
         call->args = (AstList){memcpy(scope_alloc(d->scope, sizeof args), args, sizeof args),
                                ARRAY_COUNT(args)};
-        values[i] = &call->node;
+        TRY(sql_bind_expr(d->ctx, d->scope, d->bind, &call->node, table, sql_type(OID_INVALID),
+                          &values[i]));
         alter_forget_statistics(d, &draft, table->columns[i].id);
     }
     ddl_draft_new_relation(d, &draft);
-    return ddl_rewrite(d, table, &draft, values);
+    TRY(ddl_rewrite(d, table, &draft, values));
+done:
+    return st;
 }
 
 static Status bind_expressions(Ddl *d, const Table *table)
