@@ -65,7 +65,8 @@ static void examples_of_functions_hold(void **state)
     int failed = 0;
 
     for (uint32_t i = 0; i < count; i++)
-        failed += run_example(*state, rows[i]->name, rows[i]->example, "select ");
+        failed +=
+            rows[i]->example && run_example(*state, rows[i]->name, rows[i]->example, "select ");
     assert_int_equal(failed, 0);
 }
 

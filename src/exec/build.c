@@ -4,6 +4,7 @@
 // order in which they must run. Here is the dispatch; each operator builds itself in its own file.
 #include "exec/exec_int.h"
 
+#include "exec/demand/pace.h"
 #include "exec/fast_paths.h"
 #include "exec/file_scan.h"
 #include "exec/fragment/fragment_int.h"
@@ -11,6 +12,7 @@
 #include "exec/offload/offload.h"
 #include "exec/set_expand.h"
 #include "exec/window/top_filter.h"
+#include "sql/plan/traits.h"
 
 #define COST_MAX 1e12 /* beyond it estimates are wild, and progress has no use for them */
 
@@ -61,7 +63,8 @@ done:
 
 Status build_node(Query *query, const Plan *plan, Stage *to)
 {
-    Stage *expansion = query_has_fast_paths(query) ? set_expand_new(query, plan, to) : NULL;
+    Stage *expansion =
+        query_has_fast_paths(query) && !query->row_by_row ? set_expand_new(query, plan, to) : NULL;
 
     if (expansion)
         return build_plan(query, plan->children[0], expansion);
@@ -112,6 +115,15 @@ Status build_plan(Query *query, const Plan *plan, Stage *to)
     ExecCounter *above_counted = query->counted;
     double above_cost = query->own_cost;
 
+    if (UNLIKELY(query->row_by_row || query->producer)) {
+        bool is_input = above && above->children[0] == plan;
+        if (is_input && pace_pulls(query, above, to))
+            return build_pulled(query, plan, to);
+        to = is_input ? pace_before(query, above, to) : to;
+        query->reads_tables |= plan->kind == PLAN_SCAN || plan->kind == PLAN_VIRTUAL ||
+                               plan->kind == PLAN_JOIN || plan->kind == PLAN_EXCHANGE ||
+                               (plan->kind == PLAN_RECURSIVE && plan_traits(plan).has_table);
+    }
     query->own_cost = 0;
     if (above && above->children[0] == plan && query_has_fast_paths(query))
         to = top_filter_before(query, above, consumer, to);

@@ -1,201 +1,164 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Common table expressions: materialised once, read by any number of references. A recursive one
-// runs its step as a nested query, again and again, over the rows that the last run added, until
-// there are none; UNION drops rows seen before.
-#include "exec/agg/agg_table.h"
-#include "exec/exec_int.h"
-#include "exec/row_store.h"
+// Common table expressions: computed once, and read by any number of references. Most are complete
+// before the first reference reads. One is computed as its readers go if a row that nobody reads
+// would have an effect, or if it may have no end.
+#include "exec/cte.h"
 
-static SqlType *column_types(Scope *scope, const Plan *plan)
+#include "exec/demand/pace.h"
+#include "exec/demand/producer.h"
+#include "sql/plan/traits.h"
+
+void query_add_cte(Query *query, CteSlot *slot)
 {
-    SqlType *types = scope_new_array(scope, SqlType, plan->columns_count + 1);
-
-    for (uint32_t i = 0; i < plan->columns_count; i++)
-        types[i] = plan->columns[i].type;
-    return types;
-}
-
-static RowStore *new_store(Query *query, const Plan *plan, Scope *scope)
-{
-    RowStore *rows = scope_new(scope, RowStore);
-
-    row_store_init(rows, scope, column_types(query->scope, plan), plan->columns_count);
-    return rows;
-}
-
-static void add_slot(Query *query, CteSlot *slot, uint32_t id, RowStore *rows)
-{
-    *slot = (CteSlot){.next = query->ctes, .id = id, .rows = rows};
+    slot->next = query->ctes;
     query->ctes = slot;
+}
+
+static const CteSlot *find_cte(const Query *query, uint32_t id)
+{
+    for (; query; query = query->parent) {
+        for (CteSlot *slot = query->ctes; slot; slot = slot->next) {
+            if (slot->id == id)
+                return slot;
+        }
+    }
+    return NULL;
+}
+
+typedef struct ReaderSearch {
+    uint32_t id;
+    bool may_stop; /* the node being visited may be left before its last row */
+    bool found;
+} ReaderSearch;
+
+static void search_plan(ReaderSearch *search, const Plan *plan);
+
+static bool search_subquery(void *arg, Expr *expr)
+{
+    ReaderSearch *search = arg;
+
+    if (expr->kind == EXPR_SUBQUERY) {
+        bool outer = search->may_stop;
+        search->may_stop = expr->subquery.kind == SUBQUERY_EXISTS;
+        search_plan(search, expr->subquery.plan);
+        search->may_stop = outer;
+    }
+    return true;
+}
+
+static void search_expr(void *search, Expr **expr)
+{
+    expr_walk(*expr, search_subquery, search);
+}
+
+static void search_plan(ReaderSearch *search, const Plan *plan)
+{
+    bool outer = search->may_stop;
+
+    search->found |= plan->kind == PLAN_CTE_REF && plan->cte.id == search->id && outer;
+    plan_each_expr((Plan *)plan, search_expr, search);
+    if (plan->kind == PLAN_LIMIT)
+        search->may_stop = true;
+    else if (plan->kind == PLAN_SORT || plan->kind == PLAN_AGGREGATE || plan->kind == PLAN_MODIFY)
+        search->may_stop = false;
+    for (int i = 0; i < 2; i++) {
+        if (plan->children[i])
+            search_plan(search, plan->children[i]);
+    }
+    search->may_stop = outer;
+}
+
+static bool is_computed_on_demand(const Query *query, const Plan *plan, const Stage *to)
+{
+    const Plan *definition = plan->children[0];
+
+    if (exec_plan_modifies(definition))
+        return false;
+    if (query->row_by_row && plan_is_volatile(definition))
+        return true;
+    ReaderSearch search = {.id = plan->cte.id, .may_stop = pace_may_end_early(query, to)};
+    search_plan(&search, plan->children[1]);
+    return search.found &&
+           (pace_plan_has_effects(definition) || plan_traits(definition).is_recursive);
 }
 
 Status build_cte(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
+    const Plan *definition = plan->children[0];
     CteSlot *slot = scope_new(query->scope, CteSlot);
-    RowStore *rows = new_store(query, plan->children[0], query->scope);
 
-    if (plan->cte.unread) /* as in PostgreSQL the statement's own changes come first */
+    slot->id = plan->cte.id;
+    slot->rows = scope_new(query->scope, RowStore);
+    row_store_init(slot->rows, query->scope, plan_column_types(query->scope, definition),
+                   definition->columns_count);
+    if (plan->cte.unread) { /* as in PostgreSQL the statement's own changes come first */
         TRY(build_plan(query, plan->children[1], to));
-    TRY(build_plan(query, plan->children[0], store_stage_new(query, rows)));
-    if (plan->cte.unread)
-        goto done;
-    add_slot(query, slot, plan->cte.id, rows);
+        return build_plan(query, definition, store_stage_new(query, slot->rows));
+    }
+    if (is_computed_on_demand(query, plan, to)) {
+        TRY(producer_new_part(query, query->scope, definition, row_store_sink(slot->rows),
+                              &slot->producer));
+        query->workers_max = 1; /* a subquery in any worker could be a reader */
+    } else {
+        query->reads_tables = true; /* its readers cannot run ahead of this step */
+        TRY(build_plan(query, definition, store_stage_new(query, slot->rows)));
+    }
+    query_add_cte(query, slot);
     TRY(build_plan(query, plan->children[1], to));
 done:
     return st;
 }
 
-typedef struct RefSource {
-    RowStore *rows;
-} RefSource;
+typedef struct GrowingSource {
+    Source source;
+    const CteSlot *slot;
+    const Stage *to;
+    StoreReader reader;
+} GrowingSource;
+
+static Status growing_begin(Worker *worker UNUSED, Source *source, uint32_t morsel UNUSED,
+                            void **state UNUSED)
+{
+    ((GrowingSource *)source)->reader = (StoreReader){0};
+    return OK;
+}
+
+/* A join may make all the rows that are wanted out of one, so it asks for one at a time. */
+static Status growing_next(Worker *worker, Source *source, void *state UNUSED, Batch *out)
+{
+    Status st = OK;
+    GrowingSource *self = (GrowingSource *)source;
+    const CteSlot *slot = self->slot;
+    uint64_t wanted = pace_rows(worker->query, self->to);
+
+    store_reader_next(&self->reader, worker->batch, slot->rows, BATCH_ROWS_MAX, out);
+    if (out->rows_count || wanted == 0)
+        return OK;
+    TRY(producer_run(slot->producer, wanted == UINT64_MAX ? BATCH_ROWS_MAX : 1));
+    store_reader_next(&self->reader, worker->batch, slot->rows, BATCH_ROWS_MAX, out);
+done:
+    return st;
+}
+
+static const SourceOps growing_ops = {.name = "growing store",
+                                      .prepare = source_one_morsel,
+                                      .begin = growing_begin,
+                                      .next = growing_next};
 
 Status build_cte_ref(Query *query, const Plan *plan, Stage *to)
 {
-    RefSource *ref = scope_new(query->scope, RefSource);
+    const CteSlot *slot = find_cte(query, plan->cte.id);
 
-    ref->rows = query_find_cte(query, plan->cte.id);
-    if (ref->rows == NULL)
+    if (slot == NULL)
         return error_raise(query->ctx, E_INTERNAL, "no common table expression %u", plan->cte.id);
-    pipeline_add(query, store_source_new(query, &ref->rows), to);
-    return OK;
-}
-
-// --- recursion ----------------------------------------------------------------------------------
-
-/* Gives the base's rows, then runs the step when they have been read, and so on: a LIMIT above ends
-   an endless recursion. */
-typedef struct RecursiveSource {
-    Source source;
-    const Plan *plan;
-    AggTable *seen; /* UNION; NULL: UNION ALL */
-    RowStore working[2];
-    Scope *scopes[2]; /* of the working tables, in turn */
-    Scope *scratch;
-    uint32_t reading;
-    uint32_t next; /* batch of the working table being read */
-    CteSlot slot;
-    const SqlType *types;
-    /* A step that is built once and run again, from `input` to `output`; may be NULL. */
-    Query *step;
-    RowStore input, output;
-} RecursiveSource;
-
-/* Its stages keep nothing from one batch to the next. */
-static bool is_stateless(const Plan *plan)
-{
-    while (plan->kind == PLAN_FILTER || plan->kind == PLAN_PROJECT ||
-           (plan->kind == PLAN_JOIN && (plan->join.method == JOIN_INDEX || plan->join.dependent)))
-        plan = plan->children[0];
-    return plan->kind == PLAN_CTE_REF;
-}
-
-/* Building a step costs more than running it on a few rows. */
-static Status run_part(Worker *worker, RecursiveSource *self, const NestedRun *run, RowStore *to)
-{
-    Status st = OK;
-    const Query *parent = worker->query;
-
-    if (run->plan != self->plan->children[1] || self->input.batches.count > 1 ||
-        parent->env->counters || !is_stateless(run->plan))
-        return query_run_nested(worker, run, to);
-    if (self->step == NULL) {
-        self->step = query_new(worker->ctx, scope_open(worker->scope, "recursion step"),
-                               parent->env, parent, parent->outer);
-        self->step->workers_max = 1;
-        TRY(build_plan(self->step, run->plan, store_stage_new(self->step, &self->output)));
+    if (slot->producer == NULL) {
+        pipeline_add(query, store_source_new(query, &slot->rows), to);
+        return OK;
     }
-    self->output = *to;
-    TRY(query_execute(self->step));
-    *to = self->output;
-done:
-    return st;
-}
-
-/* Runs a plan into the other working table, without the rows seen before. */
-static Status fill_working(Worker *worker, RecursiveSource *self, const Plan *plan)
-{
-    Status st = OK;
-    uint32_t filling = !self->reading;
-    RowStore *to = &self->working[filling], produced;
-    NestedRun run = {.plan = plan, .scope = self->scratch};
-    uint32_t added[BATCH_ROWS_MAX], count;
-    Batch fresh;
-
-    scope_reset(self->scopes[filling]);
-    row_store_init(to, self->scopes[filling], self->types, self->plan->columns_count);
-    if (self->seen == NULL) {
-        TRY(run_part(worker, self, &run, to));
-        goto done;
-    }
-    row_store_init(&produced, run.scope, self->types, self->plan->columns_count);
-    TRY(run_part(worker, self, &run, &produced));
-    for (uint32_t i = 0; i < produced.batches.count; i++) {
-        const Batch *batch = &produced.batches.data[i];
-        TRY(agg_table_add_new(worker->ctx, self->seen, batch, added, &count));
-        batch_slice(&fresh, run.scope, batch, added, count);
-        TRY(row_store_append(worker->ctx, to, &fresh));
-    }
-done:
-    scope_reset(run.scope);
-    return st;
-}
-
-static Status recursive_prepare(Query *query UNUSED, Source *source UNUSED, uint32_t *morsels)
-{
-    *morsels = 1;
-    return OK;
-}
-
-static Status recursive_begin(Worker *worker, Source *source, uint32_t morsel UNUSED,
-                              void **state UNUSED)
-{
-    RecursiveSource *self = (RecursiveSource *)source;
-    Status st = fill_working(worker, self, self->plan->children[0]);
-
-    self->reading = !self->reading;
-    return st;
-}
-
-static Status recursive_next(Worker *worker, Source *source, void *state UNUSED, Batch *out)
-{
-    Status st = OK;
-    RecursiveSource *self = (RecursiveSource *)source;
-    RowStore *rows = &self->working[self->reading];
-
-    out->rows_count = 0;
-    if (rows->rows_count && self->next == rows->batches.count) {
-        self->input = *rows;
-        TRY(fill_working(worker, self, self->plan->children[1]));
-        self->reading = !self->reading;
-        self->next = 0;
-        rows = &self->working[self->reading];
-    }
-    if (self->next < rows->batches.count)
-        *out = rows->batches.data[self->next++];
-done:
-    return st;
-}
-
-static const SourceOps recursive_ops = {.name = "recursive",
-                                        .prepare = recursive_prepare,
-                                        .begin = recursive_begin,
-                                        .next = recursive_next};
-
-Status build_recursive(Query *query, const Plan *plan, Stage *to)
-{
-    RecursiveSource *self = scope_new(query->scope, RecursiveSource);
-
-    self->source.ops = &recursive_ops;
-    self->plan = plan;
-    self->types = column_types(query->scope, plan);
-    self->scopes[0] = scope_open(query->scope, "working table");
-    self->scopes[1] = scope_open(query->scope, "working table");
-    self->scratch = scope_open(query->scope, "recursion");
-    if (plan->cte.distinct)
-        self->seen = agg_table_new(query->scope, self->types, plan->columns_count, 0);
-    add_slot(query, &self->slot, plan->cte.id, &self->input);
+    GrowingSource *self = scope_new(query->scope, GrowingSource);
+    *self = (GrowingSource){.source.ops = &growing_ops, .slot = slot, .to = to};
     pipeline_add(query, &self->source, to);
     return OK;
 }

@@ -50,11 +50,11 @@ static bool is_modification(const Plan *plan)
     return plan->kind == PLAN_MODIFY;
 }
 
-static bool has_modification(const Plan *plan)
+bool exec_plan_modifies(const Plan *plan)
 {
     if (plan->kind != PLAN_CTE)
         return plan->kind == PLAN_MODIFY;
-    return has_modification(plan->children[0]) || has_modification(plan->children[1]);
+    return exec_plan_modifies(plan->children[0]) || exec_plan_modifies(plan->children[1]);
 }
 
 static bool find_subquery(void *arg, Expr *expr)
@@ -79,7 +79,7 @@ static bool has_parts(Plan *plan)
 
     if (plan->kind == PLAN_MODIFY)
         plan_each_expr(plan, find_subqueries, &found);
-    return found || (plan->kind == PLAN_CTE && has_modification(plan));
+    return found || (plan->kind == PLAN_CTE && exec_plan_modifies(plan));
 }
 
 /* No part sees what another wrote; foreign keys look at the work of all. */
@@ -112,12 +112,9 @@ static Status build_parts(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
     RowStore **rows = scope_new(query->scope, RowStore *);
-    SqlType *types = scope_new_array(query->scope, SqlType, plan->columns_count + 1);
 
-    for (uint32_t i = 0; i < plan->columns_count; i++)
-        types[i] = plan->columns[i].type;
     *rows = scope_new(query->scope, RowStore);
-    row_store_init(*rows, query->scope, types, plan->columns_count);
+    row_store_init(*rows, query->scope, plan_column_types(query->scope, plan), plan->columns_count);
     TRY(build_plan(query, plan, store_stage_new(query, *rows)));
     query_add_step(query, run_consequences, query->env->referential);
     pipeline_add(query, store_source_new(query, rows), to);
@@ -135,16 +132,39 @@ static Status lift_budget(Query *query, void *arg UNUSED)
 /* No row is sent while the statement may still restart. */
 static Status build_held_back(Query *query, const Plan *plan, Stage *to)
 {
-    SqlType *types = scope_new_array(query->scope, SqlType, plan->columns_count + 1);
     RowStore **rows = scope_new(query->scope, RowStore *);
 
-    for (uint32_t i = 0; i < plan->columns_count; i++)
-        types[i] = plan->columns[i].type;
     *rows = scope_new(query->scope, RowStore);
-    row_store_init(*rows, query->scope, types, plan->columns_count);
+    row_store_init(*rows, query->scope, plan_column_types(query->scope, plan), plan->columns_count);
     Status st = build_plan(query, plan, store_stage_new(query, *rows));
     query_add_step(query, lift_budget, NULL);
     pipeline_add(query, store_source_new(query, rows), to);
+    return st;
+}
+
+Status query_of_statement(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
+                          const ExecEnv *env, bool pauses, Query **out)
+{
+    Status st = OK;
+    bool parts = has_parts(statement->plan);
+    const SnapshotOverlay *overlays;
+
+    if (!statement->authorized)
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the statement was not authorized");
+    TRY(incremental_overlays(ctx, scope, statement, env, &overlays));
+    bool hides = parts || pauses || overlays || statement->runs_routines ||
+                 statement->row_order == ROW_ORDER_WRITES;
+    Query *query =
+        query_new(ctx, scope, hides ? hide_writes(scope, env, parts, overlays) : env, NULL, NULL);
+    if (env->work_mem && !env->temp_dir)
+        scope_set_budget(scope, MAX(env->work_mem * QUERY_WORK_MEMS, QUERY_BYTES_MIN));
+    query->row_by_row = statement->row_order != ROW_ORDER_NONE;
+    if (statement->is_short || statement->is_small || statement->runs_routines ||
+        (env->rows_sent && statement->is_cheap) ||
+        (query->workers_max > 1 && plan_traits(statement->plan).needs_session_thread))
+        query->workers_max = 1;
+    *out = query;
+done:
     return st;
 }
 
@@ -153,18 +173,12 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
 {
     Status st = OK;
     Scope *own = scope_open(scope, "query");
-    bool parts = has_parts(statement->plan), is_metered = false;
     ResultStage *result = scope_new(own, ResultStage);
-    const SnapshotOverlay *overlays;
+    bool is_metered = false;
+    Query *query;
 
-    TRY(incremental_overlays(ctx, own, statement, env, &overlays));
-    bool hides = parts || statement->runs_routines || overlays;
-    Query *query =
-        query_new(ctx, own, hides ? hide_writes(own, env, parts, overlays) : env, NULL, NULL);
-    if (!statement->authorized)
-        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: the statement was not authorized");
-    if (env->work_mem && !env->temp_dir)
-        scope_set_budget(own, MAX(env->work_mem * QUERY_WORK_MEMS, QUERY_BYTES_MIN));
+    TRY(query_of_statement(ctx, own, statement, env, false, &query));
+    bool parts = query->env != env && query->env->has_parts;
     result->sink = sink;
     if (env->rows_sent && statement->is_cheap && !statement->is_short) {
         query->budget = scope_new(own, int64_t);
@@ -172,12 +186,9 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
         ctx->work_left = BUDGET_OF_FUNCTIONS;
         is_metered = true;
     }
-    if (statement->is_short || statement->is_small || query->budget || statement->runs_routines ||
-        (query->workers_max > 1 && plan_traits(statement->plan).needs_session_thread))
-        query->workers_max = 1;
     Stage *entry = stage_init(query, &result->stage, &result_ops, NULL, true);
     query->below_limit = env->wants_first_rows && !parts;
-    query->early_end = query->below_limit ? entry : NULL;
+    query->early_end = query->below_limit ? &result->stage : NULL;
     if (parts)
         TRY(build_parts(query, statement->plan, entry));
     else if (query->budget)

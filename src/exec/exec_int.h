@@ -21,6 +21,8 @@ typedef struct Stage Stage;
 typedef struct Source Source;
 typedef struct Pipeline Pipeline;
 typedef struct Gate Gate;
+typedef struct CteSlot CteSlot;
+typedef struct Producer Producer;
 
 struct Worker {
     Query *query;
@@ -41,13 +43,6 @@ typedef struct Step {
     void *arg;
     struct ExecCounter *node; /* whose step it is; NULL: not counted */
 } Step;
-
-/* What a CTE_REF reads: filled by an earlier step. */
-typedef struct CteSlot {
-    struct CteSlot *next;
-    uint32_t id;
-    struct RowStore *rows;
-} CteSlot;
 
 /* An uncorrelated subquery of an expression, evaluated once by the first worker that needs it. */
 typedef struct SharedSubquery SharedSubquery;
@@ -74,6 +69,9 @@ struct Query {
     int64_t *budget;                 /* see budget.h; NULL: unlimited */
     const struct Fused *declined;    /* its nodes are being built for the CPU */
     bool avoids_device;              /* so is everything below them */
+    bool row_by_row;                 /* see sql/plan/row_order.h */
+    bool reads_tables;               /* in its own steps, rather than through a producer */
+    Producer *producer;              /* that runs it; NULL: it runs to its end */
     uint64_t rows_modified;
     Mutex lock; /* of the two below, which any worker may add to */
     SharedSubquery *subqueries;
@@ -185,12 +183,20 @@ struct Pipeline {
     uint64_t weight; /* of it in the statement's progress */
     uint32_t morsels;
     _Atomic uint32_t morsel_next;
-    _Atomic bool stop; /* a limit is reached */
+    _Atomic bool stop;           /* a limit is reached */
+    bool is_prepared, in_morsel; /* of pipeline_run_batch */
 };
 
 /* Nobody wants more of its rows. */
 bool pipeline_stops(const Pipeline *pipeline);
 Status pipeline_run_morsel(Worker *worker, Pipeline *pipeline, uint32_t morsel);
+/* Pushes at most one batch, in the calling thread. */
+Status pipeline_run_batch(Pipeline *pipeline, bool *has_ended);
+/* NULL if the step is no pipeline. */
+Pipeline *step_pipeline(const Step *step);
+/* For the SourceOps of a source that one thread reads from beginning to end. */
+Status source_one_morsel(Query *query, Source *source, uint32_t *morsels);
+Status source_begin_nothing(Worker *worker, Source *source, uint32_t morsel, void **state);
 /* Adds a step that runs the source into the stages from `first`. */
 Pipeline *pipeline_add(Query *query, Source *source, Stage *first);
 void query_add_step(Query *query, Status (*run)(Query *query, void *arg), void *arg);
@@ -200,7 +206,13 @@ void query_add_step(Query *query, Status (*run)(Query *query, void *arg), void *
 /* `outer` and `parent` for subqueries; NULL at the top. Steps are added by build_plan. */
 Query *query_new(Ctx *ctx, Scope *scope, const ExecEnv *env, const Query *parent,
                  const OuterFrame *outer);
+/* The top query of a statement. `pauses`: other statements may write before it ends. */
+Status query_of_statement(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
+                          const ExecEnv *env, bool pauses, Query **out);
+/* Whether the plan, or one of its common table expressions, writes rows. */
+bool exec_plan_modifies(const Plan *plan);
 Status query_execute(Query *query);
+Status query_run_step(Query *query, const Step *step);
 /* The worker with this number, opened if need be. REQUIRES: in the calling thread. */
 Worker *query_worker(Query *query, uint32_t id);
 /* Runs fn on up to `workers` workers at once, the caller being the first; the first error wins. */
@@ -215,7 +227,7 @@ static inline const Snapshot *query_written(const Query *query)
 /* Nested statements may read and write between the query's own rows. */
 static inline bool query_runs_routines(const Query *query)
 {
-    return query->env->written && !query->env->has_parts;
+    return query->env->written && (!query->env->has_parts || query->row_by_row);
 }
 
 /* True when another worker failed: stop quietly. */
@@ -223,8 +235,6 @@ static inline bool query_stops(const Query *query)
 {
     return atomic_load_explicit(&query->failed, memory_order_relaxed);
 }
-
-struct RowStore *query_find_cte(const Query *query, uint32_t id);
 
 /* Adds the steps that run `plan` into `to`: build.c, and one function an operator. */
 Status build_plan(Query *query, const Plan *plan, Stage *to);

@@ -7,6 +7,7 @@
 #include "exec/eval/eval.h"
 #include "exec/gate.h"
 
+#include "exec/demand/producer.h"
 #include "types/compare.h"
 
 typedef struct LimitStage {
@@ -189,6 +190,13 @@ static Status limit_push(Worker *worker, Stage *stage, void *state UNUSED, const
 
 static const StageOps limit_ops = {.name = "limit", .push = limit_push};
 
+bool limit_is_among(const Stage *next)
+{
+    while (next && next->ops != &limit_ops)
+        next = next->next;
+    return next != NULL;
+}
+
 bool limit_is_zero(const Stage *next)
 {
     while (next && next->ops != &limit_ops)
@@ -209,10 +217,16 @@ uint64_t limit_rows_wanted(const Stage *next)
 
 uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read, uint32_t max)
 {
+    uint64_t asked = worker->query->producer && next ? producer_rows_wanted(next) : 0;
+
+    if (worker != worker->query->caller)
+        return max;
+    if (asked)
+        max = (uint32_t)MIN(MIN(asked, max) + read / 2, max);
     while (next && next->ops != &limit_ops)
         next = next->next;
     const LimitStage *self = (const LimitStage *)next;
-    if (self == NULL || worker != worker->query->caller)
+    if (self == NULL)
         return max;
     if (self->is_done)
         return 0;

@@ -7,10 +7,11 @@
 
 #include "exec/exec_int.h"
 
+bool limit_is_among(const Stage *next);
 /* True if there is a LIMIT 0 among the stages from `next` on: no row is wanted at all. */
 bool limit_is_zero(const Stage *next);
-/* How many more rows that LIMIT takes for certain; UINT64_MAX if there is none. REQUIRES: the query
-   has one worker. */
+/* How many more rows that LIMIT takes for certain; UINT64_MAX if there is none. REQUIRES: in the
+   query's calling thread. */
 uint64_t limit_rows_wanted(const Stage *next);
 /* How many rows, at most `max`, to produce next for these stages, after `read` rows. 0 once a LIMIT
    among them is satisfied. */

@@ -63,33 +63,84 @@ done:
     return st;
 }
 
+/* *has_more: the morsel may have another batch. */
+static ALWAYS_INLINE Status push_batch(Worker *worker, Pipeline *pipeline, bool *has_more)
+{
+    Status st = OK;
+    Source *source = pipeline->source;
+    Batch batch;
+
+    *has_more = false;
+    if (pipeline_stops(pipeline))
+        return OK;
+    TRY(ctx_check_cancel(worker->ctx));
+    TRY(source->ops->next(worker, source, pipeline->states[worker->id], &batch));
+    if (batch.rows_count == 0)
+        return OK;
+    TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP + batch.rows_count));
+    TRY(stage_push(worker, pipeline->first, &batch));
+    if (source->single_batch)
+        return OK;
+    *has_more = true;
+    scope_reset(worker->batch);
+    pool_give_way();
+    TRY(cpu_share_wait(worker->ctx));
+done:
+    return st;
+}
+
 Status pipeline_run_morsel(Worker *worker, Pipeline *pipeline, uint32_t morsel)
 {
     Status st = OK;
     Source *source = pipeline->source;
-    void **state = &pipeline->states[worker->id];
-    Batch batch;
 
-    TRY(source->ops->begin(worker, source, morsel, state));
-    while (!pipeline_stops(pipeline)) {
-        TRY(ctx_check_cancel(worker->ctx));
-        TRY(source->ops->next(worker, source, *state, &batch));
-        if (batch.rows_count == 0)
-            break;
-        TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP + batch.rows_count));
-        TRY(stage_push(worker, pipeline->first, &batch));
-        if (source->single_batch)
-            break;
-        scope_reset(worker->batch);
-        pool_give_way();
-        TRY(cpu_share_wait(worker->ctx));
-    }
+    TRY(source->ops->begin(worker, source, morsel, &pipeline->states[worker->id]));
+    for (bool has_more = true; has_more;)
+        TRY(push_batch(worker, pipeline, &has_more));
     TRY(flush_stages(worker, pipeline));
     if (pipeline->weight)
         atomic_fetch_add_explicit(&pipeline->query->env->progress->done,
                                   pipeline->weight / pipeline->morsels, memory_order_relaxed);
 done:
     return st;
+}
+
+Status pipeline_run_batch(Pipeline *pipeline, bool *has_ended)
+{
+    Status st = OK;
+    Worker *worker = pipeline->query->caller;
+    Source *source = pipeline->source;
+
+    if (!pipeline->is_prepared)
+        TRY(source->ops->prepare(pipeline->query, source, &pipeline->morsels));
+    pipeline->is_prepared = true;
+    worker->pipeline = pipeline;
+    if (!pipeline->in_morsel && pipeline->morsel_next < pipeline->morsels) {
+        TRY(source->ops->begin(worker, source, pipeline->morsel_next++,
+                               &pipeline->states[worker->id]));
+        pipeline->in_morsel = true;
+    }
+    if (pipeline->in_morsel) {
+        TRY(push_batch(worker, pipeline, &pipeline->in_morsel));
+        if (!pipeline->in_morsel)
+            TRY(flush_stages(worker, pipeline));
+    }
+    *has_ended = pipeline_stops(pipeline) ||
+                 (!pipeline->in_morsel && pipeline->morsel_next == pipeline->morsels);
+done:
+    return st;
+}
+
+Status source_one_morsel(Query *query UNUSED, Source *source UNUSED, uint32_t *morsels)
+{
+    *morsels = 1;
+    return OK;
+}
+
+Status source_begin_nothing(Worker *worker UNUSED, Source *source UNUSED, uint32_t morsel UNUSED,
+                            void **state UNUSED)
+{
+    return OK;
 }
 
 static Status run_alone(Query *query, Pipeline *pipeline)
@@ -140,6 +191,11 @@ static Status pipeline_run(Query *query, void *arg)
         st = query_parallel(query, workers, run_unordered, pipeline);
 done:
     return st;
+}
+
+Pipeline *step_pipeline(const Step *step)
+{
+    return step->run == pipeline_run ? step->arg : NULL;
 }
 
 /* A pipeline's part in the statement's progress: the cost of its source, and of what its rows pass.

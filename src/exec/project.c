@@ -3,6 +3,7 @@
 // The streaming operators that keep nothing from batch to batch: filter and project. Their stages
 // run in any worker.
 #include "exec/eval/eval.h"
+#include "exec/gate.h"
 #include "exec/limit.h"
 #include "sql/plan/effects.h"
 
@@ -10,17 +11,27 @@ typedef struct PlanStage {
     Stage stage;
     const Plan *plan;
     bool paced; /* its effects must not run ahead of a LIMIT */
-    bool row_by_row;
 } PlanStage;
 
-static PlanStage *plan_stage_new(Query *query, const Plan *plan, const ExprList *exprs)
+static const StageOps project_ops;
+
+/* Only select lists stand between here and the LIMIT or the result. */
+static bool gives_result(Stage *to)
+{
+    while (to->ops == &project_ops || to == (Stage *)gate_find(to))
+        to = to->next;
+    return to->sequential;
+}
+
+static PlanStage *plan_stage_new(Query *query, const Plan *plan, const ExprList *exprs, Stage *to)
 {
     PlanStage *self = scope_new(query->scope, PlanStage);
+    bool is_last = query->below_limit && plan->kind == PLAN_PROJECT && gives_result(to);
 
     self->plan = plan;
-    for (uint32_t i = 0; query->below_limit && query->workers_max == 1 && i < exprs->count; i++)
-        self->paced |= expr_is_volatile(exprs->data[i]);
-    self->row_by_row = query->workers_max == 1 && exprs_share_sequence(exprs);
+    for (uint32_t i = 0; query->below_limit && i < exprs->count; i++)
+        self->paced |= (query->workers_max == 1 && expr_is_volatile(exprs->data[i])) ||
+                       (is_last && expr_is_partial(exprs->data[i]));
     return self;
 }
 
@@ -43,7 +54,7 @@ static Status push_in_parts(Worker *worker, Stage *stage, void *state, const Bat
     const PlanStage *self = (const PlanStage *)stage;
     Batch part;
 
-    if (LIKELY(!self->paced && !self->row_by_row))
+    if (LIKELY(!self->paced))
         return push(worker, stage, state, in);
     for (uint32_t row = 0; row < in->rows_count; row += part.rows_count) {
         uint64_t wanted = rows_wanted(worker, stage);
@@ -51,8 +62,7 @@ static Status push_in_parts(Worker *worker, Stage *stage, void *state, const Bat
             atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
             break;
         }
-        batch_range(&part, worker->batch, in, row,
-                    self->row_by_row ? 1 : (uint32_t)MIN(wanted, in->rows_count - row));
+        batch_range(&part, worker->batch, in, row, (uint32_t)MIN(wanted, in->rows_count - row));
         TRY(push(worker, stage, state, &part));
     }
 done:
@@ -95,7 +105,7 @@ static const StageOps filter_ops = {.name = "filter", .open = filter_open, .push
 
 Status build_filter(Query *query, const Plan *plan, Stage *to)
 {
-    PlanStage *self = plan_stage_new(query, plan, &plan->filter.conditions);
+    PlanStage *self = plan_stage_new(query, plan, &plan->filter.conditions, to);
 
     if (plan->filter.conditions.count == 0)
         return build_plan(query, plan->children[0], to);
@@ -159,8 +169,8 @@ static const StageOps project_ops = {.name = "project", .open = project_open, .p
 
 Status build_project(Query *query, const Plan *plan, Stage *to)
 {
-    PlanStage *self = plan_stage_new(query, plan, &plan->project.exprs);
+    PlanStage *self = plan_stage_new(query, plan, &plan->project.exprs, to);
 
     return build_plan(query, plan->children[0],
-                      stage_init(query, &self->stage, &project_ops, to, false));
+                      stage_init(query, &self->stage, &project_ops, to, self->paced));
 }

@@ -22,6 +22,7 @@ Query *query_new(Ctx *ctx, Scope *scope, const ExecEnv *env, const Query *parent
     query->depth = parent ? parent->depth + 1 : 0;
     query->outer = outer;
     query->budget = parent ? parent->budget : NULL;
+    query->row_by_row = parent && parent->row_by_row;
     query->workers_max = env->pool ? MIN(MAX(env->threads, 1), QUERY_WORKERS_MAX) : 1;
     if (parent)
         query->workers_max = MIN(query->workers_max, parent->workers_max);
@@ -75,8 +76,10 @@ void query_add_step(Query *query, Status (*run)(Query *query, void *arg), void *
     query->steps_end = &step->next;
 }
 
-static Status run_counted(Query *query, const Step *step)
+Status query_run_step(Query *query, const Step *step)
 {
+    if (query->env->counters == NULL)
+        return step->run(query, step->arg);
     ExecCounter *before = node_time_switch(step->node);
     Status st = step->run(query, step->arg);
 
@@ -89,20 +92,9 @@ Status query_execute(Query *query)
     Status st = OK;
 
     for (Step *step = query->steps; step; step = step->next)
-        TRY(query->env->counters ? run_counted(query, step) : step->run(query, step->arg));
+        TRY(query_run_step(query, step));
 done:
     return st;
-}
-
-RowStore *query_find_cte(const Query *query, uint32_t id)
-{
-    for (; query; query = query->parent) {
-        for (CteSlot *slot = query->ctes; slot; slot = slot->next) {
-            if (slot->id == id)
-                return slot->rows;
-        }
-    }
-    return NULL;
 }
 
 // --- working in parallel ------------------------------------------------------------------------
@@ -215,9 +207,10 @@ Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out)
         query->workers_max = 1;
     if (parent->env->counters)
         query->counted = node_time_current();
-    store_new(query, out, &entry)->rows_max = run->rows_max;
+    StoreStage *store = store_new(query, out, &entry);
+    store->rows_max = run->rows_max;
     query->below_limit = run->rows_max > 0;
-    query->early_end = query->below_limit ? entry : NULL;
+    query->early_end = query->below_limit ? &store->stage : NULL;
     st = build_plan(query, run->plan, entry);
     if (st == OK)
         st = query_execute(query);

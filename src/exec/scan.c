@@ -7,6 +7,7 @@
 // them; their order is kept.
 #include "exec/scan.h"
 
+#include "exec/demand/producer.h"
 #include "exec/fast_paths.h"
 #include "exec/index/key_cursor.h"
 #include "exec/index/term_search.h"
@@ -233,10 +234,17 @@ done:
     return st;
 }
 
+static bool stops_early(const Query *query, const ScanSource *self)
+{
+    return self->plan->scan.stops_early || (query->producer && producer_rows_wanted(self->to));
+}
+
 uint32_t scan_first_rows(const Worker *worker, const ScanSource *self)
 {
     const ScanPlan *scan = &self->plan->scan;
-    uint32_t rows = scan->stops_early ? limit_batch_rows(worker, self->to, 0, BATCH_ROWS_MAX) : 0;
+    uint32_t rows = stops_early(worker->query, self)
+                        ? limit_batch_rows(worker, self->to, 0, BATCH_ROWS_MAX)
+                        : 0;
 
     return rows == BATCH_ROWS_MAX ? 0 : rows + (scan->filters.count ? rows / 4 : 0);
 }
@@ -306,7 +314,7 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
 
     TRY(base_ranges(query, self));
     if ((query->workers_max > 1 || learns_bound(self->to)) && self->ranges_count == 1 &&
-        !relation_is_sharded(scan->table->relation_id) && !scan->stops_early &&
+        !relation_is_sharded(scan->table->relation_id) && !stops_early(query, self) &&
         (rows < 0 || rows >= SPLIT_ROWS_MIN))
         TRY(table_split(query->ctx, query->scope, query->env->snapshot, &scan->table->relation,
                         self->ranges[0], query->workers_max * MORSELS_PER_WORKER, &self->ranges,

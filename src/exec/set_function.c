@@ -108,12 +108,6 @@ typedef struct FunctionState {
     int64_t rows;
 } FunctionState;
 
-static Status function_prepare(Query *query UNUSED, Source *source UNUSED, uint32_t *morsels)
-{
-    *morsels = 1;
-    return OK;
-}
-
 static Status function_begin(Worker *worker, Source *source, uint32_t morsel UNUSED, void **out)
 {
     Status st = OK;
@@ -152,7 +146,7 @@ done:
 }
 
 static const SourceOps function_ops = {.name = "function",
-                                       .prepare = function_prepare,
+                                       .prepare = source_one_morsel,
                                        .begin = function_begin,
                                        .next = function_next};
 
@@ -162,9 +156,7 @@ Status build_function(Query *query, const Plan *plan, Stage *to)
 
     self->source.ops = &function_ops;
     self->plan = plan;
-    self->types = scope_new_array(query->scope, SqlType, plan->columns_count + 1);
-    for (uint32_t i = 0; i < plan->columns_count; i++)
-        self->types[i] = plan->columns[i].type;
+    self->types = plan_column_types(query->scope, plan);
     pipeline_add(query, &self->source, to);
     return OK;
 }
@@ -313,8 +305,23 @@ done:
 
 static const StageOps sets_ops = {.name = "project set", .open = sets_open, .push = sets_push};
 
+/* SELECT f(...) without FROM, where f returns one column. */
+static bool is_lone_call(const Plan *plan)
+{
+    const Plan *input = plan->children[0];
+
+    return plan->project_set.exprs.count == 1 && is_set(plan->project_set.exprs.data[0]) &&
+           input->kind == PLAN_VALUES && input->values.rows_count == 1 && input->columns_count == 0;
+}
+
 Status build_project_set(Query *query, const Plan *plan, Stage *to)
 {
+    if (query->producer && is_lone_call(plan)) { /* a source can pause within one call */
+        Plan *function = scope_new(query->scope, Plan);
+        *function = (Plan){.kind = PLAN_FUNCTION, .columns = plan->columns, .columns_count = 1};
+        function->function.call = plan->project_set.exprs.data[0];
+        return build_function(query, function, to);
+    }
     SetStage *self = scope_new(query->scope, SetStage);
 
     self->plan = plan;

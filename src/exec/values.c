@@ -3,11 +3,14 @@
 // VALUES: rows of expressions. One empty row is SELECT without FROM. Each column of a batch is one
 // constant, or values evaluated one by one into a flat vector. Rows that the plan has as vectors go
 // on as they are, cut into batches.
+#include "exec/demand/pace.h"
 #include "exec/eval/eval.h"
+#include "sql/plan/row_order.h"
 
 typedef struct ValuesSource {
     Source source;
     const Plan *plan;
+    uint32_t rows_max; /* of one batch */
 } ValuesSource;
 
 typedef struct ValuesState {
@@ -53,18 +56,18 @@ static Status values_next(Worker *worker, Source *source, void *arg, Batch *out)
     Status st = OK;
     const Plan *plan = ((ValuesSource *)source)->plan;
     ValuesState *state = arg;
-    uint32_t rows = MIN(plan->values.rows_count - state->next,
-                        query_runs_routines(worker->query) ? 1 : BATCH_ROWS_MAX);
+    uint32_t rows = MIN(plan->values.rows_count - state->next, ((ValuesSource *)source)->rows_max);
 
     *out = (Batch){.rows_count = rows, .columns_count = plan->columns_count};
     if (rows == 0)
         goto done;
     out->columns = scope_new_array(worker->batch, Vector, plan->columns_count + 1);
-    for (uint32_t i = 0; i < plan->columns_count; i++) {
-        Vector *v = &out->columns[i];
-        vector_init_flat(v, worker->batch, plan->columns[i].type, rows);
-        for (uint32_t row = 0; row < rows; row++)
-            TRY(one_value(worker, plan->values.rows[state->next + row].data[i], v, row, rows));
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        vector_init_flat(&out->columns[i], worker->batch, plan->columns[i].type, rows);
+    for (uint32_t row = 0; row < rows; row++) {
+        const ExprList *exprs = &plan->values.rows[state->next + row];
+        for (uint32_t i = 0; i < plan->columns_count; i++)
+            TRY(one_value(worker, exprs->data[i], &out->columns[i], row, rows));
     }
     state->next += rows;
 done:
@@ -80,20 +83,16 @@ Status build_values(Query *query, const Plan *plan, Stage *to)
 
     self->source.ops = &values_ops;
     self->source.cheap = true;
-    self->source.single_batch =
-        plan->values.rows_count <= (query_runs_routines(query) ? 1 : BATCH_ROWS_MAX);
+    bool is_paced = plan->values.rows_count > 1 &&
+                    (query->row_by_row || pace_may_end_early(query, to)) && node_is_volatile(plan);
+    self->rows_max = is_paced || query_runs_routines(query) ? 1 : BATCH_ROWS_MAX;
+    self->source.single_batch = plan->values.rows_count <= self->rows_max;
     self->plan = plan;
     pipeline_add(query, &self->source, to);
     return OK;
 }
 
 // --- rows that are there -----------------------------------------------------------------------
-
-static Status rows_prepare(Query *query UNUSED, Source *source UNUSED, uint32_t *morsels)
-{
-    *morsels = 1;
-    return OK;
-}
 
 static Status rows_next(Worker *worker, Source *source, void *arg, Batch *out)
 {
@@ -107,7 +106,7 @@ static Status rows_next(Worker *worker, Source *source, void *arg, Batch *out)
 }
 
 static const SourceOps rows_ops = {
-    .name = "rows", .prepare = rows_prepare, .begin = values_begin, .next = rows_next};
+    .name = "rows", .prepare = source_one_morsel, .begin = values_begin, .next = rows_next};
 
 Status build_rows(Query *query, const Plan *plan, Stage *to)
 {

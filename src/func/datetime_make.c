@@ -113,7 +113,8 @@ Status func_statement_timestamp(KERNEL_PARAMS)
 
 Status func_clock_timestamp(KERNEL_PARAMS)
 {
-    fill(out, rows, clock_wall_us() + EPOCH_1970_US);
+    for (uint32_t row = 0; row < rows; row++)
+        vector_flat(out, int64_t)[row] = clock_wall_us() + EPOCH_1970_US;
     return OK;
 }
 

@@ -14,6 +14,8 @@
 #define FUNC_ARGS_MAX 8
 
 typedef enum Volatility { IMMUTABLE, STABLE, VOLATILE } Volatility;
+/* The state that a volatile function shares with other calls, unless it uses a sequence. */
+typedef enum Touches { TOUCHES_ANYTHING, TOUCHES_CLOCK, TOUCHES_NOTHING } Touches;
 
 /* Computes rows [0, rows) of the result. Strict functions: a kernel may compute garbage for rows
    with a NULL argument but must not fail on them (look at the arguments' validity before raising);
@@ -65,6 +67,7 @@ typedef struct FuncInfo {
     FuncDerive derive; /* NULL: result with typmod -1 */
     FuncDeriveNamed derive_named;
     Volatility volatility;
+    Touches touches;
     FuncGrowth growth;
     int variant; /* tells apart the rows that share a kernel */
     bool strict;

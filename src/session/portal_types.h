@@ -41,7 +41,6 @@ typedef struct Cursor {
     bool scroll, fetching;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;
-    const Savepoint *savepoint; /* innermost at DECLARE: a rollback to it closes the cursor */
 } Cursor;
 
 typedef struct Portal {
@@ -52,10 +51,12 @@ typedef struct Portal {
     uint32_t params_count;
     ResultStore *rows; /* NULL until a row limit was given */
     uint64_t row_at; /* how many have been fetched; of a cursor: where it stands, 1 the first row */
-    bool complete;   /* all rows are in the store */
+    bool complete;   /* all rows are in the store, or `query` adds the rest */
     bool done;       /* run to its end */
     Cursor *cursor;  /* NULL: Bind's */
-    struct LazyPortal *lazy; /* adds rows as they are fetched; may be NULL */
+    struct OpenQuery *query; /* may be NULL */
+    /* The innermost when its query began. A rollback to it closes a cursor or an open query. */
+    const Savepoint *savepoint;
 } Portal;
 
 #endif

@@ -18,6 +18,7 @@
 #include "os/random.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
+#include "session/open_query.h"
 #include "session/security/residency.h"
 #include "session/watchdog.h"
 #include "storage/replica/outbox.h"
@@ -207,6 +208,7 @@ void session_close(Session *session)
     statement_stats_tell(session);
     session_usage_flush(&session->usage);
     activity_leave(session);
+    open_queries_end(session);
     if (session->txn)
         txn_abort(session->txn);
     route_release_departed(session);

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Cursors: DECLARE, FETCH, MOVE, CLOSE. A cursor is a portal whose query runs to its end when it is
-// declared; its rows are kept (in a temporary file, if they are many) and read from anywhere. So
-// each cursor can scroll, and none sees later changes, as in PostgreSQL. Row locks and volatile
-// calls wait for FETCH (lazy_portal.h). One thread at a time.
+// Cursors: DECLARE, FETCH, MOVE, CLOSE. A cursor is a portal whose rows are computed as they are
+// fetched (open_query.h). They are kept, in a temporary file if they are many, so that each cursor
+// can scroll. One thread at a time.
 #include "session/session_cursor.h"
-#include "session/lazy_portal.h"
+#include "session/open_query.h"
 #include "session/session_int.h"
 
 #include <stdio.h>
@@ -89,8 +88,8 @@ Status session_declare_cursor(Session *session, Run *run)
     *portal->cursor = (Cursor){.statement = str_copy(portal->scope, statement_text(session, run)),
                                .hold = ast->hold,
                                .scroll = !ast->no_scroll,
-                               .created_us = session->info.transaction_start_us,
-                               .savepoint = session->savepoints};
+                               .created_us = session->info.transaction_start_us};
+    portal->savepoint = session->savepoints;
     run->declared = run->portal = portal;
     run->rows_max = 1; /* rows are kept, none is sent */
     run->prepared = prepared;
@@ -219,7 +218,7 @@ Status session_fetch(Session *session, Run *run)
              "FETCH from a portal that was not declared is not supported");
     /* Where the fetch would end in an endless result tells how many rows it needs. */
     portal->cursor->fetching = true;
-    st = lazy_portal_fill(session, run, portal, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end);
+    st = open_query_fill(portal->query, plan_fetch(ast, INT64_MAX / 2, portal->row_at).end);
     portal->cursor->fetching = false;
     TRY(st);
     Fetch fetch = plan_fetch(ast, result_store_rows(portal->rows), portal->row_at);
@@ -261,9 +260,9 @@ void session_keep_cursors(Session *session)
 }
 
 /* True if the cursor was declared while the savepoint, or one inside it, stood. */
-static bool declared_since(const Cursor *cursor, const Savepoint *savepoint)
+static bool declared_since(const Portal *portal, const Savepoint *savepoint)
 {
-    const Savepoint *at = cursor->savepoint;
+    const Savepoint *at = portal->savepoint;
 
     while (at && at != savepoint)
         at = at->outer;
@@ -278,8 +277,8 @@ void session_close_cursors_since(Session *session, const Savepoint *savepoint)
 
     while (strmap_next(session->portals, &at, &name, &value)) {
         const Portal *portal = value;
-        if (portal->cursor == NULL || portal->cursor->kept ||
-            !declared_since(portal->cursor, savepoint))
+        if ((portal->cursor ? portal->cursor->kept : portal->query == NULL) ||
+            !declared_since(portal, savepoint))
             continue;
         session_close_portal(session, portal->name);
         at = 0;

@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "exec/referential/referential.h"
+#include "session/open_query.h"
 #include "types/compare.h"
 
 /* Of a transaction. */
@@ -261,6 +262,7 @@ static Status repeat_all(Session *session)
     Status st = OK;
 
     session->replay->attempts++;
+    open_queries_end(session);
     txn_restart(session->txn);
     session->deferred = deferred_keys_new(session->txn_scope);
     catalog_refresh(session->catalog);

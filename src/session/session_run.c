@@ -14,8 +14,9 @@
 #include "types/numeric.h"
 
 #include "base/memory.h"
+#include "exec/demand/stream.h"
 #include "session/audit/audit.h"
-#include "session/lazy_portal.h"
+#include "session/open_query.h"
 #include "session/route/delegation.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
@@ -305,7 +306,7 @@ static Status send_kept(Session *session, Run *run, bool *suspended)
     RunSink sink = {.session = session, .run = run, .plan = run_plan(run)};
     uint64_t left = run->rows_max ? run->rows_max : UINT64_MAX;
 
-    TRY(lazy_portal_fill(session, run, portal, run->rows_max ? portal->row_at + left : left));
+    TRY(open_query_fill(portal->query, run->rows_max ? portal->row_at + left : left));
     while (left && portal->row_at < result_store_rows(portal->rows)) {
         Batch part;
         TRY(result_store_read(&session->ctx, run->scope, portal->rows, portal->row_at, &part));
@@ -418,6 +419,61 @@ done:
     return st;
 }
 
+static bool has_limit_within(const Plan *plan, uint64_t rows)
+{
+    while (plan->kind == PLAN_PROJECT)
+        plan = plan->children[0];
+    const Expr *count = plan->kind == PLAN_LIMIT ? plan->limit.limit : NULL;
+    return count && count->kind == EXPR_CONST && !count->constant.is_null &&
+           !plan->limit.with_ties && (uint64_t)count->constant.int64 <= rows;
+}
+
+/* A held cursor runs to its end at commit anyway. Drivers set a row limit on all their queries, and
+   most then fetch every row, which is faster in parallel. */
+static bool runs_on_demand(const Session *session, const Run *run)
+{
+    const PlannedStatement *plan = run_plan(run);
+    const Cursor *cursor = run->portal->cursor;
+
+    if (run->ast->kind != AST_SELECT || (cursor && cursor->hold))
+        return false;
+    if (!cursor && (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
+                    !exec_stream_matters(plan)))
+        return false;
+    return open_query_suits(session, plan);
+}
+
+static void free_plan(void *plan)
+{
+    session_plan_free(plan);
+}
+
+/* The query has a plan of its own, since the prepared statement's may be replaced meanwhile. */
+static Status open_portal(Session *session, Run *run)
+{
+    Status st = OK;
+    Portal *portal = run->portal;
+    PlannedStatement *plan = scope_new(portal->scope, PlannedStatement);
+    SqlType *params = portal->prepared->params;
+    uint32_t params_count = portal->prepared->params_count;
+    OpenQueryOptions options = {.statement = plan, .params = portal->params, .rows = portal->rows};
+    const Snapshot *snapshot;
+
+    if (session->request.on_loop)
+        return STATUS_TO_POOL;
+    TRY(session_plan(session, run->ast, run->text, &params, &params_count, plan));
+    scope_defer(portal->scope, free_plan, plan);
+    TRY(session_check_writes(session, plan, run->ast));
+    TRY(session_past_check(session, plan));
+    concurrency_choose(session);
+    portal->savepoint = session->savepoints;
+    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    st = open_query_new(session, portal->scope, &options, snapshot, &portal->query);
+    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
+done:
+    return st;
+}
+
 static Status execute(Session *session, Run *run)
 {
     Status st = OK;
@@ -433,9 +489,8 @@ static Status execute(Session *session, Run *run)
         if (!portal->complete) {
             /* Anew: a run that was given up may have left rows. */
             portal->rows = session_result_store(session, portal->scope);
-            TRY(lazy_portal_open(session, run, portal));
-            if (portal->lazy == NULL)
-                TRY(execute_once(session, run));
+            TRY(runs_on_demand(session, run) ? open_portal(session, run)
+                                             : execute_once(session, run));
             portal->complete = true;
         }
         if (run->declared) {

@@ -16,6 +16,7 @@
 #include "os/clock.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
+#include "session/open_query.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
 #include "txn/prepared.h"
@@ -208,6 +209,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
         session_txn_abort(session);
         return st;
     }
+    open_queries_end(session);
     bool notifies = notify_is_pending(session);
     if (session->txn) {
         Txn *txn = session->txn;
@@ -261,6 +263,7 @@ Status session_txn_commit(Session *session, bool *waits)
 
 void session_txn_abort(Session *session)
 {
+    open_queries_end(session);
     session_audit_end(session, false);
     if (session->txn) {
         txn_abort(session->txn);

@@ -11,6 +11,7 @@
 #include "catalog/acl.h"
 #include "commands/options.h"
 #include "session/notify/notify.h"
+#include "session/open_query.h"
 #include "session/session_snapshot.h"
 #include "txn/remote.h"
 
@@ -76,6 +77,7 @@ static Status run_ddl(Session *session, Run *run)
     if (txn_read_only(session->txn))
         FAIL(&session->ctx, E_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
              ast_command_tag(run->ast));
+    TRY(open_queries_read_ahead(session));
     do {
         error_clear(&session->ctx);
         TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));

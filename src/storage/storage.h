@@ -114,6 +114,8 @@ int64_t storage_flush_ns(const Storage *storage);
 /* The current view, pinned: an unchanging set of generations and tier-3 state; cheap. Take read_ts
    from installed_ts/durable_ts first, then the view. */
 StorageView *storage_view_pin(Storage *storage);
+/* One more pin. REQUIRES: the caller has one. */
+StorageView *storage_view_pin_again(StorageView *view);
 void storage_view_unpin(StorageView *view);
 
 /* The newest commit_ts of a key in any tier, 0 if it never existed; *live says if that version is a

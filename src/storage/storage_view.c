@@ -40,6 +40,12 @@ static bool settle(ViewState *state, int64_t change)
     return before + change == 0;
 }
 
+StorageView *storage_view_pin_again(StorageView *view)
+{
+    settle(view->state, 1);
+    return view;
+}
+
 void storage_view_unpin(StorageView *view)
 {
     if (settle(view->state, -1))

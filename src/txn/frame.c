@@ -4,6 +4,8 @@
 // for the contract.
 #include "txn/frame.h"
 
+#include "storage/ros/manifest.h"
+#include "storage/write/load.h"
 #include "txn/txn_int.h"
 
 void txn_frame_push(Txn *txn, TxnFrame *frame)
@@ -16,6 +18,7 @@ void txn_frame_push(Txn *txn, TxnFrame *frame)
     frame->hooks = txn->statement_hooks;
     txn->snapshot.view = NULL;
     txn->snapshot.manifest = NULL;
+    txn->snapshot.own_mark = 0;
     txn->frames++;
 }
 
@@ -36,9 +39,60 @@ Snapshot txn_frame_snapshot(const TxnFrame *frame)
 {
     Snapshot snapshot = frame->snapshot;
 
-    if (snapshot.own)
+    if (snapshot.own && snapshot.own_mark == 0)
         snapshot.own_mark = frame->mark;
     return snapshot;
+}
+
+static void share_storage(Snapshot *to, const Snapshot *from)
+{
+    to->view = storage_view_pin_again(from->view);
+    to->manifest = from->manifest ? manifest_ref(from->manifest) : NULL;
+}
+
+Snapshot txn_snapshot_keep(Txn *txn, const Snapshot *snapshot)
+{
+    Snapshot kept = *snapshot;
+
+    ASSERT(txn->has_snapshot);
+    txn->kept_snapshots++;
+    share_storage(&kept, snapshot);
+    if (kept.own_mark == 0)
+        kept.own_mark = txn_savepoint(txn).writes;
+    return kept;
+}
+
+void txn_snapshot_release(Txn *txn, Snapshot *kept)
+{
+    ASSERT(txn->kept_snapshots > 0);
+    txn->kept_snapshots--;
+    snapshot_drop_loads(kept);
+    storage_view_unpin(kept->view);
+    kept->view = NULL;
+}
+
+Status txn_statement_resume(Ctx *ctx, Txn *txn, const Snapshot *kept, TxnResumed *out)
+{
+    Status st = OK;
+    Snapshot *snapshot = &txn->snapshot;
+
+    TRY(txn_statement_begin(ctx, txn, false, &(const Snapshot *){NULL}));
+    *out = (TxnResumed){snapshot->read_ts, snapshot->cluster_ts};
+    txn_drop_view(txn);
+    share_storage(snapshot, kept);
+    snapshot->read_ts = kept->read_ts;
+    snapshot->cluster_ts = kept->cluster_ts;
+    snapshot->own_mark = kept->own_mark;
+done:
+    return st;
+}
+
+void txn_statement_pause(Txn *txn, const TxnResumed *resumed, bool succeeded)
+{
+    txn->snapshot.read_ts = resumed->read_ts;
+    txn->snapshot.cluster_ts = resumed->cluster_ts;
+    txn->snapshot.own_mark = 0;
+    (succeeded ? txn_statement_end : txn_statement_abort)(txn);
 }
 
 void txn_forget_hooks(Txn *txn, TxnHook hook)

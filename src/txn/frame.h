@@ -22,9 +22,21 @@ void txn_frame_pop(Txn *txn, const TxnFrame *frame);
 Snapshot txn_frame_snapshot(const TxnFrame *frame);
 /* The snapshot of the open statement; NULL if there is none, or if `txn` is NULL. */
 const Snapshot *txn_statement_snapshot(const Txn *txn);
-/* A cursor will read at the current snapshot again, so SERIALIZABLE must not move to a newer one.
+
+/* A copy of an open statement's snapshot that stays valid, and sees no later write, until it is
+   released. That must happen before the transaction ends. */
+Snapshot txn_snapshot_keep(Txn *txn, const Snapshot *snapshot);
+void txn_snapshot_release(Txn *txn, Snapshot *kept);
+
+typedef struct TxnResumed {
+    Timestamp read_ts, cluster_ts; /* of the transaction before */
+} TxnResumed;
+
+/* Begins and ends a statement that reads at a kept snapshot. Unless it `succeeded`, it is undone.
  */
-void txn_keep_snapshot(Txn *txn);
+Status txn_statement_resume(Ctx *ctx, Txn *txn, const Snapshot *kept, TxnResumed *out);
+void txn_statement_pause(Txn *txn, const TxnResumed *resumed, bool succeeded);
+
 /* Removes the end hooks with this function, just before the transaction ends. */
 void txn_forget_hooks(Txn *txn, TxnHook hook);
 

@@ -156,7 +156,7 @@ static void take_snapshot(Txn *txn, bool durable)
 {
     TxnManager *manager = txn->manager;
 
-    if (txn->frames) { /* the suspended statement's snapshot must stay published */
+    if (txn->frames || txn->kept_snapshots) { /* an older snapshot must stay published */
         txn_advance_snapshot(txn, &txn->snapshot);
         txn->read_from_ts = txn->snapshot.read_ts;
         return;
@@ -193,7 +193,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     txn_drop_view(txn);
     txn->is_stale = txn->runs_again = false;
     Timestamp published_ts = was_stale ? txn_published_ts(manager) : 0;
-    if (was_stale && (txn->frames || txn->remote.txn || txn->keeps_snapshot ||
+    if (was_stale && (txn->frames || txn->remote.txn || txn->kept_snapshots ||
                       !serial_refresh(txn->serial, txn->slot, &txn->snapshot.read_ts)))
         return newer_row(ctx, true);
     if (was_stale) {
@@ -252,16 +252,11 @@ void txn_consequence_end(Txn *txn, const Snapshot *outer)
     txn->snapshot = *outer;
 }
 
-void txn_keep_snapshot(Txn *txn)
-{
-    txn->keeps_snapshot = true;
-}
-
 void txn_statement_end(Txn *txn)
 {
     txn->runs_again = false;
     txn_drop_view(txn);
-    if (!one_snapshot(txn) && !txn->is_pinned && !txn->frames) {
+    if (!one_snapshot(txn) && !txn->is_pinned && !txn->frames && !txn->kept_snapshots) {
         snapshot_withdraw(txn->slot);
         txn->has_snapshot = false;
     }

@@ -110,7 +110,8 @@ void txn_restart(Txn *txn)
     txn->snapshot = (Snapshot){0};
     txn->has_snapshot = false;
     txn->has_read = false;
-    txn->is_stale = txn->runs_again = txn->keeps_snapshot = false;
+    txn->is_stale = txn->runs_again = false;
+    ASSERT(txn->kept_snapshots == 0);
     txn->late_count = 0;
     txn->hidden = (HiddenVersions){0};
     txn->is_optimist = false;

@@ -109,7 +109,6 @@ struct Txn {
     Status doom;            /* see txn_doom */
     bool is_stale;          /* a row was newer than the snapshot of a SERIALIZABLE transaction */
     bool runs_again;        /* the statement is undone and run again: it has read nothing yet */
-    bool keeps_snapshot;    /* see txn_keep_snapshot */
     bool writes_rows;       /* of tables */
     bool has_read;          /* a statement has begun: the isolation level stands */
     Timestamp past_ts;      /* it reads the database as of then; 0: as it is */
@@ -132,7 +131,8 @@ struct Txn {
     uint32_t hooks_cap;
     WriteMark statement_mark;
     uint32_t statement_hooks;
-    uint32_t frames; /* suspended statements (frame.h) */
+    uint32_t frames;         /* suspended statements (frame.h) */
+    uint32_t kept_snapshots; /* see txn_snapshot_keep */
     RemoteState remote;
     BlockingWait blocking;
     bool blocks; /* no wake function was given: lock calls block */

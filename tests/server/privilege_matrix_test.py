@@ -64,10 +64,10 @@ def outcomes(server, statements, more_setup=()):
 
 
 def every_statement_kind_has_a_row(_program):
-    kinds = re.findall(r"AST_DEF\(AST_(\w+),", (ROOT / "src/sql/ast.def").read_text())
-    statements = set(kinds[kinds.index("UNSUPPORTED") + 1:]) - {"SENDER_COMMAND"}  # not SQL: see tests/stream
+    kinds = re.findall(r"^\w+\(AST_(\w+),", (ROOT / "src/sql/statements.def").read_text(), re.MULTILINE)
+    statements = set(kinds) - {"UNSUPPORTED", "SENDER_COMMAND"}  # not SQL: see tests/stream
     covered = {kind for kind, rows in (STATEMENTS | UNSUPPORTED).items() if rows}
-    expect(statements == covered, f"ast.def and the matrix differ in {statements ^ covered}")
+    expect(statements == covered, f"statements.def and the matrix differ in {statements ^ covered}")
 
 
 def outcomes_match_postgresql(program):

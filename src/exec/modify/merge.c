@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MERGE's writing: each row comes with the number of its WHEN clause, its old row and key, and new
-// rows. All rows are there before the first write. Rows are written in their order, runs of one
-// clause together. One thread.
+// rows. All rows are there before the first write, unless routines must see the earlier ones. Rows
+// are written in their order, runs of one clause together. One thread.
 #include "exec/modify/modify_int.h"
 
 typedef struct MergeStage {
@@ -132,8 +132,12 @@ Status build_merge(Query *query, const Plan *plan, RowStore *buffer)
     *rows = buffer;
     Stage *entry = stage_init(query, &self->stage, &merge_ops, NULL, true);
     query_add_step(query, merge_prepare, &self->stage);
-    TRY(build_plan(query, plan->children[0], store_stage_new(query, buffer)));
-    pipeline_add(query, store_source_new(query, rows), entry);
+    if (query->row_by_row && query_runs_routines(query)) {
+        TRY(build_plan(query, plan->children[0], entry));
+    } else {
+        TRY(build_plan(query, plan->children[0], store_stage_new(query, buffer)));
+        pipeline_add(query, store_source_new(query, rows), entry);
+    }
     query_add_step(query, merge_finish, &self->stage);
 done:
     return st;

@@ -6,6 +6,7 @@
 #include "exec/offload/run.h"
 
 #include "types/numeric.h"
+#include "exec/cte.h"
 
 #include <math.h>
 
@@ -329,7 +330,7 @@ Status output_build(Query *query, const Fused *fused, RowStore *rows, Stage *to)
 {
     CteSlot *slot = scope_new(query->scope, CteSlot);
 
-    *slot = (CteSlot){query->ctes, UINT32_MAX, rows};
+    *slot = (CteSlot){.id = UINT32_MAX, .rows = rows};
     if (!fused_aggregates(fused)) {
         pipeline_add(query, store_source_new(query, &slot->rows), to);
         return OK;

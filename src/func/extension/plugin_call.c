@@ -230,6 +230,7 @@ void plugin_function_link(PluginFunction *self, const char *extension)
                             .kernel = f->scalar ? scalar : NULL,
                             .set = f->next ? table : NULL,
                             .volatility = f->flags & DBASPOT_IMMUTABLE ? IMMUTABLE : VOLATILE,
+                            .touches = TOUCHES_NOTHING, /* it is written to take batches */
                             .growth = GROWTH_UNBOUNDED,
                             .strict = !(f->flags & DBASPOT_TAKES_NULLS),
                             .partial = true,

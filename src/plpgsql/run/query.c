@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the statements that execute SQL. A loop over a query reads its complete result, which spills
-// to disk, so the loop's body may change the tables or commit.
+// Runs the statements that execute SQL. A loop over a query computes its rows as it goes, and does
+// not see what its body changes.
 #include "plpgsql/run/run.h"
 #include "sql/parse/parse.h"
 
@@ -47,6 +47,8 @@ static Status run_source(PlRun *r, const PlSource *source, Command *command, Nes
     Status st = OK;
 
     TRY(open_command(r, result->scope, source, command));
+    if (command->count > 1)
+        result->pace = PACE_AT_ONCE;
     for (uint32_t i = 0; i < command->count; i++)
         TRY(nested_run(r->session, &command->queries[i], command->variables, result));
 done:
@@ -127,18 +129,21 @@ done:
     return st;
 }
 
-static Status loop_over(PlRun *r, const PlStatement *s, const NestedResult *result)
+static Status loop_over(PlRun *r, const PlStatement *s, NestedResult *result)
 {
     Status st = OK;
     bool more = true;
     Datum *row;
 
+    TRY(nested_reach_row(r->session, result, 0));
     if (result->count == 0)
         TRY(pl_assign_row(r, &s->targets, result->shape, NULL));
     for (uint64_t i = 0; more && i < result->count; i++) {
         TRY(nested_row(r->ctx, r->scratch, result, i, &row));
         TRY(pl_assign_row(r, &s->targets, result->shape, row));
         TRY(pl_iterate(r, s, &more));
+        if (more)
+            TRY(nested_reach_row(r->session, result, i + 1));
     }
     pl_set_found(r, result->count > 0);
 done:
@@ -148,7 +153,8 @@ done:
 Status pl_run_for_query(PlRun *r, const PlStatement *s)
 {
     Status st = OK;
-    NestedResult result = {.scope = scope_open(r->invocation->scope, "loop")};
+    NestedResult result = {.scope = scope_open(r->invocation->scope, "loop"),
+                           .pace = PACE_ON_DEMAND_HELD};
 
     TRY(run_for_rows(r, &s->source, &result));
     TRY(loop_over(r, s, &result));

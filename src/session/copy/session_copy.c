@@ -11,6 +11,7 @@
 #include "session/audit/audit.h"
 #include "session/copy/copy_target.h"
 #include "sql/ident.h"
+#include "sql/plan/row_order.h"
 #include "txn/read_only.h"
 
 #include <stdio.h>
@@ -35,7 +36,11 @@ typedef struct CopyIn {
     Inserter *inserter;
     Str *texts;
     const Batch *given; /* rows that come as vectors: session_copy_batch */
-    Batch pending;      /* parsed, not yet inserted: a lock was met */
+    Batch input;        /* the table's columns, of which those with defaults are not filled */
+    uint32_t input_at;  /* the first of its rows that is not pending or inserted */
+    uint32_t pending_at;
+    bool row_by_row; /* see sql/plan/row_order.h */
+    Batch pending;   /* complete, not yet inserted: a lock was met */
     bool has_pending;
     bool client_done;
     Str fail_reason; /* CopyFail; ptr NULL: none */
@@ -286,16 +291,21 @@ static Status cut_short(Session *session, CopyIn *copy, uint32_t rows)
 }
 
 /* Columns that are not in the input: defaults, then what is computed from the whole row. */
-static Status complete_batch(Session *session, CopyIn *copy, Vector *columns, uint32_t rows)
+static Status complete_rows(Session *session, CopyIn *copy)
 {
     Status st = OK;
     const Table *table = copy->table;
-    Batch none = {.rows_count = rows}, row = {rows, table->columns_count, columns};
+    Batch row = copy->input;
 
+    if (copy->row_by_row)
+        batch_range(&row, copy->batch_scope, &copy->input, copy->input_at, 1);
+    Batch none = {.rows_count = row.rows_count};
+    Vector *columns = scope_new_array(copy->batch_scope, Vector, table->columns_count + 1);
+    row.columns = memcpy(columns, row.columns, table->columns_count * sizeof *columns);
+    copy->pending_at = copy->input_at;
+    copy->input_at += row.rows_count;
     for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (copy->defaults[i] && table->columns[i].generated == GENERATED_STORED)
-            vector_init_const(&columns[i], copy->batch_scope, table->columns[i].type, NULL);
-        else if (copy->defaults[i])
+        if (copy->defaults[i] && table->columns[i].generated != GENERATED_STORED)
             TRY(exec_eval(&session->ctx, copy->batch_scope, copy->defaults[i], &copy->env, &none,
                           &columns[i]));
     }
@@ -310,7 +320,19 @@ done:
     return st;
 }
 
-/* Parsed texts -> the table's row: input columns converted, the others from their defaults. */
+static void set_input(CopyIn *copy, Vector *columns, uint32_t rows)
+{
+    const Table *table = copy->table;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (copy->defaults[i])
+            vector_init_const(&columns[i], copy->batch_scope, table->columns[i].type, NULL);
+    }
+    copy->input = (Batch){rows, table->columns_count, columns};
+    copy->input_at = 0;
+}
+
+/* Converts the parsed texts. */
 static Status make_batch(Session *session, CopyIn *copy, uint32_t rows)
 {
     Status st = OK;
@@ -320,13 +342,13 @@ static Status make_batch(Session *session, CopyIn *copy, uint32_t rows)
 
     st = convert_columns(session, copy, rows, columns, &rows);
     TRY(put_off(session, copy, st, rows));
-    TRY(complete_batch(session, copy, columns, rows));
+    set_input(copy, columns, rows);
 done:
     return st;
 }
 
 /* Vectors have the columns' types already. */
-static Status take_given(Session *session, CopyIn *copy)
+static void take_given(CopyIn *copy)
 {
     const Table *table = copy->table;
     const Batch *given = copy->given;
@@ -338,7 +360,7 @@ static Status take_given(Session *session, CopyIn *copy)
         columns[copy->column_at[i]] = given->columns[i];
     }
     copy->given = NULL;
-    return complete_batch(session, copy, columns, given->rows_count);
+    set_input(copy, columns, given->rows_count);
 }
 
 /* COPY … WHERE: keeps the rows for which it is true. */
@@ -378,7 +400,7 @@ static Status insert_pending(Session *session, CopyIn *copy)
         return st;
     }
     if (st != OK) {
-        error_at_line(session, copy, copy_parser_line(copy->parser, 0), NULL);
+        error_at_line(session, copy, copy_parser_line(copy->parser, copy->pending_at), NULL);
         return st;
     }
     copy->has_pending = false;
@@ -399,6 +421,11 @@ static Status drain(Session *session, CopyIn *copy)
             TRY(st);
         }
         TRY(ctx_check_cancel(&session->ctx));
+        if (copy->input_at < copy->input.rows_count) {
+            TRY(complete_rows(session, copy));
+            TRY(filter_pending(session, copy));
+            continue;
+        }
         if (copy->late.error.status != OK) {
             st = copy->late.error.status;
             error_adopt(&session->ctx, &copy->late);
@@ -406,7 +433,7 @@ static Status drain(Session *session, CopyIn *copy)
         }
         if (copy->given) {
             scope_reset(copy->batch_scope);
-            TRY(take_given(session, copy));
+            take_given(copy);
             continue;
         }
         st = copy_parser_next(&session->ctx, copy->parser, copy->texts, BATCH_ROWS, &rows);
@@ -419,7 +446,6 @@ static Status drain(Session *session, CopyIn *copy)
             break;
         scope_reset(copy->batch_scope);
         TRY(make_batch(session, copy, rows));
-        TRY(filter_pending(session, copy));
     }
 done:
     return st;
@@ -433,6 +459,16 @@ static Status check_no_policies(Session *session, const PlannedStatement *insert
                 "COPY FROM not supported with row-level security");
     error_hint(&session->ctx, "Use INSERT statements instead.");
     return E_FEATURE_NOT_SUPPORTED;
+}
+
+static bool must_go_row_by_row(const CopyIn *copy)
+{
+    uint32_t count = copy->table->columns_count;
+    Expr **exprs = scope_new_array(copy->scope, Expr *, count + 1);
+
+    memcpy(exprs, copy->defaults, count * sizeof *exprs);
+    exprs[count] = copy->where;
+    return modify_row_order(copy->target.plan, exprs, count + 1) != ROW_ORDER_NONE;
 }
 
 static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
@@ -477,6 +513,7 @@ static Status open_copy_in(Session *session, Run *run, const AstCopy *ast)
         TRY(sql_bind_expr(&session->ctx, scope, &env, ast->where, copy->table, sql_type(OID_BOOL),
                           &copy->where));
     }
+    copy->row_by_row = must_go_row_by_row(copy);
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
     session_exec_env(session, snapshot, NULL, 0, &copy->env);
     TRY(inserter_open(&session->ctx, scope, &copy->env, &copy->target.plan->modify,

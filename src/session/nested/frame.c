@@ -3,6 +3,7 @@
 // Keeps the stack of statement frames, and gives running code its subtransactions, transaction
 // control, casts and lock waits. See nested.h.
 #include "session/audit/audit.h"
+#include "session/open_query.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
@@ -174,9 +175,8 @@ void nested_release(Session *session, Savepoint *savepoint, bool roll_back)
     }
     session_settings_release(session, savepoint);
     while (strmap_next(session->portals, &at, &name, &portal)) {
-        Cursor *cursor = ((Portal *)portal)->cursor;
-        if (cursor && cursor->savepoint == savepoint)
-            cursor->savepoint = savepoint->outer;
+        if (((Portal *)portal)->savepoint == savepoint)
+            ((Portal *)portal)->savepoint = savepoint->outer;
     }
     session->savepoints = savepoint->outer;
 }
@@ -192,6 +192,7 @@ Status nested_end_transaction(Session *session, bool commit, bool chain)
     if (session->savepoints)
         FAIL(&session->ctx, E_INVALID_TRANSACTION_TERMINATION,
              "cannot %s while a subtransaction is active", commit ? "commit" : "roll back");
+    TRY(open_queries_complete(session));
     /* Running the CALL again would repeat what it has committed. */
     replay_forbid(session);
     if (commit)

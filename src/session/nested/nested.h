@@ -67,15 +67,25 @@ typedef enum NestedKeep {
     KEEP_ALL,
 } NestedKeep;
 
+/* When the rows of a KEEP_ALL result are computed. */
+typedef enum NestedPace {
+    PACE_AT_ONCE,
+    PACE_AT_ONCE_OR_NOT, /* a query that would rather run on demand does not run: no `rows` */
+    PACE_ON_DEMAND,      /* within the transaction */
+    PACE_ON_DEMAND_HELD, /* COMMIT and ROLLBACK compute the rest */
+} NestedPace;
+
 typedef struct NestedResult {
     Scope *scope;                 /* in: holds the result */
     NestedKeep keep;              /* in */
+    NestedPace pace;              /* in; on demand, the AST must live as long as `scope` */
     const struct ExecSink *sink;  /* in: if set, it gets a planned statement's rows instead */
     bool may_commit;              /* in: CALL and DO inherit the frame's transaction control */
     uint64_t count;               /* rows returned or modified */
     const RowShape *shape;        /* NULL: the statement returns no rows */
     Datum *first;                 /* NULL: no row, or KEEP_ALL */
     ResultStore *rows;            /* KEEP_ALL */
+    struct OpenQuery *query;      /* adds to them; NULL: they are complete */
     const RoutineCall *procedure; /* of CALL */
     CursorKeys cursor_keys;
 } NestedResult;
@@ -85,6 +95,8 @@ Status nested_run(Session *session, NestedQuery *query, Variables *variables, Ne
  * of the plan. */
 Status nested_value(Session *session, Scope *scope, NestedQuery *query, Variables *variables,
                     Datum *out);
+/* Computes rows until result->count is above `at`, or there are no more. */
+Status nested_reach_row(const Session *session, NestedResult *result, uint64_t at);
 /* Row `at` of a KEEP_ALL result, valid until the next call. */
 Status nested_row(Ctx *ctx, Scope *scope, const NestedResult *result, uint64_t at, Datum **out);
 /* The variables that the last run read; NULL for a utility statement. */

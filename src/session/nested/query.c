@@ -6,12 +6,16 @@
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
 #include "session/audit/audit.h"
-#include "session/lazy_portal.h"
+#include "session/open_query.h"
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
 
 #define STACK_PARAMS_MAX 8
+
+/* How many rows a loop fetches at a time, as in PostgreSQL. */
+#define LOOP_ROWS_FIRST 10
+#define LOOP_ROWS_LATER 50
 
 /* Reference-counted: a recursive call may replace a plan that its caller is running. */
 typedef struct NestedPlan {
@@ -206,6 +210,7 @@ void nested_reset_result(Session *session, NestedResult *result)
 {
     result->count = 0;
     result->first = NULL;
+    result->query = NULL;
     result->rows = result->keep == KEEP_ALL ? session_result_store(session, result->scope) : NULL;
 }
 
@@ -235,6 +240,17 @@ static Status keep_enough(void *arg, Ctx *ctx, const Batch *batch)
 
     return st == OK && result->first && result->count > (result->keep == KEEP_ONLY) ? STATUS_ENOUGH
                                                                                     : st;
+}
+
+Status nested_reach_row(const Session *session, NestedResult *result, uint64_t at)
+{
+    uint64_t ahead = session->nested.frame->may_commit ? 1 : at ? LOOP_ROWS_LATER : LOOP_ROWS_FIRST;
+
+    if (result->query == NULL || at < result->count)
+        return OK;
+    Status st = open_query_fill(result->query, at + ahead);
+    result->count = result_store_rows(result->rows);
+    return st;
 }
 
 Status nested_row(Ctx *ctx, Scope *scope, const NestedResult *result, uint64_t at, Datum **out)
@@ -295,6 +311,25 @@ done:
     return st;
 }
 
+/* The variables may change while the query is open, so it gets copies. */
+static Status open_on_demand(const Execution *e, const NestedPlan *plan, const Snapshot *snapshot,
+                             NestedResult *result)
+{
+    Datum *params = scope_new_array(e->scope, Datum, plan->variables.count + 1);
+    OpenQueryOptions options = {.statement = &plan->statement,
+                                .params = params,
+                                .rows = result->rows,
+                                .outlives_transaction = result->pace == PACE_ON_DEMAND_HELD};
+
+    if (result->pace == PACE_AT_ONCE_OR_NOT) {
+        result->rows = NULL;
+        return OK;
+    }
+    for (uint32_t i = 0; i < plan->variables.count; i++)
+        params[i] = datum_copy(e->scope, e->params[i]);
+    return open_query_new(e->session, e->scope, &options, snapshot, &result->query);
+}
+
 static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot *snapshot,
                       NestedResult *result)
 {
@@ -313,6 +348,9 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         session_usage_point_read(&session->usage, point_query_index(plan->point), found.rows_count);
         return nested_keep_rows(result, &session->ctx, &found);
     }
+    if (result->pace != PACE_AT_ONCE && ast_is(e->query->ast, AST_SELECT) &&
+        open_query_suits(session, &plan->statement))
+        return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, params, plan->variables.count, &env);
     env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) &&
                            (result->keep == KEEP_FIRST || result->keep == KEEP_ONLY);

@@ -14,6 +14,7 @@ struct Prepared;
 typedef struct NestedState {
     NestedFrame *frame; /* innermost; NULL: no routine runs */
     ActiveStatement *active;
+    struct OpenQuery *open_queries; /* that have rows left to compute */
     uintptr_t stack_base;
     TxnWaiter waiter;
     uint64_t last_txn; /* the last transaction in which a routine ran */

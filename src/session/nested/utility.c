@@ -3,7 +3,9 @@
 // Runs a utility statement for a routine through the session's ordinary code, with the request and
 // the client's sink set aside, and opens cursors. See nested.h.
 #include "session/audit/audit.h"
+#include "session/open_query.h"
 #include "session/session_int.h"
+#include "sql/parse/parse.h"
 
 #include <stdlib.h>
 
@@ -166,6 +168,30 @@ void nested_describe(Scope *scope, const RowShape *shape, PlannedStatement *out)
                                               .name = str_to_c(scope, shape->columns[i].name)};
 }
 
+static Status run_for_cursor(Session *session, NestedQuery *query, Variables *variables,
+                             NestedResult *result)
+{
+    if (ast_is(query->ast, AST_SELECT))
+        ((AstSelect *)query->ast)->for_cursor = true;
+    return nested_run(session, query, variables, result);
+}
+
+/* The cursor may outlive the routine and its syntax trees, so it parses the query for itself. */
+static Status open_own_query(Session *session, Str text, Variables *variables, NestedResult *result)
+{
+    Status st = OK;
+    NestedQuery *own = scope_new(result->scope, NestedQuery);
+    AstList parsed;
+
+    TRY(sql_parse(&session->ctx, result->scope, text, &parsed));
+    ASSERT(parsed.count == 1);
+    nested_query_init(own, result->scope, text, ((const AstStatement *)parsed.items[0])->body);
+    result->pace = PACE_ON_DEMAND;
+    TRY(run_for_cursor(session, own, variables, result));
+done:
+    return st;
+}
+
 Status nested_cursor_open(Session *session, NestedQuery *query, Variables *variables,
                           NestedCursor *cursor)
 {
@@ -175,12 +201,14 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
                                 : str_from(scope_printf(prepared->scope, "<unnamed portal %u>",
                                                         ++session->nested.cursors_named));
     Portal *portal = session_portal_new(session, name, prepared);
-    NestedResult result = {.scope = portal->scope, .keep = KEEP_ALL};
+    NestedResult result = {.scope = portal->scope,
+                           .keep = KEEP_ALL,
+                           .pace = cursor->pinned ? PACE_ON_DEMAND_HELD : PACE_AT_ONCE_OR_NOT};
 
     session_prepared_unref(prepared);
-    if (ast_is(query->ast, AST_SELECT))
-        ((AstSelect *)query->ast)->for_cursor = true;
-    TRY(nested_run(session, query, variables, &result));
+    TRY(run_for_cursor(session, query, variables, &result));
+    if (result.rows == NULL)
+        TRY(open_own_query(session, prepared->text, variables, &result));
     if (result.shape == NULL)
         FAIL(&session->ctx, E_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
              ast_command_tag(query->ast));
@@ -190,13 +218,14 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
     prepared->plan.cursor_keys = result.cursor_keys;
     prepared->plan.scope = scope_open(session->scope, "plan");
     portal->rows = result.rows;
+    portal->query = result.query;
+    portal->savepoint = session->savepoints;
     portal->complete = true;
     portal->cursor = scope_new(portal->scope, Cursor);
     *portal->cursor = (Cursor){.statement = prepared->text,
                                .scroll = cursor->scroll,
                                .kept = cursor->pinned,
-                               .created_us = session->info.statement_start_us,
-                               .savepoint = session->savepoints};
+                               .created_us = session->info.statement_start_us};
     strmap_put(session->portals, portal->name, portal);
     cursor->name = portal->name;
     return OK;

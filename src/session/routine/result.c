@@ -3,7 +3,7 @@
 // Converts what a routine returns to its declared type. The rows of a set are collected in full
 // batches, which go to a temporary file beyond work_mem.
 #include "exec/eval/scalar.h"
-#include "session/lazy_portal.h"
+#include "session/open_query.h"
 #include "session/routine/routine_int.h"
 
 struct SetResult {

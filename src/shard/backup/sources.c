@@ -94,8 +94,9 @@ done:
     return st;
 }
 
-Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
-                         BackupSources *out)
+/* STATUS_RETRY if a set became ready meanwhile. */
+static Status open_sources(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
+                           BackupSources *out)
 {
     Status st = OK;
     SetTable *table = scope_new(scope, SetTable);
@@ -121,7 +122,7 @@ Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Storage 
     for (SetId id = 1; service && id <= table->last; id++)
         ready += table->sets[id].is_ready;
     if (ready != out->count - 1)
-        FAIL(ctx, E_CANNOT_CONNECT_NOW, "the cluster has grown during the backup; run it again");
+        return STATUS_RETRY;
     for (uint32_t i = 1; i < out->count; i++) {
         SetSource *set = (SetSource *)out->data[i];
         begin(set, CALL_CUT, out->data[0]->manifest.checkpoint.end_ts);
@@ -145,4 +146,17 @@ static Status refuse(Ctx *ctx, void *arg UNUSED, Str key UNUSED, Str row UNUSED)
 Status shard_refuse_standby(Ctx *ctx, Storage *home)
 {
     return rows_each(ctx, home, &(KeyPlace){.relation = RELATION_SHARD_MAP}, refuse, NULL);
+}
+
+Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
+                         BackupSources *out)
+{
+    for (;;) { /* each repetition takes a new set, of which there is a limited number */
+        Scope *attempt = scope_open(scope, "backup sources");
+        Status st = open_sources(ctx, attempt, service, home, out);
+        if (st != STATUS_RETRY)
+            return st;
+        scope_close(attempt);
+        *out = (BackupSources){0};
+    }
 }

@@ -10,6 +10,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/unread.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/row_order.h"
 
 #include <math.h>
 
@@ -378,6 +379,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     unread_mark_columns(scope, statement->plan);
     statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);
     statement->is_short = statement->is_small && !o.distributed;
+    statement->row_order = plan_row_order(statement->plan);
     statement->no_fast_paths = paths_are_off(&o);
     statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
                           !paths_are_off(&o) && !env->planner.as_written &&

@@ -63,43 +63,6 @@ Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value)
     return expr;
 }
 
-typedef struct SequenceUse {
-    int64_t seen[8]; /* oids; 0: not known before execution */
-    uint32_t count;
-    bool shared;
-} SequenceUse;
-
-static bool note_sequence(void *arg, Expr *expr)
-{
-    SequenceUse *use = arg;
-
-    /* A volatile routine may use any sequence, and sees the effects of earlier rows. */
-    use->shared |= expr->kind == EXPR_FUNC &&
-                   (expr->func.info->is_routine || expr->func.info->in_session) &&
-                   expr->func.info->volatility == VOLATILE;
-    if (expr->kind != EXPR_FUNC || !expr->func.info->uses_sequence)
-        return true;
-    bool known = expr->args_count > 0 && expr->args[0]->kind == EXPR_CONST;
-    int64_t oid = known ? expr->args[0]->constant.int64 : 0;
-    for (uint32_t i = 0; i < use->count; i++)
-        use->shared |= oid == 0 || use->seen[i] == 0 || use->seen[i] == oid;
-    use->shared |= use->count == ARRAY_COUNT(use->seen);
-    if (!use->shared)
-        use->seen[use->count++] = oid;
-    return true;
-}
-
-bool exprs_share_sequence(const ExprList *exprs)
-{
-    SequenceUse use = {0};
-
-    for (uint32_t i = 0; i < exprs->count; i++) {
-        if (exprs->data[i]->kind != EXPR_COLUMN)
-            expr_walk(exprs->data[i], note_sequence, &use);
-    }
-    return use.shared;
-}
-
 static bool is_integer(Oid oid)
 {
     return oid == OID_INT2 || oid == OID_INT4 || oid == OID_INT8;
@@ -115,8 +78,10 @@ bool subquery_is_hashable(const Expr *subquery)
     return op->left == op->right || (is_integer(op->left) && is_integer(op->right));
 }
 
-static const FuncInfo with_operand_func = {.name = "with_operand", .volatility = VOLATILE};
-static const FuncInfo operand_func = {.name = "operand", .volatility = VOLATILE};
+static const FuncInfo with_operand_func = {
+    .name = "with_operand", .volatility = VOLATILE, .touches = TOUCHES_NOTHING};
+static const FuncInfo operand_func = {
+    .name = "operand", .volatility = VOLATILE, .touches = TOUCHES_NOTHING};
 
 Expr *expr_with_operand(Scope *scope, Expr *operand, Expr *body)
 {
@@ -148,7 +113,8 @@ bool expr_is_operand(const Expr *expr)
     return expr->kind == EXPR_FUNC && expr->func.info == &operand_func;
 }
 
-static const FuncInfo each_element_func = {.name = "each_element", .volatility = VOLATILE};
+static const FuncInfo each_element_func = {
+    .name = "each_element", .volatility = VOLATILE, .touches = TOUCHES_NOTHING};
 
 Expr *expr_each_element(Scope *scope, Expr *array, Expr *test)
 {

@@ -24,8 +24,6 @@ bool expr_is_partial(const Expr *expr);
 bool expr_runs_model(const Expr *expr);
 /* CASE WHEN guard THEN value END */
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value);
-/* True if calls in the list may use one sequence, so that it must be evaluated row by row. */
-bool exprs_share_sequence(const ExprList *exprs);
 /* True for an IN subquery whose rows the executor can hash on first use, without a join. */
 bool subquery_is_hashable(const Expr *subquery);
 

@@ -207,3 +207,12 @@ void plan_outer_columns(Scope *scope, const Plan *plan, ColumnList *out)
         array_push(scope, out, id);
     }
 }
+
+SqlType *plan_column_types(Scope *scope, const Plan *plan)
+{
+    SqlType *types = scope_new_array(scope, SqlType, plan->columns_count + 1);
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        types[i] = plan->columns[i].type;
+    return types;
+}

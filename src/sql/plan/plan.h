@@ -227,6 +227,9 @@ struct Plan {
     };
 };
 
+/* What must be finished for one row before the next begins; see row_order.h. */
+typedef enum RowOrder { ROW_ORDER_NONE, ROW_ORDER_EXPRESSIONS, ROW_ORDER_WRITES } RowOrder;
+
 /* A finished statement: what a plan cache keeps. Lives in its own scope. */
 typedef ARRAY(RelationId) CursorKeys;
 
@@ -257,6 +260,7 @@ typedef struct PlannedStatement {
     uint32_t nodes_count;                /* with those of subqueries: each node_id is below it */
     Oid *tables;                         /* tables touched: to lock */
     TableLock *table_modes;
+    RowOrder row_order;
     uint32_t tables_count;
 } PlannedStatement;
 /* Whether the statement may bypass exec_run. Every fast path asks this before it looks at the
@@ -268,6 +272,7 @@ static inline bool plan_allows_fast_path(const PlannedStatement *statement)
 }
 
 Plan *plan_new(Scope *scope, PlanKind kind, uint32_t columns_count);
+SqlType *plan_column_types(Scope *scope, const Plan *plan);
 /* Ids of columns used from outside: those in the subtree's expressions that no node in it makes. */
 typedef ARRAY(ColumnId) ColumnList;
 void plan_outer_columns(Scope *scope, const Plan *plan, ColumnList *out);

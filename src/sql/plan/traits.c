@@ -50,6 +50,8 @@ static void add_plan(PlanTraits *traits, const Plan *plan)
     if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.view)
         traits->has_placement[plan->virtual_table.view->placement] = true;
     traits->has_table |= plan->kind == PLAN_SCAN || plan->kind == PLAN_MODIFY;
+    traits->has_virtual_table |= plan->kind == PLAN_VIRTUAL;
+    traits->is_recursive |= plan->kind == PLAN_RECURSIVE;
     plan_each_expr((Plan *)plan, add_expr, traits);
     add_plan(traits, plan->children[0]);
     add_plan(traits, plan->children[1]);

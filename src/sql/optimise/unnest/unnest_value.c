@@ -234,7 +234,8 @@ void unnest_lateral(Optimiser *o, Plan **slot)
         return;
     }
     if ((plan->join.type != JOIN_INNER && plan->join.type != JOIN_LEFT) ||
-        lateral_aggregate(o, slot) || !pull_is_possible(&p, plan->children[1], false))
+        plan_is_volatile(plan->children[1]) || lateral_aggregate(o, slot) ||
+        !pull_is_possible(&p, plan->children[1], false))
         return;
     plan->children[1] = pull_conditions(&p, plan->children[1]);
     list_append(o->scope, &plan->join.conditions, &p.conds);

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stage that passes rows on one by one, and the source that hands out no more rows than are
+// wanted. See pace.h.
+#include "exec/demand/pace.h"
+
+#include "exec/demand/producer.h"
+#include "exec/limit.h"
+#include "sql/plan/row_order.h"
+
+bool pace_may_end_early(const Query *query, const Stage *stage)
+{
+    if (limit_is_among(stage) || producer_rows_wanted(stage))
+        return true;
+    while (stage->next)
+        stage = stage->next;
+    return stage == query->early_end;
+}
+
+uint64_t pace_rows(const Query *query, const Stage *stage)
+{
+    uint64_t rows = limit_rows_wanted(stage), asked = producer_rows_wanted(stage);
+
+    while (stage->next)
+        stage = stage->next;
+    if (query->row_by_row || stage == query->early_end)
+        asked = 1;
+    return asked ? MIN(rows, asked) : rows;
+}
+
+static bool node_has_effects(const Plan *plan)
+{
+    if (plan->kind == PLAN_JOIN && plan->join.dependent && plan_is_volatile(plan->children[1]))
+        return true;
+    return plan->kind == PLAN_LOCK_ROWS || node_is_volatile(plan) ||
+           (plan->kind == PLAN_PROJECT && node_is_partial(plan));
+}
+
+bool pace_plan_has_effects(const Plan *plan)
+{
+    return plan && (node_has_effects(plan) || pace_plan_has_effects(plan->children[0]) ||
+                    pace_plan_has_effects(plan->children[1]));
+}
+
+// --- one by one ---------------------------------------------------------------------------------
+
+static Status single_rows_open(Worker *worker, Stage *stage UNUSED, void **row_scope)
+{
+    *row_scope = scope_open(worker->scope, "row");
+    return OK;
+}
+
+static Status single_rows_push(Worker *worker, Stage *stage, void *row_scope, const Batch *in)
+{
+    Status st = OK;
+    Scope *batch_scope = worker->batch;
+    Batch one;
+
+    if (in->rows_count == 1)
+        return stage_push(worker, stage->next, in);
+    worker->batch = row_scope;
+    for (uint32_t row = 0; row < in->rows_count && !pipeline_stops(worker->pipeline); row++) {
+        batch_range(&one, row_scope, in, row, 1);
+        TRY(stage_emit(worker, stage, &one));
+        scope_reset(row_scope);
+    }
+done:
+    worker->batch = batch_scope;
+    return st;
+}
+
+static const StageOps single_rows_ops = {
+    .name = "single rows", .open = single_rows_open, .push = single_rows_push};
+
+Stage *pace_before(Query *query, const Plan *node, Stage *to)
+{
+    if (!query->row_by_row || !(node_is_volatile(node) ||
+                                (node->kind == PLAN_JOIN && plan_is_volatile(node->children[1]))))
+        return to;
+    Stage *stage = scope_new(query->scope, Stage);
+    stage->key_prefix = to->key_prefix;
+    return stage_init(query, stage, &single_rows_ops, to, false);
+}
+
+// --- on demand ----------------------------------------------------------------------------------
+
+typedef struct PullSource {
+    Source source;
+    const Stage *to;
+    Producer *input;
+    RowStore rows; /* that the input gave beyond those that were wanted */
+    StoreReader reader;
+} PullSource;
+
+bool pace_pulls(const Query *query, const Plan *node, const Stage *to)
+{
+    return query->producer && producer_rows_wanted(to) && node_has_effects(node);
+}
+
+static Status pull_next(Worker *worker, Source *source, void *state UNUSED, Batch *out)
+{
+    Status st = OK;
+    PullSource *self = (PullSource *)source;
+    RowStore *rows = &self->rows;
+    uint64_t wanted = pace_rows(worker->query, self->to);
+
+    store_reader_next(&self->reader, worker->batch, rows, wanted, out);
+    if (out->rows_count || wanted == 0)
+        return OK;
+    scope_reset(rows->scope);
+    row_store_init(rows, rows->scope, rows->types, rows->columns_count);
+    self->reader = (StoreReader){0};
+    TRY(producer_run(self->input, wanted));
+    store_reader_next(&self->reader, worker->batch, rows, wanted, out);
+done:
+    return st;
+}
+
+static const SourceOps pull_ops = {
+    .name = "pull", .prepare = source_one_morsel, .begin = source_begin_nothing, .next = pull_next};
+
+Status build_pulled(Query *query, const Plan *input, Stage *to)
+{
+    Status st = OK;
+    PullSource *self = scope_new(query->scope, PullSource);
+
+    self->source.ops = &pull_ops;
+    self->to = to;
+    row_store_init(&self->rows, scope_open(query->scope, "pulled rows"),
+                   plan_column_types(query->scope, input), input->columns_count);
+    TRY(producer_new_part(query, query->scope, input, row_store_sink(&self->rows), &self->input));
+    pipeline_add(query, &self->source, to);
+done:
+    return st;
+}

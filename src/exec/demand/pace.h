@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How many rows a node with effects gets at a time. An effect is a volatile call, a row lock or an
+// error for ordinary values. It must not happen for a row that nobody reads, and, where the order
+// can be observed (sql/plan/row_order.h), not before the row in front has been finished.
+#ifndef DBASPOT_EXEC_DEMAND_PACE_H
+#define DBASPOT_EXEC_DEMAND_PACE_H
+
+#include "exec/exec_int.h"
+
+/* Whether these stages may stop before their input ends. */
+bool pace_may_end_early(const Query *query, const Stage *stage);
+/* How many rows to compute next for these stages; 0 if they have all they need. */
+uint64_t pace_rows(const Query *query, const Stage *stage);
+/* Whether any node of the plan has an effect. Errors count only in select lists. */
+bool pace_plan_has_effects(const Plan *plan);
+
+/* `to` is a stage of `node`. Returns where the node's input is to be pushed. */
+Stage *pace_before(Query *query, const Plan *node, Stage *to);
+/* Whether `node` must fetch its input from a producer, so that its query can pause at any row. */
+bool pace_pulls(const Query *query, const Plan *node, const Stage *to);
+Status build_pulled(Query *query, const Plan *input, Stage *to);
+
+#endif

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each fetch is one statement of the transaction, which takes up the kept snapshot and lets the
+// executor's stream go on. See open_query.h.
+#include "session/open_query.h"
+
+#include "catalog/table_shards.h"
+#include "exec/demand/stream.h"
+#include "session/session_concurrency.h"
+#include "session/session_int.h"
+#include "sql/plan/traits.h"
+#include "txn/delegated.h"
+#include "txn/frame.h"
+
+struct OpenQuery {
+    Session *session;
+    OpenQuery *next; /* among those of the session that have a stream */
+    OpenQueryOptions options;
+    Scope *stream_scope; /* NULL: it has ended or failed */
+    ExecStream *stream;
+    Snapshot snapshot;
+    bool must_read_ahead;
+    bool is_running, has_failed;
+};
+
+ResultStore *session_result_store(Session *session, Scope *scope)
+{
+    return result_store_new(scope, storage_files(session->node->storage), session->node->temp_dir,
+                            (size_t)settings_int(session->settings, SETTING_WORK_MEM));
+}
+
+/* A system view has no snapshot, and a connection to a shard serves one statement at a time. */
+static bool must_read_at_once(const Session *session, const PlannedStatement *statement)
+{
+    for (uint32_t i = 0; i < statement->tables_count; i++) {
+        if (table_reaches_shards(session->catalog, statement->tables[i], false))
+            return true;
+    }
+    return plan_traits(statement->plan).has_virtual_table;
+}
+
+bool open_query_suits(const Session *session, const PlannedStatement *statement)
+{
+    if (!exec_stream_fits(statement) || txn_is_delegated(session->txn))
+        return false;
+    return exec_stream_matters(statement) ||
+           (!statement->is_short && !must_read_at_once(session, statement));
+}
+
+static Status keep_rows(void *arg, Ctx *ctx, const Batch *batch)
+{
+    const OpenQueryOptions *options = &((OpenQuery *)arg)->options;
+
+    return result_store_add(ctx, options->rows, batch,
+                            options->statement->result_columns_count +
+                                options->statement->cursor_keys.count);
+}
+
+static void end_stream(void *arg)
+{
+    OpenQuery *query = arg;
+    OpenQuery **link = &query->session->nested.open_queries;
+
+    if (query->stream_scope == NULL)
+        return;
+    scope_close(query->stream_scope);
+    query->stream_scope = NULL;
+    txn_snapshot_release(query->session->txn, &query->snapshot);
+    while (*link != query)
+        link = &(*link)->next;
+    *link = query->next;
+}
+
+/* Runs until the store has `rows` rows; 0: only reads ahead. */
+static Status run_stream(OpenQuery *query, uint64_t rows)
+{
+    Status st = OK;
+    const ResultStore *store = query->options.rows;
+    bool needs_all = false;
+
+    query->is_running = true;
+    query->session->nested.waiter.in_place++;
+    if (rows == 0)
+        TRY(exec_stream_read_ahead(query->stream, &needs_all));
+    rows = needs_all ? UINT64_MAX : rows;
+    while (result_store_rows(store) < rows && !exec_stream_has_ended(query->stream))
+        TRY(exec_stream_run(query->stream, rows - result_store_rows(store)));
+done:
+    query->session->nested.waiter.in_place--;
+    query->is_running = false;
+    return st;
+}
+
+static Status start_stream(OpenQuery *query, const Snapshot *snapshot)
+{
+    Status st = OK;
+    Session *session = query->session;
+    const PlannedStatement *statement = query->options.statement;
+    ExecEnv env;
+
+    session_exec_env(session, snapshot, query->options.params, statement->params_count, &env);
+    query->snapshot = txn_snapshot_keep(session->txn, snapshot);
+    env.snapshot = &query->snapshot;
+    query->stream_scope = scope_open(session->scope, "open query");
+    query->next = session->nested.open_queries;
+    session->nested.open_queries = query;
+    TRY(exec_stream_open(&session->ctx, query->stream_scope, statement, &env,
+                         (ExecSink){keep_rows, query}, &query->stream));
+    if (query->must_read_ahead)
+        TRY(run_stream(query, 0));
+done:
+    if (st != OK || exec_stream_has_ended(query->stream))
+        end_stream(query);
+    return st;
+}
+
+Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *options,
+                      const Snapshot *snapshot, OpenQuery **out)
+{
+    OpenQuery *query = scope_new(scope, OpenQuery);
+
+    ASSERT(!session->request.on_loop);
+    *query = (OpenQuery){.session = session,
+                         .options = *options,
+                         .must_read_ahead = must_read_at_once(session, options->statement)};
+    scope_defer(scope, end_stream, query);
+    *out = query;
+    return start_stream(query, snapshot);
+}
+
+/* A plan that locks one row has no recheck: it starts again if that row has changed. */
+static Status restart(OpenQuery *query)
+{
+    Status st = OK;
+    Session *session = query->session;
+    const Snapshot *snapshot;
+
+    error_clear(&session->ctx);
+    if (result_store_rows(query->options.rows))
+        FAIL(&session->ctx, E_SERIALIZATION_FAILURE,
+             "could not serialize access due to concurrent update");
+    TRY(ctx_check_cancel(&session->ctx));
+    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    st = start_stream(query, snapshot);
+    (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
+done:
+    return st;
+}
+
+static Status resume(OpenQuery *query, uint64_t rows)
+{
+    Status st = OK;
+    Session *session = query->session;
+    TxnResumed resumed;
+
+    concurrency_choose(session);
+    TRY(txn_statement_resume(&session->ctx, session->txn, &query->snapshot, &resumed));
+    st = run_stream(query, rows);
+    ASSERT(st != STATUS_LOCK_WAIT && st != STATUS_TO_POOL);
+    txn_statement_pause(session->txn, &resumed, st == OK);
+done:
+    if (st != OK || exec_stream_has_ended(query->stream))
+        end_stream(query);
+    while (st == STATUS_RETRY)
+        st = restart(query);
+    query->has_failed = st != OK;
+    return st;
+}
+
+Status open_query_fill(OpenQuery *query, uint64_t rows)
+{
+    Status st = OK;
+
+    if (query == NULL)
+        return OK;
+    if (query->has_failed || query->is_running)
+        FAIL(&query->session->ctx, E_NOT_IN_PREREQUISITE_STATE, "portal cannot be run");
+    while (query->stream_scope && result_store_rows(query->options.rows) < rows)
+        TRY(query->session->request.on_loop ? STATUS_TO_POOL : resume(query, rows));
+done:
+    return st;
+}
+
+/* A query that runs may open and close others, so the search starts again after each. */
+static OpenQuery *find_paused(const Session *session, bool (*test)(const OpenQuery *))
+{
+    OpenQuery *query = session->nested.open_queries;
+
+    while (query && (query->is_running || !test(query)))
+        query = query->next;
+    return query;
+}
+
+static bool reads_tables(const OpenQuery *query)
+{
+    return !query->must_read_ahead;
+}
+
+Status open_queries_read_ahead(Session *session)
+{
+    Status st = OK;
+
+    for (OpenQuery *query; (query = find_paused(session, reads_tables));) {
+        query->must_read_ahead = true;
+        TRY(resume(query, 0));
+    }
+done:
+    return st;
+}
+
+static bool outlives_transaction(const OpenQuery *query)
+{
+    return query->options.outlives_transaction;
+}
+
+Status open_queries_complete(Session *session)
+{
+    Status st = OK;
+
+    for (OpenQuery *query; (query = find_paused(session, outlives_transaction));)
+        TRY(resume(query, UINT64_MAX));
+done:
+    return st;
+}
+
+void open_queries_end(Session *session)
+{
+    for (OpenQuery *query; (query = session->nested.open_queries);) {
+        ASSERT(!query->is_running);
+        query->has_failed = true;
+        end_stream(query);
+    }
+}
