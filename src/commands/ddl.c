@@ -205,15 +205,16 @@ static bool add_table(void *arg, const Object *object)
     return true;
 }
 
-static Status analyze_hierarchy(Ddl *d, const Table *table)
+/* The statistics of a partitioned table cover the rows of its partitions. */
+static Status analyze_with_partitions(Ddl *d, const Table *table)
 {
     Status st = OK;
-    OidList partitions = {0};
+    OidList read = {0};
 
-    TRY(ddl_open_partitions(d, table->object.oid, TABLE_ACCESS_SHARE, &partitions));
+    array_push(d->scope, &read, table->object.oid);
+    for (uint32_t i = 0; i < read.count; i++)
+        TRY(ddl_open_partitions(d, read.data[i], TABLE_ACCESS_SHARE, &read));
     TRY(ddl_analyze_table(d, table));
-    for (uint32_t i = 0; i < partitions.count; i++)
-        TRY(analyze_hierarchy(d, (const Table *)catalog_by_oid(d->catalog, partitions.data[i])));
 done:
     return st;
 }
@@ -226,7 +227,7 @@ Status ddl_analyze(Ctx *ctx, Scope *scope, DdlEnv *env, const Table *table)
 
     ddl_init(&d, ctx, scope, env);
     if (table)
-        return analyze_hierarchy(&d, table);
+        return analyze_with_partitions(&d, table);
     catalog_pin(d.catalog, scope);
     catalog_each(d.catalog, OBJECT_TABLE, add_table, &walk);
     for (uint32_t i = 0; i < walk.tables.count; i++)

@@ -12,6 +12,7 @@
 #include "os/clock.h"
 #include "sql/plan/traits.h"
 #include "txn/frame.h"
+#include "txn/rows/row_lock.h"
 
 /* Then the whole statement restarts: the cause may be a stale plan. */
 #define NESTED_ATTEMPTS_MAX 100
@@ -180,7 +181,7 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
     query->early_end = query->below_limit ? entry : NULL;
     if (parts)
         TRY(build_parts(query, statement->plan, entry));
-    else if (query->budget)
+    else if (query->budget || (statement->waits_in_place && env->rows_sent))
         TRY(build_held_back(query, statement->plan, entry));
     else
         TRY(build_plan(query, statement->plan, entry));
@@ -248,10 +249,14 @@ Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const
         own.triggers = &queue;
     if (statement->runs_routines)
         env->session->routines->enter(env->session->session, &active);
+    if (statement->waits_in_place)
+        txn_wait_in_place(env->txn, true);
     TRY((statement->runs_routines && !env->triggers ? run_after_triggers : run_plan)(
         ctx, scope, statement, &own, sink, rows_affected));
     TRY(trigger_queue_run(&queue));
 done:
+    if (statement->waits_in_place)
+        txn_wait_in_place(env->txn, false);
     if (statement->runs_routines)
         env->session->routines->leave(env->session->session);
     return st;

@@ -16,6 +16,7 @@
 #include "session/route/delegation.h"
 #include "session/security/residency.h"
 #include "sql/ident.h"
+#include "txn/drawn.h"
 #include "txn/lock.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
@@ -79,21 +80,42 @@ static bool may_advance(const Session *session, const Sequence *sequence)
            catalog_is_temp(session->catalog, &sequence->object);
 }
 
+/* Waits for an ALTER SEQUENCE that is under way, and holds off the next until the transaction ends.
+ */
+static Status lock_sequence(Session *session, Ctx *ctx, Oid oid, const Sequence **out)
+{
+    Status st = OK;
+    TxnVerdict verdict;
+
+    TRY(find_sequence(session, ctx, oid, out));
+    if (session->txn == NULL || txn_holds_sequence(session->txn, oid))
+        goto done;
+    TRY(txn_lock_sequence(ctx, session->txn, oid, &verdict));
+    if (verdict != TXN_GRANTED)
+        return STATUS_LOCK_WAIT;
+    catalog_refresh(session->catalog);
+    TRY(find_sequence(session, ctx, oid, out));
+done:
+    return st;
+}
+
 static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
 {
     Status st = OK;
     Session *session = arg;
     const Sequence *sequence = NULL;
 
-    TRY(find_sequence(session, ctx, oid, &sequence));
+    TRY(lock_sequence(session, ctx, oid, &sequence));
     if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
     if (session_coordinates(session)) {
         TRY(txn_next_sequence_value(ctx, session->txn, oid, sequence->cache, out));
-    } else {
+    } else if (session->txn == NULL || !txn_redraw(session->txn, oid, out)) {
         atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
         TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
+        if (session->txn)
+            txn_note_drawn(session->txn, oid, *out);
     }
     remember_value(session, oid, *out);
 done:
@@ -135,7 +157,7 @@ static Status hook_sequence_set(void *arg, Ctx *ctx, Oid oid, int64_t value, boo
     Session *session = arg;
     const Sequence *sequence = NULL;
 
-    TRY(find_sequence(session, ctx, oid, &sequence));
+    TRY(lock_sequence(session, ctx, oid, &sequence));
     TRY(check_sequence(session, ctx, sequence, ACL_UPDATE));
     if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute setval() in a read-only transaction");

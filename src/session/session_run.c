@@ -404,6 +404,8 @@ static Status execute_once(Session *session, Run *run)
                    : run_pipelines(session, run, snapshot, &exec_sink);
     if (session->routing.context.enabled)
         txn_expect_row(session->txn, (RowOp){0});
+    if (st == OK)
+        st = txn_check_reads(&session->ctx, session->txn);
     if (st == OK && sink.held)
         st = send_held(&sink, &session->ctx);
     if (st == OK && returns_rows(run) && !keeps)

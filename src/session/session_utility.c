@@ -9,9 +9,11 @@
 #include "session/session_text.h"
 
 #include "catalog/acl.h"
+#include "catalog/partition/partition.h"
 #include "commands/options.h"
 #include "session/notify/notify.h"
 #include "session/session_snapshot.h"
+#include "session/table_locks.h"
 #include "txn/remote.h"
 
 #include <stdio.h>
@@ -111,41 +113,27 @@ static const Object *find_relation(Session *session, const AstName *name)
     return object;
 }
 
-/* LOCK TABLE asks for one of the privileges whose statements take such locks. */
-static Status check_lock(Session *session, const Object *object, TableLock mode)
+static Status lock_named(Session *session, const AstLock *ast, const AstTableRef *ref)
 {
-    uint32_t enough = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE;
+    Status st;
 
-    if (mode == TABLE_ACCESS_SHARE)
-        enough = ACL_SELECT;
-    else if (mode == TABLE_ROW_EXCLUSIVE)
-        enough |= ACL_INSERT;
-    if (acl_privileges(session->catalog, session->role, object) & enough)
-        return OK;
-    return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for table %.*s",
-                       (int)object->name.len, object->name.ptr);
+    do {
+        const Object *object = find_relation(session, &ref->name);
+        st = object ? table_locks_take(session, object, ast, ref->only) : session->ctx.error.status;
+    } while (st == STATUS_RETRY);
+    return st;
 }
 
 static Status lock_statement(Session *session, const AstLock *ast)
 {
     Status st = OK;
-    TxnVerdict verdict;
 
     if (session->block == BLOCK_NONE)
         return error_raise(&session->ctx, E_NO_ACTIVE_TRANSACTION,
                            "LOCK TABLE can only be used in transaction blocks");
     TRY(session_txn_ensure(session));
-    for (uint32_t i = 0; i < ast->tables.count; i++) {
-        const Object *object =
-            find_relation(session, &((const AstTableRef *)ast->tables.items[i])->name);
-        if (object == NULL)
-            return session->ctx.error.status;
-        TRY(check_lock(session, object, (TableLock)ast->mode));
-        TRY(txn_lock_table(&session->ctx, session->txn, object->oid, (TableLock)ast->mode,
-                           ast->nowait, &verdict));
-        if (verdict != TXN_GRANTED)
-            return STATUS_LOCK_WAIT;
-    }
+    for (uint32_t i = 0; i < ast->tables.count; i++)
+        TRY(lock_named(session, ast, (const AstTableRef *)ast->tables.items[i]));
 done:
     return st;
 }
@@ -154,8 +142,26 @@ typedef struct TableList {
     Session *session;
     Scope *scope;
     const char *verb; /* what is to be done with them */
-    ARRAY(Oid) oids;
+    bool skips_locked;
+    ARRAY(MaintenanceLock) tables;
+    ARRAY(Oid) oids; /* those that were not skipped */
 } TableList;
+
+static void add_table(TableList *list, Oid table, const char *name)
+{
+    array_push(list->scope, &list->tables,
+               ((MaintenanceLock){table, name, list->verb, list->skips_locked}));
+}
+
+static void add_partitions(TableList *list, Oid table)
+{
+    ClassObjects all = catalog_partitions(list->session->catalog, list->scope, table);
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        add_table(list, ((const Partition *)all.data[i])->table, NULL);
+        add_partitions(list, ((const Partition *)all.data[i])->table);
+    }
+}
 
 /* Others' tables are passed over. */
 static bool collect_table(void *arg, const Object *object)
@@ -171,7 +177,7 @@ static bool collect_table(void *arg, const Object *object)
                        (int)object->name.len, object->name.ptr, list->verb);
         return true;
     }
-    array_push(list->scope, &list->oids, object->oid);
+    add_table(list, object->oid, NULL);
     return true;
 }
 
@@ -201,9 +207,14 @@ static Status collect_tables(Session *session, const AstVacuum *ast, TableList *
         if (object->kind == OBJECT_TABLE &&
             check_columns(session, (const Table *)object, &item->columns) != OK)
             return E_UNDEFINED_COLUMN;
+        uint32_t at = list->tables.count;
         if (object->kind == OBJECT_TABLE)
             collect_table(list, object);
-        else
+        if (list->tables.count > at) {
+            list->tables.data[at].name = str_to_c(list->scope, object->name);
+            add_partitions(list, object->oid);
+        }
+        if (object->kind != OBJECT_TABLE)
             session_notice(session, NOTICE_WARNING, "01000",
                            "skipping \"%.*s\" --- cannot vacuum or analyze non-tables",
                            (int)object->name.len, object->name.ptr);
@@ -241,24 +252,36 @@ done:
     return st;
 }
 
-/* What is new in the tables goes to the column store; then everything is flushed. */
-static Status settle(Session *session, const TableList *list)
+/* What is new in the table goes to the column store. */
+static Status settle(Session *session, Oid oid)
+{
+    RelationId relation = ((const Table *)catalog_by_oid(session->catalog, oid))->relation_id;
+
+    if (!relation_is_sharded(relation))
+        return storage_settle(&session->ctx, session->node->storage, relation);
+    return txn_shard_command(&session->ctx, session->txn,
+                             &(ShardCommand){.kind = SHARD_SETTLE, .relation = relation});
+}
+
+/* Locks one table at a time, so that a wait holds up nobody on the others. VACUUM settles it. */
+static Status visit_tables(Session *session, TableList *list, bool settles)
 {
     Status st = OK;
-    Storage *storage = session->node->storage;
+    bool is_locked;
 
-    for (uint32_t i = 0; i < list->oids.count; i++) {
-        const Object *table = catalog_by_oid(session->catalog, list->oids.data[i]);
-        RelationId relation = table ? ((const Table *)table)->relation_id : 0;
-        if (relation_is_sharded(relation))
-            TRY(session_txn_ensure(session));
-        if (relation_is_sharded(relation))
-            TRY(txn_shard_command(&session->ctx, session->txn,
-                                  &(ShardCommand){.kind = SHARD_SETTLE, .relation = relation}));
-        else if (table)
-            TRY(storage_settle(&session->ctx, storage, relation));
+    TRY(session_txn_ensure(session));
+    for (uint32_t i = 0; i < list->tables.count; i++) {
+        TxnSavepoint before = txn_savepoint(session->txn);
+        TRY(table_locks_maintain(session, &list->tables.data[i], &is_locked));
+        if (is_locked)
+            array_push(list->scope, &list->oids, list->tables.data[i].table);
+        if (is_locked && settles)
+            TRY(settle(session, list->tables.data[i].table));
+        if (!txn_is_distributed(session->txn))
+            txn_rollback_to(session->txn, before);
     }
-    TRY(storage_checkpoint(&session->ctx, storage));
+    if (settles)
+        TRY(storage_checkpoint(&session->ctx, session->node->storage));
 done:
     return st;
 }
@@ -300,9 +323,11 @@ static Status vacuum(Session *session, Run *run)
         FAIL(&session->ctx, E_SYNTAX, "VACUUM (ERASE) takes no tables: it covers all databases");
     if (erases)
         return features_erasure()->run(session, run->scope);
+    option = ast_option_find(&ast->options, "skip_locked");
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &list.skips_locked));
     TRY(collect_tables(session, ast, &list));
-    if (ast->vacuum)
-        TRY(settle(session, &list));
+    TRY(visit_tables(session, &list, ast->vacuum));
     if (wants_statistics)
         TRY(analyze(session, run, &list));
     if (is_full && !session->read_only && !node_is_replica(session->node)) {

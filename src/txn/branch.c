@@ -4,7 +4,7 @@
 // The contract is in branch.h.
 #include "txn/branch.h"
 
-#include "txn/txn_int.h"
+#include "txn/rows/rows_int.h"
 
 void txn_manager_follow_horizon(TxnManager *manager, const _Atomic Timestamp *horizon)
 {
@@ -18,6 +18,7 @@ const Snapshot *txn_branch_pin(Txn *txn, Timestamp ts, WriteMark own_mark)
     Storage *storage = txn->manager->storage;
     Timestamp read_ts = 0;
 
+    txn->is_branch = true;
     txn_drop_view(txn);
     do {
         if (read_ts == ts)
@@ -56,14 +57,18 @@ Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
     case ROW_OP_UPDATE:
         return txn_update(ctx, txn, op->relation, op->key, op->row, op->mode, verdict);
     case ROW_OP_DELETE: return txn_delete(ctx, txn, op->relation, op->key, verdict);
-    case ROW_OP_CLAIM: return txn_claim_row(ctx, txn, op->relation, op->key, verdict);
+    case ROW_OP_CLAIM: /* an older coordinator sends no mode */
+        return txn_claim_row(ctx, txn, op->relation, op->key, op->mode ? op->mode : ROW_UPDATE,
+                             verdict);
     case ROW_OP_REFERENCE: return txn_reference(ctx, txn, op->relation, op->key, flag, verdict);
     case ROW_OP_REQUIRE: {
         Status st = txn_reference(ctx, txn, op->relation, op->key, flag, verdict);
         *flag = !*flag;
         return st;
     }
-    case ROW_OP_FETCH:
+    case ROW_OP_FETCH: /* the write that follows takes no lock */
+        return txn_lock_current(ctx, txn, &(KeyPlace){op->relation, op->key},
+                                written_mode(op->mode), verdict);
     case ROW_OP_FETCH_DURABLE:
     case ROW_OP_LOCK:
     case ROW_OP_LOCK_NOWAIT:

@@ -12,6 +12,7 @@ void txn_frame_push(Txn *txn, TxnFrame *frame)
     if (!frame->suspends)
         return;
     frame->snapshot = txn->snapshot;
+    frame->statement_ts = txn->statement_ts;
     frame->mark = txn->statement_mark;
     frame->hooks = txn->statement_hooks;
     txn->snapshot.view = NULL;
@@ -30,6 +31,7 @@ void txn_frame_pop(Txn *txn, const TxnFrame *frame)
     txn->snapshot.own = txn->writes;
     txn->statement_mark = frame->snapshot.own ? frame->mark : TXN_BEGINNING.writes;
     txn->statement_hooks = frame->hooks;
+    txn->statement_ts = frame->statement_ts;
 }
 
 Snapshot txn_frame_snapshot(const TxnFrame *frame)

@@ -10,6 +10,7 @@
 typedef struct TxnFrame {
     bool suspends; /* a statement was open */
     Snapshot snapshot;
+    Timestamp statement_ts;
     WriteMark mark;
     uint32_t hooks;
 } TxnFrame;

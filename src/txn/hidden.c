@@ -10,19 +10,50 @@
 /* A larger write set is validated only if a recent commit wrote one of its keys. */
 #define VALIDATED_ROWS_MAX 32
 
-Status hidden_note_reinsert(Ctx *ctx, Txn *txn, const KeyPlace *at)
+Status txn_sees_key(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out)
 {
-    Scope *scope = scope_open(NULL, "reinserted key");
+    Scope *scope = scope_open(NULL, "key at the snapshot");
     Snapshot committed = {.view = storage_view_pin(txn->manager->storage),
                           .read_ts = txn->snapshot.read_ts};
-    bool is_seen = false;
     Str row;
-    Status st = table_get(ctx, scope, &committed, at->relation, at->key, &row, &is_seen);
+    Status st = table_get(ctx, scope, &committed, at->relation, at->key, &row, out);
+
+    scope_close(scope);
+    storage_view_unpin(committed.view);
+    return st;
+}
+
+Status hidden_note_reinsert(Ctx *ctx, Txn *txn, const KeyPlace *at)
+{
+    bool is_seen = false;
+    Status st = txn_sees_key(ctx, txn, at, &is_seen);
 
     if (is_seen)
         txn->hidden.reinserted |= relation_bit(at->relation);
-    scope_close(scope);
-    storage_view_unpin(committed.view);
+    return st;
+}
+
+/* Whether the snapshot shows another version of the key than the write replaced. A branch's read_ts
+   rises while its snapshot stays the same, so a commit beyond the snapshot proves nothing. */
+static Status hides_other_version(Ctx *ctx, Scope *scope, Txn *txn, const WriteItem *item,
+                                  bool *out)
+{
+    Status st = OK;
+    Snapshot committed = {.view = txn->snapshot.view, .read_ts = txn->snapshot.read_ts};
+    bool is_live, was_there, is_there;
+    Timestamp newest;
+    Str then, now;
+
+    TRY(storage_newer(ctx, txn->manager->storage, &(KeyPlace){item->relation, item->key},
+                      item->seen_ts, &newest, &is_live));
+    *out = newest > item->seen_ts;
+    if (newest <= txn->snapshot.read_ts || !txn->is_branch || !txn_has_one_snapshot(txn))
+        goto done;
+    TRY(table_get(ctx, scope, &committed, item->relation, item->key, &now, &is_there));
+    committed.read_ts = item->seen_ts;
+    TRY(table_get(ctx, scope, &committed, item->relation, item->key, &then, &was_there));
+    *out = was_there != is_there || (is_there && !str_equal(then, now));
+done:
     return st;
 }
 
@@ -31,9 +62,8 @@ static Status find_lost(Ctx *ctx, Txn *txn)
     Status st = OK;
     Scope *scope = scope_open(NULL, "lost writes");
     WriteIter *iter = writeset_iter_new(scope, txn->writes);
-    bool may_have_lost = true, is_live;
+    bool may_have_lost = true, has_lost;
     uint64_t lost = 0;
-    Timestamp newest;
     WriteItem item;
 
     if (!txn->hidden.lost && writeset_rows(txn->writes) > VALIDATED_ROWS_MAX)
@@ -44,9 +74,8 @@ static Status find_lost(Ctx *ctx, Txn *txn)
         if (item.seen_ts >= txn->snapshot.read_ts || item.relation < RELATION_ID_USER_MIN ||
             (lost & relation_bit(item.relation)))
             continue;
-        TRY(storage_newer(ctx, txn->manager->storage, &(KeyPlace){item.relation, item.key},
-                          item.seen_ts, &newest, &is_live));
-        if (newest > item.seen_ts)
+        TRY(hides_other_version(ctx, scope, txn, &item, &has_lost));
+        if (has_lost)
             lost |= relation_bit(item.relation);
     }
     txn->hidden.lost = lost;

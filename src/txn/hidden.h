@@ -15,6 +15,8 @@ typedef struct HiddenVersions {
     Timestamp checked_ts;      /* `lost` accounts for the commits up to here */
 } HiddenVersions;
 
+/* Whether the snapshot, without the transaction's writes, has a row with the key. */
+Status txn_sees_key(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out);
 /* After inserting a key whose newest version is a deletion that the snapshot does not see. */
 Status hidden_note_reinsert(Ctx *ctx, Txn *txn, const KeyPlace *at);
 /* Sets `hidden` in the transaction's snapshot, which has a view. */

@@ -232,16 +232,35 @@ static bool meets_range(const KeyRanges *set, const Range *range)
            (!range->keys.has_high || str_compare(other->keys.low, range->keys.high) < 0);
 }
 
-bool key_ranges_meet(const KeyRanges *a, const KeyRanges *b)
+bool key_ranges_meet_settled(const KeyRanges *set, const KeyRanges *settled)
 {
-    const KeyRanges *few = a->ranges.count < b->ranges.count ? a : b;
-    const KeyRanges *many = few == a ? b : a;
-
-    for (uint32_t i = 0; i < few->ranges.count; i++) {
-        if (meets_range(many, &few->ranges.data[i]))
+    for (uint32_t i = 0; i < set->ranges.count; i++) {
+        if (meets_range(settled, &set->ranges.data[i]))
             return true;
     }
     return false;
+}
+
+bool key_ranges_meet(const KeyRanges *a, const KeyRanges *b)
+{
+    return a->ranges.count < b->ranges.count ? key_ranges_meet_settled(a, b)
+                                             : key_ranges_meet_settled(b, a);
+}
+
+bool key_ranges_contain(const KeyRanges *set, RelationId relation, Str key)
+{
+    for (uint32_t i = 0; i < set->ranges.count; i++) {
+        const Range *range = &set->ranges.data[i];
+        if (range->relation == relation && str_compare(range->keys.low, key) <= 0 &&
+            (!range->keys.has_high || str_compare(key, range->keys.high) < 0))
+            return true;
+    }
+    return false;
+}
+
+uint32_t key_ranges_count(const KeyRanges *set)
+{
+    return set->ranges.count;
 }
 
 /* --- as bytes -------------------------------------------------------------------------------- */

@@ -25,6 +25,11 @@ void key_ranges_settle(KeyRanges *set);
 KeyRanges *key_ranges_pack(KeyRanges *set);
 /* REQUIRES: both settled. Then any number of threads may ask. O(smaller * log larger). */
 bool key_ranges_meet(const KeyRanges *a, const KeyRanges *b);
+/* The same where only `settled` is settled. O(set * log settled). */
+bool key_ranges_meet_settled(const KeyRanges *set, const KeyRanges *settled);
+/* O(set); it need not be settled. */
+bool key_ranges_contain(const KeyRanges *set, RelationId relation, Str key);
+uint32_t key_ranges_count(const KeyRanges *set);
 size_t key_ranges_bytes(const KeyRanges *set);
 
 /* A settled set as bytes, and back: false if they make no sense. What was read is taken off `from`.

@@ -3,18 +3,30 @@
 // The lock table: see lock.h. A shard's mutex guards its entries; the wait mutex is taken before it
 // by whoever changes a queue, so the deadlock search sees queues that stand still. Entries live
 // while somebody holds or waits for them.
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/memory.h"
 #include "os/clock.h"
 #include "txn/lock_int.h"
+#include "txn/txn.h"
 
 /* By mode: which modes of other owners collide with it. */
-static const uint8_t row_conflicts[4] = {
-    /* ROW_KEY_SHARE */ 0x8,
-    /* ROW_SHARE */ 0xC,
-    /* ROW_NO_KEY_UPDATE */ 0xE,
-    /* ROW_UPDATE */ 0xF,
+#define R(mode)          (1u << (mode))
+#define R_NO_KEY_UPDATES (R(ROW_NO_KEY_UPDATE) | R(ROW_WRITTEN_NO_KEY))
+#define R_UPDATES        (R(ROW_UPDATE) | R(ROW_WRITTEN))
+static const uint8_t row_conflicts[8] = {
+    [ROW_KEY_SHARE] = R_UPDATES,
+    [ROW_SHARE] = R_NO_KEY_UPDATES | R_UPDATES,
+    [ROW_NO_KEY_UPDATE] = R(ROW_SHARE) | R_NO_KEY_UPDATES | R_UPDATES,
+    [ROW_UPDATE] = R(ROW_KEY_SHARE) | R(ROW_SHARE) | R_NO_KEY_UPDATES | R_UPDATES,
+    [ROW_WRITTEN_NO_KEY] = R(ROW_SHARE) | R_NO_KEY_UPDATES | R_UPDATES | R(ROW_INSERTED),
+    [ROW_WRITTEN] =
+        R(ROW_KEY_SHARE) | R(ROW_SHARE) | R_NO_KEY_UPDATES | R_UPDATES | R(ROW_INSERTED),
+    [ROW_INSERTED] = R(ROW_WRITTEN_NO_KEY) | R(ROW_WRITTEN) | R(ROW_INSERTED),
 };
+#undef R_UPDATES
+#undef R_NO_KEY_UPDATES
+#undef R
 
 #define T(mode) (1u << ((mode)-1))
 /* TableLock modes 1..8 are bits 0..7. */
@@ -46,6 +58,7 @@ uint8_t lock_conflicts_of(LockKind kind, uint8_t mode)
     case LOCK_ROW: return row_conflicts[mode];
     case LOCK_TABLE: return table_conflicts[mode];
     case LOCK_BULK: return bulk_conflicts[mode];
+    case LOCK_CLAIM: /* its two modes are shared and exclusive, too */
     case LOCK_ADVISORY: return advisory_conflicts[mode];
     }
     return 0xFF;
@@ -70,7 +83,11 @@ static bool covers(LockKind kind, uint8_t modes, uint8_t mode)
 static uint64_t tag_hash(const LockTag *tag)
 {
     uint64_t seed = hash_u64(((uint64_t)tag->kind << 32) | tag->object);
-    return tag->key.len ? hash_combine(seed, hash_str(tag->key)) : seed;
+    Str key = tag->key;
+
+    if (UNLIKELY(tag->kind == LOCK_CLAIM)) /* a group shares a bucket */
+        key.len = MIN(key.len, CLAIM_GROUP_BYTES);
+    return key.len ? hash_combine(seed, hash_str(key)) : seed;
 }
 
 LockTable *lock_table_new(void)
@@ -246,86 +263,27 @@ static void remember(LockOwner *owner, LockEntry *entry, uint8_t mode)
     owner->held[owner->held_count++] = (LockHeld){.entry = entry, .mode = mode};
 }
 
-/* The stack of the deadlock search. */
-typedef struct Search {
-    LockOwner *target;
-    LockOwner **stack;
-    uint32_t count;
-    uint32_t cap;
-} Search;
-
-/* What a session keeps beside its transactions does not wait, but one of these may. */
-static LockOwner *who_waits(const LockTable *table, LockOwner *blocker)
+/* The modes that the owner holds, with those of other owners that act for its session. */
+static uint8_t own_modes(const LockEntry *entry, const LockOwner *owner)
 {
-    LockOwner *at = table->waiting;
+    uint8_t modes = 0;
 
-    if (!blocker->lasting)
-        return blocker->waits_for ? blocker : NULL;
-    while (at && at->pid != blocker->pid)
-        at = at->waiting_next;
-    return at;
+    for (uint32_t i = 0; i < entry->holders_count; i++) {
+        if (!lock_collides(entry, entry->holders[i].owner, owner))
+            modes |= entry->holders[i].modes;
+    }
+    return modes;
 }
 
-/* True if `blocker`, which stands in the way of `owner`, is what the search looks for. */
-static bool visit(const LockTable *table, Search *search, LockOwner *owner, LockOwner *blocker)
+bool lock_queues_behind(const LockEntry *entry, const LockOwner *waiter, const LockOwner *ahead)
 {
-    blocker = who_waits(table, blocker);
-    if (blocker == search->target)
-        return true;
-    if (blocker == NULL || blocker->visited == table->search)
+    if (!(lock_conflicts_of(entry->kind, waiter->wait_mode) & (1u << ahead->wait_mode)))
         return false;
-    blocker->visited = table->search;
-    blocker->search_from = owner;
-    if (search->count == search->cap) {
-        search->cap *= 2;
-        search->stack = mem_realloc(search->stack, sizeof(LockOwner *) * search->cap);
-    }
-    search->stack[search->count++] = blocker;
-    return false;
+    return entry->kind != LOCK_ROW ||
+           (own_modes(entry, waiter) == 0 && own_modes(entry, ahead) == 0);
 }
 
-/* Visits all who stand in the way of `owner`; true if the target is one. */
-static bool visit_blockers(LockTable *table, Search *search, LockOwner *owner)
-{
-    LockEntry *entry = owner->waits_for;
-    LockShard *shard = lock_shard_of(table, entry->hash);
-    uint8_t conflicts = lock_conflicts_of(entry->kind, owner->wait_mode);
-    bool found = false;
-
-    mutex_lock(&shard->mutex);
-    for (uint32_t i = 0; i < entry->holders_count && !found; i++) {
-        LockHolder *holder = &entry->holders[i];
-        if ((holder->modes & conflicts) && lock_collides(entry, holder->owner, owner))
-            found = visit(table, search, owner, holder->owner);
-    }
-    /* First come, first served: who stands ahead blocks too. */
-    for (LockOwner *at = entry->queue_head; at && at != owner && !found; at = at->queue_next)
-        found = visit(table, search, owner, at);
-    mutex_unlock(&shard->mutex);
-    return found;
-}
-
-/* REQUIRES(wait_mutex): queues stand still. O(edges of the wait-for graph reachable from owner).
-   A cycle is told in owner->deadlock. */
-static bool closes_cycle_locked(LockTable *table, LockOwner *owner)
-{
-    Search search = {.target = owner, .count = 1, .cap = 16};
-    bool cycle = false;
-
-    search.stack = mem_alloc(sizeof(LockOwner *) * search.cap);
-    table->search++;
-    search.stack[0] = owner;
-    while (search.count && !cycle) {
-        LockOwner *next = search.stack[--search.count];
-        cycle = visit_blockers(table, &search, next);
-        if (cycle)
-            lock_tell_cycle_locked(owner, next);
-    }
-    mem_free(search.stack);
-    return cycle;
-}
-
-static void dequeue_locked(LockTable *table, LockEntry *entry, LockOwner *owner)
+static void unlink_locked(LockEntry *entry, LockOwner *owner)
 {
     LockOwner *before = NULL;
 
@@ -338,6 +296,30 @@ static void dequeue_locked(LockTable *table, LockEntry *entry, LockOwner *owner)
     if (entry->queue_tail == owner)
         entry->queue_tail = before;
     owner->queue_next = NULL;
+}
+
+static void link_locked(LockEntry *entry, LockOwner *owner, LockOwner *next)
+{
+    LockOwner **link =
+        next || !entry->queue_tail ? &entry->queue_head : &entry->queue_tail->queue_next;
+
+    while (*link != next)
+        link = &(*link)->queue_next;
+    owner->queue_next = next;
+    *link = owner;
+    if (next == NULL)
+        entry->queue_tail = owner;
+}
+
+void lock_requeue_locked(LockEntry *entry, LockOwner *waiter, LockOwner *next)
+{
+    unlink_locked(entry, waiter);
+    link_locked(entry, waiter, next);
+}
+
+static void dequeue_locked(LockTable *table, LockEntry *entry, LockOwner *owner)
+{
+    unlink_locked(entry, owner);
     owner->waits_for = NULL;
     if (owner->waiting_before)
         owner->waiting_before->waiting_next = owner->waiting_next;
@@ -347,12 +329,24 @@ static void dequeue_locked(LockTable *table, LockEntry *entry, LockOwner *owner)
         owner->waiting_next->waiting_before = owner->waiting_before;
 }
 
-/* Grants from the head of the queue while nothing collides; the granted are chained into *woken. */
+static bool must_go_on_waiting(const LockEntry *entry, const LockOwner *waiter)
+{
+    if (others_collide(entry, waiter, waiter->wait_mode))
+        return true;
+    for (const LockOwner *at = entry->queue_head; at != waiter; at = at->queue_next) {
+        if (lock_queues_behind(entry, waiter, at))
+            return true;
+    }
+    return false;
+}
+
+/* Grants to every waiter that nobody blocks; the granted are chained into *woken. */
 static void grant_queue_locked(LockTable *table, LockEntry *entry, LockOwner **woken)
 {
-    while (entry->queue_head &&
-           !others_collide(entry, entry->queue_head, entry->queue_head->wait_mode)) {
-        LockOwner *owner = entry->queue_head;
+    for (LockOwner *owner = entry->queue_head, *next; owner; owner = next) {
+        next = owner->queue_next;
+        if (must_go_on_waiting(entry, owner))
+            continue;
         dequeue_locked(table, entry, owner);
         add_holder_locked(entry, owner, owner->wait_mode);
         remember(owner, entry, owner->wait_mode);
@@ -374,11 +368,26 @@ static void wake_all(LockOwner *woken)
     }
 }
 
-/* A holder does not queue behind those who wait for it; nor does another owner of its session. */
-static bool is_in(const LockEntry *entry, const LockOwner *owner)
+/* The waiter before which a new request queues; NULL: at the end. A holder goes before those who
+   wait for it, and for a row before everybody. */
+static LockOwner *place_in_queue(const LockEntry *entry, const LockOwner *owner)
 {
-    for (uint32_t i = 0; i < entry->holders_count; i++) {
-        if (!lock_collides(entry, entry->holders[i].owner, owner))
+    uint8_t held = own_modes(entry, owner);
+    LockOwner *at = held ? entry->queue_head : NULL;
+
+    while (at && entry->kind != LOCK_ROW && !(lock_conflicts_of(entry->kind, at->wait_mode) & held))
+        at = at->queue_next;
+    return at;
+}
+
+/* Whether a request that no holder blocks must still yield to a waiter. For a row it need not. */
+static bool must_yield(const LockEntry *entry, const LockOwner *owner, uint8_t mode)
+{
+    if (entry->kind == LOCK_ROW || owner->skips_queues)
+        return false;
+    const LockOwner *place = place_in_queue(entry, owner);
+    for (const LockOwner *at = entry->queue_head; at != place; at = at->queue_next) {
+        if (lock_conflicts_of(entry->kind, mode) & (1u << at->wait_mode))
             return true;
     }
     return false;
@@ -395,8 +404,7 @@ static LockAnswer try_locked(LockShard *shard, LockOwner *owner, const LockTag *
     LockHolder *holder = holder_of(entry, owner);
     if (holder && covers(tag->kind, holder->modes, mode))
         return LOCK_GRANTED;
-    if (others_collide(entry, owner, mode) ||
-        (entry->queue_head && !owner->skips_queues && !is_in(entry, owner)))
+    if (others_collide(entry, owner, mode) || (entry->queue_head && must_yield(entry, owner, mode)))
         return LOCK_BUSY;
     add_holder_locked(entry, owner, mode);
     remember(owner, entry, mode);
@@ -420,19 +428,24 @@ static void enqueue_locked(LockTable *table, LockEntry *entry, LockOwner *owner,
     owner->waits_for = entry;
     owner->wait_mode = mode;
     owner->granted = false;
-    owner->queue_next = NULL;
-    if (is_in(entry, owner)) { /* an upgrade goes first: those behind wait for it anyway */
-        owner->queue_next = entry->queue_head;
-        entry->queue_head = owner;
-        if (entry->queue_tail == NULL)
-            entry->queue_tail = owner;
-        return;
+    link_locked(entry, owner, place_in_queue(entry, owner));
+}
+
+/* REQUIRES(wait_mutex). Grants what the new order of the queues allows. */
+static void grant_reordered_locked(LockTable *table, const Reordered *reordered)
+{
+    LockOwner *woken = NULL;
+
+    for (uint32_t i = 0; i < reordered->count; i++) {
+        LockEntry *entry = reordered->owners[i]->waits_for;
+        if (entry == NULL)
+            continue;
+        LockShard *shard = lock_shard_of(table, entry->hash);
+        mutex_lock(&shard->mutex);
+        grant_queue_locked(table, entry, &woken);
+        mutex_unlock(&shard->mutex);
     }
-    if (entry->queue_tail)
-        entry->queue_tail->queue_next = owner;
-    else
-        entry->queue_head = owner;
-    entry->queue_tail = owner;
+    wake_all(woken);
 }
 
 LockAnswer lock_acquire(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t mode,
@@ -456,12 +469,14 @@ LockAnswer lock_acquire(LockTable *table, LockOwner *owner, const LockTag *tag, 
         answer = LOCK_QUEUED;
     }
     mutex_unlock(&shard->mutex);
-    if (answer == LOCK_QUEUED && closes_cycle_locked(table, owner)) {
+    Reordered reordered = {0};
+    if (answer == LOCK_QUEUED && !lock_avoid_deadlock_locked(table, owner, &reordered)) {
         mutex_lock(&shard->mutex);
         dequeue_locked(table, owner->waits_for, owner);
         mutex_unlock(&shard->mutex);
         answer = LOCK_DEADLOCK;
     }
+    grant_reordered_locked(table, &reordered);
     mutex_unlock(&table->wait_mutex);
     return answer;
 }
@@ -477,6 +492,49 @@ bool lock_is_held(LockTable *table, const LockOwner *owner, const LockTag *tag, 
     bool held = holder && covers(tag->kind, holder->modes, mode);
     mutex_unlock(&shard->mutex);
     return held;
+}
+
+bool lock_has_others(LockTable *table, const LockOwner *owner, const LockTag *tag)
+{
+    uint64_t hash = tag_hash(tag);
+    LockShard *shard = lock_shard_of(table, hash);
+
+    mutex_lock(&shard->mutex);
+    const LockEntry *entry = find_locked(shard, hash, tag);
+    bool found = entry && entry->holders_count > (holder_of(entry, owner) ? 1u : 0u);
+    mutex_unlock(&shard->mutex);
+    return found;
+}
+
+static bool is_claimed_by_other(const LockEntry *entry, const LockOwner *owner)
+{
+    for (uint32_t i = 0; i < entry->holders_count; i++) {
+        if (entry->holders[i].owner != owner && (entry->holders[i].modes & (1u << CLAIM_HELD)))
+            return true;
+    }
+    return false;
+}
+
+void lock_join_group(LockTable *table, LockOwner *owner, const LockTag *tag, Scope *scope,
+                     Str **out, uint32_t *count)
+{
+    uint64_t hash = tag_hash(tag);
+    LockShard *shard = lock_shard_of(table, hash);
+    ARRAY(Str) keys = {0};
+
+    ASSERT(tag->kind == LOCK_CLAIM);
+    mutex_lock(&shard->mutex);
+    LockAnswer answer = try_locked(shard, owner, tag, hash, CLAIM_HELD);
+    ASSERT(answer == LOCK_GRANTED); /* no two owners use one key */
+    for (const LockEntry *at = shard->buckets[hash & (shard->buckets_count - 1)]; at;
+         at = at->next) {
+        if (at->hash == hash && at->kind == LOCK_CLAIM && at->object == tag->object &&
+            is_claimed_by_other(at, owner))
+            array_push(scope, &keys, str_copy(scope, (Str){at->key, at->key_bytes}));
+    }
+    mutex_unlock(&shard->mutex);
+    *out = keys.data;
+    *count = keys.count;
 }
 
 bool lock_collect(LockTable *table, LockOwner *owner)
@@ -549,6 +607,14 @@ void lock_release(LockTable *table, LockOwner *owner, uint32_t keep)
         LockHeld held = owner->held[--owner->held_count];
         release_held(table, owner, &held);
     }
+}
+
+void lock_release_last(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t modes)
+{
+    const LockHeld *last = owner->held_count ? &owner->held[owner->held_count - 1] : NULL;
+
+    if (last && (modes & (1u << last->mode)) && entry_matches(last->entry, tag_hash(tag), tag))
+        lock_release(table, owner, owner->held_count - 1);
 }
 
 bool lock_release_one(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t mode)

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The lock table: row locks (by relation and key), table locks (by object id), advisory locks and
-// the escalation marks of bulk writers, in one sharded hash table with FIFO queues. Modes are bits
-// of a mask; tables say which collide (PostgreSQL 15, chapter 13.3). No thread is held: a request
-// that collides is queued and its owner's wake function is called when it has been granted.
-// Deadlocks are searched for when a request is queued (the wait-for graph, depth first).
-// Thread-safe.
+// the locks of bulk writers, in one sharded hash table. Modes are bits of a mask; tables say which
+// conflict (PostgreSQL 15, chapter 13.3). No thread is held: a request that conflicts is queued and
+// its owner's wake function is called when it has been granted. Queues are ordered as PostgreSQL's.
+// Deadlocks are searched for when a request is queued. Thread-safe.
 #ifndef DBASPOT_TXN_LOCK_H
 #define DBASPOT_TXN_LOCK_H
 
@@ -15,7 +14,15 @@
 typedef struct LockTable LockTable;
 typedef struct LockEntry LockEntry;
 
-typedef enum LockKind { LOCK_ROW, LOCK_TABLE, LOCK_BULK, LOCK_ADVISORY } LockKind;
+/* The numbers of kinds and modes are stored with prepared transactions. */
+typedef enum LockKind { LOCK_ROW, LOCK_TABLE, LOCK_BULK, LOCK_ADVISORY, LOCK_CLAIM } LockKind;
+
+/* Modes of LOCK_ROW beyond the four of RowLock. The WRITTEN modes conflict as the strengths that
+   they name. Only they and ROW_INSERTED make an INSERT of the key wait. */
+enum { ROW_WRITTEN_NO_KEY = 4, ROW_WRITTEN = 5, ROW_INSERTED = 6 };
+/* Modes of LOCK_CLAIM, whose key begins with 8 bytes that name its group: see claim.h. */
+enum { CLAIM_AWAITED = 0, CLAIM_HELD = 1 };
+#define CLAIM_GROUP_BYTES 8
 
 /* Modes of LOCK_BULK: every row writer of a relation holds INTENT; ESCALATED stands for all rows.
  */
@@ -81,6 +88,16 @@ void lock_cancel(LockTable *table, LockOwner *owner);
 void lock_release(LockTable *table, LockOwner *owner, uint32_t keep);
 /* Releases one mode of one lock; false if it is not held. */
 bool lock_release_one(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t mode);
+
+/* Releases the owner's newest lock, if it is a lock with this tag and one of these modes (bits). */
+void lock_release_last(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t modes);
+/* Whether another owner holds the lock in any mode. */
+bool lock_has_others(LockTable *table, const LockOwner *owner, const LockTag *tag);
+/* Takes a LOCK_CLAIM, and in the same instant lists the keys of those that others hold in its
+ * group.
+ */
+void lock_join_group(LockTable *table, LockOwner *owner, const LockTag *tag, Scope *scope,
+                     Str **out, uint32_t *count);
 
 /* --- lock_view.c: what others may know ------------------------------------------------------- */
 

@@ -60,6 +60,22 @@ static_assert(SHARDS_COUNT == 1 << 6, "lock_shard_of takes the top six bits");
 uint8_t lock_conflicts_of(LockKind kind, uint8_t mode);
 /* Whether the modes of two owners may collide at all. */
 bool lock_collides(const LockEntry *entry, const LockOwner *holder, const LockOwner *owner);
+/* REQUIRES(the entry's shard). Whether `waiter` stays behind `ahead`, which is before it in its
+   queue. */
+bool lock_queues_behind(const LockEntry *entry, const LockOwner *waiter, const LockOwner *ahead);
+/* REQUIRES(wait_mutex and the entry's shard). Moves a waiter in its queue, to just before `next`;
+   NULL: to the end. */
+void lock_requeue_locked(LockEntry *entry, LockOwner *waiter, LockOwner *next);
+
+#define REORDERED_MAX 16
+/* The waiters that were moved ahead to break a cycle. */
+typedef struct Reordered {
+    LockOwner *owners[REORDERED_MAX];
+    uint32_t count;
+} Reordered;
+/* deadlock.c. REQUIRES(wait_mutex). False if the wait of `owner` closes a cycle that no order of
+   the queues avoids; owner->deadlock then describes it. */
+bool lock_avoid_deadlock_locked(LockTable *table, LockOwner *owner, Reordered *out);
 /* REQUIRES(wait_mutex). `last` waits for `owner`; search_from leads from it back to there. Writes
    owner->deadlock. */
 void lock_tell_cycle_locked(LockOwner *owner, LockOwner *last);

@@ -13,13 +13,19 @@ const char *lock_mode_name(LockKind kind, uint8_t mode)
         "AccessShareLock", "RowShareLock",          "RowExclusiveLock", "ShareUpdateExclusiveLock",
         "ShareLock",       "ShareRowExclusiveLock", "ExclusiveLock",    "AccessExclusiveLock"};
     /* What PostgreSQL's heap takes for FOR KEY SHARE … FOR UPDATE. */
-    static const char *const rows[] = {"AccessShareLock", "RowShareLock", "ExclusiveLock",
-                                       "AccessExclusiveLock"};
+    static const char *const rows[] = {"AccessShareLock",
+                                       "RowShareLock",
+                                       "ExclusiveLock",
+                                       "AccessExclusiveLock",
+                                       [ROW_WRITTEN_NO_KEY] = "ExclusiveLock",
+                                       [ROW_WRITTEN] = "AccessExclusiveLock",
+                                       [ROW_INSERTED] = "ExclusiveLock"};
 
     switch (kind) {
     case LOCK_TABLE: return tables[mode];
     case LOCK_ROW: return rows[mode];
     case LOCK_BULK: return mode == BULK_ESCALATED ? "AccessExclusiveLock" : "RowExclusiveLock";
+    case LOCK_CLAIM:
     case LOCK_ADVISORY: return mode == ADVISORY_SHARED ? "ShareLock" : "ExclusiveLock";
     }
     return "";
@@ -29,8 +35,9 @@ static const char *what_is_locked(LockKind kind)
 {
     switch (kind) {
     case LOCK_TABLE: return "relation";
+    case LOCK_CLAIM:
     case LOCK_ROW: return "a row of storage relation";
-    case LOCK_BULK: return "all rows of storage relation";
+    case LOCK_BULK: return "rows of storage relation";
     case LOCK_ADVISORY: return "an advisory lock in database";
     }
     return "";
@@ -95,8 +102,10 @@ uint32_t lock_blockers(LockTable *table, int32_t pid, int32_t *out, uint32_t max
                 lock_collides(entry, holder->owner, owner))
                 add_pid(holder->owner->pid, out, max, &count);
         }
-        for (LockOwner *at = entry->queue_head; at != owner; at = at->queue_next)
-            add_pid(at->pid, out, max, &count);
+        for (LockOwner *at = entry->queue_head; at != owner; at = at->queue_next) {
+            if (lock_queues_behind(entry, owner, at))
+                add_pid(at->pid, out, max, &count);
+        }
         mutex_unlock(&shard->mutex);
     }
     mutex_unlock(&table->wait_mutex);
@@ -117,6 +126,7 @@ const char *lock_kind_name(LockKind kind)
     switch (kind) {
     case LOCK_TABLE:
     case LOCK_BULK: return "relation";
+    case LOCK_CLAIM:
     case LOCK_ROW: return "tuple";
     case LOCK_ADVISORY: return "advisory";
     }
@@ -176,7 +186,7 @@ void lock_list(LockTable *table, Scope *scope, LockRow **out, uint32_t *count)
         mutex_lock(&shard->mutex);
         for (uint32_t b = 0; b < shard->buckets_count; b++) {
             for (const LockEntry *entry = shard->buckets[b]; entry; entry = entry->next) {
-                bool many = entry->kind == LOCK_ROW || entry->kind == LOCK_BULK;
+                bool many = entry->kind != LOCK_TABLE && entry->kind != LOCK_ADVISORY;
                 if (!many || entry->queue_head)
                     list_entry(scope, entry, &rows);
             }

@@ -15,6 +15,8 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     manager->snapshots = snapshot_registry_new();
     manager->row_ids = row_ids_new(storage);
     manager->serial = serial_ring_new(storage);
+    manager->key_changes = key_change_log_new();
+    mutex_init(&manager->escalations.mutex);
     atomic_store(&manager->next_id, storage_installed_ts(storage) + 1);
     mutex_init(&manager->prepared_mutex);
     mutex_init(&manager->watch.mutex);
@@ -40,6 +42,8 @@ void txn_manager_close(TxnManager *manager)
     snapshot_registry_free(manager->snapshots);
     row_ids_free(manager->row_ids);
     serial_ring_free(manager->serial);
+    key_change_log_free(manager->key_changes);
+    mutex_free(&manager->escalations.mutex);
     mem_free(manager);
 }
 

@@ -10,10 +10,11 @@
 #include "storage/write/load.h"
 #include "txn/branch.h"
 #include "txn/journal/audit.h"
-#include "txn/txn_int.h"
+#include "txn/rows/rows_int.h"
 
-#define FORMAT               2u
-#define FORMAT_WITHOUT_READS 1u
+#define FORMAT                       3u
+#define FORMAT_WITHOUT_WRITTEN_MODES 2u
+#define FORMAT_WITHOUT_READS         1u
 
 typedef struct PreparedTxn {
     struct PreparedTxn *next;
@@ -107,16 +108,21 @@ static bool take(Str *from, void *to, size_t bytes)
     return true;
 }
 
-static Status take_locks(Ctx *ctx, Txn *txn, Str name, uint32_t count, Str *row)
+static Status take_locks(Ctx *ctx, Txn *txn, Str name, const RowHeader *header, Str *row)
 {
     LockImage image;
 
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < header->locks_count; i++) {
         if (!take(row, &image, sizeof image) || row->len < image.key_bytes ||
-            image.kind > LOCK_ADVISORY || image.mode > 7)
+            image.kind > LOCK_CLAIM || image.mode > 7)
             return malformed(ctx, name);
         LockTag tag = {(LockKind)image.kind, image.object, {row->ptr, image.key_bytes}};
         *row = str_make(row->ptr + image.key_bytes, row->len - image.key_bytes);
+        if (header->format <= FORMAT_WITHOUT_WRITTEN_MODES && tag.kind == LOCK_ROW &&
+            (image.mode == ROW_NO_KEY_UPDATE || image.mode == ROW_UPDATE))
+            image.mode = written_mode((RowLock)image.mode);
+        if (tag.kind == LOCK_BULK && tag.key.len && image.mode == BULK_ESCALATED)
+            bulk_restore(txn, &tag);
         /* Nobody else is there yet, and they were all held at one time. */
         if (lock_acquire(txn->manager->locks, &txn->owner, &tag, image.mode, false) != LOCK_GRANTED)
             return malformed(ctx, name);
@@ -347,7 +353,8 @@ static Status restore(Ctx *ctx, TxnManager *manager, Str name, Str row)
     if (!take(&row, &header, sizeof header) || header.format == 0 || header.format > FORMAT)
         return malformed(ctx, name);
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, &txn));
-    TRY(take_locks(ctx, txn, name, header.locks_count, &row));
+    TRY(take_locks(ctx, txn, name, &header, &row));
+    txn->key_changes = key_changes_unknown();
     if (header.format != FORMAT_WITHOUT_READS && !take(&row, &is_serial, sizeof is_serial))
         TRY(malformed(ctx, name));
     if (is_serial) {
@@ -417,11 +424,12 @@ Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out)
     RowHeader header;
     uint8_t is_serial;
 
-    if (!take(&image, &header, sizeof header) || header.format != FORMAT)
+    if (!take(&image, &header, sizeof header) || header.format < FORMAT_WITHOUT_WRITTEN_MODES ||
+        header.format > FORMAT)
         return malformed(ctx, name);
     *out = NULL;
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, out));
-    TRY(take_locks(ctx, *out, name, header.locks_count, &image));
+    TRY(take_locks(ctx, *out, name, &header, &image));
     if (!take(&image, &is_serial, sizeof is_serial) || is_serial)
         TRY(malformed(ctx, name));
     TRY(take_writes(ctx, *out, image));

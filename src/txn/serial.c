@@ -14,6 +14,8 @@
 #define RECENT_BYTES_MAX ((size_t)32 << 20)
 /* More commits than this are not compared while others wait for the list. */
 #define REFRESH_MAX      1000
+/* Ranges that serial_check_early looks up. */
+#define EARLY_PROBES_MAX 1024
 /* How many commits pass between two looks at what may go. */
 #define PRUNE_EVERY      64
 
@@ -194,14 +196,41 @@ static Status conflict(Ctx *ctx, const char *detail)
     return E_SERIALIZATION_FAILURE;
 }
 
+static Status read_was_overwritten(Ctx *ctx)
+{
+    return conflict(ctx,
+                    "A transaction that committed meanwhile has written what this one had read.");
+}
+
+Status serial_check_early(Ctx *ctx, SerialReads *reads)
+{
+    uint32_t commits_left = EARLY_PROBES_MAX / (key_ranges_count(reads->reads) + 1);
+    bool meets = false;
+
+    mutex_lock(&reads->ring->mutex);
+    for (const RecentCommit *at = reads->ring->newest;
+         at && at->commit_ts > reads->read_ts && !meets && commits_left > 0;
+         at = at->before, commits_left--)
+        meets = key_ranges_meet_settled(reads->reads, at->writes);
+    mutex_unlock(&reads->ring->mutex);
+    return meets ? read_was_overwritten(ctx) : OK;
+}
+
+bool serial_has_read(SerialReads *reads, RelationId relation, Str key)
+{
+    mutex_lock(&reads->mutex);
+    bool found = key_ranges_contain(reads->reads, relation, key);
+    mutex_unlock(&reads->mutex);
+    return found;
+}
+
 /* TXN-4: the commits up to `newest` that have not been looked at, against what was read. */
 static Status check(Ctx *ctx, SerialReads *reads, const RecentCommit *newest)
 {
     for (const RecentCommit *at = newest; at && at->commit_ts > reads->checked_ts;
          at = at->before) {
         if (key_ranges_meet(reads->reads, at->writes))
-            return conflict(ctx, "A transaction that committed meanwhile has written what this one "
-                                 "had read.");
+            return read_was_overwritten(ctx);
     }
     if (newest)
         reads->checked_ts = MAX(reads->checked_ts, newest->commit_ts);
@@ -250,6 +279,7 @@ bool serial_refresh(SerialReads *reads, SnapshotSlot *slot, Timestamp *read_ts)
     bool fresh = reads->read_ts >= ring->floor_ts &&
                  atomic_load(&ring->other_ts) <= reads->read_ts && is_unchanged_locked(reads);
     if (fresh) {
+        ASSERT(now >= reads->read_ts); /* TXN-7 */
         snapshot_advance(slot, now);
         reads->read_ts = reads->checked_ts = *read_ts = now;
     }
@@ -376,6 +406,7 @@ Status serial_commit(Ctx *ctx, SerialReads *reads, Timestamp commit_ts)
         RecentCommit *own = reads->own;
         reads->own = NULL;
         reads->is_promised = false; /* what it has read may change after it */
+        ASSERT(!ring->newest || ring->newest->commit_ts < commit_ts); /* TXN-4: in commit order */
         own->commit_ts = commit_ts;
         own->before = ring->newest;
         if (ring->newest)

@@ -35,6 +35,10 @@ void serial_forget(SerialReads *reads);
    those before it have read is as it was, the transaction may as well have begun now, and its
    snapshot becomes the newest. False: it stays. */
 bool serial_refresh(SerialReads *reads, SnapshotSlot *slot, Timestamp *read_ts);
+/* Fails now if one of the latest commits shows that the commit would fail. It bounds its work, so
+   success promises nothing. */
+Status serial_check_early(Ctx *ctx, SerialReads *reads);
+bool serial_has_read(SerialReads *reads, RelationId relation, Str key);
 /* Somebody else commits, not SERIALIZABLE: inside the commit's critical section. */
 void serial_note_other(SerialRing *ring, Timestamp commit_ts);
 

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Transactions: snapshots, write sets, savepoints, row and table locks, commit.
-// No thread is held by a lock wait: a call that meets a lock returns TXN_WAIT (the statement's work
-// is undone by txn_statement_abort, the session parks until `wake`, then runs the statement again);
-// a READ COMMITTED statement that finds a newer row under a lock it now holds returns TXN_RETRY
-// (run again at once with a new snapshot). Both are answers in TxnVerdict, not errors. A Txn is
-// used by one thread at a time, but parallel readers of one statement may share its Snapshot while
-// nobody writes.
+// A call that meets a lock waits in place if the statement has asked for that (rows/row_lock.h).
+// Otherwise it holds no thread and answers TXN_WAIT: txn_statement_abort undoes the statement, the
+// session parks until `wake`, then runs it again. TXN_RETRY says that a READ COMMITTED statement
+// has read an old version of a row that is now locked. A Txn is used by one thread at a time, but
+// parallel readers of one statement may share its Snapshot while nobody writes.
 #ifndef DBASPOT_TXN_TXN_H
 #define DBASPOT_TXN_TXN_H
 
@@ -108,6 +107,8 @@ Status txn_insert_begin(Ctx *ctx, Txn *txn);
    *outer keeps the statement's snapshot for the end. */
 const Snapshot *txn_consequence_begin(Txn *txn, bool newest, Snapshot *outer);
 void txn_consequence_end(Txn *txn, const Snapshot *outer);
+/* After a statement: 40001 if a SERIALIZABLE writer can already tell that it cannot commit. */
+Status txn_check_reads(Ctx *ctx, Txn *txn);
 /* Keeps the statement's work. */
 void txn_statement_end(Txn *txn);
 /* Undoes the statement's writes; locks stay until the transaction (or savepoint) ends. */
@@ -130,12 +131,15 @@ Status txn_delete_unlocked(Ctx *ctx, Txn *txn, RelationId relation, Str key);
 Status txn_take_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count, uint64_t *first);
 
 /* A bulk load (storage/write/load.h) of the table's rows, which lasts until the statement ends;
-   *out NULL: they must be written as rows. `keyed`: others may write the same keys, so that all of
-   the relation is locked, if nobody else writes to it now. */
+   *out NULL: they must be written as rows. `keyed`: others may write the same keys, so it needs
+   the relation to itself, and txn_lock_loaded before each batch. */
 struct TableLoad;
 Status txn_load(Ctx *ctx, Txn *txn, const StorageTable *table, bool keyed, struct TableLoad **out);
+/* Locks the keys from `low` to `high` for a keyed load. False: another writer has come, and the
+   load must end. */
+bool txn_lock_loaded(Txn *txn, RelationId relation, Str low, Str high);
 
-/* For a row that refers to this key: whether it exists in the newest state, whatever the snapshot.
+/* For a row that refers to this key: whether it exists now, and in the transaction's one snapshot.
    It can then neither go nor change its key before the transaction ends. */
 Status txn_reference(Ctx *ctx, Txn *txn, RelationId relation, Str key, bool *exists,
                      TxnVerdict *verdict);
@@ -183,7 +187,8 @@ typedef void (*TxnHook)(void *arg, Timestamp commit_ts);
 void txn_on_end(Txn *txn, TxnHook hook, void *arg);
 
 /* The row is about to be changed by this statement, which may have to be run again first. */
-Status txn_claim_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, TxnVerdict *verdict);
+Status txn_claim_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, RowLock mode,
+                     TxnVerdict *verdict);
 
 /* Validates, logs, installs, releases the locks, ends the transaction (also on failure: then it is
    aborted, e.g. 40001). *durable_ts is what the reply must wait for (0: nothing). */

@@ -24,6 +24,8 @@ static Status run_commit_hooks(Ctx *ctx, void *arg, Timestamp commit_ts)
         TRY(serial_commit(ctx, txn->serial, commit_ts));
     else if (txn->writes_rows)
         serial_note_other(txn->manager->serial, commit_ts);
+    if (txn->key_changes)
+        key_changes_publish(txn->manager->key_changes, &txn->key_changes, commit_ts);
     if (UNLIKELY(txn->manager->watch.count))
         key_watch_note(&txn->manager->watch, txn->writes);
     for (uint32_t i = 0; i < txn->hooks_count; i++)
@@ -43,6 +45,7 @@ static void finish(Txn *txn)
     txn_drop_view(txn);
     serial_end(txn->serial); /* before its locks go: who waited for one must not meet its promise */
     lock_cancel(manager->locks, &txn->owner);
+    bulk_free(txn);
     lock_release(manager->locks, &txn->owner, 0);
     lock_owner_free(&txn->owner);
     snapshot_slot_give(manager->snapshots, txn->slot);
@@ -51,7 +54,9 @@ static void finish(Txn *txn)
     condition_free(&txn->blocking.cond);
     mutex_free(&txn->blocking.mutex);
     key_gaps_free(txn->gaps);
-    mem_free(txn->bulk);
+    key_changes_free(txn->key_changes);
+    if (txn->drawn.values)
+        mem_free(txn->drawn.values);
     mem_free(txn->hooks);
     mem_free(txn);
     atomic_fetch_sub_explicit(&manager->open_count, 1, memory_order_relaxed);
@@ -73,10 +78,12 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
         TRY(txn->manager->remote.ops->prepare(ctx, txn->remote.txn));
     if (txn_has_local_writes(txn)) {
         TRY(txn_lock_writes(ctx, txn));
+        ASSERT(txn->late_count == 0); /* TXN-6 */
         if (txn->serial)
             TRY(serial_prepare(ctx, txn->serial, txn->writes));
         TRY(storage_commit(ctx, txn->manager->storage, txn->writes, txn->id, run_commit_hooks, txn,
                            &commit_ts));
+        ASSERT(storage_installed_ts(txn->manager->storage) >= commit_ts); /* TXN-3 */
         *durable_ts = commit_ts;
         if (txn->remote.txn)
             TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
@@ -107,6 +114,9 @@ void txn_restart(Txn *txn)
     if (txn->writes)
         writeset_free(txn->writes);
     txn->writes = NULL;
+    key_changes_free(txn->key_changes);
+    txn->key_changes = NULL;
+    drawn_forget(&txn->drawn);
     txn->snapshot = (Snapshot){0};
     txn->has_snapshot = false;
     txn->has_read = false;

@@ -8,12 +8,15 @@
 #include "os/thread.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
+#include "txn/drawn.h"
 #include "txn/hidden.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
 #include "txn/row_ids.h"
+#include "txn/rows/bulk.h"
+#include "txn/rows/key_changes.h"
 #include "txn/serial.h"
 #include "txn/snapshot.h"
 
@@ -21,14 +24,6 @@ typedef struct EndHook {
     TxnHook fn;
     void *arg;
 } EndHook;
-
-/* What a transaction holds of a relation as a row writer. */
-typedef struct BulkState {
-    RelationId relation;
-    uint32_t rows_locked;
-    uint32_t held_at; /* the owner's held_count just after INTENT was taken */
-    bool escalated;
-} BulkState;
 
 #define CONTENDED_SLOTS 256u
 
@@ -66,6 +61,8 @@ struct TxnManager {
     SnapshotRegistry *snapshots;
     RowIds *row_ids;
     SerialRing *serial;
+    KeyChangeLog *key_changes;
+    Escalations escalations;
     RemoteManager remote;
     KeyWatch watch;
     _Atomic uint64_t site; /* 0 until txn_site has found it */
@@ -112,6 +109,7 @@ struct Txn {
     bool keeps_snapshot;    /* see txn_keep_snapshot */
     bool writes_rows;       /* of tables */
     bool has_read;          /* a statement has begun: the isolation level stands */
+    Timestamp statement_ts; /* installed_ts when the statement began, if it has one snapshot */
     Timestamp past_ts;      /* it reads the database as of then; 0: as it is */
     Timestamp read_from_ts; /* newest installed_ts read at: the final reply waits for it */
     SerialReads *serial;    /* SERIALIZABLE and not READ ONLY, from the first snapshot on */
@@ -124,9 +122,14 @@ struct Txn {
     bool is_optimist;      /* it has written where that was allowed */
     struct KeyGaps *gaps;  /* storage/write/gap.h; NULL: few keys were inserted */
     uint32_t absent_count; /* how many were not there */
-    BulkState *bulk;
-    uint32_t bulk_count;
-    uint32_t bulk_cap;
+    DrawnValues drawn;
+    BulkLocks bulk;
+    KeyChanges *key_changes; /* NULL: none */
+    uint32_t waits_in_place; /* see txn_wait_in_place */
+    uint32_t claims_count;   /* see claim.h */
+    bool is_parked_on_row;   /* the statement runs again after a wait for a row lock */
+    bool locks_for_update;   /* it has locked a row FOR UPDATE without writing it */
+    bool is_branch;          /* see branch.h */
     EndHook *hooks;
     uint32_t hooks_count;
     uint32_t hooks_cap;
@@ -141,6 +144,11 @@ struct Txn {
 static inline bool txn_has_local_writes(const Txn *txn)
 {
     return txn->writes && !writeset_is_empty(txn->writes);
+}
+
+static inline bool txn_has_one_snapshot(const Txn *txn)
+{
+    return txn->options.isolation != ISOLATION_READ_COMMITTED;
 }
 
 static inline Timestamp txn_published_ts(TxnManager *manager)
@@ -165,6 +173,12 @@ Status txn_take_sharded_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_
 void txn_undo_remote(Txn *txn, WriteMark mark, bool releases_locks);
 void txn_end_remote(Txn *txn);
 
+/* Takes a lock or says how to go on; E_DEADLOCK is an error. */
+Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVerdict *verdict);
+/* Raises 40001 for a row that was updated or deleted after the snapshot. */
+Status txn_newer_row(Ctx *ctx, bool live);
+/* rows/row_lock.c: releases the lock that a restarted statement waited for if its row is gone. */
+Status txn_settle_row_wait(Ctx *ctx, Txn *txn);
 void txn_open_writes(Txn *txn);
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation);
 void txn_drop_view(Txn *txn);

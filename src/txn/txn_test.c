@@ -315,7 +315,7 @@ static void a_table_lock_goes_with_its_savepoint(void **state)
     txn_abort(txn);
 }
 
-static void bulk_writer_escalates_and_others_wait(void **state)
+static void bulk_writer_blocks_only_its_own_keys(void **state)
 {
     Fixture *f = *state;
     Waker waker = {0};
@@ -334,7 +334,19 @@ static void bulk_writer_escalates_and_others_wait(void **state)
     }
     statement(f, other);
     assert_int_equal(
-        txn_insert(&f->ctx, other, RELATION, STR("unrelated"), STR("x"), &exists, &verdict), OK);
+        txn_insert(&f->ctx, other, RELATION, STR("k0055000+"), STR("x"), &exists, &verdict), OK);
+    assert_int_equal(verdict, TXN_GRANTED);
+    /* The escalation is frozen now, and the bulk writer meets the other's lock. */
+    bool skipped;
+    assert_int_equal(txn_lock_row(&f->ctx, other, RELATION, STR("shared"), ROW_SHARE, false, false,
+                                  &skipped, &verdict),
+                     OK);
+    assert_int_equal(txn_lock_row(&f->ctx, bulk, RELATION, STR("shared"), ROW_UPDATE, false, true,
+                                  &skipped, &verdict),
+                     OK);
+    assert_true(skipped);
+    assert_int_equal(
+        txn_insert(&f->ctx, other, RELATION, STR("k0055000"), STR("x"), &exists, &verdict), OK);
     assert_int_equal(verdict, TXN_WAIT);
     txn_statement_abort(other);
     txn_statement_end(bulk);
@@ -342,7 +354,7 @@ static void bulk_writer_escalates_and_others_wait(void **state)
     assert_int_equal(waker.count, 1);
     statement(f, other);
     assert_int_equal(
-        txn_insert(&f->ctx, other, RELATION, STR("k0000000"), STR("x"), &exists, &verdict), OK);
+        txn_insert(&f->ctx, other, RELATION, STR("k0055000"), STR("x"), &exists, &verdict), OK);
     assert_true(exists);
     txn_abort(other);
 }
@@ -441,7 +453,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(table_modes_collide_as_documented, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_table_lock_goes_with_its_savepoint, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_loss_teaches_all, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(bulk_writer_escalates_and_others_wait, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(bulk_writer_blocks_only_its_own_keys, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_update_is_lost_under_contention, set_up, tear_down),
         cmocka_unit_test_setup_teardown(inserts_in_a_row_meet_what_others_have, set_up, tear_down),
     };

@@ -203,7 +203,7 @@ repeatable read, serializable
     bc COMMIT
     c2 ERROR 40001
     check 1 4 | 2 20
-dbaspot read committed, repeatable read, serializable
+dbaspot read committed, repeatable read
     b0 SET
     b1 UPDATE 1
     bc COMMIT
@@ -214,6 +214,18 @@ dbaspot read committed, repeatable read, serializable
     c2 UPDATE 1
     b1 UPDATE 1
     bc ERROR 40001
+    check 1 0 | 2 20
+dbaspot serializable
+    b0 SET
+    b1 UPDATE 1
+    bc COMMIT
+    c2 UPDATE 1
+    bb BEGIN
+    b4 0
+    b1 UPDATE 1
+    c2 UPDATE 1
+    b1 ERROR 40001
+    bc ROLLBACK
     check 1 0 | 2 20
 sharded read committed
     b0 SET

@@ -32,13 +32,6 @@ read committed, repeatable read, serializable
     b1 ERROR 23503
     bc ROLLBACK
     check 1,2 10>1,20>2
-dbaspot repeatable read, serializable
-    a1 INSERT 0 1
-    b1 waits
-    ac COMMIT
-    b1 ERROR 40001
-    bc ROLLBACK
-    check 1,2 10>1,20>2
 
 run a1 b1 ar bc
 read committed, repeatable read, serializable
@@ -98,13 +91,6 @@ read committed, repeatable read, serializable
     b5 ERROR 23503
     bc ROLLBACK
     check 1,2 10>1,20>2
-dbaspot repeatable read, serializable
-    a1 INSERT 0 1
-    b5 waits
-    ac COMMIT
-    b5 ERROR 40001
-    bc ROLLBACK
-    check 1,2 10>1,20>2
 
 run b2 a2 bc ac
 read committed, repeatable read, serializable
@@ -113,26 +99,12 @@ read committed, repeatable read, serializable
     bc COMMIT
     ac ROLLBACK
     check 1,2,3 20>2
-dbaspot read committed, repeatable read, serializable
-    b2 INSERT 0 1
-    a2 waits
-    bc COMMIT
-    a2 INSERT 0 1
-    ac COMMIT
-    check 1,2,3 20>2,30>3
 
 run b2 a2 br ac
 read committed, repeatable read, serializable
     b2 INSERT 0 1
     a2 ERROR 23503
     br ROLLBACK
-    ac ROLLBACK
-    check 1,2 20>2
-dbaspot read committed, repeatable read, serializable
-    b2 INSERT 0 1
-    a2 waits
-    br ROLLBACK
-    a2 ERROR 23503
     ac ROLLBACK
     check 1,2 20>2
 
@@ -151,13 +123,6 @@ repeatable read, serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 1,2 null
-dbaspot serializable
-    a3 DELETE 1
-    b3 waits
-    ac COMMIT
-    b3 DELETE 1
-    bc COMMIT
-    check 1 null
 optimistic repeatable read, serializable
     a3 DELETE 1
     b3 ERROR 23503
@@ -195,10 +160,10 @@ serializable
     b1 ERROR 40001
     bc ROLLBACK
     check 1,2 10>1,20>2
-dbaspot repeatable read
+dbaspot serializable
     b0 1
     a1 INSERT 0 1
     ac COMMIT
-    b1 ERROR 40001
+    b1 ERROR 23503
     bc ROLLBACK
     check 1,2 10>1,20>2

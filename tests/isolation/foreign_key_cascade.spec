@@ -112,26 +112,12 @@ read committed, repeatable read, serializable
     bc COMMIT
     ac ROLLBACK
     check 1,2,3 20>2
-dbaspot read committed, repeatable read, serializable
-    b2 INSERT 0 1
-    a2 waits
-    bc COMMIT
-    a2 INSERT 0 1
-    ac COMMIT
-    check 1,2,3 20>2,30>3
 
 run b2 a2 br ac
 read committed, repeatable read, serializable
     b2 INSERT 0 1
     a2 ERROR 23503
     br ROLLBACK
-    ac ROLLBACK
-    check 1,2 20>2
-dbaspot read committed, repeatable read, serializable
-    b2 INSERT 0 1
-    a2 waits
-    br ROLLBACK
-    a2 ERROR 23503
     ac ROLLBACK
     check 1,2 20>2
 
@@ -150,13 +136,6 @@ repeatable read, serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 1,2 null
-dbaspot serializable
-    a3 DELETE 1
-    b3 waits
-    ac COMMIT
-    b3 DELETE 1
-    bc COMMIT
-    check 1 null
 optimistic repeatable read, serializable
     a3 DELETE 1
     b3 DELETE 1

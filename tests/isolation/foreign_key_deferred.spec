@@ -38,33 +38,12 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 40001
     check 2 20>2
-dbaspot read committed
-    a1 INSERT 0 1
-    b1 waits
-    ac COMMIT
-    b1 DELETE 1
-    bc ERROR 23503
-    check 1,2 10>1,20>2
-dbaspot repeatable read, serializable
-    a1 INSERT 0 1
-    b1 waits
-    ac COMMIT
-    b1 DELETE 1
-    bc ERROR 40001
-    check 1,2 10>1,20>2
 
 run a1 b1 ar bc
 read committed, repeatable read, serializable
     a1 INSERT 0 1
     b1 DELETE 1
     ar ROLLBACK
-    bc COMMIT
-    check 2 20>2
-dbaspot read committed, repeatable read, serializable
-    a1 INSERT 0 1
-    b1 waits
-    ar ROLLBACK
-    b1 DELETE 1
     bc COMMIT
     check 2 20>2
 
@@ -81,33 +60,12 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 40001
     check 2 20>2
-dbaspot read committed
-    b1 DELETE 1
-    a1 waits
-    bc COMMIT
-    a1 INSERT 0 1
-    ac ERROR 23503
-    check 2 20>2
-dbaspot repeatable read, serializable
-    b1 DELETE 1
-    a1 waits
-    bc COMMIT
-    a1 INSERT 0 1
-    ac ERROR 40001
-    check 2 20>2
 
 run b1 a1 br ac
 read committed, repeatable read, serializable
     b1 DELETE 1
     a1 INSERT 0 1
     br ROLLBACK
-    ac COMMIT
-    check 1,2 10>1,20>2
-dbaspot read committed, repeatable read, serializable
-    b1 DELETE 1
-    a1 waits
-    br ROLLBACK
-    a1 INSERT 0 1
     ac COMMIT
     check 1,2 10>1,20>2
 
@@ -142,20 +100,6 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 40001
     check 2,5 20>2
-dbaspot read committed
-    a1 INSERT 0 1
-    b5 waits
-    ac COMMIT
-    b5 UPDATE 1
-    bc ERROR 23503
-    check 1,2 10>1,20>2
-dbaspot repeatable read, serializable
-    a1 INSERT 0 1
-    b5 waits
-    ac COMMIT
-    b5 UPDATE 1
-    bc ERROR 40001
-    check 1,2 10>1,20>2
 
 run b2 a2 bc ac
 read committed
@@ -170,26 +114,12 @@ repeatable read, serializable
     bc COMMIT
     ac ERROR 23503
     check 1,2,3 20>2
-dbaspot read committed, repeatable read, serializable
-    b2 INSERT 0 1
-    a2 waits
-    bc COMMIT
-    a2 INSERT 0 1
-    ac COMMIT
-    check 1,2,3 20>2,30>3
 
 run b2 a2 br ac
 read committed, repeatable read, serializable
     b2 INSERT 0 1
     a2 INSERT 0 1
     br ROLLBACK
-    ac ERROR 23503
-    check 1,2 20>2
-dbaspot read committed, repeatable read, serializable
-    b2 INSERT 0 1
-    a2 waits
-    br ROLLBACK
-    a2 INSERT 0 1
     ac ERROR 23503
     check 1,2 20>2
 
@@ -200,18 +130,6 @@ read committed, repeatable read, serializable
     ac COMMIT
     bc COMMIT
     check 1 null
-dbaspot repeatable read
-    a3 DELETE 1
-    b3 DELETE 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1,2 null
-sharded serializable
-    a3 DELETE 1
-    b3 DELETE 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1,2 null
 
 run a3 b3 ar bc
 read committed, repeatable read, serializable
@@ -235,11 +153,4 @@ serializable
     ac COMMIT
     b1 ERROR 40001
     bc ROLLBACK
-    check 1,2 10>1,20>2
-dbaspot repeatable read, serializable
-    b0 1
-    a1 INSERT 0 1
-    ac COMMIT
-    b1 DELETE 1
-    bc ERROR 40001
     check 1,2 10>1,20>2

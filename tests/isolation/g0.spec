@@ -75,12 +75,19 @@ dbaspot serializable
     b2 UPDATE 1
     bc COMMIT
     check 1 12 | 2 22
-optimistic repeatable read, serializable
+optimistic repeatable read
     a1 UPDATE 1
     b1 UPDATE 1
     ac COMMIT
     b2 UPDATE 1
     bc ERROR 40001
+    check 1 11 | 2 20
+optimistic serializable
+    a1 UPDATE 1
+    b1 UPDATE 1
+    ac COMMIT
+    b2 ERROR 40001
+    bc ROLLBACK
     check 1 11 | 2 20
 
 run a1 b2 a2 b1 ac bc

@@ -90,14 +90,6 @@ repeatable read, serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 89 0 2
-dbaspot serializable
-    a3 1
-    b3 waits
-    a4 DELETE 1
-    ac COMMIT
-    b3 2
-    bc COMMIT
-    check 89 0 2
 
 run a3 b4 ac bc
 read committed, repeatable read, serializable

@@ -37,12 +37,6 @@ repeatable read, serializable
     b1 ERROR 40001
     bc ROLLBACK
     check 1 one 10 | 2 two 20
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b1 INSERT 0 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1 one 10 | 2 two 20
 
 run a1 b1 ar bc
 read committed, repeatable read, serializable
@@ -50,12 +44,6 @@ read committed, repeatable read, serializable
     b1 waits
     ar ROLLBACK
     b1 INSERT 0 1
-    bc COMMIT
-    check 1 one 10 | 2 zwei 100
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b1 INSERT 0 1
-    ar ROLLBACK
     bc COMMIT
     check 1 one 10 | 2 zwei 100
 
@@ -81,12 +69,6 @@ dbaspot serializable
     b2 2 two 120
     bc COMMIT
     check 1 one 10 | 2 two 120
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b2 2 zwei 100
-    ac COMMIT
-    bc ERROR 40001
-    check 1 one 10 | 2 two 20
 
 run a1 b2 ar bc
 read committed, repeatable read, serializable
@@ -94,12 +76,6 @@ read committed, repeatable read, serializable
     b2 waits
     ar ROLLBACK
     b2 2 zwei 100
-    bc COMMIT
-    check 1 one 10 | 2 zwei 100
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b2 2 zwei 100
-    ar ROLLBACK
     bc COMMIT
     check 1 one 10 | 2 zwei 100
 
@@ -118,12 +94,13 @@ repeatable read, serializable
     b4 ERROR 40001
     bc ROLLBACK
     check 1 one 10 | 2 two 20
-optimistic repeatable read, serializable
+dbaspot serializable
     a1 INSERT 0 1
-    b4 5 two 100
+    b4 waits
     ac COMMIT
-    bc ERROR 40001
-    check 1 one 10 | 2 two 20
+    b4 2 two 120
+    bc COMMIT
+    check 1 one 10 | 2 two 120
 
 run a1 b4 ar bc
 read committed, repeatable read, serializable
@@ -131,12 +108,6 @@ read committed, repeatable read, serializable
     b4 waits
     ar ROLLBACK
     b4 5 two 100
-    bc COMMIT
-    check 1 one 10 | 5 two 100
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b4 5 two 100
-    ar ROLLBACK
     bc COMMIT
     check 1 one 10 | 5 two 100
 
@@ -165,9 +136,9 @@ dbaspot serializable
 optimistic repeatable read, serializable
     a2 UPDATE 1
     b3 1 one 110
-    ac ERROR 40001
-    bc COMMIT
-    check 1 one 110
+    ac COMMIT
+    bc ERROR 40001
+    check 1 one 11
 
 run a2 b3 ar bc
 read committed, repeatable read, serializable
@@ -195,9 +166,9 @@ read committed, repeatable read, serializable
 optimistic repeatable read, serializable
     a3 DELETE 1
     b3 1 one 110
-    ac ERROR 40001
-    bc COMMIT
-    check 1 one 110
+    ac COMMIT
+    bc ERROR 40001
+    check no rows
 
 run a3 b3 ar bc
 read committed, repeatable read, serializable

@@ -16,6 +16,9 @@ session b
     b2  DELETE FROM test WHERE value = 20
     b3  SELECT * FROM test WHERE value = 20
     bc  COMMIT
+# On shards, a commit elsewhere puts the cluster's clock ahead of the last commit of the table's replica sets.
+session c autocommit
+    c1  CREATE VIEW elsewhere AS SELECT 1
 run a1 b1 bc a2 ac
 read committed
     a1 no rows
@@ -49,7 +52,21 @@ repeatable read, serializable
     b3 ERROR 25P02
     bc ROLLBACK
     check 1 20 | 2 30
-dbaspot read committed, serializable
+optimistic repeatable read
+    a3 UPDATE 2
+    b2 DELETE 1
+    ac COMMIT
+    b3 no rows
+    bc ERROR 40001
+    check 1 20 | 2 30
+optimistic serializable
+    a3 UPDATE 2
+    b2 DELETE 1
+    ac COMMIT
+    b3 ERROR 40001
+    bc ROLLBACK
+    check 1 20 | 2 30
+sharded read committed
     a3 UPDATE 2
     b2 waits
     ac COMMIT
@@ -57,13 +74,6 @@ dbaspot read committed, serializable
     b3 no rows
     bc COMMIT
     check 2 30
-optimistic repeatable read, serializable
-    a3 UPDATE 2
-    b2 DELETE 1
-    ac COMMIT
-    b3 no rows
-    bc ERROR 40001
-    check 1 20 | 2 30
 
 run a3 b3 b2 ac b3 bc
 read committed
@@ -84,7 +94,23 @@ repeatable read, serializable
     b3 ERROR 25P02
     bc ROLLBACK
     check 1 20 | 2 30
-dbaspot read committed
+optimistic repeatable read
+    a3 UPDATE 2
+    b3 2 20
+    b2 DELETE 1
+    ac COMMIT
+    b3 no rows
+    bc ERROR 40001
+    check 1 20 | 2 30
+optimistic serializable
+    a3 UPDATE 2
+    b3 2 20
+    b2 DELETE 1
+    ac COMMIT
+    b3 ERROR 40001
+    bc ROLLBACK
+    check 1 20 | 2 30
+sharded read committed
     a3 UPDATE 2
     b3 2 20
     b2 waits
@@ -93,7 +119,30 @@ dbaspot read committed
     b3 no rows
     bc COMMIT
     check 2 30
-optimistic repeatable read, serializable
+
+run c1 a3 b3 b2 ac b3 bc
+read committed
+    c1 CREATE VIEW
+    a3 UPDATE 2
+    b3 2 20
+    b2 waits
+    ac COMMIT
+    b2 DELETE 0
+    b3 1 20
+    bc COMMIT
+    check 1 20 | 2 30
+repeatable read, serializable
+    c1 CREATE VIEW
+    a3 UPDATE 2
+    b3 2 20
+    b2 waits
+    ac COMMIT
+    b2 ERROR 40001
+    b3 ERROR 25P02
+    bc ROLLBACK
+    check 1 20 | 2 30
+optimistic repeatable read
+    c1 CREATE VIEW
     a3 UPDATE 2
     b3 2 20
     b2 DELETE 1
@@ -101,3 +150,22 @@ optimistic repeatable read, serializable
     b3 no rows
     bc ERROR 40001
     check 1 20 | 2 30
+optimistic serializable
+    c1 CREATE VIEW
+    a3 UPDATE 2
+    b3 2 20
+    b2 DELETE 1
+    ac COMMIT
+    b3 ERROR 40001
+    bc ROLLBACK
+    check 1 20 | 2 30
+sharded read committed
+    c1 CREATE VIEW
+    a3 UPDATE 2
+    b3 2 20
+    b2 waits
+    ac COMMIT
+    b2 DELETE 1
+    b3 no rows
+    bc COMMIT
+    check 2 30

@@ -40,16 +40,6 @@ serializable
     a2 ERROR 40001
     ac ROLLBACK
     check 1 0 | 2 20
-dbaspot serializable
-    a1 1 0 | 2 0
-    b1 2 0
-    b2 UPDATE 1
-    bc COMMIT
-    c1 1 0 | 2 20
-    cc COMMIT
-    a2 UPDATE 1
-    ac ERROR 40001
-    check 1 0 | 2 20
 
 run a1 b1 b2 bc c0 c1 cc a2 ac
 read committed, repeatable read
@@ -74,17 +64,6 @@ serializable
     a2 ERROR 40001
     ac ROLLBACK
     check 1 0 | 2 20
-dbaspot serializable
-    a1 1 0 | 2 0
-    b1 2 0
-    b2 UPDATE 1
-    bc COMMIT
-    c0 SET
-    c1 1 0 | 2 20
-    cc COMMIT
-    a2 UPDATE 1
-    ac ERROR 40001
-    check 1 0 | 2 20
 
 run a1 b1 b2 bc a2 ac c1 cc
 read committed, repeatable read, serializable
@@ -102,8 +81,8 @@ dbaspot serializable
     b1 2 0
     b2 UPDATE 1
     bc COMMIT
-    a2 UPDATE 1
-    ac ERROR 40001
+    a2 ERROR 40001
+    ac ROLLBACK
     c1 1 0 | 2 20
     cc COMMIT
     check 1 0 | 2 20

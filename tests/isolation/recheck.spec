@@ -78,13 +78,6 @@ repeatable read, serializable
     b2 ERROR 40001
     bc ROLLBACK
     check 1 20 | 2 20
-dbaspot serializable
-    a2 UPDATE 1
-    b2 waits
-    ac COMMIT
-    b2 UPDATE 0
-    bc COMMIT
-    check 1 20 | 2 20
 optimistic repeatable read, serializable
     a2 UPDATE 1
     b2 UPDATE 1
@@ -193,13 +186,6 @@ repeatable read, serializable
     ac COMMIT
     b4 ERROR 40001
     bc ROLLBACK
-    check 1 11 | 2 20
-dbaspot serializable
-    a1 UPDATE 1
-    b4 waits
-    ac COMMIT
-    b4 no rows
-    bc COMMIT
     check 1 11 | 2 20
 optimistic repeatable read, serializable
     a1 UPDATE 1

@@ -28,12 +28,6 @@ read committed, repeatable read, serializable
     b1 ERROR 23505
     bc ROLLBACK
     check 1 one 10 | 2 two 20
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b1 INSERT 0 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1 one 10 | 2 two 20
 
 run a1 b1 ar bc
 read committed, repeatable read, serializable
@@ -41,12 +35,6 @@ read committed, repeatable read, serializable
     b1 waits
     ar ROLLBACK
     b1 INSERT 0 1
-    bc COMMIT
-    check 1 one 10 | 2 zwei 21
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b1 INSERT 0 1
-    ar ROLLBACK
     bc COMMIT
     check 1 one 10 | 2 zwei 21
 
@@ -58,12 +46,6 @@ read committed, repeatable read, serializable
     b2 ERROR 23505
     bc ROLLBACK
     check 1 one 10 | 2 two 20
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b2 INSERT 0 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1 one 10 | 2 two 20
 
 run a1 b2 ar bc
 read committed, repeatable read, serializable
@@ -71,12 +53,6 @@ read committed, repeatable read, serializable
     b2 waits
     ar ROLLBACK
     b2 INSERT 0 1
-    bc COMMIT
-    check 1 one 10 | 3 two 31
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b2 INSERT 0 1
-    ar ROLLBACK
     bc COMMIT
     check 1 one 10 | 3 two 31
 
@@ -88,12 +64,6 @@ read committed, repeatable read, serializable
     b5 ERROR 23505
     bc ROLLBACK
     check 1 one 10 | 2 two 20
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b5 UPDATE 1
-    ac COMMIT
-    bc ERROR 40001
-    check 1 one 10 | 2 two 20
 
 run a1 b5 ar bc
 read committed, repeatable read, serializable
@@ -101,12 +71,6 @@ read committed, repeatable read, serializable
     b5 waits
     ar ROLLBACK
     b5 UPDATE 1
-    bc COMMIT
-    check 1 two 10
-optimistic repeatable read, serializable
-    a1 INSERT 0 1
-    b5 UPDATE 1
-    ar ROLLBACK
     bc COMMIT
     check 1 two 10
 
@@ -148,7 +112,7 @@ read committed, repeatable read, serializable
     b4 INSERT 0 1
     bc COMMIT
     check 1 uno 10 | 4 one 41
-optimistic repeatable read, serializable
+sharded repeatable read, serializable
     a3 UPDATE 1
     b4 ERROR 23505
     ac COMMIT
@@ -163,7 +127,7 @@ read committed, repeatable read, serializable
     b4 ERROR 23505
     bc ROLLBACK
     check 1 one 10
-optimistic repeatable read, serializable
+sharded repeatable read, serializable
     a3 UPDATE 1
     b4 ERROR 23505
     ar ROLLBACK
@@ -172,6 +136,20 @@ optimistic repeatable read, serializable
 
 run b0 a1 ac b1 bc
 read committed, repeatable read, serializable
+    b0 1
+    a1 INSERT 0 1
+    ac COMMIT
+    b1 ERROR 23505
+    bc ROLLBACK
+    check 1 one 10 | 2 two 20
+dbaspot serializable
+    b0 1
+    a1 INSERT 0 1
+    ac COMMIT
+    b1 ERROR 40001
+    bc ROLLBACK
+    check 1 one 10 | 2 two 20
+sharded serializable
     b0 1
     a1 INSERT 0 1
     ac COMMIT
@@ -193,11 +171,4 @@ serializable
     ac COMMIT
     b3 ERROR 40001
     bc ROLLBACK
-    check no rows
-dbaspot serializable
-    b0 1
-    a2 DELETE 1
-    ac COMMIT
-    b3 INSERT 0 1
-    bc ERROR 40001
     check no rows

@@ -393,17 +393,34 @@ static Status check_action(Ddl *d, const Object *object, const AstAlterCommand *
     return st;
 }
 
-/* Validation needs no lock against writers, who already obey the constraint. Sets defers_copy if a
- * column is widened online, or if new options may redistribute the rows. */
+/* PostgreSQL's locks. Validation needs none against writers, who already obey the constraint. */
+static TableLock lock_of(const AstAlterCommand *command)
+{
+    switch (command->kind) {
+    case AST_ALTER_VALIDATE_CONSTRAINT:
+    case AST_ALTER_SET_STATISTICS:
+    case AST_ALTER_SET_COLUMN_OPTIONS:
+    case AST_ALTER_RESET_COLUMN_OPTIONS:
+    case AST_ALTER_CLUSTER_ON:
+    case AST_ALTER_SET_WITHOUT_CLUSTER: return TABLE_SHARE_UPDATE_EXCLUSIVE;
+    case AST_ALTER_TRIGGER_MODE:
+    case AST_ALTER_ALL_TRIGGERS: return TABLE_SHARE_ROW_EXCLUSIVE;
+    case AST_ALTER_ADD_CONSTRAINT:
+        return command->constraint->kind == AST_CONSTR_FOREIGN_KEY ? TABLE_SHARE_ROW_EXCLUSIVE
+                                                                   : TABLE_ACCESS_EXCLUSIVE;
+    default: return TABLE_ACCESS_EXCLUSIVE;
+    }
+}
+
+/* Sets defers_copy if a column is widened online, or if new options may redistribute the rows. */
 static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object, TableLock *out)
 {
     Status st = OK;
-    bool validates = true;
+    TableLock strongest = TABLE_SHARE_UPDATE_EXCLUSIVE;
 
     d->defers_copy = false;
     for (uint32_t i = 0; i < ast->commands.count; i++)
-        validates &= ((const AstAlterCommand *)ast->commands.items[i])->kind ==
-                     AST_ALTER_VALIDATE_CONSTRAINT;
+        strongest = MAX(strongest, lock_of((const AstAlterCommand *)ast->commands.items[i]));
     if (ast->commands.count == 1 && online_is_possible(d, object)) {
         const AstAlterCommand *command = (const AstAlterCommand *)ast->commands.items[0];
 
@@ -411,7 +428,7 @@ static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object
         d->defers_copy |= txn_can_shard(d->txn) && (command->kind == AST_ALTER_SET_OPTIONS ||
                                                     command->kind == AST_ALTER_RESET_OPTIONS);
     }
-    *out = validates || d->defers_copy ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_ACCESS_EXCLUSIVE;
+    *out = d->defers_copy ? TABLE_SHARE_UPDATE_EXCLUSIVE : strongest;
 done:
     return st;
 }

@@ -5,6 +5,9 @@
 #include "exec/index/exclusion.h"
 
 #include "catalog/acl.h"
+#include "txn/delegated.h"
+#include "txn/rows/claim.h"
+#include "txn/rows/row_lock.h"
 #include "types/cast.h"
 #include "types/compare.h"
 #include "types/record.h"
@@ -29,6 +32,8 @@ typedef struct Check {
     const Table *table;
     const Snapshot *snapshot;
     bool building;
+    bool is_stale;   /* a conflicting row has changed since the snapshot */
+    StrBuf *met_row; /* gets the key of the conflicting row; may be NULL */
 } Check;
 
 static bool is_equality(const IndexColumn *column)
@@ -118,18 +123,6 @@ Status exclusion_note(RowWriter *writer, IndexWriter *index, Str row_key, uint32
     return st;
 }
 
-Status exclusion_finish(RowWriter *writer, IndexWriter *index)
-{
-    Worker *worker = writer->worker;
-    const ExecEnv *env = worker->query->env;
-    Str claims = strbuf_str(&index->claims);
-
-    strbuf_clear(&index->claims);
-    if (claims.len == 0 || deferred_keys_take_claims(env->deferred, index->index, claims))
-        return OK;
-    return exclusion_check(worker->ctx, worker->scope, env, index->index, claims, false);
-}
-
 // --- checking ---
 
 static const char *key_text(Check *c, RowWriter *writer, const Datum *values)
@@ -173,15 +166,24 @@ static Status violation(Check *c, const Datum *own, const Datum *other)
     return st;
 }
 
-static Status lock(Check *c, RelationId relation, Str key, RowLock mode)
+/* REQUIRES: their equality columns are equal. */
+static Status values_conflict(Check *c, const Datum *own, const Datum *other, bool *out)
 {
-    TxnVerdict verdict = TXN_GRANTED;
-    bool skipped;
-    Status st = c->building ? OK
-                            : txn_lock_row(c->call.ctx, c->env->txn, relation, key, mode, false,
-                                           false, &skipped, &verdict);
+    Status st = OK;
 
-    return st == OK ? verdict_status(verdict) : st;
+    *out = true;
+    for (uint32_t i = 0; i < c->index->columns_count && *out; i++) {
+        const IndexColumn *column = &c->index->columns[i];
+        if (str_is(column->excludes, "<>")) {
+            *out = !datum_equal(&own[i], &other[i]);
+        } else if (!is_equality(column)) {
+            Oid type = index_opclass(c->index, i)->type;
+            TRY(operator_holds(&c->call, operator_exact(column->excludes.ptr, type, type), &own[i],
+                               &other[i], out));
+        }
+    }
+done:
+    return st;
 }
 
 /* `entry` is the value of another row's entry with the same equality columns. */
@@ -189,24 +191,21 @@ static Status check_entry(Check *c, const Claim *claim, Str entry)
 {
     Status st = OK;
     uint32_t count;
-    bool inverted = index_is_inverted(c->index), conflicts = true;
+    bool inverted = index_is_inverted(c->index), conflicts;
     const Datum *other = inverted ? record_fields(c->call.scope, entry, &count) : claim->values;
+    KeyPlace row = {c->table->relation_id,
+                    inverted ? datum_str(&other[c->index->columns_count]) : entry};
+    TxnVerdict verdict = TXN_GRANTED;
 
-    for (uint32_t i = 0; i < c->index->columns_count && conflicts; i++) {
-        const IndexColumn *column = &c->index->columns[i];
-        if (str_is(column->excludes, "<>")) {
-            conflicts = !datum_equal(&claim->values[i], &other[i]);
-        } else if (!is_equality(column)) {
-            Oid type = index_opclass(c->index, i)->type;
-            TRY(operator_holds(&c->call, operator_exact(column->excludes.ptr, type, type),
-                               &claim->values[i], &other[i], &conflicts));
-        }
-    }
+    TRY(values_conflict(c, claim->values, other, &conflicts));
     if (!conflicts)
         return OK;
-    /* Waits for a transaction that is deleting or changing that row. */
-    TRY(lock(c, c->table->relation_id,
-             inverted ? datum_str(&other[c->index->columns_count]) : entry, ROW_KEY_SHARE));
+    if (!c->building)
+        TRY(txn_await_writers(c->call.ctx, c->env->txn, &row, &verdict));
+    c->is_stale = verdict == TXN_RETRY;
+    TRY(verdict_status(verdict));
+    if (c->met_row)
+        strbuf_append_str(c->met_row, row.key);
     st = violation(c, claim->values, other);
 done:
     return st;
@@ -264,10 +263,34 @@ done:
     return st;
 }
 
-/* No entry has this key, so the lock never meets a newer version. */
+typedef struct Claimant {
+    Check *check;
+    const Claim *claim;
+} Claimant;
+
+static Status claims_conflict(void *arg, Str record, bool *out)
+{
+    const Claimant *self = arg;
+    Check *c = self->check;
+    Claim other;
+    Status st = read_claim(&c->call, c->index, record, &other);
+
+    *out = false;
+    if (st != OK || !str_equal(self->claim->equal, other.equal))
+        return st;
+    return values_conflict(c, self->claim->values, other.values, out);
+}
+
 static Status lock_claim(Check *c, const Claim *claim)
 {
-    return lock(c, c->index->relation_id, claim->equal, ROW_UPDATE);
+    TxnVerdict verdict;
+    EntryClaim entry = {.group = {c->index->relation_id, claim->equal},
+                        .entry = index_is_inverted(c->index) ? claim->record : (Str){0},
+                        .conflicts = claims_conflict,
+                        .arg = &(Claimant){c, claim}};
+    Status st = txn_claim_entry(c->call.ctx, c->call.scope, c->env->txn, &entry, &verdict);
+
+    return st == OK ? verdict_status(verdict) : st;
 }
 
 static Status each_claim(Check *c, Str claims, Status (*step)(Check *c, const Claim *claim))
@@ -287,18 +310,37 @@ static Status each_claim(Check *c, Str claims, Status (*step)(Check *c, const Cl
     return st;
 }
 
+static Status check_claims(Ctx *ctx, Scope *scope, Check *c, Str claims)
+{
+    c->call = inverted_call(ctx, scope_open(scope, "exclusion"), c->env);
+    c->table = (const Table *)catalog_by_oid(c->env->catalog, c->index->table);
+    Status st = c->building ? OK : each_claim(c, claims, lock_claim);
+
+    /* Each round has a snapshot that is newer than the locks. */
+    for (bool again = st == OK; again; again = c->is_stale && !txn_is_delegated(c->env->txn)) {
+        c->is_stale = false;
+        st = each_claim(c, claims, check_claim);
+    }
+    scope_close(c->call.scope);
+    return st;
+}
+
 Status exclusion_check(Ctx *ctx, Scope *scope, const ExecEnv *env, const Index *index, Str claims,
                        bool building)
 {
-    Check c = {.call = inverted_call(ctx, scope_open(scope, "exclusion"), env),
-               .env = env,
-               .index = index,
-               .table = (const Table *)catalog_by_oid(env->catalog, index->table),
-               .building = building};
-    Status st = building ? OK : each_claim(&c, claims, lock_claim);
+    return check_claims(ctx, scope, &(Check){.env = env, .index = index, .building = building},
+                        claims);
+}
 
-    if (st == OK) /* at a snapshot that is newer than the locks */
-        st = each_claim(&c, claims, check_claim);
-    scope_close(c.call.scope);
-    return st;
+Status exclusion_finish(RowWriter *writer, IndexWriter *index)
+{
+    Worker *worker = writer->worker;
+    Check check = {.env = worker->query->env, .index = index->index, .met_row = &index->met_row};
+    Str claims = strbuf_str(&index->claims);
+
+    strbuf_clear(&index->claims);
+    strbuf_clear(&index->met_row);
+    if (claims.len == 0 || deferred_keys_take_claims(check.env->deferred, index->index, claims))
+        return OK;
+    return check_claims(worker->ctx, worker->scope, &check, claims);
 }

@@ -2,8 +2,8 @@
 //
 // Exclusion constraints and deferrable keys. Entries are written unchecked, and each new row is
 // noted as a claim: a record of its index values and its key. At the end of the statement, or of
-// the transaction, each claim locks the values of its equality columns and searches the newest
-// state for a conflicting entry. The lock orders the transactions that could conflict. One thread.
+// the transaction, each claim waits for the transactions with conflicting claims
+// (txn/rows/claim.h), and searches the newest state for a conflicting entry. One thread.
 #ifndef DBASPOT_EXEC_INDEX_EXCLUSION_H
 #define DBASPOT_EXEC_INDEX_EXCLUSION_H
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // INSERT … ON CONFLICT, one row at a time: the row is inserted unless a live one is in the way;
-// then it is left out, or that one is locked, read and updated. A row in the way that the snapshot
-// does not see means that the statement must see more: it is run again, or, where one snapshot is
-// promised, fails.
+// then it is left out, or that one is locked, read and updated. If the row in the way is newer
+// than the snapshot, READ COMMITTED takes the row's turn again at a newer one; other levels fail.
 #include "exec/modify/modify_int.h"
+#include "sql/plan/recheck.h"
+#include "txn/delegated.h"
+#include "txn/rows/row_lock.h"
 
 struct Conflict {
     RowWriter *writer;
@@ -14,6 +16,8 @@ struct Conflict {
     Eval *where;
     Eval **new_row;
     AggTable *seen; /* keys inserted or updated by this statement */
+    RowLock mode;
+    bool is_stale; /* the turn has met a newer row before it changed anything */
 };
 
 Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
@@ -34,6 +38,7 @@ Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
         goto done;
     for (uint32_t i = 0; i < table->columns_count; i++)
         all[i] = i;
+    self->mode = table_assignment_lock(table, plan->updated);
     self->codec = row_codec_new(worker->scope, &table->relation, all, table->columns_count);
     self->seen = agg_table_new(worker->scope, &bytea, 1, 0);
     Visible visible = {.first = row_writer_columns(writer, plan->existing),
@@ -50,33 +55,62 @@ done:
 /* A live row that the snapshot does not see. */
 static Status unseen_row(Conflict *self)
 {
-    if (txn_isolation(self->writer->txn) == ISOLATION_READ_COMMITTED)
+    self->is_stale = txn_isolation(self->writer->txn) == ISOLATION_READ_COMMITTED;
+    if (self->is_stale)
         return STATUS_RETRY;
     return error_raise(self->writer->worker->ctx, E_SERIALIZATION_FAILURE,
                        "could not serialize access due to concurrent update");
 }
 
-/* The key of the row in the way; found false: the snapshot does not see it. */
+/* The key of the row in the way. *found false: it has gone again. */
 static Status existing_key(Conflict *self, const Index *hit, Str *key, bool *found)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
     Worker *worker = writer->worker;
-    Str row;
+    const IndexWriter *index = writer->indexes;
+    Snapshot newest;
 
     *found = true;
-    if (hit->clustered) {
-        *key = str_copy(worker->batch, byte_list_at(&writer->keys, 0));
-        if (!self->plan->do_update) /* else the row is read anyway */
-            TRY(table_get(worker->ctx, worker->batch, query_written(worker->query),
-                          writer->table->relation_id, *key, &row, found));
+    *key = byte_list_at(&writer->keys, 0);
+    while (!hit->clustered && index->index != hit)
+        index++;
+    if (hit->exclusion) {
+        *key = strbuf_str(&index->met_row);
+    } else if (!hit->clustered && relation_is_sharded(hit->relation_id)) {
+        TRY(table_get(worker->ctx, worker->batch, query_written(worker->query), hit->relation_id,
+                      byte_list_at(&index->keys, 0), key, found));
+    } else if (!hit->clustered) {
+        txn_newest_open(writer->txn, &newest);
+        st = table_get(worker->ctx, worker->batch, &newest, hit->relation_id,
+                       byte_list_at(&index->keys, 0), key, found);
+        if (st == OK && *found)
+            *key = str_copy(worker->batch, *key);
+        txn_newest_close(&newest);
         goto done;
     }
-    for (uint32_t i = 0; i < writer->indexes_count; i++) {
-        if (writer->indexes[i].index == hit)
-            TRY(table_get(worker->ctx, worker->batch, query_written(worker->query),
-                          hit->relation_id, byte_list_at(&writer->indexes[i].keys, 0), key, found));
-    }
+    if (*found)
+        *key = str_copy(worker->batch, *key);
+done:
+    return st;
+}
+
+/* DO NOTHING acts on the newest version of the row, which the one snapshot must therefore show. */
+static Status check_seen(Conflict *self, Str key)
+{
+    Status st = OK;
+    RowWriter *writer = self->writer;
+    Worker *worker = writer->worker;
+    KeyPlace at = {writer->table->relation_id, key};
+    bool found, is_newer = false;
+    Str row;
+
+    TRY(table_get(worker->ctx, worker->batch, query_written(worker->query), at.relation, key, &row,
+                  &found));
+    if (!relation_is_sharded(at.relation))
+        TRY(txn_row_is_newer(worker->ctx, writer->txn, &at, &is_newer));
+    if (!found || is_newer)
+        st = unseen_row(self);
 done:
     return st;
 }
@@ -118,7 +152,9 @@ static Status lock_existing(Conflict *self, Str key, Batch *out, bool *found)
     TxnVerdict verdict;
     Str row;
 
-    TRY(txn_claim_row(worker->ctx, writer->txn, writer->table->relation_id, key, &verdict));
+    TRY(txn_claim_row(worker->ctx, writer->txn, writer->table->relation_id, key, self->mode,
+                      &verdict));
+    self->is_stale = verdict == TXN_RETRY && txn_isolation(writer->txn) == ISOLATION_READ_COMMITTED;
     TRY(verdict_status(verdict));
     TRY(table_get(worker->ctx, worker->batch, query_written(worker->query),
                   writer->table->relation_id, key, &row, found));
@@ -190,16 +226,50 @@ static Status meet(Conflict *self, const Index *hit, const Batch *row, uint64_t 
         goto done;
     }
     if (!self->plan->do_update)
-        goto done;
-    key = str_copy(self->writer->worker->batch, key);
-    TRY(mark_touched(self, key));
+        return check_seen(self, key);
     TRY(lock_existing(self, key, &existing, &found));
     if (!found) {
         st = unseen_row(self);
         goto done;
     }
+    TRY(mark_touched(self, key));
     TRY(update_existing(self, &existing, key, row, written));
 done:
+    return st;
+}
+
+static Status take_turn(Conflict *self, const Batch *row, uint64_t *written)
+{
+    Status st = OK;
+    RowWriter *writer = self->writer;
+    const Index *hit;
+
+    self->is_stale = false;
+    TRY(row_writer_try_insert(writer, row, &hit));
+    if (hit)
+        return meet(self, hit, row, written);
+    TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
+    TRY(row_writer_after(writer, MODIFY_INSERT, row));
+    (*written)++;
+    if (self->returning)
+        TRY(returning_add(writer->worker, self->returning, row));
+done:
+    return st;
+}
+
+static Status insert_row(Conflict *self, const Batch *row, uint64_t *written)
+{
+    Txn *txn = self->writer->txn;
+    Status st = take_turn(self, row, written);
+    Snapshot outer;
+
+    while (st == STATUS_RETRY && self->is_stale && !txn_is_delegated(txn)) {
+        txn_consequence_begin(txn, false, &outer);
+        st = ctx_check_cancel(self->writer->worker->ctx);
+        if (st == OK)
+            st = take_turn(self, row, written);
+        txn_consequence_end(txn, &outer);
+    }
     return st;
 }
 
@@ -207,7 +277,6 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
-    const Index *hit;
     Batch row;
 
     *written = 0;
@@ -217,16 +286,7 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
         if (row.rows_count == 0)
             continue;
         TRY(row_writer_check(writer, &row, POLICY_INSERTED_ROW));
-        TRY(row_writer_try_insert(writer, &row, &hit));
-        if (hit) {
-            TRY(meet(self, hit, &row, written));
-            continue;
-        }
-        TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
-        TRY(row_writer_after(writer, MODIFY_INSERT, &row));
-        (*written)++;
-        if (self->returning)
-            TRY(returning_add(writer->worker, self->returning, &row));
+        TRY(insert_row(self, &row, written));
     }
 done:
     return st;

@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "exec/index/exclusion.h"
 #include "sql/deparse.h"
+#include "txn/rows/row_lock.h"
 
 void byte_list_clear(ByteList *list, Scope *scope, uint32_t rows)
 {
@@ -103,6 +104,23 @@ Status index_insert(RowWriter *writer, IndexWriter *index, const ByteList *row_k
                                            : index_put(writer, index, entry, row_key, exists);
 }
 
+/* An update of the row that has the entry may still take the entry away, so it is waited for. */
+static Status await_entry_row(RowWriter *writer, RelationId relation, Str key)
+{
+    Worker *worker = writer->worker;
+    KeyPlace row = {.relation = writer->table->relation_id};
+    TxnVerdict verdict;
+    Snapshot newest;
+    bool found;
+
+    txn_newest_open(writer->txn, &newest);
+    Status st = table_get(worker->ctx, worker->batch, &newest, relation, key, &row.key, &found);
+    if (st == OK && found)
+        st = txn_await_writers(worker->ctx, writer->txn, &row, &verdict);
+    txn_newest_close(&newest);
+    return st;
+}
+
 Status index_put(RowWriter *writer, const IndexWriter *index, Str key, Str value, bool *exists)
 {
     Status st = OK;
@@ -113,7 +131,17 @@ Status index_put(RowWriter *writer, const IndexWriter *index, Str key, Str value
     *exists = false;
     if (!index->index->unique)
         return txn_put_unlocked(ctx, writer->txn, relation, key, value);
+    bool awaits = writer->plan && !relation_is_sharded(relation);
+    /* For SERIALIZABLE, meeting a duplicate is a read, so only the final answer may be asked for.
+     */
+    bool asks_once = txn_isolation(writer->txn) == ISOLATION_SERIALIZABLE;
+    if (awaits && asks_once)
+        TRY(await_entry_row(writer, relation, key));
     TRY(txn_insert(ctx, writer->txn, relation, key, value, exists, &verdict));
+    if (*exists && awaits && !asks_once) {
+        TRY(await_entry_row(writer, relation, key));
+        TRY(txn_insert(ctx, writer->txn, relation, key, value, exists, &verdict));
+    }
     st = verdict_status(verdict);
 done:
     return st;

@@ -4,36 +4,19 @@
 // rows. All rows are there before the first write. Rows are written in their order, runs of one
 // clause together. One thread.
 #include "exec/modify/modify_int.h"
+#include "exec/modify/row_claim.h"
 
 typedef struct MergeStage {
     Stage stage;
-    const ModifyPlan *plan;
+    const Plan *plan;
 } MergeStage;
 
 typedef struct MergeState {
     const ModifyPlan *plan;
     RowWriter **writers; /* by clause; NULL: DO NOTHING */
     AggTable *seen;      /* keys of rows updated or deleted */
+    RowClaims *claims;   /* may be NULL */
 } MergeState;
-
-static Status merge_open(Worker *worker, Stage *stage, void **out)
-{
-    Status st = OK;
-    const ModifyPlan *plan = ((MergeStage *)stage)->plan;
-    MergeState *state = scope_new(worker->scope, MergeState);
-    SqlType bytea = sql_type(OID_BYTEA);
-
-    state->plan = plan;
-    state->writers = scope_new_array(worker->scope, RowWriter *, plan->actions_count + 1);
-    state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
-    for (uint32_t i = 0; i < plan->actions_count; i++) {
-        if (plan->actions[i].modify)
-            TRY(row_writer_new(worker, plan->actions[i].modify, &state->writers[i]));
-    }
-    *out = state;
-done:
-    return st;
-}
 
 static Status check_once(Worker *worker, MergeState *state, const Batch *rows)
 {
@@ -85,7 +68,7 @@ done:
     return st;
 }
 
-static Status merge_push(Worker *worker, Stage *stage UNUSED, void *arg, const Batch *in)
+static Status write_runs(Worker *worker, void *arg, const Batch *in)
 {
     Status st = OK;
     const Vector *actions = &in->columns[0];
@@ -100,6 +83,37 @@ static Status merge_push(Worker *worker, Stage *stage UNUSED, void *arg, const B
     }
 done:
     return st;
+}
+
+static Status merge_open(Worker *worker, Stage *stage, void **out)
+{
+    Status st = OK;
+    const Plan *node = ((MergeStage *)stage)->plan;
+    const ModifyPlan *plan = &node->modify;
+    MergeState *state = scope_new(worker->scope, MergeState);
+    SqlType bytea = sql_type(OID_BYTEA);
+
+    state->plan = plan;
+    state->writers = scope_new_array(worker->scope, RowWriter *, plan->actions_count + 1);
+    state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
+    /* This is the order of the statement triggers. */
+    for (ModifyKind kind = MODIFY_INSERT; kind < MODIFY_MERGE; kind++) {
+        for (uint32_t i = 0; i < plan->actions_count; i++) {
+            if (plan->actions[i].modify && plan->actions[i].modify->kind == kind)
+                TRY(row_writer_new(worker, plan->actions[i].modify, &state->writers[i]));
+        }
+    }
+    state->claims = row_claims_new(worker, node, &(ClaimSink){write_runs, state, state->writers});
+    *out = state;
+done:
+    return st;
+}
+
+static Status merge_push(Worker *worker, Stage *stage UNUSED, void *arg, const Batch *in)
+{
+    MergeState *state = arg;
+
+    return state->claims ? row_claims_push(state->claims, in) : write_runs(worker, state, in);
 }
 
 static Status merge_finish(Query *query, void *arg)
@@ -128,7 +142,7 @@ Status build_merge(Query *query, const Plan *plan, RowStore *buffer)
     MergeStage *self = scope_new(query->scope, MergeStage);
     RowStore **rows = scope_new(query->scope, RowStore *);
 
-    self->plan = &plan->modify;
+    self->plan = plan;
     *rows = buffer;
     Stage *entry = stage_init(query, &self->stage, &merge_ops, NULL, true);
     query_add_step(query, merge_prepare, &self->stage);

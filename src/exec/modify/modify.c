@@ -2,11 +2,12 @@
 //
 // INSERT, UPDATE and DELETE. The child's rows are buffered before the first write wherever they are
 // read from tables, so that a statement never sees what it writes and no thread reads the
-// transaction's writes while they grow. RETURNING is kept until all is written, since a lock wait
-// runs the statement again.
+// transaction's writes while they grow. RETURNING is kept until all is written, since the
+// statement may still fail or run again.
 #include "exec/modify/modify_int.h"
 
 #include "exec/insert.h"
+#include "exec/modify/row_claim.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
 
@@ -24,7 +25,8 @@ typedef struct ModifyState {
     RowWriter *writer;
     Returning *returning; /* NULL: none */
     Conflict *conflict;
-    AggTable *seen; /* rows already written */
+    AggTable *seen;    /* rows already written */
+    RowClaims *claims; /* may be NULL */
 } ModifyState;
 
 // --- RETURNING ----------------------------------------------------------------------------------
@@ -78,26 +80,6 @@ Status keys_first_seen(Worker *worker, AggTable *seen, const Vector *keys, uint3
 
 // --- the stage ----------------------------------------------------------------------------------
 
-static Status modify_open(Worker *worker, Stage *stage, void **out)
-{
-    Status st = OK;
-    ModifyStage *self = (ModifyStage *)stage;
-    ModifyState *state = scope_new(worker->scope, ModifyState);
-    const ModifyPlan *plan = &self->plan->modify;
-    SqlType bytea = sql_type(OID_BYTEA);
-
-    TRY(row_writer_new(worker, plan, &state->writer));
-    if (self->returned)
-        TRY(returning_new(worker, self, &state->returning));
-    if (plan->conflict && !plan->routing)
-        TRY(conflict_new(state->writer, state->returning, &state->conflict));
-    if (self->joins)
-        state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
-    *out = state;
-done:
-    return st;
-}
-
 Status rows_drop_rewritten(Worker *worker, const ModifyPlan *plan, Batch *rows)
 {
     if (!worker->query->env->has_parts || plan->kind == MODIFY_INSERT || plan->routing)
@@ -132,20 +114,15 @@ done:
     return st;
 }
 
-static Status modify_push(Worker *worker, Stage *stage UNUSED, void *arg, const Batch *in)
+/* Leaves out the rows that the statement has already written. */
+static Status write_once(Worker *worker, void *arg, const Batch *in)
 {
     Status st = OK;
     ModifyState *state = arg;
     const ModifyPlan *plan = state->writer->plan;
-    uint64_t written;
+    uint32_t at = plan->table->columns_count * (plan->kind == MODIFY_UPDATE ? 2 : 1);
     Batch rows = *in;
 
-    if (state->conflict) {
-        TRY(conflict_insert(state->conflict, in, &written));
-        worker->query->rows_modified += plan->in_with ? 0 : written;
-        goto done;
-    }
-    uint32_t at = plan->table->columns_count * (plan->kind == MODIFY_UPDATE ? 2 : 1);
     if (state->seen) {
         uint32_t *fresh = scope_new_array(worker->batch, uint32_t, in->rows_count), count;
         TRY(keys_first_seen(worker, state->seen, &in->columns[at], in->rows_count, fresh, &count));
@@ -155,6 +132,44 @@ static Status modify_push(Worker *worker, Stage *stage UNUSED, void *arg, const 
     TRY(rows_drop_rewritten(worker, plan, &rows));
     if (rows.rows_count)
         TRY(write_rows(worker, state, &rows));
+done:
+    return st;
+}
+
+static Status modify_open(Worker *worker, Stage *stage, void **out)
+{
+    Status st = OK;
+    ModifyStage *self = (ModifyStage *)stage;
+    ModifyState *state = scope_new(worker->scope, ModifyState);
+    const ModifyPlan *plan = &self->plan->modify;
+    SqlType bytea = sql_type(OID_BYTEA);
+
+    TRY(row_writer_new(worker, plan, &state->writer));
+    if (self->returned)
+        TRY(returning_new(worker, self, &state->returning));
+    if (plan->conflict && !plan->routing)
+        TRY(conflict_new(state->writer, state->returning, &state->conflict));
+    if (self->joins)
+        state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
+    state->claims =
+        row_claims_new(worker, self->plan, &(ClaimSink){write_once, state, &state->writer});
+    *out = state;
+done:
+    return st;
+}
+
+static Status modify_push(Worker *worker, Stage *stage UNUSED, void *arg, const Batch *in)
+{
+    Status st = OK;
+    ModifyState *state = arg;
+    uint64_t written;
+
+    if (state->claims)
+        return row_claims_push(state->claims, in);
+    if (state->conflict == NULL)
+        return write_once(worker, state, in);
+    TRY(conflict_insert(state->conflict, in, &written));
+    worker->query->rows_modified += state->writer->plan->in_with ? 0 : written;
 done:
     return st;
 }

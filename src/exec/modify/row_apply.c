@@ -2,7 +2,6 @@
 //
 // Applies changes for INSERT, UPDATE, DELETE, MERGE and COPY. With BEFORE ROW triggers each row is
 // written before the next trigger runs; otherwise whole batches are.
-#include "catalog/table_shards.h"
 #include "exec/modify/modify_int.h"
 #include "exec/trigger/trigger.h"
 
@@ -62,21 +61,6 @@ done:
     return st;
 }
 
-/* A trigger may change any column, but only a changed key has to block foreign-key checks. */
-static RowLock update_mode(const Table *table, const Batch *row)
-{
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (!table_column_is_in_unique_key(table, table->columns[i].id))
-            continue;
-        Datum now = datum_from_vector(&row->columns[i], 0),
-              old = datum_from_vector(&row->columns[table->columns_count + i], 0);
-        if (now.is_null != old.is_null ||
-            !str_equal(datum_flat_bytes(&now), datum_flat_bytes(&old)))
-            return ROW_UPDATE;
-    }
-    return ROW_NO_KEY_UPDATE;
-}
-
 Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row)
 {
     Status st = OK;
@@ -89,8 +73,6 @@ Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row)
     TRY(triggers_before_row(writer->triggers, writer->worker->batch, event_of(kind), row));
     if (writer->plan->conflict) /* it read the row after the statement's snapshot */
         TRY(check_unchanged(writer, kind, &seen, row));
-    if (kind == MODIFY_UPDATE && row->rows_count)
-        writer->update_mode = update_mode(writer->table, row);
 done:
     return st;
 }
@@ -114,16 +96,16 @@ static Status store_rows(RowWriter *writer, const Batch *rows)
 {
     Status st = OK;
     const ExecEnv *env = writer->worker->query->env;
+    const RowWriter *top = writer->routed_by ? writer->routed_by : writer;
     ModifyKind kind = writer->plan->kind;
 
     if (env->written)
-        TRY(check_unchanged(writer, kind, env->snapshot, rows));
+        TRY(check_unchanged(writer, kind, top->rechecked_at ? top->rechecked_at : env->snapshot,
+                            rows));
     if (kind != MODIFY_DELETE)
         TRY(row_writer_check(writer, rows,
-                             (writer->routed_by ? writer->routed_by : writer)->plan->kind ==
-                                     MODIFY_INSERT
-                                 ? POLICY_INSERTED_ROW
-                                 : POLICY_UPDATED_ROW));
+                             top->plan->kind == MODIFY_INSERT ? POLICY_INSERTED_ROW
+                                                              : POLICY_UPDATED_ROW));
     TRY((kind == MODIFY_INSERT   ? row_writer_insert
          : kind == MODIFY_UPDATE ? row_writer_update
                                  : row_writer_delete)(writer, rows));

@@ -83,6 +83,21 @@ static Status end_load(RowWriter *writer)
     return load ? table_load_finish(writer->worker->ctx, load) : OK;
 }
 
+/* Locks the batch's keys, which are its last column, and asks whether they fit into the load. */
+static Status try_fit(RowWriter *writer, const Batch *batch, const Str *end, LoadFit *out)
+{
+    const Vector *keys = &batch->columns[batch->columns_count - 1];
+    Status st =
+        table_load_fits(writer->worker->ctx, writer->load.load, keys, batch->rows_count, end, out);
+
+    if (st == OK && *out == LOAD_FITS && writer->table->key_columns_count &&
+        !txn_lock_loaded(writer->txn, writer->table->relation_id,
+                         strview_str(&vector_at(keys, StrView, 0)),
+                         strview_str(&vector_at(keys, StrView, batch->rows_count - 1))))
+        *out = LOAD_NO_ROOM;
+    return st;
+}
+
 /* Whether the load takes the batch; if not, it has ended, and what comes may be sorted first. */
 static Status find_place(RowWriter *writer, const Batch *batch, bool *loaded)
 {
@@ -91,9 +106,7 @@ static Status find_place(RowWriter *writer, const Batch *batch, bool *loaded)
     Str end = hidden ? id_limit(writer) : (Str){0};
     LoadFit fit;
 
-    TRY(table_load_fits(writer->worker->ctx, writer->load.load,
-                        &batch->columns[batch->columns_count - 1], batch->rows_count,
-                        hidden ? &end : NULL, &fit));
+    TRY(try_fit(writer, batch, hidden ? &end : NULL, &fit));
     *loaded = fit == LOAD_FITS;
     if (*loaded)
         goto done;
@@ -154,8 +167,7 @@ static Status load_sorted(RowWriter *writer)
         if (!self->load && breaks < BREAKS_MAX)
             TRY(txn_load(ctx, writer->txn, self->table, true, &self->load));
         if (self->load)
-            TRY(table_load_fits(ctx, self->load, &batch.columns[batch.columns_count - 1],
-                                batch.rows_count, NULL, &fit));
+            TRY(try_fit(writer, &batch, NULL, &fit));
         if (fit == LOAD_FITS) {
             TRY(table_load_add(ctx, self->load, &batch));
             continue;

@@ -7,6 +7,7 @@
 #include "exec/modify/modify_int.h"
 #include "func/hash/partition_hash.h"
 #include "sql/plan/partition.h"
+#include "txn/rows/row_lock.h"
 
 #include <stdlib.h>
 
@@ -226,6 +227,10 @@ static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *
     if (deleted.count == 0)
         return OK;
     TRY(write_to_leaf(root, route.to, MODIFY_INSERT, row, applied));
+    txn_note_move(root->txn,
+                  &(KeyPlace){root->plan->routing->leaves.data[route.from].table->relation_id,
+                              strview_str(&vector_at(&row->columns[2 * count], StrView, 0))},
+                  NULL);
     if (root->referential)
         TRY(referential_removed(root->referential, &(Batch){1, count, row->columns + count}, row));
     TRY(row_writer_after(root, MODIFY_UPDATE, row));

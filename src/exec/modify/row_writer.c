@@ -11,7 +11,9 @@
 #include "exec/modify/row_shards.h"
 #include "exec/share/storage_quota.h"
 #include "exec/trigger/trigger.h"
+#include "sql/plan/recheck.h"
 #include "storage/overflow/overflow.h"
+#include "txn/rows/row_lock.h"
 #include "txn/spot/append.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
@@ -48,6 +50,7 @@ Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWrite
     strbuf_init_in(&out->keys.bytes, worker->scope);
     strbuf_init_in(&out->old_keys.bytes, worker->scope);
     strbuf_init_in(&out->claims, worker->scope);
+    strbuf_init_in(&out->met_row, worker->scope);
     if (index_is_inverted(index)) {
         strbuf_reserve(&out->keys.bytes, 1); /* a row may have no entries, but needs an address */
         strbuf_reserve(&out->old_keys.bytes, 1);
@@ -66,8 +69,6 @@ Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWrite
         out->touched = true;
         TRY(eval_compile(worker, source->predicate, &visible, &out->predicate));
     }
-    if ((index->unique || index_is_checked_later(index)) && out->touched)
-        writer->update_mode = ROW_UPDATE;
 done:
     return st;
 }
@@ -104,6 +105,25 @@ done:
     return st;
 }
 
+static void find_keys(RowWriter *writer)
+{
+    for (uint32_t i = 0; i < writer->table->columns_count; i++) {
+        if (touches(writer->plan, i) && table_column_is_key(writer->table, i))
+            array_push(writer->worker->scope, &writer->keys_at, i);
+    }
+}
+
+/* By column, whether an update may change it. NULL if the writer updates no row. */
+static const bool *updated_columns(const RowWriter *writer)
+{
+    const ModifyPlan *plan = writer->plan;
+    uint32_t count = writer->table->columns_count;
+
+    if (plan->conflict == NULL || !plan->conflict->do_update)
+        return plan->kind == MODIFY_UPDATE ? plan->updated : NULL;
+    return memset(scope_new_array(writer->worker->scope, bool, count + 1), true, count);
+}
+
 PlanColumn *row_writer_columns(RowWriter *writer, const ColumnId *ids)
 {
     const Table *table = writer->table;
@@ -126,7 +146,6 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     writer->table = table;
     writer->plan = plan;
     writer->txn = worker->query->env->txn;
-    writer->update_mode = ROW_NO_KEY_UPDATE;
     writer->arbiter = plan->conflict ? plan->conflict->arbiter : NULL;
     if (writer->txn == NULL)
         FAIL(worker->ctx, E_INTERNAL, "a modification needs a transaction");
@@ -139,16 +158,15 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     writer->changes = change_log_new(worker->scope, worker->query->env, table);
     if (plan->published)
         TRY(capture_open(writer));
-    if (writer->key_touched)
-        writer->update_mode = ROW_UPDATE;
+    if (plan->kind == MODIFY_UPDATE || plan->conflict)
+        find_keys(writer);
     writer->checks = scope_new_array(worker->scope, Eval *, plan->checks_count + 1);
     if (plan->checks_count) /* for their correlated subqueries */
         visible = (Visible){.first = row_writer_columns(writer, plan->new_columns),
                             .first_count = table->columns_count};
     for (uint32_t i = 0; i < plan->checks_count; i++)
         TRY(eval_compile(worker, plan->checks[i].expr, &visible, &writer->checks[i]));
-    TRY(referential_new(worker, table, plan->kind == MODIFY_UPDATE ? plan->updated : NULL,
-                        &writer->referential));
+    TRY(referential_new(worker, table, updated_columns(writer), &writer->referential));
     if (plan->triggers)
         TRY(triggers_open(worker->ctx, worker->query->env, plan->triggers, plan->is_leaf,
                           &writer->triggers));
@@ -438,7 +456,7 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
     if (*hit == NULL)
         TRY(log_changes(writer, MODIFY_INSERT, rows));
     if (*hit)
-        txn_undo_writes(writer->txn, savepoint);
+        txn_undo_insert(writer->txn, savepoint);
     else if (writer->referential)
         TRY(referential_added(writer->referential, rows));
 done:
@@ -452,6 +470,17 @@ static Str key_column_at(const Vector *v, uint32_t row)
     return strview_str(&vector_at(v, StrView, row));
 }
 
+RowLock row_writer_update_mode(const RowWriter *writer, const Vector *new_row,
+                               const Vector *old_row, uint32_t row)
+{
+    for (uint32_t i = 0; i < writer->keys_at.count; i++) {
+        uint32_t at = writer->keys_at.data[i];
+        if (!rows_agree(&new_row[at], &old_row[at], row))
+            return ROW_UPDATE;
+    }
+    return ROW_NO_KEY_UPDATE;
+}
+
 static Status update_row(RowWriter *writer, const Batch *rows, const Vector *old_keys, uint32_t row)
 {
     Status st = OK;
@@ -461,13 +490,19 @@ static Status update_row(RowWriter *writer, const Batch *rows, const Vector *old
     TxnVerdict verdict;
 
     if (!writer->key_touched || str_equal(old_key, byte_list_at(&writer->keys, row))) {
-        TRY(txn_update(ctx, writer->txn, relation, old_key, bytes, writer->update_mode, &verdict));
+        RowLock mode = row_writer_update_mode(writer, rows->columns,
+                                              rows->columns + writer->table->columns_count, row);
+        if (writer->has_locks)
+            return txn_overwrite(ctx, writer->txn, &(KeyPlace){relation, old_key}, &bytes, mode);
+        TRY(txn_update(ctx, writer->txn, relation, old_key, bytes, mode, &verdict));
         st = verdict_status(verdict);
         goto done;
     }
     TRY(txn_delete(ctx, writer->txn, relation, old_key, &verdict));
     TRY(verdict_status(verdict));
     TRY(insert_row(writer, rows, row));
+    Str new_key = byte_list_at(&writer->keys, row);
+    txn_note_move(writer->txn, &(KeyPlace){relation, old_key}, &new_key);
 done:
     return st;
 }
@@ -542,8 +577,7 @@ static Status update_references(RowWriter *writer, const Batch *rows)
     uint32_t columns = writer->table->columns_count;
     Batch old = {rows->rows_count, rows->columns_count - columns, rows->columns + columns};
 
-    TRY(referential_added(writer->referential, rows));
-    TRY(referential_removed(writer->referential, &old, rows));
+    TRY(referential_changed(writer->referential, &old, rows));
 done:
     return st;
 }
@@ -586,12 +620,15 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows)
         return row_shards_batch(writer, rows, row_writer_delete);
     Status st = OK;
     const Vector *keys = &rows->columns[writer->table->columns_count];
-    TxnVerdict verdict;
+    TxnVerdict verdict = TXN_GRANTED;
 
     list_old_keys(writer, keys, rows->rows_count, &writer->keys);
     for (uint32_t row = 0; row < rows->rows_count; row++) {
-        TRY(txn_delete(writer->worker->ctx, writer->txn, writer->table->relation_id,
-                       byte_list_at(&writer->keys, row), &verdict));
+        KeyPlace at = {writer->table->relation_id, byte_list_at(&writer->keys, row)};
+        if (writer->has_locks)
+            TRY(txn_overwrite(writer->worker->ctx, writer->txn, &at, NULL, ROW_UPDATE));
+        else
+            TRY(txn_delete(writer->worker->ctx, writer->txn, at.relation, at.key, &verdict));
         TRY(verdict_status(verdict));
     }
     for (uint32_t i = 0; i < writer->indexes_count; i++) {

@@ -36,7 +36,8 @@ typedef struct IndexWriter {
     ByteList keys, old_keys;
     bool *present, *old_present; /* by row: it has an entry */
     uint32_t present_capacity;
-    StrBuf claims; /* rows still to be checked: exec/index/exclusion.h */
+    StrBuf claims;  /* rows still to be checked: exec/index/exclusion.h */
+    StrBuf met_row; /* the key of the row that the last of them conflicted with */
 } IndexWriter;
 
 /* Where an INSERT of many rows puts them: row_load.c. */
@@ -57,8 +58,10 @@ typedef struct RowWriter {
     uint32_t indexes_count;
     IndexWriter *indexes;
     Eval **checks;
-    bool key_touched; /* UPDATE: a key column may change */
-    RowLock update_mode;
+    bool key_touched;             /* UPDATE: a key column may change */
+    ARRAY(uint32_t) keys_at;      /* UPDATE: the columns of unique keys that may change */
+    bool has_locks;               /* the rows at hand are locked for their writes, and current */
+    const Snapshot *rechecked_at; /* shows the old row at hand; NULL: the statement's does */
     ByteList keys, rows;
     Referential *referential; /* NULL: no foreign key is concerned */
     const Index *arbiter;     /* its entry is written first, and a live one is no error */
@@ -85,6 +88,9 @@ Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Bat
 Status row_writer_insert(RowWriter *writer, const Batch *rows);
 /* `rows`: new row, old row, key. */
 Status row_writer_update(RowWriter *writer, const Batch *rows);
+/* FOR UPDATE if the value of a key changes, else FOR NO KEY UPDATE. */
+RowLock row_writer_update_mode(const RowWriter *writer, const Vector *new_row,
+                               const Vector *old_row, uint32_t row);
 /* `rows`: old row, key. */
 Status row_writer_delete(RowWriter *writer, const Batch *rows);
 

@@ -67,7 +67,7 @@ bool deferred_keys_mode(const DeferredKeys *self, Oid constraint, bool initially
     return initially;
 }
 
-static bool is_deferred(const DeferredKeys *self, const ForeignKey *key)
+bool deferred_keys_defers(const DeferredKeys *self, const ForeignKey *key)
 {
     return key->deferrable && deferred_keys_mode(self, key->oid, key->initially_deferred);
 }
@@ -79,7 +79,7 @@ bool deferred_keys_take_claims(DeferredKeys *self, const Index *index, Str claim
                        .initially_deferred = index->initially_deferred};
     uint32_t at = 0;
 
-    if (self == NULL || !is_deferred(self, &mode))
+    if (self == NULL || !deferred_keys_defers(self, &mode))
         return false;
     while (at < self->claims.count && (self->claims.data[at]->checked ||
                                        self->claims.data[at]->relation != index->relation_id))
@@ -124,7 +124,7 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, const ReferentialEvent *
     Status st = OK;
     DeferredEvent *to = NULL;
 
-    *taken = is_check(event) && is_deferred(self, event->key);
+    *taken = is_check(event) && deferred_keys_defers(self, event->key);
     if (!*taken)
         return OK;
     for (uint32_t i = 0; i < self->events.count && to == NULL; i++) {

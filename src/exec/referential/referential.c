@@ -9,7 +9,9 @@
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
 #include "exec/referential/foreign_key_sql.h"
+#include "txn/delegated.h"
 #include "txn/remote.h"
+#include "txn/rows/row_lock.h"
 #include "types/cast.h"
 #include "types/compare.h"
 
@@ -19,15 +21,27 @@ struct ReferentialQueue {
     ARRAY(ReferentialEvent) events;
 };
 
+/* A statement keeps so many keys for a deferred check. It looks up the others at once. */
+#define DEFERRED_KEYS_MAX 1000000
+
+/* The referenced table, or a partition of it. */
+typedef struct Parent {
+    const Table *table;
+    RelationId index;
+} Parent;
+
 /* A foreign key of the table. */
 typedef struct Reference {
     const ForeignKey *key;
-    const Index *index;          /* that its columns are looked up in */
-    uint32_t *column_at;         /* positions in the table, in the key's order */
-    uint32_t *index_at;          /* by index column: which column of the key */
-    const SqlType *targets;      /* by index column */
-    ARRAY(RelationId) relations; /* of the index, or of its counterparts in the partitions */
-    uint32_t recent;             /* which of them had the last key */
+    const Index *index;     /* that its columns are looked up in */
+    uint32_t *column_at;    /* positions in the table, in the key's order */
+    uint32_t *index_at;     /* by index column: which column of the key */
+    const SqlType *targets; /* by index column */
+    ARRAY(Parent) parents;
+    bool is_sharded; /* one of them is */
+    bool is_entered; /* the referenced table is locked */
+    bool checks_now; /* even if the constraint is deferred */
+    uint32_t recent; /* which of them had the last key */
     RowStore missing;
     StrBuf entry, last; /* the index entry looked for, and the last one found */
 } Reference;
@@ -97,7 +111,8 @@ static void add_relations(Worker *worker, Reference *reference, const Table *tab
     ClassObjects all = catalog_parts(catalog, worker->scope, OBJECT_PARTITION, table->object.oid);
 
     if (all.count == 0)
-        array_push(worker->scope, &reference->relations, index->relation_id);
+        array_push(worker->scope, &reference->parents, ((Parent){table, index->relation_id}));
+    reference->is_sharded |= all.count == 0 && relation_is_sharded(index->relation_id);
     for (uint32_t i = 0; i < all.count; i++) {
         const Table *part =
             (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
@@ -257,13 +272,86 @@ static Status entry_values(Referential *self, const Reference *reference, const 
     return OK;
 }
 
+static Status reference_key(Worker *worker, RelationId relation, Str key, bool *found)
+{
+    TxnVerdict verdict;
+    Status st = txn_reference(worker->ctx, worker->query->env->txn, relation, key, found, &verdict);
+
+    if (st != OK || verdict == TXN_GRANTED)
+        return st;
+    return verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;
+}
+
+/* The lock on the entry of a secondary index keeps the key. That on its row is for those who lock
+   the row FOR UPDATE, and comes first, as it does for them. */
+static Status reference_parent(Worker *worker, const Parent *parent, Str entry, bool *found)
+{
+    Status st = OK;
+    Txn *txn = worker->query->env->txn;
+    Snapshot newest;
+    Str row_key;
+
+    if (parent->index != parent->table->relation_id && !relation_is_sharded(parent->index) &&
+        !txn_is_delegated(txn)) {
+        txn_newest_open(txn, &newest);
+        st = table_get(worker->ctx, worker->batch, &newest, parent->index, entry, &row_key, found);
+        if (st == OK && *found)
+            st = reference_key(worker, parent->table->relation_id, row_key, found);
+        txn_newest_close(&newest);
+    }
+    return st == OK ? reference_key(worker, parent->index, entry, found) : st;
+}
+
+static Status search_parents(Worker *worker, Reference *reference, bool *found)
+{
+    Status st = OK;
+    Txn *txn = worker->query->env->txn;
+    /* As in PostgreSQL, a partitioned table is searched in its newest state at every level. */
+    bool sees_newest = txn_isolation(txn) != ISOLATION_READ_COMMITTED && !reference->is_sharded &&
+                       reference->parents.count &&
+                       reference->parents.data[0].table->object.oid != reference->key->references;
+    Snapshot outer;
+
+    if (sees_newest)
+        txn_consequence_begin(txn, true, &outer);
+    for (uint32_t i = 0; st == OK && !*found && i < reference->parents.count; i++) {
+        reference->recent = (reference->recent + (i > 0)) % reference->parents.count;
+        st = reference_parent(worker, &reference->parents.data[reference->recent],
+                              strbuf_str(&reference->entry), found);
+    }
+    if (sees_newest)
+        txn_consequence_end(txn, &outer);
+    return st;
+}
+
+static Status enter_table(Worker *worker, Reference *reference)
+{
+    TxnVerdict verdict;
+    Status st = txn_lock_table(worker->ctx, worker->query->env->txn, reference->key->references,
+                               TABLE_ROW_SHARE, false, &verdict);
+
+    reference->is_entered = st == OK && verdict == TXN_GRANTED;
+    return st == OK && !reference->is_entered ? STATUS_LOCK_WAIT : st;
+}
+
+/* As in PostgreSQL, a deferred constraint locks nothing before its check. */
+static bool is_put_off(const Referential *self, const Reference *reference)
+{
+    const DeferredKeys *deferred = self->worker->query->env->deferred;
+
+    return reference->key->deferrable && !reference->checks_now && deferred &&
+           deferred_keys_defers(deferred, reference->key) &&
+           reference->missing.rows_count < DEFERRED_KEYS_MAX &&
+           !txn_is_delegated(self->worker->query->env->txn);
+}
+
+/* *found false: the key must be looked for again when the constraint is checked. */
 static Status look_up(Referential *self, Reference *reference, const Batch *row, bool *found)
 {
     Status st = OK;
     Worker *worker = self->worker;
     uint32_t count = reference->key->columns_count;
     Vector *values = scope_new_array(worker->batch, Vector, count);
-    TxnVerdict verdict;
 
     TRY(entry_values(self, reference, row, values, found));
     if (!*found)
@@ -275,14 +363,11 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
         str_equal(strbuf_str(&reference->entry), strbuf_str(&reference->last)))
         goto done;
     *found = false;
-    for (uint32_t i = 0; !*found && i < reference->relations.count; i++) {
-        reference->recent = (reference->recent + (i > 0)) % reference->relations.count;
-        TRY(txn_reference(worker->ctx, worker->query->env->txn,
-                          reference->relations.data[reference->recent],
-                          strbuf_str(&reference->entry), found, &verdict));
-        if (verdict != TXN_GRANTED)
-            return verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;
-    }
+    if (is_put_off(self, reference))
+        goto done;
+    if (!reference->is_entered)
+        TRY(enter_table(worker, reference));
+    TRY(search_parents(worker, reference, found));
     if (*found) {
         strbuf_clear(&reference->last);
         strbuf_append_str(&reference->last, strbuf_str(&reference->entry));
@@ -323,7 +408,32 @@ done:
 typedef struct AddedRows {
     Referential *referential;
     const Batch *rows;
+    const Batch *old; /* what they were before an update; else NULL */
 } AddedRows;
+
+bool rows_agree(const Vector *a, const Vector *b, uint32_t row)
+{
+    if (vector_is_null(a, row) || vector_is_null(b, row))
+        return vector_is_null(a, row) && vector_is_null(b, row);
+    return vector_compare(a, row, b, row) == 0;
+}
+
+static Status check_added(const AddedRows *added, Reference *reference, uint32_t at)
+{
+    bool is_kept = added->old != NULL;
+    Batch row;
+
+    for (uint32_t i = 0; is_kept && i < reference->key->columns_count; i++) {
+        uint32_t column = reference->column_at[i];
+        is_kept = rows_agree(&added->old->columns[column], &added->rows->columns[column], at);
+    }
+    if (is_kept)
+        return OK;
+    row = *added->rows;
+    if (row.rows_count > 1)
+        batch_range(&row, added->referential->worker->batch, added->rows, at, 1);
+    return check_row(added->referential, reference, &row);
+}
 
 /* One key after the other, so that the checks of a sharded parent form a batch. A batch may be
    repeated, so nothing is remembered from before it. */
@@ -332,14 +442,31 @@ static Status check_by_key(void *arg)
     Status st = OK;
     const AddedRows *added = arg;
     Referential *self = added->referential;
-    Batch row;
 
     for (uint32_t k = 0; k < self->references.count; k++) {
         strbuf_clear(&self->references.data[k].last);
-        for (uint32_t i = 0; i < added->rows->rows_count; i++) {
-            batch_range(&row, self->worker->batch, added->rows, i, 1);
-            TRY(check_row(self, &self->references.data[k], &row));
-        }
+        for (uint32_t i = 0; i < added->rows->rows_count; i++)
+            TRY(check_added(added, &self->references.data[k], i));
+    }
+done:
+    return st;
+}
+
+static Status check_rows(AddedRows *added)
+{
+    Status st = OK;
+    Referential *self = added->referential;
+    Txn *txn = self->worker->query->env->txn;
+
+    for (uint32_t k = 0; k < self->references.count; k++) {
+        if (self->references.data[k].is_sharded)
+            return added->rows->rows_count > 1 && txn_wants_batch(txn, RELATION_SHARDED_BIT)
+                       ? txn_run_batched(self->worker->ctx, txn, check_by_key, added)
+                       : check_by_key(added);
+    }
+    for (uint32_t i = 0; self->references.count && i < added->rows->rows_count; i++) {
+        for (uint32_t k = 0; k < self->references.count; k++)
+            TRY(check_added(added, &self->references.data[k], i));
     }
 done:
     return st;
@@ -347,27 +474,38 @@ done:
 
 Status referential_added(Referential *self, const Batch *rows)
 {
-    Status st = OK;
-    Txn *txn = self->worker->query->env->txn;
-    AddedRows added = {self, rows};
-    Batch row;
+    return check_rows(&(AddedRows){self, rows, NULL});
+}
 
-    if (self->references.count == 0)
-        return OK;
-    for (uint32_t k = 0; k < self->references.count; k++) {
-        const Reference *reference = &self->references.data[k];
-        for (uint32_t i = 0; i < reference->relations.count; i++) {
-            if (relation_is_sharded(reference->relations.data[i]))
-                return rows->rows_count > 1 && txn_wants_batch(txn, reference->relations.data[i])
-                           ? txn_run_batched(self->worker->ctx, txn, check_by_key, &added)
-                           : check_by_key(&added);
-        }
+Status referential_changed(Referential *self, const Batch *old, const Batch *now)
+{
+    Status st = check_rows(&(AddedRows){self, now, old});
+
+    return st == OK ? referential_removed(self, old, now) : st;
+}
+
+Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
+                                const ReferentialEvent *event, ReferentialEvent *out)
+{
+    Status st = OK;
+    Referential *self = scope_new(scope, Referential);
+
+    self->worker = query_new(ctx, scope, env, NULL, NULL)->caller;
+    self->table = event->table;
+    scope_defer(scope, free_buffers, self);
+    TRY(add_reference(self, event->key, NULL));
+    Reference *reference = &self->references.data[0];
+    reference->checks_now = true;
+    for (uint32_t i = 0; i < event->key->columns_count; i++)
+        reference->column_at[i] = i;
+    row_store_init(&reference->missing, scope, event->keys->types, event->key->columns_count);
+    for (uint32_t i = 0; i < event->keys->batches.count; i++) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(referential_added(self, &event->keys->batches.data[i]));
+        scope_reset(self->worker->batch);
     }
-    for (uint32_t i = 0; i < rows->rows_count; i++) {
-        batch_range(&row, self->worker->batch, rows, i, 1);
-        for (uint32_t k = 0; k < self->references.count; k++)
-            TRY(check_row(self, &self->references.data[k], &row));
-    }
+    *out = *event;
+    out->keys = &reference->missing;
 done:
     return st;
 }
@@ -503,6 +641,7 @@ static void start_over(Referential *self)
     for (uint32_t i = 0; i < self->references.count; i++) {
         row_store_clear(&self->references.data[i].missing);
         strbuf_clear(&self->references.data[i].last);
+        self->references.data[i].is_entered = false;
     }
     for (uint32_t i = 0; i < self->referrers.count; i++)
         row_store_clear(&self->referrers.data[i].gone);

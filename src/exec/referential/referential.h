@@ -22,6 +22,10 @@ Status referential_new(Worker *worker, const Table *table, const bool *updated, 
 Status referential_added(Referential *self, const Batch *rows);
 /* Rows that no longer are: deleted (`now` NULL), or changed into `now`, row by row. */
 Status referential_removed(Referential *self, const Batch *old, const Batch *now);
+/* Rows that were updated in place. A foreign key that keeps its value is not checked. */
+Status referential_changed(Referential *self, const Batch *old, const Batch *now);
+/* Whether two columns of one type have equal values in a row, or both NULL. */
+bool rows_agree(const Vector *a, const Vector *b, uint32_t row);
 /* After the statement's last row. */
 Status referential_finish(Referential *self);
 
@@ -64,6 +68,10 @@ bool deferred_keys_take_claims(DeferredKeys *deferred, const Index *index, Str c
 /* Inside the folder: keeps the event if its constraint is deferred now. */
 Status deferred_keys_take(Ctx *ctx, DeferredKeys *deferred, const ReferentialEvent *event,
                           bool *taken);
+/* Looks up and locks the keys of an `added` event. *out has those that are missing, in `scope`. */
+Status referential_find_missing(Ctx *ctx, Scope *scope, const ExecEnv *env,
+                                const ReferentialEvent *event, ReferentialEvent *out);
+bool deferred_keys_defers(const DeferredKeys *deferred, const ForeignKey *key);
 /* Works off one event; what follows from it goes to env->referential. */
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event);
 /* For a partition that rows move out of: ignores the foreign keys for which `root` reports the move

@@ -20,7 +20,8 @@ typedef struct Run {
     SqlType *types; /* of the parameters */
     Datum *params;
     uint32_t params_count;
-    bool newest;
+    bool newest;        /* it reads the newest state, not the transaction's one snapshot */
+    bool is_crosscheck; /* an orphan is one that this snapshot hid from the action */
 } Run;
 
 // --- parameters ---------------------------------------------------------------------------------
@@ -96,7 +97,7 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
 
     if (batch->rows_count == 0)
         return OK;
-    if (run->newest)
+    if (run->is_crosscheck)
         return error_raise(ctx, E_SERIALIZATION_FAILURE,
                            "could not serialize access due to concurrent update");
     if (run->event->added)
@@ -178,19 +179,32 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
     Status st = OK;
     Scope *own = scope_open(scope, "foreign key");
     Run run = {.ctx = ctx, .scope = own, .env = env, .event = event};
+    ReferentialEvent missing;
 
     run.referenced = (const Table *)catalog_by_oid(env->catalog, event->key->references);
     ASSERT(run.referenced != NULL);
+    if (event->added && event->key->deferrable) { /* its keys may not be locked yet */
+        TRY(referential_find_missing(ctx, own, env, event, &missing));
+        run.event = &missing;
+        if (missing.keys->rows_count == 0)
+            goto done;
+    }
     TRY(make_params(&run));
     ForeignKeyStatement kind = statement_of(event);
-    if (kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS)
+    bool has_one_snapshot = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
+    bool is_check = kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS;
+    run.newest = has_one_snapshot && is_check && !event->added;
+    if (is_check)
         TRY(run_statement(&run, kind));
     else /* it evaluates the defaults, checks and BEFORE triggers that the owner wrote */
         TRY(env->session->routines->as_role(env->session->session, event->table->object.owner,
                                             run_action, &run));
-    run.newest = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
-    if (run.newest)
+    if (kind == FOREIGN_KEY_DEFAULT) /* the default may be the key that went */
         TRY(run_statement(&run, FOREIGN_KEY_ORPHANS));
+    if (has_one_snapshot && !run.newest) {
+        run.newest = run.is_crosscheck = true;
+        TRY(run_statement(&run, FOREIGN_KEY_ORPHANS));
+    }
 done:
     scope_close(own);
     return st;

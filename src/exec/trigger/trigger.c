@@ -212,9 +212,11 @@ Status triggers_fire_early(Ctx *ctx, const ExecEnv *env, const ModifyPlan *plan)
         if ((plan->triggers->triggers.data[i].trigger->type & TRIGGER_TIMING) == TRIGGER_BEFORE)
             return triggers_open(ctx, env, plan->triggers, false, &opened);
     }
-    for (uint32_t i = 0; i < plan->actions_count; i++) {
-        if (plan->actions[i].modify)
-            TRY(triggers_fire_early(ctx, env, plan->actions[i].modify));
+    for (ModifyKind kind = MODIFY_INSERT; kind < MODIFY_MERGE; kind++) {
+        for (uint32_t i = 0; i < plan->actions_count; i++) {
+            if (plan->actions[i].modify && plan->actions[i].modify->kind == kind)
+                TRY(triggers_fire_early(ctx, env, plan->actions[i].modify));
+        }
     }
 done:
     return st;

@@ -15,6 +15,10 @@ static Status wait_in_place(void *arg, Ctx *ctx)
 {
     Session *session = arg;
 
+    if (session->request.on_loop) { /* the statement starts over on a thread that may block */
+        txn_cancel_wait(session->txn);
+        return STATUS_TO_POOL;
+    }
     exec_pool_wait_begin(session->node->pool);
     Status st =
         txn_wait_here(ctx, session->txn, session_deadline_of(session, SETTING_LOCK_TIMEOUT));

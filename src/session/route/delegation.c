@@ -253,7 +253,7 @@ static RowOp expected_row(const PlannedStatement *statement)
         const ModifyPlan *modify = plan->kind == PLAN_MODIFY ? &plan->modify : NULL;
         if (modify && (modify->kind == MODIFY_UPDATE || modify->kind == MODIFY_DELETE))
             fetch = (RowOp){.kind = ROW_OP_FETCH,
-                            .mode = removes_keys(modify) ? ROW_UPDATE : ROW_NO_KEY_UPDATE};
+                            .mode = modify->kind == MODIFY_DELETE ? ROW_UPDATE : ROW_NO_KEY_UPDATE};
         else if (plan->kind == PLAN_LOCK_ROWS && !plan->lock_rows.nowait &&
                  !plan->lock_rows.skip_locked && plan->lock_rows.mode != ROW_KEY_SHARE)
             fetch = (RowOp){.kind = ROW_OP_FETCH_DURABLE, .mode = plan->lock_rows.mode};

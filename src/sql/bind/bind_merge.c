@@ -8,6 +8,7 @@
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/security/policies.h"
+#include "sql/plan/recheck.h"
 
 typedef struct Merge {
     const AstMerge *ast;
@@ -256,6 +257,7 @@ static Status bind_when(Binder *b, Merge *m, uint32_t at, MergeAction *out)
         if (modify->kind == MODIFY_UPDATE) {
             modify->updated = scope_new_array(b->scope, bool, count + 1);
             TRY(bind_update_row(b, m, when, modify->updated, row));
+            modify->assignment_lock = table_assignment_lock(m->table, modify->updated);
         } else {
             AstInsert insert = {.columns = when->targets, .overriding = when->overriding};
             TRY(bind_insert_row(b, m->level, m->table, &insert, when->values, row));

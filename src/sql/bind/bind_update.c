@@ -6,6 +6,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/security/policies.h"
 #include "sql/bind/view_target.h"
+#include "sql/plan/recheck.h"
 
 /* A table, maybe behind a view. */
 typedef struct ChangedTable {
@@ -181,11 +182,11 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
     TRY(returning_level(b, level, target, ids, &returning));
     TRY(bind_returning(b, returning, &ast->returning, plan, out));
     TRY(bind_set_list(b, &set, &ast->set));
+    plan->modify.assignment_lock = table_assignment_lock(table, set.updated);
     TRY(bind_row_checks(b, &plan->modify));
     if (target->view)
         TRY(bind_view_checks(b, target->view, &plan->modify));
     TRY(bind_change_policies(b, target->view, level->items.data[0], &plan->modify));
-    child = bind_lock_first(b, &plan->modify, set.new_row, child);
     Extras extras = {.b = b, .child = child, .skip = count + 1};
     find_extras(&extras, &plan->modify.returning);
     const ColumnId *inner = bind_generated_ids(b, level, table, ids);
@@ -254,7 +255,6 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     TRY(bind_returning(b, level, &ast->returning, plan, out));
     TRY(bind_row_checks(b, &plan->modify));
     TRY(bind_change_policies(b, target.view, level->items.data[0], &plan->modify));
-    child = bind_lock_first(b, &plan->modify, NULL, child);
     Extras extras = {.b = b, .child = child, .skip = table->columns_count + 1};
     find_extras(&extras, &plan->modify.returning);
     plan->children[0] = ast->from.count > 0 ? row_project(b, table, NULL, NULL, &extras) : child;

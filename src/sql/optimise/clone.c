@@ -4,6 +4,7 @@
 // is part of its expression: where a column is replaced that it takes from outside, its plan is
 // changed too, in a copy.
 #include "sql/optimise/optimise_int.h"
+#include "sql/plan/recheck.h"
 
 ColumnId column_new(Optimiser *o)
 {
@@ -107,6 +108,17 @@ static void copy_keys(Optimiser *o, SortKey **keys, uint32_t count)
     *keys = copy_array(o, *keys, count * sizeof **keys);
 }
 
+static void copy_locks(Optimiser *o, Plan *plan)
+{
+    plan->lock_rows.keys =
+        copy_array(o, plan->lock_rows.keys, plan->lock_rows.count * sizeof(ColumnId));
+    if (plan->lock_rows.recheck == NULL)
+        return;
+    Recheck *copy = copy_array(o, plan->lock_rows.recheck, sizeof *copy);
+    copy->steps.data = copy_array(o, copy->steps.data, copy->steps.count * sizeof(RecheckStep));
+    plan->lock_rows.recheck = copy;
+}
+
 static void copy_lists(Optimiser *o, Plan *plan)
 {
     switch (plan->kind) {
@@ -120,6 +132,7 @@ static void copy_lists(Optimiser *o, Plan *plan)
         copy_list(o, &plan->aggregate.groups);
         copy_list(o, &plan->aggregate.aggs);
         break;
+    case PLAN_LOCK_ROWS: copy_locks(o, plan); break;
     case PLAN_DISTINCT: copy_list(o, &plan->distinct.on); break;
     case PLAN_SORT: copy_keys(o, &plan->sort.keys, plan->sort.keys_count); break;
     case PLAN_LIMIT: copy_keys(o, &plan->limit.keys, plan->limit.keys_count); break;

@@ -7,6 +7,7 @@
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/duplicates.h"
+#include "sql/optimise/locking/locking.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/unread.h"
 #include "sql/plan/effects.h"
@@ -358,6 +359,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     survey_plan(&survey, statement->plan);
     TRY(survey.status);
     o.cte_next = survey.cte_max + 1;
+    locking_plan(&o);
     TRY(normalise(&o, &statement->plan));
     if (!env->planner.as_written)
         TRY(unnest(&o, &statement->plan));

@@ -5,6 +5,7 @@
 // projections that do nothing vanish. Where columns match by position (`exact`) they stay.
 #include "sql/optimise/access.h"
 #include "sql/optimise/join_operands.h"
+#include "sql/plan/recheck.h"
 
 static void need_exprs(Optimiser *o, IdSet *need, const ExprList *list)
 {
@@ -16,6 +17,17 @@ static void need_keys(Optimiser *o, IdSet *need, const SortKey *keys, uint32_t c
 {
     for (uint32_t i = 0; i < count; i++)
         idset_add_expr(o->scope, need, keys[i].expr);
+}
+
+static void need_recheck(Optimiser *o, IdSet *need, const Recheck *recheck)
+{
+    for (uint32_t i = 0; recheck && i < recheck->steps.count; i++) {
+        const RecheckStep *step = &recheck->steps.data[i];
+        if (step->column)
+            idset_add_expr(o->scope, need, step->column);
+        if (step->value)
+            idset_add_expr(o->scope, need, step->value);
+    }
 }
 
 static IdSet copy_set(Optimiser *o, const IdSet *set)
@@ -295,6 +307,7 @@ static void prune_through(Optimiser *o, Plan *plan, const IdSet *need, bool exac
     case PLAN_LOCK_ROWS:
         for (uint32_t i = 0; i < plan->lock_rows.count; i++)
             idset_add(o->scope, &used, plan->lock_rows.keys[i]);
+        need_recheck(o, &used, plan->lock_rows.recheck);
         break;
     default: break;
     }

@@ -120,7 +120,10 @@ void unread_mark_columns(Scope *scope, Plan *plan)
     const Table *table = plan->modify.table;
     Plan *rows = plan->children[0];
     RowColumn *columns = NULL;
+    Plan without_recheck = *plan; /* which reads the row anew, with its large values */
 
+    without_recheck.modify.recheck = NULL;
+    plan = &without_recheck;
     for (uint32_t c = 0; c < table->columns_count; c++) {
         const Expr *value = rows->project.exprs.data[c];
         if (plan->modify.updated[c] || value->kind != EXPR_COLUMN ||

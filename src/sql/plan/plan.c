@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "sql/plan/published.h"
+#include "sql/plan/recheck.h"
 
 typedef void (*VisitExpr)(void *arg, Expr **expr);
 
@@ -72,6 +73,14 @@ static void each_of_window(WindowPlan *window, VisitExpr visit, void *arg)
     each_in_list(&window->calls, visit, arg);
 }
 
+static void each_of_recheck(Recheck *recheck, VisitExpr visit, void *arg)
+{
+    for (uint32_t i = 0; recheck && i < recheck->steps.count; i++) {
+        each_one(&recheck->steps.data[i].column, visit, arg);
+        each_one(&recheck->steps.data[i].value, visit, arg);
+    }
+}
+
 static void each_of_modify(ModifyPlan *modify, VisitExpr visit, void *arg)
 {
     for (uint32_t i = 0; i < modify->checks_count; i++)
@@ -94,6 +103,7 @@ static void each_of_modify(ModifyPlan *modify, VisitExpr visit, void *arg)
         each_one(&modify->conflict->where, visit, arg);
     }
     each_in_list(&modify->returning, visit, arg);
+    each_of_recheck(modify->recheck, visit, arg);
 }
 
 void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
@@ -134,12 +144,12 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
     case PLAN_EXCHANGE: each_in_list(&plan->exchange.keys, visit, arg); break;
     case PLAN_WINDOW: each_of_window(&plan->window, visit, arg); break;
     case PLAN_MODIFY: each_of_modify(&plan->modify, visit, arg); break;
+    case PLAN_LOCK_ROWS: each_of_recheck(plan->lock_rows.recheck, visit, arg); break;
     case PLAN_ROWS:
     case PLAN_SETOP:
     case PLAN_CTE:
     case PLAN_CTE_REF:
-    case PLAN_RECURSIVE:
-    case PLAN_LOCK_ROWS: break;
+    case PLAN_RECURSIVE: break;
     }
 }
 

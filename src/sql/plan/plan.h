@@ -123,6 +123,8 @@ typedef struct ModifyPlan {
     const struct TriggerSet *triggers;      /* NULL: none can fire */
     const struct PartitionRouting *routing; /* of a partitioned table, else NULL */
     bool is_leaf;                           /* part of another plan's routing */
+    struct Recheck *recheck;                /* recheck.h; NULL: the statement runs again instead */
+    RowLock assignment_lock;                /* UPDATE: what the columns that SET names ask for */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */
@@ -222,7 +224,7 @@ struct Plan {
             uint32_t count;
             RowLock mode;
             bool nowait, skip_locked;
-            bool all_first; /* no row is passed on before all are locked */
+            struct Recheck *recheck; /* recheck.h; NULL: the statement runs again instead */
         } lock_rows;
     };
 };
@@ -250,6 +252,7 @@ typedef struct PlannedStatement {
     bool no_fast_paths;     /* dbaspot.fast_paths is off */
     bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */
     bool runs_routines;     /* calls user-defined code or fires triggers */
+    bool waits_in_place;    /* for row locks, instead of running again */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
     uint64_t catalog_version;            /* stale when the catalog's differs */
     uint64_t joins_tried;                /* while it was planned */

@@ -226,6 +226,10 @@ static void resolve_exprs(Resolver *r, Plan *plan, const Visible *index)
     case PLAN_SCAN: resolve_scan(r, plan, index); break;
     case PLAN_VIRTUAL: resolve_list(r, &plan->virtual_table.filters, view_of(plan)); break;
     case PLAN_MODIFY: resolve_modify(r, plan); break;
+    case PLAN_LOCK_ROWS:
+        r->view = child;
+        plan_each_expr(plan, resolve_expr, r);
+        break;
     case PLAN_VALUES:
         for (uint32_t i = 0; i < plan->values.rows_count; i++)
             resolve_list(r, &plan->values.rows[i], (Visible){0});

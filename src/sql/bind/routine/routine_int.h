@@ -92,8 +92,5 @@ const Table *bind_instead_table(Binder *b, const Object *relation, const char *v
 /* The view's rows in the form of a scan with keys. */
 Status bind_instead_rows(Binder *b, Level *level, const AstTableRef *ref, const Table *table,
                          Plan **out);
-/* Locks all target rows before any side effect, if the statement has such. `new_row` may be NULL.
- */
-Plan *bind_lock_first(Binder *b, const ModifyPlan *modify, Expr *const *new_row, Plan *rows);
 
 #endif

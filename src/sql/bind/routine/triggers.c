@@ -264,24 +264,3 @@ Status bind_instead_rows(Binder *b, Level *level, const AstTableRef *ref, const 
 done:
     return st;
 }
-
-Plan *bind_lock_first(Binder *b, const ModifyPlan *modify, Expr *const *new_row, Plan *rows)
-{
-    const Table *table = modify->table;
-    bool has_effects = modify->routing ? modify->routing->has_before_row
-                                       : modify->triggers && modify->triggers->before_row;
-
-    for (uint32_t i = 0; new_row && i < table->columns_count; i++)
-        has_effects |= expr_is_volatile(new_row[i]);
-    if (!has_effects || table->object.kind != OBJECT_TABLE)
-        return rows;
-    Plan *lock = bind_over(b, PLAN_LOCK_ROWS, rows);
-    lock->lock_rows.tables = scope_new(b->scope, const Table *);
-    lock->lock_rows.keys = scope_new(b->scope, ColumnId);
-    lock->lock_rows.tables[0] = table;
-    lock->lock_rows.keys[0] = rows->columns[table->columns_count].id;
-    lock->lock_rows.count = 1;
-    lock->lock_rows.mode = new_row ? ROW_NO_KEY_UPDATE : ROW_UPDATE;
-    lock->lock_rows.all_first = true;
-    return lock;
-}

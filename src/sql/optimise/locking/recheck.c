@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Derives a recheck (sql/plan/recheck.h) from the nodes between a lock and the scans of its tables.
+// Going up from each scan, it lists what depends on the scan's columns. Going down again, it drops
+// the steps whose results nobody reads, and carries the columns of the others up to the lock.
+#include "sql/optimise/locking/locking.h"
+
+typedef struct Deriver {
+    Optimiser *o;
+    const Table *const *tables;
+    Recheck all;
+    IdSet changed; /* columns that may differ from those of the first evaluation */
+    uint32_t found;
+    bool failed;
+} Deriver;
+
+/* By table: the column that has its key at the node at hand; 0: it does not come from there. */
+typedef struct Keys {
+    ColumnId *ids;
+    uint32_t count;
+} Keys;
+
+static bool works_by_row(const Plan *plan)
+{
+    switch (plan->kind) {
+    case PLAN_PROJECT:
+    case PLAN_FILTER:
+    case PLAN_SORT:
+    case PLAN_LOCK_ROWS: return true;
+    case PLAN_LIMIT: return plan->limit.is_barrier;
+    case PLAN_JOIN:
+        return plan->join.type == JOIN_INNER || plan->join.type == JOIN_LEFT ||
+               plan->join.type == JOIN_RIGHT;
+    default: return false;
+    }
+}
+
+static void add_step(Deriver *d, RecheckStep step, const PlanColumn *column)
+{
+    if (column)
+        step.column = plan_column_expr(d->o->scope, column);
+    if (column && step.kind != RECHECK_KEEP)
+        idset_add(d->o->scope, &d->changed, column->id);
+    array_push(d->o->scope, &d->all.steps, step);
+}
+
+static bool is_affected(const Deriver *d, const Expr *expr)
+{
+    if (expr->kind == EXPR_COLUMN)
+        return idset_has(&d->changed, expr->column.id);
+    return expr_uses(d->o, expr, &d->changed);
+}
+
+// --- the steps ----------------------------------------------------------------------------------
+
+/* A scan, or the partitions of a table, gives the table's columns and then the key. */
+static void load_table(Deriver *d, const Plan *source, uint32_t at)
+{
+    const Table *table = d->tables[at];
+
+    for (uint32_t i = 0; i <= table->columns_count; i++)
+        add_step(d, (RecheckStep){.kind = RECHECK_LOAD, .table = at, .position = i},
+                 &source->columns[i]);
+    d->found++;
+}
+
+static bool is_source(const Plan *plan, const Table *table, ColumnId key)
+{
+    uint32_t at = table->columns_count;
+
+    if (at >= plan->columns_count || plan->columns[at].id != key)
+        return false;
+    return plan->kind == PLAN_SCAN || (plan->kind == PLAN_SETOP && plan->setop.of_partitions) ||
+           (plan->kind == PLAN_PROJECT && plan->project.exprs.data[at]->kind != EXPR_COLUMN);
+}
+
+static bool is_uncorrelated(const Expr *expr)
+{
+    return expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count == 0;
+}
+
+/* The operand of `x IN (subquery)` or `x = (subquery)`, if it is a column; else NULL. */
+static const Expr *column_matched(const Expr *condition)
+{
+    const Expr *operand = NULL;
+
+    if (is_uncorrelated(condition) && condition->subquery.kind == SUBQUERY_ANY &&
+        condition->args_count == 1 && str_is(str_from(condition->subquery.compare[0]->name), "="))
+        operand = condition->args[0];
+    else if (predicate_compare(condition) == COMPARE_EQ &&
+             is_uncorrelated(expr_uncast(condition->args[1])))
+        operand = condition->args[0];
+    operand = operand ? expr_uncast(operand) : NULL;
+    return operand && operand->kind == EXPR_COLUMN ? operand : NULL;
+}
+
+/* PostgreSQL compares with the same row of the subquery again, so the subquery need not run. */
+static void add_test(Deriver *d, Expr *condition)
+{
+    const Expr *column = column_matched(condition);
+
+    if (column)
+        add_step(d, (RecheckStep){.kind = RECHECK_KEEP},
+                 &(PlanColumn){column->column.id, column->type, column->column.name});
+    else
+        add_step(d, (RecheckStep){.kind = RECHECK_TEST, .value = condition}, NULL);
+}
+
+static void add_tests(Deriver *d, const ExprList *conditions)
+{
+    ExprList conjuncts = {0};
+
+    for (uint32_t i = 0; i < conditions->count; i++)
+        expr_conjuncts(d->o->scope, conditions->data[i], &conjuncts);
+    for (uint32_t i = 0; i < conjuncts.count; i++) {
+        if (is_affected(d, conjuncts.data[i]))
+            add_test(d, conjuncts.data[i]);
+    }
+}
+
+static void add_outer_join(Deriver *d, const Plan *join)
+{
+    const Plan *nullable = join->children[join->join.type == JOIN_LEFT];
+    Expr *condition =
+        expr_and(d->o->scope, join->join.conditions.data, join->join.conditions.count);
+
+    if (condition == NULL || !is_affected(d, condition))
+        return;
+    add_step(d, (RecheckStep){.kind = RECHECK_MATCH, .value = condition}, NULL);
+    for (uint32_t i = 0; i < nullable->columns_count; i++)
+        add_step(d, (RecheckStep){.kind = RECHECK_NULLIFY}, &nullable->columns[i]);
+}
+
+static void add_projection(Deriver *d, const Plan *project)
+{
+    for (uint32_t i = 0; i < project->columns_count; i++) {
+        Expr *value = project->project.exprs.data[i];
+        if (expr_is_column(value, project->columns[i].id))
+            continue;
+        if (is_affected(d, value) || (expr_is_volatile(value) && !expr_has_subquery(value)))
+            add_step(d, (RecheckStep){.kind = RECHECK_ASSIGN, .value = value},
+                     &project->columns[i]);
+    }
+}
+
+/* The keys as the child knows them. False if it has none of them. */
+static bool keys_below(Deriver *d, const Plan *plan, const Plan *child, const Keys *keys, Keys *out)
+{
+    bool has_any = false;
+
+    *out = (Keys){scope_new_array(d->o->scope, ColumnId, keys->count), keys->count};
+    for (uint32_t i = 0; i < keys->count; i++) {
+        ColumnId id = keys->ids[i];
+        if (id && plan->kind == PLAN_PROJECT) {
+            const Expr *value = plan->project.exprs.data[plan_column(plan, id) - plan->columns];
+            id = value->kind == EXPR_COLUMN ? value->column.id : 0;
+        }
+        out->ids[i] = id && plan_column(child, id) ? id : 0;
+        has_any |= out->ids[i] != 0;
+    }
+    return has_any;
+}
+
+static void derive(Deriver *d, const Plan *plan, const Keys *keys)
+{
+    Keys below;
+
+    for (uint32_t i = 0; i < keys->count; i++) {
+        if (keys->ids[i] && is_source(plan, d->tables[i], keys->ids[i])) {
+            load_table(d, plan, i);
+            return;
+        }
+    }
+    d->failed |= !works_by_row(plan);
+    for (int i = 0; i < 2 && !d->failed; i++) {
+        if (plan->children[i] && keys_below(d, plan, plan->children[i], keys, &below))
+            derive(d, plan->children[i], &below);
+    }
+    if (plan->kind == PLAN_PROJECT)
+        add_projection(d, plan);
+    else if (plan->kind == PLAN_FILTER)
+        add_tests(d, &plan->filter.conditions);
+    else if (plan->kind == PLAN_JOIN && plan->join.type == JOIN_INNER)
+        add_tests(d, &plan->join.conditions);
+    else if (plan->kind == PLAN_JOIN)
+        add_outer_join(d, plan);
+}
+
+// --- their columns ------------------------------------------------------------------------------
+
+static void append_column(Optimiser *o, Plan *plan, const PlanColumn *column)
+{
+    PlanColumn *columns = scope_new_array(o->scope, PlanColumn, plan->columns_count + 1);
+
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        columns[i] = plan->columns[i];
+    columns[plan->columns_count++] = *column;
+    plan->columns = columns;
+}
+
+/* Makes the column one of the plan's. NULL if it belongs to an enclosing query. */
+static const PlanColumn *carry(Optimiser *o, Plan *plan, ColumnId id)
+{
+    const PlanColumn *column = plan_column(plan, id);
+
+    if (column || !works_by_row(plan))
+        return column;
+    for (int i = 0; i < 2 && column == NULL; i++)
+        column = plan->children[i] ? carry(o, plan->children[i], id) : NULL;
+    if (column == NULL)
+        return NULL;
+    if (plan->kind == PLAN_JOIN) {
+        join_set_columns(o, plan);
+    } else if (plan->kind == PLAN_PROJECT) {
+        ExprList exprs = {0};
+        list_append(o->scope, &exprs, &plan->project.exprs);
+        array_push(o->scope, &exprs, plan_column_expr(o->scope, column));
+        plan->project.exprs = exprs;
+        append_column(o, plan, column);
+    } else {
+        plan->columns = plan->children[0]->columns;
+        plan->columns_count = plan->children[0]->columns_count;
+    }
+    return column;
+}
+
+static Recheck *keep_needed(Deriver *d, Plan *input)
+{
+    Scope *scope = d->o->scope;
+    IdSet needed = idset_of_plan(scope, input);
+    bool *keeps = scope_new_array(scope, bool, d->all.steps.count + 1), nullifies = false;
+    Recheck *recheck = scope_new(scope, Recheck);
+
+    for (uint32_t i = d->all.steps.count; i-- > 0;) {
+        const RecheckStep *step = &d->all.steps.data[i];
+        if (step->kind == RECHECK_MATCH)
+            keeps[i] = nullifies;
+        else
+            keeps[i] = step->kind == RECHECK_TEST || step->kind == RECHECK_KEEP ||
+                       idset_has(&needed, step->column->column.id);
+        nullifies = step->kind == RECHECK_NULLIFY && (nullifies || keeps[i]);
+        if (keeps[i] && step->column)
+            idset_add(scope, &needed, step->column->column.id);
+        if (keeps[i] && step->value)
+            idset_add_expr(scope, &needed, step->value);
+    }
+    for (ColumnId id = 1; id < needed.words_count * 64; id++) {
+        if (idset_has(&needed, id))
+            carry(d->o, input, id);
+    }
+    for (uint32_t i = 0; i < d->all.steps.count; i++) {
+        RecheckStep step = d->all.steps.data[i];
+        if (!keeps[i])
+            continue;
+        step.value = step.value ? expr_copy(scope, step.value) : NULL;
+        array_push(scope, &recheck->steps, step);
+    }
+    return recheck;
+}
+
+Recheck *recheck_plan(Optimiser *o, Plan *node, const Table *const *tables, const ColumnId *keys,
+                      uint32_t count)
+{
+    Deriver d = {.o = o, .tables = tables};
+
+    derive(&d, node->children[0], &(Keys){(ColumnId *)keys, count});
+    return d.failed || d.found != count ? NULL : keep_needed(&d, node->children[0]);
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the drawn values in their order, and hands them out again while a new attempt asks for the
+// same sequences. Only the outermost statement starts over here. See drawn.h.
+#include "txn/drawn.h"
+
+#include "base/memory.h"
+#include "txn/txn_int.h"
+
+/* Statements that draw more wait in place. */
+#define DRAWN_MAX 1024
+
+Status txn_lock_sequence(Ctx *ctx, Txn *txn, uint32_t sequence, TxnVerdict *verdict)
+{
+    Status st = txn_lock_table(ctx, txn, sequence, TABLE_ROW_EXCLUSIVE, false, verdict);
+
+    if (st == OK && *verdict == TXN_GRANTED) {
+        txn->drawn.locked = sequence;
+        txn->drawn.locked_at = txn->releases;
+    }
+    return st;
+}
+
+bool txn_holds_sequence(const Txn *txn, uint32_t sequence)
+{
+    return txn->drawn.locked == sequence && txn->drawn.locked_at == txn->releases;
+}
+
+bool txn_redraw(Txn *txn, uint32_t sequence, int64_t *out)
+{
+    DrawnValues *drawn = &txn->drawn;
+
+    if (drawn->next == drawn->count)
+        return false;
+    if (drawn->values[drawn->next].sequence != sequence) {
+        drawn->count = drawn->next;
+        return false;
+    }
+    *out = drawn->values[drawn->next++].value;
+    return true;
+}
+
+void txn_note_drawn(Txn *txn, uint32_t sequence, int64_t value)
+{
+    DrawnValues *drawn = &txn->drawn;
+
+    ASSERT(drawn->next == drawn->count);
+    if (drawn->count == DRAWN_MAX)
+        return;
+    if (drawn->count == drawn->cap) {
+        drawn->cap = MAX(2 * drawn->cap, 4);
+        drawn->values = mem_realloc(drawn->values, drawn->cap * sizeof(DrawnValue));
+    }
+    drawn->values[drawn->count++] = (DrawnValue){sequence, value};
+    drawn->next = drawn->count;
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Optimistic writes: rows are written without a lock, and locked all together at the commit, which
+// then checks for write-write conflicts (TXN-6). The transaction's thread.
+#include "txn/rows/rows_int.h"
+
+/* After a loss, so many writes of rows to the same relation are locked at once. */
+#define CONTENDED_WRITES 65536u
+
+void txn_lock_late(Txn *txn, uint64_t rows_max)
+{
+    txn->late_max = rows_max;
+}
+
+bool txn_locks_late(const Txn *txn)
+{
+    return txn->late_max > 0;
+}
+
+bool txn_is_optimist(const Txn *txn)
+{
+    return txn->is_optimist;
+}
+
+static _Atomic uint64_t *contended_slot(const Txn *txn, RelationId relation)
+{
+    return &txn->manager->contended[relation % CONTENDED_SLOTS];
+}
+
+static void note_contended(const Txn *txn, RelationId relation)
+{
+    atomic_store(contended_slot(txn, relation), (uint64_t)relation << 32 | CONTENDED_WRITES);
+}
+
+/* Where one session has lost the others need not lose, too. */
+static bool is_contended(const Txn *txn, RelationId relation)
+{
+    _Atomic uint64_t *slot = contended_slot(txn, relation);
+    uint64_t left = atomic_load_explicit(slot, memory_order_relaxed);
+
+    if (left >> 32 != relation || (uint32_t)left == 0)
+        return false;
+    atomic_store_explicit(slot, left - 1, memory_order_relaxed); /* two at once may count as one */
+    return true;
+}
+
+bool txn_may_lock_late(Txn *txn, RelationId relation)
+{
+    if (txn->late_count >= txn->late_max || relation < RELATION_ID_USER_MIN)
+        return false;
+    txn->is_optimist = true;
+    if (txn->late_max != TXN_ALWAYS_LATE && is_contended(txn, relation))
+        return false;
+    txn->late_count++;
+    return true;
+}
+
+/* TXN-6 */
+Status txn_lock_writes(Ctx *ctx, Txn *txn)
+{
+    Status st = OK;
+    Scope *scope = NULL;
+    Timestamp newest;
+    WriteItem item;
+    bool live;
+
+    if (txn->late_count == 0 || !txn_has_written(txn))
+        return OK;
+    scope = scope_open(NULL, "late locks");
+    WriteIter *iter = writeset_iter_new(scope, txn->writes);
+    while (writeset_iter_next(iter, &item)) {
+        if (item.relation < RELATION_ID_USER_MIN || item.seen_ts == TIMESTAMP_MAX)
+            continue;
+        newest = TIMESTAMP_MAX;
+        bool is_granted;
+        TRY(txn_try_key(ctx, txn, &(KeyPlace){item.relation, item.key},
+                        item.tombstone ? ROW_WRITTEN : ROW_WRITTEN_NO_KEY, &is_granted));
+        if (is_granted)
+            TRY(storage_newest(ctx, txn->manager->storage, item.relation, item.key, &newest,
+                               &live));
+        if (newest <= item.seen_ts)
+            continue;
+        note_contended(txn, item.relation);
+        st = error_raise(ctx, E_SERIALIZATION_FAILURE,
+                         "could not serialize access due to concurrent update");
+        error_detail(ctx, "Another transaction was the first to change a row that this one has "
+                          "changed.");
+        error_hint(ctx, "The transaction might succeed if retried.");
+        goto done;
+    }
+    txn->late_count = 0;
+done:
+    scope_close(scope);
+    return st;
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Row locks for statements that wait in place. Such a statement keeps its snapshot and its work
+// while it waits. At READ COMMITTED it then gets the newest version of the row, under whichever key
+// that has now, and rechecks it. The transaction's thread.
+#ifndef DBASPOT_TXN_ROWS_ROW_LOCK_H
+#define DBASPOT_TXN_ROWS_ROW_LOCK_H
+
+#include "txn/txn.h"
+
+/* Between a call with true and one with false, lock conflicts call the TxnWaiter. They nest. */
+void txn_wait_in_place(Txn *txn, bool begins);
+/* Whether rows may be written before they are locked: see txn_lock_late. */
+bool txn_locks_late(const Txn *txn);
+
+typedef enum RowWait { ROW_WAIT, ROW_NOWAIT, ROW_SKIP_LOCKED } RowWait;
+
+typedef struct RowRequest {
+    KeyPlace place;
+    RowLock mode;
+    RowWait wait;
+    bool cannot_recheck; /* a change is STATUS_RETRY */
+    bool will_write;     /* after ROW_CURRENT, txn_overwrite follows */
+} RowRequest;
+
+typedef enum RowState {
+    ROW_CURRENT, /* locked, and as the snapshot shows it */
+    ROW_CHANGED, /* locked; the request's place has its present key */
+    ROW_GONE,
+    ROW_BUSY, /* with ROW_SKIP_LOCKED */
+} RowState;
+
+/* Locks the newest version of a row that the statement has read. A new key lies in `scope`.
+   STATUS_RETRY if it cannot tell what became of the row. Above READ COMMITTED, a change is 40001.
+ */
+Status txn_lock_newest(Ctx *ctx, Scope *scope, Txn *txn, RowRequest *request, RowState *out);
+/* Updates such a row, or deletes it (`row` NULL). REQUIRES: the relation is not sharded. */
+Status txn_overwrite(Ctx *ctx, Txn *txn, const KeyPlace *at, const Str *row, RowLock mode);
+/* After the writes that gave a row another key; `to` NULL: it went to another partition. */
+void txn_note_move(Txn *txn, const KeyPlace *from, const Str *to);
+/* As txn_undo_writes, for an INSERT that met a duplicate: the keys that it took are free again. */
+void txn_undo_insert(Txn *txn, TxnSavepoint savepoint);
+/* Whether another transaction has written the row since the snapshot. It is not sharded. */
+Status txn_row_is_newer(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out);
+/* Waits for the transactions that have written the row. TXN_RETRY if it is newer than the snapshot.
+ */
+Status txn_await_writers(Ctx *ctx, Txn *txn, const KeyPlace *at, TxnVerdict *verdict);
+
+/* A snapshot with all commits so far and the transaction's writes, until txn_newest_close. Unlike
+   txn_consequence_begin it leaves alone the statement's snapshot, which other threads may read. */
+void txn_newest_open(Txn *txn, Snapshot *out);
+void txn_newest_close(Snapshot *snapshot);
+
+#endif
