@@ -8,7 +8,23 @@ import collections
 
 Intended = collections.namedtuple("Intended", "reason page line")
 
-INTENDED = {}
+INTENDED = {
+    "nowait-never-waits": Intended(
+        "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
+        "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),
+    "holder-goes-first": Intended(
+        "PostgreSQL 15 refuses such a request, although it grants the same one at once if it may wait.",
+        "transactions.md", "A holder goes before those who wait for it, also with `NOWAIT` or a `pg_try_` function"),
+    "snapshot-after-locks": Intended(
+        "A snapshot from before the wait could only cause serialization failures.",
+        "transactions.md", "A transaction's first statement takes its snapshot after its table locks"),
+    "row-queue": Intended(
+        "PostgreSQL also queues it if the row's header still names a stronger lock of a transaction that has ended.",
+        "transactions.md", "A request that conflicts with no holder of the row is granted at once"),
+    "serializable-validation": Intended(
+        "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
+        "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),
+}
 
 
 def intended(name):

@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs random interleavings of two to four connections on dbaspot and on PostgreSQL, and compares who waits, who
+fails, what each statement returns and what is left in the tables."""
+
+import collections
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+import harness  # isort: skip
+import statements
+from connections import WAITS, Connections, outcome_of
+from differences import intended
+from postgres import Postgres
+from wire import Server
+
+NAMES = "abcd"
+SETUP = "setup"
+# PostgreSQL has races of its own, so a difference must repeat.
+REPEATS = 3
+
+OUR_SETTINGS = "SET dbaspot.concurrency = pessimistic; SET synchronous_commit = off"
+THEIR_SETTINGS = "SET enable_seqscan = off; SET enable_bitmapscan = off; SET deadlock_timeout = '1ms'; SET jit = off"
+
+
+class Step(collections.namedtuple("Step", "name text")):
+    def __str__(self):
+        return f"{self.name}: {self.text}"
+
+
+class Race(Exception):
+    """From here on both outcomes are right."""
+
+
+def kind_of(outcome):
+    last = outcome.split(" | ")[-1]
+    return last if last == WAITS or last.startswith("ERROR") else "result"
+
+
+class Comparison:
+    """One run of a case on both servers."""
+
+    def __init__(self, ours, theirs):
+        self.ours = ours
+        self.theirs = theirs
+        self.last = {}  # by connection: its latest statement
+        self.is_serializable = False
+        self.blockers = set()  # before the step at hand
+
+    def _may_race(self):
+        """Whether one release could wake several connections."""
+        blockers = [blocker for _, blocker in self.theirs.edges]
+        if len(self.theirs.pending) < 2:
+            return False
+        return len(set(blockers)) < len(blockers) or self._queues_for_row()
+
+    def _queues_for_row(self):
+        return self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'tuple' AND NOT granted")
+
+    def _is_intended(self, step, ours, theirs):
+        own, other = ours[step.name], theirs[step.name]
+        is_attempt = any(word in step.text for word in ("NOWAIT", "SKIP LOCKED", "pg_try"))
+        if self.is_serializable and "ERROR 40001" in f"{ours}{theirs}":
+            return intended("serializable-validation")
+        if own != WAITS == other and self._queues_for_row():
+            return intended("row-queue")
+        if is_attempt and own != WAITS == other and "KEY SHARE" in step.text:
+            return intended("nowait-never-waits")
+        if is_attempt and own != WAITS and "FOR " not in step.text and step.name in self.blockers:
+            return intended("holder-goes-first")
+        return False
+
+    def step(self, step):
+        """Returns a Difference or None. A connection that waits skips its turn."""
+        if step.name == SETUP:
+            ours, theirs = (outcome_of(side.control.run(step.text)) for side in (self.ours, self.theirs))
+            return None if ours == theirs else harness.Difference("setup", ours, theirs)
+        if step.name in self.theirs.pending:
+            return None
+        may_race = self._may_race()
+        self.blockers = {blocker for _, blocker in self.theirs.edges}
+        self.last[step.name] = step.text
+        self.is_serializable |= "SERIALIZABLE" in step.text
+        theirs = self.theirs.step(step.name, step.text)
+        ours = self.ours.step(step.name, step.text)
+        releases = any(word in step.text for word in ("ROLLBACK", "unlock")) or step.text == "COMMIT"
+        if may_race and (releases or "ERROR" in theirs[step.name] or len(self.theirs.pending) < len(theirs) - 1):
+            raise Race
+        if ours == theirs:
+            return None
+        if self._is_intended(step, ours, theirs):
+            raise Race
+        name = next(name for name in sorted(theirs) if ours[name] != theirs[name])
+        return harness.Difference(f"{self.last[name].split()[0]}: {kind_of(ours[name])}, not {kind_of(theirs[name])}",
+                                  f"at {step}: {ours}", theirs)
+
+    def finish(self):
+        """Commits what is open, then compares the tables."""
+        for _ in NAMES:
+            for name in sorted(self.last):
+                if self.last[name] != "SELECT pg_advisory_unlock_all()":
+                    found = self.step(Step(name, "COMMIT")) or self.step(Step(name, "SELECT pg_advisory_unlock_all()"))
+                    if found:
+                        return found
+        for table, text in statements.CONTENTS.items():
+            ours, theirs = (outcome_of(side.control.run(text)) for side in (self.ours, self.theirs))
+            if ours != theirs:
+                return harness.Difference(f"contents of {table}", ours, theirs)
+        return None
+
+
+class Interleavings:
+    name = "interleavings"
+
+    @staticmethod
+    def add_arguments(parser):
+        parser.add_argument("--features", help="only these functions of statements.py, separated by commas")
+
+    def __init__(self, options):
+        self.features = [feature for feature in statements.FEATURES
+                         if not options.features or feature.__name__ in options.features.split(",")]
+        with contextlib.ExitStack() as stack:
+            self.ours = Connections(stack.enter_context(Server(options.program)), NAMES, OUR_SETTINGS)
+            stack.callback(self.ours.close)
+            self.theirs = Connections(stack.enter_context(Postgres("-c autovacuum=off")), NAMES, THEIR_SETTINGS)
+            stack.callback(self.theirs.close)
+            for side in self.ours, self.theirs:
+                side.control.rows(f"CREATE EXTENSION btree_gist; {statements.ANNOUNCE}; CREATE SCHEMA work")
+                for client in [side.control, *side.clients.values()]:
+                    client.rows("SET search_path = work, public")
+            self.stack = stack.pop_all()
+
+    def make(self, c):
+        """A case mixes few features, so that its statements meet."""
+        names = NAMES[:c.pick([2, 2, 3, 3, 4])]
+        features = [c.pick(self.features) for _ in range(1 + c.below(3))]
+        features += [feature for feature in self.features[:2] if c.chance(50)]
+        steps = [Step(SETUP, text) for text in statements.schema(c)]
+        is_open = set()
+        for _ in range(10 + c.below(30)):
+            name = c.pick(names)
+            if name in is_open and c.chance(25):
+                steps.append(Step(name, c.pick(["COMMIT", "COMMIT", "ROLLBACK"])))
+                is_open.remove(name)
+                continue
+            if name not in is_open and c.chance(85):
+                level = c.pick(statements.LEVELS)
+                snapshot = "; SELECT 1" if level != "READ COMMITTED" and intended("snapshot-after-locks") else ""
+                steps.append(Step(name, f"BEGIN ISOLATION LEVEL {level}{snapshot}"))
+                is_open.add(name)
+            steps.append(Step(name, c.pick(features)(c)))
+        return steps
+
+    def _check_once(self, steps):
+        for side in self.ours, self.theirs:
+            side.reset()
+            side.control.rows("DROP SCHEMA work CASCADE; CREATE SCHEMA work")
+        comparison = Comparison(self.ours, self.theirs)
+        try:
+            return next(filter(None, map(comparison.step, steps)), None) or comparison.finish()
+        except Race:
+            return None
+
+    def check(self, steps):
+        first = self._check_once(steps)
+        return first if first and all(self._check_once(steps) == first for _ in range(REPEATS - 1)) else None
+
+    def close(self):
+        self.stack.close()
+
+
+if __name__ == "__main__":
+    harness.main(Interleavings, __doc__)

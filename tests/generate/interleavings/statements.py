@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The schemas and statements of the interleavings.
+
+There are few rows, so that statements meet. A statement that locks several rows has a range condition on the primary
+key, which makes both servers visit them in the same order.
+"""
+
+LEVELS = ["READ COMMITTED"] * 4 + ["REPEATABLE READ", "REPEATABLE READ", "SERIALIZABLE"]
+STRENGTHS = ["UPDATE", "NO KEY UPDATE", "SHARE", "KEY SHARE"]
+TABLE_MODES = ["ACCESS SHARE", "ROW SHARE", "ROW EXCLUSIVE", "SHARE UPDATE EXCLUSIVE", "SHARE", "SHARE ROW EXCLUSIVE",
+               "EXCLUSIVE", "ACCESS EXCLUSIVE"]
+ACTIONS = ["", "ON DELETE CASCADE ON UPDATE CASCADE", "ON DELETE SET NULL", "ON DELETE RESTRICT",
+           "DEFERRABLE INITIALLY DEFERRED"]
+
+ANNOUNCE = """CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    RAISE NOTICE 'fired % % % % %', TG_WHEN, TG_LEVEL, TG_OP, OLD.v, NEW.v;
+    IF TG_OP = 'DELETE' THEN RETURN OLD; END IF;
+    RETURN NEW;
+END $$"""
+
+CONTENTS = {
+    "parent": "SELECT id, code, v FROM parent",
+    "child": "SELECT id, parent, v FROM child",
+    "part": "SELECT id, region, v FROM part",
+    "booking": "SELECT id, room, during FROM booking",
+    "ticket": "SELECT id, parent FROM ticket",
+}
+
+
+def schema(c):
+    """Statements that create all tables. Each but the first may be left out."""
+    steps = ["""CREATE TABLE parent (id int PRIMARY KEY, code int UNIQUE, v int);
+CREATE TABLE child (id int PRIMARY KEY, parent int, v int); CREATE INDEX ON child (parent, id);
+CREATE TABLE part (id int, region int, v int, PRIMARY KEY (id, region)) PARTITION BY LIST (region);
+CREATE TABLE part_1 PARTITION OF part FOR VALUES IN (1); CREATE TABLE part_2 PARTITION OF part FOR VALUES IN (2);
+CREATE TABLE booking (id int PRIMARY KEY, room int, during int4range, EXCLUDE USING gist (room WITH =, during WITH &&));
+CREATE TABLE ticket (id serial PRIMARY KEY, parent int UNIQUE);
+CREATE VIEW parent_view AS SELECT id, code, v FROM parent WHERE v < 40; CREATE SEQUENCE counter;
+INSERT INTO parent VALUES (1, 1, 10), (2, 2, 20), (3, 3, 30); INSERT INTO child VALUES (1, 1, 10), (2, 2, 20);
+INSERT INTO part VALUES (1, 1, 10), (2, 1, 20), (3, 2, 30); INSERT INTO booking VALUES (1, 1, '[1,3)')"""]
+    if c.chance(80):
+        steps.append(f"ALTER TABLE child ADD FOREIGN KEY (parent) REFERENCES parent ({c.pick(['id', 'id', 'code'])}) "
+                     + c.pick(ACTIONS))
+    for _ in range(c.pick([0, 0, 1, 2])):
+        steps.append(f"CREATE TRIGGER announce_{len(steps)} {c.pick(['BEFORE', 'AFTER'])} INSERT OR UPDATE OR DELETE "
+                     f"ON parent FOR EACH {c.pick(['ROW', 'STATEMENT'])} EXECUTE FUNCTION announce()")
+    return steps
+
+
+def key(c):
+    """Mostly a key that exists."""
+    return c.pick([1, 1, 1, 2, 2, 3, 4, 5])
+
+
+def rows(c, table=""):
+    """A condition that selects one row or several."""
+    keys = c.pick([f"id = {key(c)}", f"id = {key(c)}", "id BETWEEN 1 AND 2", "id BETWEEN 1 AND 9"])
+    return table + keys + c.pick(["", "", f" AND {table}v <= 20", f" AND {table}v % 2 = 0"])
+
+
+def change(c, table=""):
+    return "v = " + c.pick([f"{table}v + 1", f"{table}v + 10", f"{table}v", "20"])
+
+
+def locking(c):
+    return f"FOR {c.pick(STRENGTHS)}" + c.pick(["", "", "", " NOWAIT", " SKIP LOCKED"])
+
+
+def row_locks(c):
+    return c.pick([
+        f"SELECT id, v FROM parent WHERE id = {key(c)} {locking(c)}",
+        f"SELECT id, v * 2 FROM parent WHERE {rows(c)} ORDER BY id {locking(c)}",
+        f"SELECT id, v FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1 {locking(c)}",
+        f"SELECT id, v FROM parent_view WHERE {rows(c)} ORDER BY id {locking(c)}",
+        f"SELECT s.w FROM (SELECT id, v + 1 AS w FROM parent WHERE {rows(c)}) s ORDER BY id {locking(c)}",
+        f"SELECT p.v, c.v FROM parent p JOIN child c ON c.parent = p.id WHERE {rows(c, 'p.')} ORDER BY p.id, c.id "
+        f"FOR {c.pick(STRENGTHS)} OF {c.pick(['p', 'c', 'p, c'])}",
+        f"SELECT p.v, c.v FROM parent p LEFT JOIN child c ON c.v = p.v WHERE p.id = {key(c)} FOR UPDATE OF p",
+        "SELECT id, code, v FROM parent",
+    ])
+
+
+def updates(c):
+    return c.pick([
+        f"UPDATE parent SET {change(c)} WHERE {rows(c)} RETURNING id, v",
+        f"UPDATE parent SET {change(c)} WHERE id = {key(c)}",
+        f"UPDATE parent SET id = id, code = code, {change(c)} WHERE {rows(c)}",
+        f"UPDATE parent SET {c.pick(['id', 'code'])} = {key(c)} WHERE id = {key(c)}",
+        f"UPDATE parent_view SET {change(c)} WHERE {rows(c)} RETURNING v",
+        f"UPDATE parent SET v = parent.v + c.v FROM child c WHERE c.id = parent.id AND parent.id = {key(c)} RETURNING *",
+        f"UPDATE parent SET v = (SELECT max(v) FROM child) + v WHERE {rows(c)} AND v IN (SELECT v FROM child)"
+        .replace("id BETWEEN 1 AND", "id ="),
+        f"WITH u AS (UPDATE parent SET {change(c)} WHERE {rows(c)} RETURNING v) SELECT sum(v) FROM u",
+        f"UPDATE parent SET {change(c)} WHERE id = (SELECT id FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1 "
+        "FOR UPDATE SKIP LOCKED) RETURNING id, v",
+        f"DELETE FROM parent WHERE id = {key(c)}{c.pick(['', ' AND v <= 20'])} RETURNING v",
+        f"INSERT INTO parent VALUES ({key(c)}, {key(c) + 2}, 10)",
+    ])
+
+
+def foreign_keys(c):
+    return c.pick([
+        f"INSERT INTO child VALUES ({3 + c.below(4)}, {key(c)}, 10)",
+        f"INSERT INTO child VALUES ({3 + c.below(4)}, 1, 10)",
+        f"UPDATE child SET parent = {key(c)}, {change(c)} WHERE id = {key(c)}",
+        f"UPDATE child SET parent = parent, {change(c)} WHERE {rows(c)}",
+        f"DELETE FROM child WHERE {rows(c)} RETURNING v",
+        f"DELETE FROM parent WHERE id = {key(c)}",
+        "SET CONSTRAINTS ALL IMMEDIATE",
+    ])
+
+
+def upserts(c):
+    number = key(c)
+    insert = f"INSERT INTO parent VALUES ({number}, {c.pick([number, number, key(c)])}, 10) ON CONFLICT"
+    target = c.pick(["id", "id", "code"])
+    return c.pick([
+        f"{insert} DO NOTHING",
+        f"{insert} ({target}) DO NOTHING RETURNING id",
+        f"{insert} ({target}) DO UPDATE SET {change(c, 'parent.')} RETURNING id, v",
+        f"{insert} ({target}) DO UPDATE SET v = excluded.v + parent.v WHERE parent.v <= 20 RETURNING id, v",
+        f"{insert} (id) DO UPDATE SET code = excluded.code",
+    ])
+
+
+def merges(c):
+    matched = c.pick([
+        f"WHEN MATCHED THEN UPDATE SET {change(c, 'p.')}",
+        f"WHEN MATCHED AND p.v <= 10 THEN UPDATE SET {change(c, 'p.')} WHEN MATCHED AND p.v <= 20 THEN DELETE",
+        "WHEN MATCHED AND p.v % 2 = 1 THEN DO NOTHING WHEN MATCHED THEN UPDATE SET v = p.v + s.n",
+        "WHEN MATCHED THEN DELETE",
+    ])
+    return (f"MERGE INTO parent p USING (SELECT {key(c)} AS n) s ON p.id = s.n{c.pick(['', ' AND p.v <= 20'])} {matched}"
+            + c.pick(["", " WHEN NOT MATCHED THEN INSERT VALUES (s.n, s.n, 0)"]))
+
+
+def partitions(c):
+    return c.pick([
+        f"UPDATE part SET {change(c)} WHERE id = {key(c)} RETURNING region, v",
+        f"UPDATE part SET region = {c.pick([1, 2])} WHERE id = {key(c)}",
+        f"DELETE FROM part WHERE id = {key(c)} AND v <= 20",
+        f"SELECT region, v FROM part WHERE id = {key(c)} {locking(c)}",
+        f"INSERT INTO part VALUES ({key(c)}, {c.pick([1, 2])}, 10) ON CONFLICT (id, region) "
+        + c.pick(["DO NOTHING", "DO UPDATE SET v = part.v + 1"]),
+    ])
+
+
+def exclusions(c):
+    """Ranges overlap only within a slot, since the order in which conflicts are found is not specified."""
+    during = c.pick(["[1,3)", "[2,3)", "[3,5)", "[4,5)", "[5,7)"])
+    return c.pick([
+        f"INSERT INTO booking VALUES ({2 + c.below(9)}, {c.pick([1, 1, 2])}, '{during}')",
+        f"INSERT INTO booking VALUES ({2 + c.below(9)}, 1, '{during}') ON CONFLICT DO NOTHING",
+        f"UPDATE booking SET during = '{during}' WHERE id = {key(c)}",
+        f"DELETE FROM booking WHERE id = {key(c)}",
+        f"SELECT id FROM booking WHERE id = {key(c)} FOR UPDATE",
+    ])
+
+
+def table_locks(c):
+    table = c.pick(["parent", "parent", "child", "parent_view", "part", "part_1"])
+    return f"LOCK {table} IN {c.pick(TABLE_MODES)} MODE{c.pick(['', '', '', ' NOWAIT'])}"
+
+
+def advisory_locks(c):
+    function = c.pick(["advisory_xact_lock", "advisory_lock", "try_advisory_xact_lock", "try_advisory_lock",
+                       "advisory_unlock"])
+    return c.pick([
+        f"SELECT pg_{function}{c.pick(['', '_shared'])}({c.pick([1, 1, 2])})",
+        f"SELECT pg_{function}({c.pick([1, 1, 2])})",
+        f"SELECT pg_try_advisory_lock(id) FROM (SELECT id FROM parent WHERE {rows(c)} ORDER BY id FOR UPDATE) s",
+    ])
+
+
+def sequences(c):
+    return c.pick([
+        "SELECT nextval('counter')",
+        f"SELECT setval('counter', {10 * key(c)})",
+        f"ALTER SEQUENCE counter {c.pick(['RESTART WITH 100', 'INCREMENT BY 5'])}",
+        f"INSERT INTO ticket (parent) VALUES ({key(c)}) {c.pick(['', 'ON CONFLICT DO NOTHING'])} RETURNING id",
+        f"UPDATE parent SET v = v + nextval('counter') WHERE id = {key(c)} RETURNING v",
+    ])
+
+
+def definitions(c):
+    table = c.pick(["parent", "child"])
+    return c.pick([
+        f"ALTER TABLE {table} ADD CHECK (v < 100){c.pick(['', ' NOT VALID'])}",
+        "ALTER TABLE child ADD COLUMN IF NOT EXISTS more int",
+        f"ALTER TABLE {table} ALTER v SET DEFAULT 1",
+        f"ALTER TABLE {table} ALTER v SET STATISTICS 10",
+        f"ALTER TABLE {table} {c.pick(['DISABLE', 'ENABLE'])} TRIGGER USER",
+        "ALTER TABLE ticket ADD FOREIGN KEY (parent) REFERENCES parent NOT VALID",
+        f"CREATE INDEX IF NOT EXISTS by_sum ON {table} ((id + v))",
+        f"COMMENT ON TABLE {table} IS 'text'",
+        "CREATE OR REPLACE VIEW parent_view AS SELECT id, code, v FROM parent WHERE v < 30",
+        "TRUNCATE child",
+    ])
+
+
+def savepoints(c):
+    return c.pick(["SAVEPOINT s", "SAVEPOINT s", "ROLLBACK TO s", "ROLLBACK TO s", "RELEASE s"])
+
+
+FEATURES = [row_locks, updates, foreign_keys, upserts, merges, savepoints, partitions, exclusions, table_locks,
+            advisory_locks, sequences, definitions]
