@@ -335,7 +335,7 @@ Status output_build(Query *query, const Fused *fused, RowStore *rows, Stage *to)
         pipeline_add(query, store_source_new(query, &slot->rows), to);
         return OK;
     }
-    query->ctes = slot;
+    query_add_cte(query, slot);
     Status st = build_aggregate(query, merging_plan(query->scope, fused, rows, slot->id), to);
     query->ctes = slot->next;
     return st;

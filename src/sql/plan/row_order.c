@@ -5,8 +5,7 @@
 #include "sql/plan/row_order.h"
 
 #include "sql/plan/effects.h"
-#include "sql/plan/partition.h"
-#include "sql/plan/routine_call.h"
+#include "sql/plan/recheck.h"
 
 /* Beyond so many sequences, a statement is assumed to use one of them twice. */
 #define STATES_MAX 16
@@ -104,16 +103,10 @@ static void survey_slot(void *survey, Expr **expr)
         expr_walk(*expr, survey_expr, survey);
 }
 
-static bool fires_before_row(const ModifyPlan *modify)
-{
-    return modify->routing ? modify->routing->has_triggers
-                           : modify->triggers && modify->triggers->before_row;
-}
-
 static void survey_node(Survey *survey, const Plan *plan)
 {
     survey->node = plan;
-    if (plan->kind == PLAN_MODIFY && fires_before_row(&plan->modify))
+    if (plan->kind == PLAN_MODIFY && modify_has_before_row(&plan->modify))
         survey->is_shared = survey->touches_while_writing = true;
     each_own_expr(plan, survey_slot, survey);
 }
