@@ -21,6 +21,7 @@ typedef struct Fields {
     int32_t day, day_of_year, month, year, year_digits, century, julian;
     int32_t week, week_of_month;
     int32_t ms, us;
+    int32_t precision; /* of FF1 to FF6, to which the result is rounded; 0: none */
     int32_t zone_sign, zone_hours, zone_minutes;
     bool bc;
     bool clock12;
@@ -350,7 +351,10 @@ static Status take_time_field(Reader *r)
     case KEY_OF:
         FAIL(r->ctx, E_FEATURE_NOT_SUPPORTED,
              "formatting field \"%s\" is only supported in to_char", r->node->keyword->name);
-    default: TRY(take_fraction(r, id - KEY_FF1 + 1, 6, &f->us)); break;
+    default:
+        f->precision = id - KEY_FF1 + 1;
+        TRY(take_fraction(r, f->precision, 6, &f->us));
+        break;
     }
 done:
     return st;
@@ -682,6 +686,8 @@ KERNEL_TRY_ROWS(func_to_timestamp_text, {
     else
         TRY(timestamp_to_timestamptz(call->ctx, local, kernel_io(call)->zone,
                                      &KERNEL_RESULT(int64_t)));
+    if (f->precision)
+        KERNEL_RESULT(int64_t) = timestamp_round(KERNEL_RESULT(int64_t), f->precision);
 })
 
 static Oid type_of_format(const FormatNode *node)
@@ -704,6 +710,30 @@ static Oid type_of_format(const FormatNode *node)
     return date ? (zone ? OID_TIMESTAMPTZ : OID_TIMESTAMP) : zone ? OID_TIMETZ : OID_TIME;
 }
 
+/* Dates reach further than timestamps. False if it is out of range. */
+static bool join_item(const DateTime *at, int32_t precision, PathItem *out)
+{
+    int64_t local_us;
+
+    if (at->year < -4713 || at->year > (out->datetime == OID_DATE ? 5874897 : 294277))
+        return false;
+    if (out->datetime == OID_DATE) {
+        int32_t date = date_from_ymd(at->year, at->month, at->day);
+        out->local_us = (int128_t)date * US_PER_DAY;
+        return date >= DATE_FIRST && date < DATE_END;
+    }
+    if (!timestamp_join(at, &local_us))
+        return false;
+    if (precision && (out->datetime == OID_TIME || out->datetime == OID_TIMETZ)) {
+        int64_t time = timestamp_time_of_day(local_us);
+        local_us += timestamp_round(time, precision) - time;
+    } else if (precision) {
+        local_us = timestamp_round(local_us, precision);
+    }
+    out->local_us = local_us;
+    return true;
+}
+
 Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out)
 {
     Status st = OK;
@@ -724,8 +754,8 @@ Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out)
     TRY(settle_time(&r, &at));
     TRY(settle_date(&r, &at));
     TRY(check_time(&r, &at));
-    if (at.year < -4713 || at.year > 294277 || !timestamp_join(&at, &out->local_us) ||
-        r.fields.zone_hours < 0 || r.fields.zone_minutes < 0)
+    if (!join_item(&at, r.fields.precision, out) || r.fields.zone_hours < 0 ||
+        r.fields.zone_minutes < 0)
         TRY(out_of_range(&r));
     out->offset_s = r.fields.zone_sign * (r.fields.zone_hours * 3600 + r.fields.zone_minutes * 60);
 done:

@@ -97,6 +97,7 @@ typedef struct Reader {
     DateTimeUnit unit; /* of the number to the left */
     int seen;
     bool ago;
+    bool all_negative;
     Gathered sum;
 } Reader;
 
@@ -113,7 +114,7 @@ static DateTimeError read_clock(Reader *r, const char *text, bool negative)
         __builtin_add_overflow(
             us, clock.minute * US_PER_MINUTE + clock.second * US_PER_SECOND + clock.us, &us))
         return DATETIME_FIELD_OVERFLOW;
-    if (__builtin_add_overflow(r->sum.us, negative ? -us : us, &r->sum.us))
+    if (__builtin_add_overflow(r->sum.us, negative || r->all_negative ? -us : us, &r->sum.us))
         return DATETIME_FIELD_OVERFLOW;
     r->unit = UNIT_DAY;
     return DATETIME_OK;
@@ -155,6 +156,10 @@ static DateTimeError read_number(Reader *r, const char *field, int *mask)
             fraction = -fraction;
     } else if (*p != '\0') {
         return DATETIME_BAD_FORMAT;
+    }
+    if (r->all_negative && field[0] != '-') {
+        value = -value;
+        fraction = -fraction;
     }
     if (r->unit > UNIT_MILLENNIUM || r->unit == UNIT_QUARTER)
         return DATETIME_BAD_FORMAT;
@@ -220,6 +225,7 @@ static DateTimeError read_fields(Str text, const TypeIoContext *io, Reader *r)
     DateTimeText fields;
 
     DateTimeError error = datetime_split(text, &fields);
+    r->all_negative = !error && one_sign_for_all(&fields, io);
     for (int i = fields.count - 1; !error && i >= 0; i--) {
         int mask;
         error = read_field(r, fields.kinds[i], fields.fields[i], &mask);
@@ -231,12 +237,6 @@ static DateTimeError read_fields(Str text, const TypeIoContext *io, Reader *r)
         return error;
     if (r->seen == 0)
         return DATETIME_BAD_FORMAT;
-    if (one_sign_for_all(&fields, io)) {
-        /* Each number's own sign is dropped, then all are negative. */
-        r->sum.months = r->sum.months > 0 ? -r->sum.months : r->sum.months;
-        r->sum.days = r->sum.days > 0 ? -r->sum.days : r->sum.days;
-        r->sum.us = r->sum.us > 0 ? -r->sum.us : r->sum.us;
-    }
     if (r->ago)
         negate(&r->sum);
     return DATETIME_OK;

@@ -206,6 +206,10 @@ int32_t timezone_offset_local(const TimeZone *zone, int64_t local_us)
     int64_t boundary = period.end_s;
     if (boundary > local_s + 8 * DAY_S)
         return before;
+    /* An abbreviation means what it meant at the instant when its zone showed that time. */
+    const TimeZone *history = tzdata_abbreviation_history(zone);
+    if (history)
+        return period_at(zone, local_s - timezone_offset_local(history, local_us)).type->offset_s;
     int32_t after = period_at(zone, boundary).type->offset_s;
     int64_t before_s = local_s - before;
     int64_t after_s = local_s - after;

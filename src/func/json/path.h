@@ -14,7 +14,7 @@ typedef struct PathItem {
     Str json;     /* of a datetime, its text as a string */
     Oid datetime; /* the type of a result of .datetime(), else 0 */
     int32_t offset_s;
-    int64_t local_us;
+    int128_t local_us; /* fits 64 bits, except for a date beyond the last timestamp */
 } PathItem;
 typedef ARRAY(PathItem) PathItems;
 

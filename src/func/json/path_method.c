@@ -144,12 +144,14 @@ static void print_datetime(StrBuf *out, const PathItem *value)
 {
     bool has_date = value->datetime != OID_TIME && value->datetime != OID_TIMETZ;
 
-    if (has_date)
-        date_print(out, timestamp_to_date(value->local_us), NULL);
-    if (value->datetime == OID_DATE)
+    if (value->datetime == OID_DATE) {
+        date_print(out, (int32_t)(value->local_us / US_PER_DAY), NULL);
         return;
+    }
+    if (has_date)
+        date_print(out, timestamp_to_date((int64_t)value->local_us), NULL);
     strbuf_append_c(out, has_date ? "T" : "");
-    time_print(out, timestamp_time_of_day(value->local_us));
+    time_print(out, timestamp_time_of_day((int64_t)value->local_us));
     if (value->datetime == OID_TIMETZ || value->datetime == OID_TIMESTAMPTZ) {
         datetime_print_offset(out, value->offset_s);
         strbuf_append_c(out, value->offset_s % 3600 ? "" : ":00");

@@ -35,11 +35,13 @@ static Status compare_datetimes(PathRun *run, PathItem a, PathItem b, int *out)
             error_hint(run->call->ctx, "Use *_tz() function for time zone support.");
             return E_FEATURE_NOT_SUPPORTED;
         }
-        local->offset_s = is_time(a) ? timezone_offset(io->zone, io->now_us)
-                                     : timezone_offset_local(io->zone, local->local_us);
+        local->offset_s =
+            is_time(a)
+                ? timezone_offset(io->zone, io->now_us)
+                : timezone_offset_local(io->zone, (int64_t)MIN(local->local_us, INT64_MAX / 2));
     }
-    int64_t x = a.local_us - a.offset_s * US_PER_SECOND,
-            y = b.local_us - b.offset_s * US_PER_SECOND;
+    int128_t x = a.local_us - a.offset_s * US_PER_SECOND,
+             y = b.local_us - b.offset_s * US_PER_SECOND;
     *out = x == y && is_time(a) ? b.offset_s - a.offset_s : (x > y) - (x < y);
     return OK;
 }

@@ -16,5 +16,7 @@ const TimeZone *tzdata_zone(uint32_t index);
 /* An unnamed zone in one block, to be released with mem_free. NULL if the file is malformed or
    counts leap seconds. */
 TimeZone *tzif_parse(Str bytes);
+/* The zone that an abbreviation's zone was derived from; NULL for all others. */
+const TimeZone *tzdata_abbreviation_history(const TimeZone *zone);
 
 #endif
