@@ -253,7 +253,13 @@ AGG_UPDATE_BY_ROW(ranges, collect)
 
 Status agg_ranges_combine(AggCall *call, void *into, const void *from)
 {
-    return agg_array_agg_combine(call, into, from);
+    Status st = OK;
+    const AggValues *values = from;
+
+    for (uint32_t i = 0; i < values->count; i++)
+        TRY(agg_values_push(call, into, values->elements[i]));
+done:
+    return st;
 }
 
 static Status reduce(AggCall *call, const AggValues *values, StrView *out)
