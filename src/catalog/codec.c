@@ -7,13 +7,18 @@
 #include "catalog/acl.h"
 #include "catalog/class/class.h"
 #include "catalog/statistics.h"
+#include "catalog/types/collation.h"
+#include "types/collation/key_collation.h"
 #include "types/numeric.h"
 
 /* Format 1 had no privileges, limits, foreign keys and types, format 2 no check options and INCLUDE
    columns, format 3 no sampled rows, format 4 no `since`, format 5 no composite types, collations
-   and index methods; they are read, not written. */
-#define FORMAT     6
-#define FORMAT_MIN 1
+   and index methods; they are read, not written. Format 7 adds the collations of index keys. Only
+   indexes that have one, and their tables, are written in it, so a program that cannot maintain
+   them refuses them. */
+#define FORMAT                        7
+#define FORMAT_WITHOUT_KEY_COLLATIONS 6
+#define FORMAT_MIN                    1
 
 typedef struct Coder {
     StrBuf *out; /* NULL: reading */
@@ -223,6 +228,19 @@ static void code_ids(Coder *c, uint32_t *count, const uint32_t **ids)
     keep(c, *ids, items);
 }
 
+static void code_key_collation(Coder *c, KeyColumn *key)
+{
+    Str locale = key->collation ? key->collation->locale : (Str){0};
+    Str version = key->collation ? key->collation->version : (Str){0};
+
+    code_str(c, &locale);
+    code_str(c, &version);
+    if (c->out || c->failed || locale.len == 0)
+        return;
+    key->collation = key_collation_get(locale, version);
+    c->failed = key->collation == NULL;
+}
+
 static void code_index(Coder *c, Index *index)
 {
     IndexColumn *columns = (IndexColumn *)index->columns;
@@ -259,6 +277,8 @@ static void code_index(Coder *c, Index *index)
     code(c, &index->deferrable);
     code(c, &index->initially_deferred);
     code_str(c, &index->options);
+    for (uint32_t i = 0; c->format >= 7 && i < index->columns_count; i++)
+        code_key_collation(c, &columns[i].key);
 }
 
 static void code_schema_version(Coder *c, RowSchema *schema)
@@ -665,11 +685,23 @@ static void code_rest(Coder *c, Object *object)
     }
 }
 
+static bool has_key_collations(const Object *object)
+{
+    const Table *table = object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
+
+    for (uint32_t i = 0; table && i < table->indexes_count; i++) {
+        if (index_is_collated(table->indexes[i]))
+            return true;
+    }
+    return object->kind == OBJECT_INDEX && index_is_collated((const Index *)object);
+}
+
 void catalog_encode(StrBuf *out, const Object *object)
 {
-    Coder coder = {.out = out, .format = FORMAT};
+    bool is_collated = has_key_collations(object);
+    Coder coder = {.out = out, .format = is_collated ? FORMAT : FORMAT_WITHOUT_KEY_COLLATIONS};
 
-    strbuf_append_char(out, FORMAT);
+    strbuf_append_char(out, coder.format);
     code_object(&coder, (Object *)object);
     code_rest(&coder, (Object *)object);
 }

@@ -13,6 +13,7 @@
 #include "catalog/routine/views.h"
 #include "catalog/security/policy.h"
 #include "catalog/table_layout.h"
+#include "catalog/types/collation.h"
 #include "catalog/types/index_method.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
@@ -758,14 +759,22 @@ Status view_pg_constraint(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 
 static bool write_database(void *arg, const Object *object)
 {
+    DatabaseLocale locale = database_locale(object);
     RowWriter *w = ((ViewWalk *)arg)->writer;
 
     writer_int(w, object->oid);
     writer_text(w, object->name);
     writer_int(w, object->owner);
+    writer_c(w, locale.icu.len ? "i" : "c");
     writer_bool(w, database_is_template(object));
     writer_bool(w, database_allows_connections(object));
     writer_int(w, ((const Database *)object)->connection_limit);
+    writer_text(w, locale.collate);
+    writer_text(w, locale.ctype);
+    if (locale.icu.len)
+        writer_text(w, locale.icu);
+    else
+        writer_null(w);
     writer_acl(w, object);
     writer_end(w);
     return true;

@@ -7,6 +7,7 @@
 #include "commands/external/large_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/template/template.h"
+#include "commands/types/database_locale.h"
 #include "sql/ast_routine.h"
 #include "types/encoding.h"
 
@@ -94,12 +95,6 @@ static bool is_utf8(Str name)
     return encoding_find(name) == encoding_find(STR("UTF8")) || str_is(name, "6");
 }
 
-static bool is_c_locale(Str name)
-{
-    return str_is(name, "C") || str_is(name, "POSIX") || str_equal_nocase(name, STR("C.UTF-8")) ||
-           str_equal_nocase(name, STR("C.utf8"));
-}
-
 static bool is_flag_option(Str name)
 {
     return str_is(name, "is_template") || str_is(name, "allow_connections");
@@ -123,8 +118,7 @@ done:
     return st;
 }
 
-/* Every database is UTF-8 in C order: options that ask for
-   this are fine. */
+/* Every database is UTF-8: options that ask for this are fine. */
 static Status database_option(Ddl *d, const AstOption *option, Database *database, Str *template)
 {
     Status st = OK;
@@ -132,7 +126,7 @@ static Status database_option(Ddl *d, const AstOption *option, Database *databas
     Str name = option->name;
     Str value = {0};
 
-    if (option->value == NULL) /* DEFAULT */
+    if (option->value == NULL || ddl_is_locale_option(name)) /* DEFAULT, or applied later */
         return OK;
     if (is_flag_option(name))
         return set_flag(d, option, &database->object);
@@ -151,13 +145,6 @@ static Status database_option(Ddl *d, const AstOption *option, Database *databas
     } else if (str_is(name, "encoding")) {
         if (!is_utf8(value))
             TRY(ddl_unsupported(d, option->node.location, "an encoding other than UTF8 is", NULL));
-    } else if (str_is(name, "locale") || str_is(name, "lc_collate") || str_is(name, "lc_ctype")) {
-        if (!is_c_locale(value))
-            TRY(ddl_unsupported(d, option->node.location, "a locale other than C is", NULL));
-    } else if (str_is(name, "locale_provider")) {
-        if (!str_equal_nocase(value, STR("libc")))
-            TRY(ddl_unsupported(d, option->node.location, "a locale provider other than libc is",
-                                NULL));
     } else if (str_is(name, "tablespace")) {
         if (!str_is(value, "pg_default"))
             FAIL(d->ctx, E_UNDEFINED_OBJECT, "tablespace \"%.*s\" does not exist", STR_ARGS(value));
@@ -196,6 +183,8 @@ Status ddl_create_database(Ddl *d, const AstCreateDatabase *ast)
         TRY(database_option(d, (const AstOption *)ast->options.items[i], &database, &template));
     if (catalog_database(d->catalog, ast->name))
         FAIL(d->ctx, E_DUPLICATE_DATABASE, "database \"%.*s\" already exists", STR_ARGS(ast->name));
+    TRY(ddl_set_database_locale(d, &ast->options, catalog_database(d->catalog, template),
+                                &database));
     database.object.database = 0;
     ddl_permit(d, database.object.oid);
     TRY(catalog_put(d->ctx, d->catalog, &database.object));

@@ -332,10 +332,12 @@ KERNEL_TEXT_ROWS(func_format, {
 
 /* --- about values --- */
 
+/* Vectors have base types, so the binder passes a domain as a second argument. */
 Status func_pg_typeof(KERNEL_PARAMS)
 {
     for (uint32_t i = 0; i < rows; i++)
-        vector_flat(out, int64_t)[i] = args[0]->type.oid;
+        vector_flat(out, int64_t)[i] =
+            call->args_count > 1 ? vector_at(args[1], int64_t, i) : args[0]->type.oid;
     return OK;
 }
 

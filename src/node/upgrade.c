@@ -4,6 +4,7 @@
 // See upgrade.h.
 #include "node/upgrade.h"
 
+#include "catalog/types/collation.h"
 #include "session/own_session.h"
 
 /* A prepared transaction may hold the table's lock, and nobody can finish it yet. */
@@ -32,7 +33,7 @@ static bool upgrade_index(void *arg, const Object *object)
     const Index *index = (const Index *)object;
     const Object *database = catalog_by_oid(upgrade->catalog, object->database);
     const Object *schema = catalog_by_oid(upgrade->catalog, object->schema);
-    bool is_candidate = has_quoted_digit(index->predicate_sql);
+    bool is_candidate = has_quoted_digit(index->predicate_sql) || !index_order_is_current(index);
     OwnSession own = {0};
     Ctx ctx;
 

@@ -39,7 +39,9 @@ typedef struct PlVariable {
     DeclaredType type;
     const RowShape *shape; /* of a composite type */
     PlTarget like;         /* variable%TYPE; else the slot is PL_NO_SLOT */
+    AstName collation;     /* as written; absent: that of its type or of the call */
     bool constant, not_null;
+    bool is_assigned; /* a statement has it as its target */
     PlExpr *initial;
     PlExpr *cursor_query; /* of a bound cursor, whose arguments are the next slots */
     uint32_t cursor_args_count;

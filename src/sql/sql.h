@@ -15,6 +15,7 @@ typedef struct PlannerSettings {
     FastPaths fast_paths;
     uint32_t join_collapse_limit; /* JOINs of more relations keep their order; 0: none do */
     bool as_written;              /* not optimised */
+    bool verifies;                /* the plan is checked after every rewrite */
     bool refuses_policies;        /* row_security is off */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
 } PlannerSettings;
@@ -65,7 +66,7 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
                 PlannedStatement *out);
 /* A scalar expression over a table's columns (defaults, CHECKs, index expressions): EXPR_COLUMN ids
    are 1 + position in table->columns, slots = position. `target`.oid 0: the expression's own type.
- */
+   (*out)->collation is that of the result. */
 Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, const Table *table,
                      SqlType target, Expr **out);
 /* The value that INSERT gives a column that it leaves out: its default, its identity sequence's

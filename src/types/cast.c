@@ -327,6 +327,8 @@ static CastKernel find_kernel(const Vector *in, SqlType target)
     switch (cast_find(from, target.oid, CAST_EXPLICIT)) {
     case CAST_IO: return through_text;
     case CAST_ARRAY: return through_elements;
+    case CAST_BINARY: /* An array names the type of its elements, and they may have a typmod. */
+        return from != target.oid && element_of(target.oid) ? through_elements : NULL;
     default: return NULL;
     }
 }

@@ -11,6 +11,7 @@
 //              exponent and pairs of digits + 1, ended by 0; inverted if negative. An exponent
 //              beyond one byte is 00 or FF and three more
 //   bytes      00 as 00 FF, ended by 00 00
+//   collated   00 01, which no bytes start with; then as the bytes of ICU's sort key, 00, the text
 //   arrays     each element led by 01, or 02 for a NULL, ended by 00; then the number of
 //   dimensions,
 //              lengths and lower bounds
@@ -20,6 +21,7 @@
 
 #include "base/array.h"
 #include "types/array.h"
+#include "types/collation/key_collation.h"
 #include "types/decimal/digits.h"
 #include "types/jsonb.h"
 #include "types/ops.h"
@@ -35,6 +37,8 @@ enum { ELEMENTS_END, ELEMENT, ELEMENT_NULL };
 #define EXPONENT_BIAS       128
 #define LONG_EXPONENT_BYTES 3
 #define PLAIN_BYTES_MAX     32
+
+static const uint8_t collated_mark[2] = {0, 1};
 
 /* --- putting -------------------------------------------------------------------------------- */
 
@@ -290,6 +294,18 @@ void key_append_jsonb(StrBuf *out, Str value)
     append_json_value(out, value, false);
 }
 
+static void append_collated(StrBuf *out, const KeyCollation *collation, Str text)
+{
+    StrBuf key = {0};
+
+    strbuf_append(out, collated_mark, sizeof collated_mark);
+    collator_append_key(collation->collator, text, &key);
+    strbuf_append_char(&key, '\0');
+    strbuf_append_str(&key, text);
+    append_bytes(out, strbuf_str(&key));
+    strbuf_free(&key);
+}
+
 static void append_value(StrBuf *out, const KeyColumn *column, PhysType phys, const void *value)
 {
     size_t start = out->len + 1;
@@ -299,7 +315,10 @@ static void append_value(StrBuf *out, const KeyColumn *column, PhysType phys, co
         return;
     }
     strbuf_append_char(out, 1);
-    append_not_null(out, column->type, phys, value);
+    if (UNLIKELY(column->collation != NULL) && key_column_collation(column))
+        append_collated(out, column->collation, strview_str(value));
+    else
+        append_not_null(out, column->type, phys, value);
     if (column->descending) {
         for (size_t i = start; i < out->len; i++)
             out->ptr[i] = (char)~out->ptr[i];
@@ -514,7 +533,8 @@ static size_t get_shape(Str key, uint8_t invert, uint32_t count, ArrayShape *out
 /* Bytes read, 0 = malformed. */
 static size_t get_array(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key, StrView *out)
 {
-    KeyColumn element = {array_element_type(column->type), column->descending, false};
+    KeyColumn element = {.type = array_element_type(column->type),
+                         .descending = column->descending};
     uint8_t invert = column->descending ? 0xff : 0;
     ARRAY(Datum) elements = {0};
     ArrayShape shape;
@@ -545,6 +565,35 @@ static size_t get_array(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key
     return bytes ? at + bytes : 0;
 }
 
+static bool starts_collated(const KeyColumn *column, Str value)
+{
+    uint8_t invert = column->descending ? 0xff : 0;
+
+    return value.len >= sizeof collated_mark &&
+           ((uint8_t)value.ptr[0] ^ invert) == collated_mark[0] &&
+           ((uint8_t)value.ptr[1] ^ invert) == collated_mark[1] &&
+           key_type_takes_collation(column->type.oid);
+}
+
+bool key_is_collated(const KeyColumn *column, Str encoded)
+{
+    return encoded.len && starts_collated(column, str_make(encoded.ptr + 1, encoded.len - 1));
+}
+
+/* Needs no collator, so a column can be read without knowing how it was ordered. */
+static size_t get_collated(Scope *scope, Str key, uint8_t invert, StrView *out)
+{
+    size_t skipped = sizeof collated_mark;
+    size_t bytes = get_bytes(scope, str_make(key.ptr + skipped, key.len - skipped), invert, out);
+    Str all = bytes ? strview_str(out) : STR("");
+    const char *end = memchr(all.ptr, '\0', all.len);
+
+    if (end == NULL)
+        return 0;
+    *out = strview_make(end + 1, all.len - (size_t)(end + 1 - all.ptr));
+    return skipped + bytes;
+}
+
 /* The value behind the marker; bytes read, 0 = malformed. */
 static size_t get_value(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key, Datum *out)
 {
@@ -554,6 +603,8 @@ static size_t get_value(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key
     out->is_null = has_sort_key(column->type.oid);
     if (phys == PHYS_STRING && is_array(column->type))
         return get_array(ctx, scope, column, key, &out->string);
+    if (phys == PHYS_STRING && UNLIKELY(starts_collated(column, key)))
+        return get_collated(scope, key, invert, &out->string);
     if (phys == PHYS_STRING)
         return get_bytes(scope, key, invert, &out->string);
     if (phys == PHYS_NUMERIC)

@@ -14,7 +14,22 @@ typedef struct KeyColumn {
     SqlType type;
     bool descending;
     bool nulls_first;
+    const struct KeyCollation *collation; /* of text (collation/key_collation.h); NULL: bytewise */
 } KeyColumn;
+
+static inline bool key_type_takes_collation(Oid type)
+{
+    return type == OID_TEXT || type == OID_VARCHAR || type == OID_BPCHAR;
+}
+
+/* The collation that orders the column; NULL if it has none, or if its type takes none. */
+static inline const struct KeyCollation *key_column_collation(const KeyColumn *column)
+{
+    return key_type_takes_collation(column->type.oid) ? column->collation : NULL;
+}
+
+/* True if `encoded`, which is one column of a key, was written with a collation. */
+bool key_is_collated(const KeyColumn *column, Str encoded);
 
 /* Appends the column's bytes of row `row` of the vector. */
 void key_append(StrBuf *out, const KeyColumn *column, const Vector *v, uint32_t row);

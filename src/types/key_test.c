@@ -5,6 +5,7 @@
 // alone and as a second column; and reading a key back gives an equal value.
 #include "os/random.h"
 #include "types/array.h"
+#include "types/collation/key_collation.h"
 #include "types/key.h"
 
 #include <math.h>
@@ -332,7 +333,7 @@ static void test_order(void **state)
     random_seed(&random, 2024);
     for (uint32_t t = 0; t < ARRAY_COUNT(types); t++) {
         for (uint32_t flags = 0; flags < 4; flags++)
-            check_type(&random, (KeyColumn){types[t], flags & 1, flags & 2});
+            check_type(&random, (KeyColumn){types[t], flags & 1, flags & 2, NULL});
     }
 }
 
@@ -340,9 +341,9 @@ static void test_order(void **state)
 static void test_equal_values(void **state)
 {
     Scope *scope = scope_open(NULL, "test");
-    KeyColumn numeric = {{OID_NUMERIC, -1}, false, false};
-    KeyColumn real = {{OID_FLOAT4, -1}, false, false};
-    KeyColumn interval = {{OID_INTERVAL, -1}, false, false};
+    KeyColumn numeric = {{OID_NUMERIC, -1}, false, false, NULL};
+    KeyColumn real = {{OID_FLOAT4, -1}, false, false, NULL};
+    KeyColumn interval = {{OID_INTERVAL, -1}, false, false, NULL};
     Datum one = {.type = numeric.type, .numeric = {.coefficient = 10, .scale = 1}};
     Datum same = {.type = numeric.type, .numeric = {.coefficient = 100, .scale = 2}};
 
@@ -389,7 +390,7 @@ static void test_malformed(void **state)
         for (size_t b = 0; b < len; b++)
             noise[b] = (char)random_below(&random, b < 2 ? 6 : 256);
         Str key = {noise, len};
-        KeyColumn column = {types[i % ARRAY_COUNT(types)], i & 1, i & 2};
+        KeyColumn column = {types[i % ARRAY_COUNT(types)], i & 1, i & 2, NULL};
         Status st = key_decode(&ctx, scope, &column, &key, &out);
         assert_true(st == OK || st == E_DATA_CORRUPTED);
         error_clear(&ctx);
@@ -399,13 +400,43 @@ static void test_malformed(void **state)
     ctx_free(&ctx);
 }
 
+/* The order is ICU's, and the text is read back without knowing the collation. */
+static void test_collated(void **state)
+{
+    static const char *const sorted[] = {"", "a", "A", "ä", "ab", "b", "Z"};
+    Scope *scope = scope_open(NULL, "test");
+    Ctx ctx;
+
+    (void)state;
+    ctx_init(&ctx);
+    for (int descending = 0; descending < 2; descending++) {
+        KeyColumn plain = {.type = sql_type(OID_TEXT), .descending = descending}, column = plain;
+        Str before = {0};
+        column.collation = key_collation_get(STR("de"), (Str){0});
+        for (size_t i = 0; i < ARRAY_COUNT(sorted); i++) {
+            Datum value = datum_string(OID_TEXT, str_from(sorted[i])), back;
+            Str key = make_key(scope, &column, &value), rest = key;
+            assert_true(i == 0 || (str_compare(before, key) < 0) != descending);
+            assert_true(key_is_collated(&plain, key));
+            assert_false(key_is_collated(&plain, make_key(scope, &plain, &value)));
+            assert_int_equal(key_decode(&ctx, scope, &plain, &rest, &back), OK);
+            assert_true(rest.len == 0 && str_is(datum_str(&back), sorted[i]));
+            before = key;
+        }
+    }
+    const KeyCollation *current = key_collation_get(STR("de"), (Str){0});
+    assert_ptr_equal(key_collation_get(STR("de"), current->version), current);
+    assert_false(key_collation_get(STR("de"), STR("0.1"))->is_current);
+    scope_close(scope);
+    ctx_free(&ctx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_order),
-        cmocka_unit_test(test_equal_values),
-        cmocka_unit_test(test_successor),
-        cmocka_unit_test(test_malformed),
+        cmocka_unit_test(test_order),     cmocka_unit_test(test_equal_values),
+        cmocka_unit_test(test_successor), cmocka_unit_test(test_malformed),
+        cmocka_unit_test(test_collated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

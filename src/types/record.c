@@ -22,7 +22,7 @@ typedef struct FieldHeader {
 static_assert(sizeof(FieldHeader) == FIELD_HEADER_BYTES, "a field's header has no holes");
 
 /* The names' bytes; empty: there are none. */
-static Str names_of(Str bytes)
+Str record_names_bytes(Str bytes)
 {
     uint32_t words[2];
 
@@ -36,7 +36,7 @@ static Str names_of(Str bytes)
 
 bool record_names(Str bytes, ArrayView *out)
 {
-    Str names = names_of(bytes);
+    Str names = record_names_bytes(bytes);
 
     if (names.ptr)
         array_view(names, out);
@@ -45,7 +45,7 @@ bool record_names(Str bytes, ArrayView *out)
 
 RecordReader record_read(Str bytes)
 {
-    Str names = names_of(bytes);
+    Str names = record_names_bytes(bytes);
     RecordReader reader = {.at =
                                names.ptr ? names.ptr + names.len : bytes.ptr + sizeof reader.left};
 

@@ -29,6 +29,8 @@ Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, 
                    StrView *out);
 /* False: the fields have no names. */
 bool record_names(Str bytes, ArrayView *out);
+/* The same as record_make takes them. */
+Str record_names_bytes(Str bytes);
 
 /* The name of field `at` of a value of any row type; empty if it has none. Points into the catalog,
  * the bytes or *room. */

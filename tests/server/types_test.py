@@ -9,7 +9,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from wire import Client, Server, bind, error_of, execute, expect, main, message, parse
+from wire import Client, Server, bind, error_of, execute, expect, main, message, parse, wait_for
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tools"))
 from postgres import Postgres  # noqa: E402
@@ -138,6 +138,32 @@ def test_void_has_a_binary_form(server):
         client.send(parse("SELECT pg_advisory_xact_lock(1), pg_sleep(0)"), bind(results=[1]), execute(), message("S"))
         rows = [m.columns() for m in client.until_ready() if m.kind == "D"]
         expect(rows == [[b"", b""]], f"{rows}")
+
+
+def test_a_database_has_a_default_collation(server):
+    words = "SELECT string_agg(w, ' ' ORDER BY w) FROM word"
+    with Client(server) as client:
+        icu = "LOCALE_PROVIDER icu ICU_LOCALE 'sv'"
+        for options, sqlstate in ((icu, "22023"), ("TEMPLATE template0 LOCALE_PROVIDER icu", "22023"),
+                                  ("ICU_LOCALE 'sv'", "42P17"), ("TEMPLATE template0 LOCALE 'sv_SE.UTF-8'", "0A000")):
+            expect(error_of(client.run(f"CREATE DATABASE refused {options}")) == sqlstate, options)
+        client.rows(f"CREATE DATABASE swedish TEMPLATE template0 {icu} LOCALE 'sv_SE.UTF-8' IS_TEMPLATE true")
+        client.rows("CREATE DATABASE bytewise TEMPLATE template0 LOCALE 'C'")
+        with Client(server, database="swedish") as swedish:
+            swedish.rows("CREATE TABLE word (w text UNIQUE); INSERT INTO word VALUES ('ä'), ('Z'), ('a'); "
+                         "INSERT INTO word SELECT 'b' || i FROM generate_series(1, 3000) i; ANALYZE word")
+            plan = str(swedish.rows("EXPLAIN SELECT w FROM word WHERE w > 'y' ORDER BY w LIMIT 1"))
+            expect("Index Cond: (w > 'y'" in plan and "Sort" not in plan, plan)
+            swedish.rows("DELETE FROM word WHERE w BETWEEN 'B' AND 'c'")
+        wait_for(lambda: error_of(client.run("CREATE DATABASE copied TEMPLATE swedish")) is None, "the copy")
+        locales = client.rows("SELECT datlocprovider, datcollate, datctype, daticulocale FROM pg_database "
+                              "WHERE datname IN ('bytewise', 'copied') ORDER BY datname")
+        expect(locales == [["c", "C", "C", None], ["i", "sv_SE.UTF-8", "sv_SE.UTF-8", "sv"]], f"{locales}")
+    with Client(server, database="copied") as copied:
+        expect(copied.value(words) == "a Z ä", copied.value(words))
+        expect(copied.value(words.replace("BY w", 'BY w COLLATE "C"')) == "Z a ä", "COLLATE overrides the default")
+        expect(copied.value("SELECT 'Z'::name < 'a'::name") == "t", "a name is ordered by code point")
+        expect(error_of(copied.run("INSERT INTO word VALUES ('ä')")) == "23505", "the copied index is searched")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 // Stores partition keys and bounds, orders bounds by memcmp-comparable keys, and writes them as SQL
 // conditions. See partition.h.
 #include "catalog/partition/partition.h"
+#include "types/collation/key_collation.h"
 #include "types/numeric.h"
 
 #include <stdlib.h>
@@ -17,6 +18,7 @@ static const ClassField column_fields[] = {
 static const ClassField key_fields[] = {
     CLASS_FIELD(PartitionKey, strategy),
     CLASS_ARRAY(PartitionKey, columns, column_fields),
+    CLASS_ARRAY(PartitionKey, locales, class_str_element),
     {0},
 };
 
@@ -85,11 +87,17 @@ Datum partition_bound_datum(const PartitionKey *key, const Partition *partition,
     return value;
 }
 
-void partition_append_key(StrBuf *out, BoundKind kind, const Datum *value)
+void partition_append_key(StrBuf *out, const PartitionKey *key, uint32_t column, BoundKind kind,
+                          const Datum *value)
 {
+    Str locale = partition_key_locale(key, column);
+
     strbuf_append_char(out, (char)kind);
-    if (kind == BOUND_VALUE)
-        key_append_datum(out, &(KeyColumn){.type = value->type}, value);
+    if (kind != BOUND_VALUE)
+        return;
+    KeyColumn order = {.type = value->type,
+                       .collation = locale.len ? key_collation_get(locale, (Str){0}) : NULL};
+    key_append_datum(out, &order, value);
 }
 
 /* Followed by a zero byte, with which it is its own successor. */
@@ -100,7 +108,7 @@ static Str bound_key(Scope *scope, const PartitionKey *key, const Partition *par
 
     for (uint32_t i = first; i < first + key->columns_count; i++) {
         Datum value = partition_bound_datum(key, partition, i);
-        partition_append_key(&bytes, partition->values[i].kind, &value);
+        partition_append_key(&bytes, key, i - first, partition->values[i].kind, &value);
     }
     strbuf_append_char(&bytes, '\0');
     Str copy = str_copy(scope, strbuf_str(&bytes));

@@ -30,7 +30,14 @@ typedef struct PartitionKey {
     PartitionStrategy strategy;
     uint32_t columns_count;
     const PartitionColumn *columns;
+    uint32_t locales_count; /* 0 unless ranges follow an ICU collation; then one for each column */
+    const Str *locales;     /* empty: byte order */
 } PartitionKey;
+
+static inline Str partition_key_locale(const PartitionKey *key, uint32_t column)
+{
+    return key->locales_count ? key->locales[column] : (Str){0};
+}
 
 /* In their sort order. */
 typedef enum BoundKind { BOUND_MINVALUE, BOUND_VALUE, BOUND_MAXVALUE, BOUND_NULL } BoundKind;
@@ -63,7 +70,8 @@ Str partition_object_name(Scope *scope, Oid table);
 
 Datum partition_bound_datum(const PartitionKey *key, const Partition *partition, uint32_t at);
 /* One column of a row's or bound's sort key; `value` matters for BOUND_VALUE only. */
-void partition_append_key(StrBuf *out, BoundKind kind, const Datum *value);
+void partition_append_key(StrBuf *out, const PartitionKey *key, uint32_t column, BoundKind kind,
+                          const Datum *value);
 
 /* Sort keys from `low` up to, but without, `high`. */
 typedef struct PartitionSpan {

@@ -16,7 +16,7 @@ DeclaredType catalog_declared_type(const Catalog *catalog, Oid type)
     if (object && object->kind == OBJECT_TYPE && ((const UserType *)object)->is_domain)
         return (DeclaredType){domain_is_array(type) ? domain_array_base((const UserType *)object)
                                                     : ((const UserType *)object)->base,
-                              type};
+                              type, ((const UserType *)object)->collation};
     return (DeclaredType){.base = sql_type(type)};
 }
 
@@ -71,8 +71,10 @@ RowShape *row_shape_copy(Scope *scope, const RowShape *shape)
 
     for (uint32_t i = 0; i < shape->count; i++) {
         const Column *from = &shape->columns[i];
-        columns[i] = (Column){
-            .name = str_copy(scope, from->name), .type = from->type, .domain = from->domain};
+        columns[i] = (Column){.name = str_copy(scope, from->name),
+                              .type = from->type,
+                              .domain = from->domain,
+                              .collation = from->collation};
     }
     *copy = (RowShape){shape->type, shape->count, columns};
     return copy;
@@ -84,6 +86,7 @@ bool row_shape_equal(const RowShape *a, const RowShape *b)
 
     for (uint32_t i = 0; equal && a->columns != b->columns && i < a->count; i++)
         equal = type_equal(a->columns[i].type, b->columns[i].type) &&
+                a->columns[i].collation == b->columns[i].collation &&
                 str_equal(a->columns[i].name, b->columns[i].name);
     return equal;
 }

@@ -15,8 +15,14 @@ enum {
 
 typedef struct DeclaredType {
     SqlType base;
-    Oid domain; /* 0: none */
+    Oid domain;    /* 0: none */
+    Oid collation; /* 0: none is declared */
 } DeclaredType;
+
+static inline DeclaredType column_declared_type(const Column *column)
+{
+    return (DeclaredType){column->type, column->domain, column->collation};
+}
 
 DeclaredType catalog_declared_type(const Catalog *catalog, Oid type);
 bool routine_type_is_polymorphic(Oid type);

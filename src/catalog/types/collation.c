@@ -6,10 +6,12 @@
 
 #include "base/crc32c.h"
 #include "base/map.h"
+#include "catalog/external/property.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 #include "os/thread.h"
 #include "types/collation/icu.h"
+#include "types/collation/key_collation.h"
 
 #define ICU_OID_MIN  0x30000000u
 #define ICU_OID_MASK 0x0fffffffu
@@ -84,6 +86,57 @@ const Collation *catalog_find_collation(const Catalog *catalog, Scope *scope, Oi
     }
     once_run(&built_in.once, list_built_in);
     return schema == OID_SCHEMA_PG_CATALOG ? strmap_get(built_in.by_name, name) : NULL;
+}
+
+Str catalog_collation_locale(const Catalog *catalog, Oid collation)
+{
+    if (collation != OID_INVALID && collation != OID_COLLATION_DEFAULT) {
+        const Collation *found = catalog_collation(catalog, collation);
+        return found ? found->locale : (Str){0};
+    }
+    const Object *database = catalog_by_oid(catalog, catalog_database_oid(catalog));
+    if (database == NULL || database->properties.len == 0)
+        return (Str){0};
+    return str_from(property_get(database, PROPERTY_ICU_LOCALE));
+}
+
+DatabaseLocale database_locale(const Object *database)
+{
+    const char *collate = database ? property_get(database, PROPERTY_LC_COLLATE) : NULL;
+    const char *ctype = database ? property_get(database, PROPERTY_LC_CTYPE) : NULL;
+    const char *icu = database ? property_get(database, PROPERTY_ICU_LOCALE) : NULL;
+
+    return (DatabaseLocale){str_from(collate ? collate : "C"), str_from(ctype ? ctype : "C.UTF-8"),
+                            str_from(icu ? icu : "")};
+}
+
+bool index_is_collated(const Index *index)
+{
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        if (key_column_collation(&index->columns[i].key))
+            return true;
+    }
+    return false;
+}
+
+bool index_order_is_current(const Index *index)
+{
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        const KeyColumn *key = &index->columns[i].key;
+        if (key->collation && key_column_collation(key) && !key->collation->is_current)
+            return false;
+    }
+    return true;
+}
+
+Status index_check_order(Ctx *ctx, const Index *index)
+{
+    if (index_order_is_current(index))
+        return OK;
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "index \"%s\" was built with another version of ICU", index->object.name.ptr);
+    error_hint(ctx, "Rebuild it with REINDEX (UPGRADE) INDEX.");
+    return E_NOT_IN_PREREQUISITE_STATE;
 }
 
 static bool write_collation(void *writer, const Object *object)

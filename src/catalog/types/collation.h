@@ -7,10 +7,16 @@
 
 #include "catalog/class/class.h"
 
-#define OID_COLLATION_DEFAULT 100
-#define OID_COLLATION_C       950
+#define OID_COLLATION_DEFAULT      100
+#define OID_COLLATION_C            950
 /* The function that marks an explicit COLLATE in bound expressions. */
-#define COLLATE_FUNC_OID      9250
+#define COLLATE_FUNC_OID           9250
+/* The other functions of func/scalar/collation.def. */
+#define COLLATION_KEY_FUNC_OID     14100
+#define COLLATION_VALUE_FUNC_OID   14101
+#define COLLATION_LOWER_FUNC_OID   14102
+#define COLLATION_UPPER_FUNC_OID   14103
+#define COLLATION_INITCAP_FUNC_OID 14450
 
 typedef struct Collation {
     ClassObject head;
@@ -20,5 +26,22 @@ typedef struct Collation {
 /* NULL if there is none. */
 const Collation *catalog_collation(const Catalog *catalog, Oid oid);
 const Collation *catalog_find_collation(const Catalog *catalog, Scope *scope, Oid schema, Str name);
+/* ICU's locale; empty for byte order. 0 and the collation "default" stand for the database's. */
+Str catalog_collation_locale(const Catalog *catalog, Oid collation);
+
+typedef struct DatabaseLocale {
+    Str collate, ctype; /* libc's names, which are only reported */
+    Str icu;            /* of the default collation; empty: byte order */
+} DatabaseLocale;
+
+/* NULL: that of a database without locale options. */
+DatabaseLocale database_locale(const Object *database);
+
+/* True if a column of the index is ordered by an ICU collation. */
+bool index_is_collated(const Index *index);
+/* False if another version of ICU wrote its entries: it can be neither searched nor maintained. */
+bool index_order_is_current(const Index *index);
+/* 55000 unless index_order_is_current. */
+Status index_check_order(Ctx *ctx, const Index *index);
 
 #endif

@@ -3,6 +3,7 @@
 // Defines partition keys and attaches partitions: bounds are evaluated once, must not overlap, and
 // are checked against the rows of the new and the default partition.
 #include "catalog/external/external.h"
+#include "catalog/types/collation.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/foreign_key.h"
@@ -10,6 +11,7 @@
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/stored.h"
+#include "types/ops.h"
 
 const ClassCommands partition_commands = {0};
 
@@ -19,7 +21,7 @@ static const Table *table_of(const Ddl *d, Oid oid)
 }
 
 static Status key_column(Ddl *d, const Table *table, const AstNode *ast, PartitionKey *key,
-                         PartitionColumn *out)
+                         PartitionColumn *out, Str *locale)
 {
     Status st = OK;
     PositionList used = {0};
@@ -38,16 +40,16 @@ static Status key_column(Ddl *d, const Table *table, const AstNode *ast, Partiti
         if (column->generated == GENERATED_STORED)
             FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
                  "cannot use generated column in partition key");
-        if (column->collation && key->strategy == PARTITION_RANGE)
-            return ddl_unsupported(d, -1, "range partitioning by a column with a collation is",
-                                   NULL);
         class_depend(d->scope, &key->head,
                      (Dependency){.oid = table->object.oid, .attnum = column->id + 1});
         out->attnum = bound->kind == EXPR_COLUMN ? column->id + 1 : 0;
     }
     out->type = out->attnum ? bound->type : sql_type(bound->type.oid);
     TRY(ddl_check_key_type(d, out->type));
-    if (type_is_row(out->type.oid) ||
+    if (key->strategy == PARTITION_RANGE && type_is_collatable(out->type.oid) &&
+        out->type.oid != OID_NAME && !type_info(out->type.oid)->extension)
+        *locale = catalog_collation_locale(d->catalog, bound->collation);
+    if (type_is_row(out->type.oid) || (locale->len && !key_type_takes_collation(out->type.oid)) ||
         (key->strategy == PARTITION_HASH && !partition_hash_supports(out->type.oid)))
         return ddl_unsupported(
             d, -1,
@@ -79,8 +81,13 @@ static Status create_key(Ddl *d, const Table *table, const AstPartitionKey *ast)
     if (key.columns_count > PARTITION_KEYS_MAX)
         FAIL(d->ctx, E_TOO_MANY_COLUMNS, "cannot partition using more than %d columns",
              PARTITION_KEYS_MAX);
-    for (uint32_t i = 0; i < key.columns_count; i++)
-        TRY(key_column(d, table, ast->columns.items[i], &key, &columns[i]));
+    Str *locales = scope_new_array(d->scope, Str, key.columns_count);
+    for (uint32_t i = 0; i < key.columns_count; i++) {
+        TRY(key_column(d, table, ast->columns.items[i], &key, &columns[i], &locales[i]));
+        if (locales[i].len)
+            key.locales_count = key.columns_count;
+    }
+    key.locales = locales;
     TRY(ddl_class_put(d, &key.head));
 done:
     return st;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Release 0.1.0 read an index's literals under each writer's TimeZone and DateStyle, so its entries
-// may follow different readings. The index is rebuilt under one.
+// may follow different readings. The index is rebuilt under one. So is an index that is not ordered
+// by its collation, or by another version of it.
 #include "commands/stored/stored.h"
+#include "commands/table/index_order.h"
 
-/* *out is NULL if the definition is resolved already. */
+/* *out is NULL if the definition is resolved and the order is right already. */
 static Status resolve(Ddl *d, const Object *index, Index **out)
 {
     Status st = OK;
@@ -18,6 +20,11 @@ static Status resolve(Ddl *d, const Object *index, Index **out)
         if (!str_equal(before, *expr->sql))
             *out = (Index *)exprs.copy;
     }
+    Index *settled = scope_new(d->scope, Index);
+    *settled = *out ? **out : *(const Index *)index;
+    if (ddl_settle_index_order(d, (const Table *)catalog_by_oid(d->catalog, settled->table),
+                               settled))
+        *out = settled;
 done:
     return st;
 }

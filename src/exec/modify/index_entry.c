@@ -6,6 +6,7 @@
 #include "exec/modify/row_writer.h"
 
 #include "catalog/acl.h"
+#include "catalog/types/collation.h"
 #include "exec/index/exclusion.h"
 #include "sql/deparse.h"
 
@@ -62,6 +63,7 @@ Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
     Worker *worker = writer->worker;
     uint32_t count = rows->rows_count;
 
+    TRY(index_check_order(worker->ctx, index->index));
     if (count > index->present_capacity) {
         index->present_capacity = count <= 16 ? 16 : MAX(count, BATCH_ROWS_MAX);
         index->present = scope_alloc(worker->scope, index->present_capacity * sizeof(bool));

@@ -79,7 +79,8 @@ static const RoutingNode *child_for(StrBuf *key, const RoutingNode *node, const 
         else if (node->key->strategy == PARTITION_RANGE && values[i].is_null)
             return node->otherwise;
         else
-            partition_append_key(key, values[i].is_null ? BOUND_NULL : BOUND_VALUE, &values[i]);
+            partition_append_key(key, node->key, i, values[i].is_null ? BOUND_NULL : BOUND_VALUE,
+                                 &values[i]);
     }
     for (; node->key->strategy == PARTITION_HASH && high > 0; high--) {
         if (hash % spans[high - 1].partition->modulus == spans[high - 1].partition->remainder)

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
+#include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "txn/remote.h"
 #include "types/cast.h"
@@ -22,12 +23,12 @@ struct ReferentialQueue {
 /* A foreign key of the table. */
 typedef struct Reference {
     const ForeignKey *key;
-    const Index *index;          /* that its columns are looked up in */
-    uint32_t *column_at;         /* positions in the table, in the key's order */
-    uint32_t *index_at;          /* by index column: which column of the key */
-    const SqlType *targets;      /* by index column */
-    ARRAY(RelationId) relations; /* of the index, or of its counterparts in the partitions */
-    uint32_t recent;             /* which of them had the last key */
+    const Index *index;           /* that its columns are looked up in */
+    uint32_t *column_at;          /* positions in the table, in the key's order */
+    uint32_t *index_at;           /* by index column: which column of the key */
+    const SqlType *targets;       /* by index column */
+    ARRAY(const Index *) indexes; /* the index, or its counterparts in the partitions */
+    uint32_t recent;              /* which of them had the last key */
     RowStore missing;
     StrBuf entry, last; /* the index entry looked for, and the last one found */
 } Reference;
@@ -90,20 +91,20 @@ static void init_store(Referential *self, RowStore *store, const uint32_t *colum
     row_store_init(store, scope, types, count);
 }
 
-static void add_relations(Worker *worker, Reference *reference, const Table *table,
-                          const Index *index)
+static void add_indexes(Worker *worker, Reference *reference, const Table *table,
+                        const Index *index)
 {
     const Catalog *catalog = worker->query->env->catalog;
     ClassObjects all = catalog_parts(catalog, worker->scope, OBJECT_PARTITION, table->object.oid);
 
     if (all.count == 0)
-        array_push(worker->scope, &reference->relations, index->relation_id);
+        array_push(worker->scope, &reference->indexes, index);
     for (uint32_t i = 0; i < all.count; i++) {
         const Table *part =
             (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
         const Index *own = partition_matching_index(table, index, part);
         if (own)
-            add_relations(worker, reference, part, own);
+            add_indexes(worker, reference, part, own);
     }
 }
 
@@ -129,7 +130,7 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
             reference.index_at[i]++;
     }
     reference.targets = targets;
-    add_relations(worker, &reference, referenced, reference.index);
+    add_indexes(worker, &reference, referenced, reference.index);
     init_store(self, &reference.missing, reference.column_at, count);
     array_push(worker->scope, &self->references, reference);
 done:
@@ -257,6 +258,17 @@ static Status entry_values(Referential *self, const Reference *reference, const 
     return OK;
 }
 
+/* For the index that is tried next. Those of two partitions may differ in their collations. */
+static Status make_entry(Ctx *ctx, Reference *reference, const Vector *values)
+{
+    const Index *index = reference->indexes.data[reference->recent];
+
+    strbuf_clear(&reference->entry);
+    for (uint32_t i = 0; i < index->columns_count; i++)
+        key_append(&reference->entry, &index->columns[i].key, &values[i], 0);
+    return index_check_order(ctx, index);
+}
+
 static Status look_up(Referential *self, Reference *reference, const Batch *row, bool *found)
 {
     Status st = OK;
@@ -268,17 +280,18 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
     TRY(entry_values(self, reference, row, values, found));
     if (!*found)
         goto done;
-    strbuf_clear(&reference->entry);
-    for (uint32_t i = 0; i < count; i++)
-        key_append(&reference->entry, &reference->index->columns[i].key, &values[i], 0);
+    if (reference->indexes.count)
+        TRY(make_entry(worker->ctx, reference, values));
     if (reference->last.len &&
         str_equal(strbuf_str(&reference->entry), strbuf_str(&reference->last)))
         goto done;
     *found = false;
-    for (uint32_t i = 0; !*found && i < reference->relations.count; i++) {
-        reference->recent = (reference->recent + (i > 0)) % reference->relations.count;
+    for (uint32_t i = 0; !*found && i < reference->indexes.count; i++) {
+        reference->recent = (reference->recent + (i > 0)) % reference->indexes.count;
+        if (i > 0)
+            TRY(make_entry(worker->ctx, reference, values));
         TRY(txn_reference(worker->ctx, worker->query->env->txn,
-                          reference->relations.data[reference->recent],
+                          reference->indexes.data[reference->recent]->relation_id,
                           strbuf_str(&reference->entry), found, &verdict));
         if (verdict != TXN_GRANTED)
             return verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;
@@ -356,9 +369,10 @@ Status referential_added(Referential *self, const Batch *rows)
         return OK;
     for (uint32_t k = 0; k < self->references.count; k++) {
         const Reference *reference = &self->references.data[k];
-        for (uint32_t i = 0; i < reference->relations.count; i++) {
-            if (relation_is_sharded(reference->relations.data[i]))
-                return rows->rows_count > 1 && txn_wants_batch(txn, reference->relations.data[i])
+        for (uint32_t i = 0; i < reference->indexes.count; i++) {
+            if (relation_is_sharded(reference->indexes.data[i]->relation_id))
+                return rows->rows_count > 1 &&
+                               txn_wants_batch(txn, reference->indexes.data[i]->relation_id)
                            ? txn_run_batched(self->worker->ctx, txn, check_by_key, &added)
                            : check_by_key(&added);
         }

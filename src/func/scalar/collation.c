@@ -1,10 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The functions that the binder puts around collated text (sql/bind/types/bind_collation.h). A
-// collation key is text too: ICU's sort key in hexadecimal, a blank, and the original, which breaks
-// ties and can be taken back out.
+// The functions that the binder puts around collated values (sql/plan/collation_key.h). The key of
+// a text is text too: ICU's sort key in hexadecimal, a blank, and the original, which breaks ties
+// and can be taken back out. The key of an array or row has such keys in place of its texts.
 #include "func/datum_kernel.h"
 #include "types/collation/icu.h"
+#include "types/record.h"
+
+#define ORDER_DEPTH_MAX 100
+
+/* A parsed order. With neither a collator nor fields it is bytewise. */
+typedef struct Order {
+    Collator *collator;
+    ARRAY(struct Order *) fields;
+} Order;
+
+typedef Status (*TextMapping)(FuncCall *call, Collator *collator, Datum *text);
 
 static Status open_collator(Ctx *ctx, Scope *scope, Str locale, void **out)
 {
@@ -18,35 +29,137 @@ DATUM_KERNEL(func_collate)
     return OK;
 }
 
-/* (text, locale) */
-DATUM_KERNEL(func_collation_key)
+static Status parse_order(Ctx *ctx, Scope *scope, const char **at, int depth, Order **out)
+{
+    Status st = OK;
+    size_t length = strcspn(*at, "(,)");
+
+    *out = scope_new(scope, Order);
+    if (length)
+        TRY(collator_open(ctx, scope, scope_strndup(scope, *at, length), &(*out)->collator));
+    *at += length;
+    if (length || **at != '(')
+        return OK;
+    do {
+        Order *field;
+        if (depth == ORDER_DEPTH_MAX)
+            FAIL(ctx, E_STATEMENT_TOO_COMPLEX, "collated rows are nested too deeply");
+        ++*at;
+        TRY(parse_order(ctx, scope, at, depth + 1, &field));
+        array_push(scope, &(*out)->fields, field);
+    } while (**at == ',');
+    *at += **at == ')';
+done:
+    return st;
+}
+
+static Status compile_order(Ctx *ctx, Scope *scope, Str text, void **out)
+{
+    return parse_order(ctx, scope, &text.ptr, 0, (Order **)out);
+}
+
+static Status text_to_key(FuncCall *call, Collator *collator, Datum *value)
 {
     Status st = OK;
     StrBuf *key = kernel_buffer(call), *text = kernel_buffer(call);
-    void *collator;
 
-    TRY(scope_charge(call->ctx, call->scope, 8 * (size_t)arg->string.len));
-    TRY(kernel_compiled(call, datum_str(&arg[1]), open_collator, &collator));
-    TRY(collator_sort_key(call->ctx, collator, datum_str(arg), key));
+    TRY(scope_charge(call->ctx, call->scope, 8 * (size_t)value->string.len));
+    TRY(collator_sort_key(call->ctx, collator, datum_str(value), key));
     char *digits = strbuf_reserve(text, 2 * key->len + 1);
     for (; text->len < 2 * key->len; text->len++)
         digits[text->len] =
             "0123456789abcdef"[(uint8_t)key->ptr[text->len / 2] >> (text->len % 2 ? 0 : 4) & 15];
     strbuf_append_char(text, ' ');
-    strbuf_append_str(text, datum_str(arg));
-    TRY(type_keep_bytes(call->ctx, call->scope, strbuf_str(text), out));
+    strbuf_append_str(text, datum_str(value));
+    TRY(type_keep_bytes(call->ctx, call->scope, strbuf_str(text), value));
 done:
     return st;
 }
 
-KERNEL_ROWS(func_collation_text, {
-    Str key = KERNEL_STR(0);
+static Status key_to_text(FuncCall *call UNUSED, Collator *collator UNUSED, Datum *value)
+{
+    Str key = datum_str(value);
     const char *blank = memchr(key.ptr, ' ', key.len);
     size_t skipped = blank ? (size_t)(blank - key.ptr) + 1 : 0;
-    kernel_share_text(out, i, str_make(key.ptr + skipped, key.len - skipped));
-})
 
-/* (text, locale); the variant is true for upper. */
+    return kernel_return(str_make(key.ptr + skipped, key.len - skipped), value);
+}
+
+static Status map_texts(FuncCall *call, TextMapping mapping, const Order *order, Datum *value);
+
+static Status map_elements(FuncCall *call, TextMapping mapping, const Order *order, Datum *value)
+{
+    Status st = OK;
+    Datum array = *value;
+    DatumList elements = {0};
+    ArrayView view;
+
+    array_view(datum_str(&array), &view);
+    ArrayShape shape = array_shape(&view);
+    TRY(kernel_elements(call, &array, &elements));
+    for (uint32_t i = 0; i < elements.count; i++)
+        TRY(map_texts(call, mapping, order, &elements.data[i]));
+    TRY(array_make(call->ctx, call->scope, view.element, &shape, elements.data, &value->string));
+done:
+    return st;
+}
+
+static Status map_fields(FuncCall *call, TextMapping mapping, const Order *order, Datum *value)
+{
+    Status st = OK;
+    Datum row = *value;
+    uint32_t count;
+    Datum *fields = record_fields(call->scope, datum_str(&row), &count);
+
+    for (uint32_t i = 0; i < MIN(count, order->fields.count); i++)
+        TRY(map_texts(call, mapping, order->fields.data[i], &fields[i]));
+    TRY(record_make(call->ctx, call->scope, fields, count, record_names_bytes(datum_str(&row)),
+                    &value->string));
+done:
+    return st;
+}
+
+static Status map_texts(FuncCall *call, TextMapping mapping, const Order *order, Datum *value)
+{
+    if (value->is_null || (order->collator == NULL && order->fields.count == 0))
+        return OK;
+    if (type_info(value->type.oid)->element)
+        return map_elements(call, mapping, order, value);
+    if (type_is_row(value->type.oid))
+        return map_fields(call, mapping, order, value);
+    if (order->collator && type_phys(value->type) == PHYS_STRING)
+        return mapping(call, order->collator, value);
+    return OK;
+}
+
+static Status map_argument(FuncCall *call, TextMapping mapping, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    Datum value = arg[0];
+    void *order;
+
+    TRY(kernel_compiled(call, datum_str(&arg[1]), compile_order, &order));
+    TRY(map_texts(call, mapping, order, &value));
+    out->string = value.string;
+done:
+    return st;
+}
+
+/* (value, order) */
+DATUM_KERNEL(func_collation_key)
+{
+    return map_argument(call, text_to_key, arg, out);
+}
+
+/* (key, order) */
+DATUM_KERNEL(func_collation_value)
+{
+    return map_argument(call, key_to_text, arg, out);
+}
+
+static_assert(CASE_UPPER == 1 && CASE_TITLE == 2, "the variants in collation.def");
+
+/* (text, locale); the variant is the CaseMapping. */
 KERNEL_TEXT_ROWS(func_collation_case, {
     void *collator;
     TRY(kernel_compiled(call, KERNEL_STR(1), open_collator, &collator));

@@ -79,7 +79,8 @@ PlTarget pl_parse_target(PlParser *p)
 
     if (!pl_accept_variable(p, &target))
         pl_fail(p, E_SYNTAX, "\"%s\" is not a known variable", pl_name(p).ptr);
-    const PlVariable *variable = p->program->variables.data[target.slot];
+    PlVariable *variable = p->program->variables.data[target.slot];
+    variable->is_assigned = true;
     if (variable->constant)
         pl_fail(p, E_ERROR_IN_ASSIGNMENT, "variable \"%s\" is declared CONSTANT",
                 variable->name.ptr);
@@ -150,9 +151,9 @@ static void parse_variable(PlParser *p, PlVariable *variable)
     parse_type(p, variable);
     if (pl_accept(p, "collate")) {
         AstNames path = parse_path(p);
-        Str name = path.items[path.count - 1];
-        if (!str_is(name, "C") && !str_is(name, "POSIX") && !str_is(name, "default"))
-            pl_fail(p, E_FEATURE_NOT_SUPPORTED, "collations of variables are not supported");
+        variable->collation =
+            (AstName){.name = path.items[path.count - 1],
+                      .schema = path.count > 1 ? path.items[path.count - 2] : (Str){0}};
     }
     variable->not_null = pl_accept(p, "not");
     if (variable->not_null)

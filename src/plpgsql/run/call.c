@@ -48,7 +48,12 @@ static Status bind_arguments(PlRun *r)
     for (uint32_t i = 0; i < routine->params_count; i++) {
         const RoutineParam *param = &routine->params[i];
         PlSlot *slot = &r->slots[i];
-        define(r, i, call->param_types[i]);
+        DeclaredType type = call->param_types[i];
+        /* A char parameter has the length of its argument, which must not limit assignments. */
+        if (type.base.oid == OID_BPCHAR && !type.domain &&
+            r->program->variables.data[i]->is_assigned)
+            type.base.typmod = -1;
+        define(r, i, type);
         if (param_is_input(param) && !type_is_row(arg->type.oid) &&
             type_equal(arg->type, slot->type.base))
             slot->cell.value = *arg;
@@ -171,6 +176,7 @@ static Status run(Invocation *invocation, void *compiled)
                .slots = scope_new_array(invocation->scope, PlSlot, program->variables.count),
                .scratch = scope_open(invocation->scope, "statement")};
 
+    r.variables.collation = invocation->call->collation;
     invocation->frame.describe = describe;
     invocation->frame.describe_arg = &r;
     r.slots[program->found].type.base = sql_type(OID_BOOL);

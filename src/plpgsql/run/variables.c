@@ -18,7 +18,8 @@ static VariableMatch find(Variables *self, const Str *path, uint32_t count)
     if (name == NULL)
         return (VariableMatch){0};
     const PlSlot *slot = &r->slots[name->slot];
-    return (VariableMatch){used, name->slot, current_type(slot), slot->shape};
+    return (VariableMatch){used,        name->slot,        current_type(slot),
+                           slot->shape, slot->type.domain, slot->type.collation};
 }
 
 static Status fetch(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out)
@@ -110,7 +111,7 @@ done:
     return st;
 }
 
-Status pl_reset(PlRun *r, uint32_t slot)
+static Status reset_type(PlRun *r, uint32_t slot)
 {
     Status st = OK;
     PlVariable *variable = r->program->variables.data[slot];
@@ -123,13 +124,24 @@ Status pl_reset(PlRun *r, uint32_t slot)
     uint32_t at = like && like->shape ? row_shape_find(like->shape, variable->like.field) : 0;
     if (like && like->shape && at < like->shape->count &&
         !type_is_row(like->shape->columns[at].type.oid)) {
-        pl_define(r, slot,
-                  (DeclaredType){like->shape->columns[at].type, like->shape->columns[at].domain},
-                  NULL);
+        pl_define(r, slot, column_declared_type(&like->shape->columns[at]), NULL);
         return OK;
     }
     TRY(pl_resolve_type(r->session, r->program, variable));
     pl_define(r, slot, variable->type, variable->shape);
+done:
+    return st;
+}
+
+Status pl_reset(PlRun *r, uint32_t slot)
+{
+    Status st = OK;
+    const AstName *collation = &r->program->variables.data[slot]->collation;
+    DeclaredType *type = &r->slots[slot].type;
+
+    TRY(reset_type(r, slot));
+    if (collation->name.ptr)
+        TRY(nested_bind_collation(r->session, r->scratch, collation, type));
 done:
     return st;
 }
@@ -151,8 +163,7 @@ static Status store_field(PlRun *r, PlSlot *slot, uint32_t at, Datum value)
     const Column *column = &slot->shape->columns[at];
 
     slot->cell.value.is_null = false;
-    return store(r, scope_of(r, slot), (DeclaredType){column->type, column->domain}, &value,
-                 &slot->fields[at]);
+    return store(r, scope_of(r, slot), column_declared_type(column), &value, &slot->fields[at]);
 }
 
 static Datum field_or_null(const RowShape *shape, const Datum *fields, uint32_t at)

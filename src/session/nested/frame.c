@@ -92,6 +92,15 @@ bool nested_setting_is_on(const Session *session, SettingId id)
     return settings_bool(session->settings, id);
 }
 
+Status nested_bind_collation(Session *session, Scope *scope, const AstName *name,
+                             DeclaredType *type)
+{
+    BindEnv env;
+
+    session_bind_env(session, &env, NULL, 0);
+    return sql_bind_collation(&session->ctx, scope, &env, name, type->base.oid, &type->collation);
+}
+
 Status nested_bind_type(Session *session, Scope *scope, const AstTypeName *name, DeclaredType *out)
 {
     BindEnv env;

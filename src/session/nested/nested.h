@@ -43,6 +43,9 @@ void nested_context(const Session *session, StrBuf *out);
 /* Valid until the next nested statement. */
 const Catalog *nested_catalog(const Session *session);
 Status nested_bind_type(Session *session, Scope *scope, const AstTypeName *name, DeclaredType *out);
+/* Sets the collation of a type. */
+Status nested_bind_collation(Session *session, Scope *scope, const AstName *name,
+                             DeclaredType *type);
 const char *nested_type_name(Session *session, Scope *scope, SqlType type);
 /* An assignment cast or, failing that, conversion through text; checks domain constraints. */
 Status nested_cast(Session *session, Scope *scope, DeclaredType type, Datum *value);

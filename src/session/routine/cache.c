@@ -63,13 +63,16 @@ Status routine_compiled(Invocation *invocation, Oid routine, const Compiled **ou
     Session *session = invocation->session;
     RoutineCache *cache = hold(session, invocation->scope);
     const RoutineCall *call = invocation->call;
-    Oid words[ROUTINE_PARAMS_MAX + 1];
+    Oid words[2 * ROUTINE_PARAMS_MAX + 2];
     uint32_t count = 0;
     Scope *scope = NULL;
 
     words[count++] = call ? routine : invocation->trigger->trigger->head.object.oid;
-    for (uint32_t i = 0; call && i < call->routine->params_count; i++)
+    words[count++] = call ? call->collation : 0;
+    for (uint32_t i = 0; call && i < call->routine->params_count; i++) {
         words[count++] = call->param_types[i].base.oid;
+        words[count++] = (Oid)call->param_types[i].base.typmod;
+    }
     Str key = {(const char *)words, count * sizeof *words};
     *out = strmap_get(cache->routines, key);
     if (*out)

@@ -124,9 +124,10 @@ Status routine_return_row(Invocation *invocation, Scope *scratch, const RowShape
         const Column *column = &wanted->columns[i];
         values[i] = fields[i];
         TRY(nested_cast(invocation->session, scratch,
-                        (DeclaredType){column->type, column->domain == shape->columns[i].domain
-                                                         ? 0
-                                                         : column->domain},
+                        (DeclaredType){.base = column->type,
+                                       .domain = column->domain == shape->columns[i].domain
+                                                     ? 0
+                                                     : column->domain},
                         &values[i]));
         if (trigger)
             values[i] = datum_copy(invocation->result_scope, &values[i]);

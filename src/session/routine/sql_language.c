@@ -61,6 +61,7 @@ static Status run(Invocation *invocation, void *compiled)
     Arguments args = routine_arguments(routine, values, 0);
     NestedResult result = {.scope = invocation->scope};
 
+    args.variables.collation = invocation->call->collation;
     for (uint32_t i = 0, at = 0; i < routine->params_count; i++) {
         if (param_is_input(&routine->params[i]))
             values[args.count++] = invocation->args[at];

@@ -8,6 +8,7 @@
 #include "catalog/types/row_type.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
@@ -126,6 +127,7 @@ const char *bind_c(Binder *b, Str text)
 static void binder_init(Binder *b, Ctx *ctx, Scope *scope, BindEnv *env)
 {
     *b = (Binder){.ctx = ctx, .scope = scope, .env = env, .ctes_next = 1, .role = env->role};
+    b->collated = catalog_collation_locale(env->catalog, OID_COLLATION_DEFAULT).len > 0;
     array_push(scope, &b->ids, (ColumnInfo){0});
 }
 
@@ -201,8 +203,10 @@ static void fill_results(Binder *b, const BoundQuery *query, PlannedStatement *o
             out->result_domains = scope_new_array(b->scope, Oid, count);
         if (info->domain)
             out->result_domains[i] = info->domain;
-        if (b->collated && catalog_collation(b->env->catalog, info->collation))
-            out->result_collations[i] = info->collation;
+        Oid collation = bind_collation_of(
+            b, &(Expr){.kind = EXPR_COLUMN, .type = type, .column.id = column->id});
+        if (collation && collation != COLLATION_CONFLICT)
+            out->result_collations[i] = collation;
     }
 }
 
@@ -295,6 +299,11 @@ Status sql_bind_expr(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *expr, 
     else if (target.oid != OID_INVALID)
         TRY(coerce_stored(&b, target, out));
     TRY(bind_resolve_unknown(&b, out));
+    if (b.collated) {
+        Oid collation = bind_collation_of(&b, *out);
+        *out = bind_strip_collate(&b, *out);
+        (*out)->collation = collation == COLLATION_CONFLICT ? OID_INVALID : collation;
+    }
     expr_walk(*out, set_slot, NULL);
 done:
     return st;

@@ -5,8 +5,6 @@
 // key of its table is grouped by: then it is one more (dependent) group column.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
-#include "sql/bind/types/bind_collation.h"
-#include "sql/bind/types/bind_domain_of.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
 {
@@ -63,11 +61,7 @@ static void add_group(Binder *b, Grouping *grouping, Expr *expr)
 {
     bool own = expr->kind == EXPR_COLUMN && grouping->sets.count == 0 &&
                bind_column_info(b, expr->column.id)->level == grouping->level;
-    ColumnId id = own ? expr->column.id : bind_new_column(b, grouping->level);
-    if (!own) {
-        bind_set_collation(b, id, bind_collation_of(b, expr));
-        bind_column_info(b, id)->domain = bind_domain_of(b, expr);
-    }
+    ColumnId id = own ? expr->column.id : bind_column_for(b, grouping->level, expr);
 
     if (!own)
         bind_column_info(b, id)->computed = true;
@@ -170,6 +164,7 @@ static Expr *as_group(Binder *b, const Grouping *grouping, const Expr *expr)
         const char *name = group->kind == EXPR_COLUMN ? group->column.name : NULL;
         Expr *column = expr_column(b->scope, grouping->ids.data[i], expr->type, name);
         column->location = expr->location;
+        column->collation = expr->collation;
         column->column.declared = bind_reported_typmod(expr) == expr->type.typmod;
         return column;
     }
@@ -268,6 +263,34 @@ static const char *expr_text(Binder *b, const Expr *expr)
     return text;
 }
 
+/* The sort keys of a DISTINCT aggregate must stay equal to its arguments, but the optimiser plans
+   each subquery anew. So such arguments are computed below the aggregate. */
+static Plan *hoist_subqueries(Binder *b, Level *level, Expr *agg, Plan *child)
+{
+    for (uint32_t i = 0; agg->agg.distinct && agg->agg.order_count && i < agg->args_count; i++) {
+        Expr *arg = agg->args[i];
+        if (!expr_has_subquery(arg))
+            continue;
+        TargetList targets = {0};
+        for (uint32_t k = 0; k < child->columns_count; k++) {
+            const PlanColumn *column = &child->columns[k];
+            array_push(
+                b->scope, &targets,
+                (Target){.expr = expr_column(b->scope, column->id, column->type, column->name),
+                         .name = str_from(column->name)});
+        }
+        array_push(b->scope, &targets, (Target){.expr = arg, .name = STR("argument")});
+        ColumnId *ids = scope_new_array(b->scope, ColumnId, targets.count);
+        child = bind_project(b, level, child, &targets, ids);
+        agg->args[i] = expr_column(b->scope, ids[targets.count - 1], arg->type, "argument");
+        for (uint32_t k = 0; k < agg->agg.order_count; k++) {
+            if (expr_equal(agg->agg.order[k].expr, arg))
+                agg->agg.order[k].expr = agg->args[i];
+        }
+    }
+    return child;
+}
+
 Plan *bind_aggregate_plan(Binder *b, Grouping *grouping, Plan *child)
 {
     const Level *level = grouping->level;
@@ -282,6 +305,7 @@ Plan *bind_aggregate_plan(Binder *b, Grouping *grouping, Plan *child)
     plan->aggregate.groups = grouping->groups;
     for (uint32_t i = 0; i < aggs; i++) {
         const AggEntry *entry = &level->aggs.data[i];
+        plan->children[0] = hoist_subqueries(b, grouping->level, entry->agg, plan->children[0]);
         array_push(b->scope, &plan->aggregate.aggs, entry->agg);
         plan->columns[groups + i] =
             (PlanColumn){entry->id, entry->agg->type, expr_text(b, entry->agg)};

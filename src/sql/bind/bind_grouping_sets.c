@@ -185,6 +185,11 @@ Status bind_grouping(Binder *b, Level *level, const AstGrouping *ast, Expr **out
     if (ast->args.count > GROUPING_ARGS_MAX)
         BIND_FAIL(b, ast->node.location, E_TOO_MANY_ARGUMENTS,
                   "GROUPING must have fewer than 32 arguments");
+    for (uint32_t i = 0; i < ast->args.count; i++) {
+        TRY(bind_expr(b, level, ast->args.items[i], &arg));
+        array_push(b->scope, &entry.args, arg);
+    }
+    level = bind_owner_level(b, level, &entry.args);
     switch (level->clause) {
     case CLAUSE_TARGETS:
     case CLAUSE_HAVING:
@@ -194,10 +199,6 @@ Status bind_grouping(Binder *b, Level *level, const AstGrouping *ast, Expr **out
     default:
         BIND_FAIL(b, ast->node.location, E_GROUPING, "grouping operations are not allowed in %s",
                   bind_clause_words(level->clause));
-    }
-    for (uint32_t i = 0; i < ast->args.count; i++) {
-        TRY(bind_expr(b, level, ast->args.items[i], &arg));
-        array_push(b->scope, &entry.args, arg);
     }
     for (uint32_t i = 0; i < level->groupings.count && entry.id == 0; i++) {
         if (same_args(&level->groupings.data[i].args, &entry.args))

@@ -187,6 +187,16 @@ static Plan *rows_plan(Binder *b, const Insert *insert, ExprList *rows, uint32_t
     return plan;
 }
 
+/* A single row with set-returning calls is a select list without FROM. */
+static void project_over_sets(Binder *b, const Level *level, Plan *values)
+{
+    ExprList row = values->values.rows[0];
+
+    values->kind = PLAN_PROJECT;
+    values->project.exprs = row;
+    values->children[0] = bind_sets_plan(b, level, bind_one_row(b));
+}
+
 static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *source, Plan **out)
 {
     Status st = OK;
@@ -199,9 +209,12 @@ static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *sourc
         if (row->values.count != width)
             BIND_FAIL(b, row->node.location, E_SYNTAX, "VALUES lists must all be the same length");
     }
+    insert->level->is_single_row = count == 1;
     for (uint32_t i = 0; i < count; i++)
         TRY(bind_row(b, insert, (const AstValuesRow *)source->values.items[i], &rows[i]));
     *out = rows_plan(b, insert, rows, count);
+    if (insert->level->sets.count)
+        project_over_sets(b, insert->level, *out);
 done:
     return st;
 }
@@ -230,8 +243,11 @@ static Status retype_literals(Binder *b, Insert *insert, BoundQuery *query)
 
     for (uint32_t i = 0; i < query->columns_count; i++) {
         types[i] = query->columns[i].type;
-        if (types[i].oid == OID_UNKNOWN)
-            types[i] = insert->table->columns[insert->targets[i]].type;
+        if (types[i].oid != OID_UNKNOWN)
+            continue;
+        types[i] = insert->table->columns[insert->targets[i]].type;
+        if (part_target(insert, i))
+            types[i] = bind_part_type(b, types[i], &part_target(insert, i)->indirection);
     }
     return bind_retype_query(b, insert->level, query, types, CAST_ASSIGNMENT);
 }

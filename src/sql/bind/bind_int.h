@@ -139,6 +139,8 @@ struct Level {
     bool in_window;        /* inside a window function's arguments */
     bool no_sets;          /* inside CASE, COALESCE …: no set-returning function */
     const char *no_sets_words;
+    bool is_single_row; /* of an INSERT's VALUES, which may then call set-returning functions */
+    bool has_grouping_sets;
     bool want_keys; /* scans give their rows' keys too: rows will be locked */
     AstList locking;
     AstNode *where; /* with the items that it filters, for excluding partitions */
@@ -149,9 +151,11 @@ struct Level {
     ARRAY(GroupingEntry) groupings;
     ARRAY(WindowEntry) window_calls;
     ARRAY(Window) windows;
-    Cte *ctes;           /* newest first */
-    ARRAY(Plan *) joins; /* of FROM, children first */
-    bool joins_open;     /* nothing is built on them yet, so they can get more columns */
+    ARRAY(struct SublinkEntry) sublinks; /* that a later clause may repeat (bind_subquery.c) */
+    Cte *ctes;                           /* newest first */
+    ARRAY(Plan *) joins;                 /* of FROM, children first */
+    bool is_finished;                    /* its columns are seen from an enclosing query */
+    bool joins_open; /* nothing is built on them yet, so they can get more columns */
 };
 
 /* A common table expression in sight. */
@@ -208,7 +212,7 @@ typedef struct Binder {
     bool keeps_calls;   /* no inlining */
     bool is_expression; /* for sql_bind_expr */
     const struct RoutineCall *procedure;
-    bool collated; /* an ICU collation has been seen */
+    bool collated; /* the default is an ICU collation, or another collation has been seen */
     ARRAY(Oid) tables;
     ARRAY(TableLock) table_modes;
     Oid role; /* whose privileges are asked for */

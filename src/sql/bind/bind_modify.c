@@ -285,12 +285,7 @@ Status bind_returning(Binder *b, Level *level, const AstList *ast, Plan *modify,
     for (uint32_t i = 0; i < targets.count; i++) {
         Expr *expr = targets.data[i].expr;
         TRY(bind_resolve_unknown(b, &expr));
-        ColumnId id = bind_new_column(b, level);
-        if (expr->kind == EXPR_COLUMN) {
-            const ColumnInfo origin = *bind_column_info(b, expr->column.id);
-            bind_column_info(b, id)->table = origin.table;
-            bind_column_info(b, id)->attnum = origin.attnum;
-        }
+        ColumnId id = bind_column_for(b, level, expr);
         array_push(b->scope, &modify->modify.returning, expr);
         modify->columns[i] = (PlanColumn){id, expr->type, bind_c(b, targets.data[i].name)};
         out->columns[i] =

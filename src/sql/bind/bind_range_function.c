@@ -7,6 +7,8 @@
 #include "sql/bind/graph/bind_cypher.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 #include "sql/parse/parse.h"
 #include "sql/stored/stored.h"
 
@@ -332,6 +334,29 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
     return st == OK ? bind_subselect_item(b, level, item, out) : st;
 }
 
+/* Replaces a column's definition with that field of the row. */
+static Status defined_field(Binder *b, const Expr *row, uint32_t at, Expr **field)
+{
+    Status st = OK;
+    const Expr *defined = *field;
+    Oid domain = bind_domain_of(b, defined);
+
+    TRY(bind_coerce(b, bind_field_at(b, expr_copy(b->scope, row), at, defined->type), defined->type,
+                    CAST_ASSIGNMENT, -1, field));
+    TRY(bind_column_domain(b, &(Column){.domain = domain}, field));
+    bind_mark_domain(*field, domain);
+    bind_mark_collation(b, *field, defined->collation);
+done:
+    return st;
+}
+
+/* json_populate_recordset fills attributes without knowing their domains. */
+static bool is_unchecked_set(const Expr *call)
+{
+    return call->kind == EXPR_FUNC && call->func.info->set && call->func.info->template_arg &&
+           type_is_composite(call->type.oid);
+}
+
 /* A function that returns rows of a table gives that table's columns. */
 static Status expand_row(Binder *b, Level *level, const Expr *call, const TargetList *defined,
                          BoundQuery *query)
@@ -351,11 +376,11 @@ static Status expand_row(Binder *b, Level *level, const Expr *call, const Target
         Expr *value = expr_column(b->scope, column->id, column->type, bind_c(b, column->name));
         for (uint32_t k = 0; i == 0 && k < defined->count; k++) {
             Target field = defined->data[k];
-            SqlType type = field.expr->type;
-            TRY(bind_coerce(b, bind_field_at(b, expr_copy(b->scope, value), k, type), type,
-                            CAST_ASSIGNMENT, -1, &field.expr));
+            TRY(defined_field(b, value, k, &field.expr));
             array_push(b->scope, &fields, field);
         }
+        if (i == 0 && is_unchecked_set(call))
+            TRY(bind_domain_value(b, OID_INVALID, value, &value));
         if (i == 0 && defined->count == 0)
             bind_row_fields(b, value, &fields);
         else if (i > 0)
@@ -366,8 +391,10 @@ static Status expand_row(Binder *b, Level *level, const Expr *call, const Target
     query->columns = scope_new_array(b->scope, BoundColumn, fields.count + 1);
     query->columns_count = fields.count;
     for (uint32_t i = 0; i < fields.count; i++)
-        query->columns[i] = (BoundColumn){
-            .name = fields.data[i].name, .id = ids[i], .type = fields.data[i].expr->type};
+        query->columns[i] = (BoundColumn){.name = fields.data[i].name,
+                                          .id = ids[i],
+                                          .type = fields.data[i].expr->type,
+                                          .declared = true};
 done:
     return st;
 }
@@ -396,13 +423,16 @@ Status bind_range_function(Binder *b, Level *level, const AstRangeFunction *ast,
         query.columns[query.columns_count++] =
             (BoundColumn){.name = STR("ordinality"), .type = sql_type(OID_INT8)};
     for (uint32_t i = 0; i < query.columns_count; i++)
-        query.columns[i].id = bind_new_column(b, level);
+        query.columns[i].id = i == 0 && (single || !call->func.info->columns)
+                                  ? bind_column_for(b, level, call)
+                                  : bind_new_column(b, level);
     query.plan = function_plan(b, call, &query, ast->ordinality);
     TRY(expand_row(b, level, call, &defined, &query));
     RangeItem *item = bind_add_query_item(b, level, ast->alias ? ast->alias->name : name, &query);
     item->is_subquery = false;
     item->row_type = type_is_composite(call->type.oid) ? call->type.oid : OID_INVALID;
-    item->is_scalar = !single && call->func.info->columns == NULL;
+    item->is_scalar =
+        !ast->ordinality && (single ? !type_is_row(call->type.oid) : !call->func.info->columns);
     TRY(bind_apply_alias(b, item, ast->alias, ast->node.location));
     *out = query.plan;
 done:

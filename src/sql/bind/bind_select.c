@@ -15,7 +15,7 @@ typedef struct Select {
     bool aggregated;
 } Select;
 
-static Plan *one_row(Binder *b)
+Plan *bind_one_row(Binder *b)
 {
     Plan *plan = plan_new(b->scope, PLAN_VALUES, 0);
 
@@ -36,6 +36,8 @@ static Status bind_clauses(Binder *b, Select *select)
     level->locking = ast->locking;
     level->where = ast->where;
     level->filtered = ast->from;
+    for (uint32_t i = 0; i < ast->group.count; i++)
+        level->has_grouping_sets |= ast_is(ast->group.items[i], AST_GROUPING_SET);
     TRY(bind_from_list(b, level, &ast->from, &select->from));
     TRY(bind_targets(b, level, &ast->targets, CLAUSE_TARGETS, &select->tail.targets));
     if (ast->where)
@@ -111,7 +113,7 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     level->joins_open = false;
     take_grouped_sets(b, &select, &early);
     TRY(regroup_all(b, &select));
-    Plan *plan = select.from ? select.from : one_row(b);
+    Plan *plan = select.from ? select.from : bind_one_row(b);
     plan = bind_sets_plan(b, &early, bind_filter(b, plan, select.where));
     if (select.aggregated)
         plan = bind_aggregate_plan(b, &select.grouping, plan);

@@ -4,7 +4,9 @@
 // the coercion of a finished query's columns.
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 // --- coercing a query --------------------------------------------------------------------------
 
@@ -184,7 +186,9 @@ static Status combine(Binder *b, Level *level, const AstSelect *ast, BoundQuery 
             bind_collation_of(b, expr_column(b->scope, column->id, types[i], NULL)),
             bind_collation_of(b, expr_column(b->scope, right->columns[i].id, types[i], NULL)));
         Oid domain = bind_column_info(b, column->id)->domain;
+        const Expr *shape = bind_row_shape(b, expr_column(b->scope, column->id, types[i], NULL));
         column->id = bind_new_column(b, level);
+        bind_column_info(b, column->id)->source = shape;
         if (domain == bind_column_info(b, right->columns[i].id)->domain)
             bind_column_info(b, column->id)->domain = domain;
         bind_set_collation(b, column->id, collation);
@@ -268,6 +272,25 @@ done:
     return st;
 }
 
+/* A column of VALUES has the typmod and the domain that all its rows share. */
+static void describe_values(Binder *b, const ExprList *rows, uint32_t rows_count, uint32_t at,
+                            BoundColumn *column)
+{
+    Expr **exprs = scope_new_array(b->scope, Expr *, rows_count);
+    Oid domain = bind_domain_of(b, rows[0].data[at]);
+
+    column->declared = true;
+    for (uint32_t row = 0; row < rows_count; row++) {
+        exprs[row] = rows[row].data[at];
+        column->declared &= bind_reported_typmod(exprs[row]) == column->type.typmod;
+        if (domain && bind_domain_of(b, exprs[row]) != domain)
+            domain = OID_INVALID;
+    }
+    bind_column_info(b, column->id)->domain = domain;
+    bind_column_info(b, column->id)->source = bind_row_shape(b, exprs[0]);
+    bind_set_collation(b, column->id, bind_input_collation(b, exprs, rows_count).collation);
+}
+
 static Status values_query(Binder *b, Level *level, const AstSelect *ast, BoundQuery *out)
 {
     Status st = OK;
@@ -288,10 +311,7 @@ static Status values_query(Binder *b, Level *level, const AstSelect *ast, BoundQ
         column->location = rows[0].data[i]->location;
         column->name = str_from(scope_printf(b->scope, "column%u", i + 1));
         column->id = bind_new_column(b, level);
-        for (uint32_t row = 0; b->collated && row < rows_count; row++)
-            bind_set_collation(b, column->id,
-                               bind_merge_collations(bind_column_info(b, column->id)->collation,
-                                                     bind_collation_of(b, rows[row].data[i])));
+        describe_values(b, rows, rows_count, i, column);
         plan->columns[i] = (PlanColumn){column->id, column->type, column->name.ptr};
     }
     plan->values.rows_count = rows_count;

@@ -406,12 +406,13 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
         FAIL(b->ctx, E_DATA_CORRUPTED, "view \"%.*s\" has %u columns, its query %u",
              STR_ARGS(view->object.name), view->columns_count, query.columns_count);
     for (uint32_t i = 0; i < view->columns_count; i++) {
+        Oid collation = bind_collation_of(
+            b, expr_column(b->scope, query.columns[i].id, query.columns[i].type, NULL));
         ColumnInfo *info = bind_column_info(b, query.columns[i].id);
         *info = (ColumnInfo){.level = level,
                              .table = view->object.oid,
                              .domain = view->columns[i].domain,
-                             .collation = info->source ? bind_collation_of(b, info->source)
-                                                       : info->collation,
+                             .collation = collation,
                              .attnum = (int16_t)(view->columns[i].id + 1)};
         query.columns[i].name = view->columns[i].name;
     }

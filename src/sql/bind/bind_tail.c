@@ -267,6 +267,7 @@ Status bind_tail_plan(Binder *b, Level *level, Tail *tail, Plan *plan, BoundQuer
         plan = bind_project(b, level, plan, &late, ids);
     plan = bind_lock_plan(b, level, tail->ast, plan);
     plan = add_limit(b, tail, ids, plan);
+    level->is_finished = true;
     describe(b, tail, ids, count, out);
     out->plan = level->inherited ? plan : drop_junk(b, tail, ids, count, plan);
     return OK;

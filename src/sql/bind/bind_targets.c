@@ -135,6 +135,21 @@ static bool has_id(const PlanColumn *columns, uint32_t count, ColumnId id)
     return false;
 }
 
+ColumnId bind_column_for(Binder *b, Level *level, const Expr *expr)
+{
+    ColumnId id = bind_new_column(b, level);
+
+    bind_column_info(b, id)->source = bind_row_shape(b, expr);
+    bind_column_info(b, id)->domain = bind_domain_of(b, expr);
+    bind_set_collation(b, id, bind_collation_of(b, expr));
+    if (expr->kind == EXPR_COLUMN) {
+        const ColumnInfo origin = *bind_column_info(b, expr->column.id);
+        bind_column_info(b, id)->table = origin.table;
+        bind_column_info(b, id)->attnum = origin.attnum;
+    }
+    return id;
+}
+
 /* PLAN-1: a plain column of the child keeps its id the first time it is projected. */
 static ColumnId target_id(Binder *b, Level *level, const Plan *child, const Plan *project,
                           uint32_t at, const Expr *expr)
@@ -144,19 +159,10 @@ static ColumnId target_id(Binder *b, Level *level, const Plan *child, const Plan
     if (column &&
         (!expr->domain ||
          bind_domain_of(b, expr) == bind_column_info(b, expr->column.id)->domain) &&
-        has_id(child->columns, child->columns_count, expr->column.id) &&
+        !expr->collation && has_id(child->columns, child->columns_count, expr->column.id) &&
         !has_id(project->columns, at, expr->column.id))
         return expr->column.id;
-    ColumnId id = bind_new_column(b, level);
-    bind_column_info(b, id)->source = bind_row_shape(b, expr);
-    bind_column_info(b, id)->domain = bind_domain_of(b, expr);
-    bind_set_collation(b, id, bind_collation_of(b, expr));
-    if (column) {
-        const ColumnInfo origin = *bind_column_info(b, expr->column.id);
-        bind_column_info(b, id)->table = origin.table;
-        bind_column_info(b, id)->attnum = origin.attnum;
-    }
-    return id;
+    return bind_column_for(b, level, expr);
 }
 
 static bool is_identity(const Plan *project, const Plan *child)

@@ -53,13 +53,8 @@ Status bind_cte_ref(Binder *b, Level *level, Cte *cte, const AstTableRef *ast, P
     item->location = ast->node.location;
     for (uint32_t i = 0; i < cte->columns_count; i++) {
         const PlanColumn *column = &cte->columns[i];
-        const ColumnInfo origin = *bind_column_info(b, column->id);
-        ColumnId id = bind_new_column(b, level);
-        bind_column_info(b, id)->table = origin.table;
-        bind_column_info(b, id)->attnum = origin.attnum;
-        bind_column_info(b, id)->source = origin.source;
-        bind_column_info(b, id)->collation = origin.collation;
-        bind_column_info(b, id)->domain = origin.domain;
+        ColumnId id =
+            bind_column_for(b, level, expr_column(b->scope, column->id, column->type, NULL));
         plan->columns[i] = (PlanColumn){id, column->type, bind_c(b, cte->names[i])};
         item->columns[i].name = cte->names[i];
         item->columns[i].skips_star = i >= cte->columns_count - cte->added_count;
@@ -238,9 +233,11 @@ static Status recursive_plan(Binder *b, Recursion *r, BoundQuery *out)
     out->columns = scope_new_array(b->scope, BoundColumn, count + 1);
     for (uint32_t i = 0; i < count; i++) {
         out->columns[i] = r->base.columns[i];
-        Oid collation = bind_column_info(b, out->columns[i].id)->collation;
-        out->columns[i].id = bind_new_column(b, r->level);
-        bind_column_info(b, out->columns[i].id)->collation = collation;
+        const Expr *first = expr_column(b->scope, out->columns[i].id, types[i], NULL);
+        out->columns[i].id = bind_column_for(b, r->level, first);
+        ColumnInfo *info = bind_column_info(b, out->columns[i].id);
+        info->table = OID_INVALID;
+        info->attnum = 0;
         plan->columns[i] =
             (PlanColumn){out->columns[i].id, types[i], bind_c(b, out->columns[i].name)};
     }
@@ -367,10 +364,12 @@ static Status bind_definition(Binder *b, Level *level, const AstWith *with, cons
 Status bind_with(Binder *b, Level *level, const AstWith *with)
 {
     Status st = OK;
+    AstList ctes;
 
     TRY(check_ctes(b, level, with));
-    for (uint32_t i = 0; i < with->ctes.count; i++) {
-        const AstCte *ast = (const AstCte *)with->ctes.items[i];
+    TRY(bind_sort_ctes(b, with, &ctes));
+    for (uint32_t i = 0; i < ctes.count; i++) {
+        const AstCte *ast = (const AstCte *)ctes.items[i];
         BoundQuery query;
         TRY(bind_definition(b, level, with, ast, &query));
         TRY(check_column_list(b, ast, &query));

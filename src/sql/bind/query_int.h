@@ -87,6 +87,8 @@ typedef ARRAY(Target) TargetList;
 Status bind_targets(Binder *b, Level *level, const AstList *ast, Clause clause, TargetList *out);
 /* The columns that * or t.* stands for. */
 Status bind_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *out);
+/* A new column that holds the expression, with its collation, domain, row shape and origin. */
+ColumnId bind_column_for(Binder *b, Level *level, const Expr *expr);
 /* A projection; plain columns of the child keep their ids. ids[i] is target i's column. */
 Plan *bind_project(Binder *b, Level *level, Plan *child, const TargetList *targets, ColumnId *ids);
 
@@ -109,6 +111,8 @@ Status bind_group_expr(Binder *b, Level *level, const AstNode *node, TargetList 
 Status bind_distinct_on(Binder *b, Level *level, const AstList *ast, TargetList *targets,
                         const OrderList *order, IndexList *out);
 Status bind_limit(Binder *b, Level *level, const AstSelect *ast, Expr **limit, Expr **offset);
+/* The source of a SELECT without FROM. */
+Plan *bind_one_row(Binder *b);
 /* A node over one child with the child's columns. */
 Plan *bind_over(Binder *b, PlanKind kind, Plan *child);
 Plan *bind_filter(Binder *b, Plan *child, Expr *condition);

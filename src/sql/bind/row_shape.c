@@ -5,6 +5,8 @@
 #include "sql/bind/row_shape.h"
 
 #include "catalog/types/row_type.h"
+#include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 #include "sql/plan/routine_call.h"
 #include "types/array.h"
 
@@ -77,6 +79,18 @@ Expr *bind_field_at(Binder *b, Expr *row, uint32_t at, SqlType type)
     return field;
 }
 
+static Expr *as_declared(Binder *b, Expr *field, SqlType type)
+{
+    if (!type_equal(field->type, type)) {
+        Expr *cast = expr_new(b->scope, EXPR_CAST, type, 1);
+        cast->location = field->location;
+        cast->args[0] = field;
+        field = cast;
+    }
+    field->typmod_use = TYPMOD_REPORTED;
+    return field;
+}
+
 void bind_row_fields(Binder *b, Expr *row, TargetList *out)
 {
     const Expr *shape = row->type.oid == OID_RECORD ? bind_row_shape(b, row) : NULL;
@@ -84,10 +98,19 @@ void bind_row_fields(Binder *b, Expr *row, TargetList *out)
     uint32_t count = shape ? shape->args_count - first_field(shape) : declared.count;
 
     for (uint32_t i = 0; i < count; i++) {
-        SqlType type = shape ? shape->args[i + first_field(shape)]->type : declared.columns[i].type;
-        array_push(b->scope, out,
-                   (Target){.expr = bind_field_at(b, expr_copy(b->scope, row), i, type),
-                            .name = shape ? field_name(b, shape, i) : declared.columns[i].name});
+        const Expr *source = shape ? shape->args[i + first_field(shape)] : NULL;
+        Column column = source ? (Column){.name = field_name(b, shape, i),
+                                          .type = source->type,
+                                          .domain = bind_domain_of(b, source),
+                                          .collation = bind_collation_of(b, source)}
+                               : declared.columns[i];
+        Expr *field = bind_field_at(b, expr_copy(b->scope, row), i, column.type);
+        /* A record holds a numeric with its own scale, so a declared one is put back. */
+        if (column.type.typmod >= 0 && (source == NULL || bind_reported_typmod(source) >= 0))
+            field = as_declared(b, field, column.type);
+        bind_mark_domain(field, column.domain);
+        bind_mark_collation(b, field, column.collation);
+        array_push(b->scope, out, (Target){.expr = field, .name = column.name});
     }
 }
 

@@ -42,6 +42,8 @@ Status bind_column_definitions(Binder *b, const AstList *definitions, TargetList
 /* bind_part.c: `whole` with `value` assigned to the part that target->indirection selects. */
 Status bind_assign_part(Binder *b, Level *level, const AstTarget *target, Expr *whole, Expr *value,
                         Expr **out);
+/* The type of the part that the steps select; text if there is no such part. */
+SqlType bind_part_type(Binder *b, SqlType whole, const AstList *steps);
 bool bind_is_part_assignment(const Expr *expr);
 
 /* bind_array.c: the lower and upper bound of each step of a slice. */

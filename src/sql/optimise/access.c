@@ -2,6 +2,7 @@
 //
 // Access paths: what reading a table through each of its keys costs (paths/ finds the bounds), and
 // the choice among them. A conjunct that the bounds say in full is no filter any more.
+#include "catalog/types/collation.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/paths.h"
 
@@ -76,6 +77,9 @@ static double bounds_share(const AccessSearch *s, const AccessPath *path, double
         }
     }
     double of_rest = selectivity_of_list(s->o, &rest);
+    /* Histograms are in byte order, so only the sample tells how narrow a collated range is. */
+    if (bounds->low && bounds->high && path->index && index_is_collated(path->index))
+        of_rest = sample_selectivity(s->o, &rest, of_rest);
     /* The bands of a range join are narrow, or its result would be quadratic. */
     if (bounds->low && bounds->high && reads_others(s, bounds->low) &&
         reads_others(s, bounds->high))

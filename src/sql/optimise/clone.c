@@ -144,7 +144,7 @@ Plan *plan_copy(Optimiser *o, const Plan *plan)
 {
     Plan *copy = scope_new(o->scope, Plan);
 
-    ASSERT(plan->kind != PLAN_MODIFY);
+    optimiser_expect(o, plan->kind != PLAN_MODIFY, "a data-modifying statement has been copied");
     *copy = *plan;
     copy->columns = copy_array(o, plan->columns, plan->columns_count * sizeof *plan->columns);
     copy_lists(o, copy);

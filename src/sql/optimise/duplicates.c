@@ -128,8 +128,8 @@ void drop_needless_distinct(Optimiser *o, Plan *plan)
     for (uint32_t i = 0; i < aggregate->aggs.count; i++) {
         const Expr *agg = aggregate->aggs.data[i];
         IdSet key = {0};
-        if (!agg->agg.distinct || agg->agg.info->is_routine ||
-            strcmp(agg->agg.info->name, "count") != 0 || agg->args[0]->kind != EXPR_COLUMN)
+        if (!agg->agg.distinct || agg->agg.info->is_routine || agg->agg.info->known != AGG_COUNT ||
+            agg->args[0]->kind != EXPR_COLUMN)
             continue;
         idset_add(o->scope, &key, agg->args[0]->column.id);
         for (uint32_t k = 0; k < aggregate->groups.count; k++) {

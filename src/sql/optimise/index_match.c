@@ -4,6 +4,7 @@
 // conjuncts; see index_match.h.
 #include "sql/optimise/index_match.h"
 
+#include "catalog/types/collation.h"
 #include "sql/parse/parse.h"
 #include "types/compare.h"
 
@@ -166,7 +167,7 @@ bool index_is_readable(Optimiser *o, const Index *index)
         *o->env->avoided_index = true;
         return false;
     }
-    return true;
+    return index_order_is_current(index);
 }
 
 ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index)

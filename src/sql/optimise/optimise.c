@@ -10,6 +10,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/unread.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/verify.h"
 
 #include <math.h>
 
@@ -316,6 +317,40 @@ done:
     return st;
 }
 
+#ifdef NDEBUG
+#define VERIFIES_ALWAYS false
+#else
+#define VERIFIES_ALWAYS true
+#endif
+
+bool optimiser_expect(Optimiser *o, bool holds, const char *invariant)
+{
+    if (!holds && o->broken == NULL)
+        o->broken = invariant;
+    return holds;
+}
+
+/* Ends a pass over the whole statement. */
+static Status verify_step(Optimiser *o, const char *step)
+{
+    Status st = OK;
+
+    if (o->broken)
+        return plan_broken(o->ctx, step, o->broken);
+    if (!VERIFIES_ALWAYS && !o->env->planner.verifies)
+        return OK;
+    TRY(plan_verify(o->ctx, o->scope, o->statement->plan, step));
+    TRY(plan_verify_output(o->ctx, o->statement, o->bound, step));
+done:
+    return st;
+}
+
+/* A subquery cannot be checked alone, because it reads the columns of the query around it. */
+static Status verify_query_step(Optimiser *o, Plan *const *slot, const char *step)
+{
+    return slot == &o->statement->plan ? verify_step(o, step) : OK;
+}
+
 static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact)
 {
     Status st = OK;
@@ -328,9 +363,37 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
     if (!o->env->planner.as_written)
         TRY(push_conditions(o, slot, &none));
     *slot = plan_shaped(o->scope, *slot, columns, count);
+    TRY(verify_query_step(o, slot, "join ordering"));
     physical_plan(o, slot);
+    TRY(verify_query_step(o, slot, "choosing access paths"));
     *slot = prune(o, *slot, need, exact);
+    TRY(verify_query_step(o, slot, "column pruning"));
     TRY(plan_subqueries(o, *slot));
+    TRY(verify_query_step(o, slot, "planning subqueries"));
+done:
+    return st;
+}
+
+static Status rewrite_logical(Optimiser *o)
+{
+    Status st = OK;
+    Plan **slot = &o->statement->plan;
+
+    TRY(verify_step(o, "binding"));
+    TRY(normalise(o, slot));
+    TRY(verify_step(o, "normalisation"));
+    if (!o->env->planner.as_written) {
+        TRY(unnest(o, slot));
+        TRY(verify_step(o, "unnesting"));
+    }
+    if (o->cte_next == 1)
+        return OK;
+    if (!o->env->planner.as_written && !paths_are_off(o)) {
+        TRY(cte_filter(o, slot));
+        TRY(verify_step(o, "pushing conditions into WITH"));
+    }
+    cte_drop_columns(o, *slot);
+    TRY(verify_step(o, "pruning the columns of WITH"));
 done:
     return st;
 }
@@ -344,6 +407,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
                    .env = env,
                    .storage = storage,
                    .statement = statement,
+                   .bound = plan_output(scope, statement->plan),
                    .column_next = MAX(statement->columns_next, 1),
                    .origins = u64map_new(scope),
                    .tables = u64map_new(scope),
@@ -358,22 +422,21 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     survey_plan(&survey, statement->plan);
     TRY(survey.status);
     o.cte_next = survey.cte_max + 1;
-    TRY(normalise(&o, &statement->plan));
-    if (!env->planner.as_written)
-        TRY(unnest(&o, &statement->plan));
-    if (!env->planner.as_written && !paths_are_off(&o) && o.cte_next > 1)
-        TRY(cte_filter(&o, &statement->plan));
-    cte_drop_columns(&o, statement->plan);
+    TRY(rewrite_logical(&o));
     origins_note(&o, statement->plan);
     TRY(plan_query(&o, &statement->plan, &none, true));
     drop_duplicates(&o, statement->plan);
+    TRY(verify_step(&o, "removing duplicates"));
     for (uint32_t i = 0; !o.distributed && i < statement->tables_count; i++) {
         if (table_reaches_shards(env->catalog, statement->tables[i],
                                  statement->table_modes[i] > TABLE_ROW_SHARE))
             o.distributed = u64map_new(scope);
     }
-    if (o.distributed && env->planner.fragment_rows >= 0 && !paths_are_off(&o))
+    if (o.distributed && env->planner.fragment_rows >= 0 && !paths_are_off(&o)) {
         distribute(&o, &statement->plan);
+        TRY(verify_step(&o, "distribution"));
+    }
+    TRY(plan_verify_output(ctx, statement, o.bound, "optimisation"));
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
     unread_mark_columns(scope, statement->plan);
     statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);

@@ -8,13 +8,13 @@
 
 #include "base/map.h"
 #include "catalog/statistics.h"
+#include "sql/plan/verify.h"
 #include "sql/sql.h"
 
 /* Deeper plans and expressions are refused: passes recurse over both. */
 #define OPTIMISE_DEPTH_MAX 3000
 
-/* --- sets of columns (idset.c) -----------------------------------------------------------------
- */
+// --- sets of columns (idset.c) ---
 
 /* Grows as needed; zeroed is empty. */
 typedef struct IdSet {
@@ -35,8 +35,7 @@ IdSet idset_of_plan(Scope *scope, const Plan *plan);
 void idset_add_expr(Scope *scope, IdSet *set, const Expr *expr);
 IdSet idset_of_expr(Scope *scope, const Expr *expr);
 
-/* --- the statement's state ---------------------------------------------------------------------
- */
+// --- the statement's state ---
 
 typedef struct Optimiser {
     Ctx *ctx;
@@ -44,6 +43,7 @@ typedef struct Optimiser {
     const BindEnv *env;
     Storage *storage;
     PlannedStatement *statement;
+    PlanOutput bound;
     ColumnId column_next; /* ids below are in use */
     uint32_t cte_next;
     U64Map *origins;     /* ColumnId -> ColumnOrigin *: columns that are a table's */
@@ -59,7 +59,11 @@ typedef struct Optimiser {
     IdSet two_valued;    /* marks whose UNKNOWN counts as false */
     uint32_t trials;     /* subtrees planned once more, to compare costs */
     double page_rows;    /* while unnesting: the LIMIT above the node; 0: none */
+    const char *broken;  /* the first invariant that a rewrite found broken; NULL: none */
 } Optimiser;
+
+/* Returns `holds`. If it is false, the statement fails with XX000 when the current pass ends. */
+bool optimiser_expect(Optimiser *o, bool holds, const char *invariant);
 
 static inline bool paths_are_off(const Optimiser *o)
 {
@@ -71,8 +75,7 @@ static inline bool paths_are_forced(const Optimiser *o)
     return o->env->planner.fast_paths == FAST_PATHS_FORCE && !o->env->planner.as_written;
 }
 
-/* --- expressions (predicate.c) -----------------------------------------------------------------
- */
+// --- expressions (predicate.c) ---
 
 typedef enum CompareOp {
     COMPARE_NONE,
@@ -116,8 +119,7 @@ Expr *simplify(Optimiser *o, const Expr *expr);
 Plan *plan_empty(Scope *scope, const Plan *plan);
 bool plan_is_empty(const Plan *plan);
 
-/* --- copies of plans (clone.c) -----------------------------------------------------------------
- */
+// --- copies of plans (clone.c) ---
 
 ColumnId column_new(Optimiser *o);
 /* A deep copy whose columns all have new ids; `map` (from old id to new id as pointers) may be
@@ -133,8 +135,7 @@ void subquery_renew_outer(Optimiser *o, Expr *subquery);
 Expr *expr_substitute(Optimiser *o, const Expr *expr, const U64Map *map);
 void list_substitute(Optimiser *o, ExprList *list, const U64Map *map);
 
-/* --- the first pass (normalise.c) --------------------------------------------------------------
- */
+// --- the first pass (normalise.c) ---
 
 /* Expressions simplified, conditions as lists of conjuncts, RIGHT joins turned round, every
    subquery with a plan of its own. */
@@ -143,8 +144,7 @@ Status normalise(Optimiser *o, Plan **plan);
 typedef Status (*PlanVisit)(Optimiser *o, Plan **plan);
 Status each_subquery(Optimiser *o, Plan *plan, PlanVisit visit);
 
-/* --- properties of plans (properties.c) --------------------------------------------------------
- */
+// --- properties of plans (properties.c) ---
 
 /* No two rows of the plan agree in these columns (NULLs equal each other). */
 bool plan_is_unique(Optimiser *o, const Plan *plan, const IdSet *columns);
@@ -159,8 +159,7 @@ bool condition_rejects_nulls(Optimiser *o, const Expr *condition, const IdSet *c
 bool condition_separates(Optimiser *o, const Expr *condition, const IdSet *own, Expr **inner,
                          Expr **outer);
 
-/* --- subqueries become joins (unnest/) ------------------------------------------------
- */
+// --- subqueries become joins (unnest/) ---
 
 typedef struct Pull {
     Optimiser *o;
@@ -181,8 +180,7 @@ void pull_add_groups(Pull *p, Plan *aggregate, ExprList *conds);
 void join_set_columns(Optimiser *o, Plan *join);
 Status unnest(Optimiser *o, Plan **plan);
 
-/* --- estimates (estimate/) -------------------------------------------
- */
+// --- estimates (estimate/) ---
 
 typedef struct TableSize {
     double rows, bytes;
@@ -260,8 +258,7 @@ double estimate_join_rows(JoinType type, double left, double right, double selec
 double estimate_array_length(const Expr *array);
 double estimate_groups(Optimiser *o, const ExprList *groups, double rows);
 
-/* --- pushing conditions down, ordering joins (push.c) ------------------------------------------
- */
+// --- pushing conditions down, ordering joins (push.c) ---
 
 /* The plan with the conditions (over its columns) evaluated as early as can be, and its joins in
    their best order; the same columns in the same order. */
@@ -273,8 +270,7 @@ bool plan_is_positional(const Plan *plan);
 /* The plan with exactly these columns in this order (OPT-1). */
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count);
 
-/* --- physical choices (physical.c, join_keys.c) -------------------------------------------------
- */
+// --- physical choices (physical.c, join_keys.c) ---
 
 /* How scans read, limits and sorts that become one, sorts that a key's order makes needless. */
 void physical_plan(Optimiser *o, Plan **plan);
@@ -283,8 +279,7 @@ double wanted_rows(const Expr *limit, const Expr *offset);
 /* Splits conditions into hash keys and the rest, and settles the method. */
 void join_choose_keys(Optimiser *o, Plan *join);
 
-/* --- columns that nobody reads (prune.c) -------------------------------------------------------
- */
+// --- columns that nobody reads (prune.c) ---
 
 /* Takes away what is not needed. `exact`: the plan's columns stay as they are. */
 Plan *prune(Optimiser *o, Plan *plan, const IdSet *need, bool exact);

@@ -4,6 +4,7 @@
 // partition has a matching row. A constant false guard removes the scan; others are tested when it
 // starts.
 #include "sql/optimise/optimise_int.h"
+#include "sql/plan/collation_key.h"
 #include "sql/plan/partition.h"
 
 typedef struct Pruning {
@@ -58,6 +59,14 @@ static Expr *junction(Scope *scope, ExprKind kind, const ExprList *list)
                                : NULL;
 }
 
+/* The value as the bounds are ordered. */
+static Expr *in_key_order(const Pruning *p, Expr *value)
+{
+    Str locale = partition_key_locale(p->level->key, 0);
+
+    return locale.len ? collation_key_new(p->o->scope, value, locale) : value;
+}
+
 /* `test` with a bound's value in the key's place and another operator. */
 static Expr *test_bound(const Pruning *p, const Expr *test, const Partition *partition, uint32_t at,
                         const char *name)
@@ -70,7 +79,7 @@ static Expr *test_bound(const Pruning *p, const Expr *test, const Partition *par
     Expr *copy = expr_copy(p->o->scope, test);
     copy->func.op = op;
     copy->func.info = op->func;
-    copy->args[0] = expr_const(p->o->scope, &value);
+    copy->args[0] = in_key_order(p, expr_const(p->o->scope, &value));
     return copy;
 }
 
@@ -135,13 +144,17 @@ static Expr *guard_comparison(const Pruning *p, const Expr *test, const Partitio
 static Expr *guard_operator(const Pruning *p, ExprKind kind, const OperatorInfo *op, Expr *left,
                             Expr *right)
 {
+    if (op && strcmp(op->name, "=") == 0) {
+        left = in_key_order(p, left);
+        right = in_key_order(p, right);
+    }
     Expr test = {.kind = kind,
                  .type = sql_type(OID_BOOL),
                  .location = -1,
                  .args_count = 2,
                  .args = (Expr *[]){left, right}};
 
-    if (op == NULL || !expr_equal(left, p->key) || !is_fixed(right))
+    if (op == NULL || !expr_equal(left, in_key_order(p, p->key)) || !is_fixed(right))
         return NULL;
     test.func.op = op;
     test.func.info = op->func;

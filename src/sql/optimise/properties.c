@@ -243,7 +243,7 @@ static bool aggregate_column_is_not_null(const Plan *plan, uint32_t at)
         return false;
     if (at < groups)
         return expr_is_not_null(plan->children[0], plan->aggregate.groups.data[at]);
-    return strcmp(plan->aggregate.aggs.data[at - groups]->agg.info->name, "count") == 0;
+    return plan->aggregate.aggs.data[at - groups]->agg.info->known == AGG_COUNT;
 }
 
 static bool column_is_not_null(const Plan *plan, ColumnId id)

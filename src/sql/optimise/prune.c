@@ -168,10 +168,26 @@ static IdSet outer_needs(Optimiser *o, const Plan *plan)
     return need;
 }
 
+/* The join computes a subquery whose value nobody needs. It must not raise that one's errors. */
+static bool is_unread_subquery(const Plan *plan, const IdSet *need)
+{
+    const Plan *right = plan->children[1];
+
+    if (plan->join.type == JOIN_MARK)
+        return !idset_has(need, plan->join.mark) && !plan_is_volatile(plan);
+    for (uint32_t i = 0; plan->join.type == JOIN_SINGLE && i < right->columns_count; i++) {
+        if (idset_has(need, right->columns[i].id))
+            return false;
+    }
+    return plan->join.type == JOIN_SINGLE && !plan_is_volatile(plan);
+}
+
 static Plan *prune_join(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
 {
     IdSet used = copy_set(o, need);
 
+    if (!exact && is_unread_subquery(plan, need))
+        return prune(o, plan->children[0], need, false);
     for (uint32_t i = 0; exact && i < plan->columns_count; i++)
         idset_add(o->scope, &used, plan->columns[i].id);
     bool by_index = plan->join.method == JOIN_INDEX;

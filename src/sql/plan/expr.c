@@ -3,6 +3,7 @@
 // Making, copying, comparing and walking expressions. Walks recurse: the binder limits the depth of
 // what it makes. Printing is in expr_print.c. Called by one thread while a statement is planned.
 #include "sql/plan/plan.h"
+#include "sql/plan/routine_call.h"
 
 Expr *expr_new(Scope *scope, ExprKind kind, SqlType type, uint32_t args_count)
 {
@@ -162,6 +163,12 @@ static bool agg_same(const Expr *a, const Expr *b)
     return true;
 }
 
+static bool same_routine(const FuncInfo *a, const FuncInfo *b)
+{
+    return a->is_routine && b->is_routine && a->oid == b->oid &&
+           ((const RoutineCall *)a)->collation == ((const RoutineCall *)b)->collation;
+}
+
 static bool node_same(const Expr *a, const Expr *b)
 {
     switch (a->kind) {
@@ -175,7 +182,7 @@ static bool node_same(const Expr *a, const Expr *b)
                 (a->func.info->runs_model && b->func.info->runs_model &&
                  a->func.info->variant == b->func.info->variant &&
                  a->func.info->name == b->func.info->name) ||
-                (a->func.info->is_routine && a->func.info->oid == b->func.info->oid)) &&
+                same_routine(a->func.info, b->func.info)) &&
                a->func.all == b->func.all;
     case EXPR_IS_NULL:
     case EXPR_DISTINCT:

@@ -54,13 +54,18 @@ typedef enum SubqueryKind {
 } SubqueryKind;
 typedef enum BoolTest { IS_TRUE, IS_FALSE, IS_UNKNOWN } BoolTest;
 
+/* Whether the client is told the typmod of an expression. A numeric often has one only to be fast.
+ */
+typedef enum TypmodUse { TYPMOD_BY_KIND, TYPMOD_REPORTED, TYPMOD_HIDDEN } TypmodUse;
+
 struct Expr {
     ExprKind kind;
     SqlType type;
     int32_t location; /* byte offset in the statement, -1 unknown */
     uint32_t args_count;
-    bool is_cast; /* a constant that was cast explicitly: its typmod goes to the client */
-    Oid domain;   /* only for bind_domain_of */
+    uint8_t typmod_use; /* TypmodUse */
+    Oid domain;         /* only for bind_domain_of */
+    Oid collation;      /* only for the binder: declared, rather than derived from the arguments */
     Expr **args;
     union {
         Datum constant; /* CONST */

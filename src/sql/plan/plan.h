@@ -239,7 +239,7 @@ typedef struct PlannedStatement {
     Oid *result_tables;            /* origin table oid and attnum, 0 if none */
     int16_t *result_attnums;
     Oid *result_domains;    /* 0: none; NULL if no column has one */
-    Oid *result_collations; /* 0: the default; NULL if there is no ICU collation */
+    Oid *result_collations; /* 0: the default; NULL if no column has another */
     uint32_t params_count;
     SqlType *params;
     CursorKeys cursor_keys; /* the tables whose row keys follow the client's columns */

@@ -29,6 +29,7 @@ typedef struct RoutineCall {
     DeclaredType *param_types; /* by parameter, with polymorphism resolved */
     uint32_t args_count;
     DeclaredType result;
+    Oid collation;           /* of the arguments; 0: the default */
     const RowShape *columns; /* of a row result; NULL if scalar or not known */
     const Expr *shape;       /* the same for bind_row_shape */
     const AstNode **written; /* of a procedure, by parameter; NULL: the default */

@@ -45,6 +45,18 @@ static uint64_t hash_column(Scope *scratch, bool descending, const Datum *value,
     return hash_xxh64(&wide, sizeof wide);
 }
 
+/* A value must hash alike in the row's key and in the entry of a collated index. */
+static Str without_collation(Scope *scratch, KeyColumn column, const Datum *value)
+{
+    StrBuf plain = {0};
+
+    column.collation = NULL;
+    key_append_datum(&plain, &column, value);
+    Str copy = str_copy(scratch, strbuf_str(&plain));
+    strbuf_free(&plain);
+    return copy;
+}
+
 /* The bytes of `key` that determine the slot; 0: it lacks some of the columns. */
 static size_t slot_of_prefix(Scope *scratch, const ShardKey *spec, Str key, uint32_t *out)
 {
@@ -60,8 +72,10 @@ static size_t slot_of_prefix(Scope *scratch, const ShardKey *spec, Str key, uint
             ctx_free(&ctx);
             return 0;
         }
-        by_column[i] = hash_column(scratch, spec->columns[i].descending, &value,
-                                   str_make(start.ptr, start.len - rest.len));
+        Str encoded = str_make(start.ptr, start.len - rest.len);
+        if (key_is_collated(&spec->columns[i], encoded))
+            encoded = without_collation(scratch, spec->columns[i], &value);
+        by_column[i] = hash_column(scratch, spec->columns[i].descending, &value, encoded);
     }
     for (uint32_t i = 0; i < spec->hashed_count; i++)
         hashes[i] = by_column[spec->hashed[i]];

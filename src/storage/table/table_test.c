@@ -83,7 +83,7 @@ typedef struct Model {
 static Str key_of(Scope *scope, int64_t number)
 {
     StrBuf *key = scope_new(scope, StrBuf);
-    KeyColumn column = {bigint_type, false, false};
+    KeyColumn column = {.type = bigint_type};
     Datum datum = {.type = bigint_type, .int64 = number};
 
     strbuf_init_in(key, scope);

@@ -56,32 +56,63 @@ static UChar32 next_unless_cancelled(UCharIterator *characters)
     return text->status == OK ? text->next(characters) : U_SENTINEL;
 }
 
-Status collator_sort_key(Ctx *ctx, Collator *collator, Str text, StrBuf *out)
+static UErrorCode append_key(const Collator *collator, UCharIterator *text, size_t length,
+                             StrBuf *out)
 {
     UErrorCode code = U_ZERO_ERROR;
-    int32_t room = (int32_t)text.len + KEY_PART_BYTES, written = room;
+    int32_t room = (int32_t)length + KEY_PART_BYTES, written = room;
     uint32_t state[2] = {0};
+
+    while (written == room && U_SUCCESS(code)) {
+        written = ucol_nextSortKeyPart(collator->order, text, state,
+                                       (uint8_t *)strbuf_reserve(out, (size_t)room), room, &code);
+        out->len += (size_t)written;
+    }
+    return code;
+}
+
+Status collator_sort_key(Ctx *ctx, Collator *collator, Str text, StrBuf *out)
+{
     CancellableText input = {.ctx = ctx};
 
     uiter_setUTF8(&input.characters, text.ptr, (int32_t)text.len);
     input.next = input.characters.next;
     input.characters.next = next_unless_cancelled;
-    while (written == room && U_SUCCESS(code)) {
-        written = ucol_nextSortKeyPart(collator->order, &input.characters, state,
-                                       (uint8_t *)strbuf_reserve(out, (size_t)room), room, &code);
-        out->len += (size_t)written;
-    }
+    UErrorCode code = append_key(collator, &input.characters, text.len, out);
     return input.status == OK ? check(ctx, code) : input.status;
 }
 
-Status collator_map_case(Ctx *ctx, Collator *collator, Str text, bool upper, StrBuf *out)
+void collator_append_key(const Collator *collator, Str text, StrBuf *out)
+{
+    UCharIterator characters;
+
+    uiter_setUTF8(&characters, text.ptr, (int32_t)text.len);
+    UErrorCode code = append_key(collator, &characters, text.len, out);
+    ASSERT(U_SUCCESS(code)); /* An open collator fails only if malloc does. */
+}
+
+const char *collator_version(Scope *scope, const Collator *collator)
+{
+    UVersionInfo version;
+    char text[U_MAX_VERSION_STRING_LENGTH];
+
+    ucol_getVersion(collator->order, version);
+    u_versionToString(version, text);
+    return scope_strdup(scope, text);
+}
+
+Status collator_map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mapping, StrBuf *out)
 {
     UErrorCode code = U_ZERO_ERROR;
-    size_t room = MIN(3 * text.len + 1, INT32_MAX);
-    int32_t written = (upper ? ucasemap_utf8ToUpper : ucasemap_utf8ToLower)(
-        collator->cases, strbuf_reserve(out, room), (int32_t)room, text.ptr, (int32_t)text.len,
-        &code);
+    int32_t room = (int32_t)MIN(3 * text.len + 1, INT32_MAX), length = (int32_t)text.len, written;
+    char *to = strbuf_reserve(out, (size_t)room);
 
+    if (mapping == CASE_TITLE)
+        written = ucasemap_utf8ToTitle(collator->cases, to, room, text.ptr, length, &code);
+    else if (mapping == CASE_UPPER)
+        written = ucasemap_utf8ToUpper(collator->cases, to, room, text.ptr, length, &code);
+    else
+        written = ucasemap_utf8ToLower(collator->cases, to, room, text.ptr, length, &code);
     out->len += U_SUCCESS(code) ? (size_t)written : 0;
     return check(ctx, code);
 }

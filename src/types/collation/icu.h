@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Collation and case mapping by ICU locale, such as "de" or "und-u-kn-true".
-// A Collator belongs to one thread; the rest is for any.
+// Any thread, except that a Collator maps case for one thread at a time.
 #ifndef DBASPOT_TYPES_COLLATION_ICU_H
 #define DBASPOT_TYPES_COLLATION_ICU_H
 
@@ -13,7 +13,13 @@ typedef struct Collator Collator;
 Status collator_open(Ctx *ctx, Scope *scope, const char *locale, Collator **out);
 /* Appends bytes whose memcmp order is the locale's order of the texts. */
 Status collator_sort_key(Ctx *ctx, Collator *collator, Str text, StrBuf *out);
-Status collator_map_case(Ctx *ctx, Collator *collator, Str text, bool upper, StrBuf *out);
+/* The same for short texts: it cannot be cancelled. */
+void collator_append_key(const Collator *collator, Str text, StrBuf *out);
+/* Collators of one locale with the same version make the same sort keys. */
+const char *collator_version(Scope *scope, const Collator *collator);
+
+typedef enum CaseMapping { CASE_LOWER, CASE_UPPER, CASE_TITLE } CaseMapping;
+Status collator_map_case(Ctx *ctx, Collator *collator, Str text, CaseMapping mapping, StrBuf *out);
 
 /* The language tag of ICU's locale number `at`, the root locale first; NULL past the last. */
 const char *icu_locale_at(Scope *scope, uint32_t at);

@@ -23,6 +23,9 @@ Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr *
 /* Turns (a, b) op ANY (SELECT x, y) into true = ANY (SELECT (a, b) op (x, y)); ALL likewise. */
 Status bind_fold_row_test(Binder *b, Level *level, Str op, ExprList *left, BoundQuery *query);
 
+/* The items of a WITH clause in the order to bind them; 0A000 for mutual recursion. */
+Status bind_sort_ctes(Binder *b, const AstWith *with, AstList *out);
+
 /* The SEARCH and CYCLE clauses of a recursive query. They add columns behind the written ones: the
    search order, the cycle mark and path, and an internal depth for BREADTH FIRST. */
 typedef struct Traversal {

@@ -2,9 +2,27 @@
 //
 // Hypothetical-set aggregates count the rows that sort before the given one, so they need no sort.
 // In the templates, $1 is FILTER, and each sort key follows its hypothetical value.
+//
+// Grouping sets make a grouped column NULL in some groups, which the input rows do not show. If a
+// hypothetical value reads a column there, the rows are collected and counted after grouping.
+#include "sql/ast_walk.h"
 #include "sql/bind/derived/derived.h"
 
 #define KEYS_MAX 32
+#define ALL_ROWS "pg_catalog.count(*) FILTER (WHERE $1)"
+
+/* The result is `prefix`, the number of rows before the hypothetical one, and `suffix`. */
+typedef struct Ranking {
+    const char *name, *prefix, *suffix;
+    bool is_distinct, counts_peers;
+} Ranking;
+
+static const Ranking rankings[] = {
+    {"rank", "1 + ", "", false, false},
+    {"dense_rank", "1 + ", "", true, false},
+    {"percent_rank", "(", ")::float / greatest(" ALL_ROWS ", 1)", false, false},
+    {"cume_dist", "(1 + ", ")::float / (1 + " ALL_ROWS ")", false, true},
+};
 
 /* The condition that a row sorts before the hypothetical one; `on_tie` decides among peers. */
 static Status precedes(Binder *b, const AstFuncCall *ast, const char *on_tie, const char **out)
@@ -26,27 +44,71 @@ done:
     return st;
 }
 
-/* NULL for other functions. */
-static const char *definition(Binder *b, const AstFuncCall *ast, const char *condition)
+/* The number of rows before the hypothetical one, counted while they are aggregated. */
+static Status count_early(Binder *b, const AstFuncCall *ast, const Ranking *ranking,
+                          const char **out)
 {
-    const char *all = "pg_catalog.count(*) FILTER (WHERE $1)", *counted = "*";
-    Str name = ast->name.name;
+    Status st = OK;
+    const char *counted = "*", *condition;
 
-    if (str_is(name, "dense_rank")) {
+    if (ranking->is_distinct) {
         counted = "$3";
         for (uint32_t i = 1; i < ast->order.count; i++)
             counted = scope_printf(b->scope, "%s, $%u", counted, 2 * i + 3);
         counted = scope_printf(b->scope, "DISTINCT ROW(%s)", counted);
     }
-    const char *before =
+    TRY(precedes(b, ast, ranking->counts_peers ? "true" : "false", &condition));
+    *out =
         scope_printf(b->scope, "pg_catalog.count(%s) FILTER (WHERE $1 AND %s)", counted, condition);
-    if (str_is(name, "rank") || str_is(name, "dense_rank"))
-        return scope_printf(b->scope, "1 + %s", before);
-    if (str_is(name, "percent_rank"))
-        return scope_printf(b->scope, "%s::float / greatest(%s, 1)", before, all);
-    if (str_is(name, "cume_dist"))
-        return scope_printf(b->scope, "(1 + %s)::float / (1 + %s)", before, all);
-    return NULL;
+    /* Naming a direct argument outside the aggregates subjects it to the grouping check. */
+    for (uint32_t i = 0; i < ast->args.count; i++)
+        *out = scope_printf(b->scope, "%s + 0 * ($%u IS NULL)::int", *out, 2 * i + 2);
+done:
+    return st;
+}
+
+/* The same, counted in an array of the rows. CASE and the empty subscript unify the types. */
+static Status count_late(Binder *b, const AstFuncCall *ast, const Ranking *ranking,
+                         const char **out)
+{
+    Status st = OK;
+    const char *keys = "", *values = "", *directions = "";
+
+    for (uint32_t i = 0; i < ast->order.count; i++)
+        keys = scope_printf(b->scope, "%s%sCASE WHEN true THEN $%u ELSE $%u END", keys,
+                            i ? ", " : "", 2 * i + 3, 2 * i + 2);
+    const char *rows = scope_printf(b->scope, "pg_catalog.array_agg(%sROW(%s)) FILTER (WHERE $1)",
+                                    ranking->is_distinct ? "DISTINCT " : "", keys);
+    for (uint32_t i = 0; i < ast->order.count; i++) {
+        OrderKey order = {0};
+        TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i], &order));
+        directions =
+            scope_printf(b->scope, "%s%d", directions, order.descending | order.nulls_first << 1);
+        values = scope_printf(b->scope, "%s%scoalesce((%s)[0].f%u, $%u)", values, i ? ", " : "",
+                              rows, i + 1, 2 * i + 2);
+    }
+    *out =
+        scope_printf(b->scope, "coalesce(pg_catalog.dbaspot_rows_before(%s, ROW(%s), '%s', %s), 0)",
+                     rows, values, directions, ranking->counts_peers ? "true" : "false");
+done:
+    return st;
+}
+
+static bool find_column(void *found, AstNode **node)
+{
+    *(bool *)found |= ast_is(*node, AST_COLUMN_REF);
+    return true;
+}
+
+static bool may_become_null(const Level *level, const AstFuncCall *ast)
+{
+    bool has_sets = false, has_column = false;
+
+    for (; level; level = level->up)
+        has_sets |= level->has_grouping_sets;
+    for (uint32_t i = 0; has_sets && i < ast->args.count; i++)
+        ast_walk(&ast->args.items[i], find_column, &has_column);
+    return has_column;
 }
 
 Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
@@ -60,9 +122,10 @@ Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr *
         BIND_FAIL(b, ast->node.location, E_UNDEFINED_FUNCTION,
                   "function %.*s with %u direct arguments and %u ordering columns does not exist",
                   STR_ARGS(ast->name.name), ast->args.count, ast->order.count);
-    TRY(precedes(b, ast, str_is(ast->name.name, "cume_dist") ? "true" : "false", &sql));
-    sql = definition(b, ast, sql);
-    if (sql == NULL)
+    const Ranking *ranking = rankings;
+    while (ranking < rankings + ARRAY_COUNT(rankings) && !str_is(ast->name.name, ranking->name))
+        ranking++;
+    if (ranking == rankings + ARRAY_COUNT(rankings))
         BIND_FAIL(b, ast->node.location, E_WRONG_OBJECT_TYPE,
                   "WITHIN GROUP specified, but %.*s is not an ordered-set aggregate",
                   STR_ARGS(ast->name.name));
@@ -72,9 +135,9 @@ Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     for (uint32_t i = 0; i < ast->args.count; i++) {
         args[2 * i + 1] = ast->args.items[i];
         args[2 * i + 2] = ((const AstSortKey *)ast->order.items[i])->expr;
-        /* Naming a direct argument outside the aggregates subjects it to the grouping check. */
-        sql = scope_printf(b->scope, "%s + 0 * ($%u IS NULL)::int", sql, 2 * i + 2);
     }
+    TRY((may_become_null(level, ast) ? count_late : count_early)(b, ast, ranking, &sql));
+    sql = scope_printf(b->scope, "%s%s%s", ranking->prefix, sql, ranking->suffix);
     TRY(bind_template(b, level, sql, args, out));
 done:
     return st;

@@ -9,6 +9,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 const char *bind_clause_words(Clause clause)
 {
@@ -81,6 +82,11 @@ static Level *level_of(Binder *b, Level *level, Expr *agg)
     if (agg->agg.filter)
         expr_walk(agg->agg.filter, consider_node, &search);
     return search.found ? search.found : level;
+}
+
+Level *bind_owner_level(Binder *b, Level *level, const ExprList *exprs)
+{
+    return level_of(b, level, &(Expr){.args = exprs->data, .args_count = exprs->count});
 }
 
 typedef struct NestedSearch {
@@ -350,6 +356,7 @@ static Expr *place(Binder *b, Level *level, Expr *agg)
         bind_column_info(b, id)->computed = true;
         AggEntry entry = {.agg = agg, .id = id};
         bind_column_info(b, entry.id)->source = entry.agg;
+        bind_column_info(b, entry.id)->domain = bind_domain_of(b, agg);
         array_push(b->scope, &level->aggs, entry);
     }
     return expr_column(b->scope, id, agg->type, agg_name(b, agg));
@@ -473,6 +480,8 @@ static Status check_sets_allowed(Binder *b, const Level *level, int32_t location
                            "FROM item.");
         TRY(bind_at(b, location, st));
     }
+    if (level->clause == CLAUSE_VALUES && level->is_single_row)
+        return OK;
     switch (level->clause) {
     case CLAUSE_TARGETS:
     case CLAUSE_GROUP:
@@ -548,6 +557,7 @@ Status bind_set_call(Binder *b, Level *level, Expr *call, int32_t location, Expr
     }
     SetEntry entry = {.call = call, .id = bind_new_column(b, level)};
     bind_column_info(b, entry.id)->source = shape;
+    bind_column_info(b, entry.id)->domain = bind_domain_of(b, call);
     bind_column_info(b, entry.id)->computed = true;
     array_push(b->scope, &level->sets, entry);
     *out = expr_column(b->scope, entry.id, call->type, call->func.info->name);

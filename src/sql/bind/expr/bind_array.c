@@ -33,7 +33,8 @@ static Status element_type(Binder *b, Expr *expr, Oid target, Oid *out)
     if (*out == OID_INVALID)
         TRY(bind_common_type(b, expr->args, expr->args_count, "ARRAY", out));
     for (uint32_t i = 0; target && type_info(target)->element && i < expr->args_count; i++) {
-        if (type_is_array(type_info(expr->args[i]->type.oid)))
+        Oid given = expr->args[i]->type.oid;
+        if (type_is_array(type_info(given)) && given != type_info(target)->element)
             *out = target;
     }
 done:
@@ -69,7 +70,7 @@ Status bind_array(Binder *b, Level *level, const AstArray *ast, Oid target, Expr
         TRY(bind_plain_numeric(b, &expr->args[i]));
     }
     const TypeInfo *info = type_info(element);
-    expr->type = sql_type(info->element ? element : info->array);
+    expr->type = sql_type(info->array || !info->element ? info->array : element);
     if (expr->type.oid == OID_INVALID)
         BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
                   bind_type_name(b, element));

@@ -125,6 +125,8 @@ static Status bind_alike(Binder *b, Level *level, ExprKind kind, const AstList *
     TRY(bind_common_type(b, expr->args, expr->args_count, words, &type));
     TRY(bind_to_common(b, expr->args, expr->args_count, type, words, &expr->type));
     expr->location = location;
+    if (kind != EXPR_COALESCE)
+        TRY(bind_collate_call(b, &expr));
     *out = bind_fold(b, expr);
 done:
     return st;
@@ -141,10 +143,8 @@ Status bind_coalesce(Binder *b, Level *level, const AstCoalesce *ast, Expr **out
 
 Status bind_min_max(Binder *b, Level *level, const AstMinMax *ast, Expr **out)
 {
-    Status st = bind_alike(b, level, ast->least ? EXPR_LEAST : EXPR_GREATEST, &ast->args,
-                           ast->node.location, out);
-
-    return st == OK ? bind_collate_call(b, out) : st;
+    return bind_alike(b, level, ast->least ? EXPR_LEAST : EXPR_GREATEST, &ast->args,
+                      ast->node.location, out);
 }
 
 Status bind_nullif(Binder *b, Level *level, const AstNullIf *ast, Expr **out)

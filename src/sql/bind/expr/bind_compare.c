@@ -84,8 +84,6 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
                     .type = sql_type(type_info(array->type.oid)->element),
                     .location = location};
     TRY(bind_find_operator(b, name, left, &element, location, &op));
-    TRY(bind_check_quantified(b, name, left));
-    TRY(bind_check_quantified(b, name, array));
     if (op->result != OID_BOOL)
         BIND_FAIL(b, location, E_WRONG_OBJECT_TYPE,
                   "op ANY/ALL (array) requires operator to yield boolean");
@@ -113,6 +111,7 @@ Status bind_op_any(Binder *b, Level *level, const AstOpAny *ast, Expr **out)
     expr->func.op = op;
     expr->func.all = ast->all;
     expr->location = location;
+    TRY(bind_collate_call(b, &expr));
     *out = bind_fold(b, expr);
 done:
     return st;
@@ -407,6 +406,7 @@ static Status distinct_pair(Binder *b, Expr *left, Expr *right, const AstDistinc
         TRY(bind_to_common(b, both, 2, common, "IS DISTINCT FROM", &type));
         left = both[0];
         right = both[1];
+        TRY(bind_find_operator(b, STR("="), left, right, location, &op));
     }
     TRY(bind_apply_op(b, STR("="), left, right, location, &equality));
     if (equality->kind == EXPR_FUNC) {

@@ -29,15 +29,6 @@ done:
     return st;
 }
 
-/* What PostgreSQL would report as a plain value is no longer a declared column. */
-static void undeclare(Binder *b, Expr **expr)
-{
-    if ((*expr)->kind != EXPR_COLUMN || !(*expr)->column.declared)
-        return;
-    *expr = expr_copy(b->scope, *expr);
-    (*expr)->column.declared = false;
-}
-
 static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
 {
     Status st = OK;
@@ -55,11 +46,14 @@ static Status bind_cast(Binder *b, Level *level, const AstCast *ast, Expr **out)
     bool is_parsed = target.oid >= OID_ROW_TYPE_MIN &&
                      (arg->type.oid == OID_UNKNOWN || type_info(arg->type.oid)->category == 'S');
     TRY(bind_coerce(b, arg, target, CAST_EXPLICIT, ast->node.location, out));
-    if (*out == arg && target.typmod < 0)
-        undeclare(b, out);
+    if (*out == arg && arg->kind == EXPR_COLUMN && (target.typmod < 0 || domain))
+        *out = expr_copy(b->scope, arg);
     if (domain || is_parsed)
         TRY(bind_domain_value(b, domain ? domain->object.oid : OID_INVALID, *out, out));
+    (*out)->typmod_use = target.typmod < 0 ? TYPMOD_HIDDEN : TYPMOD_REPORTED;
     bind_mark_domain(*out, domain ? domain->object.oid : OID_INVALID);
+    if (domain && domain->collation && domain->collation != OID_COLLATION_DEFAULT)
+        bind_force_collation(b, out, (DerivedCollation){.collation = domain->collation});
 done:
     return st;
 }

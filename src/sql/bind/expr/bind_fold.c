@@ -4,6 +4,8 @@
 // bound. What evaluates is the executor, given here at start as a hook, because it lies above this
 // room. An evaluation that fails leaves the expression as it is.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 /* Planning may run on an event loop: anything more expensive is left to the executor. */
 #define EVALUATION_WORK_MAX (UINT64_C(1) << 21)
@@ -80,7 +82,9 @@ Expr *bind_fold(Binder *b, Expr *expr)
     Expr *folded = sql_fold(b->scope, b->env, expr);
     if (folded != expr) {
         folded->location = bind_start(expr);
-        folded->is_cast = expr->kind == EXPR_CAST && expr->cast.explicit_cast;
+        folded->typmod_use = bind_reported_typmod(expr) < 0 ? TYPMOD_HIDDEN : TYPMOD_REPORTED;
+        folded->domain = bind_domain_of(b, expr);
+        folded->collation = bind_collation_of(b, expr);
     }
     return folded;
 }

@@ -8,14 +8,17 @@
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/expr/named_args.h"
 #include "sql/bind/external/bind_external.h"
 #include "sql/bind/graph/bind_cypher.h"
 #include "sql/bind/model/bind_model.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
-#define CALL_ARGS_MAX 100
+#define CALL_ARGS_MAX   100
+#define TYPEOF_FUNC_OID 1619
 
 /* A call's bound arguments, and what the syntax said. */
 typedef struct Call {
@@ -245,6 +248,19 @@ static SqlType result_type(Binder *b, const Call *call, const FuncInfo *info, co
     return derived.oid == declared.oid || declared.oid == OID_INVALID ? derived : declared;
 }
 
+static void pass_domain(Binder *b, Expr *call)
+{
+    Datum domain = {.type = sql_type(OID_OID), .int64 = bind_domain_of(b, call->args[0])};
+    Expr *value = call->args[0];
+
+    if (domain.int64 == OID_INVALID)
+        return;
+    call->args = scope_new_array(b->scope, Expr *, 2);
+    call->args[0] = value;
+    call->args[1] = expr_const(b->scope, &domain);
+    call->args_count = 2;
+}
+
 static Status make_call(Binder *b, Level *level, const Call *call, const FuncInfo *info,
                         const Oid *declared, Expr **out)
 {
@@ -277,6 +293,8 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
     expr->func.info = info;
     expr->location = call->location;
     bind_trace_extension(b, info->extension, call->location);
+    if (info->oid == TYPEOF_FUNC_OID)
+        pass_domain(b, expr);
     TRY(bind_collate_call(b, &expr));
     b->runs_routines |= info->in_session;
     if (info->writes)
@@ -285,6 +303,9 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
         TRY(bind_set_call(b, level, expr, call->location, out));
     else
         *out = bind_fold(b, expr);
+    /* A set in FROM is checked when its rows are expanded. */
+    if (info->template_arg && type_is_composite(type.oid) && !(info->set && *out == expr))
+        TRY(bind_domain_value(b, OID_INVALID, *out, out));
 done:
     return st;
 }
@@ -375,67 +396,20 @@ done:
     return st;
 }
 
-// --- named arguments ---------------------------------------------------------------------------
+// --- a call ------------------------------------------------------------------------------------
 
-/* Functions whose arguments have names worth writing; one left out is 0. */
-static const struct {
-    const char *function;
-    const char *args[7];
-} named_functions[] = {
-    {"make_interval", {"years", "months", "weeks", "days", "hours", "mins", "secs"}},
-    {"make_date", {"year", "month", "day"}},
-    {"make_time", {"hour", "min", "sec"}},
-    {"make_timestamp", {"year", "month", "mday", "hour", "min", "sec"}},
-    {"make_timestamptz", {"year", "month", "mday", "hour", "min", "sec", "timezone"}},
-};
-
-static Status unknown_argument(Binder *b, const AstNamedArg *arg)
-{
-    return bind_unsupported(
-        b, arg->node.location,
-        scope_printf(b->scope, "the named argument \"%.*s\" is", STR_ARGS(arg->name)));
-}
-
-static Status find_argument(Binder *b, Str function, const AstNamedArg *arg, uint32_t *out)
-{
-    for (uint32_t i = 0; i < ARRAY_COUNT(named_functions); i++) {
-        if (!str_is(function, named_functions[i].function))
-            continue;
-        for (*out = 0; *out < 7 && named_functions[i].args[*out]; ++*out) {
-            if (str_is(arg->name, named_functions[i].args[*out]))
-                return OK;
-        }
-    }
-    return unknown_argument(b, arg);
-}
-
-/* The arguments in the function's order; what lies between them and is not given is 0. */
 static Status bind_args(Binder *b, Level *level, const AstFuncCall *ast, Call *call)
 {
     Status st = OK;
+    AstList args;
 
-    call->args = scope_new_array(b->scope, Expr *, MAX(ast->args.count, 7) + 1);
-    for (uint32_t i = 0; i < ast->args.count; i++) {
-        const AstNode *arg = ast->args.items[i];
-        uint32_t at = i;
-        if (ast_is(arg, AST_NAMED_ARG)) {
-            TRY(find_argument(b, call->name, (const AstNamedArg *)arg, &at));
-            arg = ((const AstNamedArg *)arg)->arg;
-        }
-        if (call->args[at] != NULL)
-            BIND_FAIL(b, arg->location, E_SYNTAX, "an argument is given more than once");
-        TRY(bind_expr(b, level, arg, &call->args[at]));
-        call->args_count = MAX(call->args_count, at + 1);
-    }
-    for (uint32_t i = 0; i < call->args_count; i++) {
-        if (call->args[i] == NULL)
-            call->args[i] = bind_int4(b, 0);
-    }
+    TRY(bind_order_named_args(b, level, ast, &args));
+    call->args = scope_new_array(b->scope, Expr *, args.count + 1);
+    for (; call->args_count < args.count; call->args_count++)
+        TRY(bind_expr(b, level, args.items[call->args_count], &call->args[call->args_count]));
 done:
     return st;
 }
-
-// --- a call ------------------------------------------------------------------------------------
 
 static Status check_schema(Binder *b, const Call *call)
 {

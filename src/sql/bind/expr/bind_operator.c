@@ -169,7 +169,8 @@ done:
     return st;
 }
 
-/* LIKE and regular expressions see char(n) with its trailing blanks, which are not stored. */
+/* LIKE and regular expressions see char(n) with its trailing blanks, which are not stored. A
+ * definition that is only being resolved must not show the padding as a cast. */
 static Status pad_char(Binder *b, Operands *in)
 {
     static const char *const patterns[] = {"~~", "!~~", "~~*", "!~~*", "~", "!~", "~*", "!~*"};
@@ -177,7 +178,8 @@ static Status pad_char(Binder *b, Operands *in)
     Expr *args[2] = {in->left};
     bool pattern = false;
 
-    if (in->left == NULL || in->left->type.oid != OID_BPCHAR || in->left->type.typmod <= 4)
+    if (in->left == NULL || in->left->type.oid != OID_BPCHAR || in->left->type.typmod <= 4 ||
+        b->env->trace)
         goto done;
     for (uint32_t i = 0; i < ARRAY_COUNT(patterns); i++)
         pattern |= str_is(in->name, patterns[i]);

@@ -148,7 +148,7 @@ static Expr *never_null(Binder *b, const RangeItem *item, int32_t location)
     return NULL;
 }
 
-/* The row type of a table or view whose columns the item shows unchanged, else record. */
+/* The row type of a table or view whose columns the item shows, under any names; else record. */
 static SqlType item_row_type(Binder *b, const RangeItem *item)
 {
     Oid type = item->table ? type_of_relation(item->table->object.oid) : item->row_type;
@@ -156,8 +156,7 @@ static SqlType item_row_type(Binder *b, const RangeItem *item)
     bool same = row.count > 0 && row.count == item->columns_count;
 
     for (uint32_t i = 0; same && i < row.count; i++)
-        same = str_equal(row.columns[i].name, item->columns[i].name) &&
-               row.columns[i].type.oid == item->columns[i].expr->type.oid;
+        same = row.columns[i].type.oid == item->columns[i].expr->type.oid;
     return sql_type(same ? type : OID_RECORD);
 }
 

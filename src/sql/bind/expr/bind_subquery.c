@@ -5,6 +5,8 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/deparse.h"
+#include "sql/plan/collation_key.h"
 
 static Status check_subquery_clause(Binder *b, const Level *level, int32_t location)
 {
@@ -99,7 +101,6 @@ static Status match_column(Binder *b, Str op, Expr **left, SqlType *right, int32
     Expr column = {.kind = EXPR_COLUMN, .type = *right, .location = location};
 
     TRY(bind_find_operator(b, op, *left, &column, location, out));
-    TRY(bind_check_quantified(b, op, *left));
     if ((*out)->result != OID_BOOL)
         BIND_FAIL(b, location, E_DATATYPE_MISMATCH,
                   "row comparison operator must yield type boolean, not type %s",
@@ -120,6 +121,24 @@ static Status match_column(Binder *b, Str op, Expr **left, SqlType *right, int32
         TRY(bind_plain_numeric(b, left));
     else
         TRY(bind_coerce(b, *left, common, CAST_IMPLICIT, location, left));
+done:
+    return st;
+}
+
+/* An inequality has one column. If that is collated, both sides become their keys. */
+static Status compare_keys(Binder *b, Level *level, Expr **left, BoundQuery *query)
+{
+    Status st = OK;
+    TargetList columns = {0};
+    Str order;
+
+    bind_query_values(b, query, &columns);
+    TRY(bind_order_of(b, (Expr *[]){*left, columns.data[0].expr}, 2, &order));
+    if (order.len == 0)
+        return OK;
+    *left = collation_key_new(b->scope, *left, order);
+    columns.data[0].expr = collation_key_new(b->scope, columns.data[0].expr, order);
+    bind_reproject(b, level, &columns, query);
 done:
     return st;
 }
@@ -146,11 +165,11 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     const OperatorInfo **compare = scope_new_array(b->scope, const OperatorInfo *, left.count);
     for (uint32_t i = 0; i < left.count; i++) {
         types[i] = query->columns[i].type;
-        TRY(bind_check_quantified(b, op,
-                                  expr_column(b->scope, query->columns[i].id, types[i], NULL)));
         TRY(match_column(b, op, &left.data[i], &types[i], location, &compare[i]));
     }
     TRY(bind_retype_query(b, level, query, types, CAST_IMPLICIT));
+    if (bind_compares_by_order(compare[0]->func))
+        TRY(compare_keys(b, level, &left.data[0], query));
     SubqueryKind kind = ast->kind == AST_SUBLINK_ALL ? SUBQUERY_ALL : SUBQUERY_ANY;
     Expr *expr = make_subquery(b, kind, query, sql_type(OID_BOOL), left.count);
     memcpy(expr->args, left.data, left.count * sizeof *expr->args);
@@ -190,6 +209,49 @@ done:
     return st;
 }
 
+// --- repeated subqueries ------------------------------------------------------------------------
+
+typedef struct SublinkEntry {
+    const AstNode *ast;
+    const Expr *expr;
+    bool in_aggregate;
+    Str text; /* deparsed when it is first compared */
+} SublinkEntry;
+
+static Str entry_text(Binder *b, SublinkEntry *entry)
+{
+    StrBuf text = {0};
+
+    if (entry->text.ptr == NULL) {
+        sql_deparse_expr(&text, entry->ast);
+        entry->text = str_copy(b->scope, strbuf_str(&text));
+        strbuf_free(&text);
+    }
+    return entry->text;
+}
+
+/* Subqueries are equal only if they share a plan. So where an expression must match an earlier
+   one, a subquery that is written alike becomes that one's. */
+static Expr *match_earlier(Binder *b, Level *level, const AstNode *ast, Expr *expr)
+{
+    SublinkEntry entry = {.ast = ast, .expr = expr, .in_aggregate = level->in_aggregate};
+    bool must_match = level->in_aggregate || level->clause == CLAUSE_GROUP ||
+                      level->clause == CLAUSE_ORDER || level->clause == CLAUSE_DISTINCT_ON ||
+                      level->clause == CLAUSE_HAVING;
+
+    if (!must_match && level->clause != CLAUSE_TARGETS)
+        return expr;
+    for (uint32_t i = 0; must_match && i < level->sublinks.count; i++) {
+        SublinkEntry *earlier = &level->sublinks.data[i];
+        if (earlier->in_aggregate == entry.in_aggregate &&
+            type_equal(earlier->expr->type, expr->type) && !expr_is_volatile(expr) &&
+            str_equal(entry_text(b, earlier), entry_text(b, &entry)))
+            return expr_copy(b->scope, earlier->expr);
+    }
+    array_push(b->scope, &level->sublinks, entry);
+    return expr;
+}
+
 // --- by kind -----------------------------------------------------------------------------------
 
 Status bind_sublink(Binder *b, Level *level, const AstSublink *ast, Expr **out)
@@ -210,6 +272,7 @@ Status bind_sublink(Binder *b, Level *level, const AstSublink *ast, Expr **out)
     case AST_SUBLINK_SCALAR:
         TRY(check_one_column(b, &query, location));
         *out = make_subquery(b, SUBQUERY_SCALAR, &query, query.columns[0].type, 0);
+        (*out)->typmod_use = query.columns[0].declared ? TYPMOD_REPORTED : TYPMOD_HIDDEN;
         break;
     case AST_SUBLINK_ARRAY:
         TRY(check_one_column(b, &query, location));
@@ -219,6 +282,7 @@ Status bind_sublink(Binder *b, Level *level, const AstSublink *ast, Expr **out)
     case AST_SUBLINK_ALL: TRY(bind_any_query(b, level, ast, &query, out)); break;
     }
     (*out)->location = location;
+    *out = match_earlier(b, level, &ast->node, *out);
 done:
     return st;
 }

@@ -305,9 +305,11 @@ int32_t bind_start(const Expr *expr)
 
 int32_t bind_reported_typmod(const Expr *expr)
 {
+    if (expr->typmod_use != TYPMOD_BY_KIND)
+        return expr->typmod_use == TYPMOD_REPORTED ? expr->type.typmod : -1;
     switch (expr->kind) {
-    case EXPR_CONST:
-        return expr->type.oid == OID_NUMERIC && !expr->is_cast ? -1 : expr->type.typmod;
+    case EXPR_CONST: return expr->type.oid == OID_NUMERIC ? -1 : expr->type.typmod;
+    case EXPR_SUBSCRIPT: return expr->type.typmod;
     case EXPR_COLUMN: return expr->column.declared ? expr->type.typmod : -1;
     case EXPR_NULLIF: return bind_reported_typmod(expr->args[0]);
     case EXPR_CAST: return expr->cast.explicit_cast ? expr->type.typmod : -1;

@@ -6,6 +6,7 @@
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 /* The window that OVER means: a name, or a definition of the call's own. */
 static Status find_window(Binder *b, Level *level, const AstWindowDef *over, uint32_t *out)
@@ -168,6 +169,7 @@ static Expr *place(Binder *b, Level *level, Expr *call, uint32_t window)
         bind_column_info(b, id)->computed = true;
         WindowEntry entry = {.call = call, .id = id, .window = window};
         bind_column_info(b, entry.id)->source = entry.call;
+        bind_column_info(b, entry.id)->domain = bind_domain_of(b, call);
         array_push(b->scope, &level->window_calls, entry);
     }
     Expr *column = expr_column(b->scope, id, call->type, bind_window_column_name(b, call));

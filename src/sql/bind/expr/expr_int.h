@@ -152,7 +152,9 @@ Status bind_call(Binder *b, Str name, Expr **args, uint32_t args_count, int32_t 
 Status bind_sql_value(Binder *b, const AstSqlValue *ast, Expr **out);
 /* bind_aggregate.c */
 Status bind_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
-/* The same as a window function: the call itself. */
+/* The innermost level whose columns the expressions use; `level` if they use none. */
+Level *bind_owner_level(Binder *b, Level *level, const ExprList *exprs);
+/* An aggregate as a window function: the call itself. */
 Status bind_window_aggregate(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
 /* 42883 or 42725 for a call whose bound arguments fit no overload, or several. */
 Status bind_no_overload(Binder *b, const AstFuncCall *ast, const Expr *call, bool ambiguous);

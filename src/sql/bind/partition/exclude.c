@@ -131,7 +131,7 @@ static void mark_matching(const Search *s, const char *op, const Datum *value, b
     bool is_point = op[0] == '=' && s->key->columns_count == 1, is_covered = false;
     StrBuf at = {0}, behind = {0};
 
-    partition_append_key(&at, BOUND_VALUE, value);
+    partition_append_key(&at, s->key, 0, BOUND_VALUE, value);
     strbuf_append_str(&behind, strbuf_str(&at));
     strbuf_append_char(&behind, (char)UINT8_MAX); /* above the kind of any further column */
     Str low = strbuf_str(strcmp(op, ">") == 0 ? &behind : &at);
@@ -209,7 +209,8 @@ static uint32_t key_position(const Binder *b, const Table *root, const Partition
     RowShape shape = row_shape_of_relation(&root->object);
 
     for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (table->columns[i].id + 1 == key->columns[0].attnum && !table->columns[i].collation)
+        if (table->columns[i].id + 1 == key->columns[0].attnum &&
+            partition_key_locale(key, 0).len == 0)
             return row_shape_find(&shape, table->columns[i].name);
     }
     return root->columns_count;

@@ -4,8 +4,10 @@
 // defaults filled in, types resolved and the EXECUTE privilege checked.
 #include "catalog/acl.h"
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/expr/named_args.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 
 static void describe_result(const Catalog *catalog, Scope *scope, RoutineCall *call)
@@ -22,8 +24,10 @@ static void describe_result(const Catalog *catalog, Scope *scope, RoutineCall *c
             continue;
         Str name = param->name.len ? param->name
                                    : str_from(scope_printf(scope, "column%u", shape->count + 1));
-        columns[shape->count++] = (Column){
-            .name = name, .type = call->param_types[i].base, .domain = call->param_types[i].domain};
+        columns[shape->count++] = (Column){.name = name,
+                                           .type = call->param_types[i].base,
+                                           .domain = call->param_types[i].domain,
+                                           .collation = call->param_types[i].collation};
         if (outputs == 1 && param->name.len && !type_is_row(call->result.base.oid) &&
             !strchr(name.ptr, ','))
             call->info.column_names = name.ptr;
@@ -75,8 +79,10 @@ static Status resolve_types(Binder *b, const RoutineMatch *match, RoutineCall *c
         return OK;
     for (uint32_t i = 0; i < call->columns->count; i++) {
         const Column *column = &call->columns->columns[i];
-        array_push(b->scope, &fields,
-                   (Target){.expr = expr_null(b->scope, column->type), .name = column->name});
+        Expr *field = expr_null(b->scope, column->type);
+        bind_mark_domain(field, column->domain);
+        bind_mark_collation(b, field, column->collation);
+        array_push(b->scope, &fields, (Target){.expr = field, .name = column->name});
     }
     TRY(bind_named_row(b, &fields, -1, &shape));
     call->shape = shape;
@@ -175,8 +181,14 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
             TRY(gather_variadic(b, site, match, type.base, &args[i]));
         else
             TRY(coerce_arg(b, type, &args[i]));
+        /* The padding of char(n) is not stored, so the parameter needs the argument's length. */
+        if (param->mode == PARAM_IN && type.base.oid == OID_BPCHAR)
+            call->param_types[i].base = args[i]->type;
         (*out)->args[at++] = param_is_input(param) ? args[i] : expr_null(b->scope, type.base);
     }
+    DerivedCollation input = bind_input_collation(b, (*out)->args, (*out)->args_count);
+    if (input.collation != COLLATION_CONFLICT && input.collation != OID_COLLATION_DEFAULT)
+        call->collation = input.collation;
     if (routine->kind == ROUTINE_PROCEDURE)
         return OK;
     if (routine->returns_set)
@@ -184,12 +196,18 @@ static Status make_call(Binder *b, const CallSite *site, RoutineMatch *match, Ex
     else
         call->info.kernel = b->env->session->routines->call;
     TRY(bind_inline(b, out));
+    if (input.collation == OID_INVALID)
+        input.collation = call->result.collation;
+    if (b->collated || input.collation)
+        bind_force_collation(
+            b, out,
+            (DerivedCollation){input.collation, input.is_explicit && !routine->returns_set});
     bind_mark_domain(*out, call->result.domain);
 done:
     return st;
 }
 
-static Status bind_site(Binder *b, Level *level, const AstFuncCall *ast, CallSite *site)
+Status bind_call_site(Binder *b, Level *level, const AstFuncCall *ast, CallSite *site)
 {
     Status st = OK;
     uint32_t count = ast->args.count;
@@ -253,18 +271,22 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
         return (ast->over ? bind_window_call : bind_aggregate)(b, level, ast, out);
     const AggInfo *const *built_in = agg_overloads(ast->name.name, &aggregates);
     window_overloads(ast->name.name, &windows);
-    for (uint32_t i = 0; !ast->name.schema.ptr && i < aggregates; i++) {
+    bool comes_first = bind_precedes_catalog(b, &routines.data[0]->object);
+    for (uint32_t i = 0; !ast->name.schema.ptr && !comes_first && i < aggregates; i++) {
         if (ast->within_group || built_in[i]->args_count == ast->args.count)
             return OK;
     }
     if (windows && ast->over)
         return OK;
-    TRY(bind_site(b, level, ast, &site));
+    TRY(bind_call_site(b, level, ast, &site));
     if (!site.arg_names && (!ast->name.schema.ptr || str_is(ast->name.schema, "pg_catalog")))
         bind_built_in_candidates(b, &site);
     TRY(bind_choose_routine(b, &site, routines, &match));
     if (match == NULL && site.built_in.count)
         return bind_built_in_call(b, level, ast, site.args, out);
+    if (match == NULL &&
+        (site.arg_names ? bind_has_named_params(ast->name.name) : comes_first && aggregates))
+        return OK;
     TRY(check_kind(b, &site, match));
     TRY(bind_check_plain_call(b, ast));
     bind_trace_object(b, site.location, &match->routine->head.object);
@@ -287,7 +309,7 @@ Status bind_procedure_call(Binder *b, const AstCall *ast, BoundQuery *out)
     Expr *expr;
 
     level->clause = CLAUSE_LIMIT; /* no aggregates, windows or sets */
-    TRY(bind_site(b, level, ast->function, &site));
+    TRY(bind_call_site(b, level, ast->function, &site));
     site.is_procedure = true;
     TRY(bind_find_visible(b, OBJECT_ROUTINE, &site.name, &routines));
     TRY(bind_choose_routine(b, &site, routines, &match));

@@ -3,6 +3,7 @@
 // Binds the objects that are defined in terms of functions. An operator or cast becomes a call of
 // its function; an aggregate gets bound calls of its support functions.
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/types/bind_collation.h"
 
 /* An operator's signature, so that it can be resolved like a function. */
 typedef struct OperatorSignature {
@@ -46,9 +47,9 @@ Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *righ
         right_type = right->type.oid == OID_UNKNOWN ? left_type : right->type.oid;
     const OperatorInfo *const *built_in = operator_overloads(name->name, &count);
     const UserOperator *chosen = NULL;
+    bool has_built_in = false;
     for (uint32_t i = 0; i < count && !name->schema.ptr; i++) {
-        if (built_in[i]->left == left_type && built_in[i]->right == right_type)
-            return OK;
+        has_built_in |= built_in[i]->left == left_type && built_in[i]->right == right_type;
         if (!built_in[i]->left == !left)
             array_push(b->scope, &site.built_in,
                        (Candidate){.args = left ? &built_in[i]->left : &built_in[i]->right});
@@ -58,6 +59,8 @@ Status bind_user_operator(Binder *b, const AstName *name, Expr *left, Expr *righ
         chosen = op->left == left_type && op->right == right_type ? op : NULL;
         found.data[i] = signature_of(b, op);
     }
+    if (has_built_in && !(chosen && bind_precedes_catalog(b, &chosen->head.object)))
+        return OK;
     if (chosen == NULL)
         TRY(bind_choose_routine(b, &site, found, &match));
     if (match)
@@ -159,7 +162,7 @@ bool bind_is_user_aggregate(Binder *b, const AstFuncCall *ast)
 }
 
 static Status bind_step(Binder *b, Oid function, const SqlType *types, uint32_t count,
-                        SqlType result, AggregateStep *out)
+                        SqlType result, Oid collation, AggregateStep *out)
 {
     Status st = OK;
     Expr **args = scope_new_array(b->scope, Expr *, count + 1);
@@ -167,8 +170,10 @@ static Status bind_step(Binder *b, Oid function, const SqlType *types, uint32_t 
 
     if (function == 0)
         return OK;
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         args[i] = bind_param_at(b, i, types[i]);
+        bind_mark_collation(b, args[i], collation);
+    }
     TRY(bind_support_call(b, function, args, count, &out->call));
     TRY(bind_coerce(b, out->call, result, CAST_ASSIGNMENT, -1, &out->call));
     if (result.oid == OID_NUMERIC && result.typmod < 0)
@@ -178,7 +183,8 @@ done:
     return st;
 }
 
-static Status plan_aggregate(Binder *b, const RoutineMatch *match, RoutineAggregate *agg)
+static Status plan_aggregate(Binder *b, const RoutineMatch *match, Oid collation,
+                             RoutineAggregate *agg)
 {
     Status st = OK;
     const Routine *routine = match->routine;
@@ -207,10 +213,11 @@ static Status plan_aggregate(Binder *b, const RoutineMatch *match, RoutineAggreg
     agg->initial = datum_null(types[0]);
     if (spec->has_initial)
         TRY(type_input(b->ctx, b->scope, types[0], spec->initial, b->env->io, &agg->initial));
-    TRY(bind_step(b, spec->transition, types, count, types[0], &agg->transition));
+    TRY(bind_step(b, spec->transition, types, count, types[0], collation, &agg->transition));
     TRY(bind_step(b, spec->final, types, spec->final_extra ? count : 1, sql_type(type.base.oid),
-                  &agg->final));
-    TRY(bind_step(b, spec->combine, (SqlType[]){types[0], types[0]}, 2, types[0], &agg->combine));
+                  collation, &agg->final));
+    TRY(bind_step(b, spec->combine, (SqlType[]){types[0], types[0]}, 2, types[0], collation,
+                  &agg->combine));
 done:
     return st;
 }
@@ -238,7 +245,8 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, const Expr *agg, c
         return site.built_in.count ? OK : bind_no_routine(b, &site, false);
     RoutineAggregate *planned = scope_new(b->scope, RoutineAggregate);
     TRY(bind_check_execute(b, match->routine));
-    TRY(plan_aggregate(b, match, planned));
+    TRY(plan_aggregate(b, match, bind_input_collation(b, agg->args, agg->args_count).collation,
+                       planned));
     bind_trace_object(b, site.location, &match->routine->head.object);
     b->runs_routines = true;
     *out = &planned->info;

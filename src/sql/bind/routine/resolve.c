@@ -226,6 +226,30 @@ Status bind_no_routine(Binder *b, const CallSite *site, bool ambiguous)
     return bind_at(b, site->location, st);
 }
 
+bool bind_precedes_catalog(const Binder *b, const Object *object)
+{
+    const BindEnv *env = b->env;
+
+    for (uint32_t i = b->views_depth; i < env->search_path_count; i++) {
+        if (env->search_path[i] == OID_SCHEMA_PG_CATALOG || env->search_path[i] == object->schema)
+            return env->search_path[i] != OID_SCHEMA_PG_CATALOG;
+    }
+    return false;
+}
+
+/* Removes the built-in function that takes the same types as the routine. */
+static uint32_t shadow_built_in(Candidate *candidates, uint32_t count, const RoutineMatch *match)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (candidates[i].ref ||
+            memcmp(candidates[i].args, match->types, candidates[i].args_count * sizeof(Oid)) != 0)
+            candidates[kept++] = candidates[i];
+    }
+    return kept;
+}
+
 /* Of two routines that take the same types, the one earlier in the path wins, then the one that is
  * not variadic. */
 static bool is_shadowed(Candidate *candidates, uint32_t count, const RoutineMatch *match)
@@ -260,6 +284,8 @@ Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routine
         candidates[count] = (Candidate){site->built_in.data[count].args, site->args_count, NULL};
     for (uint32_t i = 0; i < routines.count; i++) {
         RoutineMatch *match = bind_match_routine(b, site, (const Routine *)routines.data[i]);
+        if (match && bind_precedes_catalog(b, &routines.data[i]->object))
+            count = shadow_built_in(candidates, count, match);
         if (match == NULL || is_shadowed(candidates, count, match))
             continue;
         /* Polymorphism and user-defined casts have been checked; they count as inexact matches. */

@@ -22,6 +22,8 @@ typedef struct VariableMatch {
     uint32_t slot;
     SqlType type;
     const RowShape *shape; /* set if its fields can be fetched one by one */
+    Oid domain;
+    Oid collation; /* 0: that of the Variables */
 } VariableMatch;
 
 typedef struct Variables Variables;
@@ -31,6 +33,7 @@ struct Variables {
     /* The current value; NULL if the field no longer exists. */
     Status (*fetch)(Variables *self, Scope *scope, const VariableRef *ref, const Datum **out);
     VariableConflict conflict;
+    Oid collation; /* of the call's arguments; 0: the default */
     size_t stride; /* if not 0, the scalar variables are Datums this many bytes apart */
 
     const Routine *routine; /* whose body_path applies; may be NULL */

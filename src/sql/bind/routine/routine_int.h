@@ -40,6 +40,8 @@ Status bind_find_visible(Binder *b, ObjectKind kind, const AstName *name, ClassO
 RoutineMatch *bind_match_routine(Binder *b, const CallSite *site, const Routine *routine);
 Status bind_choose_routine(Binder *b, const CallSite *site, ClassObjects routines,
                            RoutineMatch **out);
+/* True if the search path puts the object's schema before pg_catalog. */
+bool bind_precedes_catalog(const Binder *b, const Object *object);
 Status bind_no_routine(Binder *b, const CallSite *site, bool ambiguous);
 const char *bind_site_signature(Binder *b, const CallSite *site);
 bool bind_unify(Polymorphs *polymorphs, Oid declared, Oid given);
@@ -49,6 +51,8 @@ void bind_trace_object(Binder *b, int32_t location, const Object *object);
 
 /* call.c */
 Status bind_check_execute(Binder *b, const Routine *routine);
+/* Binds the arguments as they are written. */
+Status bind_call_site(Binder *b, Level *level, const AstFuncCall *ast, CallSite *site);
 Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
 Status bind_procedure_call(Binder *b, const AstCall *ast, BoundQuery *out);
 /* A routine or built-in function that an operator, cast or aggregate names by oid. */

@@ -30,8 +30,10 @@ RowShape routine_result_shape(Scope *scope, const PlannedStatement *statement)
 
     for (uint32_t i = 0; i < statement->result_columns_count; i++) {
         const PlanColumn *column = &statement->result_columns[i];
-        columns[i] =
-            (Column){.name = str_copy(scope, str_from(column->name)), .type = column->type};
+        columns[i] = (Column){
+            .name = str_copy(scope, str_from(column->name)),
+            .type = column->type,
+            .collation = statement->result_collations ? statement->result_collations[i] : 0};
     }
     return (RowShape){OID_RECORD, statement->result_columns_count, columns};
 }

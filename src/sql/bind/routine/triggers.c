@@ -22,9 +22,10 @@ static VariableMatch find_row(Variables *self, const Str *path, uint32_t count U
     const TriggerRows *rows = (const TriggerRows *)self;
     bool is_new = str_is(path[0], "new");
 
-    return (VariableMatch){is_new || str_is(path[0], "old"),
-                           is_new ? TRIGGER_NEW_ROW : TRIGGER_OLD_ROW, sql_type(rows->shape.type),
-                           &rows->shape};
+    return (VariableMatch){.used = is_new || str_is(path[0], "old"),
+                           .slot = is_new ? TRIGGER_NEW_ROW : TRIGGER_OLD_ROW,
+                           .type = sql_type(rows->shape.type),
+                           .shape = &rows->shape};
 }
 
 static bool translate_column(void *arg, AstNode **node)

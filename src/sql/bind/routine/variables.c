@@ -4,6 +4,7 @@
 // becomes a parameter of the plan or, in a utility statement, a constant.
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 
 #include <stdlib.h>
@@ -16,7 +17,7 @@ static VariableMatch find_argument(Variables *self, const Str *path, uint32_t co
     if (path[0].len > 1 && path[0].ptr[0] == '$') {
         unsigned long at = strtoul(path[0].ptr + 1, NULL, 10) - 1;
         if (at < args->count)
-            return (VariableMatch){1, (uint32_t)at, args->values[at].type, NULL};
+            return (VariableMatch){.used = 1, .slot = (uint32_t)at, .type = args->values[at].type};
     }
     for (uint32_t i = 0, at = 0; routine && i < routine->params_count; i++) {
         const RoutineParam *param = &routine->params[i];
@@ -25,7 +26,8 @@ static VariableMatch find_argument(Variables *self, const Str *path, uint32_t co
         bool qualified = count > 1 && str_equal(path[0], routine->head.object.name) &&
                          str_equal(path[1], param->name);
         if (qualified || str_equal(path[0], param->name))
-            return (VariableMatch){1 + qualified, at, args->values[at].type, NULL};
+            return (VariableMatch){
+                .used = 1 + qualified, .slot = at, .type = args->values[at].type};
         at++;
     }
     return (VariableMatch){0};
@@ -40,8 +42,12 @@ static Status fetch_argument(Variables *self, Scope *scope UNUSED, const Variabl
 
 Arguments routine_arguments(const Routine *routine, const Datum *values, uint32_t count)
 {
-    return (Arguments){
-        {find_argument, fetch_argument, CONFLICT_USE_COLUMN, 0, routine}, values, count};
+    Variables variables = {.find = find_argument,
+                           .fetch = fetch_argument,
+                           .conflict = CONFLICT_USE_COLUMN,
+                           .routine = routine};
+
+    return (Arguments){variables, values, count};
 }
 
 Arguments routine_null_arguments(Scope *scope, const RoutineCall *call)
@@ -54,7 +60,9 @@ Arguments routine_null_arguments(Scope *scope, const RoutineCall *call)
         if (param_is_input(&routine->params[i]))
             values[count++] = datum_null(call->param_types[i].base);
     }
-    return routine_arguments(routine, values, count);
+    Arguments args = routine_arguments(routine, values, count);
+    args.variables.collation = call->collation;
+    return args;
 }
 
 void routine_use_variables(BindEnv *env, Variables *variables, VariableRefs *refs)
@@ -92,6 +100,7 @@ Status routine_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName
     }
     TRY(st);
     out->domain = domain ? domain->object.oid : 0;
+    out->collation = domain ? domain->collation : 0;
     if (!name->of_column)
         return OK;
     const RowShape *shape = row_shape_of_type(env->catalog, scope, out->base.oid);
@@ -99,7 +108,7 @@ Status routine_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName
     if (at == shape->count)
         FAIL(ctx, E_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
              path->items[path->count - 1].ptr, type.name.name.ptr);
-    *out = (DeclaredType){shape->columns[at].type, shape->columns[at].domain};
+    *out = column_declared_type(&shape->columns[at]);
 done:
     return st;
 }
@@ -142,9 +151,11 @@ static Status reference_field(Binder *b, const VariableMatch *match, uint32_t at
     Status st = reference(
         b, (VariableRef){match->slot, str_copy(b->scope, field->name), at, field->type}, out);
 
-    if (st == OK)
-        bind_mark_domain(*out, field->domain);
-    return st;
+    if (st != OK)
+        return st;
+    bind_mark_domain(*out, field->domain);
+    bind_mark_collation(b, *out, field->collation);
+    return OK;
 }
 
 static Oid argument_domain(const Binder *b, uint32_t slot)
@@ -175,8 +186,10 @@ static Status bind_variable(Binder *b, const AstNames *path, const VariableMatch
         FAIL(b->ctx, E_NOT_IN_PREREQUISITE_STATE, "record \"%s\" is not assigned yet", name.ptr);
     } else {
         TRY(reference(b, (VariableRef){.slot = match->slot, .type = match->type}, out));
-        if (b->env->trace && b->env->variables->find == find_argument)
-            bind_mark_domain(*out, argument_domain(b, match->slot));
+        bind_mark_collation(b, *out,
+                            match->collation ? match->collation : b->env->variables->collation);
+        bool is_argument = b->env->variables->find == find_argument;
+        bind_mark_domain(*out, is_argument ? argument_domain(b, match->slot) : match->domain);
     }
     for (; used < path->count; used++)
         TRY(bind_named_field(b, *out, path->items[used], out));

@@ -1,21 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Derives the collations of expressions and applies them.
-// See bind_collation.h.
+// Derives the collations of expressions. A declared one is kept in ColumnInfo or Expr.collation. An
+// explicit one is a call of dbaspot_collate, which the optimiser removes. See bind_collation.h.
 #include "sql/bind/types/bind_collation.h"
 
 #include "catalog/acl.h"
-#include "sql/deparse.h"
+#include "sql/bind/types/bind_domain_of.h"
 #include "sql/stored/trace.h"
 #include "types/ops.h"
-
-#define CONFLICTING  UINT32_MAX
-#define KEY_FUNCTION "dbaspot_collation_key"
-
-typedef struct Derived {
-    Oid collation;
-    bool is_explicit;
-} Derived;
 
 Status sql_bind_collation(Ctx *ctx, Scope *scope, const BindEnv *env, const AstName *name, Oid type,
                           Oid *out)
@@ -48,34 +40,34 @@ Status sql_bind_collation(Ctx *ctx, Scope *scope, const BindEnv *env, const AstN
     return OK;
 }
 
-static Str locale_of(Binder *b, Oid oid)
+static bool is_collate(const Expr *expr)
 {
-    const Collation *collation = oid ? catalog_collation(b->env->catalog, oid) : NULL;
-
-    return collation ? collation->locale : (Str){0};
+    return expr->kind == EXPR_FUNC && expr->func.info->oid == COLLATE_FUNC_OID &&
+           expr->args[1]->kind == EXPR_CONST;
 }
 
-/* Not folded: a constant has no collation. */
-static Expr *call_of(Binder *b, const char *function, SqlType type, Expr *value,
-                     const Datum *second)
+void bind_force_collation(Binder *b, Expr **expr, DerivedCollation derived)
 {
-    Expr *call = expr_new(b->scope, EXPR_FUNC, type, second ? 2 : 1);
-    uint32_t overloads;
+    Oid collation = derived.collation ? derived.collation : OID_COLLATION_DEFAULT;
+    Expr *forced = scope_new(b->scope, Expr);
 
-    call->func.info = func_overloads(str_from(function), &overloads)[0];
-    call->location = value->location;
-    call->args[0] = value;
-    if (second)
-        call->args[1] = expr_const(b->scope, second);
-    return call;
-}
-
-static Expr *in_locale(Binder *b, const char *function, Expr *value, Str locale)
-{
-    Datum name = datum_string(OID_TEXT, locale);
-
-    return call_of(b, function, sql_type(value->type.oid == OID_BPCHAR ? OID_BPCHAR : OID_TEXT),
-                   value, &name);
+    if (!type_is_collatable((*expr)->type.oid))
+        return;
+    if (derived.is_explicit) {
+        forced = expr_new(b->scope, EXPR_FUNC, (*expr)->type, 2);
+        forced->func.info = func_by_oid(COLLATE_FUNC_OID);
+        forced->location = (*expr)->location;
+        forced->typmod_use = bind_reported_typmod(*expr) < 0 ? TYPMOD_HIDDEN : TYPMOD_REPORTED;
+        forced->domain = bind_domain_of(b, *expr);
+        forced->args[0] = *expr;
+        forced->args[1] =
+            expr_const(b->scope, &(Datum){.type = sql_type(OID_OID), .int64 = collation});
+    } else {
+        *forced = **expr;
+        forced->collation = collation;
+    }
+    b->collated |= collation != OID_COLLATION_DEFAULT;
+    *expr = forced;
 }
 
 Status bind_collate(Binder *b, Level *level, const AstCollate *ast, Expr **out)
@@ -88,33 +80,47 @@ Status bind_collate(Binder *b, Level *level, const AstCollate *ast, Expr **out)
     TRY(bind_at(b, ast->node.location,
                 sql_bind_collation(b->ctx, b->scope, b->env, &ast->collation, (*out)->type.oid,
                                    &collation)));
-    b->collated |= locale_of(b, collation).len > 0;
-    if (b->collated)
-        *out = call_of(b, "dbaspot_collate", (*out)->type, *out,
-                       &(Datum){.type = sql_type(OID_OID), .int64 = collation});
+    bind_force_collation(b, out, (DerivedCollation){collation, true});
 done:
     return st;
+}
+
+static Expr *strip(void *arg UNUSED, Expr *expr)
+{
+    return is_collate(expr) ? expr->args[0] : expr;
+}
+
+Expr *bind_strip_collate(Binder *b, Expr *expr)
+{
+    return expr_rewrite(b->scope, expr, strip, NULL);
 }
 
 void bind_set_collation(Binder *b, ColumnId id, Oid collation)
 {
     bind_column_info(b, id)->collation = collation;
-    b->collated |= locale_of(b, collation).len > 0;
+    b->collated |= collation && collation != OID_COLLATION_DEFAULT;
+}
+
+void bind_mark_collation(Binder *b, Expr *expr, Oid collation)
+{
+    if (collation == OID_INVALID || collation == OID_COLLATION_DEFAULT ||
+        !type_is_collatable(expr->type.oid))
+        return;
+    expr->collation = collation;
+    b->collated = true;
 }
 
 Oid bind_merge_collations(Oid a, Oid b)
 {
-    return a == b || b == 0 ? a : a == 0 ? b : CONFLICTING;
+    return a == b || b == 0 ? a : a == 0 ? b : COLLATION_CONFLICT;
 }
 
-static Derived derive(Binder *b, const Expr *expr);
-
-static Derived derive_from_args(Binder *b, const Expr *expr)
+DerivedCollation bind_input_collation(Binder *b, Expr *const *args, uint32_t count)
 {
-    Derived all = {0};
+    DerivedCollation all = {0};
 
-    for (uint32_t i = 0; i < expr->args_count; i++) {
-        Derived one = derive(b, expr->args[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        DerivedCollation one = bind_derive_collation(b, args[i]);
         if (one.is_explicit == all.is_explicit)
             all.collation = bind_merge_collations(all.collation, one.collation);
         else if (one.is_explicit)
@@ -123,151 +129,45 @@ static Derived derive_from_args(Binder *b, const Expr *expr)
     return all;
 }
 
-static Derived derive(Binder *b, const Expr *expr)
+static Oid column_collation(Binder *b, ColumnId id)
 {
-    if (!type_is_collatable(expr->type.oid))
-        return (Derived){0};
-    if (expr->kind == EXPR_COLUMN || expr->kind == EXPR_SUBQUERY) {
-        const ColumnInfo *info = bind_column_info(
-            b, expr->kind == EXPR_COLUMN ? expr->column.id : expr->subquery.outputs[0]);
-        Oid collation = info->source ? derive(b, info->source).collation : info->collation;
-        return (Derived){.collation = collation == OID_COLLATION_DEFAULT ? 0 : collation};
-    }
-    if (expr->kind == EXPR_FUNC && expr->func.info->oid == COLLATE_FUNC_OID &&
-        expr->args[1]->kind == EXPR_CONST)
-        return (Derived){(Oid)expr->args[1]->constant.int64, true};
-    return derive_from_args(b, expr);
+    const ColumnInfo *info = bind_column_info(b, id);
+
+    return info->source ? bind_derive_collation(b, info->source).collation : info->collation;
+}
+
+/* The aggregates and calls that a column stands for pass on an explicit collation too. */
+static DerivedCollation derive(Binder *b, const Expr *expr)
+{
+    if (expr->collation)
+        return (DerivedCollation){.collation = expr->collation};
+    if (is_collate(expr))
+        return (DerivedCollation){(Oid)expr->args[1]->constant.int64, true};
+    if (expr->kind == EXPR_SUBQUERY)
+        return (DerivedCollation){.collation = column_collation(b, expr->subquery.outputs[0])};
+    if (expr->kind != EXPR_COLUMN)
+        return bind_input_collation(b, expr->args, expr->args_count);
+    const ColumnInfo *info = bind_column_info(b, expr->column.id);
+    if (info->computed && info->source && !info->level->is_finished)
+        return bind_derive_collation(b, info->source);
+    return (DerivedCollation){.collation = column_collation(b, expr->column.id)};
+}
+
+DerivedCollation bind_derive_collation(Binder *b, const Expr *expr)
+{
+    if (!b->collated || !type_is_collatable(expr->type.oid))
+        return (DerivedCollation){0};
+    DerivedCollation derived = derive(b, expr);
+    if (derived.collation == OID_COLLATION_DEFAULT && !derived.is_explicit)
+        derived.collation = OID_INVALID;
+    if (derived.collation == OID_INVALID && expr->type.oid == OID_NAME)
+        derived.collation = OID_COLLATION_C;
+    return derived;
 }
 
 Oid bind_collation_of(Binder *b, const Expr *expr)
 {
-    return b->collated ? derive(b, expr).collation : OID_INVALID;
-}
+    Oid collation = bind_derive_collation(b, expr).collation;
 
-/* `value` is one of those that are ordered. */
-static Status check(Binder *b, Derived derived, const Expr *value)
-{
-    if (derived.collation != CONFLICTING)
-        return locale_of(b, derived.collation).len && type_ops(value->type.oid)
-                   ? bind_unsupported(b, value->location,
-                                      "ordering arrays or citext by an ICU collation is")
-                   : OK;
-    if (derived.is_explicit)
-        return bind_at(b, value->location,
-                       error_raise(b->ctx, E_COLLATION_MISMATCH,
-                                   "collation mismatch between explicit collations"));
-    error_raise(b->ctx, E_INDETERMINATE_COLLATION,
-                "could not determine which collation to use for string comparison");
-    error_hint(b->ctx, "Use the COLLATE clause to set the collation explicitly.");
-    return E_INDETERMINATE_COLLATION;
-}
-
-Status bind_check_collation(Binder *b, const Expr *expr)
-{
-    return b->collated ? check(b, derive(b, expr), expr) : OK;
-}
-
-Expr *bind_collation_key(Binder *b, Expr *expr)
-{
-    Str locale = locale_of(b, bind_collation_of(b, expr));
-
-    return locale.len ? in_locale(b, KEY_FUNCTION, expr, locale) : expr;
-}
-
-static Expr *collation_name(Binder *b, const Collation *collation)
-{
-    StrBuf name;
-
-    strbuf_init(&name);
-    sql_quote_identifier(&name, collation->head.object.name);
-    Datum value = datum_string(OID_TEXT, str_copy(b->scope, strbuf_str(&name)));
-    strbuf_free(&name);
-    return expr_const(b->scope, &value);
-}
-
-Status bind_collate_call(Binder *b, Expr **call)
-{
-    Status st = OK;
-    Expr *expr = *call;
-    bool is_call = expr->kind == EXPR_FUNC,
-         chooses = expr->kind == EXPR_GREATEST || expr->kind == EXPR_LEAST;
-    const char *name = !is_call || expr->func.info->oid >= OID_USER_MIN ? ""
-                       : expr->func.op                                  ? expr->func.op->name
-                                                                        : expr->func.info->name;
-
-    if (strcmp(name, "pg_collation_for") == 0) {
-        const Collation *collation =
-            catalog_collation(b->env->catalog, derive_from_args(b, expr).collation);
-        *call = collation ? collation_name(b, collation) : expr;
-    }
-    if (!b->collated)
-        return OK;
-    bool compares = (*name == '<' || *name == '>') && (name[1] == 0 || strcmp(name + 1, "=") == 0);
-    if (!chooses && !compares && strcmp(name, "lower") != 0 && strcmp(name, "upper") != 0)
-        return OK;
-    Derived derived = derive_from_args(b, expr);
-    Str locale = locale_of(b, derived.collation);
-    TRY(check(b, derived, expr->args[0]));
-    for (uint32_t i = 0; locale.len && (chooses || compares) && i < expr->args_count; i++)
-        expr->args[i] = in_locale(b, KEY_FUNCTION, expr->args[i], locale);
-    if (locale.len && !compares)
-        *call = chooses ? call_of(b, "dbaspot_collation_text", expr->type, expr, NULL)
-                        : in_locale(b, scope_printf(b->scope, "dbaspot_collation_%s", name),
-                                    expr->args[0], locale);
-done:
-    return st;
-}
-
-/* The aggregates that return one of their inputs, chosen by its order. */
-static bool picks_by_order(const Expr *agg)
-{
-    const AggInfo *info = agg->kind == EXPR_AGG ? agg->agg.info : NULL;
-
-    return info && info->oid < OID_USER_MIN && type_is_collatable(agg->type.oid) &&
-           (info->ordered_set || strcmp(info->name, "min") == 0 || strcmp(info->name, "max") == 0);
-}
-
-Status bind_collate_aggregate(Binder *b, Expr *agg)
-{
-    Status st = OK;
-
-    for (uint32_t i = 0; b->collated && agg->kind == EXPR_AGG && i < agg->agg.order_count; i++) {
-        TRY(bind_check_collation(b, agg->agg.order[i].expr));
-        Expr *key = bind_collation_key(b, agg->agg.order[i].expr);
-        if (key == agg->agg.order[i].expr)
-            continue;
-        if (agg->agg.distinct && (agg->agg.info->oid >= OID_USER_MIN || picks_by_order(agg)))
-            BIND_FAIL(b, agg->location, E_FEATURE_NOT_SUPPORTED,
-                      "DISTINCT with a collated ORDER BY is not supported for this aggregate");
-        if (agg->agg
-                .distinct) { /* its sort keys must be arguments; the kernel ignores extra ones */
-            Expr **args = scope_new_array(b->scope, Expr *, agg->args_count + 1);
-            agg->args = memcpy(args, agg->args, agg->args_count * sizeof(Expr *));
-            agg->args[agg->args_count++] = key;
-        }
-        agg->agg.order[i].expr = key;
-    }
-    if (b->collated && picks_by_order(agg)) {
-        TRY(bind_check_collation(b, agg));
-        agg->args[agg->args_count - 1] = bind_collation_key(b, agg->args[agg->args_count - 1]);
-    }
-done:
-    return st;
-}
-
-Expr *bind_collated_result(Binder *b, const Expr *agg, Expr *column)
-{
-    return b->collated && picks_by_order(agg) && locale_of(b, bind_collation_of(b, agg)).len
-               ? call_of(b, "dbaspot_collation_text", column->type, column, NULL)
-               : column;
-}
-
-Status bind_check_quantified(Binder *b, Str op, const Expr *operand)
-{
-    bool orders = str_is(op, "<") || str_is(op, "<=") || str_is(op, ">") || str_is(op, ">=");
-
-    if (b->collated && orders && locale_of(b, bind_collation_of(b, operand)).len)
-        return bind_unsupported(b, operand->location,
-                                "inequalities with ANY or ALL on collated text are");
-    return OK;
+    return collation == OID_COLLATION_DEFAULT ? OID_INVALID : collation;
 }

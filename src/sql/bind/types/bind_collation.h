@@ -1,33 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Collations are applied while binding. Wherever the order of collated text matters, the text is
-// replaced with its collation key (func/scalar/collation.c), so the executor, storage and indexes
-// only compare bytes. A statement without an ICU collation is left as it is. One thread.
+// Every expression of a collatable type has a collation, derived by PostgreSQL's rules from those
+// that columns, fields, domains, variables and COLLATE declare. The binder applies it: wherever the
+// order of collated values matters, it replaces them with their keys (sql/plan/collation_key.h), so
+// the executor only compares bytes. A statement without an ICU collation is left as it is.
 #ifndef DBASPOT_SQL_BIND_TYPES_BIND_COLLATION_H
 #define DBASPOT_SQL_BIND_TYPES_BIND_COLLATION_H
 
 #include "catalog/types/collation.h"
 #include "sql/bind/expr/expr_int.h"
 
+/* The collation of an expression whose parts have different ones. */
+#define COLLATION_CONFLICT UINT32_MAX
+
+typedef struct DerivedCollation {
+    Oid collation; /* 0: the default */
+    bool is_explicit;
+} DerivedCollation;
+
+// --- deriving (bind_collation.c) -----------------------------------------------------------------
+
 Status bind_collate(Binder *b, Level *level, const AstCollate *ast, Expr **out);
 /* Gives a column its declared collation. */
 void bind_set_collation(Binder *b, ColumnId id, Oid collation);
-/* The collation that PostgreSQL's rules derive; 0: the default. */
+/* The same for a newly bound field, variable, cast or call. 0 changes nothing. */
+void bind_mark_collation(Binder *b, Expr *expr, Oid collation);
+/* Makes `*expr` have this collation, whatever its parts have. */
+void bind_force_collation(Binder *b, Expr **expr, DerivedCollation derived);
+/* Removes the calls that stand for COLLATE from a finished expression. */
+Expr *bind_strip_collate(Binder *b, Expr *expr);
+
+DerivedCollation bind_derive_collation(Binder *b, const Expr *expr);
+/* What a call with these arguments compares by. */
+DerivedCollation bind_input_collation(Binder *b, Expr *const *args, uint32_t count);
+/* The collation of bind_derive_collation. */
 Oid bind_collation_of(Binder *b, const Expr *expr);
 /* Of a value that comes from either of two sources. */
 Oid bind_merge_collations(Oid a, Oid b);
 
-/* 42P21 or 42P22 if the expression has no one collation. */
+// --- applying (bind_collated_order.c) ------------------------------------------------------------
+
+/* The order (collation_key.h) of values that are compared with each other; 42P21 or 42P22 if they
+   have no one collation. */
+Status bind_order_of(Binder *b, Expr *const *values, uint32_t count, Str *out);
 Status bind_check_collation(Binder *b, const Expr *expr);
-/* 0A000 for an inequality under ANY or ALL with an operand that has an ICU collation. */
-Status bind_check_quantified(Binder *b, Str op, const Expr *operand);
-/* What to sort the expression by. */
+/* What to sort the expression by. REQUIRES: bind_check_collation has passed. */
 Expr *bind_collation_key(Binder *b, Expr *expr);
-/* Applies its arguments' collation to a comparison, GREATEST, LEAST, lower, upper or
- * pg_collation_for. */
+/* True if the function's result depends on the order of its arguments. */
+bool bind_compares_by_order(const FuncInfo *info);
+/* Applies its arguments' collation to a function, an operator, ANY, GREATEST or LEAST. */
 Status bind_collate_call(Binder *b, Expr **call);
-/* The same for an aggregate's ORDER BY, and for min and max, whose column must then pass through
- * bind_collated_result. */
+/* The same for an aggregate. Its column must then pass through bind_collated_result. */
 Status bind_collate_aggregate(Binder *b, Expr *agg);
 Expr *bind_collated_result(Binder *b, const Expr *agg, Expr *column);
 

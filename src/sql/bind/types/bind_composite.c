@@ -5,6 +5,8 @@
 #include "catalog/types/row_type.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/types/bind_collation.h"
+#include "sql/bind/types/bind_domain_of.h"
 
 bool bind_is_row_constructor(const Expr *expr)
 {
@@ -82,8 +84,11 @@ Status bind_field_star(Binder *b, Level *level, const AstIndirection *ast, Targe
     bind_row_fields(b, row, &fields);
     Str *names = scope_new_array(b->scope, Str, fields.count + 1);
     for (uint32_t i = 0; i < fields.count; i++) {
+        Expr *field = fields.data[i].expr;
+        if (field->kind == EXPR_CAST)
+            field = field->args[0];
         if (i > 0 && expr_has_subquery(row)) /* plans cannot be shared */
-            TRY(bind_again(b, level, value, &fields.data[i].expr->args[0]));
+            TRY(bind_again(b, level, value, &field->args[0]));
         names[i] = fields.data[i].name;
         array_push(b->scope, out, fields.data[i]);
     }
@@ -95,7 +100,9 @@ done:
 Status bind_column_definitions(Binder *b, const AstList *definitions, TargetList *out)
 {
     Status st = OK;
+    const UserType *domain;
     SqlType type;
+    Oid collation;
 
     if (definitions->count > COLUMNS_MAX)
         BIND_FAIL(b, -1, E_TOO_MANY_COLUMNS, "column definition lists can have at most %d entries",
@@ -107,12 +114,15 @@ Status bind_column_definitions(Binder *b, const AstList *definitions, TargetList
                 BIND_FAIL(b, -1, E_DUPLICATE_COLUMN,
                           "column name \"%.*s\" specified more than once", STR_ARGS(column->name));
         }
-        TRY(bind_type(b, column->type, &type));
+        TRY(bind_type_domain(b, column->type, &type, &domain));
         if (strchr("PX", type_info(type.oid)->category) && type.oid != OID_RECORD)
             BIND_FAIL(b, -1, E_INVALID_TABLE_DEFINITION, "column \"%.*s\" has pseudo-type %s",
                       STR_ARGS(column->name), bind_type_name(b, type.oid));
-        array_push(b->scope, out,
-                   (Target){.expr = expr_null(b->scope, type), .name = column->name});
+        TRY(sql_bind_collation(b->ctx, b->scope, b->env, &column->collation, type.oid, &collation));
+        Expr *value = expr_null(b->scope, type);
+        bind_mark_domain(value, domain ? domain->object.oid : OID_INVALID);
+        bind_mark_collation(b, value, collation || !domain ? collation : domain->collation);
+        array_push(b->scope, out, (Target){.expr = value, .name = column->name});
     }
 done:
     return st;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The domain that PostgreSQL gives as an expression's type. Plans compute with base types, so this
-// serves only the columns of views and the display of definitions. One thread.
+// serves only pg_typeof, the columns of views and the display of definitions. One thread.
 #ifndef DBASPOT_SQL_BIND_TYPES_BIND_DOMAIN_OF_H
 #define DBASPOT_SQL_BIND_TYPES_BIND_DOMAIN_OF_H
 

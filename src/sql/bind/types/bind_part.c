@@ -167,3 +167,31 @@ Status bind_assign_part(Binder *b, Level *level, const AstTarget *target, Expr *
 done:
     return st;
 }
+
+static SqlType field_type(Binder *b, SqlType whole, Str name)
+{
+    RowType row = catalog_row_type(b->env->catalog, whole.oid);
+
+    for (uint32_t i = 0; i < row.count; i++) {
+        if (str_equal(row.columns[i].name, name))
+            return row.columns[i].type;
+    }
+    return sql_type(OID_TEXT);
+}
+
+SqlType bind_part_type(Binder *b, SqlType whole, const AstList *steps)
+{
+    for (uint32_t at = 0; at < steps->count;) {
+        if (ast_is(steps->items[at], AST_FIELD)) {
+            whole = field_type(b, whole, ((const AstField *)steps->items[at++])->name);
+            continue;
+        }
+        bool is_slice = false;
+        for (; at < steps->count && ast_is(steps->items[at], AST_SUBSCRIPT); at++)
+            is_slice |= ((const AstSubscript *)steps->items[at])->slice;
+        Oid element = type_info(whole.oid)->element;
+        if (whole.oid != OID_JSONB && !is_slice)
+            whole = element ? (SqlType){element, whole.typmod} : sql_type(OID_TEXT);
+    }
+    return whole;
+}

@@ -119,13 +119,15 @@ bool distribute_split_aggregate(Optimiser *o, Plan **slot, const Spread *below)
                    add_output(o, split.final, add_output(o, partial, whole->groups.data[i])));
     for (uint32_t i = 0; i < whole->aggs.count; i++) {
         Expr *call = whole->aggs.data[i];
-        Expr *value = strcmp(call->agg.info->name, "avg") == 0 ? combine_average(&split, call)
-                                                               : combine(&split, call);
+        Expr *value = call->agg.info->known == AGG_AVG ? combine_average(&split, call)
+                                                       : combine(&split, call);
         if (!value || call->agg.distinct)
             return false;
         array_push(o->scope, &result->project.exprs, cast_to(o->scope, value, call->type));
     }
-    ASSERT(result->project.exprs.count == result->columns_count);
+    if (!optimiser_expect(o, result->project.exprs.count == result->columns_count,
+                          "a split aggregate has lost a column"))
+        return false;
     partial->aggregate.is_partial = true;
     distribute_gather(o, &split.final->children[0], below);
     result->children[0] = split.final;

@@ -173,9 +173,9 @@ static double function_rows(const Expr *call)
     if (call->kind != EXPR_FUNC || call->func.info->is_routine || call->args_count == 0)
         return ROWS_OF_FUNCTION;
     const TypeInfo *type = type_info(call->args[0]->type.oid);
-    if (strcmp(call->func.info->name, "unnest") == 0 && type && type->category == 'A')
+    if (call->func.info->known == KNOWN_UNNEST && type && type->category == 'A')
         return estimate_array_length(call->args[0]);
-    if (strcmp(call->func.info->name, "generate_series") != 0)
+    if (call->func.info->known != KNOWN_SERIES)
         return ROWS_OF_FUNCTION;
     for (uint32_t i = 0; i < MIN(call->args_count, 3); i++) {
         const Expr *arg = call->args[i];

@@ -3,6 +3,7 @@
 // Turns conjuncts into bounds on one key: equalities from its first part on, then a list, then a
 // range or a prefix. Parameters may be bounds, so that a cached plan serves every value.
 #include "sql/optimise/paths/paths.h"
+#include "sql/plan/collation_key.h"
 #include "sql/plan/effects.h"
 #include "types/array.h"
 #include "types/cast.h"
@@ -241,12 +242,30 @@ static bool match_array(Match *m, const Expr *any)
     return true;
 }
 
+/* A collated part is bounded by comparisons of its collation key. The bound is the plain value. */
+static bool bounds_part(const Match *m, const Expr *conjunct, Comparison *out)
+{
+    Optimiser *o = m->s->o;
+    Str locale = key_part_locale(m->s, m->key, m->part);
+
+    if (locale.len == 0)
+        return compares_part(m, conjunct, out);
+    for (int side = 0; side < 2 && predicate_compare(conjunct) != COMPARE_NONE; side++) {
+        if (!key_part_orders(m->s, m->key, m->part, conjunct->args[side]) ||
+            !read_comparison(o->scope, conjunct, side, out))
+            continue;
+        out->value = sql_fold(o->scope, o->env, collation_key_value(o->scope, out->value, locale));
+        return true;
+    }
+    return false;
+}
+
 static bool match_end(Match *m, const Expr *conjunct)
 {
     KeyBounds *bounds = &m->path->bounds;
     Comparison c;
 
-    if (!compares_part(m, conjunct, &c) || c.null_safe || !bounds_may_use(m->s, c.value))
+    if (!bounds_part(m, conjunct, &c) || c.null_safe || !bounds_may_use(m->s, c.value))
         return false;
     bool low = c.op != COMPARE_LT && c.op != COMPARE_LE,
          high = c.op != COMPARE_GT && c.op != COMPARE_GE;
@@ -279,7 +298,7 @@ static bool match_prefix(Match *m, const Expr *call)
 
     if (call->kind != EXPR_FUNC || call->args_count != 2 || call->func.info->is_routine ||
         !is_text(m->type.oid) || !is_text(call->args[1]->type.oid) || !is_part(m, call->args[0]) ||
-        !bounds_may_use(m->s, call->args[1]))
+        key_part_locale(m->s, m->key, m->part).len || !bounds_may_use(m->s, call->args[1]))
         return false;
     Expr *pattern = call->args[1];
     for (size_t i = 0; i < ARRAY_COUNT(tests); i++) {

@@ -360,9 +360,9 @@ static bool has_one_group(Optimiser *o, const Plan *aggregate)
 /* A few of the input's rows, with columns of their own, that include the call's extreme. */
 static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call)
 {
-    bool is_max = strcmp(call->agg.info->name, "max") == 0;
+    bool is_max = call->agg.info->known == AGG_MAX;
 
-    if ((!is_max && strcmp(call->agg.info->name, "min") != 0) || call->agg.info->is_routine ||
+    if ((!is_max && call->agg.info->known != AGG_MIN) || call->agg.info->is_routine ||
         call->agg.filter || call->args_count != 1)
         return NULL;
     Expr *test = expr_new(o->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1);

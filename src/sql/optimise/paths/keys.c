@@ -4,6 +4,8 @@
 // and the SQL text of an index is bound only if the query could match it.
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/paths.h"
+#include "sql/plan/collation_key.h"
+#include "types/collation/key_collation.h"
 
 #define PARTS_MAX 63 /* KeyBounds.null_safe has a bit for each */
 
@@ -76,4 +78,22 @@ bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const 
             key->exprs[i] = index_column_expr(s->o, s->scan, key->index, i);
     }
     return key->exprs[part] && index_exprs_match(expr_uncast(expr), expr_uncast(key->exprs[part]));
+}
+
+Str key_part_locale(const AccessSearch *s, const KeyInfo *key, uint32_t part)
+{
+    const KeyCollation *collation =
+        key_column_collation(key_part_column(s->scan->scan.table, key->index, part));
+
+    return collation ? collation->locale : (Str){0};
+}
+
+bool key_part_orders(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr)
+{
+    Str locale = key_part_locale(s, key, part);
+
+    if (locale.len == 0)
+        return key_part_matches(s, key, part, expr);
+    return str_equal(collation_key_order(expr), locale) &&
+           key_part_matches(s, key, part, expr->args[0]);
 }

@@ -87,7 +87,8 @@ static void use_index(Optimiser *o, Plan *join)
     AccessPath path;
     bool found = find_path(o, scan, &join->join.conditions, &path);
 
-    ASSERT(found);
+    if (!optimiser_expect(o, found, "the index of an index join cannot be used"))
+        return;
     for (uint32_t i = 0; i < join->join.conditions.count; i++) {
         if (!path.used[filters.count + i])
             array_push(o->scope, &join->join.residual, join->join.conditions.data[i]);

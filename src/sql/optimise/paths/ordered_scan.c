@@ -5,6 +5,7 @@
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/paths.h"
+#include "sql/plan/collation_key.h"
 
 /* A scan that is expected to read more is worth several threads. */
 #define EARLY_ROWS_MAX 8192
@@ -37,7 +38,8 @@ static bool is_never_null(const AccessSearch *s, KeyInfo *key, uint32_t part)
                            ? cond->test.negated
                            : cond->kind == EXPR_IN || (cond->kind == EXPR_FUNC &&
                                                        cond->args_count && cond->func.info->strict);
-        if (rejects && key_part_matches(s, key, part, cond->args[0]))
+        if (rejects && (key_part_matches(s, key, part, cond->args[0]) ||
+                        key_part_orders(s, key, part, cond->args[0])))
             return true;
     }
     return false;
@@ -60,13 +62,15 @@ static KeyOrder key_order(const AccessSearch *s, KeyInfo *key, const ExprList *f
 
     for (uint32_t part = 0; order.sorted < goal->keys_count; order.sorted++) {
         const SortKey *wanted = &goal->keys[order.sorted];
-        if (list_has(fixed, expr_uncast(wanted->expr)) || list_has(&order.varying, wanted->expr))
+        const Expr *value =
+            collation_key_order(wanted->expr).len ? wanted->expr->args[0] : wanted->expr;
+        if (list_has(fixed, expr_uncast(value)) || list_has(&order.varying, wanted->expr))
             continue;
         while (part < key->count && is_fixed_part(s, key, part, fixed))
             part++;
         if (part == key->count && is_total(s, key))
             continue;
-        if (part == key->count || !key_part_matches(s, key, part, wanted->expr))
+        if (part == key->count || !key_part_orders(s, key, part, wanted->expr))
             break;
         const KeyColumn *column = key_part_column(s->scan->scan.table, key->index, part);
         bool backward = column->descending != wanted->descending;

@@ -34,8 +34,12 @@ typedef struct AccessSearch {
 AccessSearch access_search(Optimiser *o, const Plan *scan, const ExprList *conjuncts);
 /* False also for a partial index that may lack wanted rows. */
 bool key_is_usable(const AccessSearch *s, KeyInfo *key);
-/* True if the expression compares and sorts as this part of the key. */
+/* True if the expression has the values of this part of the key. */
 bool key_part_matches(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr);
+/* True if it sorts as this part: for a collated part, if it is the part's collation key. */
+bool key_part_orders(const AccessSearch *s, KeyInfo *key, uint32_t part, const Expr *expr);
+/* Empty if the part is ordered bytewise. */
+Str key_part_locale(const AccessSearch *s, const KeyInfo *key, uint32_t part);
 
 /* bounds.c. The path through one key, without its cost; false if it reads every row. */
 bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out);

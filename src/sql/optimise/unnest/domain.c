@@ -71,7 +71,8 @@ static Plan *make_domain(Optimiser *o, Plan *source, const U64Map *ids, const Co
     for (uint32_t i = 0; i < columns->count; i++) {
         ColumnId id = (ColumnId)(uintptr_t)u64map_get(ids, columns->data[i]);
         const PlanColumn *column = plan_column(source, id);
-        ASSERT(column);
+        if (!optimiser_expect(o, column != NULL, "the outer side lacks a correlated column"))
+            return source;
         project->columns[i] = *column;
         project->columns[i].id = column_new(o);
         array_push(o->scope, &project->project.exprs, plan_column_expr(o->scope, column));
@@ -114,6 +115,8 @@ Plan *domain_join(Pull *p, Plan *child, Plan *aggregate)
     uint32_t cte = cheap ? 0 : o->cte_next++;
     Plan *source = cheap ? plan_clone(o, child, ids) : reference(o, child, cte, ids);
     Plan *domain = make_domain(o, source, ids, &columns, map);
+    if (o->broken)
+        return child;
     Plan *inner = plan_new(o->scope, PLAN_JOIN, 0), *join = plan_new(o->scope, PLAN_JOIN, 0);
 
     inner->children[0] = domain;

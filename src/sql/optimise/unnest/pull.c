@@ -208,7 +208,8 @@ void pull_add_groups(Pull *p, Plan *plan, ExprList *conds)
         Expr *inner, *outer;
         uint32_t at = 0;
         bool separates = condition_separates(o, conds->data[i], &own, &inner, &outer);
-        ASSERT(separates);
+        if (!optimiser_expect(o, separates, "a pulled condition is no equality of two sides"))
+            continue;
         while (at < plan->aggregate.groups.count &&
                !expr_equal(plan->aggregate.groups.data[at], inner))
             at++;
@@ -241,7 +242,8 @@ static void distinct_needs(Pull *p, Plan *plan, ExprList *conds)
     for (uint32_t i = 0; i < conds->count; i++) {
         Expr *inner, *outer;
         bool separates = condition_separates(o, conds->data[i], &own, &inner, &outer);
-        ASSERT(separates);
+        if (!optimiser_expect(o, separates, "a pulled condition is no equality of two sides"))
+            continue;
         if (inner->kind != EXPR_COLUMN || plan_column(project, inner->column.id) == NULL) {
             PlanColumn column = group_column(o, inner);
             add_column(o, project, column, project->columns_count);

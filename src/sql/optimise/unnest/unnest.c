@@ -90,7 +90,8 @@ static Expr *comparison(Unnest *u, const Expr *subquery, uint32_t at)
     const PlanColumn *column = plan_column(subquery->subquery.plan, id);
     Expr *expr = expr_new(u->o->scope, EXPR_FUNC, sql_type(OID_BOOL), 2);
 
-    ASSERT(column);
+    if (!optimiser_expect(u->o, column != NULL, "a subquery has lost an output column"))
+        return expr_bool(u->o->scope, false);
     expr->func.info = op->func;
     expr->func.op = op;
     expr->args[0] = subquery->args[at];
