@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a step on one server, and compares the outcomes of two."""
+
+import collections
+import re
+import struct
+
+import wire
+from differences import intended
+
+Result = collections.namedtuple("Result", "columns rows tag")
+Error = collections.namedtuple("Error", "code message is_located")
+
+SESSION = ("timezone = 'Europe/Berlin'", "synchronous_commit = off", "client_min_messages = error")
+FIRST_USER_OID = 16384
+NESTED_OIDS = (2249, 2287, 1007, 1009, 1231)  # records, and the arrays that may be of domains
+# A statement that runs out of time or memory has no outcome.
+RESOURCES = ("57014", "53", "54")
+# Errors that only evaluating an expression raises.
+EVALUATION = ("22", "21000", "23514", "42P22")
+DOMAIN = re.compile(r"\b(small|price|label)\b")
+
+
+class Connection:
+    """A client that replaces the oids of user-defined types with their names."""
+
+    def __init__(self, server, database, *settings):
+        self.client = wire.Client(server, database=database)
+        self.type_names, self.type_oids = {}, {}
+        self.client.rows("; ".join(f"set {setting}" for setting in (*SESSION, *settings)))
+
+    def read_types(self):
+        types = self.client.rows("select oid, typname, typbasetype, typarray from pg_type")
+        self.type_oids = {name: int(oid) for oid, name, _, _ in types}
+        self.type_names = {oid: name for name, oid in self.type_oids.items() if oid >= FIRST_USER_OID}
+        arrays = {oid: int(array) for oid, _, _, array in types}
+        for oid, _, base, array in types:
+            if base != "0" and int(oid) >= FIRST_USER_OID and intended("domains-as-base-types"):
+                self.type_names |= {int(oid): int(base), int(array): arrays[base]}
+
+    def send(self, step):
+        """Sends everything at once, so that two servers work at the same time."""
+        messages = [wire.query("begin" + "".join(f"; set local {setting}" for setting in step.settings))]
+        for text in step.texts():
+            if step.protocol == "simple":
+                messages.append(wire.query(text))
+                continue
+            messages += [wire.parse(text, types=[self.type_oids.get(kind, 0) for kind, _ in step.parameters]),
+                         wire.bind([value and value.encode() if value != "" else b"" for _, value in step.parameters],
+                                   results=[int(step.protocol == "binary")]),
+                         wire.describe("P"), wire.execute(), wire.SYNC]
+        self.client.send(*messages)
+
+    def receive(self, step):
+        """The outcome of each statement. The transaction stays open."""
+        self.client.until_ready()
+        return [self.outcome(self.client.until_ready(), step.protocol == "binary") for _ in step.statements.parts]
+
+    def outcome(self, messages, is_binary):
+        columns, rows, tag = [], [], ""
+        for message in messages:
+            if message.kind == "E":
+                return Error(message.fields()["C"], message.fields()["M"], "P" in message.fields())
+            if message.kind == "T":
+                columns = list(self.columns(message.body))
+            elif message.kind == "D":
+                rows.append(message.columns())
+            elif message.kind == "C":
+                tag = message.body.rstrip(b"\0").decode()
+        for at, (_, kind, _) in enumerate(columns if is_binary else []):
+            for row in rows:
+                row[at] = self.portable(row[at], kind)
+        return Result(columns, rows, tag)
+
+    def columns(self, body):
+        """(name, type, typmod) of each column of a RowDescription."""
+        at = 2
+        while at < len(body):
+            end = body.index(b"\0", at)
+            _, _, oid, _, typmod, _ = struct.unpack_from("!IhIhih", body, end + 1)
+            yield body[at:end].decode(), self.type_names.get(oid, min(oid, FIRST_USER_OID)), typmod
+            at = end + 19
+
+    def portable(self, value, kind):
+        """Binary arrays and rows contain the oids of their parts, and a NaN may have either sign."""
+        for oid, name in self.type_names.items() if value and (isinstance(kind, str) or kind in NESTED_OIDS) else ():
+            value = value.replace(struct.pack("!I", oid), name.encode() if isinstance(name, str) else struct.pack("!I", name))
+        return value and value.replace(b"\xff\xf8\0\0\0\0\0\0", b"\x7f\xf8\0\0\0\0\0\0").replace(
+            b"\xff\xc0\0\0", b"\x7f\xc0\0\0")
+
+
+def is_of_evaluation(error):
+    """Some functions reject an argument as a syntax error or as unsupported, but without a position in the text."""
+    return error.code.startswith(EVALUATION) or (
+        error.code in ("42601", "0A000") and not error.is_located and "supported yet" not in error.message)
+
+
+def is_excused(error):
+    return (error.code.startswith(RESOURCES) or (is_of_evaluation(error) and intended("evaluation-order")) or
+            ("NaN" in error.message and intended("scaled-numeric-nan")))
+
+
+def without_names(message):
+    return re.sub(r'"[^"]*"|\d+', "_", message)[:80]
+
+
+def compare_errors(ours, theirs):
+    if isinstance(ours, Error) and ours.code.startswith("XX"):
+        return f"internal error: {without_names(ours.message)}"
+    errors = [outcome for outcome in (ours, theirs) if isinstance(outcome, Error)]
+    # A statement with several faults may report any of them.
+    if len(errors) == 2 or is_excused(errors[0]):
+        return None
+    # PostgreSQL cannot plan every FULL JOIN, nor hash every type.
+    if errors[0] is theirs and theirs.code in ("0A000", "XX000"):
+        return None
+    if errors[0] is theirs and DOMAIN.search(theirs.message) and intended("domains-as-base-types"):
+        return None
+    return f"{'refused' if errors[0] is ours else 'accepted'}: {errors[0].code} {without_names(errors[0].message)}"
+
+
+def compare(ours, theirs, is_ordered):
+    """The kind of difference and what differs on each side, or None."""
+    if isinstance(ours, Error) or isinstance(theirs, Error):
+        kind = compare_errors(ours, theirs)
+        return kind and (kind, ours, theirs)
+    if ours.tag == "EXPLAIN":
+        return None
+    if ours.columns != theirs.columns:
+        return "columns", ours.columns, theirs.columns
+    counts = [collections.Counter(map(tuple, outcome.rows)) for outcome in (ours, theirs)]
+    if counts[0] != counts[1]:
+        return "rows", list((counts[0] - counts[1]).elements())[:8], list((counts[1] - counts[0]).elements())[:8]
+    if is_ordered and ours.rows != theirs.rows:
+        return "order", ours.rows[:20], theirs.rows[:20]
+    return ("tag", ours.tag, theirs.tag) if ours.tag != theirs.tag else None

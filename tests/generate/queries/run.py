@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Random queries over random tables, on dbaspot and on a reference. Names, types and rows must agree.
+
+Modes:
+  postgres  dbaspot under random planner settings, beside PostgreSQL
+  plans     the same, beside dbaspot with the optimiser and the fast paths off
+  tiers     rows spread over the storage tiers and tiny row groups, beside rows in memory
+  sharded   three nodes that shard every table, beside one server
+"""
+
+import collections
+import contextlib
+import dataclasses
+import os
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path += [os.path.dirname(HERE), os.path.join(HERE, "..", "..", "functions")]
+sys.dont_write_bytecode = True
+
+import harness
+import wire
+from outcomes import Connection, Error, compare
+from postgres import Postgres
+from routines import read_catalog
+from sharded import ShardedServer
+from statements import Statements, step
+from tables import Schema
+from tree import some
+
+STEPS = 40
+SETTINGS = ["dbaspot.fast_paths = force", "dbaspot.fast_paths = force", "dbaspot.fast_paths = off",
+            "dbaspot.optimiser = off", "work_mem = '64kB'", "plan_cache_mode = force_generic_plan",
+            "plan_cache_mode = force_custom_plan", "join_collapse_limit = 1", "dbaspot.query_threads = 1"]
+SWEDISH = "create database swedish template template0 locale_provider icu icu_locale 'sv'"
+TIMEOUT = "statement_timeout = '1s'"
+
+
+class Queries:
+    name = "queries"
+
+    @staticmethod
+    def add_arguments(parser):
+        parser.add_argument("--mode", choices=["postgres", "plans", "tiers", "sharded"], default="postgres")
+        parser.add_argument("--without-icu-default", action="store_true", help="for a release that lacks the feature")
+        parser.add_argument("--statistics", action="store_true", help="print how often each outcome occurred")
+
+    def __init__(self, options):
+        self.options = options
+        self.statistics = collections.Counter()
+        self.culprit = None  # while a case shrinks, the label of the step that differs
+        self.tried = set()
+        self.start()
+        self.catalog = read_catalog(self.ours.client)
+
+    def start(self):
+        program, mode = self.options.program, self.options.mode
+        self.servers = contextlib.ExitStack()
+        if mode == "sharded":
+            self.server = ShardedServer(program, "--dbaspot-fragment-rows", "0")
+        else:
+            self.server = wire.Server(program, *["--row-group-rows", "3"] * (mode == "tiers"))
+        self.servers.enter_context(self.server)
+        reference = self.servers.enter_context(Postgres() if mode == "postgres" else wire.Server(program))
+        settings = {"postgres": ["jit = off"], "plans": ["dbaspot.optimiser = off", "dbaspot.fast_paths = off"]}
+        self.connections = {}
+        for database in ("postgres", "swedish")[:1 if self.options.without_icu_default else 2]:
+            pair = Connection(self.server, database), Connection(reference, database, *settings.get(mode, []))
+            for connection in pair:
+                self.servers.callback(connection.client.close)
+                if database == "postgres" and not self.options.without_icu_default:
+                    connection.client.rows(SWEDISH)
+            pair[0].client.run("set dbaspot.verify_plans = on")  # Earlier releases lack the setting.
+            self.connections[database] = pair
+        self.ours, self.theirs = self.connections["postgres"]
+        self.loaded = None  # the committed steps that the servers have run
+
+    def close(self):
+        for outcome, count in self.statistics.most_common(40 * self.options.statistics):
+            print(f"{count:7} {outcome}")
+        self.servers.close()
+
+    def make(self, choices):
+        schema = Schema(choices)
+        self.culprit, self.tried = None, set()
+        steps = [step(some(schema.statements, ";\n"), role="setup", label="setup",
+                      database=choices.pick(["postgres"] * 3 + list(self.connections)))]
+        upkeep = ["analyze"] + ["vacuum", "vacuum", "checkpoint"] * (self.options.mode == "tiers")
+        for at in range(STEPS):
+            if at % 10 == 0 and choices.chance(70):
+                steps.append(step(choices.pick(upkeep), role="own"))
+            made = Statements(schema, self.catalog, choices.pick([8, 15, 25, 40])).any_step()
+            settings = tuple(choices.pick(SETTINGS) for _ in range(choices.pick([0, 0, 1, 2])))
+            steps.append(dataclasses.replace(made, settings=settings, label=f"{at}.{choices.below(10000)}"))
+        return steps
+
+    def simpler(self, one):
+        return one.simpler(self.tried)
+
+    def check(self, steps):
+        if self.culprit:
+            labels = [one.label for one in steps]
+            if self.culprit not in labels:
+                return None
+            *before, last = steps[:labels.index(self.culprit) + 1]
+            steps = [one for one in before if one.role != "query"] + [last]
+        try:
+            return self.run_steps(steps)
+        except (EOFError, ConnectionError):
+            log = self.server.text()[-1500:]
+            with contextlib.suppress(wire.Failed):
+                self.servers.close()
+            self.start()
+            return harness.Difference("a server ended", log, "")
+
+    def run_steps(self, steps):
+        """While the last query shrinks, the steps before it are not run again."""
+        committed = [one for one in steps if one.role != "query"]
+        self.ours, self.theirs = self.connections[steps[0].database]
+        if committed != self.loaded or steps[:len(committed)] != committed:
+            for connection in self.ours, self.theirs:
+                connection.client.rows("drop schema public cascade; create schema public")
+        else:
+            steps = steps[len(committed):]
+        self.loaded, knows_types = None, False
+        for one in steps:
+            if one.role == "own":
+                self.ours.client.rows(one.texts()[0])
+                continue
+            if one.role != "setup" and not knows_types:
+                self.ours.read_types()
+                self.theirs.read_types()
+                knows_types = True
+            shrinking, self.culprit = self.culprit, self.culprit or one.label
+            difference = self.run_step(one)
+            if one is steps[-1]:
+                self.loaded = committed
+            if difference:
+                return difference
+            self.culprit = shrinking
+        return None
+
+    def run_step(self, one):
+        """A change is committed only if it succeeds on both servers, so that their rows stay the same."""
+        limit = (TIMEOUT,) * (one.role != "setup")
+        self.ours.send(dataclasses.replace(one, settings=one.settings + limit))
+        self.theirs.send(dataclasses.replace(one, settings=limit))
+        difference, failed = None, False
+        for ours, theirs in zip(self.ours.receive(one), self.theirs.receive(one), strict=True):
+            failed = isinstance(ours, Error) or isinstance(theirs, Error)
+            difference = compare(ours, theirs, one.is_ordered())
+            self.count(ours, theirs)
+            if difference or failed:
+                break
+        for connection in self.ours, self.theirs:
+            connection.client.rows("rollback; deallocate all" if failed or one.role == "query" else "commit")
+        if difference is None:
+            return None
+        kind, ours, theirs = difference
+        return harness.Difference(kind if failed else f"{kind} of step {one.label}", ours, theirs)
+
+    def count(self, ours, theirs):
+        if self.tried:
+            return
+        if isinstance(theirs, Error):
+            self.statistics[f"{'both fail' if isinstance(ours, Error) else 'it fails'}: {theirs.message[:40]}"] += 1
+        elif isinstance(ours, Error):
+            self.statistics[f"we fail: {ours.message[:60]}"] += 1
+        else:
+            self.statistics["rows" if theirs.rows else "no rows"] += 1
+
+
+if __name__ == "__main__":
+    harness.main(Queries, __doc__)

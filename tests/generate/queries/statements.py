@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The steps of a case: a query in one of the ways that a client can run it, or a change of rows."""
+
+import dataclasses
+
+from differences import intended
+from expressions import Scope
+from selects import Selects
+from tree import Node, listed, optional, some, sql
+from values import is_key_type, quoted, type_name
+
+FETCHES = ["fetch 2", "fetch next", "fetch prior", "fetch last", "fetch absolute 3", "fetch relative -2", "move 1",
+           "fetch backward 2", "fetch first", "fetch all", "move backward all"]
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """Statements that run in turn until one fails."""
+
+    statements: Node
+    role: str = "query"  # "setup" and "change" are committed; "own" runs on the tested server only
+    settings: tuple = ()  # of the tested server
+    protocol: str = "simple"  # or the extended protocol with "text" or "binary" results
+    parameters: tuple = ()  # (type, value)
+    label: str = ""
+    database: str = "postgres"  # of the setup, and so of the whole case
+
+    def texts(self):
+        return [str(part) for part in self.statements.parts]
+
+    def is_ordered(self):
+        queries = [node for node in self.statements.descendants() if node.kind == "query"]
+        return bool(queries) and queries[0].ordered
+
+    def __str__(self):
+        lines = [f"\\connect {self.database}"] * (self.database != "postgres")
+        lines += [f"set {setting};" for setting in self.settings] + [f"{text};" for text in self.texts()]
+        if self.protocol != "simple":
+            lines.append(f"-- extended protocol, {self.protocol} results, parameters {list(self.parameters)}")
+        return "\n".join(lines)
+
+    def simpler(self, tried):
+        for at in range(len(self.settings)):
+            yield dataclasses.replace(self, settings=self.settings[:at] + self.settings[at + 1:])
+        if self.database != "postgres":
+            yield dataclasses.replace(self, database="postgres")
+        if self.protocol != "simple":
+            yield dataclasses.replace(self, protocol="simple")
+        if self.role == "query":
+            for node in [node for node in self.statements.descendants() if node.kind == "query"][:8]:
+                if len(str(node)) < len(str(self.statements)) and node.identity not in tried:
+                    tried.add(node.identity)
+                    yield dataclasses.replace(self, statements=listed([node]))
+        for statements in self.statements.simpler(tried):
+            yield dataclasses.replace(self, statements=statements)
+
+
+def step(*statements, **fields):
+    return Step(listed(statements, ";\n"), **fields)
+
+
+class Statements(Selects):
+    """One instance makes one step."""
+
+    def any_query(self):
+        return self.star(2) if self.chance(25) else self.query(Scope(), 2).node
+
+    def simple(self):
+        return step(self.any_query())
+
+    def extended(self):
+        self.parameters = []
+        query = self.any_query()
+        return step(query, protocol=self.pick(["binary", "binary", "text"]), parameters=tuple(self.parameters))
+
+    def prepared(self):
+        self.parameters = [("int4", "1")]
+        query = self.any_query()
+        kinds = ", ".join(type_name(kind) for kind, _ in self.parameters)
+        again = [(kind, value if self.chance(70) else None) for kind, value in self.parameters]
+        return step(sql(f"prepare q ({kinds}) as §", query),
+                    *[optional(f"execute q ({', '.join(quoted(value) for _, value in values)})")
+                      for values in (self.parameters, again)])
+
+    def stored(self):
+        """Through a view or a table. Sorting it again shows the collations that its columns got."""
+        query = self.query(Scope(), 2)
+        kind = self.pick(["view", "view", "view", "table", "materialized view"])
+        keys = [field.name for field in query.fields if field.kind in ("text", "varchar")][:1]
+        statements = [sql(f"create {kind} v as §", query.node.but(ordered=False)), optional("table v")]
+        statements += [optional(f"select {key}, rank() over (order by {key}) from v") for key in keys]
+        if kind == "view":
+            statements.append(optional("do $$ begin execute 'create view again as ' || pg_get_viewdef('v'); end $$; "
+                                       "table again"))
+        return step(*statements)
+
+    def cursor(self):
+        return step(sql("declare c scroll cursor for §", self.ordered((), 1).node),
+                    *[optional(f"{self.pick(FETCHES)} from c") for _ in range(4)])
+
+    def function(self):
+        query = self.query(Scope(), 1)
+        kinds = {f.name: "text" if f.kind == "bpchar" and intended("char-without-length") else type_name(f.kind)
+                 for f in query.fields}
+        columns = listed(sql(f"o{name} {kind}", tag=name) for name, kind in kinds.items())
+        body = self.pick(["language sql as $body$ § $body$", "language sql stable begin atomic §; end",
+                          "language plpgsql as $body$ begin return query §; end $body$"])
+        casts = listed(sql(f"{name}::{kind}", tag=name) for name, kind in kinds.items())
+        return step(sql(f"create function f() returns table (§) {body}", columns,
+                        sql("select § from (§) as s", casts, query.node.but(ordered=False))), "select * from f()")
+
+    def explained(self):
+        options = self.pick(["", "(verbose) ", "(analyze) ", "(format json) "])
+        return step(sql(f"explain {options}§", self.any_query()))
+
+    def modification(self):
+        """An INSERT, UPDATE or DELETE, and the scope of its RETURNING."""
+        table = self.relation()
+        target = self.item(f"{table.name} as {{}}", [], table.fields)
+        scope = Scope(target.columns, rows=target.rows)
+        # The declared types of the other columns reject many values.
+        fields = [field for field in table.fields[1:] if not field.exact and field.kind != "varchar"]
+        field, form = self.pick(fields), self.choices.below(4)
+        where = self.expression("bool", scope, 2)
+        if form == 0:
+            return sql("delete from § where § and id % 3 = 0", target.node, where), scope
+        if form == 1 and is_key_type(field.kind):
+            rows = self.ordered((), 1, [field.kind], " limit 5")
+            name = rows.fields[0].name
+            return sql(f"insert into § (id, {field.name}) select (select coalesce(max(id), 0) from {table.name}) + "
+                       f"row_number() over (order by {name}), {name} from (§) as s", target.node, rows.node), scope
+        return sql(f"update § set {field.name} = § where §", target.node, self.expression(field.kind, scope, 2),
+                   where), scope
+
+    def returning(self):
+        statement, scope = self.modification()
+        if self.chance(50):
+            values = [self.expression("any", scope, 2) for _ in range(2)]
+            return step(sql("§ returning §", statement, some([*values, "*"])))
+        targets, fields = self.targets(self.values(scope, 1, None, True))
+        return step(sql("with m as (§ returning §) select * from m order by §", statement, targets,
+                        self.order_by(fields), kind="query", ordered=True))
+
+    def change(self):
+        return step(self.modification()[0], role="change")
+
+    def any_step(self):
+        makers = [self.simple] * 9 + [self.extended] * 4 + [self.prepared, self.stored, self.returning] * 2 + [
+            self.cursor, self.function, self.explained, self.change]
+        return self.pick(makers)()
