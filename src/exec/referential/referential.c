@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
+#include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "txn/delegated.h"
 #include "txn/remote.h"
@@ -27,7 +28,7 @@ struct ReferentialQueue {
 /* The referenced table, or a partition of it. */
 typedef struct Parent {
     const Table *table;
-    RelationId index;
+    const Index *index;
 } Parent;
 
 /* A foreign key of the table. */
@@ -104,21 +105,21 @@ static void init_store(Referential *self, RowStore *store, const uint32_t *colum
     row_store_init(store, scope, types, count);
 }
 
-static void add_relations(Worker *worker, Reference *reference, const Table *table,
-                          const Index *index)
+static void add_indexes(Worker *worker, Reference *reference, const Table *table,
+                        const Index *index)
 {
     const Catalog *catalog = worker->query->env->catalog;
     ClassObjects all = catalog_parts(catalog, worker->scope, OBJECT_PARTITION, table->object.oid);
 
     if (all.count == 0)
-        array_push(worker->scope, &reference->parents, ((Parent){table, index->relation_id}));
+        array_push(worker->scope, &reference->parents, ((Parent){table, index}));
     reference->is_sharded |= all.count == 0 && relation_is_sharded(index->relation_id);
     for (uint32_t i = 0; i < all.count; i++) {
         const Table *part =
             (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
         const Index *own = partition_matching_index(table, index, part);
         if (own)
-            add_relations(worker, reference, part, own);
+            add_indexes(worker, reference, part, own);
     }
 }
 
@@ -144,7 +145,7 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
             reference.index_at[i]++;
     }
     reference.targets = targets;
-    add_relations(worker, &reference, referenced, reference.index);
+    add_indexes(worker, &reference, referenced, reference.index);
     init_store(self, &reference.missing, reference.column_at, count);
     array_push(worker->scope, &self->references, reference);
 done:
@@ -288,21 +289,33 @@ static Status reference_parent(Worker *worker, const Parent *parent, Str entry, 
 {
     Status st = OK;
     Txn *txn = worker->query->env->txn;
+    RelationId index = parent->index->relation_id;
     Snapshot newest;
     Str row_key;
 
-    if (parent->index != parent->table->relation_id && !relation_is_sharded(parent->index) &&
+    if (index != parent->table->relation_id && !relation_is_sharded(index) &&
         !txn_is_delegated(txn)) {
         txn_newest_open(txn, &newest);
-        st = table_get(worker->ctx, worker->batch, &newest, parent->index, entry, &row_key, found);
+        st = table_get(worker->ctx, worker->batch, &newest, index, entry, &row_key, found);
         if (st == OK && *found)
             st = reference_key(worker, parent->table->relation_id, row_key, found);
         txn_newest_close(&newest);
     }
-    return st == OK ? reference_key(worker, parent->index, entry, found) : st;
+    return st == OK ? reference_key(worker, index, entry, found) : st;
 }
 
-static Status search_parents(Worker *worker, Reference *reference, bool *found)
+/* For the index that is tried next. Those of two partitions may differ in their collations. */
+static Status make_entry(Ctx *ctx, Reference *reference, const Vector *values)
+{
+    const Index *index = reference->parents.data[reference->recent].index;
+
+    strbuf_clear(&reference->entry);
+    for (uint32_t i = 0; i < index->columns_count; i++)
+        key_append(&reference->entry, &index->columns[i].key, &values[i], 0);
+    return index_check_order(ctx, index);
+}
+
+static Status search_parents(Worker *worker, Reference *reference, const Vector *values, bool *found)
 {
     Status st = OK;
     Txn *txn = worker->query->env->txn;
@@ -316,7 +329,10 @@ static Status search_parents(Worker *worker, Reference *reference, bool *found)
         txn_consequence_begin(txn, true, &outer);
     for (uint32_t i = 0; st == OK && !*found && i < reference->parents.count; i++) {
         reference->recent = (reference->recent + (i > 0)) % reference->parents.count;
-        st = reference_parent(worker, &reference->parents.data[reference->recent],
+        if (i > 0)
+            st = make_entry(worker->ctx, reference, values);
+        if (st == OK)
+            st = reference_parent(worker, &reference->parents.data[reference->recent],
                               strbuf_str(&reference->entry), found);
     }
     if (sees_newest)
@@ -356,9 +372,8 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
     TRY(entry_values(self, reference, row, values, found));
     if (!*found)
         goto done;
-    strbuf_clear(&reference->entry);
-    for (uint32_t i = 0; i < count; i++)
-        key_append(&reference->entry, &reference->index->columns[i].key, &values[i], 0);
+    if (reference->parents.count)
+        TRY(make_entry(worker->ctx, reference, values));
     if (reference->last.len &&
         str_equal(strbuf_str(&reference->entry), strbuf_str(&reference->last)))
         goto done;
@@ -367,7 +382,7 @@ static Status look_up(Referential *self, Reference *reference, const Batch *row,
         goto done;
     if (!reference->is_entered)
         TRY(enter_table(worker, reference));
-    TRY(search_parents(worker, reference, found));
+    TRY(search_parents(worker, reference, values, found));
     if (*found) {
         strbuf_clear(&reference->last);
         strbuf_append_str(&reference->last, strbuf_str(&reference->entry));
