@@ -11,8 +11,10 @@
 #include "base/memory.h"
 #include "catalog/acl.h"
 #include "catalog/codec.h"
+#include "catalog/external/property.h"
 #include "catalog/manager_int.h"
 #include "catalog/predefined_roles.h"
+#include "catalog/prepared.h"
 #include "catalog/replica.h"
 #include "catalog/routine/builtin.h"
 #include "catalog/security/tenant.h"
@@ -542,6 +544,8 @@ bool catalog_has_temp_objects(const Catalog *catalog)
 
 bool catalog_is_temp(const Catalog *catalog, const Object *object)
 {
+    if (object->kind == OBJECT_ROUTINE && property_is_true(object, PROPERTY_TEMPORARY))
+        return true;
     return object->schema != 0 && object->schema == catalog_temp_schema(catalog);
 }
 
@@ -620,6 +624,15 @@ static bool is_local(const Catalog *catalog, const Change *change)
         return false;
     return change->entry ? catalog_is_temp(catalog, change->entry->object)
                          : u64map_get(catalog->temp->current->by_oid, change->oid) != NULL;
+}
+
+bool catalog_changes_temp_objects(const Catalog *catalog)
+{
+    for (uint32_t i = 0; i < catalog->changes.count; i++) {
+        if (is_local(catalog, &catalog->changes.data[i]))
+            return true;
+    }
+    return false;
 }
 
 /* The version after `old` with the changes of the session's own objects, or with all others; NULL:

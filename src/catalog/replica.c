@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Builds the next catalog version from the rows of a replicated commit, before the commit enters
-// its critical section. See replica.h.
+// Builds the next catalog version from the rows of a commit that no session's handle knows: a
+// replicated one (replica.h), or that of a prepared transaction (prepared.h).
 #include "catalog/replica.h"
 
+#include "catalog/prepared.h"
 #include "catalog/version_int.h"
 #include "storage/replica/replica.h"
 
@@ -58,5 +59,70 @@ Status catalog_apply(Ctx *ctx, CatalogManager *manager, WriteSet *set, Timestamp
 done:
     if (pending.version)
         version_unref(pending.version);
+    return st;
+}
+
+typedef struct PreparedChange {
+    Oid oid;
+    Entry *entry; /* NULL: the object is dropped */
+} PreparedChange;
+
+typedef struct PreparedChanges {
+    CatalogManager *manager;
+    Scope *scope; /* holds this */
+    ARRAY(PreparedChange) changes;
+} PreparedChanges;
+
+/* CAT-1: other commits may come first, so the version is built inside the critical section. */
+static void publish_prepared(void *arg, Timestamp commit_ts)
+{
+    PreparedChanges *self = arg;
+    CatalogManager *manager = self->manager;
+
+    if (commit_ts) {
+        CatalogVersion *version = version_copy(manager->current, manager->current->id + 1);
+
+        for (uint32_t i = 0; i < self->changes.count; i++)
+            version_remove(version, self->changes.data[i].oid);
+        for (uint32_t i = 0; i < self->changes.count; i++) {
+            Entry *entry = self->changes.data[i].entry;
+
+            if (entry == NULL)
+                continue;
+            ((Object *)entry->object)->version = commit_ts;
+            version_add(version, entry_ref(entry));
+        }
+        txn_acknowledge_early(manager->txns, commit_ts);
+        set_current(manager, version, commit_ts);
+    }
+    scope_close(self->scope);
+}
+
+Status catalog_publish_prepared(void *manager, Ctx *ctx, Txn *txn, const WriteSet *writes)
+{
+    Status st = OK;
+
+    if (!writeset_has_relation(writes, RELATION_CATALOG))
+        return OK;
+    Scope *scope = scope_open(NULL, "prepared catalog rows");
+    PreparedChanges *self = scope_new(scope, PreparedChanges);
+    WriteIter *iter = writeset_iter_new(scope, writes);
+    WriteItem item;
+
+    *self = (PreparedChanges){.manager = manager, .scope = scope};
+    while (writeset_iter_next(iter, &item) && item.relation == RELATION_CATALOG) {
+        ByteReader key = {.rest = item.key};
+        PreparedChange change = {.oid = __builtin_bswap32(bytes_take_u32(&key))};
+
+        if (!item.tombstone) {
+            TRY(entry_decode(ctx, item.row, UINT64_MAX, &change.entry));
+            scope_defer(scope, entry_unref, change.entry);
+        }
+        array_push(scope, &self->changes, change);
+    }
+    txn_on_end(txn, publish_prepared, self);
+    return OK;
+done:
+    scope_close(scope);
     return st;
 }

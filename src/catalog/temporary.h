@@ -7,6 +7,10 @@
 
 #include "catalog/catalog.h"
 
+/* Of a routine that takes or returns a temporary type: whatever its schema, only its session sees
+ * it. */
+#define PROPERTY_TEMPORARY "temporary"
+
 /* What a temporary object's change does to the notes; `before` or `after` may be NULL. */
 Status temp_note_relations(Ctx *ctx, Txn *txn, const Object *before, const Object *after);
 /* Adds or removes the note of any relation that a crash would leave behind. */

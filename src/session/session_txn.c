@@ -11,13 +11,16 @@
 #include "session/session_temp.h"
 
 #include "catalog/acl.h"
+#include "catalog/prepared.h"
 #include "catalog/replica.h"
+#include "catalog/temporary.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
+#include "txn/lock.h"
 #include "txn/prepared.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
@@ -190,6 +193,52 @@ static Status wait_durable_here(Session *session, Timestamp durable_ts)
     return st;
 }
 
+static bool session_holds_too(const LockRow *locks, uint32_t count, const LockRow *lock)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (locks[i].pid == lock->pid && locks[i].owner != lock->owner &&
+            locks[i].tag.kind == LOCK_ADVISORY && locks[i].tag.object == lock->tag.object &&
+            str_equal(locks[i].tag.key, lock->tag.key))
+            return true;
+    }
+    return false;
+}
+
+/* A prepared transaction must not keep locks that would block its former session for good. */
+static Status check_detachable(Session *session)
+{
+    Status st = OK;
+    Scope *scope = scope_open(session->scope, "locks");
+    bool uses_temp = catalog_changes_temp_objects(session->catalog);
+    LockRow *locks;
+    uint32_t count = 0;
+
+    if (catalog_has_temp_objects(session->catalog) ||
+        (session->advisory && advisory_holds_any(session->advisory)))
+        lock_list(txn_manager_locks(session->node->txns), scope, &locks, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        const LockRow *lock = &locks[i];
+
+        if (lock->owner != txn_id(session->txn))
+            continue;
+        if (lock->tag.kind == LOCK_ADVISORY && session_holds_too(locks, count, lock))
+            FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                 "cannot PREPARE while holding both session-level and transaction-level locks on "
+                 "the same object");
+        const Object *object = lock->tag.kind == LOCK_TABLE
+                                   ? catalog_by_oid(session->catalog, lock->tag.object)
+                                   : NULL;
+
+        uses_temp |= object && catalog_is_temp(session->catalog, object);
+    }
+    if (uses_temp)
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+             "cannot PREPARE a transaction that has operated on temporary objects");
+done:
+    scope_close(scope);
+    return st;
+}
+
 /* Commits, or prepares under a name. */
 static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
@@ -199,6 +248,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 
     *waits = false;
     if (routine_fire_deferred(session, true) != OK || session_check_deferred(session) != OK ||
+        (prepared && check_detachable(session) != OK) ||
         session_temp_before_commit(session) != OK ||
         notify_check(session, prepared != NULL) != OK ||
         (prepared ? session_audit_prepared(session, prepared->name, AUDIT_PREPARED,
@@ -484,8 +534,10 @@ static RunAnswer finish_prepared(Session *session, const AstTransaction *stateme
     Str entry;
     TRY(session_audit_prepared(session, statement->gid,
                                commits ? AUDIT_COMMITTED : AUDIT_ROLLED_BACK, &entry));
-    st = txn_finish_prepared(&session->ctx, atomic_load(&session->node->txns), statement->gid,
-                             commits, entry, &durable_ts);
+    PreparedEnd end = {commits, entry, catalog_publish_prepared, catalog_manager(session->catalog)};
+
+    st = txn_finish_prepared(&session->ctx, atomic_load(&session->node->txns), statement->gid, &end,
+                             &durable_ts);
     session_audit_end(session, st == OK);
     TRY(st);
     await_durable(session, durable_ts, &waits);

@@ -248,16 +248,11 @@ done:
 
 static Status check_kept(Ctx *ctx, const Txn *txn)
 {
-    Status st = OK;
-
     if (txn->remote.mark)
         return error_raise(
             ctx, E_FEATURE_NOT_SUPPORTED,
             "cannot PREPARE a transaction that has changed or locked rows of a sharded table");
-    if (txn->hooks_count)
-        st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                         "cannot PREPARE a transaction that has changed the schema");
-    return st;
+    return OK;
 }
 
 /* Nothing that comes later can make its commit fail. */
@@ -282,6 +277,7 @@ done:
 /* From now on it belongs to no session, and reads nothing. */
 static void leave_session(Txn *txn)
 {
+    txn_undo_hooks(txn, 0); /* the session forgets it; what counts is in its writes */
     txn_end_remote(txn);
     txn_drop_view(txn);
     snapshot_withdraw(txn->slot);
@@ -309,7 +305,7 @@ done:
     return st;
 }
 
-Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit, Str audit_entry,
+Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const PreparedEnd *end,
                            Timestamp *durable_ts)
 {
     Status st = OK;
@@ -319,12 +315,13 @@ Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit,
         return error_raise(ctx, E_UNDEFINED_OBJECT,
                            "prepared transaction with identifier \"%.*s\" does not exist",
                            (int)name.len, name.ptr);
-    if (commit) {
+    if (end->commits) {
         TRY(txn_delete_unlocked(ctx, prepared->txn, RELATION_PREPARED, name));
-        TRY(store_audit(ctx, prepared->txn, audit_entry));
+        TRY(store_audit(ctx, prepared->txn, end->audit_entry));
+        TRY(end->before_commit(end->arg, ctx, prepared->txn, prepared->txn->writes));
         st = txn_commit(ctx, prepared->txn, durable_ts);
     } else {
-        TRY(store(ctx, manager, name, NULL, audit_entry, durable_ts));
+        TRY(store(ctx, manager, name, NULL, end->audit_entry, durable_ts));
         txn_abort(prepared->txn);
     }
     mem_free(prepared);

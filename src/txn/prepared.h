@@ -24,8 +24,17 @@ typedef struct PreparedInfo {
 /* Takes the transaction over, also on failure: then it is aborted. 42710 if the name is taken,
    0A000 for what cannot be kept. *durable_ts as in txn_commit. */
 Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *durable_ts);
+
+typedef struct PreparedEnd {
+    bool commits;
+    Str audit_entry; /* to store with the outcome; may be empty */
+    /* The hooks of txn_on_end did not outlast the session. This may add new ones. */
+    Status (*before_commit)(void *arg, Ctx *ctx, Txn *txn, const WriteSet *writes);
+    void *arg;
+} PreparedEnd;
+
 /* 42704 if there is none of that name. */
-Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, bool commit, Str audit_entry,
+Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const PreparedEnd *end,
                            Timestamp *durable_ts);
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);

@@ -75,6 +75,33 @@ def test_a_killed_server_keeps_them(program):
         shutil.rmtree(directory, ignore_errors=True)
 
 
+def test_schema_changes_are_kept(program):
+    """They stay hidden until the commit, which another run of the server makes."""
+    with tempfile.TemporaryDirectory(prefix="dbaspot-prepared-test-") as directory:
+        with Server(program, directory=directory) as server, Client(server) as client:
+            client.rows("CREATE TABLE stock (n int); INSERT INTO stock VALUES (1); CREATE TABLE old ()")
+            client.rows("BEGIN; TRUNCATE stock; ALTER TABLE stock ADD id serial PRIMARY KEY; DROP TABLE old;"
+                        "CREATE VIEW shown AS TABLE stock; INSERT INTO stock VALUES (2); PREPARE TRANSACTION 'move'")
+            client.rows("BEGIN; CREATE TABLE never (); PREPARE TRANSACTION 'undo'")
+            expect(error_of(client.run("TABLE shown")) == "42P01", "the view is seen too early")
+        with Server(program, directory=directory) as server, Client(server) as client:
+            client.rows("CREATE TABLE meanwhile ()")
+            client.rows("COMMIT PREPARED 'move'")
+            client.rows("ROLLBACK PREPARED 'undo'")
+            expect(client.rows("TABLE shown") == [["2", "1"]], "the rows are wrong")
+            names = client.rows("SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1")
+            expect(names == [["meanwhile"], ["stock"]], f"the tables are {names}")
+
+
+def test_the_session_keeps_what_is_its_own(program):
+    with Server(program) as server, Client(server) as client:
+        client.rows("CREATE TEMP TABLE mine (); SELECT pg_advisory_lock(1)")
+        for text in ("TABLE mine", "DROP TABLE mine", "CREATE TEMP SEQUENCE s", "SELECT pg_advisory_xact_lock(1)"):
+            expect(error_of(client.run(f"BEGIN; {text}; PREPARE TRANSACTION 'x'")) == "0A000", f"{text} is prepared")
+        client.rows("BEGIN; SELECT pg_advisory_xact_lock(2); PREPARE TRANSACTION 'x'")
+        client.rows("TABLE mine")
+
+
 def test_what_was_read_is_kept(program):
     """A SERIALIZABLE one: nobody may write what it has read, not even after a crash."""
     directory = tempfile.mkdtemp(prefix="dbaspot-prepared-test-")
@@ -102,4 +129,5 @@ def test_what_was_read_is_kept(program):
 
 
 if __name__ == "__main__":
-    main([test_a_killed_server_keeps_them, test_what_was_read_is_kept])
+    main([test_a_killed_server_keeps_them, test_schema_changes_are_kept, test_the_session_keeps_what_is_its_own,
+          test_what_was_read_is_kept])
