@@ -227,12 +227,11 @@ static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inferenc
     const RangeItem *existing = level->items.data[0];
     SetList set = {.level = level, .table = table, .view = in->view};
     RangeItem *excluded = bind_row_item(b, level, table, STR("excluded"), plan->excluded);
-    ViewTarget *updated;
+    ViewTarget *updated = NULL;
 
     if (in->view) {
         excluded->rel_visible = excluded->cols_visible = false;
         TRY(bind_view_columns(b, in->view, level, excluded, STR("excluded"), NULL, &excluded));
-        /* Records the privileges that an UPDATE needs at each level of views. */
         TRY(bind_target_table(b, plan->statement->table, "update", &ast->set, &(const Table *){0},
                               &updated));
         if (updated == NULL || updated->table != table)
@@ -252,6 +251,7 @@ static Status bind_do_update(Binder *b, const AstOnConflict *ast, const Inferenc
         array_push(b->scope, &plan->new_row, set.new_row[i]);
     if (ast->where)
         TRY(bind_condition(b, level, CLAUSE_WHERE, ast->where, "WHERE", &plan->where));
+    bind_view_privileges(b, updated, &ast->set);
 done:
     return st;
 }

@@ -448,6 +448,7 @@ Status bind_insert(Binder *b, const AstInsert *ast, BoundQuery *out)
     insert.ids = ids;
     TRY(bind_generated_plan(b, insert.table, ids, &child));
     TRY(bind_insert_plan(b, &insert, child, out));
+    bind_view_privileges(b, insert.view, &ast->columns);
     if (ast->with)
         out->plan = bind_with_wrap(b, insert.level, ast->with, out->plan);
 done:

@@ -262,9 +262,25 @@ static Status bind_when(Binder *b, Merge *m, uint32_t at, MergeAction *out)
         }
         TRY(add_new_row(b, m, (int32_t)at, row, modify->new_columns));
     }
-    TRY(bind_row_checks(b, modify));
 done:
     return st;
+}
+
+/* UPDATE OF triggers fire for the columns that any clause of the statement sets. */
+static void unite_updated_columns(const Merge *m, const ModifyPlan *merge)
+{
+    for (uint32_t column = 0; column < m->table->columns_count; column++) {
+        bool is_set = false;
+
+        for (uint32_t i = 0; i < merge->actions_count; i++) {
+            if (when_at(m, i)->action == AST_MERGE_UPDATE)
+                is_set |= merge->actions[i].modify->updated[column];
+        }
+        for (uint32_t i = 0; i < merge->actions_count; i++) {
+            if (when_at(m, i)->action == AST_MERGE_UPDATE)
+                merge->actions[i].modify->updated[column] = is_set;
+        }
+    }
 }
 
 /* action, old row, key, then the new rows of the clauses. */
@@ -282,6 +298,11 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Pl
     for (uint32_t i = 0; i < count; i++) {
         if (when_at(m, i)->action != AST_MERGE_NOTHING)
             TRY(bind_when(b, m, i, &modify->actions[i]));
+    }
+    unite_updated_columns(m, modify);
+    for (uint32_t i = 0; i < count; i++) {
+        if (modify->actions[i].modify)
+            TRY(bind_row_checks(b, modify->actions[i].modify));
     }
     Plan *project = plan_new(b->scope, PLAN_PROJECT, m->columns.count);
     project->children[0] = child;

@@ -218,6 +218,7 @@ Status bind_update(Binder *b, const AstUpdate *ast, BoundQuery *out)
         child = bind_filter(b, child, where);
     }
     TRY(bind_update_plan(b, ast, level, &target, child, out));
+    bind_view_privileges(b, target.view, &ast->set);
     if (ast->with)
         out->plan = bind_with_wrap(b, level, ast->with, out->plan);
 done:
@@ -254,6 +255,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     TRY(bind_returning(b, level, &ast->returning, plan, out));
     TRY(bind_row_checks(b, &plan->modify));
     TRY(bind_change_policies(b, target.view, level->items.data[0], &plan->modify));
+    bind_view_privileges(b, target.view, NULL);
     child = bind_lock_first(b, &plan->modify, NULL, child);
     Extras extras = {.b = b, .child = child, .skip = table->columns_count + 1};
     find_extras(&extras, &plan->modify.returning);

@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
+#include "sql/bind/access.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/leakproof.h"
@@ -136,7 +137,26 @@ done:
 
 // --- the target --------------------------------------------------------------------------------
 
-/* Which columns of the view are columns of the table. */
+typedef struct ReadColumns {
+    ViewTarget *target;
+    const ColumnId *ids; /* of the table's columns */
+} ReadColumns;
+
+static bool note_read(void *arg, Expr *expr)
+{
+    const ReadColumns *read = arg;
+
+    for (uint32_t k = 0; k < read->target->table->columns_count; k++) {
+        bool *is_read = &read->target->is_read[k];
+
+        *is_read |= expr->kind == EXPR_COLUMN && expr->column.id == read->ids[k];
+        for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
+            *is_read |= expr->subquery.outer[i] == read->ids[k];
+    }
+    return true;
+}
+
+/* Which columns of the view are columns of the table, and which of those it reads. */
 static Status find_positions(Binder *b, ViewTarget *t)
 {
     Status st = OK;
@@ -149,10 +169,17 @@ static Status find_positions(Binder *b, ViewTarget *t)
     for (uint32_t i = 0; i < count; i++)
         ids[i] = bind_new_column(b, level);
     const RangeItem *base = bind_row_item(b, level, t->table, STR(""), ids);
-    TRY(bind_view_columns(b, t, level, base, t->view->object.name, NULL, &item));
+    ViewConditions where = {0};
+    ReadColumns read = {t, ids};
+
+    TRY(bind_view_columns(b, t, level, base, t->view->object.name, &where, &item));
+    t->is_read = scope_new_array(b->scope, bool, count + 1);
+    for (uint32_t i = 0; i < where.count; i++)
+        expr_walk(where.data[i].expr, note_read, &read);
     t->positions = scope_new_array(b->scope, uint32_t, t->view->columns_count + 1);
     for (uint32_t i = 0; i < t->view->columns_count; i++) {
-        const Expr *expr = item->columns[i].expr;
+        Expr *expr = item->columns[i].expr;
+        expr_walk(expr, note_read, &read);
         t->positions[i] = UINT32_MAX;
         for (uint32_t k = 0; k < count && expr->kind == EXPR_COLUMN; k++) {
             if (ids[k] == expr->column.id)
@@ -161,6 +188,15 @@ static Status find_positions(Binder *b, ViewTarget *t)
     }
 done:
     return st;
+}
+
+static bool has_updatable_column(const ViewTarget *t)
+{
+    for (uint32_t i = 0; i < t->view->columns_count; i++) {
+        if (t->positions[i] != UINT32_MAX)
+            return true;
+    }
+    return false;
 }
 
 static uint32_t privilege_of(const char *verb)
@@ -183,7 +219,8 @@ static Status find_inner(Binder *b, ViewTarget *t, int32_t location)
                     "updatable.");
         goto done;
     }
-    bind_need(b, object->oid, ACL_SELECT | privilege_of(t->verb));
+    t->relation = object;
+    t->role = b->role;
     t->table = bind_instead_table(b, object, t->verb);
     if (t->table) {
         bind_use_table(b, object->oid, TABLE_ROW_EXCLUSIVE);
@@ -226,6 +263,9 @@ Status bind_view_target(Binder *b, const View *view, const char *verb, const Ast
     bind_leave_view(b, &place);
     TRY(st);
     TRY(find_positions(b, t));
+    if (privilege_of(verb) != ACL_DELETE && !has_updatable_column(t))
+        return refuse(b, view, verb,
+                      "Views that have no updatable columns are not automatically updatable.");
     *out = t;
 done:
     return st;
@@ -251,6 +291,79 @@ Status bind_view_column(Binder *b, const ViewTarget *t, Str name, int32_t locati
     error_detail(b->ctx, "View columns that are not columns of their base relation are not "
                          "updatable.");
     return st;
+}
+
+// --- privileges --------------------------------------------------------------------------------
+
+static bool needs_select(const Binder *b, Oid relation)
+{
+    for (uint32_t i = 0; i < b->accesses.count; i++) {
+        if (b->accesses.data[i].relation == relation && b->accesses.data[i].privileges & ACL_SELECT)
+            return true;
+    }
+    return false;
+}
+
+/* Reading the view takes the table columns that its query uses, or all of a view below it. */
+static void need_source_columns(Binder *b, const ViewTarget *t)
+{
+    if (t->inner) {
+        bind_need(b, t->relation->oid, ACL_SELECT);
+        return;
+    }
+    bind_need_any_column(b, t->relation->oid, ACL_SELECT);
+    for (uint32_t i = 0; i < t->table->columns_count; i++) {
+        if (t->is_read[i])
+            array_push(
+                b->scope, &b->accesses,
+                (Access){t->relation->oid, b->role, ACL_SELECT, (int)t->table->columns[i].id + 1});
+    }
+}
+
+static bool is_listed(const AstList *columns, Str name)
+{
+    for (uint32_t i = 0; i < columns->count; i++) {
+        if (ast_is(columns->items[i], AST_TARGET) &&
+            str_equal(((const AstTarget *)columns->items[i])->name, name))
+            return true;
+    }
+    return columns->count == 0;
+}
+
+/* The view's listed columns under their names in the relation that it reads. */
+static AstList inner_columns(Binder *b, const ViewTarget *t, const AstList *columns)
+{
+    AstList inner = {scope_new_array(b->scope, AstNode *, t->view->columns_count), 0};
+
+    for (uint32_t i = 0; i < t->view->columns_count; i++) {
+        uint32_t at = 0;
+
+        if (t->positions[i] == UINT32_MAX || !is_listed(columns, t->view->columns[i].name))
+            continue;
+        while (t->inner && t->inner->positions[at] != t->positions[i])
+            at++;
+        AstTarget *target = ast_new(b->scope, AST_TARGET, AstTarget, -1);
+
+        target->name =
+            t->inner ? t->inner->view->columns[at].name : t->table->columns[t->positions[i]].name;
+        inner.items[inner.count++] = &target->node;
+    }
+    return inner;
+}
+
+void bind_view_privileges(Binder *b, const ViewTarget *t, const AstList *columns)
+{
+    Oid role = b->role;
+    AstList written = columns ? *columns : (AstList){0};
+
+    for (; t; t = t->inner) {
+        b->role = t->role;
+        if (needs_select(b, t->view->object.oid))
+            need_source_columns(b, t);
+        written = inner_columns(b, t, &written);
+        bind_need_targets(b, t->relation, &written, privilege_of(t->verb));
+    }
+    b->role = role;
 }
 
 // --- conditions --------------------------------------------------------------------------------

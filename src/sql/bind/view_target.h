@@ -13,9 +13,12 @@ struct ViewTarget {
     const char *verb; /* "insert into", "update", "delete from" */
     const AstSelect *query;
     const AstTableRef *from;
-    ViewTarget *inner;   /* the view that it reads; NULL: the table itself */
-    const Table *table;  /* behind all views */
-    uint32_t *positions; /* by view column: the table's; UINT32_MAX: an expression */
+    const Object *relation; /* what `from` names */
+    Oid role;               /* whose privileges on it count */
+    ViewTarget *inner;      /* the view that it reads; NULL: the table itself */
+    const Table *table;     /* behind all views */
+    uint32_t *positions;    /* by view column: the table's; UINT32_MAX: an expression */
+    bool *is_read;          /* by table column: the query or one below it uses the column */
 };
 
 typedef struct ViewCondition {
@@ -36,6 +39,9 @@ Status bind_view_columns(Binder *b, const ViewTarget *t, Level *level, const Ran
    none) gives the view's rows only. */
 Status bind_view_rows(Binder *b, const ViewTarget *t, Level *level, const AstTableRef *ref,
                       Plan **plan);
+/* Asks for the privileges on the relations below the view. Call it after the rest of the statement
+   is bound. `columns`: INSERT's or SET's; without any, all are written. */
+void bind_view_privileges(Binder *b, const ViewTarget *t, const AstList *columns);
 /* WITH CHECK OPTION, beside the table's CHECKs. */
 Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify);
 
