@@ -17,6 +17,8 @@ typedef struct DdlHooks {
     /* Waits briefly for other sessions to leave the database, else 55006. `force` terminates them.
      */
     Status (*vacate_database)(void *session, const Object *database, bool force);
+    /* Whether a deferred trigger of the table has still to fire. */
+    bool (*has_pending_triggers)(void *session, Oid table);
 } DdlHooks;
 
 typedef struct DdlEnv {

@@ -59,6 +59,8 @@ const char *ddl_written_name(Ddl *d, const AstName *name);
 
 /* STATUS_LOCK_WAIT if it must be waited for. Sees the newest catalog afterwards. */
 Status ddl_lock(Ddl *d, Oid oid, TableLock mode);
+/* 55006 if a write of this transaction to the table awaits a deferred check or trigger. */
+Status ddl_check_no_pending_events(Ddl *d, Oid table, const char *command);
 /* Any relation by name, unlocked; NULL if there is none. */
 const Object *ddl_find(const Ddl *d, const AstName *name);
 /* A relation of the kind, locked: 42P01, 42809 "… is not a table". missing_ok: NULL and a notice

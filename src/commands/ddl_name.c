@@ -8,6 +8,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/materialized.h"
+#include "exec/referential/referential.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
@@ -207,6 +208,16 @@ Status ddl_lock(Ddl *d, Oid oid, TableLock mode)
     catalog_refresh(d->catalog);
 done:
     return st;
+}
+
+Status ddl_check_no_pending_events(Ddl *d, Oid table, const char *command)
+{
+    if (!deferred_keys_concern(d->env->exec.deferred, d->catalog, table) &&
+        !d->env->hooks->has_pending_triggers(d->bind->session->session, table))
+        return OK;
+    return error_raise(d->ctx, E_OBJECT_IN_USE,
+                       "cannot %s \"%.*s\" because it has pending trigger events", command,
+                       STR_ARGS(catalog_by_oid(d->catalog, table)->name));
 }
 
 const Object *ddl_find(const Ddl *d, const AstName *name)

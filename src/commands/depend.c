@@ -12,6 +12,7 @@
 #include "commands/partition/partition_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
+#include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
 
 #define REPORTED_MAX 100
@@ -357,13 +358,12 @@ static Status add_check(DropSet *set, const Object *owner, const CheckConstraint
 }
 
 static Status add_expr_owner(DropSet *set, const Object *owner, const StoredExpr *expr,
-                             const Object *used)
+                             const char *on)
 {
     Status st = OK;
-    const char *on = ddl_describe(set->d, used);
     Oid whole = owner->kind == OBJECT_INDEX ? ((const Index *)owner)->table : owner->oid;
 
-    if (contains(set, whole) || (expr->column && is_of_type(expr->column, used)))
+    if (contains(set, whole))
         return OK;
     if (expr->check)
         return add_check(set, owner, expr->check, on);
@@ -386,8 +386,10 @@ static Status add_users(DropSet *set, const Object *object)
     for (uint32_t i = 0; i < set->exprs.count; i++) {
         const StoredExprs *list = &set->exprs.data[i];
         for (uint32_t k = 0; k < list->count; k++) {
-            if (stored_refers_to(set->d->scope, *list->data[k].sql, object->oid))
-                TRY(add_expr_owner(set, list->copy, &list->data[k], object));
+            const StoredExpr *expr = &list->data[k];
+            if (stored_refers_to(set->d->scope, *expr->sql, object->oid) &&
+                !(expr->column && is_of_type(expr->column, object)))
+                TRY(add_expr_owner(set, list->copy, expr, ddl_describe(set->d, object)));
         }
     }
     TRY(add_views(set, object));
@@ -659,6 +661,8 @@ static Status drop_all(DropSet *set)
     TRY(add_all_foreign_keys(set));
     if (set->reported && !set->cascade)
         return refuse(set);
+    for (uint32_t i = 0; i < set->items.count; i++)
+        TRY(ddl_check_no_pending_events(d, set->items.data[i].object->oid, "DROP TABLE"));
     if (set->reported == 1)
         ddl_notice(d, "00000", "drop cascades to %s", set->last);
     else if (set->reported > 1)
@@ -668,8 +672,9 @@ static Status drop_all(DropSet *set)
     for (uint32_t i = 0; i < set->columns.count; i++) {
         const DefaultItem *item = &set->columns.data[i];
         RowChange change = ddl_row_change_begin(d, item->table);
-        TRY(type_is_composite(item->table) ? ddl_drop_attribute(d, item->table, item->column_id)
-                                           : drop_column(d, item));
+        TRY(type_is_composite(item->table)
+                ? ddl_drop_attribute(d, item->table, item->column_id, true)
+                : drop_column(d, item));
         TRY(ddl_row_change_end(d, &change));
     }
     for (uint32_t i = 0; i < set->foreign_keys.count; i++)
@@ -718,6 +723,38 @@ done:
     return st;
 }
 
+/* The definitions that read the subject as a field of a row. */
+static Status add_attribute_users(DropSet *set, const Object *owner, uint32_t at)
+{
+    Status st = OK;
+    AttributeChange change = attribute_change(ATTRIBUTE_DROP, owner, at);
+    AttributeUsers users = {0};
+
+    TRY(attribute_find_users(set->d, &change, &users));
+    for (uint32_t i = 0; i < users.count; i++) {
+        const AttributeUser *user = &users.data[i];
+
+        if (user->expr.sql)
+            TRY(add_expr_owner(set, user->object, &user->expr, set->subject));
+        else
+            TRY(add_dependent(set, user->object, set->subject));
+    }
+done:
+    return st;
+}
+
+Status ddl_drop_attribute_users(Ddl *d, const Object *type, uint32_t at, bool cascade)
+{
+    DropSet *set = ddl_drop_new(d, cascade);
+
+    set->subject = scope_printf(d->scope, "column %.*s of composite type %s",
+                                STR_ARGS(((const UserType *)type)->columns[at].name),
+                                ddl_visible_name(d, type));
+    Status st = add_attribute_users(set, type, at);
+
+    return st == OK ? ddl_drop_run(set) : st;
+}
+
 Status ddl_drop_column_users(Ddl *d, const Table *table, uint32_t column_id, bool cascade)
 {
     Status st = OK;
@@ -741,6 +778,7 @@ Status ddl_drop_column_users(Ddl *d, const Table *table, uint32_t column_id, boo
                 TRY(add_dependent(set, &set->views.data[i]->object, set->subject));
         }
     }
+    TRY(add_attribute_users(set, &table->object, at));
     TRY(add_foreign_keys(set, table, (KeyFilter){0, column_id}, set->subject));
     TRY(add_class_objects(set, table->object.oid, column_id + 1, set->subject));
     TRY(ddl_drop_run(set));

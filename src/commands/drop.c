@@ -362,6 +362,7 @@ Status ddl_truncate(Ddl *d, const AstTruncate *ast)
             return ddl_wrong_kind(d, &table->object, OBJECT_TABLE);
         if (i >= checked)
             TRY(ddl_check_privilege(d, &table->object, ACL_TRUNCATE));
+        TRY(ddl_check_no_pending_events(d, table->object.oid, "TRUNCATE"));
         ddl_permit(d, table->object.oid);
     }
     TRY(ddl_with_truncate_triggers(d, &tables, empty_tables, ast));

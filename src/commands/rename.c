@@ -9,6 +9,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
 #include "commands/type_ddl.h"
+#include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
 
 // --- columns ------------------------------------------------------------------------------------
@@ -49,6 +50,14 @@ static Status no_column(Ddl *d, Str name)
                        STR_ARGS(name));
 }
 
+static Status rename_field(Ddl *d, const Object *relation, uint32_t at, Str to)
+{
+    AttributeChange change = attribute_change(ATTRIBUTE_RENAME, relation, at);
+
+    change.new_name = to;
+    return attribute_update_users(d, &change);
+}
+
 static Status rename_table_column(Ddl *d, const Table *table, Str from, Str to)
 {
     Status st = OK;
@@ -60,7 +69,8 @@ static Status rename_table_column(Ddl *d, const Table *table, Str from, Str to)
     TRY(ddl_check_column_name(d, to, -1));
     if (ddl_column_at(table->columns, table->columns_count, to) != UINT32_MAX)
         return column_exists(d, to, table->object.name);
-    ddl_draft_from(d, table, &draft);
+    TRY(rename_field(d, &table->object, at, to));
+    ddl_draft_from(d, alter_table_now(d, table->object.oid), &draft);
     draft.columns.data[at].name = to;
     for (uint32_t i = 0; i < draft.checks.count; i++) {
         CheckConstraint *check = &draft.checks.data[i];
@@ -88,10 +98,12 @@ static Status rename_view_column(Ddl *d, const View *view, Str from, Str to)
         return no_column(d, from);
     if (ddl_column_at(view->columns, view->columns_count, to) != UINT32_MAX)
         return column_exists(d, to, view->object.name);
+    Status st = rename_field(d, &view->object, at, to);
+
     memcpy(columns, view->columns, view->columns_count * sizeof *columns);
     columns[at].name = to;
     copy.columns = columns;
-    return catalog_put(d->ctx, d->catalog, &copy.object);
+    return st == OK ? catalog_put(d->ctx, d->catalog, &copy.object) : st;
 }
 
 static Status rename_column(Ddl *d, const AstRename *ast)
@@ -214,6 +226,32 @@ static ObjectKind relation_kind(AstObjectType type)
     }
 }
 
+/* A whole-row reference in a check or index is the table's name, unless a column has that name. */
+static Status rename_whole_rows(Ddl *d, const Table *table, Str to)
+{
+    Status st = OK;
+    Str from = table->object.name;
+
+    if (ddl_column_at(table->columns, table->columns_count, from) != UINT32_MAX)
+        return OK;
+    for (uint32_t i = 0; i <= table->indexes_count; i++) {
+        StoredExprs list =
+            ddl_stored_exprs(d, d->scope, i ? &table->indexes[i - 1]->object : &table->object);
+        bool is_edited = false;
+
+        for (uint32_t k = 0; k < list.count; k++) {
+            Str before = *list.data[k].sql;
+
+            TRY(ddl_rename_in_expr(d, before, from, to, list.data[k].sql));
+            is_edited |= !str_equal(before, *list.data[k].sql);
+        }
+        if (is_edited)
+            TRY(catalog_put(d->ctx, d->catalog, list.copy));
+    }
+done:
+    return st;
+}
+
 static Status rename_relation(Ddl *d, const AstRename *ast)
 {
     Status st = OK;
@@ -229,7 +267,9 @@ static Status rename_relation(Ddl *d, const AstRename *ast)
         FAIL(d->ctx, E_DUPLICATE_TABLE, "relation \"%.*s\" already exists",
              STR_ARGS(ast->new_name));
     TRY(ddl_check_privilege(d, catalog_by_oid(d->catalog, object->schema), ACL_CREATE));
-    TRY(put_name(d, object, ast->new_name));
+    if (object->kind == OBJECT_TABLE)
+        TRY(rename_whole_rows(d, (const Table *)object, ast->new_name));
+    TRY(put_name(d, catalog_by_oid(d->catalog, object->oid), ast->new_name));
 done:
     return st;
 }

@@ -3,6 +3,7 @@
 // Expressions that the catalog keeps as text: defaults, CHECKs, expressions and predicates of
 // indexes. They are checked as they were written, then stored resolved (sql/stored/stored.h). A
 // rename of a column rewrites the texts of its table. One thread.
+#include "commands/stored/stored.h"
 #include "commands/type_ddl.h"
 #include "sql/ast_walk.h"
 #include "sql/deparse.h"
@@ -99,6 +100,29 @@ void ddl_expr_columns(Ddl *d, Expr *expr, PositionList *out)
     void *arg[2] = {out, d};
 
     expr_walk(expr, collect_column, arg);
+}
+
+/* The binder spells out a whole-row reference as a row of columns at that one location. */
+bool ddl_is_whole_row(const Expr *expr)
+{
+    bool is_whole = expr->kind == EXPR_FUNC && type_is_composite(expr->type.oid) &&
+                    expr->args_count > 0 && expr->location >= 0;
+
+    for (uint32_t i = 0; is_whole && i < expr->args_count; i++)
+        is_whole = expr->args[i]->kind == EXPR_COLUMN && expr->args[i]->location == expr->location;
+    return is_whole;
+}
+
+static bool collect_named_column(void *arg, Expr *expr)
+{
+    return !ddl_is_whole_row(expr) && collect_column(arg, expr);
+}
+
+void ddl_expr_named_columns(Ddl *d, Expr *expr, PositionList *out)
+{
+    void *arg[2] = {out, d};
+
+    expr_walk(expr, collect_named_column, arg);
 }
 
 Status ddl_store_check(Ddl *d, const Table *table, const AstNode *expr, Str *out,

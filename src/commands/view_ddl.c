@@ -32,6 +32,8 @@ static bool visit_expr(void *arg, Expr *expr)
 {
     Usage *usage = arg;
 
+    if (ddl_is_whole_row(expr))
+        return false;
     if (expr->kind == EXPR_COLUMN)
         note_column(usage, expr->column.id);
     if (expr->kind == EXPR_SUBQUERY) {
@@ -136,19 +138,44 @@ static void note_source(void *arg, const AstName *name, const Object *object)
         array_push(list->d->scope, &list->depends, object->oid);
 }
 
-static void mark_sources(Ddl *d, const PlannedStatement *query, SourceList *list)
+static Usage find_usage(Ddl *d, const PlannedStatement *query)
 {
     Usage usage = {.d = d, .used = u64map_new(d->scope)};
 
     visit_plan(&usage, query->plan);
     for (uint32_t i = 0; i < query->result_columns_count; i++)
         note_column(&usage, query->result_columns[i].id);
+    return usage;
+}
+
+static void mark_sources(Ddl *d, const PlannedStatement *query, SourceList *list)
+{
+    Usage usage = find_usage(d, query);
+
     for (uint32_t i = 0; i < list->sources.count; i++) {
         const ViewSource *source = &list->sources.data[i];
         const Object *object = catalog_by_oid(d->catalog, source->oid);
         if (object && object->kind == OBJECT_TABLE)
             mark_used(&usage, (const Table *)object, source->columns_count,
                       (bool *)source->column_used);
+    }
+}
+
+void ddl_depend_on_columns(Ddl *d, ClassObject *user, const PlannedStatement *query)
+{
+    Usage usage = find_usage(d, query);
+
+    for (uint32_t i = 0; i < usage.scans.count; i++) {
+        const Table *table = usage.scans.data[i]->scan.table;
+        bool *used = scope_new_array(d->scope, bool, table->columns_count + 1);
+
+        mark_used(&usage, table, table->columns_count, used);
+        for (uint32_t k = 0; k < table->columns_count; k++) {
+            if (used[k])
+                class_depend(
+                    d->scope, user,
+                    (Dependency){.oid = table->object.oid, .attnum = table->columns[k].id + 1});
+        }
     }
 }
 
@@ -273,14 +300,16 @@ static bool reads_temporary(Ddl *d, const SourceList *sources)
     return false;
 }
 
-/* WITH CHECK OPTION needs rows that can be written: a DELETE is bound, to hear whether it could. */
+/* WITH CHECK OPTION needs rows that can be written, so an INSERT is bound on trial. */
 static Status check_updatable(Ddl *d, const AstCreateView *ast)
 {
-    AstDelete deletion = {.node = {.kind = AST_DELETE, .location = -1}, .table = ast->view};
+    AstInsert insertion = {.node = {.kind = AST_INSERT, .location = -1}, .table = ast->view};
+    BindEnv env = *d->bind;
     PlannedStatement unused;
 
+    env.defines = true;
     if (ast->check == AST_VIEW_CHECK_NONE ||
-        sql_bind(d->ctx, d->scope, d->bind, &deletion.node, &unused) == OK)
+        sql_bind(d->ctx, d->scope, &env, &insertion.node, &unused) == OK)
         return OK;
     const char *why = d->ctx->error.detail;
     Str hint = str_copy(d->scope, why ? str_from(why) : STR(""));

@@ -49,7 +49,7 @@ Status session_check_no_block(Session *session, const AstNode *ast)
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
-    static const DdlHooks hooks = {session_run_as, activity_vacate_database};
+    static const DdlHooks hooks = {session_run_as, activity_vacate_database, routine_has_deferred};
 
     session_bind_env(session, bind, NULL, 0);
     bind->text = text;

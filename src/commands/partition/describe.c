@@ -87,33 +87,72 @@ void partition_describe_bound(DefinitionRequest *request)
         append_bound(request, partition);
 }
 
-Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid table, bool ancestors,
+static const Table *table_of(const Catalog *catalog, const Object *relation)
+{
+    return (const Table *)(relation->kind == OBJECT_INDEX
+                               ? catalog_by_oid(catalog, ((const Index *)relation)->table)
+                               : relation);
+}
+
+/* The table itself or, if `relation` is an index, the table's index that corresponds to it. */
+static const Object *counterpart(const Catalog *catalog, const Object *relation, const Table *table)
+{
+    if (relation->kind != OBJECT_INDEX)
+        return (const Object *)table;
+    return (const Object *)partition_matching_index(table_of(catalog, relation),
+                                                    (const Index *)relation, table);
+}
+
+static const Object *parent_of(const Catalog *catalog, Scope *scope, const Object *relation)
+{
+    Oid table = table_of(catalog, relation)->object.oid;
+
+    return counterpart(catalog, relation, catalog_partition_parent(catalog, scope, table));
+}
+
+static bool is_partitioned(const Catalog *catalog, Scope *scope, const Object *relation)
+{
+    return catalog_partition_key(catalog, scope, table_of(catalog, relation)->object.oid) != NULL;
+}
+
+typedef struct TreeMember {
+    const Object *relation;
+    int32_t level;
+} TreeMember;
+
+Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid root, bool ancestors,
                            uint32_t *count)
 {
+    const Object *first = catalog_by_oid(catalog, root);
     ARRAY(Datum) rows = {0};
-    OidList tables = {0}, levels = {0};
+    ARRAY(TreeMember) members = {0};
 
-    if (catalog_partition(catalog, scope, table) || catalog_partition_key(catalog, scope, table))
-        array_push(scope, &tables, table);
-    array_push(scope, &levels, 0);
-    for (uint32_t i = 0; i < tables.count; i++) {
-        const Partition *own = catalog_partition(catalog, scope, tables.data[i]);
-        ClassObjects below = catalog_partitions(catalog, scope, tables.data[i]);
-        uint32_t level = levels.data[ancestors ? 0 : i];
-        array_push(scope, &rows, (Datum){.int64 = tables.data[i]});
-        if (ancestors && own)
-            array_push(scope, &tables, own->head.parent);
+    if (first && (parent_of(catalog, scope, first) || is_partitioned(catalog, scope, first)))
+        array_push(scope, &members, (TreeMember){first, 0});
+    for (uint32_t i = 0; i < members.count; i++) {
+        TreeMember member = members.data[i];
+        const Object *parent = parent_of(catalog, scope, member.relation);
+        ClassObjects below =
+            catalog_partitions(catalog, scope, table_of(catalog, member.relation)->object.oid);
+
+        array_push(scope, &rows, (Datum){.int64 = member.relation->oid});
+        if (ancestors && parent)
+            array_push(scope, &members, (TreeMember){parent, 0});
         if (ancestors)
             continue;
-        array_push(scope, &rows, (Datum){.is_null = !own, .int64 = own ? own->head.parent : 0});
+        array_push(scope, &rows, (Datum){.is_null = !parent, .int64 = parent ? parent->oid : 0});
         array_push(scope, &rows,
-                   (Datum){.boolean = !catalog_partition_key(catalog, scope, tables.data[i])});
-        array_push(scope, &rows, (Datum){.int32 = (int32_t)level});
+                   (Datum){.boolean = !is_partitioned(catalog, scope, member.relation)});
+        array_push(scope, &rows, (Datum){.int32 = member.level});
         for (uint32_t k = 0; k < below.count; k++) {
-            array_push(scope, &tables, ((const Partition *)below.data[k])->table);
-            array_push(scope, &levels, level + 1);
+            const Object *table =
+                catalog_by_oid(catalog, ((const Partition *)below.data[k])->table);
+            const Object *part = counterpart(catalog, member.relation, (const Table *)table);
+
+            if (part)
+                array_push(scope, &members, (TreeMember){part, member.level + 1});
         }
     }
-    *count = tables.count;
+    *count = members.count;
     return rows.data;
 }

@@ -43,7 +43,7 @@ void partition_describe_key(DefinitionRequest *request);
 void partition_describe_constraint(DefinitionRequest *request);
 void partition_describe_bound(DefinitionRequest *request);
 /* The rows of pg_partition_tree or pg_partition_ancestors. */
-Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid table, bool ancestors,
+Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid root, bool ancestors,
                            uint32_t *count);
 
 #endif

@@ -2,7 +2,10 @@
 //
 // Builds a routine from its declaration, checks that a replacement is compatible, and validates the
 // body. One thread.
+#include "catalog/external/property.h"
+#include "catalog/temporary.h"
 #include "commands/acl/privilege.h"
+#include "commands/materialized.h"
 #include "commands/routine/routine_ddl.h"
 #include "sql/stored/trace.h"
 
@@ -178,6 +181,16 @@ static Status check_replacement(Ddl *d, const Routine *old, const Routine *routi
     return same_result ? OK : INVALID(d, "cannot change return type of existing function");
 }
 
+static bool uses_temporary_object(const Ddl *d, const ClassObject *object)
+{
+    for (uint32_t i = 0; i < object->depends_count; i++) {
+        const Object *used = catalog_by_oid(d->catalog, object->depends[i].oid);
+        if (used && catalog_is_temp(d->catalog, used))
+            return true;
+    }
+    return false;
+}
+
 Status ddl_store_routine(Ddl *d, Routine *routine, bool replace)
 {
     Status st = OK;
@@ -190,6 +203,8 @@ Status ddl_store_routine(Ddl *d, Routine *routine, bool replace)
         TRY(ddl_class_lock(d, &old));
         TRY(check_replacement(d, (const Routine *)old, routine));
         routine->head.object = *old;
+    } else if (uses_temporary_object(d, &routine->head)) {
+        property_set(d->scope, &routine->head.object, "", (Property){PROPERTY_TEMPORARY, "true"});
     }
     TRY(ddl_class_put(d, &routine->head));
 done:
@@ -276,6 +291,8 @@ static Status validate_sql(Ddl *d, Routine *routine)
         result = routine_result_shape(d->scope, &bound);
         for (uint32_t k = 0; routine->body_path_count && k < bound.tables_count; k++)
             class_depend(d->scope, &routine->head, (Dependency){.oid = bound.tables[k]});
+        if (routine->body_path_count && body.items[i]->kind == AST_SELECT)
+            ddl_depend_on_columns(d, &routine->head, &bound);
     }
     TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
     if (routine->body_path_count == 0)

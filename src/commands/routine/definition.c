@@ -13,7 +13,7 @@
 
 static void append_schema(StrBuf *out, const BindEnv *env, const Object *object)
 {
-    sql_quote_identifier(out, catalog_is_temp(env->catalog, object)
+    sql_quote_identifier(out, object->schema == catalog_temp_schema(env->catalog)
                                   ? STR("pg_temp")
                                   : catalog_by_oid(env->catalog, object->schema)->name);
     strbuf_append_char(out, '.');

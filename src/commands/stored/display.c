@@ -7,6 +7,7 @@
 #include "sql/ast_walk.h"
 #include "sql/bind/model/bind_model.h"
 #include "sql/parse/parse.h"
+#include "sql/stored/show.h"
 
 typedef struct Display {
     BindEnv env;
@@ -137,4 +138,9 @@ Str ddl_display_expr(const BindEnv *env, Scope *scope, Str sql)
         ast_walk(&ast, visit, &display);
     ctx_free(&ctx);
     return display.changed ? stored_text(scope, ast) : sql;
+}
+
+Str ddl_show_expr(Ddl *d, const Table *table, Str sql)
+{
+    return show_expr(d->scope, d->bind, table, ddl_display_expr(d->bind, d->scope, sql), false);
 }

@@ -27,6 +27,10 @@ StoredExprs ddl_stored_exprs(Ddl *d, Scope *scope, const Object *object);
 /* Removes a check constraint, by its oid, from a table or domain; both may be gone already. */
 Status ddl_remove_check(Ddl *d, Oid owner, Oid check);
 
+/* As ddl_expr_columns, without whole-row references, which depend on no single column. */
+void ddl_expr_named_columns(Ddl *d, Expr *expr, PositionList *out);
+bool ddl_is_whole_row(const Expr *expr);
+
 /* Resolves view->query_sql and completes view->depends. */
 Status ddl_resolve_view(Ddl *d, const BindEnv *env, View *view);
 /* Resolves the definitions of earlier releases that name labels of this enum. */
@@ -35,6 +39,8 @@ Status ddl_upgrade_enum_users(Ddl *d, Oid type);
    rebuilds it. Does nothing for a resolved one. */
 Status ddl_upgrade_index(Ddl *d, const AstName *name);
 
+/* A stored expression as pg_get_expr prints it, with its implicit casts. */
+Str ddl_show_expr(Ddl *d, const Table *table, Str sql);
 /* Rewrites resolved literals and types as the session would write them. */
 void ddl_display_tree(const BindEnv *env, Scope *scope, AstNode **tree);
 /* The object's name, qualified unless the search path finds it. */

@@ -8,6 +8,7 @@
 
 #include "catalog/statistics.h"
 #include "commands/table/sharding.h"
+#include "commands/types/attribute_users.h"
 #include "types/cast.h"
 
 // --- what reads a column ------------------------------------------------------------------------
@@ -23,7 +24,7 @@ Status alter_expr_reads(Ddl *d, const Table *table, Str sql, SqlType type, uint3
     if (sql.len == 0)
         return OK;
     TRY(ddl_bind_stored(d, table, sql, type, &bound));
-    ddl_expr_columns(d, bound, &columns);
+    ddl_expr_named_columns(d, bound, &columns);
     for (uint32_t i = 0; i < columns.count; i++)
         *out = *out || table->columns[columns.data[i]].id == column_id;
 done:
@@ -131,7 +132,11 @@ Status alter_add_column(Ddl *d, Oid table, const AstAlterCommand *command)
     }
     TRY(ddl_column_type(d, ast, &column, &parts.serial));
     TRY(ddl_column_parts(d, from->object.name, ast, &parts));
-    ddl_draft_from(d, from, &draft);
+    AttributeChange change = attribute_change(ATTRIBUTE_ADD, &from->object, from->columns_count);
+
+    change.added = column.type.oid;
+    TRY(attribute_update_users(d, &change));
+    ddl_draft_from(d, alter_table_now(d, table), &draft);
     TRY(ddl_draft_add_column(d, &draft, &column, -1));
     TRY(ddl_column_finish(d, &from->object, &parts, &array_last(&draft.columns)));
     if (parts.computed)
@@ -247,6 +252,10 @@ Status alter_drop_column(Ddl *d, Oid table, const AstAlterCommand *command)
     TRY(ddl_drop_column_users(d, from, column_id, command->cascade));
     TRY(drop_foreign_keys(d, table, column_id));
     TRY(drop_readers(d, table, column_id));
+    at = ddl_column_by_id(alter_table_now(d, table), column_id);
+    AttributeChange change = attribute_change(ATTRIBUTE_DROP, &from->object, at);
+
+    TRY(attribute_update_users(d, &change));
     ddl_draft_from(d, alter_table_now(d, table), &draft);
     memmove(&draft.columns.data[at], &draft.columns.data[at + 1],
             (draft.columns.count - at - 1) * sizeof *draft.columns.data);

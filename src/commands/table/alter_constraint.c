@@ -98,6 +98,7 @@ static Status add_using_index(Ddl *d, Oid table, const AstConstraint *ast)
     TableDraft draft;
 
     TRY(find_unique_index(d, from, ast->using_index, &index));
+    TRY(check_one_primary_key(d, from, ast));
     if (ast->deferrable)
         return ddl_unsupported(d, -1, "DEFERRABLE with USING INDEX is", NULL);
     Str name = ast->name.ptr ? ast->name : index->object.name;
@@ -139,9 +140,9 @@ static Status add_constraint(Ddl *d, Oid table, const AstConstraint *ast, Str co
         return add_check(d, table, ast);
     if (ast->kind == AST_CONSTR_FOREIGN_KEY)
         return ddl_add_foreign_key(d, table, ast, column, true);
-    TRY(check_one_primary_key(d, from, ast));
     if (ast->using_index.ptr)
         return add_using_index(d, table, ast);
+    TRY(check_one_primary_key(d, from, ast));
     ddl_draft_from(d, from, &draft);
     TRY(ddl_key_spec(d, &draft, ast, column, &spec));
     if (spec.primary)

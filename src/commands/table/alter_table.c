@@ -278,6 +278,8 @@ static Status alter_one(Ddl *d, Oid oid, const AstAlterCommand *command)
     RowChange change = ddl_row_change_begin(d, oid);
 
     TRY(ddl_check_multi_writer_action(d, oid, command));
+    if (!d->cascading)
+        TRY(ddl_check_no_pending_events(d, oid, "ALTER TABLE"));
     if (d->alteration && catalog_by_oid(d->catalog, oid)->kind == OBJECT_TABLE)
         alter_change(d, oid);
     TRY(run_action(d, oid, command));

@@ -11,8 +11,8 @@
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
+#include "commands/types/attribute_users.h"
 #include "sql/parse/parse.h"
-#include "sql/stored/show.h"
 
 static bool is_text(Oid oid)
 {
@@ -171,6 +171,7 @@ static Status check_users(Ddl *d, const Table *table, uint32_t at)
     if (search.use)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
     TRY(check_views(d, table, column));
+    TRY(attribute_check_retype(d, &table->object, at));
 done:
     return st;
 }
@@ -306,10 +307,7 @@ static Status rebind(Ddl *d, const TableChange *change, const StoredExpr *expr, 
     TRY(alter_reads_retyped(d, change, *expr->sql, expr->target, &reads));
     if (!reads)
         return OK;
-    Str shown = show_expr(d->scope, d->bind, change->before,
-                          ddl_display_expr(d->bind, d->scope, *expr->sql), false);
-
-    st = sql_parse_expr(d->ctx, d->scope, shown, &ast);
+    st = sql_parse_expr(d->ctx, d->scope, ddl_show_expr(d, change->before, *expr->sql), &ast);
     if (st == OK)
         st = ddl_store_expr(d, ast, now, expr->target, expr->sql);
     if (st != OK)

@@ -5,6 +5,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/external/properties.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"
 #include "sql/parse/parse.h"
@@ -200,6 +201,32 @@ done:
     return st;
 }
 
+/* A partition may repeat a check that it inherits; those are the draft's first ones. */
+static Status add_check(CreateTable *t, const AstConstraint *ast, uint32_t inherited_count)
+{
+    Status st = OK;
+    Ddl *d = t->d;
+    Str sql;
+
+    for (uint32_t i = 0; ast->name.ptr && i < inherited_count; i++) {
+        const CheckConstraint *inherited = &t->draft.checks.data[i];
+
+        if (!str_equal(inherited->name, ast->name))
+            continue;
+        TRY(ddl_draft_seal(d, &t->draft, false));
+        TRY(ddl_store_check(d, &t->draft.table, ast->expr, &sql, NULL));
+        if (!str_equal(ddl_show_expr(d, &t->draft.table, sql),
+                       ddl_show_expr(d, &t->draft.table, inherited->expr_sql)))
+            break;
+        ddl_notice(d, "00000", "merging constraint \"%.*s\" with inherited definition",
+                   STR_ARGS(ast->name));
+        return OK;
+    }
+    TRY(ddl_add_check(d, &t->draft, ast));
+done:
+    return st;
+}
+
 // --- keys ---------------------------------------------------------------------------------------
 
 /* UNIQUE beside a PRIMARY KEY of the same columns makes no second index. */
@@ -355,6 +382,8 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
         TRY(add_like(&t, &(AstTableLike){.table = (AstTableRef *)ast->inherits.items[0],
                                          .options = AST_LIKE_DEFAULTS | AST_LIKE_GENERATED |
                                                     AST_LIKE_CONSTRAINTS | AST_LIKE_INDEXES}));
+    uint32_t inherited_checks = t.draft.checks.count;
+
     TRY(add_elements(&t, &ast->elements));
     for (uint32_t i = 0; i < t.computed.count; i++)
         t.draft.columns.data[t.computed.data[i].at].generated = GENERATED_STORED;
@@ -364,7 +393,7 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
     TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     for (uint32_t i = 0; i < t.checks.count; i++)
-        TRY(ddl_add_check(d, &t.draft, t.checks.data[i]));
+        TRY(add_check(&t, t.checks.data[i], inherited_checks));
     for (uint32_t i = 0; i < t.draft.checks.count; i++)
         t.draft.checks.data[i].not_valid = false; /* there are no rows */
     TRY(put_table(&t));

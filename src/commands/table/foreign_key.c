@@ -7,6 +7,7 @@
 #include "commands/table/foreign_key.h"
 #include "catalog/external/column_acl.h"
 #include "catalog/partition/partition.h"
+#include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/alter_int.h"
@@ -84,6 +85,8 @@ Status ddl_drop_foreign_key(Ddl *d, Oid oid, Oid key)
     }
     ASSERT(referenced);
     TRY(ddl_lock(d, referenced, TABLE_ACCESS_EXCLUSIVE));
+    if (!d->cascading)
+        TRY(ddl_check_no_pending_events(d, referenced, "ALTER TABLE"));
     ddl_draft_from(d, table, &draft);
     draft.table.foreign_keys = keys;
     draft.table.foreign_keys_count = count;
@@ -152,7 +155,7 @@ done:
 
 static bool is_plain_unique(const Index *index)
 {
-    bool plain = index->unique && index->predicate_sql.len == 0;
+    bool plain = index_is_unique(index) && index->predicate_sql.len == 0;
 
     for (uint32_t i = 0; plain && i < index->columns_count; i++)
         plain = index->columns[i].column != UINT32_MAX;
@@ -185,12 +188,20 @@ static Status find_index(KeyDraft *k)
         }
     }
     for (uint32_t i = 0; i < table->indexes_count; i++) {
-        if (covers(table->indexes[i], k->referenced_columns, k->key.columns_count) &&
-            partition_index_is_valid(k->d->catalog, k->d->scope, table->indexes[i])) {
-            k->key.index = table->indexes[i]->object.oid;
+        const Index *index = table->indexes[i];
+
+        if (!covers(index, k->referenced_columns, k->key.columns_count) ||
+            !partition_index_is_valid(k->d->catalog, k->d->scope, index))
+            continue;
+        k->key.index = index->object.oid;
+        if (!index->deferrable)
             return OK;
-        }
     }
+    if (k->key.index)
+        return error_raise(
+            k->d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+            "cannot use a deferrable unique constraint for referenced table \"%.*s\"",
+            STR_ARGS(table->object.name));
     return invalid(k, scope_printf(k->d->scope,
                                    "there is no unique constraint matching given keys for "
                                    "referenced table \"%.*s\"",
@@ -255,7 +266,7 @@ static Status resolve_delete_columns(KeyDraft *k)
 {
     Status st = OK;
     const AstNames *names = &k->ast->on_delete_columns;
-    uint32_t *columns = scope_new_array(k->d->scope, uint32_t, names->count + 1);
+    uint32_t *columns = scope_new_array(k->d->scope, uint32_t, names->count + 1), count = 0;
 
     TRY(key_columns(k, k->table, names, columns));
     for (uint32_t i = 0; i < names->count; i++) {
@@ -267,11 +278,35 @@ static Status resolve_delete_columns(KeyDraft *k)
                             "column \"%.*s\" referenced in ON DELETE SET action must be part of "
                             "foreign key",
                             STR_ARGS(names->items[i])));
+        bool is_repeated = false;
+        for (uint32_t kept = 0; kept < count; kept++)
+            is_repeated |= columns[kept] == columns[i];
+        if (!is_repeated)
+            columns[count++] = columns[i];
     }
     k->key.delete_columns = columns;
-    k->key.delete_columns_count = names->count;
+    k->key.delete_columns_count = count;
 done:
     return st;
+}
+
+/* An action cannot assign to a generated column. */
+static Status check_actions(const KeyDraft *k)
+{
+    const ForeignKey *key = &k->key;
+    bool on_update =
+        key->on_update != FOREIGN_KEY_NO_ACTION && key->on_update != FOREIGN_KEY_RESTRICT;
+    bool on_delete =
+        key->on_delete == FOREIGN_KEY_SET_NULL || key->on_delete == FOREIGN_KEY_SET_DEFAULT;
+
+    for (uint32_t i = 0; (on_update || on_delete) && i < key->columns_count; i++) {
+        if (foreign_key_column(k->table, key->columns[i])->generated == GENERATED_STORED)
+            return error_raise(k->d->ctx, E_SYNTAX,
+                               "invalid %s action for foreign key constraint containing generated "
+                               "column",
+                               on_update ? "ON UPDATE" : "ON DELETE");
+    }
+    return OK;
 }
 
 static Status choose_name(KeyDraft *k)
@@ -486,6 +521,7 @@ Status ddl_add_foreign_key(Ddl *d, Oid table, const AstConstraint *ast, Str colu
     TRY(resolve_columns(&k, column));
     TRY(check_references_privilege(&k));
     TRY(resolve_delete_columns(&k));
+    TRY(check_actions(&k));
     TRY(choose_name(&k));
     TRY(ddl_check_foreign_key_types(d, k.table, &k.key));
     TRY(open_referenced_partitions(d, k.key.references));

@@ -6,6 +6,7 @@
 
 #include "commands/acl/privilege.h"
 #include "commands/type_ddl.h"
+#include "commands/types/attribute_users.h"
 
 /* Gives the type its own columns, with room for one more. */
 static Column *edit_columns(Ddl *d, UserType *type)
@@ -102,18 +103,27 @@ done:
     return st;
 }
 
-Status ddl_drop_attribute(Ddl *d, Oid type, uint32_t id)
+Status ddl_drop_attribute(Ddl *d, Oid oid, uint32_t id, bool cascade)
 {
-    UserType changed = *(const UserType *)catalog_by_oid(d->catalog, type);
-    Column *columns = edit_columns(d, &changed);
-    uint32_t kept = 0;
+    Status st = OK;
+    const Object *object = catalog_by_oid(d->catalog, oid);
+    UserType type = *(const UserType *)object;
+    uint32_t at = 0;
 
-    for (uint32_t i = 0; i < changed.columns_count; i++) {
-        if (columns[i].id != id)
-            columns[kept++] = columns[i];
-    }
-    changed.columns_count = kept;
-    return catalog_put(d->ctx, d->catalog, &changed.object);
+    while (at < type.columns_count && type.columns[at].id != id)
+        at++;
+    if (at == type.columns_count)
+        return OK;
+    AttributeChange change = attribute_change(ATTRIBUTE_DROP, object, at);
+
+    TRY(ddl_drop_attribute_users(d, object, at, cascade));
+    TRY(attribute_update_users(d, &change));
+    Column *columns = edit_columns(d, &type);
+
+    memmove(columns + at, columns + at + 1, (--type.columns_count - at) * sizeof *columns);
+    TRY(catalog_put(d->ctx, d->catalog, &type.object));
+done:
+    return st;
 }
 
 static Status alter_attribute(Ddl *d, const AstAlterCommand *command, UserType *type)
@@ -123,7 +133,12 @@ static Status alter_attribute(Ddl *d, const AstAlterCommand *command, UserType *
     uint32_t at;
 
     if (command->kind == AST_ALTER_ADD_COLUMN) {
+        AttributeChange change =
+            attribute_change(ATTRIBUTE_ADD, &type->object, type->columns_count);
+
         TRY(add_attribute(d, command->column, type, columns));
+        change.added = columns[change.at].type.oid;
+        TRY(attribute_update_users(d, &change));
     } else if (command->if_exists &&
                ddl_column_at(columns, type->columns_count, command->name) == UINT32_MAX) {
         ddl_notice(d, "00000", "column \"%.*s\" of relation \"%.*s\" does not exist, skipping",
@@ -131,7 +146,8 @@ static Status alter_attribute(Ddl *d, const AstAlterCommand *command, UserType *
     } else {
         TRY(find_attribute(d, type, command->name, &at));
         if (command->kind == AST_ALTER_DROP_COLUMN)
-            return ddl_drop_attribute(d, type->object.oid, columns[at].id);
+            return ddl_drop_attribute(d, type->object.oid, columns[at].id, command->cascade);
+        TRY(attribute_check_retype(d, &type->object, at));
         TRY(set_type(d, command->column, &columns[at]));
     }
     TRY(catalog_put(d->ctx, d->catalog, &type->object));
@@ -164,6 +180,10 @@ Status ddl_rename_attribute(Ddl *d, const AstRename *ast)
     TRY(find_attribute(d, &type, ast->object->member, &at));
     TRY(check_unused_name(d, &type, ast->new_name));
     RowChange change = ddl_row_change_begin(d, type.object.oid);
+    AttributeChange renaming = attribute_change(ATTRIBUTE_RENAME, &type.object, at);
+
+    renaming.new_name = ast->new_name;
+    TRY(attribute_update_users(d, &renaming));
     edit_columns(d, &type)[at].name = ast->new_name;
     TRY(catalog_put(d->ctx, d->catalog, &type.object));
     TRY(ddl_row_change_end(d, &change));

@@ -13,7 +13,7 @@ Status ddl_alter_composite(Ddl *d, const AstAlterTable *ast);
 Status ddl_rename_attribute(Ddl *d, const AstRename *ast);
 Status ddl_comment_attribute(Ddl *d, const AstComment *ast);
 /* REQUIRES: the type is locked, and the call is within a RowChange. */
-Status ddl_drop_attribute(Ddl *d, Oid type, uint32_t id);
+Status ddl_drop_attribute(Ddl *d, Oid oid, uint32_t id, bool cascade);
 
 /* Brackets a step that may add, drop or retype one column of a table or composite type. The end
  * rewrites the tables that store values of its row type, or refuses the change. */

@@ -7,7 +7,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/rewrite.h"
 #include "commands/types/composite.h"
-#include "sql/stored/stored.h"
+#include "sql/stored/attribute.h"
 
 typedef struct Users {
     Ddl *d;
@@ -43,22 +43,15 @@ static bool add_view(void *arg, const Object *object)
     return true;
 }
 
-static AstNode *integer(Ddl *d, uint32_t value)
-{
-    AstConst *constant = ast_new(d->scope, AST_CONST, AstConst, -1);
-
-    constant->kind = AST_CONST_INT;
-    constant->integer = (int32_t)value;
-    return &constant->node;
-}
-
-/* `added` and `at` as for dbaspot_row_reshape. */
-static Status rewrite(Ddl *d, const Table *table, Oid type, uint32_t at, Oid added)
+static Status rewrite(Ddl *d, const Table *table, const AttributeChange *change)
 {
     Status st = OK;
+    Oid type = change->type;
     Expr **values = scope_new_array(d->scope, Expr *, table->columns_count);
+    BindEnv env = *d->bind;
     TableDraft draft;
 
+    env.defines = true; /* the owner may not call the function by hand */
     if (alter_is_pending(d, table->object.oid))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type %s because %s uses it",
              ddl_type_name(d, sql_type(type)), ddl_describe(d, &table->object));
@@ -66,14 +59,9 @@ static Status rewrite(Ddl *d, const Table *table, Oid type, uint32_t at, Oid add
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (!catalog_type_contains(d->catalog, table->columns[i].type.oid, type))
             continue;
-        AstFuncCall *call = ast_new(d->scope, AST_FUNC_CALL, AstFuncCall, -1);
-        AstNode *args[] = {ddl_ast_column(d, table->columns[i].name), integer(d, type),
-                           integer(d, at), integer(d, added)};
-        call->name = (AstName){.schema = STR("pg_catalog"), .name = STR("dbaspot_row_reshape")};
-        call->args = (AstList){memcpy(scope_alloc(d->scope, sizeof args), args, sizeof args),
-                               ARRAY_COUNT(args)};
-        TRY(sql_bind_expr(d->ctx, d->scope, d->bind, &call->node, table, sql_type(OID_INVALID),
-                          &values[i]));
+        AstNode *call =
+            stored_reshape_call(d->scope, change, ddl_ast_column(d, table->columns[i].name));
+        TRY(sql_bind_expr(d->ctx, d->scope, &env, call, table, sql_type(OID_INVALID), &values[i]));
         alter_forget_statistics(d, &draft, table->columns[i].id);
     }
     ddl_draft_new_relation(d, &draft);
@@ -168,7 +156,8 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
             TRY(check_definitions(d, change->type, table));
         ddl_permit(d, table->oid);
         if (before.count != after.count)
-            TRY(rewrite(d, (const Table *)table, change->type, at, added));
+            TRY(rewrite(d, (const Table *)table,
+                        &(AttributeChange){.type = change->type, .at = at, .added = added}));
     }
     catalog_each(d->catalog, OBJECT_VIEW, add_view, &users);
     for (uint32_t i = 0; i < users.views.count && !d->cascading; i++)

@@ -18,6 +18,7 @@ typedef struct DeferredEvent {
     Oid table;
     Oid key;
     bool added, checked;
+    bool is_live; /* some of its keys come from work that has not been rolled back */
     RowStore keys;
 } DeferredEvent;
 
@@ -119,7 +120,8 @@ static bool is_check(const ReferentialEvent *event)
                                FOREIGN_KEY_NO_ACTION;
 }
 
-Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, const ReferentialEvent *event, bool *taken)
+Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, Txn *txn, const ReferentialEvent *event,
+                          bool *taken)
 {
     Status st = OK;
     DeferredEvent *to = NULL;
@@ -129,7 +131,8 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, const ReferentialEvent *
         return OK;
     for (uint32_t i = 0; i < self->events.count && to == NULL; i++) {
         DeferredEvent *kept = self->events.data[i];
-        if (kept->key == event->key->oid && kept->added == event->added && !kept->checked)
+        if (kept->key == event->key->oid && kept->added == event->added && kept->is_live &&
+            !kept->checked)
             to = kept;
     }
     if (to == NULL) {
@@ -143,6 +146,9 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, const ReferentialEvent *
         row_store_init(&to->keys, self->scope, types, columns);
         array_push(self->scope, &self->events, to);
     }
+    if (!to->is_live)
+        txn_on_end(txn, uncheck, &to->is_live);
+    to->is_live = true;
     for (uint32_t i = 0; i < event->keys->batches.count; i++)
         TRY(row_store_append(ctx, &to->keys, &event->keys->batches.data[i]));
 done:
@@ -166,6 +172,19 @@ static bool find_objects(const Catalog *catalog, DeferredEvent *deferred, Refere
     return false;
 }
 
+bool deferred_keys_concern(const DeferredKeys *self, const Catalog *catalog, Oid table)
+{
+    ReferentialEvent event;
+
+    for (uint32_t i = 0; self && i < self->events.count; i++) {
+        DeferredEvent *deferred = self->events.data[i];
+        if (deferred->is_live && !deferred->checked && find_objects(catalog, deferred, &event) &&
+            (event.added ? deferred->table : event.key->references) == table)
+            return true;
+    }
+    return false;
+}
+
 Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
 {
     Status st = OK;
@@ -183,7 +202,7 @@ Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key)
     for (uint32_t i = 0; i < self->events.count; i++) {
         DeferredEvent *deferred = self->events.data[i];
         ReferentialEvent event;
-        if (deferred->checked || deferred->keys.rows_count == 0 || (key && deferred->key != key))
+        if (deferred->checked || !deferred->is_live || (key && deferred->key != key))
             continue;
         if (find_objects(env->catalog, deferred, &event))
             TRY(referential_run(ctx, scope, env, &event));

@@ -57,15 +57,25 @@ static void add_referenced(Writer *w, uint32_t at)
     add_column(w, "pk", w->tables->referenced, w->key->referenced_columns[at]);
 }
 
+bool foreign_key_has_array(const Table *table, const ForeignKey *key)
+{
+    for (uint32_t i = 0; i < key->columns_count; i++) {
+        if (type_info(foreign_key_column(table, key->columns[i])->type.oid)->element)
+            return true;
+    }
+    return false;
+}
+
 /* (SELECT unnest($1) AS k1, …) k */
 static void add_keys(Writer *w, bool new_keys)
 {
     uint32_t count = w->key->columns_count;
+    const char *expand = foreign_key_has_array(w->tables->table, w->key) ? "" : "unnest";
 
     strbuf_append_c(&w->out, "(SELECT ");
     for (uint32_t i = 0; i < count * (new_keys ? 2 : 1); i++)
-        strbuf_printf(&w->out, "%sunnest($%u) AS %c%u", i ? ", " : "", i + 1, i < count ? 'k' : 'n',
-                      i % count + 1);
+        strbuf_printf(&w->out, "%s%s($%u) AS %c%u", i ? ", " : "", expand, i + 1,
+                      i < count ? 'k' : 'n', i % count + 1);
     strbuf_append_c(&w->out, ") k");
 }
 

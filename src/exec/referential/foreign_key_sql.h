@@ -31,5 +31,7 @@ Str foreign_key_sql(Scope *scope, const ForeignKeyTables *tables, const ForeignK
 const Column *foreign_key_column(const Table *table, uint32_t column_id);
 /* "(a, b)": names of columns. */
 void foreign_key_names(StrBuf *out, const Table *table, const uint32_t *columns, uint32_t count);
+/* There are no arrays of arrays, so the statements of such a key take a single key, not arrays. */
+bool foreign_key_has_array(const Table *table, const ForeignKey *key);
 
 #endif

@@ -457,7 +457,7 @@ static Status enqueue(Referential *self, ReferentialQueue *queue, const Referent
     if (event->keys->rows_count == 0)
         return OK;
     if (env->deferred)
-        TRY(deferred_keys_take(self->worker->ctx, env->deferred, event, &taken));
+        TRY(deferred_keys_take(self->worker->ctx, env->deferred, env->txn, event, &taken));
     if (taken)
         goto done;
     /* The writer's memory goes before the queue is worked off if this is itself a consequence. */

@@ -44,7 +44,7 @@ typedef struct ReferentialEvent {
  */
 
 /* What a transaction's deferred constraints have still to check, and how SET CONSTRAINTS left them.
-   Rolled back work stays in it: checking it once more does no harm. */
+   Some rolled back work stays in it: checking it once more does no harm. */
 typedef struct DeferredKeys DeferredKeys;
 DeferredKeys *deferred_keys_new(Scope *transaction);
 /* SET CONSTRAINTS: of one constraint (its oid), or of all (0). */
@@ -52,6 +52,8 @@ void deferred_keys_set(DeferredKeys *deferred, Txn *txn, Oid key, bool is_deferr
 /* Whether a deferrable constraint of any kind is deferred now. */
 bool deferred_keys_mode(const DeferredKeys *deferred, Oid constraint, bool initially);
 bool deferred_keys_pending(const DeferredKeys *deferred);
+/* Whether a write to the table has left a foreign key to be checked. `deferred` may be NULL. */
+bool deferred_keys_concern(const DeferredKeys *deferred, const Catalog *catalog, Oid table);
 /* Checks what the named constraint (0: all) has deferred; it is done with then. */
 Status deferred_keys_check(Ctx *ctx, Scope *scope, const ExecEnv *env, Oid key);
 
@@ -62,7 +64,7 @@ void deferred_keys_finish(DeferredKeys *deferred, Txn *txn);
 bool deferred_keys_take_claims(DeferredKeys *deferred, const Index *index, Str claims);
 
 /* Inside the folder: keeps the event if its constraint is deferred now. */
-Status deferred_keys_take(Ctx *ctx, DeferredKeys *deferred, const ReferentialEvent *event,
+Status deferred_keys_take(Ctx *ctx, DeferredKeys *deferred, Txn *txn, const ReferentialEvent *event,
                           bool *taken);
 /* Works off one event; what follows from it goes to env->referential. */
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event);

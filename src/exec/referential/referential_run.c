@@ -49,20 +49,6 @@ done:
     return st;
 }
 
-static Status make_params(Run *run)
-{
-    Status st = OK;
-    uint32_t columns = run->event->keys->columns_count;
-
-    run->types = scope_new_array(run->scope, SqlType, columns);
-    run->params = scope_new_array(run->scope, Datum, columns);
-    run->params_count = columns;
-    for (uint32_t i = 0; i < columns; i++)
-        TRY(make_array(run, i));
-done:
-    return st;
-}
-
 // --- violations ---------------------------------------------------------------------------------
 
 static void add_key(StrBuf *out, const Run *run, const Batch *row)
@@ -173,24 +159,77 @@ static Status run_action(void *arg)
     return run_statement(run, statement_of(run->event));
 }
 
+static Status run_statements(Run *run)
+{
+    Status st = OK;
+    const ExecEnv *env = run->env;
+    ForeignKeyStatement kind = statement_of(run->event);
+
+    run->newest = false;
+    if (kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS)
+        TRY(run_statement(run, kind));
+    else /* it evaluates the defaults, checks and BEFORE triggers that the owner wrote */
+        TRY(env->session->routines->as_role(env->session->session, run->event->table->object.owner,
+                                            run_action, run));
+    run->newest = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
+    if (run->newest)
+        TRY(run_statement(run, FOREIGN_KEY_ORPHANS));
+done:
+    return st;
+}
+
+static Status run_for_all_keys(Run *run)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < run->params_count; i++)
+        TRY(make_array(run, i));
+    TRY(run_statements(run));
+done:
+    return st;
+}
+
+static Status run_for_each_key(Run *run, const Batch *keys)
+{
+    Status st = OK;
+    Scope *outer = run->scope;
+
+    run->scope = scope_open(outer, "key");
+    for (uint32_t row = 0; row < keys->rows_count; row++) {
+        scope_reset(run->scope);
+        for (uint32_t i = 0; i < run->params_count; i++) {
+            run->params[i] = datum_from_vector(&keys->columns[i], row);
+            run->types[i] = run->params[i].type;
+        }
+        TRY(run_statements(run));
+    }
+done:
+    scope_close(run->scope);
+    run->scope = outer;
+    return st;
+}
+
 Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const ReferentialEvent *event)
 {
     Status st = OK;
     Scope *own = scope_open(scope, "foreign key");
-    Run run = {.ctx = ctx, .scope = own, .env = env, .event = event};
+    const RowStore *keys = event->keys;
+    Run run = {.ctx = ctx,
+               .scope = own,
+               .env = env,
+               .event = event,
+               .referenced = (const Table *)catalog_by_oid(env->catalog, event->key->references),
+               .types = scope_new_array(own, SqlType, keys->columns_count),
+               .params = scope_new_array(own, Datum, keys->columns_count),
+               .params_count = keys->columns_count};
 
-    run.referenced = (const Table *)catalog_by_oid(env->catalog, event->key->references);
     ASSERT(run.referenced != NULL);
-    TRY(make_params(&run));
-    ForeignKeyStatement kind = statement_of(event);
-    if (kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS)
-        TRY(run_statement(&run, kind));
-    else /* it evaluates the defaults, checks and BEFORE triggers that the owner wrote */
-        TRY(env->session->routines->as_role(env->session->session, event->table->object.owner,
-                                            run_action, &run));
-    run.newest = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
-    if (run.newest)
-        TRY(run_statement(&run, FOREIGN_KEY_ORPHANS));
+    if (foreign_key_has_array(event->table, event->key)) {
+        for (uint32_t i = 0; i < keys->batches.count; i++)
+            TRY(run_for_each_key(&run, &keys->batches.data[i]));
+    } else {
+        TRY(run_for_all_keys(&run));
+    }
 done:
     scope_close(own);
     return st;

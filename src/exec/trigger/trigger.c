@@ -256,6 +256,23 @@ done:
     return st;
 }
 
+/* Generated columns are computed after the last BEFORE trigger, and are NULL until then. */
+static const Datum *without_generated(const Triggers *self, const Datum *row)
+{
+    const RowShape *shape = &self->set->shape;
+    Datum *copy = NULL;
+
+    for (uint32_t i = 0; row && i < shape->count; i++) {
+        if (self->generated[i] == NULL)
+            continue;
+        if (copy == NULL)
+            copy = memcpy(scope_new_array(self->env.scope, Datum, shape->count), row,
+                          shape->count * sizeof *row);
+        copy[i] = datum_null(shape->columns[i].type);
+    }
+    return copy ? copy : row;
+}
+
 Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Batch *row)
 {
     Status st = OK;
@@ -271,6 +288,7 @@ Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Bat
         TRY(condition_holds(triggers, i, &firing, &holds));
         if (!holds)
             continue;
+        firing.rows[TRIGGER_NEW_ROW] = without_generated(triggers, firing.rows[TRIGGER_NEW_ROW]);
         TRY(fire(triggers, set->triggers.data[i].trigger, NULL, &firing));
         if (firing.result == NULL) {
             row->rows_count = 0;

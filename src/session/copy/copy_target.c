@@ -3,6 +3,28 @@
 // Looks names up in the session's catalog. Privileges are checked later, when the statement that
 // COPY makes from them is planned. See copy_target.h.
 #include "session/copy/copy_target.h"
+#include "catalog/routine/routine.h"
+
+/* The columns of a view whose trigger takes inserted rows, as a table; NULL for other relations. */
+static const Table *trigger_target(Session *session, const Object *object)
+{
+    const uint32_t wanted = TRIGGER_INSTEAD | TRIGGER_INSERT;
+    Scope *scope = session->request.scope;
+    ClassObjects triggers = catalog_parts(session->catalog, scope, OBJECT_TRIGGER, object->oid);
+
+    for (uint32_t i = 0; i < triggers.count; i++) {
+        if ((((const Trigger *)triggers.data[i])->type & wanted) != wanted)
+            continue;
+        const View *view = (const View *)object;
+        Table *table = scope_new(scope, Table);
+
+        catalog_pin(session->catalog, scope);
+        *table = (Table){
+            .object = *object, .columns = view->columns, .columns_count = view->columns_count};
+        return table;
+    }
+    return NULL;
+}
 
 Status copy_find_table(Session *session, const AstCopy *ast, const Table **out)
 {
@@ -20,15 +42,20 @@ Status copy_find_table(Session *session, const AstCopy *ast, const Table **out)
         return error_raise(&session->ctx, E_UNDEFINED_TABLE, "relation \"%.*s\" does not exist",
                            length, name);
     }
-    if (object->kind != OBJECT_TABLE) {
+    *out = object->kind == OBJECT_TABLE ? (const Table *)object
+           : ast->is_from               ? trigger_target(session, object)
+                                        : NULL;
+    if (*out == NULL) {
         error_raise(&session->ctx, E_WRONG_OBJECT_TYPE, "cannot copy %s %s \"%.*s\"",
                     ast->is_from ? "to" : "from",
                     object->kind == OBJECT_VIEW ? "view" : "non-table relation", length, name);
         if (!ast->is_from)
             error_hint(&session->ctx, "Try the COPY (SELECT ...) TO variant.");
+        else if (object->kind == OBJECT_VIEW)
+            error_hint(&session->ctx,
+                       "To enable copying to a view, provide an INSTEAD OF INSERT trigger.");
         return E_WRONG_OBJECT_TYPE;
     }
-    *out = (const Table *)object;
     return OK;
 }
 

@@ -90,7 +90,7 @@ Status session_call_data(Session *session, FuncCall *call UNUSED, const Datum *a
 Status session_trigger_depth(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
                              Datum *out)
 {
-    out->int32 = (int32_t)nested_trigger_depth(session);
+    out->int32 = (int32_t)(nested_trigger_depth(session) + session->nested.key_actions);
     return OK;
 }
 

@@ -18,8 +18,9 @@ typedef struct NestedState {
     TxnWaiter waiter;
     uint64_t last_txn; /* the last transaction in which a routine ran */
     uint32_t cursors_named;
-    Oid synced_table; /* it is being written on behalf of another site */
-    StrMap *epochs;   /* role, search path and planner settings -> plan_epoch */
+    uint32_t key_actions; /* running actions of foreign keys; each counts as a trigger level */
+    Oid synced_table;     /* it is being written on behalf of another site */
+    StrMap *epochs;       /* role, search path and planner settings -> plan_epoch */
     struct RoutineCache *cache;
     struct DeferredTriggers *deferred;
 } NestedState;
@@ -52,5 +53,7 @@ Status routine_fire(void *session, Scope *scope, TriggerFiring *firing);
 Status routine_fire_now(Session *session, Scope *scope, TriggerFiring *firing);
 /* Fires the queued constraint triggers that are no longer deferred or, before a commit, all. */
 Status routine_fire_deferred(Session *session, bool at_commit);
+/* Whether an event of one of the table's triggers waits for that. */
+bool routine_has_deferred(void *session, Oid table);
 
 #endif

@@ -95,6 +95,21 @@ static Status fire(Session *session, Scope *scope, const Trigger *trigger,
     return routine_fire_now(session, scope, &firing);
 }
 
+bool routine_has_deferred(void *session, Oid table)
+{
+    const Session *self = session;
+    const DeferredTriggers *queue = self->nested.deferred;
+
+    for (const DeferredEvent *event = queue ? queue->first : NULL; event; event = event->next) {
+        const Object *trigger =
+            event->pending ? catalog_by_oid(self->catalog, event->trigger) : NULL;
+
+        if (trigger && ((const Trigger *)trigger)->head.parent == table)
+            return true;
+    }
+    return false;
+}
+
 Status routine_fire_deferred(Session *session, bool at_commit)
 {
     Status st = OK;

@@ -233,18 +233,22 @@ static void leave(void *arg)
     session->nested.waiter.in_place -= !session->request.on_loop;
 }
 
+/* Runs the action of a foreign key. */
 static Status as_role(void *arg, Oid role, Status (*fn)(void *arg), void *fn_arg)
 {
     Session *session = arg;
     Oid caller = session->role;
     bool restricted = session->role_state.restricted;
 
-    if (role == caller)
-        return fn(fn_arg);
-    session_switch_role(session, role, true);
+    if (role != caller)
+        session_switch_role(session, role, true);
+    session->nested.key_actions++;
     Status st = fn(fn_arg);
-    session_switch_role(session, caller, restricted);
-    session_check_names(session);
+    session->nested.key_actions--;
+    if (role != caller) {
+        session_switch_role(session, caller, restricted);
+        session_check_names(session);
+    }
     return st;
 }
 

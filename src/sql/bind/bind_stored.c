@@ -230,6 +230,16 @@ void bind_trace_coercion(Binder *b, const Expr *expr, Oid target)
         entry->coerced = target;
 }
 
+void bind_trace_row_type(Binder *b, const Expr *constructor, Oid type)
+{
+    BindTrace *trace = trace_of(b);
+    NodeTrace *entry =
+        trace && trace->nodes ? u64map_get(trace->nodes, (uintptr_t)constructor) : NULL;
+
+    if (entry)
+        entry->row_type = type;
+}
+
 void bind_trace_argument(Binder *b, const Expr *expr, Oid declared)
 {
     if (trace_of(b) && expr && (declared == OID_ANYELEMENT || declared == OID_ANYNONARRAY))

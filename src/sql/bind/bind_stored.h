@@ -17,6 +17,7 @@ void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32
 void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common);
 void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr);
 void bind_trace_coercion(Binder *b, const Expr *expr, Oid target);
+void bind_trace_row_type(Binder *b, const Expr *constructor, Oid type);
 /* Before an argument is coerced: a parameter such as anyelement takes a domain as it is. */
 void bind_trace_argument(Binder *b, const Expr *expr, Oid declared);
 void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,

@@ -279,6 +279,7 @@ static void convert_alter_def(Parse *p, const Node *def, AstAlterCommand *out)
         out->expr = &parse_partition_bound(p, ((const PartitionCmd *)def)->name,
                                            ((const PartitionCmd *)def)->bound)
                          ->node;
+        ((AstPartitionBound *)out->expr)->concurrently = ((const PartitionCmd *)def)->concurrent;
         break;
     case AST_ALTER_REPLICA_IDENTITY:
         out->number = ((const ReplicaIdentityStmt *)def)->identity_type;

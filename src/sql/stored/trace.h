@@ -12,8 +12,9 @@
 typedef struct NodeTrace {
     const Expr *expr;
     Oid type;
-    Oid domain;  /* over `type`, else 0 */
-    Oid coerced; /* the target of its first implicit coercion, else 0 */
+    Oid domain;   /* over `type`, else 0 */
+    Oid coerced;  /* the target of its first implicit coercion, else 0 */
+    Oid row_type; /* that a row constructor was coerced to, else 0 */
 } NodeTrace;
 
 typedef struct BindTrace {

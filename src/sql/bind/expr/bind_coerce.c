@@ -97,8 +97,10 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
         *out = expr;
         goto done;
     }
-    if (type_is_composite(target.oid) && bind_is_row_constructor(expr))
+    if (type_is_composite(target.oid) && bind_is_row_constructor(expr)) {
+        bind_trace_row_type(b, expr, target.oid);
         return bind_coerce_row(b, expr, target.oid, context, location, out);
+    }
     if (type_is_composite(from) && target.oid == OID_RECORD) { /* it is one, and keeps its type */
         *out = expr;
         goto done;

@@ -28,7 +28,7 @@ Status routine_find_visible(Ctx *ctx, Scope *scope, const BindEnv *env, ObjectKi
             /* Temporary code must be named explicitly, so that it cannot capture a definer's calls.
              */
             if (object->schema == path[i] &&
-                (name->schema.ptr || !catalog_is_temp(env->catalog, object)))
+                (name->schema.ptr || object->schema != catalog_temp_schema(env->catalog)))
                 array_push(scope, out, all.data[k]);
         }
     }

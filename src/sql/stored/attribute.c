@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binds a definition with a trace of its nodes' types, and then edits the nodes whose type has the
+// attribute. See attribute.h.
+#include "sql/stored/attribute.h"
+
+#include "catalog/types/row_type.h"
+#include "sql/ast_walk.h"
+#include "sql/parse/parse.h"
+#include "sql/stored/trace.h"
+
+typedef struct Follower {
+    Ctx *ctx;
+    Scope *scope;
+    BindEnv env;
+    BindTrace trace;
+    const AttributeChange *change;
+    RowType row;
+    AstNode *root;
+    bool is_used, is_edited;
+    Status status;
+} Follower;
+
+static Oid type_of(const Follower *f, const AstNode *node)
+{
+    const NodeTrace *entry = u64map_get(f->trace.nodes, (uintptr_t)node);
+
+    return entry ? entry->type : OID_INVALID;
+}
+
+static bool changes_count(const AttributeChange *change)
+{
+    return change->action == ATTRIBUTE_ADD || change->action == ATTRIBUTE_DROP;
+}
+
+static void follow_fields(Follower *f, const AstIndirection *ast)
+{
+    Oid type = type_of(f, ast->arg);
+
+    for (uint32_t i = 0; type && i < ast->steps.count; i++) {
+        if (!ast_is(ast->steps.items[i], AST_FIELD))
+            continue;
+        AstField *field = (AstField *)ast->steps.items[i];
+
+        if (type_info(type)->element) /* subscripts have come before */
+            type = type_info(type)->element;
+        RowType row = catalog_row_type(f->env.catalog, type);
+        uint32_t at = 0;
+
+        while (at < row.count && !str_equal(row.columns[at].name, field->name))
+            at++;
+        if (at == row.count)
+            return;
+        if (type == f->change->type && at == f->change->at) {
+            f->is_used = true;
+            if (f->change->action == ATTRIBUTE_RENAME) {
+                field->name = f->change->new_name;
+                f->is_edited = true;
+            }
+        }
+        type = row.columns[at].type.oid;
+    }
+}
+
+static void follow_constructor(Follower *f, AstRow *row)
+{
+    const NodeTrace *entry = u64map_get(f->trace.nodes, (uintptr_t)row);
+    ARRAY(AstNode *) args = {0};
+
+    if (entry == NULL || entry->row_type != f->change->type || !changes_count(f->change))
+        return;
+    for (uint32_t i = 0; i < row->args.count; i++) {
+        if (i != f->change->at)
+            array_push(f->scope, &args, row->args.items[i]);
+    }
+    if (f->change->action == ATTRIBUTE_ADD) {
+        AstConst *null = ast_new(f->scope, AST_CONST, AstConst, -1);
+
+        null->kind = AST_CONST_NULL;
+        array_push(f->scope, &args, &null->node);
+    }
+    row->args = (AstList){args.data, args.count};
+    row->row_word = f->is_edited = true;
+}
+
+static AstNode *integer(Scope *scope, uint32_t value)
+{
+    AstConst *constant = ast_new(scope, AST_CONST, AstConst, -1);
+
+    constant->kind = AST_CONST_INT;
+    constant->integer = (int32_t)value;
+    return &constant->node;
+}
+
+AstNode *stored_reshape_call(Scope *scope, const AttributeChange *change, AstNode *value)
+{
+    AstFuncCall *call = ast_new(scope, AST_FUNC_CALL, AstFuncCall, -1);
+    AstNode *args[] = {value, integer(scope, change->type), integer(scope, change->at),
+                       integer(scope, change->added)};
+
+    call->name = (AstName){.schema = STR("pg_catalog"), .name = STR("dbaspot_row_reshape")};
+    call->args = ast_list(scope, args, ARRAY_COUNT(args));
+    return &call->node;
+}
+
+static Status follow_literal(Follower *f, AstCast *cast)
+{
+    Status st = OK;
+    TypeIoContext io = stored_io(f->env.catalog);
+    StrBuf text;
+    Vector result;
+    Expr *call;
+
+    if (!changes_count(f->change) ||
+        !catalog_type_contains(f->env.catalog, type_of(f, &cast->node), f->change->type))
+        return OK;
+    TRY(sql_bind_expr(f->ctx, f->scope, &f->env,
+                      stored_reshape_call(f->scope, f->change, &cast->node), NULL,
+                      sql_type(OID_INVALID), &call));
+    if (!sql_evaluate(f->scope, &f->env, call, NULL, &result))
+        FAIL(f->ctx, E_INVALID_TEXT, "a stored row value cannot be converted");
+    strbuf_init(&text);
+    type_output(&text, result.type, &result, 0, &io);
+    ((AstConst *)cast->arg)->text = str_copy(f->scope, strbuf_str(&text));
+    strbuf_free(&text);
+    f->is_edited = true;
+done:
+    return st;
+}
+
+// --- functions in FROM --------------------------------------------------------------------------
+
+typedef struct ColumnSearch {
+    const BindTrace *trace;
+    Str item, column;
+    bool found;
+} ColumnSearch;
+
+static bool find_column(void *arg, AstNode **node)
+{
+    ColumnSearch *search = arg;
+    const AstColumnRef *ref = ast_is(*node, AST_COLUMN_REF)
+                                  ? u64map_get(search->trace->columns, trace_key((*node)->location))
+                                  : NULL;
+    const AstNames *joined = ast_is(*node, AST_JOIN) ? &((AstJoin *)*node)->using_columns : NULL;
+
+    if (ref && ref->path.count == 2)
+        search->found |= str_equal(ref->path.items[0], search->item) &&
+                         str_equal(ref->path.items[1], search->column);
+    for (uint32_t i = 0; joined && i < joined->count; i++)
+        search->found |= str_equal(joined->items[i], search->column);
+    return !search->found;
+}
+
+/* The query keeps the old name of a renamed column, through an alias list. */
+static void follow_function(Follower *f, AstRangeFunction *ast)
+{
+    const AstRowsFromItem *item = (const AstRowsFromItem *)ast->functions.items[0];
+    const AttributeChange *change = f->change;
+
+    if (ast->functions.count > 1 || type_of(f, item->function) != change->type ||
+        change->action == ATTRIBUTE_ADD)
+        return;
+    AstAlias *alias = ast_new(f->scope, AST_ALIAS, AstAlias, -1);
+    AstNames written = ast->alias ? ast->alias->columns : (AstNames){0};
+    uint32_t count = MAX(written.count, change->at + 1);
+    Str *names = scope_new_array(f->scope, Str, count);
+
+    alias->name =
+        ast->alias ? ast->alias->name : ast_target_name(&(AstTarget){.value = item->function});
+    for (uint32_t i = 0; i < count; i++)
+        names[i] = i < written.count ? written.items[i] : f->row.columns[i].name;
+    ColumnSearch search = {&f->trace, alias->name, names[change->at], false};
+
+    ast_walk(&f->root, find_column, &search);
+    f->is_used |= search.found;
+    if (change->action == ATTRIBUTE_DROP && change->at < written.count)
+        memmove(names + change->at, names + change->at + 1, (--count - change->at) * sizeof *names);
+    else if (change->action != ATTRIBUTE_RENAME)
+        return;
+    alias->columns = (AstNames){names, count};
+    ast->alias = alias;
+    f->is_edited = true;
+}
+
+// --- the tree -----------------------------------------------------------------------------------
+
+static bool visit(void *arg, AstNode **node);
+
+/* A field gives a target its name, which must not change. */
+static void follow_target(Follower *f, AstTarget *target)
+{
+    Str name = ast_target_name(target);
+
+    ast_walk(&target->value, visit, f);
+    if (target->name.ptr == NULL && !str_equal(name, ast_target_name(target)))
+        target->name = name;
+}
+
+static bool visit(void *arg, AstNode **node)
+{
+    Follower *f = arg;
+
+    if (f->status != OK)
+        return false;
+    switch ((*node)->kind) {
+    case AST_INDIRECTION: follow_fields(f, (const AstIndirection *)*node); break;
+    case AST_ROW: follow_constructor(f, (AstRow *)*node); break;
+    case AST_RANGE_FUNCTION: follow_function(f, (AstRangeFunction *)*node); break;
+    case AST_TARGET: follow_target(f, (AstTarget *)*node); return false;
+    case AST_CAST:
+        if (stored_is_enum_literal((const AstCast *)*node))
+            f->status = follow_literal(f, (AstCast *)*node);
+        break;
+    default: break;
+    }
+    return true;
+}
+
+static Status bind_traced(Follower *f, const StoredDefinition *definition)
+{
+    Status st = OK;
+    PlannedStatement query;
+    Expr *expr;
+
+    stored_trace_init(f->scope, &f->trace, &f->env);
+    f->trace.nodes = u64map_new(f->scope);
+    f->trace.columns = u64map_new(f->scope);
+    f->trace.ignores_usage = true;
+    f->env.stored = true;
+    f->env.view = definition->view;
+    if (definition->view) {
+        TRY(stored_parse_query(f->ctx, f->scope, definition->sql, &f->root));
+        TRY(sql_bind(f->ctx, f->scope, &f->env, f->root, &query));
+    } else {
+        TRY(sql_parse_expr(f->ctx, f->scope, definition->sql, &f->root));
+        TRY(sql_bind_expr(f->ctx, f->scope, &f->env, f->root, definition->table, definition->target,
+                          &expr));
+    }
+done:
+    return st;
+}
+
+Status stored_follow_attribute(Ctx *ctx, Scope *scope, const BindEnv *env,
+                               const AttributeChange *change, StoredDefinition *definition,
+                               bool *is_used)
+{
+    Status st = OK;
+    Follower f = {.ctx = ctx,
+                  .scope = scope_open(scope, "stored definition"),
+                  .env = *env,
+                  .change = change,
+                  .row = catalog_row_type(env->catalog, change->type)};
+
+    TRY(bind_traced(&f, definition));
+    ast_walk(&f.root, visit, &f);
+    TRY(f.status);
+    if (f.is_edited)
+        definition->sql = stored_text(scope, f.root);
+done:
+    *is_used = f.is_used;
+    scope_close(f.scope);
+    return st;
+}
