@@ -8,7 +8,29 @@ import collections
 
 Intended = collections.namedtuple("Intended", "reason page line")
 
-INTENDED = {}
+INTENDED = {
+    "first-error": Intended(
+        "Rows are checked in batches and the clauses of a statement in another order.",
+        "sql.md", "If several rows or clauses of a statement fail, the error can be that of any of them"),
+    "row-order": Intended(
+        "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
+        "sql.md", "A statement visits rows in another order than PostgreSQL"),
+    "pending-events": Intended(
+        "A key that has its match is checked at once, so nothing is left to do for it.",
+        "sql.md", "only while a deferred check could still fail"),
+    "lenient-partitions": Intended(
+        "These statements take their locks on all partitions, so they need no restriction.",
+        "partitioning.md", "A partitioned table accepts `CREATE INDEX CONCURRENTLY`"),
+    "domain-operators": Intended(
+        "A domain's values have the type below it.",
+        "sql.md", "have the operators of their base types"),
+    "stored-types-change": Intended(
+        "The tables that store the type are checked or rewritten.",
+        "sql.md", "can be altered while other tables store"),
+    "upsert-through-view": Intended(
+        "The conflict clause is bound to one table's layout.",
+        "sql.md", "`INSERT … ON CONFLICT` does not work through a view that has `INSTEAD OF` triggers"),
+}
 
 
 def intended(name):

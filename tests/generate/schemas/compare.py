@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares what was observed on dbaspot and on PostgreSQL after a step."""
+
+import re
+
+from differences import intended
+from harness import Difference
+from step import Event
+
+# The errors that a row can cause: data exceptions, constraints, policies, check options and RAISE.
+ROW_ERRORS = ("21", "22", "23", "27", "42501", "44", "P0")
+ONLY_THEY_REFUSE = {
+    "has pending trigger events": intended("pending-events"),
+    "on partitioned table .* concurrently|NOT VALID foreign key on partitioned|REINDEX TABLE cannot run inside":
+        intended("lenient-partitions"),
+    r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
+    "cannot alter (type|table) .* because column .* uses": intended("stored-types-change"),
+}
+ONLY_WE_REFUSE = {
+    "ON CONFLICT for a view with triggers": intended("upsert-through-view"),
+}
+
+
+def has_several_faults(step, ours, theirs):
+    """Whether both refuse a statement, and may have met different faults of it."""
+    if isinstance(step, Event) or not ours.error or not theirs.error or ours.message == theirs.message:
+        return False
+    if ours.error.startswith("XX") or "not supported" in ours.message:
+        return False
+    is_about_a_row = all(outcome.error.startswith(ROW_ERRORS) for outcome in (ours, theirs))
+    return (step.many_rows or not is_about_a_row) and intended("first-error")
+
+
+def plain(what, rows):
+    """An incremental view is a plain view on PostgreSQL."""
+    return [row for row in rows if what != "relations" or not row[0].startswith("iv")]
+
+
+def only_in(rows, others):
+    others = list(others)
+    return [row for row in rows if row not in others or others.remove(row)]
+
+
+def compare(step, ours, theirs):
+    """Returns a Difference or None."""
+    words = str(step) if isinstance(step, Event) else " ".join(word for word in step.head.split()[:2] if word.isupper())
+    if ours.outcome != theirs.outcome and not has_several_faults(step, ours.outcome, theirs.outcome):
+        return Difference(f"{words}: {ours.outcome.error} in place of {theirs.outcome.error}", ours.outcome,
+                          theirs.outcome)
+    for what in theirs.catalog:
+        own, other = plain(what, ours.catalog[what]), plain(what, theirs.catalog[what])
+        if own != other:
+            return Difference(f"{what} after {words}", only_in(own, other), only_in(other, own))
+    for name, other in theirs.contents.items():
+        own = ours.contents.get(name, [])
+        if own != other:
+            return Difference(f"rows of {name.rstrip('0123456789')} after {words}", (name, only_in(own, other)),
+                              (name, only_in(other, own)))
+    return None
+
+
+def is_excused(ours, theirs):
+    """Whether two outcomes differ as the manual says. A dump that PostgreSQL cannot restore proves nothing."""
+    return (theirs.error == "restore" or any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE)
+            or any(re.search(pattern, ours.message) for pattern in ONLY_WE_REFUSE))

@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Schemas with histories, beside PostgreSQL. See README.md."""
+
+import contextlib
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+sys.dont_write_bytecode = True
+
+import harness
+
+# isort: split
+import servers
+import wire
+from compare import compare, is_excused
+from database import Database
+from differences import intended
+from history import History
+from step import Step
+
+SHUFFLES = 8
+
+
+class Schemas:
+    name = "schemas"
+
+    @staticmethod
+    def add_arguments(parser):
+        parser.add_argument("--sharded", action="store_true", help="shard every table over three nodes")
+        parser.add_argument("--unfinished", action="store_true", help="also use features with known faults")
+        parser.add_argument("--steps", type=int, default=50, help="the length of a history after its schema is filled")
+
+    def __init__(self, options):
+        self.options = options
+        self.ours = self.start()
+        self.reference = servers.Reference()
+        self.made = None
+
+    def start(self):
+        return (servers.Sharded if self.options.sharded else servers.Single)(self.options.program)
+
+    def make(self, choices):
+        with contextlib.closing(Database(self.reference)) as database:
+            history = History(choices, self.options, database)
+            history.make_schema()
+            history.fill()
+            history.go_on(self.options.steps)
+        self.made = (history.steps, database.observations)
+        return history.steps
+
+    def expected(self, steps, shuffle=None):
+        """What PostgreSQL gives. With `shuffle`, its rows change places before the last step."""
+        if shuffle is None and self.made[0] is steps:
+            return self.made[1]
+        with contextlib.closing(Database(self.reference)) as database:
+            for at, step in enumerate(steps, 1):
+                if shuffle is not None and at == len(steps) and database.status != "E" and not database.is_prepared:
+                    database.shuffle(shuffle)
+                database.run(step, observes=at == len(steps))
+        return database.observations
+
+    def depends_on_order(self, steps, theirs):
+        """Whether PostgreSQL's own result for the last step changes with the order of its rows."""
+        return isinstance(steps[-1], Step) and intended("row-order") and any(
+            compare(steps[-1], self.expected(steps, seed)[-1], theirs) for seed in range(SHUFFLES))
+
+    def check(self, steps):
+        """A new case is observed after every step, and is cut off at its first difference."""
+        expected, is_new = self.expected(steps), self.made[0] is steps
+        try:
+            with contextlib.closing(Database(self.ours)) as database:
+                for at, (step, theirs) in enumerate(zip(steps, expected, strict=True), 1):
+                    database.run(step, observes=is_new or at == len(steps))
+                    ours = database.observations[-1]
+                    difference = compare(step, ours, theirs)
+                    if difference:
+                        # The two databases have parted, so the case ends here in any event.
+                        del steps[at:]
+                        self.made = (None, None)
+                        is_intended = is_excused(ours.outcome, theirs.outcome) or (
+                            is_new and self.depends_on_order(steps, theirs))
+                        return None if is_intended else difference
+        except (EOFError, OSError, wire.Failed) as failure:
+            log = self.ours.server.text()[-1800:]
+            self.ours.close()
+            self.ours = self.start()
+            return harness.Difference("the server fails", f"{failure!r}\n{log}", None)
+        return None
+
+    @staticmethod
+    def simpler(step):
+        return step.simpler() if isinstance(step, Step) else ()
+
+    def close(self):
+        self.ours.close()
+        self.reference.close()
+
+
+if __name__ == "__main__":
+    harness.main(Schemas, __doc__)
