@@ -10,7 +10,7 @@
 struct CteSlot {
     CteSlot *next;
     uint32_t id;
-    struct RowStore *rows;
+    RowStore *rows;
     Producer *producer; /* adds to them on demand; NULL: an earlier step has filled them */
 };
 

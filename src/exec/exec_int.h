@@ -10,6 +10,7 @@
 #define DBASPOT_EXEC_EXEC_INT_H
 
 #include "exec/budget.h"
+#include "exec/row_store.h"
 #include "exec/visible.h"
 #include "os/thread.h"
 
@@ -276,17 +277,17 @@ typedef struct NestedRun {
     Scope *scope;
     uint64_t rows_max;
 } NestedRun;
-Status query_run_nested(Worker *worker, const NestedRun *run, struct RowStore *out);
+Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out);
 /* Closes what uncorrelated subqueries keep: when the query ends. */
 void shared_subqueries_close(void *query);
 /* virtual.c: what the outermost query keeps of system views. */
 void virtual_rows_close(void *query);
 
 /* A stage that keeps what it gets in a RowStore, in order. */
-Stage *store_stage_new(Query *query, struct RowStore *store);
+Stage *store_stage_new(Query *query, RowStore *store);
 
 /* A source over a complete RowStore; *rows is looked at when the step runs. */
-Source *store_source_new(Query *query, struct RowStore *const *rows);
+Source *store_source_new(Query *query, RowStore *const *rows);
 
 /* LIMIT and OFFSET: the value of an expression without columns; -1: NULL or no expression. */
 Status eval_count(Query *query, const Expr *expr, bool is_offset, int64_t *out);

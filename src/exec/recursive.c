@@ -3,10 +3,10 @@
 // WITH RECURSIVE. The step runs as a nested query, again and again, over the rows that the last run
 // added, until there are none; UNION drops rows seen before.
 #include "exec/agg/agg_table.h"
+#include "exec/cte.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
 #include "sql/plan/traits.h"
-#include "exec/cte.h"
 
 /* Gives the base's rows, then runs the step when they have been read, and so on: a LIMIT above ends
    an endless recursion. */

@@ -5,8 +5,8 @@
 // add up counts and 128-bit sums. See run.h.
 #include "exec/offload/run.h"
 
-#include "types/numeric.h"
 #include "exec/cte.h"
+#include "types/numeric.h"
 
 #include <math.h>
 

@@ -315,7 +315,8 @@ static Status make_entry(Ctx *ctx, Reference *reference, const Vector *values)
     return index_check_order(ctx, index);
 }
 
-static Status search_parents(Worker *worker, Reference *reference, const Vector *values, bool *found)
+static Status search_parents(Worker *worker, Reference *reference, const Vector *values,
+                             bool *found)
 {
     Status st = OK;
     Txn *txn = worker->query->env->txn;
@@ -333,7 +334,7 @@ static Status search_parents(Worker *worker, Reference *reference, const Vector 
             st = make_entry(worker->ctx, reference, values);
         if (st == OK)
             st = reference_parent(worker, &reference->parents.data[reference->recent],
-                              strbuf_str(&reference->entry), found);
+                                  strbuf_str(&reference->entry), found);
     }
     if (sees_newest)
         txn_consequence_end(txn, &outer);

@@ -336,7 +336,7 @@ static Status lock_sharded(Ctx *ctx, Scope *scope, Txn *txn, const RowRequest *r
 }
 
 /* Moves the request on to the row's next key, and *ts to the commit that gave it that key. Sets
-   *out to ROW_CHANGED or ROW_GONE. */
+ *out to ROW_CHANGED or ROW_GONE. */
 static Status follow_row(Ctx *ctx, const KeyFate *fate, bool is_live, RowRequest *request,
                          Timestamp *ts, RowState *out)
 {
