@@ -6,12 +6,14 @@
 
 #include "base/map.h"
 #include "foreign/text_input.h"
+#include "types/array.h"
 
 typedef struct JsonFile {
     TextInput *input;
     uint64_t line, lines_read;
     bool in_array;
-    StrBuf key, text;
+    bool is_respelled; /* the object had NaN or Infinity, and lies in `respelled` */
+    StrBuf key, text, respelled;
     uint32_t *slot_of; /* by column of the source: 1 + its place in the scan, 0 if it is not read */
 } JsonFile;
 
@@ -48,6 +50,44 @@ static void skip_separators(JsonFile *f)
     f->line = f->lines_read + 1;
 }
 
+/* Python writes these words, which JSON lacks. NaN stands for a missing value, as in CSV files. */
+static const struct {
+    const char *word, *spelling;
+} special_numbers[] = {
+    {"NaN", "null"}, {"Infinity", "\"Infinity\""}, {"-Infinity", "\"-Infinity\""}};
+
+static Str respell_special_numbers(StrBuf *out, Str text)
+{
+    bool in_string = false;
+
+    strbuf_clear(out);
+    for (size_t i = 0; i < text.len;) {
+        Str rest = str_make(text.ptr + i, text.len - i);
+        Str taken = str_make(rest.ptr, in_string && *rest.ptr == '\\' && rest.len > 1 ? 2 : 1);
+        Str put = taken;
+        in_string ^= *rest.ptr == '"';
+        for (size_t k = 0; !in_string && k < ARRAY_COUNT(special_numbers); k++) {
+            Str word = str_from(special_numbers[k].word);
+            if (rest.len >= word.len && memcmp(rest.ptr, word.ptr, word.len) == 0) {
+                taken = word;
+                put = str_from(special_numbers[k].spelling);
+            }
+        }
+        strbuf_append_str(out, put);
+        i += taken.len;
+    }
+    return str_make(strbuf_c(out), out->len);
+}
+
+static bool is_infinity(const JsonFile *f, JsonValue value)
+{
+    for (size_t k = 0; f->is_respelled && k < ARRAY_COUNT(special_numbers); k++) {
+        if (json_kind(value) == JSON_STRING && str_is(value.bytes, special_numbers[k].spelling))
+            return true;
+    }
+    return false;
+}
+
 static Status next_object(Ctx *ctx, JsonFile *f, JsonWalk *out, bool *found)
 {
     Status st = OK;
@@ -67,9 +107,16 @@ static Status next_object(Ctx *ctx, JsonFile *f, JsonWalk *out, bool *found)
             return OK;
         TRY(text_input_more(ctx, f->input));
     }
-    TRY(json_check(ctx, object));
-    json_walk(out, json_value(object, false));
     *rest = str_make(rest->ptr + object.len, rest->len - object.len);
+    st = json_check(ctx, object);
+    f->is_respelled = st == E_INVALID_TEXT;
+    if (f->is_respelled) {
+        error_clear(ctx);
+        object = respell_special_numbers(&f->respelled, object);
+        st = json_check(ctx, object);
+    }
+    TRY(st);
+    json_walk(out, json_value(object, false));
     f->lines_read += lines;
     *found = true;
 done:
@@ -77,14 +124,14 @@ done:
 }
 
 /* The type that holds the value and those of `type`, which is 0 at first. */
-static Oid widened(Oid type, JsonValue value)
+static Oid widened(const JsonFile *f, Oid type, JsonValue value)
 {
     static const Oid types[] = {[JSON_STRING] = OID_TEXT,
                                 [JSON_NUMBER] = OID_INT8,
                                 [JSON_BOOL] = OID_BOOL,
                                 [JSON_ARRAY] = OID_JSONB,
                                 [JSON_OBJECT] = OID_JSONB};
-    Oid own = types[json_kind(value)];
+    Oid own = is_infinity(f, value) ? OID_NUMERIC : types[json_kind(value)];
 
     if (own == OID_INT8 &&
         (value.bytes.len > 18 || strspn(value.bytes.ptr, "-0123456789") < value.bytes.len))
@@ -104,10 +151,11 @@ static uint32_t *index_column(Scope *scope, ForeignSource *source, uint32_t at)
     return position;
 }
 
-static Status sample_object(Ctx *ctx, Scope *scope, ForeignSource *source, StrBuf *key,
+static Status sample_object(Ctx *ctx, Scope *scope, ForeignSource *source, JsonFile *f,
                             JsonWalk *walk)
 {
     Status st = OK;
+    StrBuf *key = &f->key;
     JsonValue value;
 
     for (bool more;;) {
@@ -125,7 +173,7 @@ static Status sample_object(Ctx *ctx, Scope *scope, ForeignSource *source, StrBu
             at = index_column(scope, source, source->columns.count - 1);
         }
         source->columns.data[*at].type =
-            sql_type(widened(source->columns.data[*at].type.oid, value));
+            sql_type(widened(f, source->columns.data[*at].type.oid, value));
     }
 done:
     return st;
@@ -137,6 +185,7 @@ static Status start(Ctx *ctx, Scope *scope, ForeignScan *scan)
 
     strbuf_init_in(&f->key, scope);
     strbuf_init_in(&f->text, scope);
+    strbuf_init_in(&f->respelled, scope);
     f->slot_of = scope_new_array(scope, uint32_t, scan->source->columns.count + 1);
     for (uint32_t i = 0; i < scan->columns_count; i++)
         f->slot_of[scan->column_at[i]] = i + 1;
@@ -157,7 +206,7 @@ static Status sample_file(Ctx *ctx, Scope *scope, ForeignSource *source, const G
     for (bool found = true; found && rows < *rows_left; rows += found) {
         TRY(next_object(ctx, f, &walk, &found));
         if (found && !source->is_declared)
-            TRY(sample_object(ctx, scope, source, &f->key, &walk));
+            TRY(sample_object(ctx, scope, source, f, &walk));
     }
     *rows_left -= rows;
     source->rows_estimate += text_input_extrapolate(f->input, rows);
@@ -194,6 +243,51 @@ done:
     return st;
 }
 
+static bool is_json(Oid type)
+{
+    return type == OID_JSON || type == OID_JSONB;
+}
+
+/* Appends a JSON array as the text of an SQL array. `scratch` holds one element at a time. */
+static Status print_array(Ctx *ctx, StrBuf *out, StrBuf *scratch, JsonValue array, Oid element,
+                          uint32_t depth)
+{
+    Status st = OK;
+    JsonValue value;
+    JsonWalk walk;
+    bool more;
+
+    json_walk(&walk, array);
+    strbuf_append_char(out, '{');
+    for (const char *separator = "";; separator = ",") {
+        TRY(json_next(ctx, &walk, NULL, &value, &more));
+        if (!more)
+            break;
+        strbuf_append_c(out, separator);
+        if (json_kind(value) == JSON_NULL) {
+            strbuf_append_c(out, "NULL");
+        } else if (json_kind(value) == JSON_ARRAY && depth < ARRAY_DIMENSIONS_MAX) {
+            TRY(print_array(ctx, out, scratch, value, element, depth + 1));
+        } else {
+            strbuf_clear(scratch);
+            if (is_json(element))
+                json_print(scratch, value);
+            else
+                TRY(json_print_plain(ctx, scratch, value));
+            strbuf_append_char(out, '"');
+            for (size_t i = 0; i < scratch->len; i++) {
+                if (scratch->ptr[i] == '"' || scratch->ptr[i] == '\\')
+                    strbuf_append_char(out, '\\');
+                strbuf_append_char(out, scratch->ptr[i]);
+            }
+            strbuf_append_char(out, '"');
+        }
+    }
+    strbuf_append_char(out, '}');
+done:
+    return st;
+}
+
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
     Status st = OK;
@@ -218,9 +312,12 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
             continue;
         Oid type = source->columns.data[*at].type.oid;
         Str text = value.bytes;
-        if (type != OID_JSON && type != OID_JSONB) {
+        if (!is_json(type)) {
+            const TypeInfo *info = type_info(type);
             strbuf_clear(&f->text);
-            TRY(json_print_plain(ctx, &f->text, value));
+            TRY(info->category == 'A' && json_kind(value) == JSON_ARRAY
+                    ? print_array(ctx, &f->text, &f->key, value, info->element, 1)
+                    : json_print_plain(ctx, &f->text, value));
             text = str_from(strbuf_c(&f->text));
         }
         values[f->slot_of[*at] - 1] =

@@ -126,7 +126,7 @@ done:
 
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
-    static const CsvDialect dialect = {',', '"', '"'};
+    static const CsvDialect dialect = {.delimiter = ',', .quote = '"', .escape = '"'};
     Status st = OK;
     Remote *r = scan->state;
     Str text = {0};

@@ -4,12 +4,11 @@
 // first block that is not ASCII decides between UTF-8 and Windows-1252.
 #include "foreign/text_input.h"
 
+#include "foreign/western.h"
 #include "os/store/external.h"
 
 #define BLOCK_BYTES      (1U << 20)
 #define RECORD_BYTES_MAX ((size_t)64 << 20)
-/* Western European text has no longer runs of accented letters. */
-#define ACCENTS_MAX      3
 
 static const Encoding utf16_le = {.name = "UTF-16LE", .charset = "UTF-16LE"};
 static const Encoding utf16_be = {.name = "UTF-16BE", .charset = "UTF-16BE"};
@@ -58,22 +57,19 @@ done:
 
 static Status choose_encoding(Ctx *ctx, TextInput *self, Str raw)
 {
-    size_t run = 0, longest = 0, first = raw.len, bad = 0;
+    size_t first = 0, bad = 0;
 
-    for (size_t i = 0; i < raw.len; i++) {
-        run = (uint8_t)raw.ptr[i] >= 0x80 ? run + 1 : 0;
-        longest = MAX(longest, run);
-        first = run ? MIN(first, i) : first;
+    while (self->encoding == NULL && first < raw.len && (uint8_t)raw.ptr[first] < 0x80)
+        first++;
+    if (self->encoding == NULL && first < raw.len) {
+        self->is_guessed = !str_utf8_valid(raw, &bad) && bad <= first;
+        self->encoding = encoding_find(self->is_guessed ? STR("WIN1252") : STR("UTF8"));
     }
-    if (longest == 0)
-        return OK;
-    bool utf8 = str_utf8_valid(raw, &bad) || bad > first;
-    self->encoding = encoding_find(utf8 ? STR("UTF8") : STR("WIN1252"));
-    if (utf8 || longest <= ACCENTS_MAX)
+    if (!self->is_guessed || text_is_western(raw))
         return OK;
     error_raise(ctx, E_CHARACTER_NOT_IN_REPERTOIRE,
-                "the file is neither UTF-8 nor Western European text");
-    error_hint(ctx, "Name its encoding, as in encoding => 'WIN1251'.");
+                "the file is neither UTF-8 nor clearly Western European text");
+    error_hint(ctx, "Name its encoding, as in encoding => 'WIN1250', 'WIN1251' or 'WIN1252'.");
     return E_CHARACTER_NOT_IN_REPERTOIRE;
 }
 
@@ -105,8 +101,7 @@ static Status decode(Ctx *ctx, TextInput *self)
     for (size_t i = 1; i <= MIN(3, raw.len) && !self->at_end && held == 0; i++)
         held = (uint8_t)raw.ptr[raw.len - i] >= 0xc0 ? i : 0; /* a UTF-8 character may be cut */
     raw.len -= held;
-    if (self->encoding == NULL)
-        TRY(choose_encoding(ctx, self, raw));
+    TRY(choose_encoding(ctx, self, raw));
     Conversion how = {.encoding = self->encoding ? self->encoding : encoding_find(STR("UTF8")),
                       .to_utf8 = true};
     TRY(encoding_convert_piece(ctx, how, &raw, &self->text));

@@ -23,6 +23,7 @@ typedef struct TextInput {
     GzipStream *gzip;
     Str packed;               /* the unread part of `block` */
     const Encoding *encoding; /* NULL while all has been ASCII */
+    bool is_guessed;          /* it is Windows-1252 only because it is not UTF-8 */
     StrBuf block, raw, text;
     size_t charged;
 } TextInput;

@@ -11,6 +11,9 @@
 #include "session/session_txn.h"
 #include "sql/sql.h"
 
+/* The epoch of a plan that must be made again before its next use. */
+#define PLAN_EPOCH_NONE UINT64_MAX
+
 /* A statement known by a name (the unnamed one: empty). */
 typedef struct Prepared {
     uint32_t refs; /* its name, portals, what runs */

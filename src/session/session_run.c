@@ -561,6 +561,9 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
             return RUN_POOL;
         st = execute(session, run);
     } while (st == STATUS_RETRY);
+    if (UNLIKELY(run_plan(run)->reads_outside) && run->prepared && !run->suspended &&
+        !(run->portal && run->portal->rows))
+        run->prepared->plan_epoch = PLAN_EPOCH_NONE;
 done:
     return session_answer(session, st);
 }

@@ -23,6 +23,9 @@ SPELLINGS = [
     PLAIN, PLAIN.rstrip(), PLAIN.replace("\n", "\r"), PLAIN.replace("\n", "\n\n"), "\ufeff" + PLAIN,
     "Prices\nas of, today\n\n" + PLAIN, "Prices;;;\r\n;;;\r\n" + GERMAN + ";;;\r\n", "sep=;\n" + GERMAN,
     GERMAN.encode("cp1252"), GERMAN.replace(";", "\t").encode("utf-16"), gzip.compress(PLAIN.encode()),
+    "# exported on 1 May, by tool\n# version 2\n" + PLAIN, "Account,12,,\nPeriod,2024,from,to\n\n" + PLAIN,
+    PLAIN.replace("01\n", "01,\n").replace("13\n", "13,\n"), PLAIN.replace("day", "day,"),
+    'id, city, price, day\n1, Köln, 1234.50, 2024-02-01\n2, "a ""b"", c", , 2024-02-13\n',
     'id|city|price|day\n 1|Köln|1,234.50|2/1/2024\n 2|a "b", c|N/A|2/13/2024\n',
 ]
 # The file, words of the error, the option that resolves it, and then the first row.
@@ -33,6 +36,14 @@ AMBIGUOUS = [
     ("price\n1,5\n2,5\n", "fewer fields", "delimiter => ';'", ["1.5"]),
     ("a\nМосква\n".encode("cp1251"), "neither UTF-8", "encoding => 'WIN1251'", ["Москва"]),
     ("a\n" + "1\n" * 20000 + "007\n", "line 20002", "sample_size => -1", ["1"]),
+    ("name\nKing, Ada\nHopper, Grace\n", "fewer fields", "delimiter => ';'", ["King, Ada"]),
+    ("product,2022\nbolts,150\n", "names years", "header => true", ["bolts", "150"]),
+    ("# name, city\nAnn,Paris\n", "comment or the header", "skip => 0", ["Ann", "Paris"]),
+    ("a,b\nx,1\n\nday,n\n2024-01-01,2\n", "two tables", "skip => 3", ["2024-01-01", "2"]),
+    ('list,kg\n"1,2",1.250\n', "decimal separator", "decimal_separator => '.'", ["1.2", "1.250"]),
+    *((f"a\n{name}\n".encode(f"cp{page}"), "neither UTF-8", f"encoding => 'WIN{page}'", [name])
+      for page, names in [(1250, "Łódź Wrocław Gdańsk Świdnica Dvořák Budějovice Győr Timişoara"), (1254, "Eskişehir")]
+      for name in names.split()),
     ('a\n"x\n', "unterminated", "quote => ''", ['"x']),
 ]
 
@@ -95,6 +106,44 @@ def columns_are_detected_or_declared(server):
         gives(c, f"SELECT * FROM read_csv('{server.directory}/part*')", ["1", "x"], ["2.5", "y"])
 
 
+def headers_and_conventions_are_not_guessed(server):
+    western = "São Paulo;Müllerstraße;cœur;España;Århus;Søren;città;où;Camões;m³;£5;¿Qué?;1º".split(";")
+    with Client(server) as c:
+        for content, columns, *rows in [
+            ("client,s\n192.168.100.200,1.250\n", "*", ["192.168.100.200", "1.250"]),
+            ("part,s\n12.345.678,1.250\n", "*", ["12.345.678", "1.250"]),
+            ("product,2022,2023\nbolts,150,170\n", '"2023"', ["170"]),
+            ("product,2024-01-01\nbolts,150\n", '"2024-01-01"', ["150"]),
+            ("Ann,2022,2023\nBob,2019,2021\n", "column1", ["Ann"], ["Bob"]),
+            ("Account,12345\nPeriod,2024\n\ndate,amount\n2024-01-01,5.00\n", "date + 1", ["2024-01-02"]),
+            ("a,1\n\nb,unknown\nc,3\n", "column1", ["a"], ["b"], ["c"]),
+            ("Staff,\n,\nname,city\nAnn,Paris\n", "city", ["Paris"]),
+            ("#id,name\n1,Ann\n", '"#id"', ["1"]),
+            ("id,note\n1, indented\n2,plain\n", "note", [" indented"], ["plain"]),
+            ("n,ratio\n1,1.5\n2,-inf\n", "ratio * 2", ["3.0"], ["-Infinity"]),
+            ("\n".join(["w", *western]).encode("cp1252"), "w", *([word] for word in western)),
+        ]:
+            gives(c, f"SELECT {columns} FROM read_csv({write(server, content)})", *rows)
+        one_long_row = "id,name,note\n1,Ann,x\n2,King, Ada,\n"
+        fails(c, f"SELECT * FROM read_csv({write(server, one_long_row)})", "line 3")
+        for first, second in [("rice;2,5", "oats,1.250"), ("rice;13.02.2024", "oats,01/02/2024")]:
+            write(server, f"item;n\n{first}\n", "export1")
+            write(server, f"item,n\n{second}\n", "export2")
+            for sample in 1, -1:
+                fails(c, f"SELECT * FROM read_csv('{server.directory}/export*', sample_size => {sample})", "ambiguous")
+
+
+def kept_plans_follow_a_changed_file(server):
+    with Client(server) as c:
+        total = f"SELECT sum(kg) FROM read_csv({write(server, 'item;kg' + chr(10) + 'rice;2,5')})"
+        c.rows(f"CREATE FUNCTION total() RETURNS numeric LANGUAGE plpgsql AS $$ BEGIN RETURN ({total}); END $$")
+        c.rows(f"PREPARE total AS {total}")
+        for content, expected in [("item;kg\nrice;2,5\n", "2.5"), ("kg;item\n1.25;oats\n1.250;rye\n", "2.500")]:
+            write(server, content)
+            gives(c, "SELECT total()", [expected])
+            gives(c, "EXECUTE total", [expected])
+
+
 def records_and_characters_span_blocks(server):
     text = "n,s\r\n" + "".join(f'{i},"{"€😀" * 50}\r\n"""\r\n' for i in range(7000))
     with Client(server) as c:
@@ -111,6 +160,9 @@ def json_objects_are_rows(server):
             gives(c, f"SELECT a * 2, s, o -> 'k' FROM read_json({path})", ["2", '}"é', None], ["5.0", None, "[1]"])
         gives(c, f"SELECT * FROM read_json({path}) t(z int, a real)", [None, "1"], [None, "2.5"])
         fails(c, f"SELECT s FROM read_json({path}, sample_size => 1)", "not in the sample")
+        path = write(server, '{"n": NaN, "s": "NaN", "t": [["a\\"", null], ["{", 1]]}\n{"n": -Infinity}\n{"n": 0.5}')
+        gives(c, f"SELECT n * 2, s FROM read_json({path})", [None, "NaN"], ["-Infinity", None], ["1.0", None])
+        gives(c, f"SELECT t FROM read_json({path}) j(t text[]) LIMIT 1", ['{{"a\\"",NULL},{"{",1}}'])
         for content in ['{"a": 1}\n{"a" 2}', '{"a": 1}\n{"a"', '{"a": 1}\n7']:
             fails(c, f"SELECT * FROM read_json({write(server, content)})", "line 2")
 
@@ -165,7 +217,7 @@ def outside_data_needs_a_privilege(server):
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "42501")
 
 
-main([mutated_json_lines_are_read_or_refused,
+main([mutated_json_lines_are_read_or_refused, headers_and_conventions_are_not_guessed, kept_plans_follow_a_changed_file,
       spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
       columns_are_detected_or_declared, records_and_characters_span_blocks, json_objects_are_rows,
       remote_tables_get_conditions_and_columns, foreign_tables_take_their_columns_from_the_data,

@@ -9,6 +9,7 @@
 
 typedef struct CsvDialect {
     char delimiter, quote, escape; /* quote 0: none */
+    bool skips_spaces;             /* at the start of a field that is not quoted */
 } CsvDialect;
 
 typedef struct CsvField {
@@ -31,6 +32,7 @@ CsvResult csv_split(CsvDialect dialect, Str *text, bool at_end, CsvRecord *out);
 Str csv_field_text(Scope *scope, CsvDialect dialect, const CsvField *field);
 /* The number of fields that are not blank. */
 uint32_t csv_filled(const CsvRecord *record);
+bool csv_ends_with_delimiter(const CsvRecord *record);
 
 /* The ways in which a text can be read. Those of a column are the intersection over its values. */
 enum {
@@ -61,9 +63,12 @@ typedef struct CsvLayout {
     CsvDialect dialect; /* delimiter 0: to be detected */
     int64_t header;     /* 0 or 1; -1: to be detected */
     int64_t titles;     /* records before the table, blank ones not counted; -1: to be detected */
+    bool is_strict;     /* as COPY is: padding is data, and a last delimiter starts a field */
+    /* A record of so many fields may end with a delimiter; 0: none may. */
+    uint32_t width_before_delimiter;
 } CsvLayout;
 
 /* Completes the layout from the first records. 22P04 names what is ambiguous. */
-Status csv_detect(Ctx *ctx, Scope *scope, Str head, bool at_end, CsvLayout *layout);
+Status csv_detect(Ctx *ctx, Scope *scope, Str text, bool at_end, CsvLayout *layout);
 
 #endif

@@ -1,21 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Detects the delimiter, title rows and the header. Each delimiter splits the first records, and
-// the one that gives the most records of one width wins. Records are skipped as titles only above a
-// recognizable header, so that a wrong guess cannot lose data unnoticed.
-#include "foreign/csv/csv.h"
-
-#include <stdlib.h>
-
-#define RECORDS_MAX 200
+// Detects how a file separates its fields. Each delimiter splits the first records, and the one
+// that gives the most records of one width wins.
+#include "foreign/csv/header.h"
 
 typedef struct Trial {
-    CsvDialect dialect;
-    uint32_t count;
-    Str starts[RECORDS_MAX]; /* the text from each record that is not blank */
-    uint32_t widths[RECORDS_MAX];
-    uint32_t width, matches; /* the most frequent width */
-    bool splits_numbers;     /* every split lies between two digits */
+    CsvHead head;
+    uint32_t matches;    /* records of the most frequent width */
+    bool splits_numbers; /* every split lies between two digits */
 } Trial;
 
 static bool is_digit_at(Str text, size_t at)
@@ -25,29 +17,34 @@ static bool is_digit_at(Str text, size_t at)
 
 static void run_trial(Trial *t, Str text, bool at_end, CsvRecord *record)
 {
+    bool follows_blank = false;
+
     t->splits_numbers = true;
-    for (Str start = text;
-         t->count < RECORDS_MAX && csv_split(t->dialect, &text, at_end, record) == CSV_RECORD;
+    t->head.record = record;
+    for (Str start = text; t->head.count < HEAD_RECORDS_MAX &&
+                           csv_split(t->head.dialect, &text, at_end, record) == CSV_RECORD;
          start = text) {
-        if (csv_filled(record) == 0)
+        t->head.follows_blank[t->head.count] = follows_blank;
+        follows_blank = csv_filled(record) == 0;
+        if (follows_blank)
             continue;
-        t->starts[t->count] = start;
-        t->widths[t->count++] = record->count;
+        t->head.starts[t->head.count] = start;
+        t->head.widths[t->head.count++] = record->count;
         for (uint32_t i = 1; i < record->count; i++) {
             Str left = record->fields[i - 1].text;
             t->splits_numbers &=
                 is_digit_at(left, left.len - 1) && is_digit_at(record->fields[i].text, 0);
         }
     }
-    t->width = 1;
-    for (uint32_t i = 0; i < t->count; i++) {
+    t->head.width = 1;
+    for (uint32_t i = 0; i < t->head.count; i++) {
         uint32_t matches = 0;
-        for (uint32_t k = i; k < t->count; k++)
-            matches += t->widths[k] == t->widths[i];
+        for (uint32_t k = i; k < t->head.count; k++)
+            matches += t->head.widths[k] == t->head.widths[i];
         bool plausible =
-            i == 0 || 2 * matches > t->count || (matches > 1 && i + matches == t->count);
-        if (t->widths[i] > 1 && plausible && matches > t->matches) {
-            t->width = t->widths[i];
+            i == 0 || 2 * matches > t->head.count || (matches > 1 && i + matches == t->head.count);
+        if (t->head.widths[i] > 1 && plausible && matches > t->matches) {
+            t->head.width = t->head.widths[i];
             t->matches = matches;
         }
     }
@@ -59,7 +56,8 @@ static Status choose_delimiter(Ctx *ctx, Trial *trials, size_t count, Trial **ou
 
     for (Trial *t = trials + 1; t < trials + count; t++) {
         /* The comma is tried first. It yields to others if it looks like a decimal separator. */
-        bool wins_tie = t->dialect.delimiter == '\t' || (best == trials && best->splits_numbers);
+        bool wins_tie =
+            t->head.dialect.delimiter == '\t' || (best == trials && best->splits_numbers);
         if (t->matches == 0 || t->matches < best->matches)
             continue;
         rival = t->matches == best->matches && !wins_tie ? best : NULL;
@@ -69,100 +67,79 @@ static Status choose_delimiter(Ctx *ctx, Trial *trials, size_t count, Trial **ou
     if (rival == NULL)
         return OK;
     error_raise(ctx, E_BAD_COPY_FORMAT, "the delimiter is ambiguous: both \"%c\" and \"%c\" fit",
-                rival->dialect.delimiter, best->dialect.delimiter);
-    error_hint(ctx, "Choose one, as in delimiter => '%c'.", best->dialect.delimiter);
+                rival->head.dialect.delimiter, best->head.dialect.delimiter);
+    error_hint(ctx, "Choose one, as in delimiter => '%c'.", best->head.dialect.delimiter);
     return E_BAD_COPY_FORMAT;
 }
 
-static const CsvRecord *record_at(const Trial *t, uint32_t at, CsvRecord *record)
+/* Some programs end each row with a delimiter, but not the header; or the other way round. A single
+   row with a field too many has another cause, and stays an error. */
+static void find_trailing_delimiter(CsvHead *head, CsvLayout *layout)
 {
-    Str text = t->starts[at];
+    uint32_t first = head->count ? head->count - 1 : 0;
 
-    csv_split(t->dialect, &text, true, record);
-    return record;
-}
-
-static bool is_next_year(Str before, Str text)
-{
-    long year = 0, previous = 0;
-
-    for (size_t i = 0; i < 4; i++) {
-        if (text.len != 4 || before.len != 4 || !is_digit_at(text, i) || !is_digit_at(before, i))
-            return false;
-        year = year * 10 + text.ptr[i] - '0';
-        previous = previous * 10 + before.ptr[i] - '0';
+    while (first > 0 && head->widths[first - 1] == head->widths[first])
+        first--;
+    if (first == 0)
+        return;
+    uint32_t rows = head->widths[first], above = head->widths[first - 1];
+    bool in_rows = rows == above + 1;
+    if ((!in_rows && above != rows + 1) || (first > 1 && head->widths[first - 2] == above))
+        return;
+    uint32_t from = in_rows ? first : first - 1, to = in_rows ? head->count : first;
+    for (uint32_t at = from; at < to; at++) {
+        if (!csv_ends_with_delimiter(csv_head_record(head, at)))
+            return;
     }
-    return labs(year - 2000) <= 100 && labs(year - previous) == 1;
+    if (csv_filled(csv_head_record(head, first - 1)) < MAX(MIN(rows, above), 2))
+        return; /* a title */
+    layout->width_before_delimiter = head->width = MIN(rows, above);
+    for (uint32_t at = from; at < to; at++)
+        head->widths[at]--;
 }
 
-/* How surely the record is a header. 2: it has words above typed columns. 1: it has only words, or
-   consecutive years. */
-static int header_evidence(Scope *scope, const Trial *t, uint32_t at, CsvRecord *record)
+/* Whether the writer put a space after each delimiter, as in "1, Ann". */
+static bool has_padding(const CsvHead *head, const CsvLayout *layout)
 {
-    uint32_t *excluded = scope_new_array(scope, uint32_t, FOREIGN_COLUMNS_MAX), needed;
-    uint32_t captions = 0, values = 0, years = 0;
+    uint32_t fields[2] = {0}, padded[2] = {0}; /* of the rows, and of the header */
 
-    for (uint32_t row = at + 1; row < t->count; row++) {
-        record_at(t, row, record);
-        for (uint32_t i = 0; i < record->count; i++)
-            excluded[i] |= ~csv_readings(record->fields[i].text) & READS_ANYHOW;
+    for (uint32_t at = (uint32_t)layout->titles; at < head->count; at++) {
+        const CsvRecord *record = csv_head_record(head, at);
+        bool is_header = layout->header && at == layout->titles;
+        for (uint32_t i = 1; i < record->count; i++) {
+            const CsvField *field = &record->fields[i];
+            if (field->text.len == 0)
+                continue;
+            fields[is_header]++;
+            padded[is_header] += field->text.ptr[field->quoted ? -2 : 0] == ' ';
+        }
     }
-    record_at(t, at, record);
-    for (uint32_t i = 0; i < record->count; i++) {
-        uint32_t own = csv_readings(record->fields[i].text), below = READS_ANYHOW & ~excluded[i];
-        bool is_word = own == 0 || (own == READS_BOOL && !(below & READS_BOOL));
-        captions += is_word && csv_type(below, &needed) != OID_TEXT;
-        values += !is_word && own != READS_ANYHOW;
-        years += i > 0 && is_next_year(record->fields[i - 1].text, record->fields[i].text);
-    }
-    return captions > 0 ? 2 : values == 0 || (years > 1 && years + 1 == values);
+    if (fields[1] && padded[1] == fields[1])
+        return 2 * padded[0] >= fields[0];
+    return fields[0] > 1 && padded[0] == fields[0];
 }
 
-/* Spreadsheets pad a title with delimiters to the table's width. */
-static uint32_t count_titles(Scope *scope, const Trial *t, CsvRecord *record)
-{
-    uint32_t narrow = 0;
-
-    while (narrow < t->count && t->widths[narrow] < t->width)
-        narrow++;
-    uint32_t padded = narrow;
-    while (padded < t->count && 2 * csv_filled(record_at(t, padded, record)) <= t->width)
-        padded++;
-    if (padded == narrow || padded == t->count)
-        return narrow;
-    return header_evidence(scope, t, padded, record) > (t->width == 2) ? padded : narrow;
-}
-
-Status csv_detect(Ctx *ctx, Scope *scope, Str head, bool at_end, CsvLayout *layout)
+Status csv_detect(Ctx *ctx, Scope *scope, Str text, bool at_end, CsvLayout *layout)
 {
     static const char delimiters[] = {',', ';', '|', '\t'};
     Status st = OK;
     size_t count = layout->dialect.delimiter ? 1 : ARRAY_COUNT(delimiters);
-    Trial *trials = scope_new_array(scope, Trial, count), *t;
+    Trial *trials = scope_new_array(scope, Trial, count), *best;
     CsvRecord *record = scope_new(scope, CsvRecord);
 
     for (size_t i = 0; i < count; i++) {
-        trials[i].dialect = layout->dialect;
+        trials[i].head.dialect = layout->dialect;
         if (count > 1)
-            trials[i].dialect.delimiter = delimiters[i];
-        run_trial(&trials[i], head, at_end, record);
+            trials[i].head.dialect.delimiter = delimiters[i];
+        run_trial(&trials[i], text, at_end, record);
     }
-    TRY(choose_delimiter(ctx, trials, count, &t));
-    layout->dialect = t->dialect;
-    uint32_t titles =
-        layout->titles < 0 && layout->header != 0 ? count_titles(scope, t, record) : 0;
-    int evidence = titles < t->count ? header_evidence(scope, t, titles, record) : 0;
-    /* Without types to tell, a title of several fields could as well be a short header. */
-    if (titles > 0 && evidence <= (csv_filled(record_at(t, titles - 1, record)) > 1)) {
-        st = error_raise(
-            ctx, E_BAD_COPY_FORMAT,
-            "the first row has fewer fields than later rows, which have %u separated by \"%c\"",
-            t->width, t->dialect.delimiter);
-        error_hint(ctx, "If it is a title, use skip => n. Otherwise check the delimiter option.");
-    }
-    layout->titles = titles;
-    if (layout->header < 0)
-        layout->header = evidence > 0;
+    TRY(choose_delimiter(ctx, trials, count, &best));
+    layout->dialect = best->head.dialect;
+    if (!layout->is_strict)
+        find_trailing_delimiter(&best->head, layout);
+    TRY(csv_find_header(ctx, scope, &best->head, layout));
+    layout->dialect.skips_spaces =
+        !layout->is_strict && layout->dialect.delimiter != ' ' && has_padding(&best->head, layout);
 done:
     return st;
 }

@@ -17,6 +17,9 @@ typedef struct CsvFormat {
     Str null;
     uint32_t decimal, order;                /* one of DECIMALS and of ORDERS; 0: not known */
     uint32_t readings[FOREIGN_COLUMNS_MAX]; /* those of the sample, then those that are required */
+    /* By column: the delimiter of the file that showed its convention; 0 if an option gave that. A
+       file with another delimiter comes from another program, and may follow another convention. */
+    char shown_by[FOREIGN_COLUMNS_MAX];
 } CsvFormat;
 
 typedef struct CsvFile {
@@ -47,6 +50,9 @@ static Status next_record(Ctx *ctx, CsvFile *f, bool *found)
                      csv_filled(&f->record);
         }
     }
+    if (f->layout.width_before_delimiter + 1 == f->record.count &&
+        csv_ends_with_delimiter(&f->record))
+        f->record.count--;
     if (f->width && f->record.count != f->width)
         FAIL(ctx, E_BAD_COPY_FORMAT,
              "the row has %u fields separated by \"%c\", but the table has %u", f->record.count,
@@ -184,6 +190,7 @@ static Status read_options(Ctx *ctx, Scope *scope, const ForeignSource *source, 
     TRY(foreign_option_number(ctx, scope, source, "sample_size", OID_INT8, &format->sample_size));
     TRY(foreign_option_number(ctx, scope, source, "skip", OID_INT8, &format->skip));
     format->layout = (CsvLayout){.dialect = {.delimiter = format->detect ? 0 : ',', .quote = '"'},
+                                 .is_strict = !format->detect,
                                  .header = -format->detect,
                                  .titles = format->detect && format->skip < 0 ? -1 : 0};
     TRY(foreign_option_number(ctx, scope, source, "header", OID_BOOL, &format->layout.header));
@@ -204,9 +211,23 @@ done:
 typedef struct Sample {
     ForeignSource *source;
     uint64_t rows;
+    char delimiter; /* of the first file */
     bool has_semicolons;
+    uint32_t decimal, order;           /* as the options give them */
     Str examples[FOREIGN_COLUMNS_MAX]; /* the value that last narrowed a column's readings */
 } Sample;
+
+/* The pair of conventions that values with these readings choose from. */
+static uint32_t format_choices(uint32_t readings)
+{
+    return readings & DECIMALS ? DECIMALS : ORDERS;
+}
+
+/* As 1.234.567, which is also the form of many codes. */
+static bool has_only_dotted_groups(uint32_t readings)
+{
+    return (readings & DECIMALS) == READS_COMMA && (readings & READS_WITHOUT_COMMA);
+}
 
 static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatch *match)
 {
@@ -222,6 +243,8 @@ static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatc
     for (uint32_t i = 0; is_first && i < f->width; i++)
         array_push(scope, &source->columns, (ForeignColumn){.name = str_copy(scope, f->names[i])});
     TRY(match_fields(ctx, scratch, source, f));
+    if (is_first || sample->delimiter == 0)
+        sample->delimiter = f->layout.dialect.delimiter;
     sample->has_semicolons |= f->layout.dialect.delimiter == ';';
     for (; sample->rows < (uint64_t)format->sample_size; sample->rows++) {
         TRY(next_record(ctx, f, &found));
@@ -234,6 +257,8 @@ static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatc
                 format->readings[i] &= csv_readings(field->text);
             if (format->readings[i] && format->readings[i] != had)
                 sample->examples[i] = str_copy(scope, field->text);
+            if ((had ^ format->readings[i]) & format_choices(format->readings[i]))
+                format->shown_by[i] = f->layout.dialect.delimiter;
         }
     }
     source->rows_estimate += text_input_extrapolate(f->input, sample->rows - before);
@@ -249,46 +274,80 @@ static uint32_t convention(const ForeignSource *source, uint32_t pair)
     const CsvFormat *format = source->format;
     uint32_t used = 0;
 
-    for (uint32_t i = 0; i < source->columns.count; i++)
-        used |= (format->readings[i] & pair) == pair ? 0 : format->readings[i] & pair;
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        uint32_t seen = format->readings[i];
+        if ((seen & pair) != pair && !has_only_dotted_groups(seen))
+            used |= seen & pair;
+    }
     return used == pair ? 0 : used;
 }
 
-static Status ambiguous(Ctx *ctx, const Sample *sample, uint32_t at, const char *what,
-                        const char *fix)
+static Status ambiguous(Ctx *ctx, uint32_t choices, Str value, Str column)
 {
-    error_raise(ctx, E_BAD_COPY_FORMAT, "the %s of \"%.*s\" in column \"%.*s\" is ambiguous", what,
-                STR_ARGS(sample->examples[at]), STR_ARGS(sample->source->columns.data[at].name));
-    error_hint(ctx, "Use %s.", fix);
+    bool is_number = choices == DECIMALS;
+
+    error_raise(ctx, E_BAD_COPY_FORMAT, "the %s of \"%.*s\" in column \"%.*s\" is ambiguous",
+                is_number ? "decimal separator" : "order of day and month", STR_ARGS(value),
+                STR_ARGS(column));
+    error_hint(ctx, "Use %s.",
+               is_number ? "decimal_separator => '.' or ','" : "date_order => 'DMY' or 'MDY'");
     return E_BAD_COPY_FORMAT;
+}
+
+/* Semicolons separate fields where the comma is the decimal separator. */
+static uint32_t usual_decimal(char delimiter)
+{
+    return delimiter == ';' ? READS_COMMA : READS_POINT;
+}
+
+/* Whether the convention takes a separator in these values for one of groups. */
+static bool sees_groups(uint32_t readings, uint32_t decimal)
+{
+    return !(readings & (decimal == READS_COMMA ? READS_WITHOUT_POINT : READS_WITHOUT_COMMA));
+}
+
+/* For a column whose values all read both ways; 0 if that is ambiguous. */
+static uint32_t choose_decimal(const Sample *sample, uint32_t seen)
+{
+    const CsvFormat *format = sample->source->format;
+    uint32_t usual = usual_decimal(sample->has_semicolons ? ';' : sample->delimiter);
+
+    if (sample->decimal)
+        return sample->decimal;
+    if (format->decimal == 0)
+        return sees_groups(seen, usual) ? 0 : usual;
+    /* Another column's "1,2" may be a list. It cannot make 1.250 a thousand between commas. */
+    bool is_doubtful = format->decimal == READS_COMMA && sample->delimiter == ',';
+    return is_doubtful && sees_groups(seen, format->decimal) ? 0 : format->decimal;
 }
 
 static Status settle_column(Ctx *ctx, const Sample *sample, uint32_t at)
 {
     ForeignSource *source = sample->source;
     CsvFormat *format = source->format;
-    SqlType *type = &source->columns.data[at].type;
+    ForeignColumn *column = &source->columns.data[at];
     uint32_t seen = format->readings[at], *needed = &format->readings[at];
-    Oid detected = csv_type(seen, needed);
 
+    if (has_only_dotted_groups(seen) && !source->is_declared && !sample->has_semicolons &&
+        format->decimal != READS_COMMA)
+        seen = 0;
+    Oid detected = csv_type(seen, needed);
+    if (format_choices(seen) == DECIMALS ? sample->decimal : sample->order)
+        format->shown_by[at] = 0;
+    else if (format->shown_by[at] == 0)
+        format->shown_by[at] = sample->delimiter;
     if (!source->is_declared)
-        *type = sql_type(detected);
-    char category = type_info(type->oid)->category;
+        column->type = sql_type(detected);
+    char category = type_info(column->type.oid)->category;
     if (category != type_info(detected)->category) {
         *needed = category == 'N' ? format->decimal : 0;
     } else if (detected == OID_NUMERIC && (seen & DECIMALS) == DECIMALS) {
-        /* Semicolons separate fields where the comma is the decimal separator. */
-        bool is_usual = seen & (sample->has_semicolons ? READS_WITHOUT_POINT : READS_WITHOUT_COMMA);
-        if (format->decimal == 0 && !is_usual)
-            return ambiguous(ctx, sample, at, "decimal separator",
-                             "decimal_separator => '.' or ','");
-        *needed = format->decimal          ? format->decimal
-                  : sample->has_semicolons ? READS_COMMA
-                                           : READS_POINT;
+        *needed = choose_decimal(sample, seen);
+        if (*needed == 0)
+            return ambiguous(ctx, DECIMALS, sample->examples[at], column->name);
     } else if (*needed && (seen & ORDERS)) {
         if (format->order == 0 && !(seen & READS_YEAR_FIRST))
-            return ambiguous(ctx, sample, at, "order of day and month",
-                             "date_order => 'DMY' or 'MDY'");
+            return ambiguous(ctx, ORDERS, sample->examples[at], column->name);
         *needed |= format->order ? format->order : READS_YEAR_FIRST;
     }
     return OK;
@@ -304,6 +363,8 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
 
     sample->source = source;
     TRY(read_options(ctx, scope, source, format));
+    sample->decimal = format->decimal;
+    sample->order = format->order;
     for (uint32_t i = 0; format->detect && !format->all_text && i < FOREIGN_COLUMNS_MAX; i++)
         format->readings[i] = READS_ANYHOW;
     TRY(foreign_files(ctx, scope, source, &files));
@@ -336,6 +397,21 @@ done:
     return located(ctx, st, scan->file, f);
 }
 
+/* Whether a value reads both ways, and only another kind of file has shown the convention. */
+static bool is_unproven(const CsvFile *f, uint32_t column, uint32_t readings)
+{
+    uint32_t needed = f->format->readings[column], choices = format_choices(needed);
+    char delimiter = f->layout.dialect.delimiter, shown_by = f->format->shown_by[column];
+
+    if (shown_by == delimiter || shown_by == 0 || !(needed & choices) ||
+        (readings & choices) != choices)
+        return false;
+    if (choices == ORDERS)
+        return !(readings & READS_YEAR_FIRST);
+    return sees_groups(readings, needed) ||
+           (needed != usual_decimal(delimiter) && sees_groups(readings, DECIMALS & ~needed));
+}
+
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
     CsvFile *f = scan->state;
@@ -351,6 +427,9 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
         values[i] = (Str){0};
         if (readings == READS_ANYHOW)
             continue;
+        if (is_unproven(f, at, readings))
+            return ambiguous(ctx, format_choices(needed), field->text,
+                             scan->source->columns.data[at].name);
         values[i] = csv_field_text(scope, f->layout.dialect, field);
         if (needed & readings & DECIMALS)
             values[i] = csv_plain_number(values[i], needed == READS_COMMA);

@@ -52,6 +52,24 @@ static bool is_number(Str text, const char *point, const char *group)
            text.len == 0;
 }
 
+static bool is_infinity(Str text)
+{
+    if (!take(&text, "-"))
+        take(&text, "+");
+    return str_equal_nocase(text, STR("inf")) || str_equal_nocase(text, STR("infinity"));
+}
+
+static bool is_ip_address(Str text)
+{
+    int part;
+
+    for (int i = 0; i < 4; i++) {
+        if ((i && !take(&text, ".")) || !take_digits(&text, &part) || part > 255)
+            return false;
+    }
+    return text.len == 0;
+}
+
 static uint32_t number_readings(Str text)
 {
     Str digits = text;
@@ -59,7 +77,9 @@ static uint32_t number_readings(Str text)
     uint32_t readings = (is_number(text, ".", ",") ? READS_POINT : 0) |
                         (is_number(text, ",", ".") ? READS_COMMA : 0);
 
-    if (readings == 0)
+    if (readings == 0 && is_infinity(text))
+        return READS_POINT | READS_COMMA | READS_WITHOUT_COMMA | READS_WITHOUT_POINT;
+    if (readings == 0 || (readings == READS_COMMA && is_ip_address(text)))
         return 0;
     if (!take(&digits, "-"))
         take(&digits, "+");
@@ -172,6 +192,8 @@ Str csv_plain_number(Str text, bool decimal_comma)
     char *out = (char *)text.ptr;
     size_t length = 0;
 
+    if (is_infinity(str_trim(text)))
+        return str_trim(text);
     for (size_t i = 0; i < text.len; i++) {
         char c = text.ptr[i];
         if (c == (decimal_comma ? ',' : '.'))

@@ -25,6 +25,7 @@ static const char *split_field(CsvDialect dialect, const char *start, const char
 
     *field = (CsvField){.quoted = at < end && dialect.quote && *at == dialect.quote};
     if (!field->quoted) {
+        start = dialect.skips_spaces ? at : start;
         while (at < end && !ends_field(dialect, *at))
             at++;
         field->text = str_make(start, (size_t)(at - start));
@@ -98,4 +99,11 @@ uint32_t csv_filled(const CsvRecord *record)
     for (uint32_t i = 0; i < record->count; i++)
         count += str_trim(record->fields[i].text).len > 0;
     return count;
+}
+
+bool csv_ends_with_delimiter(const CsvRecord *record)
+{
+    const CsvField *last = &record->fields[record->count - 1];
+
+    return record->count > 1 && !last->quoted && str_trim(last->text).len == 0;
 }

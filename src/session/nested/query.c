@@ -133,7 +133,7 @@ static Status make_plan(Execution *e)
     plan->integer = compile_integer(plan, e->variables->stride);
     e->query->integer_type = plan->integer ? plan->shape.columns[0].type.oid : 0;
     plan->refs = 1;
-    plan->epoch = session->plan_epoch;
+    plan->epoch = statement->reads_outside ? PLAN_EPOCH_NONE : session->plan_epoch;
     release_plan(e->query->plan);
     e->query->plan = plan;
     return OK;

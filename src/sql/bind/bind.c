@@ -232,6 +232,7 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
     out->reads_only = !b.writes;
     out->cursor_keys = b.cursor_keys;
     out->runs_routines = b.runs_routines;
+    out->reads_outside = b.reads_outside;
     out->procedure = b.procedure;
     out->catalog_version = catalog_version(env->catalog);
     out->columns_next = b.ids.count;

@@ -121,6 +121,7 @@ Status bind_foreign_source(Binder *b, Level *level, ForeignSource *source, Bound
     if (b->env->on_loop)
         FAIL(b->ctx, STATUS_TO_POOL, "files are not read on the event loop");
     source->session = b->env->session;
+    b->reads_outside = true;
     TRY(foreign_describe(b->ctx, b->scope, source));
     uint32_t count = source->columns.count;
     uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);

@@ -207,7 +207,7 @@ typedef struct Binder {
     uint32_t stored_depth;           /* stored texts entered from the tree that was given */
     struct InheritedLock *next_lock; /* for the query that is bound next */
     bool writes;
-    bool runs_routines;
+    bool runs_routines, reads_outside;
     CursorKeys cursor_keys;
     bool keeps_calls;   /* no inlining */
     bool is_expression; /* for sql_bind_expr */

@@ -256,6 +256,7 @@ typedef struct PlannedStatement {
     bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */
     bool runs_routines;     /* calls user-defined code or fires triggers */
     bool waits_in_place;    /* for row locks, instead of running again */
+    bool reads_outside;     /* files or servers, as they were described for this one execution */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
     uint64_t catalog_version;            /* stale when the catalog's differs */
     uint64_t joins_tried;                /* while it was planned */
