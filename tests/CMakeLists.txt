@@ -44,6 +44,9 @@ if(TARGET dbaspot)
   set_tests_properties("sql/wire/simple" PROPERTIES ENVIRONMENT QUARTER=1)
 endif()
 
+add_test(NAME "tools/discovery" COMMAND tests/tools/discovery_test.py WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+set_tests_properties("tools/discovery" PROPERTIES LABELS tidy TIMEOUT 60)
+
 # Parquet files exchanged with pyarrow and DuckDB, which tools/setup puts into build/venv.
 if(TARGET dbaspot)
   foreach(name interop datasets)

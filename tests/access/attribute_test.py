@@ -35,7 +35,7 @@ def prepare(client, name, sql):
     equal(wire.error_of(client.until_ready()), None)
 
 
-def only_an_administrator_sets_attributes(program):
+def test_only_an_administrator_sets_attributes(program):
     with Server(program) as server, Client(server) as admin:
         admin.rows(SETUP)
         with Client(server, user="ann", database="postgres") as ann, Client(server, user="bob", database="postgres") as bob:
@@ -59,7 +59,7 @@ def only_an_administrator_sets_attributes(program):
         fails(admin, "SELECT dbaspot.request_attribute('colour')", "22023")
 
 
-def prepared_point_reads_follow_the_session(program):
+def test_prepared_point_reads_follow_the_session(program):
     with Server(program) as server, Client(server) as admin:
         admin.rows(SETUP + """; CREATE TABLE item (tenant int, id int, v text, PRIMARY KEY (tenant, id), UNIQUE (v));
             INSERT INTO item VALUES (1, 1, 'one'), (2, 1, 'two'); GRANT ALL ON item TO PUBLIC;
@@ -86,7 +86,7 @@ def prepared_point_reads_follow_the_session(program):
             equal(prepared(ann, "key", 1), [])
 
 
-def hidden_rows_do_not_leak(program):
+def test_hidden_rows_do_not_leak(program):
     with Server(program, "--row-group-rows=1000") as server, Client(server) as admin:
         admin.rows(SETUP + "; INSERT INTO pay SELECT i, 'legal', 777 FROM generate_series(10, 3000) i")
         admin.rows("VACUUM ANALYZE pay")
@@ -133,7 +133,7 @@ def connect_from(address):
     return mock.patch("socket.create_connection", lambda to, *rest, **named: real(to, 30, (address, 0)))
 
 
-def live_queries_of_one_role_differ_by_address(program):
+def test_live_queries_of_one_role_differ_by_address(program):
     with web.Server(program) as server, Client(server) as admin:
         admin.rows(f"""CREATE ROLE ann LOGIN PASSWORD '{web.PASSWORD}'; CREATE TABLE site (ip text); GRANT ALL ON site TO ann;
             INSERT INTO site VALUES ('127.0.0.1'), ('127.0.0.2'); ALTER TABLE site ENABLE ROW LEVEL SECURITY;
@@ -154,7 +154,7 @@ def live_queries_of_one_role_differ_by_address(program):
         equal(server.rows("SET ROLE ann; TABLE site"), [])
 
 
-def request_attributes_reach_the_leader(program):
+def test_request_attributes_reach_the_leader(program):
     attributes = "SELECT " + ", ".join(f"dbaspot.request_attribute('{name}')" for name in ("protocol", "region", "address"))
     with web.Cluster(program, size=1, flags=("--region=eu",)) as cluster:
         follower = cluster.add("--region=us")
@@ -168,7 +168,7 @@ def request_attributes_reach_the_leader(program):
         equal(follower.rows("SELECT id FROM pay", user="ann", database="postgres"), [["1"]])
 
 
-def the_tls_identity_is_the_verified_name(program):
+def test_the_tls_identity_is_the_verified_name(program):
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
                         "/CN=till-7", "-keyout", "key", "-out", "crt"], cwd=folder, check=True, capture_output=True)
@@ -184,7 +184,7 @@ def the_tls_identity_is_the_verified_name(program):
                     equal(client.value("SELECT dbaspot.request_attribute('time')::timestamptz = statement_timestamp()"), "t")
 
 
-def one_call_grants_a_schema(program):
+def test_one_call_grants_a_schema(program):
     attempts = ["TABLE {}", "INSERT INTO {} DEFAULT VALUES", "TRUNCATE {}", 'CREATE TABLE "a;b".new ()', "GRANT SELECT ON {} TO bob"]
     with Server(program) as server, Client(server) as admin:
         admin.rows('''CREATE ROLE "an""n"; CREATE ROLE bob; CREATE ROLE keeper; CREATE SCHEMA "a;b" AUTHORIZATION keeper;
@@ -205,6 +205,4 @@ def one_call_grants_a_schema(program):
 
 
 if __name__ == "__main__":
-    main([only_an_administrator_sets_attributes, prepared_point_reads_follow_the_session, hidden_rows_do_not_leak,
-          live_queries_of_one_role_differ_by_address, request_attributes_reach_the_leader,
-          the_tls_identity_is_the_verified_name, one_call_grants_a_schema])
+    main()

@@ -41,7 +41,7 @@ def tool(name, server, *arguments, script=None):
     return done
 
 
-def pg_dumpall_carries_tenants_and_attributes(program):
+def test_pg_dumpall_carries_tenants_and_attributes(program):
     chance = random.Random(19)
     with Server(program, "--region=eu") as source, Client(source) as admin, Server(program, "--region=eu") as target, Client(target) as copy:
         for name in ("acme", "zebra"):
@@ -72,7 +72,7 @@ def pg_dumpall_carries_tenants_and_attributes(program):
         equal(state(copy), state(admin))
 
 
-def a_label_needs_the_privileges_of_the_functions(program):
+def test_a_label_needs_the_privileges_of_the_functions(program):
     with Server(program) as server, Client(server) as admin:
         for name in ("acme", "zebra"):
             add_tenant(admin, name)
@@ -111,4 +111,4 @@ def a_label_needs_the_privileges_of_the_functions(program):
 
 
 if __name__ == "__main__":
-    main([pg_dumpall_carries_tenants_and_attributes, a_label_needs_the_privileges_of_the_functions])
+    main()

@@ -19,7 +19,7 @@ from wire import Client, Server, expect, main
 ROUNDS = 1500 if os.environ.get("SOAK") else 25
 
 
-def the_script_has_postgres_outcomes(program):
+def test_the_script_has_postgres_outcomes(program):
     differences = []
     with Server(program) as server, Postgres() as peer, Client(server) as ours, Client(peer) as theirs:
         for line in (Path(__file__).parent / "policies.sql").read_text().splitlines():
@@ -127,17 +127,17 @@ def compare_random(ours, theirs, rounds):
             client.rows("RESET ROLE; " + "; ".join(f"DROP POLICY {name} ON {table}" for table, name in policies))
 
 
-def random_policies_give_postgres_rows(program):
+def test_random_policies_give_postgres_rows(program):
     with Server(program) as server, Postgres() as peer, Client(server) as ours, Client(peer) as theirs:
         compare_random(ours, theirs, ROUNDS)
 
 
-def random_policies_hold_on_shards(program):
+def test_random_policies_hold_on_shards(program):
     with ShardedServer(program) as server, Postgres() as peer, Client(server) as ours, Client(peer) as theirs:
         compare_random(ours, theirs, ROUNDS // 8)
 
 
-def dumps_and_psql_show_policies_as_postgres_does(program):
+def test_dumps_and_psql_show_policies_as_postgres_does(program):
     def run(tool, server, *arguments, text=None):
         place = server.where if isinstance(server, Postgres) else ("127.0.0.1", server.port)
         return subprocess.run([tool, "-h", place[0], "-p", str(place[1]), "-U", "postgres", *arguments], input=text,
@@ -166,7 +166,7 @@ def dumps_and_psql_show_policies_as_postgres_does(program):
             equal(run("psql", servers[0], "-X", "-c", rows, database), run("psql", servers[1], "-X", "-c", rows))
 
 
-def definitions_need_no_usage_on_their_schemas(program):
+def test_definitions_need_no_usage_on_their_schemas(program):
     script = """
         CREATE ROLE reader; CREATE SCHEMA shut; CREATE TYPE shut.mood AS ENUM ('x'); CREATE TABLE shut.t (id int, m shut.mood);
         CREATE FUNCTION shut.f(bigint) RETURNS bool LANGUAGE sql AS 'SELECT true';
@@ -186,7 +186,7 @@ def definitions_need_no_usage_on_their_schemas(program):
     equal(*shown)
 
 
-def a_session_can_use_more_policies_than_it_caches(program):
+def test_a_session_can_use_more_policies_than_it_caches(program):
     with Server(program) as server, Client(server) as client:
         client.rows("""CREATE ROLE reader; CREATE TABLE t AS SELECT generate_series(1, 50) id; GRANT SELECT ON t TO reader;
             ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (false)""")
@@ -196,6 +196,4 @@ def a_session_can_use_more_policies_than_it_caches(program):
 
 
 if __name__ == "__main__":
-    main([the_script_has_postgres_outcomes, random_policies_give_postgres_rows, random_policies_hold_on_shards,
-          dumps_and_psql_show_policies_as_postgres_does, definitions_need_no_usage_on_their_schemas,
-          a_session_can_use_more_policies_than_it_caches])
+    main()

@@ -33,7 +33,7 @@ def url_of(server, user="postgres"):
     return f"postgresql://{user}@127.0.0.1:{server.port}/postgres"
 
 
-def a_default_server_fails(program):
+def test_a_default_server_fails(program):
     with Server(program) as server, Client(server) as admin:
         found = report(program, url_of(server))
         defaults = {"encryption_at_rest", "external_master_key", "tls_required", "authentication", "audit_log", "log_archive"}
@@ -65,7 +65,7 @@ def a_default_server_fails(program):
         expect("row_security" in with_verdict(report(program, url_of(server, "auditor")), "unknown"), "a tenant's database")
 
 
-def a_hardened_server_passes(program):
+def test_a_hardened_server_passes(program):
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         pki = folder / "pki"
@@ -95,4 +95,4 @@ def a_hardened_server_passes(program):
 
 
 if __name__ == "__main__":
-    main([a_default_server_fails, a_hardened_server_passes])
+    main()

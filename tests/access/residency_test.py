@@ -61,7 +61,7 @@ def verdict(program, server):
     return next(check["verdict"] for check in checks if check["name"] == "residency")
 
 
-def standbys_stay_in_the_regions(program):
+def test_standbys_stay_in_the_regions(program):
     with Server(program, "--region=eu") as primary, Client(primary) as admin, tempfile.TemporaryDirectory() as folder:
         add_tenant(admin, "acme")
         in_acme(primary, "CREATE TABLE t (v text)", "INSERT INTO t VALUES ('early')")
@@ -97,7 +97,7 @@ def standbys_stay_in_the_regions(program):
             await_rows(standby, 3)
 
 
-def a_misplaced_server_keeps_the_rows_but_serves_none(program):
+def test_a_misplaced_server_keeps_the_rows_but_serves_none(program):
     with Server(program, "--region=eu") as primary, Client(primary) as admin, tempfile.TemporaryDirectory() as folder:
         for name in ("acme", "zebra"):
             add_tenant(admin, name)
@@ -122,7 +122,7 @@ def a_misplaced_server_keeps_the_rows_but_serves_none(program):
             equal(verdict(program, copy), "pass")
 
 
-def change_streams_stay_in_the_regions(program):
+def test_change_streams_stay_in_the_regions(program):
     table = "CREATE TABLE t (id int PRIMARY KEY, v text)"
     with Server(program, "--region=eu") as source, Client(source) as admin, Server(program, "--region=us") as target, \
             Client(target) as subscriber, ExitStack() as stack:
@@ -159,7 +159,7 @@ def change_streams_stay_in_the_regions(program):
         await_rows(target, 2, "postgres")
 
 
-def edges_stay_in_the_regions(program):
+def test_edges_stay_in_the_regions(program):
     with Server(program, "--region=eu") as centre, Client(centre) as admin:
         add_tenant(admin, "acme")
         admin.rows(pin("eu, us"))
@@ -182,7 +182,7 @@ def edges_stay_in_the_regions(program):
                 await_rows(site, 3)
 
 
-def a_cluster_checks_streams_and_restores(program):
+def test_a_cluster_checks_streams_and_restores(program):
     with ShardedCluster(program, size=1, flags=("--region=us",)) as cluster, ShardedCluster(program, size=0) as second:
         abroad, home = cluster.leader(), cluster.add("--region=eu")
         with abroad.connect() as admin:
@@ -203,5 +203,4 @@ def a_cluster_checks_streams_and_restores(program):
 
 
 if __name__ == "__main__":
-    main([standbys_stay_in_the_regions, a_misplaced_server_keeps_the_rows_but_serves_none, change_streams_stay_in_the_regions,
-          edges_stay_in_the_regions, a_cluster_checks_streams_and_restores])
+    main()

@@ -27,7 +27,7 @@ def refusal(server, **parameters):
     return None
 
 
-def a_tenant_sees_nothing_of_another(program):
+def test_a_tenant_sees_nothing_of_another(program):
     with Server(program) as server, ExitStack() as stack:
         admin = stack.enter_context(Client(server))
         for name in ("acme", "zebra"):
@@ -72,7 +72,7 @@ def a_tenant_sees_nothing_of_another(program):
         zebra.rows("ROLLBACK PREPARED 'zebra'")
 
 
-def a_tenant_administers_only_itself(program):
+def test_a_tenant_administers_only_itself(program):
     with Server(program) as server, Client(server) as admin:
         add_tenant(admin, "acme")
         admin.rows("CREATE ROLE legacy LOGIN; CREATE ROLE team; GRANT team TO legacy")
@@ -106,7 +106,7 @@ def a_tenant_administers_only_itself(program):
         equal(admin.rows("TABLE dbaspot.tenants"), [])
 
 
-def quotas_hold_and_survive_a_backup(program):
+def test_quotas_hold_and_survive_a_backup(program):
     with Server(program) as server, Client(server) as admin:
         for name in ("acme", "zebra"):
             add_tenant(admin, name)
@@ -141,7 +141,7 @@ def quotas_hold_and_survive_a_backup(program):
             equal(column(app, "TABLE t"), ["7"])
 
 
-def waiting_for_the_processor_can_be_cancelled(program):
+def test_waiting_for_the_processor_can_be_cancelled(program):
     with Server(program, "--threads=1") as server, ExitStack() as stack:
         admin = stack.enter_context(Client(server))
         clients = []
@@ -158,7 +158,7 @@ def waiting_for_the_processor_can_be_cancelled(program):
             equal([m.fields()["C"] for m in client.until_ready() if m.kind == "E"], ["57014"])
 
 
-def rows_stay_in_the_tenants_regions(program):
+def test_rows_stay_in_the_tenants_regions(program):
     planted = "resident-0f3a9c"
     with ShardedCluster(program, size=1, flags=("--region=us",)) as cluster:
         abroad, home = cluster.leader(), cluster.add("--region=eu")
@@ -186,5 +186,4 @@ def rows_stay_in_the_tenants_regions(program):
 
 
 if __name__ == "__main__":
-    main([a_tenant_sees_nothing_of_another, a_tenant_administers_only_itself, quotas_hold_and_survive_a_backup,
-          waiting_for_the_processor_can_be_cancelled, rows_stay_in_the_tenants_regions])
+    main()

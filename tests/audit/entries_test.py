@@ -257,4 +257,4 @@ def test_standby_and_subscription(site):
 
 
 if __name__ == "__main__":
-    wire.main([test for name, test in globals().items() if name.startswith("test_")])
+    wire.main()

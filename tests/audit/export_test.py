@@ -127,7 +127,7 @@ def test_export_resumes(site):
 
 
 @case
-def rsyslog(site):
+def integration_rsyslog(site):
     directory, received = logged(site, FORGERY), site.root / "received"
     certificates = Certificates(str(site.root))
     certificates.make("client", "exporter")
@@ -179,6 +179,6 @@ def rsyslog(site):
 if __name__ == "__main__":
     if "--rsyslog" in sys.argv:
         sys.argv.remove("--rsyslog")
-        wire.main([rsyslog])
+        wire.main(prefix="integration_")
     else:
-        wire.main([test for name, test in globals().items() if name.startswith("test_")])
+        wire.main()

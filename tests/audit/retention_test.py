@@ -366,4 +366,4 @@ def test_cluster(program):
 
 
 if __name__ == "__main__":
-    wire.main([test for name, test in globals().items() if name.startswith("test_")])
+    wire.main()

@@ -142,4 +142,4 @@ def test_timelines(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_point_in_time, test_encrypted, test_outage_and_its_bound, test_timelines])
+    wire.main()

@@ -171,6 +171,4 @@ def test_checksum_follows_values_not_tiers(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_consistent_under_writes, test_incremental_and_prune, test_damage_is_named,
-               test_rate_limit_and_interruptions, test_refusals,
-               test_checksum_follows_values_not_tiers])
+    wire.main()

@@ -32,4 +32,4 @@ def test_failovers_leave_no_gap(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_failovers_leave_no_gap])
+    wire.main()

@@ -50,4 +50,4 @@ def test_objects_survive(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_objects_survive])
+    wire.main()

@@ -167,4 +167,4 @@ def test_s3(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_s3])
+    wire.main()

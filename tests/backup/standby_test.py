@@ -165,6 +165,4 @@ def test_log_positions_and_large_objects(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_follows_through_crashes, test_failover_continues_the_archive,
-               test_divergence_is_refused, test_switchover_and_back, test_password_and_lost_slot,
-               test_log_positions_and_large_objects])
+    wire.main()

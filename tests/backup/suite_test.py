@@ -36,4 +36,4 @@ def test_copies_are_equal(site):
 
 
 if __name__ == "__main__":
-    wire.main([test_copies_are_equal])
+    wire.main()

@@ -148,4 +148,4 @@ def test_top_and_plugins(server):
     project.run(2, "goodbye")
 
 
-web.run(globals(), web.Server)
+web.wire.main(web.Server)

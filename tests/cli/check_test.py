@@ -156,4 +156,4 @@ def test_refusals(program):
 
 
 if __name__ == "__main__":
-    main([test_sound, test_damage, test_log, test_missing, test_refusals])
+    main()

@@ -103,4 +103,4 @@ def test_rules(program):
 
 
 if __name__ == "__main__":
-    main([test_restarts, test_analysed, test_what_is_gone, test_rules])
+    main()

@@ -159,4 +159,4 @@ def test_flags(program):
 
 
 if __name__ == "__main__":
-    main([test_postgres, test_own_server, test_flags])
+    main()

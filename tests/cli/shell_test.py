@@ -347,8 +347,4 @@ def test_help_names_everything(program):
 
 
 if __name__ == "__main__":
-    main([test_directory, test_timeouts_without_a_server, test_wrong_use, test_json, test_other_formats,
-          test_scripts_include_scripts, test_start_file, test_full_disk, test_junk,
-          test_long_lines, test_memory_is_bounded, test_copy_there_and_back,
-          test_plan_as_a_page, test_plan_for_tools, test_storage_figures_move, test_rows_by_tier,
-          test_another_directory, test_help_names_everything])
+    main()

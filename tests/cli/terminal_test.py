@@ -325,7 +325,4 @@ def test_lost_server(program):
 
 
 if __name__ == "__main__":
-    main([test_prompts, test_hint_without_argument, test_plain_words,
-          test_password, test_interrupt, test_progress, test_editing_and_history,
-          test_completion, test_pager, test_wide_tables, test_editor, test_copy_typed,
-          test_lost_terminal, test_lost_server])
+    main()

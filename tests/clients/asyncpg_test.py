@@ -20,7 +20,7 @@ def pooled(case):
 
 
 @pooled
-async def values_make_a_round_trip(conn):
+async def test_values_make_a_round_trip(conn):
     await conn.execute("""CREATE TYPE mood AS ENUM ('ok', 'sad');
                           CREATE TABLE item (price numeric(8,2), moods mood[], name text)""")
     row = await conn.fetchrow("INSERT INTO item VALUES ($1, $2, $3) RETURNING *", 19.99, ["sad"], "ä")
@@ -28,7 +28,7 @@ async def values_make_a_round_trip(conn):
 
 
 @pooled
-async def cached_statements_survive_a_migration(conn):
+async def test_cached_statements_survive_a_migration(conn):
     await conn.execute("CREATE TABLE migrated (a int)")
     await conn.copy_records_to_table("migrated", records=[(1,)])
     expect(dict(await conn.fetchrow("TABLE migrated")), {"a": 1})
@@ -37,7 +37,7 @@ async def cached_statements_survive_a_migration(conn):
 
 
 @pooled
-async def relations_and_nested_transactions(conn):
+async def test_relations_and_nested_transactions(conn):
     await conn.execute("""CREATE DOMAIN tag AS text CHECK (VALUE <> '');
         CREATE TABLE author (id serial PRIMARY KEY, name text);
         CREATE TABLE book (author int REFERENCES author ON DELETE CASCADE, tags tag[], pages int4range)""")
@@ -52,4 +52,4 @@ async def relations_and_nested_transactions(conn):
     expect([(row["a"]["name"], row["tags"], row["pages"].upper) for row in rows], [("Ada", ["a"], 9)])
 
 
-main([values_make_a_round_trip, cached_statements_survive_a_migration, relations_and_nested_transactions])
+main()

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the Python clients share: named cases run one after the other, counted at the end."""
 
+import pathlib
 import sys
 import time
 import traceback
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
+
+from discovery import find_tests  # noqa: E402
 
 
 class Failed(Exception):
@@ -34,10 +39,9 @@ def wait_for(condition, what, seconds=30):
         time.sleep(0.005)
 
 
-def main(cases):
+def main():
     """Runs the cases, or those named on the command line, and prints how many passed."""
-    wanted = sys.argv[1:]
-    chosen = [case for case in cases if not wanted or case.__name__ in wanted]
+    chosen = find_tests(sys.argv[1:])
     failed = 0
     for case in chosen:
         started = time.monotonic()

@@ -108,7 +108,7 @@ def same_lines(got, wanted):
     expect(list(difflib.unified_diff(wanted.split("\n"), got.split("\n"), n=0)), [], "differences")
 
 
-def code_survives_a_dump():
+def test_code_survives_a_dump():
     with Postgres() as peer:
         systems, dumps, described = (peer.where, None), [], []
         for where in systems:
@@ -143,7 +143,7 @@ def prerequisites(where, archive):
     return {name: closure(number) for number, name in names.items()}
 
 
-def archives_have_postgresqls_entries_and_order():
+def test_archives_have_postgresqls_entries_and_order():
     """pg_restore --jobs runs whatever does not depend on each other at the same time."""
     with Postgres() as peer, tempfile.TemporaryDirectory() as directory:
         found = []
@@ -158,4 +158,4 @@ def archives_have_postgresqls_entries_and_order():
         run(["pg_restore", "-j4", "-d", "parallel", directory + "/archive"], None)
 
 
-main([code_survives_a_dump, archives_have_postgresqls_entries_and_order])
+main()

@@ -84,7 +84,7 @@ def data(text):
     return re.findall(r"(?ms)^COPY .*?^\\\.$", text)
 
 
-def a_dump_is_restored_here():
+def test_a_dump_is_restored_here():
     """As a script, and from an archive by pg_restore: the copy's dump is the original's."""
     psql("postgres", "CREATE DATABASE original; CREATE DATABASE script; CREATE DATABASE archive;")
     psql("original", OBJECTS)
@@ -103,7 +103,7 @@ def a_dump_is_restored_here():
     psql("postgres", "DROP DATABASE script; DROP DATABASE archive;")
 
 
-def a_parallel_dump_recreates_its_database():
+def test_a_parallel_dump_recreates_its_database():
     """pg_dump -j shares a snapshot; pg_restore -C -j creates the database."""
     text = dump("original")
     expect("REFRESH MATERIALIZED VIEW public.unfilled" in text, False)
@@ -113,7 +113,7 @@ def a_parallel_dump_recreates_its_database():
     expect(dump("original"), text)
 
 
-def a_dump_is_restored_by_postgres():
+def test_a_dump_is_restored_by_postgres():
     """And PostgreSQL's dump of it is restored here again."""
     text = dump("original")
     with Postgres() as there:
@@ -126,4 +126,4 @@ def a_dump_is_restored_by_postgres():
     psql("postgres", "DROP DATABASE back; DROP DATABASE original;")
 
 
-main([a_dump_is_restored_here, a_parallel_dump_recreates_its_database, a_dump_is_restored_by_postgres])
+main()

@@ -191,7 +191,7 @@ def describe(commands, port=None):
     return say("".join(f"\\echo {MARK}\n{c}\n" for c in commands), port).split(MARK.rstrip() + "\n")[1:]
 
 
-def descriptions_are_postgres():
+def test_descriptions_are_postgres():
     """Each command on both. What pg_dump makes of the same definitions restores into both."""
     commands = COMMANDS.split("\n")[1:-1]
     with Postgres() as there:
@@ -207,4 +207,4 @@ def descriptions_are_postgres():
         raise Failed("\n".join(wrong))
 
 
-main([descriptions_are_postgres])
+main()

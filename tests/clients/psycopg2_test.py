@@ -17,7 +17,7 @@ def connect():
     return psycopg2.connect("")
 
 
-def values_make_a_round_trip():
+def test_values_make_a_round_trip():
     """As psycopg 2 writes and reads them."""
     values = [True, 7, 2**40, Decimal("1.50"), "it's \\ ä€", dt.date(2000, 2, 29),
               dt.datetime(2024, 1, 1, 12, tzinfo=dt.timezone.utc), [1, None, 3], ["a", 'b,"'], None]
@@ -29,7 +29,7 @@ def values_make_a_round_trip():
         expect(bytes(cur.fetchone()[0]), b"\0\xff")
 
 
-def many_rows_in_one_statement():
+def test_many_rows_in_one_statement():
     """execute_values and execute_batch."""
     with connect() as conn, conn.cursor() as cur:
         cur.execute("CREATE TABLE p2_many (a int, b text)")
@@ -43,7 +43,7 @@ def many_rows_in_one_statement():
         raises(psycopg2.errors.UndefinedTable, cur.execute, "SELECT * FROM p2_many")
 
 
-def copies():
+def test_copies():
     """copy_expert both ways."""
     with connect() as conn, conn.cursor() as cur:
         cur.execute("CREATE TABLE p2_copy (a int, b text)")
@@ -55,7 +55,7 @@ def copies():
         conn.rollback()
 
 
-def a_statement_is_cancelled():
+def test_a_statement_is_cancelled():
     """From another thread."""
     with connect() as conn, conn.cursor() as cur:
         timer = threading.Timer(0.2, conn.cancel)
@@ -67,7 +67,7 @@ def a_statement_is_cancelled():
         expect(cur.fetchone(), (1,))
 
 
-def connections_are_pooled():
+def test_connections_are_pooled():
     """Several threads share a few connections."""
     shared = pool.ThreadedConnectionPool(1, 4, "")
     slots = threading.Semaphore(4)
@@ -90,5 +90,4 @@ def connections_are_pooled():
     expect(sorted(answers), [2 * i for i in range(40)])
 
 
-main([values_make_a_round_trip, many_rows_in_one_statement, copies, a_statement_is_cancelled,
-      connections_are_pooled])
+main()

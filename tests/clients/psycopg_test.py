@@ -52,7 +52,7 @@ def connect(**options):
     return psycopg.connect("", autocommit=True, **options)
 
 
-def types_come_in_text_and_binary():
+def test_types_come_in_text_and_binary():
     """Every value is the same in both formats."""
     with connect() as conn:
         for binary in (False, True):
@@ -61,7 +61,7 @@ def types_come_in_text_and_binary():
                 expect(cur.execute("SELECT " + text).fetchone()[0], wanted, f"{text}, {binary=}")
 
 
-def types_go_in_text_and_binary():
+def test_types_go_in_text_and_binary():
     """What was read can be sent back as a parameter, and is equal there."""
     with connect() as conn:
         for form in ("%s", "%b", "%t"):
@@ -75,7 +75,7 @@ def types_go_in_text_and_binary():
                 expect(conn.execute(query, [value]).fetchone()[0], True, query)
 
 
-def arrays_are_parameters():
+def test_arrays_are_parameters():
     """ANY(array) and unnest of several arrays, as bulk statements use them."""
     with connect() as conn:
         conn.execute("CREATE TABLE p3_bulk (id int PRIMARY KEY, name text, price numeric(8,2))")
@@ -90,7 +90,7 @@ def arrays_are_parameters():
         conn.execute("DROP TABLE p3_bulk")
 
 
-def statements_are_prepared():
+def test_statements_are_prepared():
     """A statement run often is prepared, and still right after its table has changed."""
     with connect(prepare_threshold=2) as conn:
         conn.execute("CREATE TABLE p3_plan (a int, b text)")
@@ -105,7 +105,7 @@ def statements_are_prepared():
         conn.execute("DROP TABLE p3_plan")
 
 
-def transactions_and_savepoints():
+def test_transactions_and_savepoints():
     """A failed block is rolled back to its savepoint; the rest is kept."""
     with connect() as conn:
         conn.execute("CREATE TABLE p3_txn (a int PRIMARY KEY)")
@@ -127,7 +127,7 @@ def nested_insert(conn):
         conn.execute("INSERT INTO p3_txn VALUES (1)")
 
 
-def copies_text_csv_and_binary():
+def test_copies_text_csv_and_binary():
     """COPY both ways in each format gives the same rows."""
     rows = [(1, "tab\there", Decimal("1.50")), (2, None, None), (3, 'q"\\N,\n', Decimal("-2.00"))]
     with connect() as conn:
@@ -155,7 +155,7 @@ def copies_text_csv_and_binary():
         conn.execute("DROP TABLE p3_copy")
 
 
-def copy_errors_leave_the_connection_usable():
+def test_copy_errors_leave_the_connection_usable():
     """A bad line is named, nothing of the COPY is kept."""
     with connect() as conn:
         conn.execute("CREATE TABLE p3_bad (a int)")
@@ -170,7 +170,7 @@ def copy_errors_leave_the_connection_usable():
         conn.execute("DROP TABLE p3_bad")
 
 
-def pipelines():
+def test_pipelines():
     """Many statements in one round trip; after an error the rest is skipped up to the sync."""
     with connect() as conn:
         with conn.pipeline():
@@ -187,7 +187,7 @@ def pipelines():
         expect(conn.execute("SELECT 3").fetchone(), (3,))
 
 
-def a_long_statement_is_cancelled():
+def test_a_long_statement_is_cancelled():
     """From another thread, as tools do it; the connection goes on."""
     with connect() as conn:
         timer = threading.Timer(0.2, conn.cancel)
@@ -197,7 +197,7 @@ def a_long_statement_is_cancelled():
         expect(conn.execute("SELECT 1").fetchone(), (1,))
 
 
-def a_lost_connection_is_told_and_replaced():
+def test_a_lost_connection_is_told_and_replaced():
     """A connection ended by the server is closed for the client; a new one works."""
     lost = connect()
     with connect() as conn:
@@ -212,7 +212,7 @@ def a_lost_connection_is_told_and_replaced():
         expect(again.execute("SELECT 1").fetchone(), (1,))
 
 
-def rows_are_streamed():
+def test_rows_are_streamed():
     """A large result comes row by row and may be left half read."""
     with connect() as conn:
         total = 0
@@ -225,7 +225,7 @@ def rows_are_streamed():
         expect(conn.execute("SELECT 1").fetchone(), (1,))
 
 
-def server_cursors():
+def test_server_cursors():
     """A named cursor is a portal of the transaction."""
     with connect() as conn, conn.transaction():
         with conn.cursor("many") as cur:
@@ -234,7 +234,7 @@ def server_cursors():
             expect(sum(row[0] for row in cur), 500500 - 6)
 
 
-def columns_are_described():
+def test_columns_are_described():
     """What a driver says of a result's columns."""
     with connect(row_factory=dict_row) as conn:
         conn.execute("CREATE TABLE p3_columns AS SELECT 1::numeric(10,2) AS n, 'x'::varchar(20) AS v")
@@ -246,7 +246,7 @@ def columns_are_described():
         conn.execute("DROP TABLE p3_columns")
 
 
-def settings_are_reported():
+def test_settings_are_reported():
     """What the server tells at the start, and again when it changes."""
     with connect(application_name="clients", options="-c statement_timeout=12345") as conn:
         expect(conn.execute("SHOW application_name").fetchone(), ("clients",))
@@ -257,7 +257,7 @@ def settings_are_reported():
         expect(str(conn.info.timezone), "Europe/Berlin")
 
 
-def types_are_looked_up():
+def test_types_are_looked_up():
     """psycopg asks the catalog for types that it does not know."""
     with connect() as conn:
         info = psycopg.types.TypeInfo.fetch(conn, "uuid")
@@ -265,7 +265,7 @@ def types_are_looked_up():
         expect(psycopg.types.TypeInfo.fetch(conn, "no_such_type"), None)
 
 
-def every_system_relation_can_be_read():
+def test_every_system_relation_can_be_read():
     """Except those that would misreport if they were empty, which are refused."""
     refused = {"pg_statistic", "pg_backend_memory_contexts", "pg_config", "pg_file_settings",
                "pg_hba_file_rules", "pg_stat_progress_analyze", "pg_stat_progress_basebackup",
@@ -283,9 +283,4 @@ def every_system_relation_can_be_read():
                 conn.execute(f"SELECT * FROM {name}").fetchall()
 
 
-main([types_come_in_text_and_binary, types_go_in_text_and_binary, arrays_are_parameters,
-      statements_are_prepared, transactions_and_savepoints, copies_text_csv_and_binary,
-      copy_errors_leave_the_connection_usable, pipelines, a_long_statement_is_cancelled,
-      a_lost_connection_is_told_and_replaced, rows_are_streamed, server_cursors,
-      columns_are_described, settings_are_reported, types_are_looked_up,
-      every_system_relation_can_be_read])
+main()

@@ -57,7 +57,7 @@ def each_engine(action):
             engine.dispose()
 
 
-def models_make_a_round_trip():
+def test_models_make_a_round_trip():
     """INSERT with RETURNING in bulk, queries with joins and groups, UPDATE, DELETE."""
     def run(engine):
         with orm.Session(engine) as session:
@@ -80,7 +80,7 @@ def models_make_a_round_trip():
     each_engine(run)
 
 
-def tables_are_reflected():
+def test_tables_are_reflected():
     """The inspector finds what the model made."""
     def run(engine):
         found = sa.inspect(engine)
@@ -109,7 +109,7 @@ def tables_are_reflected():
     each_engine(run)
 
 
-def metadata_is_loaded_at_once():
+def test_metadata_is_loaded_at_once():
     """MetaData.reflect reads all tables and views; the copy can be made again."""
     def run(engine):
         with engine.begin() as conn:
@@ -127,4 +127,4 @@ def metadata_is_loaded_at_once():
     each_engine(run)
 
 
-main([models_make_a_round_trip, tables_are_reflected, metadata_is_loaded_at_once])
+main()

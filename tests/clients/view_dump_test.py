@@ -66,7 +66,7 @@ def psql(database, text, where=None):
     return run(["psql", "-XqA", "-v", "ON_ERROR_STOP=1", "-d", database, "-f", "-"], text, where)
 
 
-def views_survive_changes_and_a_dump():
+def test_views_survive_changes_and_a_dump():
     views = "".join(f"CREATE VIEW v{i} {query};\n" for i, query in enumerate(VIEWS))
     names = [f"v{i}" for i in range(len(VIEWS))] + ["m1"]
     read = "".join(f"SELECT * FROM {name} r ORDER BY r::text;\n" for name in names)
@@ -82,4 +82,4 @@ def views_survive_changes_and_a_dump():
             expect(psql("restored", read, where), expected, f"restored at {where}")
 
 
-main([views_survive_changes_and_a_dump])
+main()

@@ -21,7 +21,7 @@ def expect_refusal(node, text):
     expect(node.exit_code() == 1 and text in node.text(), f"{node} did not say: {text}")
 
 
-def an_encrypted_database_becomes_a_cluster(program):
+def test_an_encrypted_database_becomes_a_cluster(program):
     with Cluster(program, size=0) as cluster:
         key = ("--encryption-key-file", cluster.secret("key"))
         cluster.flags += (*STEADY, *key, "--cluster-log-retention", "64kB", "--row-group-rows", "1000")
@@ -56,7 +56,7 @@ def an_encrypted_database_becomes_a_cluster(program):
             expect(not path.is_file() or b"row-text-" not in path.read_bytes(), f"plaintext in {path}")
 
 
-def votes_move_to_spare_nodes(program):
+def test_votes_move_to_spare_nodes(program):
     with Cluster(program, flags=(*STEADY, "--cluster-replace-after", "1s")) as cluster:
         leader, second, third = cluster.roles()
         spare, replica = cluster.add(), cluster.add("--replica", "read-only", "--region", "it's", "--zone", "b")
@@ -88,7 +88,7 @@ def votes_move_to_spare_nodes(program):
         cluster.settle(voters=2)
 
 
-def strangers_are_refused(program):
+def test_strangers_are_refused(program):
     with Cluster(program, size=2, flags=STEADY) as cluster:
         first, second = cluster.nodes
         wrong = cluster.new("--cluster-secret-file", cluster.secret("other"), member=False).start()
@@ -105,7 +105,7 @@ def strangers_are_refused(program):
             wait_for(lambda n=node: "different clusters" in n.text(), "the log line")
 
 
-def certificates_authenticate(program):
+def test_certificates_authenticate(program):
     with Cluster(program, size=0) as cluster:
         (cluster.directory / "other").mkdir()
         ours, other = Certificates(str(cluster.directory)), Certificates(str(cluster.directory / "other"))
@@ -122,7 +122,7 @@ def certificates_authenticate(program):
         cluster.settle(voters=2)
 
 
-def a_lost_majority_is_recovered(program):
+def test_a_lost_majority_is_recovered(program):
     with Cluster(program, flags=STEADY) as cluster:
         leader, survivor, third = cluster.roles()
         third.kill()
@@ -140,7 +140,7 @@ def a_lost_majority_is_recovered(program):
         wait_for(lambda: "different clusters" in leader.text(), "the old leader's refusal")
 
 
-def an_old_copy_is_detected(program):
+def test_an_old_copy_is_detected(program):
     with Cluster(program, flags=STEADY) as cluster:
         leader, follower, _ = cluster.roles()
         follower.stop()
@@ -155,5 +155,4 @@ def an_old_copy_is_detected(program):
 
 
 if __name__ == "__main__":
-    wire.main([an_encrypted_database_becomes_a_cluster, votes_move_to_spare_nodes, strangers_are_refused,
-               certificates_authenticate, a_lost_majority_is_recovered, an_old_copy_is_detected])
+    wire.main()

@@ -178,7 +178,7 @@ def routines_and_notifications(leader, follower, replica):
             same(client.receive().body[4:], b"jobs\0x\0")
 
 
-def every_node_serves(program):
+def test_every_node_serves(program):
     with Cluster(program, flags=STEADY) as cluster:
         leader, follower, _ = cluster.roles()
         replica = cluster.add("--replica", "read-only")
@@ -235,7 +235,7 @@ def check_sessions(idle, block, bound):
     same((call(block, "p", b"!"), block.value("SELECT count(*) FROM t WHERE a = -1")), ("!", "0"))
 
 
-def sessions_survive_leader_changes(program):
+def test_sessions_survive_leader_changes(program):
     with Cluster(program, flags=STEADY) as cluster:
         leader, second, third = cluster.roles()
         leader.rows("CREATE TABLE t (a int); CREATE ROLE low; CREATE SEQUENCE s")
@@ -259,7 +259,7 @@ def sessions_survive_leader_changes(program):
         expect(int(running.value("SELECT nextval('s')")) > taken, "a sequence value was repeated")
 
 
-def planned_changes_fail_no_statement(program):
+def test_planned_changes_fail_no_statement(program):
     with Cluster(program, flags=STEADY) as cluster:
         gateway = cluster.add("--replica", "read-only")
         gateway.rows("CREATE TABLE t (a serial PRIMARY KEY)")
@@ -299,7 +299,7 @@ def planned_changes_fail_no_statement(program):
         same(sorted(row[0] for row in gateway.rows("TABLE t")), sorted(written))
 
 
-def without_a_quorum(program):
+def test_without_a_quorum(program):
     with Cluster(program, flags=("--cluster-timeout", "3s")) as cluster:
         leader, *followers = cluster.roles()
         with leader.connect() as client:
@@ -320,7 +320,7 @@ def without_a_quorum(program):
         same(leader.rows("SELECT count(*) FROM t WHERE a = 4"), [["0"]])
 
 
-def reconnecting_clients_do_not_delay_a_stop(program):
+def test_reconnecting_clients_do_not_delay_a_stop(program):
     with Cluster(program, size=1, flags=STEADY) as cluster:
         node = cluster.leader()
         clients = [node.connect() for _ in range(2)]
@@ -341,5 +341,4 @@ def reconnecting_clients_do_not_delay_a_stop(program):
 
 
 if __name__ == "__main__":
-    wire.main([every_node_serves, sessions_survive_leader_changes, planned_changes_fail_no_statement,
-               without_a_quorum, reconnecting_clients_do_not_delay_a_stop])
+    wire.main()

@@ -99,4 +99,4 @@ def test_clients_share_rows_that_the_server_cannot_read(site):
     expect(not find_secrets(seen, [word.encode(), old, new]), "the server saw a secret")
 
 
-support.run(globals())
+support.wire.main()

@@ -257,4 +257,4 @@ def test_a_cluster_outlives_an_outage(site):
                 expect(node.start().ready().rows("SELECT count(*) FROM t") == [["100"]], "rows are missing")
 
 
-support.run(globals())
+support.wire.main()

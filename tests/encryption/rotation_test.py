@@ -178,4 +178,4 @@ def test_the_audit_log_follows_the_master_key(site):
     expect(value(site.start("primary", "--audit-dir", site.root / "audit"), "SELECT healthy FROM dbaspot.audit") == "t", "no audit")
 
 
-support.run(globals())
+support.wire.main()

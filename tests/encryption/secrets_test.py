@@ -166,4 +166,4 @@ def test_archive_frames_are_encrypted(site):
         expect(flags[0] == 8 and len(flags) > 1 and all(each & 4 for each in flags[1:]), f"{name} has frames {flags}")
 
 
-support.run(globals())
+support.wire.main()

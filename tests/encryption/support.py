@@ -23,10 +23,6 @@ from fixture import Client, Cluster, Workload, archived, case, expect, kill, sql
 __all__ = ["Client", "Cluster", "Workload", "archived", "case", "expect", "kill", "sql", "url", "value", "wait_for", "wire"]
 
 
-def run(names):
-    wire.main([test for name, test in names.items() if name.startswith("test_")])
-
-
 def key_file(path):
     """Writes a new master key; its URI."""
     path.write_text(os.urandom(32).hex() + "\n")

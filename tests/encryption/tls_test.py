@@ -301,4 +301,4 @@ def test_a_cluster_refuses_revoked_nodes_and_shows_clients(site):
             expect(client.rows(serials) == first.rows(serials) == wanted, client.rows(serials))
 
 
-support.run(globals())
+support.wire.main()

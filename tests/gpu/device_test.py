@@ -17,7 +17,7 @@ from wire import Client, expect, main, wait_for
 TOTAL = "SELECT count(*), sum(price) FROM f WHERE tag <> 'bb'"
 
 
-def results_equal_the_cpus(program):
+def test_results_equal_the_cpus(program):
     with device_server(program) as (_, client):
         suites.run_queries(client, 20000)
         equal(fallbacks(client), [0, 0, 0])
@@ -29,7 +29,7 @@ def results_equal_the_cpus(program):
             compare(client, sql)
 
 
-def inputs_larger_than_the_memory_stream(program):
+def test_inputs_larger_than_the_memory_stream(program):
     with device_server(program, "--gpu-memory-limit=256kB") as (_, client):
         suites.run_queries(client, 20000)
         equal(fallbacks(client), [0, 0, 0])
@@ -39,7 +39,7 @@ def inputs_larger_than_the_memory_stream(program):
         equal(fallbacks(client), [0, 1, 0])
 
 
-def the_cpu_raises_errors_and_takes_large_values(program):
+def test_the_cpu_raises_errors_and_takes_large_values(program):
     with device_server(program) as (_, client):
         client.rows("CREATE TABLE t (id int, i int, b bigint, n numeric(30, 2), x float8)")
         sql = "SELECT sum(i + i), sum(b * b), sum(100 / i), sum(n * n), max(x * x), sum(x) FROM t WHERE id > 0"
@@ -58,7 +58,7 @@ def the_cpu_raises_errors_and_takes_large_values(program):
         equal(fallbacks(client), [0, 0, len(cases) + 1])
 
 
-def filtered_rows_raise_no_errors(program):
+def test_filtered_rows_raise_no_errors(program):
     with device_server(program) as (_, client):
         client.rows("""CREATE DOMAIN small AS int CHECK (VALUE < 2); CREATE TABLE t (i int, s text, unit text);
             INSERT INTO t VALUES (1, 't', 'day'), (2, 'no such.thing', 'timezone')""")
@@ -67,7 +67,7 @@ def filtered_rows_raise_no_errors(program):
             equal(fallbacks(client), [0, 0, done + 1])
 
 
-def the_cache_follows_snapshots(program):
+def test_the_cache_follows_snapshots(program):
     with device_server(program, "--row-group-rows=1000") as (server, client), Client(server) as old:
         def hits(session=client):
             before = counters(client, "cache_hits")[0]
@@ -101,7 +101,7 @@ def the_cache_follows_snapshots(program):
         equal(compare(client, "SET ROLE ann; " + TOTAL)[1], [[b"1", b"2.00"]])
 
 
-def an_exploding_join_can_be_cancelled(program):
+def test_an_exploding_join_can_be_cancelled(program):
     with device_server(program) as (_, client):
         client.rows("CREATE TABLE t AS SELECT 1 AS k, i FROM generate_series(1, 3000) i; ANALYZE")
         sql = "SELECT count(*), sum(a.i - b.i) FROM t a JOIN t b USING (k) WHERE a.i <> b.i"
@@ -111,7 +111,7 @@ def an_exploding_join_can_be_cancelled(program):
         equal(fallbacks(client), [0, 0, 0])
 
 
-def auto_measures_before_it_chooses(program):
+def test_auto_measures_before_it_chooses(program):
     for flags, measured in (((), None), (("--gpu-device=opencl",), "t")):
         with device_server(program, "--dbaspot-gpu=auto", *flags) as (_, client):
             client.rows("CREATE TABLE t AS SELECT i FROM generate_series(1, 120000) i; ANALYZE")
@@ -123,7 +123,7 @@ def auto_measures_before_it_chooses(program):
         equal(client.rows("TABLE dbaspot.devices"), [])
 
 
-def drivers_leave_signals_alone(program):
+def test_drivers_leave_signals_alone(program):
     with device_server(program) as (server, client):
         def caught():
             return re.search(r"SigCgt:.*", Path(f"/proc/{server.process.pid}/status").read_text())[0]
@@ -134,7 +134,7 @@ def drivers_leave_signals_alone(program):
         equal((caught(), counters(client, "pipelines")), (before, [3]))
 
 
-def fragments_run_on_the_node_with_a_device(program):
+def test_fragments_run_on_the_node_with_a_device(program):
     with suites.environment(program), ShardedCluster(program, size=2, flags=("--gpu-device=none", "--dbaspot-fragment-rows=0")) as cluster:
         equipped = cluster.add("--gpu-device=opencl", "--dbaspot-gpu=force")
         with cluster.leader().connect() as client, equipped.connect() as watcher:
@@ -147,14 +147,14 @@ def fragments_run_on_the_node_with_a_device(program):
             expect(counters(watcher, "pipelines")[0] > 0, "pipelines on the equipped node")
 
 
-def tpch_answers_equal_the_cpus(program):
+def test_tpch_answers_equal_the_cpus(program):
     with device_server(program) as (server, client):
         suites.run_tpch(program, server, client)
         equal(fallbacks(client), [0, 0, 0])
         expect(counters(client, "pipelines")[0] >= 22 * 3, "every query has a pipeline")
 
 
-def random_queries_equal_the_cpus(program):
+def test_random_queries_equal_the_cpus(program):
     with device_server(program) as (_, client):
         suites.run_random(client, suites.SEEDS)
         equal(fallbacks(client)[:2], [0, 0])
@@ -162,7 +162,4 @@ def random_queries_equal_the_cpus(program):
 
 
 if __name__ == "__main__":
-    main([results_equal_the_cpus, inputs_larger_than_the_memory_stream, the_cpu_raises_errors_and_takes_large_values,
-          filtered_rows_raise_no_errors, the_cache_follows_snapshots, an_exploding_join_can_be_cancelled, auto_measures_before_it_chooses,
-          drivers_leave_signals_alone, fragments_run_on_the_node_with_a_device,
-          tpch_answers_equal_the_cpus, random_queries_equal_the_cpus])
+    main()

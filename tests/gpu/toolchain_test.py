@@ -14,7 +14,7 @@ from suites import counters, device_server, fallbacks
 from wire import expect, main
 
 
-def oclgrind_finds_no_race(program):
+def test_oclgrind_finds_no_race(program):
     library = next(Path("/usr/lib").glob("**/liboclgrind-rt-icd.so"))
     with tempfile.NamedTemporaryFile("r") as log, device_server(program, OCL_ICD_VENDORS=str(library), OCLGRIND_DATA_RACES="1",
                                                                 OCLGRIND_UNIFORM_WRITES="1", OCLGRIND_COMPUTE_UNITS="2",
@@ -29,7 +29,7 @@ def stub_server(program, **variables):
     return device_server(program, LD_LIBRARY_PATH=f"{Path(program).resolve().parent / 'tests/gpu'}:{compiler}", **variables)
 
 
-def nvrtc_compiles_every_kernel(program):
+def test_nvrtc_compiles_every_kernel(program):
     def run(client, sql, **_):  # the stub computes nothing
         client.rows("SET dbaspot.gpu = force")
         return outcome(client, sql)
@@ -43,7 +43,7 @@ def nvrtc_compiles_every_kernel(program):
         expect(counters(client, "compilations")[0] > 50, "kernels")
 
 
-def a_device_error_falls_back(program):
+def test_a_device_error_falls_back(program):
     with stub_server(program, STUB_FAILS="1") as (_, client):
         suites.run_queries(client, 300)
         pipelines, launches, failures, used = counters(client, "pipelines", "launches", "device_fallbacks", "used_bytes")
@@ -51,4 +51,4 @@ def a_device_error_falls_back(program):
 
 
 if __name__ == "__main__":
-    main([oclgrind_finds_no_race, nvrtc_compiles_every_kernel, a_device_error_falls_back])
+    main()

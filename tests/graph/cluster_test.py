@@ -70,4 +70,4 @@ def test_backup(program):
 
 
 if __name__ == "__main__":
-    main([test_cluster, test_backup])
+    main()

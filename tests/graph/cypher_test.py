@@ -398,4 +398,4 @@ def test_dump_and_restart(server):
 
 
 if __name__ == "__main__":
-    main([test for name, test in list(globals().items()) if name.startswith("test_")], Server)
+    main(Server)

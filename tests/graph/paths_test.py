@@ -131,4 +131,4 @@ def test_long_trail(server):
 
 
 if __name__ == "__main__":
-    main([test_trails, test_shortest_paths, test_neighbourhoods_of_a_large_graph, test_long_trail], Server)
+    main(Server)

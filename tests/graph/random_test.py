@@ -94,4 +94,4 @@ def test_functions_take_any_value(server):
 
 
 if __name__ == "__main__":
-    main([test_queries_agree, test_functions_take_any_value], Server)
+    main(Server)

@@ -78,4 +78,4 @@ def test_cluster(program):
         equal(Api(third).rows("SELECT min(id) FROM t", consistency="eventual"), [[2]])
 
 
-web.run(globals())
+web.wire.main()

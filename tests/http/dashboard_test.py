@@ -32,4 +32,4 @@ def test_dashboard(program):
                 load.wait()
 
 
-web.run(globals())
+web.wire.main()

@@ -25,4 +25,4 @@ def test_packed_driver(program):
                        env={**os.environ, "CLUSTER": json.dumps(facts)})
 
 
-web.run(globals())
+web.wire.main()

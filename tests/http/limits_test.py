@@ -137,4 +137,4 @@ def test_restart(program):
             Api(again, token=revoked.token).sql_fails(401, "28P01")
 
 
-web.run(globals())
+web.wire.main()

@@ -218,4 +218,4 @@ def test_metrics(server):
     Api(server, "clerk").sql_fails(403, "42501", "SELECT dbaspot_metrics(60)")
 
 
-web.run(globals(), web.Server)
+web.wire.main(web.Server)

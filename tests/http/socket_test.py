@@ -103,4 +103,4 @@ def test_subscribers_need_few_sessions(server):
     expect(api.metric("connections") < 50, "too many sessions")
 
 
-web.run(globals(), web.Server)
+web.wire.main(web.Server)

@@ -27,11 +27,6 @@ def equal(found, wanted):
     expect(found == wanted, f"{str(found)[:2000]} is not {str(wanted)[:2000]}")
 
 
-def run(names, prepare=None):
-    """Runs a module's test_ functions."""
-    wire.main([test for name, test in names.items() if name.startswith("test_")], prepare)
-
-
 class Server(wire.Server):
     def __init__(self, program, *flags, **options):
         super().__init__(program, "--http-listen", "127.0.0.1:0", "--auth", "trust", "--threads", "2", *flags, **options)

@@ -22,7 +22,7 @@ from wire import Client, Server, bind, error_of, execute, expect, main, message,
 RUNTIME = runtime_flag()
 
 
-def a_missing_runtime_is_reported(program):
+def test_a_missing_runtime_is_reported(program):
     for flags in ((), ("--onnxruntime=/nonexistent/libonnxruntime.so",), ("--onnxruntime=libm.so.6",)):
         with Server(program, *flags) as server, Client(server) as c:
             found = outcome(c, create("m", linear(1)), messages=True)
@@ -30,7 +30,7 @@ def a_missing_runtime_is_reported(program):
             fails(c, "SELECT predict('m', 1)", "42704")
 
 
-def bad_models_are_refused(program):
+def test_bad_models_are_refused(program):
     good = linear(1, 2)
     outside = tensor("w", FLOAT, [1], b"") + field(13, field(1, "location") + field(2, "weights.bin")) + field(14, 1)
     sparse = field(1, outside)
@@ -69,7 +69,7 @@ def bad_models_are_refused(program):
             c.rows("ROLLBACK")
 
 
-def arguments_and_results(program):
+def test_arguments_and_results(program):
     difference = model([node("Sub", "a,b", "d"), node("Greater", "a,b", "more")], [port(n, DOUBLE, None) for n in "ab"],
                        [port("d", DOUBLE, None), port("more", BOOL, None)])
     one_for_all = model([node("ReduceSum", "x", "y")], [port("x", FLOAT, None, 1)], [port("y", FLOAT, None, 1)])
@@ -111,7 +111,7 @@ def arguments_and_results(program):
         equal(c.rows("SELECT predict('byte', 1), dbaspot.predict('byte', 1)"), [["mine", "1"]])
 
 
-def cheap_filters_run_first(program):
+def test_cheap_filters_run_first(program):
     """The model fails for values above 255, so an answer shows that it never saw them."""
     with Server(program, RUNTIME) as server, Client(server) as c:
         c.rows(create("byte", unary("Identity", UINT8, None)))
@@ -129,7 +129,7 @@ def cheap_filters_run_first(program):
         equal(c.value("SELECT count(*) FROM t WHERE 1 / part = 1"), "100")  # a policy stays first: hidden rows would divide by 0
 
 
-def versions_and_dependencies(program):
+def test_versions_and_dependencies(program):
     with Server(program, RUNTIME) as server, Client(server) as c, Client(server) as other:
         equal(c.value(create("m", linear(2))), "1")
         c.rows("CREATE VIEW v AS SELECT predict('m', 1) AS now, predict('m@1', 1) AS old")
@@ -161,7 +161,7 @@ def versions_and_dependencies(program):
         equal(c.rows("TABLE dbaspot.models"), [])
 
 
-def privileges(program):
+def test_privileges(program):
     changes = [create("s.m", linear(1)), *(f"SELECT dbaspot.{call}" for call in (
         "drop_model('s.m')", "set_current_model('s.m@1')", "grant_model('s.m', 'bob')", "revoke_model('s.m', 'ann')",
         "set_model_owner('s.m', 'bob')"))]
@@ -200,7 +200,7 @@ def privileges(program):
         equal(admin.rows("TABLE dbaspot.models"), [])
 
 
-def pg_dump_carries_models(program):
+def test_pg_dump_carries_models(program):
     listing = "SELECT schema_name, name, version, is_current, owner, acl, sha256 FROM dbaspot.models ORDER BY 1, 2, 3"
     odd = '"S s"."a""@1"'
     with Server(program, RUNTIME) as source, Client(source) as c, Server(program, RUNTIME) as target, Client(target) as copy:
@@ -244,7 +244,7 @@ def pg_dump_carries_models(program):
             equal(bob.value("SELECT owner FROM dbaspot.models WHERE name = 'new'"), "bob")
 
 
-def runs_are_bounded(program):
+def test_runs_are_bounded(program):
     body = graph([node("Identity", "go", "again"), node("Neg", "v", "w")], [port("i", INT64), port("go", BOOL), port("v", FLOAT, None, 1)],
                  [port("again", BOOL), port("w", FLOAT, None, 1)])
     ports = [port("x", FLOAT, None, 1)], [port("y", FLOAT, None, 1)]
@@ -265,7 +265,7 @@ def runs_are_bounded(program):
 
 
 @case
-def models_survive_failover_and_restore(site):
+def test_models_survive_failover_and_restore(site):
     width = 5_000_000  # 20 MB
     lookup = model([node("Gather", "table,x", "y")], [port("x", INT64, None)], [port("y", FLOAT, None)],
                    [tensor("table", FLOAT, [width], bytes(4 * width - 4) + struct.pack("<f", 7))])
@@ -289,5 +289,4 @@ def models_survive_failover_and_restore(site):
 
 
 if __name__ == "__main__":
-    main([a_missing_runtime_is_reported, bad_models_are_refused, arguments_and_results, cheap_filters_run_first,
-          versions_and_dependencies, privileges, pg_dump_carries_models, runs_are_bounded, models_survive_failover_and_restore])
+    main()

@@ -84,7 +84,7 @@ def compare(db, exported, feed, arguments):
     db.execute("SELECT dbaspot.drop_model('m')")
 
 
-def estimators_match_onnxruntime(program):
+def test_estimators_match_onnxruntime(program):
     forest = {"n_estimators": 10, "max_depth": 6, "random_state": 0}
     with database(program) as db:
         load(db, ", ".join(f"{name} real" for name in "abcdef"), X.tolist())
@@ -104,7 +104,7 @@ def estimators_match_onnxruntime(program):
         compare(db, to_onnx(linear_model.Ridge().fit(doubles, Y), doubles[:1]), {"X": doubles}, FEATURES)
 
 
-def pipelines_match_onnxruntime(program):
+def test_pipelines_match_onnxruntime(program):
     age = np.where(X[:, 1] > 1, np.nan, X[:, 0]).astype(np.float32)
     city = np.array(["Oslo", "São Paulo", "", "a rather long name of a city"], dtype=object)[RANDOM.integers(4, size=ROWS)]
     notes = np.array([" ".join(RANDOM.choice(["red", "green", "blue", "fast"], 3)) for _ in range(ROWS)], dtype=object)
@@ -124,7 +124,7 @@ def pipelines_match_onnxruntime(program):
         compare(db, to_onnx(text, initial_types=[("note", StringTensorType([None, 1]))]), {"note": notes[:, None]}, "note")
 
 
-def the_pgvector_package_works(program):
+def test_the_pgvector_package_works(program):
     vectors = RANDOM.normal(size=(ROWS, 70)).astype(np.float32)
     wanted = vectors[0] + np.float32(0.5)
     with database(program) as db:
@@ -147,7 +147,7 @@ def the_pgvector_package_works(program):
                 expect(np.allclose(found, np.sort(distances)[:10], rtol=1e-5), f"{operator}: {found}")
 
 
-def the_example_runs(program):
+def test_the_example_runs(program):
     with Server(program, runtime_flag()) as server:
         output = subprocess.run([sys.executable, TESTS.parent / "examples/inference.py", f"postgresql://postgres@127.0.0.1:{server.port}"],
                                 check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -155,4 +155,4 @@ def the_example_runs(program):
 
 
 if __name__ == "__main__":
-    main([estimators_match_onnxruntime, pipelines_match_onnxruntime, the_pgvector_package_works, the_example_runs])
+    main()

@@ -117,4 +117,4 @@ def test_compose(program):
         await_members(machines.connect(machines.nodes[-1]), 3)
 
 
-web.run(globals())
+web.wire.main()

@@ -18,4 +18,4 @@ def test_generated_requests(program):
         web.equal(web.Api(server).metric("http_server_errors_total"), 0)
 
 
-web.run(globals())
+web.wire.main()

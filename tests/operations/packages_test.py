@@ -57,4 +57,4 @@ def test_wheel(_):
         web.equal(output(f"{home}/bin/python", "-c", SCRIPT, cwd=home), "23505\n{'n': [2, 3, 4]} True\n")
 
 
-web.run(globals())
+web.wire.main()

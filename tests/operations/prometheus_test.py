@@ -75,4 +75,4 @@ def test_postgres_exporter(program):
                 expect(f"\n{start}" in text, start)
 
 
-web.run(globals())
+web.wire.main()

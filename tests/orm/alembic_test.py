@@ -35,12 +35,12 @@ def migrate(connection, metadata):
     expect(compare_metadata(context, metadata), [])
 
 
-def create():
+def test_create():
     with engine.begin() as connection:
         migrate(connection, schema(1))
 
 
-def reflected_relations():
+def test_reflected_relations():
     base = automap_base()
     base.prepare(autoload_with=engine)
     with Session(engine) as session:
@@ -49,13 +49,13 @@ def reflected_relations():
         expect(session.query(base.classes.task).filter_by(state="open").one().team.name, "storage")
 
 
-def upgrade_and_downgrade():
+def test_upgrade_and_downgrade():
     for version in (2, 1):
         with engine.begin() as connection:
             migrate(connection, schema(version))
 
 
-def rolled_back_migration():
+def test_rolled_back_migration():
     with engine.connect() as connection:
         migrate(connection, schema(2))
         schema(2).drop_all(connection)
@@ -63,4 +63,4 @@ def rolled_back_migration():
         expect(connection.scalar(sa.text("SELECT count(*) FROM task")), 1)
 
 
-main([create, reflected_relations, upgrade_and_downgrade, rolled_back_migration])
+main()

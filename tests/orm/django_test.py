@@ -19,12 +19,12 @@ django.setup()
 User, Group = apps.get_model("auth.User"), apps.get_model("auth.Group")
 
 
-def migrate():
+def test_migrate():
     call_command("migrate", verbosity=0)
     call_command("migrate", check_unapplied=True, verbosity=0)
 
 
-def introspect():
+def test_introspect():
     out = io.StringIO()
     call_command("inspectdb", stdout=out)
     for line in ("username = models.CharField(unique=True, max_length=150)", "unique_together = (('user', 'group'),)",
@@ -32,7 +32,7 @@ def introspect():
         expect(line in out.getvalue(), True, line)
 
 
-def relations():
+def test_relations():
     users = User.objects.bulk_create(User(username=f"user{i}") for i in range(5))
     Group.objects.create(name="staff").user_set.set(users[:3])
     users[0].delete()
@@ -41,7 +41,7 @@ def relations():
     expect([user.username for user in others.iterator(chunk_size=1)], ["user3", "user4"])
 
 
-def transactions():
+def test_transactions():
     with transaction.atomic():
         User.objects.update_or_create(username="user1", defaults={"email": "one@example.com"})
         raises(IntegrityError, transaction.atomic(lambda: User.objects.create(username="user2")))
@@ -49,11 +49,11 @@ def transactions():
     raises(IntegrityError, transaction.atomic(lambda: user.groups.add(999)))  # a deferred foreign key
 
 
-def migrate_back():
+def test_migrate_back():
     call_command("flush", interactive=False, inhibit_post_migrate=True, verbosity=0)
     for app in APPS:
         call_command("migrate", app, "zero", verbosity=0)
     expect(connection.introspection.table_names(), ["django_migrations"])
 
 
-main([migrate, introspect, relations, transactions, migrate_back])
+main()

@@ -122,4 +122,4 @@ def test_hidden_versions_in_shards(program):
 
 
 if __name__ == "__main__":
-    wire.main([test_writers_and_crashes, test_hidden_versions, *([test_hidden_versions_in_shards] if ROUNDS > 1 else [])])
+    wire.main()

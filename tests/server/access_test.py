@@ -36,7 +36,7 @@ CATALOG_KEYS = [("pg_attrdef", "adrelid"), ("pg_attribute", "attrelid"), ("pg_cl
                 ("pg_collation", "oid"), ("pg_sequence", "seqrelid")]
 
 
-def selective_statements_read_few_rows(program):
+def test_selective_statements_read_few_rows(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
         c.rows(TABLE)
         for sql in SELECTIVE:
@@ -49,7 +49,7 @@ def selective_statements_read_few_rows(program):
             expect(read < 300, f"{read} rows read: {sql}")
 
 
-def a_search_for_a_parameter_is_taken_to_be_selective(program):
+def test_a_search_for_a_parameter_is_taken_to_be_selective(program):
     """Else every run would be planned again with its value."""
     with Server(program) as server, Client(server) as c:
         c.rows("CREATE TABLE d AS SELECT to_tsvector('simple', 'w' || i) AS v, ARRAY[i] AS a FROM generate_series(1, 2000) i")
@@ -60,7 +60,7 @@ def a_search_for_a_parameter_is_taken_to_be_selective(program):
             expect(" rows=10 " in plan, f"PostgreSQL expects 0.5% of the rows: {plan}")
 
 
-def a_statement_over_its_budget_takes_effect_once(program):
+def test_a_statement_over_its_budget_takes_effect_once(program):
     with Server(program) as server, Client(server) as c:
         c.rows("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT generate_series(1, 6000), 0")
         c.rows("SET plan_cache_mode = force_generic_plan")
@@ -71,7 +71,7 @@ def a_statement_over_its_budget_takes_effect_once(program):
         expect(found == [[str(i + 1)] for i in range(9000)], "steps were repeated")
 
 
-def runs_of_deleted_rows_agree_with_a_model(program):
+def test_runs_of_deleted_rows_agree_with_a_model(program):
     def check(client, model):
         for column in "id", "k":
             for order in "ASC", "DESC":
@@ -108,7 +108,7 @@ def runs_of_deleted_rows_agree_with_a_model(program):
             check(c, committed)
 
 
-def a_skipped_run_counts_as_read(program):
+def test_a_skipped_run_counts_as_read(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as a, Client(server) as b:
         for sql in TABLE, "VACUUM", "DELETE FROM t WHERE id < 3000", "SELECT min(id) FROM t":
             a.rows(sql)
@@ -118,7 +118,7 @@ def a_skipped_run_counts_as_read(program):
         expect(error_of(b.run("COMMIT")) == "40001", "write skew inside a run of deleted rows")
 
 
-def explain_shows_what_is_used(program):
+def test_explain_shows_what_is_used(program):
     with Server(program, "--row-group-rows=1000") as server, Client(server) as c:
         c.rows(TABLE)
         c.rows("CREATE INDEX ON t (abs(k))")
@@ -132,7 +132,7 @@ def explain_shows_what_is_used(program):
             expect(("Row Groups Skipped" in plan) == (mode == "on"), plan)
 
 
-def catalog_keys_find_every_row(program):
+def test_catalog_keys_find_every_row(program):
     with Server(program) as server, Client(server) as c:
         c.rows("""CREATE SCHEMA s; CREATE TYPE pair AS (a int); CREATE TYPE s.mood AS ENUM ('a');
             CREATE DOMAIN d AS int CHECK (VALUE > 0); CREATE DOMAIN s.d AS text; CREATE EXTENSION hstore;
@@ -148,7 +148,4 @@ def catalog_keys_find_every_row(program):
             expect(not missed, f"{view}.{key}: {missed}")
 
 
-main([selective_statements_read_few_rows, a_search_for_a_parameter_is_taken_to_be_selective,
-      a_statement_over_its_budget_takes_effect_once,
-      runs_of_deleted_rows_agree_with_a_model, a_skipped_run_counts_as_read, explain_shows_what_is_used,
-      catalog_keys_find_every_row])
+main()

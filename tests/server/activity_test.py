@@ -256,10 +256,4 @@ def test_few_statements_are_kept(server):
 
 
 if __name__ == "__main__":
-    main([test_states_follow_the_session, test_progress_is_shown, test_moves_are_shown,
-          test_statements_of_others_are_private,
-          test_waits_and_locks_are_shown, test_a_waiter_is_cancelled,
-          test_only_members_may_stop_a_session, test_a_holder_is_terminated,
-          test_lock_timeout_ends_an_advisory_wait, test_deadlock_says_who,
-          test_statements_are_counted, test_repeated_statements_are_counted,
-          test_few_statements_are_kept], Server)
+    main(Server)

@@ -53,4 +53,4 @@ def test_everybody_sees_it(program):
 
 
 if __name__ == "__main__":
-    main([test_a_crash_takes_the_newest, test_everybody_sees_it])
+    main()

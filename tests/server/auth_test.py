@@ -394,4 +394,4 @@ def test_user_command(program):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")])
+    main()

@@ -36,7 +36,7 @@ def gives(client, sql, wanted):
     expect(value == wanted, f"{sql}: {value!r}, not {wanted!r}")
 
 
-def unreadable_tables_stay_unreadable(server):
+def test_unreadable_tables_stay_unreadable(server):
     with Client(server, user="al") as c:
         fails(c, "CREATE MATERIALIZED VIEW pg_temp.x AS SELECT * FROM sec")
         fails(c, "CREATE MATERIALIZED VIEW x AS WITH d AS (DELETE FROM sec RETURNING *) TABLE d",
@@ -47,7 +47,7 @@ def unreadable_tables_stay_unreadable(server):
         gives(c, "SELECT count(*) FROM pg_stats WHERE tablename = 'sec'", "0")
 
 
-def error_details_hide_unreadable_columns(server):
+def test_error_details_hide_unreadable_columns(server):
     with Client(server) as c:
         c.rows("CREATE VIEW wv AS SELECT id, n FROM sec; GRANT ALL ON wv TO al; SET ROLE al")
         detail = fails(c, "UPDATE wv SET n = -1", "23514")
@@ -55,7 +55,7 @@ def error_details_hide_unreadable_columns(server):
         expect(fails(c, "UPDATE wv SET id = 1", "23505") is None, "the key is shown")
 
 
-def refresh_runs_as_the_owner(server):
+def test_refresh_runs_as_the_owner(server):
     with Client(server, user="al") as al, Client(server) as c:
         for name, value in [("who", "current_user, set_config('search_path', 'al', false)"),
                             ("seq", "setval('sq', 500)"),
@@ -69,7 +69,7 @@ def refresh_runs_as_the_owner(server):
         gives(c, "SELECT current_user", "postgres")
 
 
-def a_message_of_set_statements_commits(server):
+def test_a_message_of_set_statements_commits(server):
     with Client(server) as c:
         c.rows("SET ROLE al; SET search_path = x")
         gives(c, "SELECT current_user", "al")
@@ -77,7 +77,7 @@ def a_message_of_set_statements_commits(server):
         gives(c, "SELECT current_user", "postgres")
 
 
-def discard_all_resets_the_session(server):
+def test_discard_all_resets_the_session(server):
     with Client(server) as c:
         c.rows("SET app.tenant = 7; SELECT nextval('sq'); SET default_transaction_read_only = on")
         c.rows("DISCARD ALL")
@@ -87,7 +87,7 @@ def discard_all_resets_the_session(server):
         fails(c, "SELECT currval('sq')", "55000")
 
 
-def a_role_name_given_to_another_role_grants_nothing(server):
+def test_a_role_name_given_to_another_role_grants_nothing(server):
     with Client(server) as c:
         c.rows("CREATE ROLE first LOGIN IN ROLE al")
         with Client(server, user="first") as first:
@@ -99,7 +99,7 @@ def a_role_name_given_to_another_role_grants_nothing(server):
             fails(first, "SET ROLE al")
 
 
-def a_dropped_role_has_no_privileges(server):
+def test_a_dropped_role_has_no_privileges(server):
     with Client(server) as c:
         c.rows("CREATE ROLE tmp LOGIN SUPERUSER")
         with Client(server, user="tmp") as tmp:
@@ -109,7 +109,7 @@ def a_dropped_role_has_no_privileges(server):
                 fails(tmp, sql)
 
 
-def a_database_in_use_is_dropped_only_by_force(server):
+def test_a_database_in_use_is_dropped_only_by_force(server):
     with Client(server) as c:
         c.rows("CREATE DATABASE gone")
         with Client(server, database="gone") as other:
@@ -118,7 +118,7 @@ def a_database_in_use_is_dropped_only_by_force(server):
             expect(error_of(other.until_closed()) == "57P01", "the session was not terminated")
 
 
-def unresolved_polymorphic_results_are_errors(server):
+def test_unresolved_polymorphic_results_are_errors(server):
     with Client(server, user="al") as c:
         calls = c.rows("""SELECT proname, pronargs FROM pg_proc
                           WHERE prorettype::regtype::text LIKE 'any%' AND proname ~ '_(in|recv)$'""")
@@ -129,8 +129,4 @@ def unresolved_polymorphic_results_are_errors(server):
             expect(error_of(c.run(sql)) is not None, sql)
 
 
-main([unreadable_tables_stay_unreadable, error_details_hide_unreadable_columns,
-      refresh_runs_as_the_owner, a_message_of_set_statements_commits,
-      discard_all_resets_the_session, a_role_name_given_to_another_role_grants_nothing,
-      a_dropped_role_has_no_privileges, a_database_in_use_is_dropped_only_by_force,
-      unresolved_polymorphic_results_are_errors], prepare)
+main(prepare)

@@ -36,7 +36,7 @@ def copy_in(client, sql, data):
     return client.until_ready()
 
 
-def encoding_names_ignore_punctuation(server):
+def test_encoding_names_ignore_punctuation(server):
     for name, canonical in [("'utf-8'", "UTF8"), ("sql_ascii", "SQL_ASCII"), ("ISO-8859-1", "LATIN1")]:
         with Client(server, client_encoding=name) as c:
             same(reports(c.greeting)["client_encoding"], canonical)
@@ -45,7 +45,7 @@ def encoding_names_ignore_punctuation(server):
         same([m.kind for m in c.until_closed() if m.kind != "R"], ["E"])
 
 
-def messages_are_converted(server):
+def test_messages_are_converted(server):
     with Client(server, client_encoding="LATIN1") as c:
         answer = c.run(b"SELECT '\xf6' AS \xe4, ascii('\xf6'), NULL\0")
         same(first(answer, "T").body[2:4], b"\xe4\0")
@@ -58,7 +58,7 @@ def messages_are_converted(server):
         same(first(c.until_ready(), "D").columns(), [array, int32(246), b"\xf6"])
 
 
-def copy_converts_before_it_splits(server):
+def test_copy_converts_before_it_splits(server):
     with Client(server) as c:
         c.rows("CREATE TEMP TABLE t (a text, b text)")
         line = "表\tソ\n".encode("shift_jis")  # each ends in the byte of a backslash
@@ -69,7 +69,7 @@ def copy_converts_before_it_splits(server):
         same((error.fields()["C"], error.fields()["W"]), ("22P05", "COPY t, line 2"))
 
 
-def copy_reads_every_line_end(server):
+def test_copy_reads_every_line_end(server):
     with Client(server) as c:
         c.rows("CREATE TEMP TABLE t (id int, city text)")
         for end in [b"\r", b"\r\n", b"\n"]:
@@ -84,7 +84,7 @@ def copy_reads_every_line_end(server):
     same(subprocess.check_output([server.program, "shell", "-XqAt"], input=script), b"8\n")
 
 
-def copy_uses_pipes_and_devices(server):
+def test_copy_uses_pipes_and_devices(server):
     pipe, file = Path(server.directory, "pipe"), Path(server.directory, "file")
     os.mkfifo(pipe)
     with Client(server) as c:
@@ -99,7 +99,7 @@ def copy_uses_pipes_and_devices(server):
         same(error_of(c.run(f"COPY t FROM '{pipe}'")), "57014")
 
 
-def settings_that_go_back_are_reported(server):
+def test_settings_that_go_back_are_reported(server):
     with Client(server) as c:
         for change, undo in [("BEGIN; SET", "ROLLBACK"), ("BEGIN; SET LOCAL", "COMMIT"),
                              ("SET", "RESET ALL"), ("SET", "DISCARD ALL"),
@@ -109,7 +109,7 @@ def settings_that_go_back_are_reported(server):
         expect(["jit", "off"] in [row[:-1] for row in c.rows("SET jit = off; SHOW ALL")], "SHOW ALL")
 
 
-def an_answer_does_not_wait_for_the_next_statement(server):
+def test_an_answer_does_not_wait_for_the_next_statement(server):
     with Client(server) as holder, Client(server) as c:
         holder.rows("SELECT pg_advisory_lock(1)")
         c.send(query("SELECT 1"), query("SELECT pg_advisory_lock(1)"))
@@ -118,7 +118,7 @@ def an_answer_does_not_wait_for_the_next_statement(server):
         same(wire.kinds(c.until_ready()), "TDCZ")
 
 
-def an_exported_snapshot_outlives_later_changes(server):
+def test_an_exported_snapshot_outlives_later_changes(server):
     with Client(server) as exporter, Client(server) as c:
         c.rows("CREATE TABLE shared AS SELECT 1 AS a")
         name = exporter.value("BEGIN; SELECT pg_export_snapshot()")
@@ -130,7 +130,7 @@ def an_exported_snapshot_outlives_later_changes(server):
         same(error_of(c.run(read)), "22023")
 
 
-def passwords_are_prepared_as_libpq_does(server):
+def test_passwords_are_prepared_as_libpq_does(server):
     with (tempfile.TemporaryDirectory() as sockets, Server(server.program, "--socket", sockets) as own,
           Client(own) as c):
         same(Path(sockets, f".s.PGSQL.{own.port}").stat().st_mode & 0o666, 0o666)
@@ -140,7 +140,7 @@ def passwords_are_prepared_as_libpq_does(server):
             same(subprocess.check_output(["psql", "-XwAt", url, "-c", "SELECT 1"]), b"1\n")
 
 
-def sessions_start_with_the_defaults_of_role_and_database(server):
+def test_sessions_start_with_the_defaults_of_role_and_database(server):
     show = "SELECT current_setting('app.a'), current_setting('app.b'), current_setting('app.c'), current_setting('TimeZone')"
     with Client(server) as c:
         c.rows("CREATE DATABASE tuned")
@@ -153,8 +153,4 @@ def sessions_start_with_the_defaults_of_role_and_database(server):
                 expect(c.rows(before + show) == [["1", "2", "3", zone]], str(c.rows(show)))
 
 
-wire.main([sessions_start_with_the_defaults_of_role_and_database,
-      encoding_names_ignore_punctuation, messages_are_converted, copy_converts_before_it_splits,
-           copy_reads_every_line_end, copy_uses_pipes_and_devices, settings_that_go_back_are_reported,
-           an_answer_does_not_wait_for_the_next_statement, an_exported_snapshot_outlives_later_changes,
-           passwords_are_prepared_as_libpq_does], Server)
+wire.main(Server)

@@ -204,4 +204,4 @@ def test_changes_are_found(program):
 
 
 if __name__ == "__main__":
-    main([test_nothing_is_to_be_read, test_only_its_key_opens_it, test_changes_are_found])
+    main()

@@ -64,14 +64,14 @@ def fails(client, sql, words):
     expect(errors and words in errors[0], f"{sql}: {errors}")
 
 
-def spellings_of_one_table_read_alike(server):
+def test_spellings_of_one_table_read_alike(server):
     with Client(server) as c:
         for number, content in enumerate(SPELLINGS):
             gives(c, f"SELECT id + 0, city, price * 2, day + 1 FROM read_csv({write(server, content, f's{number}')})",
                   ["1", "Köln", "2469.00", "2024-02-02"], ["2", 'a "b", c', None, "2024-02-14"])
 
 
-def ambiguous_and_damaged_files_name_the_cause(server):
+def test_ambiguous_and_damaged_files_name_the_cause(server):
     with Client(server) as c:
         for content, words, option, row in AMBIGUOUS:
             fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
@@ -82,7 +82,7 @@ def ambiguous_and_damaged_files_name_the_cause(server):
         fails(c, f"SELECT * FROM read_csv({write(server, PLAIN)}, nonsense => 1)", "42883")
 
 
-def mutated_json_lines_are_read_or_refused(server):
+def test_mutated_json_lines_are_read_or_refused(server):
     rng = random.Random(1)
     with Client(server) as c:
         for _ in range(20000 if os.environ.get("SOAK") else 200):
@@ -94,7 +94,7 @@ def mutated_json_lines_are_read_or_refused(server):
             expect(all(m.fields()["C"].startswith("22") for m in answer if m.kind == "E"), (text, answer))
 
 
-def columns_are_detected_or_declared(server):
+def test_columns_are_detected_or_declared(server):
     with Client(server) as c:
         path = write(server, "true,01234,2024-01-01T10:00:00+02:00,9:30,1e-3\n")
         gives(c, f"SELECT *, pg_typeof(column2) FROM read_csv({path})",
@@ -106,7 +106,7 @@ def columns_are_detected_or_declared(server):
         gives(c, f"SELECT * FROM read_csv('{server.directory}/part*')", ["1", "x"], ["2.5", "y"])
 
 
-def headers_and_conventions_are_not_guessed(server):
+def test_headers_and_conventions_are_not_guessed(server):
     western = "São Paulo;Müllerstraße;cœur;España;Århus;Søren;città;où;Camões;m³;£5;¿Qué?;1º".split(";")
     with Client(server) as c:
         for content, columns, *rows in [
@@ -133,7 +133,7 @@ def headers_and_conventions_are_not_guessed(server):
                 fails(c, f"SELECT * FROM read_csv('{server.directory}/export*', sample_size => {sample})", "ambiguous")
 
 
-def kept_plans_follow_a_changed_file(server):
+def test_kept_plans_follow_a_changed_file(server):
     with Client(server) as c:
         total = f"SELECT sum(kg) FROM read_csv({write(server, 'item;kg' + chr(10) + 'rice;2,5')})"
         c.rows(f"CREATE FUNCTION total() RETURNS numeric LANGUAGE plpgsql AS $$ BEGIN RETURN ({total}); END $$")
@@ -144,7 +144,7 @@ def kept_plans_follow_a_changed_file(server):
             gives(c, "EXECUTE total", [expected])
 
 
-def records_and_characters_span_blocks(server):
+def test_records_and_characters_span_blocks(server):
     text = "n,s\r\n" + "".join(f'{i},"{"€😀" * 50}\r\n"""\r\n' for i in range(7000))
     with Client(server) as c:
         for content in [text, text.encode("utf-16"), gzip.compress(text.encode())]:
@@ -152,7 +152,7 @@ def records_and_characters_span_blocks(server):
                   [str(sum(range(7000))), "103"])
 
 
-def json_objects_are_rows(server):
+def test_json_objects_are_rows(server):
     rows = ['{"a": 1, "s": "}\\"\\u00e9"}', '{"o": {"k": [1]},\n "a": 2.5, "s": null}']
     with Client(server) as c:
         for content in ["\r\n\n".join(rows), f"[{','.join(rows)}]"]:
@@ -185,14 +185,14 @@ def check_remote(local, remote, address):
     fails(local, f"SET LOCAL statement_timeout = 100; SELECT * FROM {table('slow')}", "57014")
 
 
-def remote_tables_get_conditions_and_columns(server):
+def test_remote_tables_get_conditions_and_columns(server):
     with Client(server) as c, Postgres() as postgres, Client(postgres) as remote:
         check_remote(c, remote, f"host={postgres.directory} port=5432")
         check_remote(c, c, f"host=127.0.0.1 port={server.port}")
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "08006")
 
 
-def foreign_tables_take_their_columns_from_the_data(server):
+def test_foreign_tables_take_their_columns_from_the_data(server):
     parquet = f"'{server.directory}/p.parquet'"
     with Client(server) as c:
         c.rows(f"""CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw; CREATE SCHEMA there;
@@ -207,7 +207,7 @@ def foreign_tables_take_their_columns_from_the_data(server):
         fails(c, "SET LOCAL ROLE guest; TABLE p", "asks for no password")
 
 
-def outside_data_needs_a_privilege(server):
+def test_outside_data_needs_a_privilege(server):
     with Client(server) as c:
         c.rows("CREATE ROLE plain; SET ROLE plain")
         for function in ["read_csv", "read_json"]:
@@ -217,8 +217,4 @@ def outside_data_needs_a_privilege(server):
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "42501")
 
 
-main([mutated_json_lines_are_read_or_refused, headers_and_conventions_are_not_guessed, kept_plans_follow_a_changed_file,
-      spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
-      columns_are_detected_or_declared, records_and_characters_span_blocks, json_objects_are_rows,
-      remote_tables_get_conditions_and_columns, foreign_tables_take_their_columns_from_the_data,
-      outside_data_needs_a_privilege], Server)
+main(Server)

@@ -480,4 +480,4 @@ def test_copy_garbage(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], prepare)
+    main(prepare)

@@ -35,7 +35,7 @@ def expect_bounded_memory(server, phase):
     expect(peak_mib <= 256 or "san.so" in (process / "maps").read_text(), "more than memory_limit")
 
 
-def a_stream_survives_a_crash(program):
+def test_a_stream_survives_a_crash(program):
     wire.START_SECONDS_MAX += PIECES // 16  # recovery replays the whole object
     with tempfile.TemporaryDirectory() as directory:
         server = Server(program, "--memory-limit", "256MB", directory=directory)
@@ -58,7 +58,7 @@ def a_stream_survives_a_crash(program):
             expect_bounded_memory(server, "recovery and reading")
 
 
-def malformed_calls_are_errors(program):
+def test_malformed_calls_are_errors(program):
     body = int32(LOREAD) + int16(1) + int16(1) + int16(2) + (int32(4) + int32(0)) * 2 + int16(1)
     with Server(program) as server, Client(server) as c:
         for at in range(len(body)):
@@ -70,7 +70,7 @@ def malformed_calls_are_errors(program):
         expect(c.value("SELECT inet_server_port()") == str(server.port), "wrong port")
 
 
-def writers_wait_and_readers_see_one_version(program):
+def test_writers_wait_and_readers_see_one_version(program):
     with Server(program) as server, Client(server) as first, Client(server) as second, Client(server) as reader:
         first.rows("SELECT lo_from_bytea(1, '--')")
         first.rows("BEGIN; SELECT lo_put(1, 0, 'a')")
@@ -83,7 +83,7 @@ def writers_wait_and_readers_see_one_version(program):
         expect(error_of(reader.run("SELECT loread(0, 1)")) == "40001", "two versions were mixed")
 
 
-def a_dump_restores(program):
+def test_a_dump_restores(program):
     with Server(program) as server, Client(server) as c:
         for statement in ("CREATE DATABASE copy", "CREATE ROLE reader",
                           "SELECT lo_from_bytea(4000000000, repeat('abc', 20000)::bytea)",
@@ -104,4 +104,4 @@ def a_dump_restores(program):
 
 
 if __name__ == "__main__":
-    main([a_stream_survives_a_crash, malformed_calls_are_errors, writers_wait_and_readers_see_one_version, a_dump_restores])
+    main()

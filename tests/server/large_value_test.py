@@ -22,7 +22,7 @@ def written(client):
     return [*map(int, before_flush), int(client.value("SELECT row_store_bytes FROM dbaspot.storage"))]
 
 
-def a_counter_does_not_rewrite_the_value(program):
+def test_a_counter_does_not_rewrite_the_value(program):
     body = random.randbytes(VALUE_BYTES)
     with Server(program, "--row-group-rows", "3") as server, Client(server) as c:
         c.rows("CREATE TABLE t (id int PRIMARY KEY, n int, body bytea)")
@@ -60,7 +60,7 @@ def expect_rows(c, model):
     expect(rows == model, f"{rows}, not {model}")
 
 
-def random_changes_match_a_model(program):
+def test_random_changes_match_a_model(program):
     rng, model = random.Random(os.environ.get("DBASPOT_SEED", "1")), {}
     with tempfile.TemporaryDirectory() as directory:
         for _ in range(40 if os.environ.get("SOAK") else 3):
@@ -82,4 +82,4 @@ def random_changes_match_a_model(program):
 
 
 if __name__ == "__main__":
-    main([a_counter_does_not_rewrite_the_value, random_changes_match_a_model])
+    main()

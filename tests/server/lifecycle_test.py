@@ -196,4 +196,4 @@ def test_settings_come_from_everywhere(program):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")])
+    main()

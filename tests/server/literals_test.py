@@ -97,4 +97,4 @@ def test_both_ways_do_the_same(program):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")])
+    main()

@@ -166,4 +166,4 @@ def test_a_crash_is_reported(program):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")])
+    main()

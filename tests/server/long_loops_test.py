@@ -31,13 +31,13 @@ SLOW = [
 ]
 
 
-def limit_ends_a_set_returning_function(server):
+def test_limit_ends_a_set_returning_function(server):
     with Client(server) as c:
         for arguments in ["1, 2000000000000", "'infinity'::timestamptz, '2024-01-01', '-1 year'"]:
             expect(len(c.rows(f"SELECT generate_series({arguments}) LIMIT 3")) == 3, arguments)
 
 
-def statement_timeout_interrupts_expressions(server):
+def test_statement_timeout_interrupts_expressions(server):
     with Client(server) as c:
         c.rows("SET statement_timeout = 200")
         for expression in SLOW:
@@ -46,7 +46,7 @@ def statement_timeout_interrupts_expressions(server):
             expect(time.monotonic() - started < PATIENCE_SECONDS, expression)
 
 
-def parquet_footers_are_read_off_the_event_loop(server):
+def test_parquet_footers_are_read_off_the_event_loop(server):
     path = f"{server.directory}/one.parquet"
     with Client(server) as c:
         c.rows(f"COPY (SELECT 7 AS a) TO '{path}' (FORMAT parquet)")
@@ -66,7 +66,7 @@ def parquet_footers_are_read_off_the_event_loop(server):
         expect(error_of(answer) == "57014", str(answer))
 
 
-def functions_on_large_stored_values_leave_the_event_loop(server):
+def test_functions_on_large_stored_values_leave_the_event_loop(server):
     with Client(server) as c:
         c.rows("CREATE TEMP TABLE big (id int PRIMARY KEY, n int, v text)")
         c.rows("INSERT INTO big VALUES (1, 0, repeat('a', 2000000))")
@@ -79,7 +79,7 @@ def functions_on_large_stored_values_leave_the_event_loop(server):
         expect(error_of(answer) == "57014", str(answer))
 
 
-def inverted_searches_leave_the_event_loop_when_they_grow(server):
+def test_inverted_searches_leave_the_event_loop_when_they_grow(server):
     with Client(server) as c:
         c.rows("""CREATE TABLE tagged (id int PRIMARY KEY, n int, tags int[]); CREATE INDEX ON tagged USING gin (tags);
             INSERT INTO tagged SELECT i, 0, ARRAY[i, -1] FROM generate_series(1, 4000) i;
@@ -95,7 +95,7 @@ def inverted_searches_leave_the_event_loop_when_they_grow(server):
         expect(error_of(answer) == "57014", str(answer))
 
 
-def a_unique_index_proves_nothing_about_older_snapshots(server):
+def test_a_unique_index_proves_nothing_about_older_snapshots(server):
     with Client(server) as c, Client(server) as old:
         c.rows("CREATE TABLE twins (id int PRIMARY KEY, v int NOT NULL); INSERT INTO twins VALUES (1, 7), (2, 7)")
         old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1 FROM pg_class LIMIT 1")
@@ -106,7 +106,4 @@ def a_unique_index_proves_nothing_about_older_snapshots(server):
                "a scalar subquery")
 
 
-main([inverted_searches_leave_the_event_loop_when_they_grow, a_unique_index_proves_nothing_about_older_snapshots,
-      functions_on_large_stored_values_leave_the_event_loop,
-      parquet_footers_are_read_off_the_event_loop,
-      limit_ends_a_set_returning_function, statement_timeout_interrupts_expressions], Server)
+main(Server)

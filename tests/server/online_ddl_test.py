@@ -36,7 +36,7 @@ def start_blocked(ddl, holder, other, statement):
     wait_for(lambda: other.rows("SELECT FROM pg_locks WHERE NOT granted"), "a lock attempt")
 
 
-def writes_during_a_change_are_kept(program):
+def test_writes_during_a_change_are_kept(program):
     with Server(program) as server, Client(server) as ddl, Client(server) as holder, Client(server) as c:
         for key in "PRIMARY KEY", "":
             create(c, key)
@@ -52,7 +52,7 @@ def writes_during_a_change_are_kept(program):
                 verify(c)
 
 
-def a_bulk_load_during_a_build_is_indexed(program):
+def test_a_bulk_load_during_a_build_is_indexed(program):
     with Server(program) as server, Client(server) as ddl, Client(server) as holder, Client(server) as c:
         create(c)
         start_blocked(ddl, holder, c, "CREATE UNIQUE INDEX CONCURRENTLY ON t (u) WHERE n % 100 = 0")
@@ -61,7 +61,7 @@ def a_bulk_load_during_a_build_is_indexed(program):
         c.rows("REINDEX TABLE t")
 
 
-def random_writers_agree_with_a_model(program):
+def test_random_writers_agree_with_a_model(program):
     def run_changes():
         for change in CHANGES:
             ddl.rows(change)
@@ -77,7 +77,7 @@ def random_writers_agree_with_a_model(program):
         verify(c)
 
 
-def a_failed_change_leaves_nothing(program):
+def test_a_failed_change_leaves_nothing(program):
     with tempfile.TemporaryDirectory() as directory:
         server = Server(program, directory=directory)
         with Client(server) as ddl, Client(server) as holder, Client(server) as c:
@@ -101,7 +101,7 @@ def a_failed_change_leaves_nothing(program):
             verify(c)
 
 
-def validation_and_old_snapshots(program):
+def test_validation_and_old_snapshots(program):
     with Server(program) as server, Client(server) as ddl, Client(server) as c:
         create(c)
         c.rows("ALTER TABLE t ADD CONSTRAINT c CHECK (n > 0) NOT VALID, ADD CONSTRAINT f FOREIGN KEY (u) REFERENCES model NOT VALID")
@@ -116,5 +116,4 @@ def validation_and_old_snapshots(program):
 
 
 if __name__ == "__main__":
-    main([writes_during_a_change_are_kept, a_bulk_load_during_a_build_is_indexed, random_writers_agree_with_a_model,
-          a_failed_change_leaves_nothing, validation_and_old_snapshots])
+    main()

@@ -34,7 +34,7 @@ def build(directory, old="", new=""):
     return f"{directory}/p.so"
 
 
-def functions_work_once_installed(program):
+def test_functions_work_once_installed(program):
     with tempfile.TemporaryDirectory() as directory:
         with Server(program, "--plugins", build(directory), directory=directory) as server, Client(server) as c:
             for sql, state in [("SELECT rot13('a')", "42883"), ("SELECT harmonic_mean(1)", "42883"),
@@ -53,7 +53,7 @@ def functions_work_once_installed(program):
             c.rows("DROP EXTENSION wordplay CASCADE; INSERT INTO t VALUES ('a')")
 
 
-def faulty_plugins_are_refused(program):
+def test_faulty_plugins_are_refused(program):
     for old, new, words in [("DBASPOT_PLUGIN_ABI", "2", "ABI version 2"), ('"rot13"', '"lower"', "taken"),
                             ("start integer", "start date", "unsupported type"),
                             ("_entry", "_other", "dbaspot_plugin_entry")]:
@@ -64,4 +64,4 @@ def faulty_plugins_are_refused(program):
             expect(result.returncode > 0 and words in result.stderr, result.stderr)
 
 
-main([functions_work_once_installed, faulty_plugins_are_refused])
+main()

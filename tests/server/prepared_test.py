@@ -129,5 +129,4 @@ def test_what_was_read_is_kept(program):
 
 
 if __name__ == "__main__":
-    main([test_a_killed_server_keeps_them, test_schema_changes_are_kept, test_the_session_keeps_what_is_its_own,
-          test_what_was_read_is_kept])
+    main()

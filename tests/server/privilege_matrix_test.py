@@ -63,14 +63,14 @@ def outcomes(server, statements, more_setup=()):
     return found
 
 
-def every_statement_kind_has_a_row(_program):
+def test_every_statement_kind_has_a_row(_program):
     kinds = re.findall(r"^\w+\(AST_(\w+),", (ROOT / "src/sql/statements.def").read_text(), re.MULTILINE)
     statements = set(kinds) - {"UNSUPPORTED", "SENDER_COMMAND"}  # not SQL: see tests/stream
     covered = {kind for kind, rows in (STATEMENTS | UNSUPPORTED).items() if rows}
     expect(statements == covered, f"statements.def and the matrix differ in {statements ^ covered}")
 
 
-def outcomes_match_postgresql(program):
+def test_outcomes_match_postgresql(program):
     with Postgres("-c wal_level=logical") as postgres, Server(program) as server:
         expected, actual = outcomes(postgres, STATEMENTS), outcomes(server, STATEMENTS)
     expect("42601" not in expected.values(), "the matrix contains a syntax error")
@@ -83,14 +83,14 @@ def outcomes_match_postgresql(program):
     expect(not wrong, "".join(f"\n{what} ({', '.join(roles)})" for what, roles in wrong.items()))
 
 
-def unsupported_statements_are_refused(program):
+def test_unsupported_statements_are_refused(program):
     with Server(program) as server:
         found = outcomes(server, UNSUPPORTED)
     wrong = {key: got for key, got in found.items() if got not in ("0A000", "25006")}
     expect(not wrong, str(wrong))
 
 
-def own_features_check_privileges(program):
+def test_own_features_check_privileges(program):
     with Server(program, "--row-group-rows=1000") as server:
         found = outcomes(server, {"own": OWN_STATEMENTS}, OWN_SETUP)
     for (sql, role), got in found.items():
@@ -100,5 +100,4 @@ def own_features_check_privileges(program):
 
 
 if __name__ == "__main__":
-    main([every_statement_kind_has_a_row, outcomes_match_postgresql,
-          unsupported_statements_are_refused, own_features_check_privileges])
+    main()

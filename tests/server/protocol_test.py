@@ -527,4 +527,4 @@ def test_terminate(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], Server)
+    main(Server)

@@ -135,4 +135,4 @@ def test_many_at_one_row(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], start)
+    main(start)

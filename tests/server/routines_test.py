@@ -141,4 +141,4 @@ def test_notifications_follow_commits(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], Server)
+    main(Server)

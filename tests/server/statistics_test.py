@@ -18,7 +18,7 @@ def distinct(client, table):
     return rows[0][0] if rows else None
 
 
-def what_changes_is_analysed(server):
+def test_what_changes_is_analysed(server):
     client = Client(server)
     client.rows("CREATE TABLE t (id int PRIMARY KEY, v int)")
     client.rows("CREATE TABLE few (id int PRIMARY KEY, v int)")
@@ -31,7 +31,7 @@ def what_changes_is_analysed(server):
     client.close()
 
 
-def what_changes_all_the_time_rests(server):
+def test_what_changes_all_the_time_rests(server):
     """A hundred times as long as its analysis takes, unless all of it has changed."""
     client = Client(server)
 
@@ -50,7 +50,7 @@ def what_changes_all_the_time_rests(server):
     client.close()
 
 
-def what_is_locked_comes_later(server):
+def test_what_is_locked_comes_later(server):
     client, other = Client(server), Client(server)
     client.rows("CREATE TABLE held (id int PRIMARY KEY, v int)")
     client.rows("CREATE TABLE free (id int PRIMARY KEY, v int)")
@@ -66,5 +66,4 @@ def what_is_locked_comes_later(server):
 
 
 if __name__ == "__main__":
-    main([what_changes_is_analysed, what_changes_all_the_time_rests, what_is_locked_comes_later],
-         lambda program: Server(program, "--autovacuum-naptime", "20ms"))
+    main(lambda program: Server(program, "--autovacuum-naptime", "20ms"))

@@ -264,4 +264,4 @@ def test_threads_go_when_sleepers_are_gone(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], prepare)
+    main(prepare)

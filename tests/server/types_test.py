@@ -167,4 +167,4 @@ def test_a_database_has_a_default_collation(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], Server)
+    main(Server)

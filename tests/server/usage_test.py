@@ -17,7 +17,7 @@ def counts(client, view, **wanted):
     expect(found == [[str(value) for value in wanted.values()]], f"{wanted}: {found}")
 
 
-def rows_scans_and_transactions_are_counted(program):
+def test_rows_scans_and_transactions_are_counted(program):
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
         c.rows("CREATE TABLE t (a int PRIMARY KEY, b int); SELECT pg_stat_reset()")
         for sql in ["INSERT INTO t SELECT g, g FROM generate_series(1, 10) g",
@@ -37,7 +37,7 @@ def rows_scans_and_transactions_are_counted(program):
                "an empty database is not smaller")
 
 
-def every_system_view_is_readable_or_refused(program):
+def test_every_system_view_is_readable_or_refused(program):
     with Server(program) as server, Client(server) as c:
         for (name,) in c.rows("SELECT oid::regclass FROM pg_class"):
             answer = c.run(f"TABLE {name}")
@@ -45,4 +45,4 @@ def every_system_view_is_readable_or_refused(program):
         expect(error_of(c.run("TABLE pg_hba_file_rules")) == "0A000", "it claims to have no rules")
 
 
-main([rows_scans_and_transactions_are_counted, every_system_view_is_readable_or_refused])
+main()

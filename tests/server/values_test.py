@@ -60,4 +60,4 @@ def test_a_portal_does_not_run_ahead(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], Server)
+    main(Server)

@@ -18,6 +18,10 @@ import tempfile
 import time
 import traceback
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools"))
+
+from discovery import find_tests  # noqa: E402
+
 START_SECONDS_MAX = 60
 ANSWER_SECONDS_MAX = 60
 
@@ -415,14 +419,13 @@ def kinds(messages):
     return "".join(m.kind for m in messages if m.kind not in "SN")
 
 
-def main(tests, prepare=None):
-    """Runs tests (functions of the program's path, or of a server) and prints how many passed.
+def main(prepare=None, prefix="test_"):
+    """Runs the script's tests (functions of the program's path, or of a server) and prints how many passed.
 
     With `prepare` all tests share the server that it makes."""
     program = os.path.abspath(sys.argv[1])
-    wanted = sys.argv[2:]
     failed = 0
-    chosen = [t for t in tests if not wanted or t.__name__ in wanted]
+    chosen = find_tests(sys.argv[2:], prefix)
     server = prepare(program) if prepare else None
     for test in chosen:
         started = time.monotonic()

@@ -23,7 +23,7 @@ def transfer(node, stop):
                         "INSERT INTO journal DEFAULT VALUES")
 
 
-def restores_are_consistent(program):
+def test_restores_are_consistent(program):
     with ShardedCluster(program, size=0, flags=STEADY) as cluster:
         archive, key = cluster.directory / "archive", ("--encryption-key-file", cluster.secret("key"))
 
@@ -83,4 +83,4 @@ def restores_are_consistent(program):
 
 
 if __name__ == "__main__":
-    wire.main([restores_are_consistent])
+    wire.main()

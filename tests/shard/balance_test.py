@@ -40,7 +40,7 @@ def writing(cluster):
     cluster.leader().rows("REINDEX TABLE t")
 
 
-def shards_follow_the_nodes(program):
+def test_shards_follow_the_nodes(program):
     with ShardedCluster(program, flags=("--cluster-election-timeout", "3s", "--cluster-replace-after", "3s")) as cluster:
         cluster.rows(f"CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (replicas = 3); {FILL}")
         places = "SELECT shard, set_id FROM dbaspot.shards"
@@ -62,7 +62,7 @@ def shards_follow_the_nodes(program):
         expect_equal(cluster.value("SELECT count(*) FROM t"), str(ROWS))
 
 
-def single_copies_leave_a_draining_node(program):
+def test_single_copies_leave_a_draining_node(program):
     with ShardedCluster(program, size=0, flags=STEADY) as cluster:
         nodes = [cluster.add(*flags) for flags in (("--role", "coordinator"), ("--region", "eu"), ("--region", "us"))]
         cluster.settle()
@@ -80,7 +80,7 @@ def single_copies_leave_a_draining_node(program):
                       for node in nodes], [False, True, False])
 
 
-def a_growing_table_is_sharded(program):
+def test_a_growing_table_is_sharded(program):
     with ShardedCluster(program, flags=(*STEADY, "--auto-shard-size", "50kB")) as cluster:
         leader = cluster.leader()
         leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE); CREATE TABLE small AS SELECT 1;"
@@ -97,7 +97,7 @@ def a_growing_table_is_sharded(program):
         expect_equal(cluster.value("SELECT sum(v) FROM t WHERE k > 1000"), "1000")
 
 
-def keys_and_indexes_change_online(program):
+def test_keys_and_indexes_change_online(program):
     with ShardedCluster(program, flags=STEADY) as cluster:
         leader = cluster.leader()
         leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (shards = 3);"
@@ -123,7 +123,7 @@ def keys_and_indexes_change_online(program):
         cluster.await_shards("count(*) = 2")
 
 
-def large_shards_are_split(program):
+def test_large_shards_are_split(program):
     with ShardedCluster(program, size=1, flags=(*STEADY, "--shard-split-size", "100kB")) as cluster:
         cluster.rows("CREATE TABLE t (k int PRIMARY KEY, pad text) WITH (replicas = 1);"
                      "CREATE TABLE beside (k int PRIMARY KEY) WITH (colocate_with = 't');"
@@ -136,7 +136,7 @@ def large_shards_are_split(program):
         expect_equal(cluster.value("SELECT count(*) FROM t JOIN beside USING (k)"), "1000")
 
 
-def tpcc_stays_consistent(program):
+def test_tpcc_stays_consistent(program):
     with ShardedCluster(program, flags=("--cluster-election-timeout", "3s")) as cluster:
         def tpcc(*flags):
             return cluster.run("workload", "tpcc", "--quiet", *flags)
@@ -167,5 +167,4 @@ def tpcc_stays_consistent(program):
 
 
 if __name__ == "__main__":
-    wire.main([shards_follow_the_nodes, single_copies_leave_a_draining_node, a_growing_table_is_sharded,
-               keys_and_indexes_change_online, large_shards_are_split, tpcc_stays_consistent])
+    wire.main()

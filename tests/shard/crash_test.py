@@ -95,7 +95,7 @@ def crash_delegated_commit(cluster, step, is_anchored):
     cluster.settle(lag=50)
 
 
-def commits_are_atomic(program):
+def test_commits_are_atomic(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         with cluster.leader().connect() as client:
             client.rows("CREATE TABLE t (k int PRIMARY KEY, v int) WITH (shards = 3); CREATE TABLE ticks ()")
@@ -110,7 +110,7 @@ def commits_are_atomic(program):
             crash_delegated_commit(cluster, step, False)
 
 
-def moves_resume(program):
+def test_moves_resume(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         cluster.rows("CREATE TABLE t (k int PRIMARY KEY, v int) WITH (shards = 2);"
                      "INSERT INTO t SELECT g, 0 FROM generate_series(1, 1000) g")
@@ -131,7 +131,7 @@ def moves_resume(program):
                 expect_equal(cluster.rows("SELECT count(*), v FROM t GROUP BY v"), [list(map(str, wanted))])
 
 
-def one_survivor_is_recovered(program):
+def test_one_survivor_is_recovered(program):
     """With transactions that have committed, but that their sets have only prepared."""
     with ShardedCluster(program, flags=FLAGS) as cluster:
         leader = cluster.leader()
@@ -156,4 +156,4 @@ def one_survivor_is_recovered(program):
 
 
 if __name__ == "__main__":
-    wire.main([commits_are_atomic, moves_resume, one_survivor_is_recovered])
+    wire.main()

@@ -33,7 +33,7 @@ def blocked(watcher, client, text, by):
     return waiting
 
 
-def every_node_sees_acknowledged_commits(server):
+def test_every_node_sees_acknowledged_commits(server):
     with sessions(server, "seen") as clients:
         for client in clients[1:]:
             client.begin()
@@ -51,7 +51,7 @@ def every_node_sees_acknowledged_commits(server):
             expect_equal(reader.value(text), str(wanted))
 
 
-def definitions_and_reference_rows_are_current(server):
+def test_definitions_and_reference_rows_are_current(server):
     with sessions(server, "defined") as (leader, first, _):
         leader.rows("CREATE TABLE kinds (k int PRIMARY KEY) WITH (reference); INSERT INTO kinds VALUES (0), (1);"
                     "ALTER TABLE defined ADD FOREIGN KEY (v) REFERENCES kinds;"
@@ -70,7 +70,7 @@ def definitions_and_reference_rows_are_current(server):
         expect_error(first, "SELECT v FROM defined WHERE k = 1", "42501")
 
 
-def ddl_waits_for_writers_only(server):
+def test_ddl_waits_for_writers_only(server):
     with sessions(server, "indexed") as (leader, first, second), server.cluster.leader().connect() as watcher:
         first.begin()
         second.begin()
@@ -90,7 +90,7 @@ def ddl_waits_for_writers_only(server):
         expect_equal(wire.error_of(waiting.result()), None)
 
 
-def a_transaction_moves_to_the_leader(server):
+def test_a_transaction_moves_to_the_leader(server):
     with sessions(server, "moved") as (leader, first, second):
         leader.rows("SET dbaspot.shard_new_tables = off; CREATE TABLE plain (k int)")
         total = 0
@@ -108,7 +108,7 @@ def a_transaction_moves_to_the_leader(server):
         expect_equal(leader.value("SELECT count(*) FROM plain"), "1")
 
 
-def sessions_and_deadlocks_span_the_nodes(server):
+def test_sessions_and_deadlocks_span_the_nodes(server):
     with sessions(server, "crossed") as (leader, first, second):
         for other in range(2, 6):
             for client, key in ((first, 1), (second, other)):
@@ -134,7 +134,7 @@ def sessions_and_deadlocks_span_the_nodes(server):
         expect_equal(len(leader.rows("SELECT FROM crossed FOR UPDATE")), ROWS)
 
 
-def generated_values_are_distinct(server):
+def test_generated_values_are_distinct(server):
     with sessions(server, "counted") as clients:
         clients[0].rows("CREATE TABLE heap (a serial, b int GENERATED ALWAYS AS IDENTITY (CACHE 5))")
         for number in range(1, 22):
@@ -149,7 +149,7 @@ def generated_values_are_distinct(server):
         expect_equal(clients[1].value("INSERT INTO heap DEFAULT VALUES RETURNING b"), "1001")
 
 
-def a_paused_follower_loses_its_locks(server):
+def test_a_paused_follower_loses_its_locks(server):
     with sessions(server, "paused") as (leader, first, _):
         node = server.cluster.roles()[1]
         first.begin()
@@ -164,7 +164,7 @@ def a_paused_follower_loses_its_locks(server):
         expect_equal(leader.value("SELECT sum(v) FROM paused"), "0")
 
 
-def a_snapshot_outlives_its_replica(server):
+def test_a_snapshot_outlives_its_replica(server):
     with sessions(server, "kept") as (leader, first, _):
         first.rows("SELECT FROM kept")
         first.rows("SET dbaspot.consistency = eventual")
@@ -177,7 +177,7 @@ def a_snapshot_outlives_its_replica(server):
         server.cluster.await_shards("count(DISTINCT leader) = 3")
 
 
-def eventual_reads_use_the_local_replicas(server):
+def test_eventual_reads_use_the_local_replicas(server):
     with sessions(server, "nearby") as (_, first, _):
         first.rows("SET dbaspot.consistency = eventual; SET dbaspot.fragment_rows = 0")
         for number in range(1, 4):
@@ -194,7 +194,4 @@ def eventual_reads_use_the_local_replicas(server):
 
 
 if __name__ == "__main__":
-    wire.main([every_node_sees_acknowledged_commits, definitions_and_reference_rows_are_current, ddl_waits_for_writers_only,
-               a_transaction_moves_to_the_leader, sessions_and_deadlocks_span_the_nodes, generated_values_are_distinct,
-               a_paused_follower_loses_its_locks, a_snapshot_outlives_its_replica,
-               eventual_reads_use_the_local_replicas], ShardedServer)
+    wire.main(ShardedServer)

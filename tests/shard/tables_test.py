@@ -14,7 +14,7 @@ def connect(server, **parameters):
     return server.cluster.roles()[1].connect(options="-c dbaspot.shard_new_tables=off", **parameters)
 
 
-def options_are_checked_and_shown(server):
+def test_options_are_checked_and_shown(server):
     with connect(server) as client:
         client.rows("CREATE TABLE a (k int PRIMARY KEY, \"V v\" text) WITH (shard_key = '\"V v\", k', shards = 6);"
                     "CREATE TABLE b (t varchar, n bigint) WITH (shard_key = 't, n', colocate_with = 'a');"
@@ -37,7 +37,7 @@ def options_are_checked_and_shown(server):
         expect_error(client, "BEGIN; INSERT INTO b VALUES ('', 1); PREPARE TRANSACTION 'p'", "0A000")
 
 
-def keys_hold_off_the_shard_key(server):
+def test_keys_hold_off_the_shard_key(server):
     with connect(server) as client:
         client.rows("CREATE TABLE parent (id int PRIMARY KEY, tenant int, name text UNIQUE) WITH (shard_key = 'tenant');"
                     "CREATE TABLE child (id serial PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);"
@@ -54,7 +54,7 @@ def keys_hold_off_the_shard_key(server):
                                      f"WHERE tenant = id % 7 + {number}"), [[str(100 - number), "0"]])
 
 
-def lock_waits_span_the_sets(server):
+def test_lock_waits_span_the_sets(server):
     with connect(server) as first, connect(server) as second, connect(server) as third:
         first.rows("CREATE TABLE locked (k int PRIMARY KEY, v int) WITH (shards = 3)")
         one, other, *_ = (f"UPDATE locked SET v = 1 WHERE k = {keys[0]}"
@@ -99,7 +99,7 @@ QUERIES = {  # with what the plan has, and what it must not have
 }
 
 
-def fragments_give_the_rows_of_unsharded_tables(server):
+def test_fragments_give_the_rows_of_unsharded_tables(server):
     with connect(server) as client:
         answers = []
         for schema, first, second in (("whole", "", ""), ("parted", "WITH (shards = 6)",
@@ -125,7 +125,7 @@ def fragments_give_the_rows_of_unsharded_tables(server):
         expect_error(client, "SELECT sum(length(md5(repeat(o::text, 1000000)))) FROM items", "57014")
 
 
-def fragments_avoid_a_busy_node(server):
+def test_fragments_avoid_a_busy_node(server):
     with connect(server) as client, contextlib.ExitStack() as stack:
         client.rows("CREATE TABLE spread (k int, v int DEFAULT 0) WITH (shard_key = 'k', shards = 3);"
                     "INSERT INTO spread SELECT least(g, 30) FROM generate_series(1, 20000) g; ANALYZE spread;"
@@ -139,7 +139,7 @@ def fragments_avoid_a_busy_node(server):
             expect_equal(client.value("SELECT sum(v) FROM spread"), str(29 * turn))
 
 
-def columns_change_together(server):
+def test_columns_change_together(server):
     with connect(server) as client:
         client.rows("CREATE TABLE span (id int PRIMARY KEY, lo int CHECK (lo > 0), hi int UNIQUE) WITH (shards = 3);"
                     "CREATE TABLE mark (span int REFERENCES span) WITH (shards = 2);"
@@ -152,7 +152,7 @@ def columns_change_together(server):
         expect_error(client, "INSERT INTO span VALUES (21, 107, 0)", "23505")
 
 
-def shards_need_privileges(server):
+def test_shards_need_privileges(server):
     with connect(server) as client:
         client.rows("CREATE ROLE low LOGIN; CREATE TABLE hidden (k int) WITH (shards = 2);"
                     "CREATE TABLE shown (k int) WITH (shards = 2); GRANT SELECT ON shown TO low")
@@ -164,6 +164,4 @@ def shards_need_privileges(server):
 
 
 if __name__ == "__main__":
-    wire.main([options_are_checked_and_shown, keys_hold_off_the_shard_key, lock_waits_span_the_sets,
-               fragments_give_the_rows_of_unsharded_tables, fragments_avoid_a_busy_node, columns_change_together,
-               shards_need_privileges], ShardedServer)
+    wire.main(ShardedServer)

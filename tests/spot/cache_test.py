@@ -182,6 +182,4 @@ def test_warming_after_failover(program):
 
 
 if __name__ == "__main__":
-    wire.main([test_model, test_deletion_survives_merges_in_memory, test_differential_under_writes,
-               test_admission_and_restart, test_predictors,
-               test_warming_after_failover])
+    wire.main()

@@ -302,7 +302,4 @@ def test_failover(program):
 
 
 if __name__ == "__main__":
-    wire.main([test_concurrent_writers, test_crashes_standby_backup_and_dump,
-               test_loads_and_ddl, test_errors_and_privileges,
-               test_serializable_readers_conflict, test_failover,
-               test_own_writes_that_hide_other_versions, test_types_and_query_forms])
+    wire.main()

@@ -78,12 +78,12 @@ def run_chain(middle, url, faults):
         wait_for(lambda: rows(middle, "SELECT DISTINCT journal_bytes FROM dbaspot.logical_slots") == [["0"]], "an empty journal")
 
 
-def one_node(program):
+def test_one_node(program):
     with lone_node(program) as node:
         run_chain(node, node.url, [lambda: (node.kill(), node.launch().ready())])
 
 
-def sharded(program):
+def test_sharded(program):
     with ShardedCluster(program, flags=("--dbaspot-shard-new-tables=on",)) as cluster:
         counts = iter([5, 2] * ROUNDS)
 
@@ -97,4 +97,4 @@ def sharded(program):
 
 
 if __name__ == "__main__":
-    wire.main([one_node, sharded])
+    wire.main()

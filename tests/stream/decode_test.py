@@ -101,15 +101,15 @@ def compare(server, url):
         expect_equal(dumped(url), dumped(other.url))
 
 
-def one_node(program):
+def test_one_node(program):
     with wire.Server(program) as server:
         compare(server, f"postgresql://postgres@127.0.0.1:{server.port}/postgres")
 
 
-def sharded(program):
+def test_sharded(program):
     with ShardedServer(program) as server:
         compare(server.cluster.roles()[1], server.url)
 
 
 if __name__ == "__main__":
-    wire.main([one_node, sharded])
+    wire.main()

@@ -40,7 +40,7 @@ def shown(node, table="t"):
     return node.rows(f"SELECT string_agg(r::text, '' ORDER BY k) FROM {table} r")[0][0]
 
 
-def conflicts_resolve_by_policy(program):
+def test_conflicts_resolve_by_policy(program):
     tables = {"last": "last_writer", "cols": "columns", "func": "function, conflict_function = larger"}
     with lone_node(program) as centre:
         centre.rows("".join(TABLE.format(*item) for item in tables.items()) + GRANT +
@@ -66,7 +66,7 @@ def conflicts_resolve_by_policy(program):
         expect_equal(centre.rows(f"SELECT dbaspot_clear_conflicts('last', now()); DROP TABLE cols; {counts}"), [["3"], ["3", "2"]])
 
 
-def rejections_filters_and_columns(program):
+def test_rejections_filters_and_columns(program):
     with lone_node(program) as centre:
         centre.rows(TABLE.format("t", "columns") + GRANT + "REVOKE DELETE ON t FROM shop;"
                     "INSERT INTO t VALUES (1, 0, NULL), (2, 0, NULL), (11, 0, NULL);"
@@ -98,7 +98,7 @@ def rejections_filters_and_columns(program):
         wait_for(lambda: edge.rows("SELECT state FROM dbaspot.edge") == [["failing"]], "the state failing")
 
 
-def repairs_send_only_differences(program):
+def test_repairs_send_only_differences(program):
     with lone_node(program, "--hint-retention", "0") as centre:
         centre.rows("CREATE TABLE t AS SELECT generate_series(1, 2000) k, 0 a; ALTER TABLE t SET (multi_writer = last_writer);"
                     "ALTER TABLE t ADD PRIMARY KEY (k);" + GRANT)
@@ -120,7 +120,7 @@ def repairs_send_only_differences(program):
         expect_equal(centre.rows("SELECT count(*), sum(a) FROM t"), [["1999", "1"]])
 
 
-def what_cannot_hold_is_refused(program):
+def test_what_cannot_hold_is_refused(program):
     with lone_node(program) as node, node.connect() as client:
         client.rows(TABLE.format("t", "columns") + "CREATE TABLE o (k int PRIMARY KEY); INSERT INTO t VALUES (1)")
         dump = [f"{postgres.BIN}/pg_dump", "--restrict-key=k", node.url]
@@ -143,7 +143,7 @@ def what_cannot_hold_is_refused(program):
         expect_equal(shown(new_edge(node)), "(1,,new)")
 
 
-def the_example_runs(program):
+def test_the_example_runs(program):
     output = subprocess.check_output(["examples/edge.sh", program], text=True, timeout=180)
     expect_equal(output.count("has tea|7|5"), 3)
 
@@ -162,7 +162,7 @@ def write(node, stop, seed):
     return inserted
 
 
-def a_sharded_centre_fails_over(program):
+def test_a_sharded_centre_fails_over(program):
     with ShardedCluster(program) as cluster:
         centre = cluster.roles()[1]
         centre.rows(TABLE.format("t", "columns, shards = 3") + GRANT)
@@ -181,5 +181,4 @@ def a_sharded_centre_fails_over(program):
 
 
 if __name__ == "__main__":
-    wire.main([conflicts_resolve_by_policy, rejections_filters_and_columns, repairs_send_only_differences,
-               what_cannot_hold_is_refused, the_example_runs, a_sharded_centre_fails_over])
+    wire.main()

@@ -143,7 +143,7 @@ def check_crashes(pipeline):
     pipeline.await_equal("a crash of Connect")
 
 
-def the_sink_follows_the_source(program):
+def test_the_sink_follows_the_source(program):
     with lone_node(program) as source, lone_node(program) as sink, Pipeline(source, sink) as pipeline:
         pipeline.start("broker")
         for node in (source, sink):
@@ -154,4 +154,4 @@ def the_sink_follows_the_source(program):
 
 
 if __name__ == "__main__":
-    wire.main([the_sink_follows_the_source])
+    wire.main()

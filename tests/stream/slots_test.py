@@ -18,7 +18,7 @@ def kinds(client, *arguments):
     return "".join(change[0] for change in changes(client, *arguments))
 
 
-def replication_connections(program):
+def test_replication_connections(program):
     with lone_node(program) as node, node.connect() as client:
         client.rows(f"{SETUP}; INSERT INTO t VALUES (1); CREATE USER plain; CREATE USER reader REPLICATION")
         with node.connect(start=False) as plain:
@@ -48,7 +48,7 @@ def replication_connections(program):
         expect(b"second" in output, output)
 
 
-def resuming_matches_only_a_seen_change(program):
+def test_resuming_matches_only_a_seen_change(program):
     """Debezium drops messages up to the one that has its start position."""
     def text(lsn):
         return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
@@ -72,7 +72,7 @@ def resuming_matches_only_a_seen_change(program):
         expect(first < second < middle < last, (first, second, middle, last))
 
 
-def a_follower_serves_consumers(program):
+def test_a_follower_serves_consumers(program):
     """What Debezium asks before it updates its publication and takes a snapshot."""
     with ShardedCluster(program) as cluster:
         leader, follower, _ = cluster.roles()
@@ -81,7 +81,7 @@ def a_follower_serves_consumers(program):
         wait_for(lambda: follower.rows(f"SELECT pg_last_wal_receive_lsn() >= '{position}'") == [["t"]], "its position")
 
 
-def a_stalled_slot_is_lost(program):
+def test_a_stalled_slot_is_lost(program):
     with lone_node(program, "--max-slot-wal-keep-size", "1MB") as node:
         node.rows(SETUP)
         node.rows("SELECT pg_create_logical_replication_slot(name, 'pgoutput') FROM unnest(ARRAY['stalled', 'live']) name")
@@ -98,7 +98,7 @@ def a_stalled_slot_is_lost(program):
             expect_equal([kinds(client, "live", "p", verb) for verb in ("peek", "get", "get")], ["BDDDDC", "BDDDDC", ""])
 
 
-def a_restored_slot_refuses_a_later_consumer(program):
+def test_a_restored_slot_refuses_a_later_consumer(program):
     with lone_node(program) as node:
         for text in (SETUP, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", "INSERT INTO t VALUES (1)"):
             node.rows(text)
@@ -112,7 +112,7 @@ def a_restored_slot_refuses_a_later_consumer(program):
             expect_equal(kinds(reader, "s", "p"), "BIC")
 
 
-def a_subscription_reports_errors(program):
+def test_a_subscription_reports_errors(program):
     with lone_node(program) as source, lone_node(program) as target:
         def await_keys(wanted):
             wait_for(lambda: client.value("SELECT string_agg(k::text, '' ORDER BY k) FROM t") == wanted, wanted)
@@ -157,6 +157,4 @@ def a_subscription_reports_errors(program):
 
 
 if __name__ == "__main__":
-    wire.main([replication_connections, resuming_matches_only_a_seen_change, a_follower_serves_consumers,
-               a_stalled_slot_is_lost,
-               a_restored_slot_refuses_a_later_consumer, a_subscription_reports_errors])
+    wire.main()

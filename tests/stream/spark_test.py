@@ -71,7 +71,7 @@ def check_types(bank, spark, client, directory):
     expect_equal(client.rows("TABLE copied ORDER BY id"), wanted)
 
 
-def spark_reads_and_writes(program):
+def test_spark_reads_and_writes(program):
     with wire.Server(program) as server, wire.Client(server) as client:
         client.rows("CREATE USER analyst IN ROLE pg_read_server_files, pg_write_server_files; "
                     "GRANT CREATE ON SCHEMA public TO analyst; SET ROLE analyst; SET timezone = UTC")
@@ -84,4 +84,4 @@ def spark_reads_and_writes(program):
 
 
 if __name__ == "__main__":
-    wire.main([spark_reads_and_writes])
+    wire.main()

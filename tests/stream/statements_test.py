@@ -7,7 +7,7 @@
 from streams import expect_equal, expect_error, wire
 
 
-def transaction_ids_are_xid8(server):
+def test_transaction_ids_are_xid8(server):
     with wire.Client(server) as client:
         expect_equal(client.rows("SELECT pg_typeof(id), id::text = txid_current()::text, id > '0' "
                                  "FROM coalesce(pg_current_xact_id(), '0'::xid8) id"), [["xid8", "t", "t"]])
@@ -16,7 +16,7 @@ def transaction_ids_are_xid8(server):
         expect_error(client, "SELECT '1x'::xid8", "22P02")
 
 
-def constraint_keys_expand(server):
+def test_constraint_keys_expand(server):
     """Recent JDBC drivers find primary keys this way."""
     with wire.Client(server) as client:
         client.rows("CREATE TABLE t (a int, b int, PRIMARY KEY (b, a))")
@@ -24,7 +24,7 @@ def constraint_keys_expand(server):
                                  "FROM pg_constraint WHERE conname = 't_pkey') keys ORDER BY 1"), [["1", "2"], ["2", "1"]])
 
 
-def a_second_begin_sets_modes(server):
+def test_a_second_begin_sets_modes(server):
     """JDBC sends a plain BEGIN before Spark's sessionInitStatement."""
     with wire.Client(server) as client:
         expect_equal(client.value("BEGIN; BEGIN ISOLATION LEVEL REPEATABLE READ; SHOW transaction_isolation"), "repeatable read")
@@ -33,4 +33,4 @@ def a_second_begin_sets_modes(server):
 
 
 if __name__ == "__main__":
-    wire.main([transaction_ids_are_xid8, constraint_keys_expand, a_second_begin_sets_modes], wire.Server)
+    wire.main(wire.Server)
