@@ -47,20 +47,23 @@ check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev bu
 	@tools/run_tests.py build/dev --label unit --label sql --label tidy
 
 .PHONY: integration
-integration: package  ## tests with ORMs, S3, Chromium, Prometheus, Helm and the packages; needs micromamba
-	@tools/setup integration
-	@$(call build_preset,asan,--target dbaspot)
-	@tools/run_tests.py build/asan --label integration
+integration: | build  ## tests with ORMs, S3, Chromium, Prometheus, Helm and the packages; needs micromamba (PART=REGEX)
+	@tools/parts integration --only '$(PART)'
 
 .PHONY: soak
-soak: | build  ## the long versions: ThreadSanitizer, clang beside gcc, long random tests
-	@tools/setup test
-	@$(call build_preset,clang)
-	@$(call build_preset,tsan)
-	@$(call build_preset,release)
-	@TEST_TIMEOUT_FACTOR=10 tools/run_tests.py build/tsan --no-total
-	@SOAK=1 TEST_TIMEOUT_FACTOR=20 tools/run_tests.py build/release
-	@SOAK=1 tests/cluster/faults_test.py build/release/dbaspot --sharded
+soak: | build  ## the long versions: ThreadSanitizer, clang beside gcc, long random tests (PART=REGEX)
+	@tools/parts soak --only '$(PART)'
+
+.PHONY: release-check
+release-check: | build  ## the parts of make soak and make integration that have not passed at this commit
+	@tools/parts soak integration
+
+# For tools/parts.
+setup-%: | build
+	@tools/setup $*
+
+build-%: | build
+	@$(call build_preset,$*)
 
 .PHONY: fuzz
 fuzz: | build  ## each libFuzzer target for FUZZ_SECONDS (60), from the corpora beside the sources

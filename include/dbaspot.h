@@ -46,7 +46,7 @@ enum {
     DBASPOT_DONE = 101        /* dbaspot_step: no more rows */
 };
 
-/* The library's version, "0.1.0". */
+/* The library's version, as "MAJOR.MINOR.PATCH". */
 DBASPOT_API const char *dbaspot_version(void);
 /* Called with one line of text when an invariant of the library itself is broken, before it aborts
  * the process: a wrong answer would be worse. NULL: none. */

@@ -128,6 +128,9 @@ if(TARGET dbaspot)
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
   set_tests_properties(cluster/faults PROPERTIES RUN_SERIAL ON) # it keeps two cores busy
+  add_test(NAME "shard/faults" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("shard/faults" PROPERTIES LABELS soak)
 endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.

@@ -182,7 +182,7 @@ def select(tests, arguments):
     if arguments.label:
         chosen = [t for t in chosen if set(t.labels) & set(arguments.label)]
     else:
-        chosen = [t for t in chosen if "integration" not in t.labels]
+        chosen = [t for t in chosen if not {"integration", "soak"} & set(t.labels)]
     if arguments.name:
         pattern = re.compile(arguments.name)
         chosen = [t for t in chosen if pattern.search(t.name)]

@@ -172,7 +172,7 @@ static const char *quoted(Scope *scope, Str name)
     StrBuf *text = scope_new(scope, StrBuf);
 
     strbuf_init_in(text, scope);
-    ident_append(text, name);
+    sql_quote_identifier(text, name);
     return strbuf_c(text);
 }
 

@@ -26,7 +26,7 @@ static Status set_tail_aside(Ctx *ctx, Scope *scope, AuditChain *chain, AuditPla
     TRY(scope_alloc_data(ctx, scope, place.tail_bytes, &tail));
     TRY(file_open(ctx, files, place.path, FILE_WRITE, &file));
     TRY(file_read(ctx, file, tail, place.tail_bytes, place.offset));
-    TRY(audit_file_replace(
+    TRY(files_replace(
         ctx, files,
         scope_printf(scope, "%s/torn-%lld", chain->dir.path, (long long)clock_wall_us()),
         str_make(tail, place.tail_bytes)));

@@ -97,7 +97,7 @@ static void put_segment(Site *site, uint32_t at, Str bytes)
 
     (void)site->dir.files->ops->unlink(site->dir.files, path);
     if (bytes.len)
-        assert_int_equal(audit_file_replace(&site->ctx, site->dir.files, path, bytes), OK);
+        assert_int_equal(files_replace(&site->ctx, site->dir.files, path, bytes), OK);
 }
 
 static void swap_bytes(char *a, char *b, size_t count)

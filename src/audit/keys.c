@@ -19,27 +19,6 @@ typedef struct Secrets {
 } Secrets;
 static_assert(SIGNATURE_SEED_BYTES == CIPHER_KEY_BYTES, "a provider wraps both");
 
-Status audit_file_replace(Ctx *ctx, Files *files, const char *path, Str bytes)
-{
-    Status st = OK;
-    const char *slash = strrchr(path, '/');
-    char *draft = mem_printf("%s.new", path);
-    char *dir = slash ? mem_printf("%.*s", (int)MAX(slash - path, 1), path) : mem_strdup(".");
-    File *file = NULL;
-
-    TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE, &file));
-    TRY(file_truncate(ctx, file, 0));
-    TRY(file_write(ctx, file, bytes.ptr, bytes.len, 0));
-    TRY(file_sync(ctx, file));
-    TRY(files_rename(ctx, files, draft, path));
-    TRY(files_sync_dir(ctx, files, dir));
-done:
-    file_close(file);
-    mem_free(dir);
-    mem_free(draft);
-    return st;
-}
-
 static const char *path_in(Scope *scope, const AuditDir *dir, const char *name)
 {
     return scope_printf(scope, "%s/%s", dir->path, name);
@@ -59,7 +38,7 @@ static Status write_secrets(Ctx *ctx, Scope *scope, const AuditDir *dir, const K
     strbuf_clear(&wrapped);
     TRY(master->wrap(ctx, master->arg, secrets->seed, &wrapped));
     bytes_put_str(&bytes, strbuf_str(&wrapped));
-    TRY(audit_file_replace(ctx, dir->files, path_in(scope, dir, KEYS_FILE), strbuf_str(&bytes)));
+    TRY(files_replace(ctx, dir->files, path_in(scope, dir, KEYS_FILE), strbuf_str(&bytes)));
 done:
     strbuf_free(&wrapped);
     strbuf_free(&bytes);
@@ -101,7 +80,7 @@ static Status make_local_master(Ctx *ctx, Files *files, const char *path)
     for (size_t i = 0; st == OK && i < sizeof digits; i++)
         digits[i] = "0123456789abcdef"[digits[i] & 15];
     if (st == OK)
-        st = audit_file_replace(ctx, files, path, str_make(digits, sizeof digits));
+        st = files_replace(ctx, files, path, str_make(digits, sizeof digits));
     cipher_forget(digits, sizeof digits);
     return st;
 }
@@ -121,8 +100,8 @@ static Status create_secrets(Ctx *ctx, Scope *scope, const AuditDir *dir, Secret
     TRY(random_entropy(ctx, out->seed, sizeof out->seed));
     TRY(signature_key_from_seed(ctx, scope, out->seed, &key));
     signature_key_pem(key, &pem);
-    TRY(audit_file_replace(ctx, dir->files, path_in(scope, dir, AUDIT_PUBLIC_KEY_FILE),
-                           strbuf_str(&pem)));
+    TRY(files_replace(ctx, dir->files, path_in(scope, dir, AUDIT_PUBLIC_KEY_FILE),
+                      strbuf_str(&pem)));
     TRY(write_secrets(ctx, scope, dir, &master, out));
 done:
     strbuf_free(&pem);

@@ -33,7 +33,4 @@ Status audit_keys_rewrap(Ctx *ctx, const AuditDir *dir, const KeyProvider *maste
 Status audit_keys_read_public(Ctx *ctx, Scope *scope, Files *files, const char *path,
                               SignatureKey **out);
 
-/* Replaces a file atomically and durably. */
-Status audit_file_replace(Ctx *ctx, Files *files, const char *path, Str bytes);
-
 #endif

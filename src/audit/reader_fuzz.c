@@ -37,8 +37,8 @@ static Status read_segment(Ctx *ctx, Scope *scope, Files *files, Str input)
     StrBuf payload = {0};
 
     TRY(files_make_dir(ctx, files, dir.path));
-    TRY(audit_file_replace(ctx, files, audit_segment_path(scope, &dir, 1),
-                           with_checksums(scope, input)));
+    TRY(files_replace(ctx, files, audit_segment_path(scope, &dir, 1),
+                      with_checksums(scope, input)));
     TRY(audit_reader_open(ctx, scope, &dir, 0, NULL, &reader));
     while ((st = audit_reader_next(ctx, reader, &block)) == OK && block) {
         ASSERT(audit_block_decrypt(ctx, &(AuditKeys){0}, block, &payload) == E_DATA_CORRUPTED);

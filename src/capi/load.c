@@ -10,10 +10,10 @@
 void append_qualified(StrBuf *out, const char *schema, const char *name)
 {
     if (schema) {
-        ident_append(out, str_from(schema));
+        sql_quote_identifier(out, str_from(schema));
         strbuf_append_char(out, '.');
     }
-    ident_append(out, str_from(name));
+    sql_quote_identifier(out, str_from(name));
 }
 
 Status load_open(Load *load, dbaspot_conn *conn, Scope *scope, Str table, const StrBuf *columns)

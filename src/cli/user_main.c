@@ -246,7 +246,7 @@ static Status make_sql(Ctx *ctx, Scope *scope, const UserCommand *command, StrBu
     bool add = strcmp(command->action, "add") == 0;
     bool drop = strcmp(command->action, "drop") == 0;
     strbuf_append_c(sql, add ? "CREATE ROLE " : drop ? "DROP ROLE " : "ALTER ROLE ");
-    ident_append(sql, str_from(command->name));
+    sql_quote_identifier(sql, str_from(command->name));
     if (drop)
         return OK;
     if (add)

@@ -111,7 +111,7 @@ static void append_list(StrBuf *out, const Str *names, uint32_t count)
     for (uint32_t i = 0; i < count; i++) {
         if (i)
             strbuf_append_c(out, ", ");
-        ident_append(out, names[i]);
+        sql_quote_identifier(out, names[i]);
     }
 }
 
@@ -125,9 +125,9 @@ static void append_type(StrBuf *out, const Catalog *catalog, Oid type)
         strbuf_printf(out, "pg_catalog.\"%s\"", type_info(type)->name);
         return;
     }
-    ident_append(out, catalog_by_oid(catalog, object->schema)->name);
+    sql_quote_identifier(out, catalog_by_oid(catalog, object->schema)->name);
     strbuf_append_char(out, '.');
-    ident_append(out, object->name);
+    sql_quote_identifier(out, object->name);
     strbuf_append_c(out, element ? "[]" : "");
 }
 
@@ -142,7 +142,7 @@ static void append_value(StrBuf *out, const Catalog *catalog, const ParquetColum
         strbuf_append_c(out, "NULL");
         return;
     }
-    ident_append(out, ident_truncate(column->name));
+    sql_quote_identifier(out, ident_truncate(column->name));
     if (is_string && cast_find(source, target, CAST_ASSIGNMENT) == CAST_NONE) {
         strbuf_append_c(out, "::");
         append_type(out, catalog, target);

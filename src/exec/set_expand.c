@@ -49,7 +49,7 @@ static Status expansion_open(Worker *worker, Stage *stage, void **out)
     state->results = state->pairs + self->input_width;
     for (uint32_t i = 0; i < self->set_width; i++)
         types[i] = self->pairs->columns[self->input_width + i].type;
-    if (strcmp(call->func.info->name, "unnest") == 0 && call->func.info->args[0] == OID_ANYARRAY &&
+    if (call->func.info->known == KNOWN_UNNEST && call->func.info->args[0] == OID_ANYARRAY &&
         self->set_width == 1)
         TRY(eval_compile(worker, call->args[0], &visible, &state->array));
     else

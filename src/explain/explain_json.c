@@ -3,6 +3,7 @@
 // EXPLAIN (FORMAT JSON): the document that PostgreSQL gives, for tools that draw plans. Nodes are
 // printed recursively.
 #include "explain/explain_tree.h"
+#include "types/json.h"
 
 static void end_line(StrBuf *out, int depth)
 {
@@ -19,21 +20,6 @@ static void line_start(StrBuf *out, int depth)
     if (last != '{' && last != '[')
         strbuf_append_char(out, ',');
     end_line(out, depth);
-}
-
-static void append_string(StrBuf *out, Str text)
-{
-    strbuf_append_char(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-        if (c == '"' || c == '\\')
-            strbuf_printf(out, "\\%c", c);
-        else if ((uint8_t)c < 0x20)
-            strbuf_printf(out, "\\u%04x", c);
-        else
-            strbuf_append_char(out, c);
-    }
-    strbuf_append_char(out, '"');
 }
 
 /* "12" or "12.5". */
@@ -54,12 +40,12 @@ static bool is_number(Str text)
 static void write_property(StrBuf *out, int depth, ExplainProperty property)
 {
     line_start(out, depth);
-    append_string(out, property.key);
+    json_append_string(out, property.key);
     strbuf_append_c(out, ": ");
     if (is_number(property.value))
         strbuf_append_str(out, property.value);
     else
-        append_string(out, property.value);
+        json_append_string(out, property.value);
 }
 
 static void write_text(StrBuf *out, int depth, const char *key, Str value)
@@ -111,7 +97,7 @@ static void write_list(StrBuf *out, int depth, ExplainProperty property)
         if (c != ',' || (nested && i < rest.len))
             continue;
         strbuf_append_c(out, start ? ", " : "");
-        append_string(out, str_trim((Str){rest.ptr + start, i - start}));
+        json_append_string(out, str_trim((Str){rest.ptr + start, i - start}));
         start = i + 1;
     }
     strbuf_append_char(out, ']');

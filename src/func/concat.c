@@ -19,7 +19,7 @@ static bool is_plain_ident(Str name)
     return name.len > 0 && !quote_is_reserved(name);
 }
 
-void quote_append_ident(StrBuf *out, Str name)
+void sql_quote_identifier(StrBuf *out, Str name)
 {
     if (is_plain_ident(name)) {
         strbuf_append_str(out, name);
@@ -34,7 +34,7 @@ void quote_append_ident(StrBuf *out, Str name)
     strbuf_append_char(out, '"');
 }
 
-void quote_append_literal(StrBuf *out, Str text)
+void sql_quote_literal(StrBuf *out, Str text)
 {
     if (text.len && memchr(text.ptr, '\\', text.len))
         strbuf_append_char(out, 'E');
@@ -95,7 +95,7 @@ KERNEL_TEXT_ROWS(func_concat_ws, {
     }
 })
 
-KERNEL_TEXT_ROWS(func_quote_ident, quote_append_ident(&buf, KERNEL_STR(0));)
+KERNEL_TEXT_ROWS(func_quote_ident, sql_quote_identifier(&buf, KERNEL_STR(0));)
 
 /* The argument's text as a literal. */
 static Status append_quoted(FuncCall *call, StrBuf *buf, const Vector *v, uint32_t row)
@@ -105,7 +105,7 @@ static Status append_quoted(FuncCall *call, StrBuf *buf, const Vector *v, uint32
 
     strbuf_init(&text);
     TRY(append_cast(call, &text, v, row));
-    quote_append_literal(buf, strbuf_str(&text));
+    sql_quote_literal(buf, strbuf_str(&text));
 done:
     strbuf_free(&text);
     return st;
@@ -260,9 +260,9 @@ static Status append_formatted(FuncCall *call, StrBuf *buf, const FormatSpec *sp
     } else {
         kernel_print(&text, call, v, row);
         if (spec->type == 'I')
-            quote_append_ident(&quoted, strbuf_str(&text));
+            sql_quote_identifier(&quoted, strbuf_str(&text));
         else if (spec->type == 'L')
-            quote_append_literal(&quoted, strbuf_str(&text));
+            sql_quote_literal(&quoted, strbuf_str(&text));
         if (spec->type != 's')
             shown = &quoted;
     }

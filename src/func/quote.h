@@ -10,7 +10,9 @@
 
 /* A key word that an identifier can only be in quotes. */
 bool quote_is_reserved(Str name);
-void quote_append_ident(StrBuf *out, Str name);
-void quote_append_literal(StrBuf *out, Str text);
+/* Quoted where needed (upper case, keywords): "Name", "select", name. */
+void sql_quote_identifier(StrBuf *out, Str name);
+/* 'it''s', or E'a\\b' if there is a backslash. */
+void sql_quote_literal(StrBuf *out, Str text);
 
 #endif

@@ -93,7 +93,7 @@ Status regex_refuse_global(FuncCall *call)
 {
     Status st = error_raise(call->ctx, E_INVALID_PARAMETER_VALUE,
                             "%s() does not support the \"global\" option", call->func->name);
-    if (strcmp(call->func->name, "regexp_match") == 0)
+    if (call->func->known == KNOWN_FIRST_MATCH)
         error_hint(call->ctx, "Use the regexp_matches function instead.");
     return st;
 }

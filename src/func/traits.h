@@ -32,6 +32,7 @@ typedef enum KnownFunc {
     KNOWN_UNNEST,
     KNOWN_SERIES,
     KNOWN_REGEX_MATCH,
+    KNOWN_FIRST_MATCH,
     KNOWN_NEXTVAL,
     KNOWN_DATE_PART,
     KNOWN_SUBSTRING,
@@ -50,6 +51,7 @@ typedef enum KnownAgg {
     AGG_BOOL_OR,
     AGG_BIT_AND,
     AGG_BIT_OR,
+    AGG_RANGE_UNION,
 } KnownAgg;
 
 #endif

@@ -19,7 +19,7 @@ const char *graph_quote(Scope *scope, Str name)
 {
     StrBuf text = {0};
 
-    ident_append(&text, name);
+    sql_quote_identifier(&text, name);
     const char *quoted = str_to_c(scope, strbuf_str(&text));
     strbuf_free(&text);
     return quoted;

@@ -5,6 +5,7 @@
 #include "os/file.h"
 
 #include "base/array.h"
+#include "base/memory.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -289,5 +290,26 @@ Status files_read_all(Ctx *ctx, Scope *scope, Files *files, const char *path, St
     *out = str_make(bytes, size);
 done:
     file_close(file);
+    return st;
+}
+
+Status files_replace(Ctx *ctx, Files *files, const char *path, Str bytes)
+{
+    Status st = OK;
+    const char *slash = strrchr(path, '/');
+    char *draft = mem_printf("%s.new", path);
+    char *dir = slash ? mem_printf("%.*s", (int)MAX(slash - path, 1), path) : mem_strdup(".");
+    File *file = NULL;
+
+    (void)files->ops->unlink(files, draft); /* an encrypted file cannot be written twice */
+    TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &file));
+    TRY(file_write(ctx, file, bytes.ptr, bytes.len, 0));
+    TRY(file_sync(ctx, file));
+    TRY(files_rename(ctx, files, draft, path));
+    TRY(files_sync_dir(ctx, files, dir));
+done:
+    file_close(file);
+    mem_free(dir);
+    mem_free(draft);
     return st;
 }

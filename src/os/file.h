@@ -39,6 +39,8 @@ Status file_sync(Ctx *ctx, File *file);
 /* Exclusive, until the file is closed or the process ends; *locked false if another holds it. */
 Status file_lock(Ctx *ctx, File *file, bool *locked);
 
+/* Durably replaces a file's contents, by way of PATH.new. A crash leaves the old or the new. */
+Status files_replace(Ctx *ctx, Files *files, const char *path, Str bytes);
 Status files_rename(Ctx *ctx, Files *files, const char *from, const char *to);
 Status files_unlink(Ctx *ctx, Files *files, const char *path);
 /* No error if it exists. */

@@ -54,8 +54,8 @@ void erase_note_copy(Storage *storage)
     }
     strbuf_append_str(&file, known.rest);
     bytes_put_u64(&file, storage_installed_ts(storage));
-    if (audit_file_replace(&ctx, files_os(), scope_printf(scope, COPIES_PATH, dir),
-                           strbuf_str(&file)) != OK)
+    if (files_replace(&ctx, files_os(), scope_printf(scope, COPIES_PATH, dir), strbuf_str(&file)) !=
+        OK)
         error_clear(&ctx); /* a full disk must not prevent a backup */
     mutex_unlock(&mutex);
     strbuf_free(&file);

@@ -65,7 +65,7 @@ static Status erase(Ctx *ctx, Node *node, EraseRequest request)
     TRY(st);
     bytes_put_u8(&file, ERASED_FORMAT);
     bytes_put_u64(&file, ts);
-    TRY(audit_file_replace(ctx, files_os(), path, strbuf_str(&file)));
+    TRY(files_replace(ctx, files_os(), path, strbuf_str(&file)));
     state->erased_ts = ts;
 done:
     state->wait = st == OK ? ERASE_REQUEST : ERASE_FAILED;

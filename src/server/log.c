@@ -10,6 +10,7 @@
 #include "os/file.h"
 #include "os/thread.h"
 #include "types/datetime.h"
+#include "types/json.h"
 
 #include <stdio.h>
 
@@ -134,27 +135,12 @@ static void append_text(StrBuf *out, const LogRecord *record)
     append_part(out, "  PLAN: ", record->plan);
 }
 
-static void append_json_text(StrBuf *out, Str text)
-{
-    strbuf_append_char(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        unsigned char c = (unsigned char)text.ptr[i];
-        if (c == '"' || c == '\\')
-            strbuf_append_char(out, '\\');
-        if (c < ' ')
-            strbuf_printf(out, "\\u%04x", c);
-        else
-            strbuf_append_char(out, (char)c);
-    }
-    strbuf_append_char(out, '"');
-}
-
 static void append_field(StrBuf *out, const char *key, Str value)
 {
     if (value.len == 0)
         return;
     strbuf_printf(out, ",\"%s\":", key);
-    append_json_text(out, value);
+    json_append_string(out, value);
 }
 
 static void append_json(StrBuf *out, const LogRecord *record)

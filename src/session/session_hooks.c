@@ -381,10 +381,10 @@ static void append_class(Session *session, const Object *object, StrBuf *out)
     const Object *schema = catalog_by_oid(session->catalog, object->schema);
 
     if (schema && session_find_relation(session, &name) != object) {
-        ident_append(out, schema->name);
+        sql_quote_identifier(out, schema->name);
         strbuf_append_char(out, '.');
     }
-    ident_append(out, object->name);
+    sql_quote_identifier(out, object->name);
 }
 
 static bool append_system_view(Oid oid, StrBuf *out)
@@ -394,10 +394,10 @@ static bool append_system_view(Oid oid, StrBuf *out)
     if (view == NULL)
         return false;
     if (strcmp(view->schema, "pg_catalog") != 0) {
-        ident_append(out, str_from(view->schema));
+        sql_quote_identifier(out, str_from(view->schema));
         strbuf_append_char(out, '.');
     }
-    ident_append(out, str_from(view->name));
+    sql_quote_identifier(out, str_from(view->name));
     return true;
 }
 
@@ -461,6 +461,6 @@ bool session_reg_output(void *arg, Oid type, int64_t value, StrBuf *out)
     if (type == OID_REGCLASS)
         append_class(session, object, out);
     else
-        ident_append(out, object->name);
+        sql_quote_identifier(out, object->name);
     return true;
 }

@@ -83,16 +83,8 @@ void replay_note_rows(Session *session, const Batch *batch, uint32_t columns_cou
 
 static bool may_repeat_function(const FuncInfo *info)
 {
-    static const char *const HARMLESS[] = {"nextval", "random", "gen_random_uuid",
-                                           "clock_timestamp", "timeofday"};
-
-    if (info == NULL || info->volatility != VOLATILE)
-        return true;
-    for (size_t i = 0; !info->is_routine && i < ARRAY_COUNT(HARMLESS); i++) {
-        if (strcmp(info->name, HARMLESS[i]) == 0)
-            return true;
-    }
-    return false;
+    return info == NULL || info->volatility != VOLATILE || info->known == KNOWN_NEXTVAL ||
+           (info->touches != TOUCHES_ANYTHING && info->extension == NULL);
 }
 
 static void search_plan(const Plan *plan, bool *once);

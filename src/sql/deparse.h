@@ -6,6 +6,7 @@
 #ifndef DBASPOT_SQL_DEPARSE_H
 #define DBASPOT_SQL_DEPARSE_H
 
+#include "func/quote.h"
 #include "sql/ast.h"
 
 /* An expression. */
@@ -29,10 +30,6 @@ void sql_deparse_exprs(StrBuf *buf, const AstList *exprs);
 void sql_deparse_names(StrBuf *buf, const AstNames *names);
 void sql_deparse_indirection(StrBuf *buf, const AstList *steps);
 
-/* Quoted where needed (upper case, keywords): "Name", "select", name. */
-void sql_quote_identifier(StrBuf *buf, Str name);
-/* 'it''s', or E'a\\b' if there is a backslash. */
-void sql_quote_literal(StrBuf *buf, Str text);
 /* [catalog.][schema.]name, each quoted where needed. */
 void sql_quote_name(StrBuf *buf, const AstName *name);
 

@@ -11,46 +11,6 @@
 
 // --- identifiers and literals ------------------------------------------------------------------
 
-static bool is_plain_identifier(Str name)
-{
-    if (name.len == 0 || !((name.ptr[0] >= 'a' && name.ptr[0] <= 'z') || name.ptr[0] == '_'))
-        return false;
-    for (size_t i = 1; i < name.len; i++) {
-        char c = name.ptr[i];
-        if (!((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'))
-            return false;
-    }
-    return sql_keyword(name) <= SQL_KEYWORD_UNRESERVED;
-}
-
-void sql_quote_identifier(StrBuf *buf, Str name)
-{
-    if (is_plain_identifier(name)) {
-        strbuf_append_str(buf, name);
-        return;
-    }
-    strbuf_append_char(buf, '"');
-    for (size_t i = 0; i < name.len; i++) {
-        if (name.ptr[i] == '"')
-            strbuf_append_char(buf, '"');
-        strbuf_append_char(buf, name.ptr[i]);
-    }
-    strbuf_append_char(buf, '"');
-}
-
-void sql_quote_literal(StrBuf *buf, Str text)
-{
-    if (text.len > 0 && memchr(text.ptr, '\\', text.len) != NULL)
-        strbuf_append_char(buf, 'E');
-    strbuf_append_char(buf, '\'');
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] == '\'' || text.ptr[i] == '\\')
-            strbuf_append_char(buf, text.ptr[i]);
-        strbuf_append_char(buf, text.ptr[i]);
-    }
-    strbuf_append_char(buf, '\'');
-}
-
 void sql_quote_name(StrBuf *buf, const AstName *name)
 {
     if (name->catalog.ptr != NULL) {

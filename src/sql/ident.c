@@ -72,30 +72,6 @@ Status ident_parse_name(Ctx *ctx, Scope *scope, Str text, AstName *out)
     return OK;
 }
 
-void ident_append(StrBuf *out, Str name)
-{
-    bool plain = name.len > 0 && is_start(name.ptr[0]);
-
-    for (size_t i = 0; i < name.len && plain; i++)
-        plain = is_part(name.ptr[i]) && name.ptr[i] != '$' &&
-                !(name.ptr[i] >= 'A' && name.ptr[i] <= 'Z');
-    if (plain) {
-        SqlKeyword word = sql_keyword(name);
-        plain = word == SQL_KEYWORD_NONE || word == SQL_KEYWORD_UNRESERVED;
-    }
-    if (plain) {
-        strbuf_append_str(out, name);
-        return;
-    }
-    strbuf_append_char(out, '"');
-    for (size_t i = 0; i < name.len; i++) {
-        if (name.ptr[i] == '"')
-            strbuf_append_char(out, '"');
-        strbuf_append_char(out, name.ptr[i]);
-    }
-    strbuf_append_char(out, '"');
-}
-
 bool ident_next(Scope *scope, Str *list, Str *out)
 {
     Str rest = str_trim(*list);

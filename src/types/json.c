@@ -172,11 +172,10 @@ Status json_check(Ctx *ctx, Str text)
     return E_INVALID_TEXT;
 }
 
-void json_append_string(StrBuf *out, Str text)
+void json_append_escaped(StrBuf *out, Str text)
 {
     static const char letters[] = "btn fr"; /* \b is 8 … \r is 13, but for \v */
 
-    strbuf_append_char(out, '"');
     for (size_t i = 0; i < text.len; i++) {
         unsigned char c = (unsigned char)text.ptr[i];
         if (c == '"' || c == '\\')
@@ -188,5 +187,11 @@ void json_append_string(StrBuf *out, Str text)
         else
             strbuf_append_char(out, (char)c);
     }
+}
+
+void json_append_string(StrBuf *out, Str text)
+{
+    strbuf_append_char(out, '"');
+    json_append_escaped(out, text);
     strbuf_append_char(out, '"');
 }

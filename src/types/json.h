@@ -11,6 +11,8 @@
 Status json_check(Ctx *ctx, Str text);
 /* Appends a string with its quotes. */
 void json_append_string(StrBuf *out, Str text);
+/* The same without the quotes. */
+void json_append_escaped(StrBuf *out, Str text);
 /* The way back, out of a checked text: 22P05 for \u0000, 22P02 for half a surrogate pair. */
 Status json_append_unquoted(Ctx *ctx, StrBuf *out, Str quoted);
 /* The first token of a checked text, behind blanks: a bracket, comma, colon or scalar. */

@@ -3,7 +3,7 @@
 """Makes the fixtures of a release: tests/upgrade/fixtures.py VERSION COMMIT RELEASED_PROGRAM
 
 The released program runs VERSION/load.sql and is killed, once on a plain data directory and once on
-an encrypted one. sdk.tar.xz holds the commit's public headers and C examples."""
+an encrypted one. It also writes each of deployments.py. sdk.tar.xz holds the commit's public headers and C examples."""
 
 import lzma
 import os
@@ -17,6 +17,7 @@ HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path[1:1] = [str(HERE.parent / name) for name in ("server", "tools")]
 
+from deployments import DEPLOYMENTS, site  # noqa: E402
 from wire import Client, Server, expect  # noqa: E402
 
 VARIANTS = ("plain", "encrypted")
@@ -66,10 +67,27 @@ def make_directory(program: str, release: Path, variant: str) -> None:
             archive.add(Path(directory, "data"), "data")
 
 
+def make_deployment(program: str, release: Path, name: str) -> None:
+    deployment = DEPLOYMENTS[name]
+    with site(program) as cluster:
+        for _ in range(deployment.nodes):
+            cluster.new()
+        deployment.write(cluster)
+        for node in cluster.nodes:
+            if node.is_running():
+                node.kill()
+        with tarfile.open(release / f"{name}.tar.xz", "w:xz") as archive:
+            for path in sorted(cluster.directory.iterdir()):
+                if path.suffix != ".log":
+                    archive.add(path, path.name)
+
+
 def main() -> None:
     version, commit, program = sys.argv[1:]
     for variant in VARIANTS:
         make_directory(os.path.abspath(program), HERE / version, variant)
+    for name in DEPLOYMENTS:
+        make_deployment(os.path.abspath(program), HERE / version, name)
     sdk = subprocess.check_output(["git", "archive", commit, "include", "examples/*.c"], cwd=HERE.parents[1])
     (HERE / version / "sdk.tar.xz").write_bytes(lzma.compress(sdk))
 

@@ -3,7 +3,7 @@
 """Release promises: tests/upgrade/upgrade_test.py BUILD_DIR [--sanitize=LIST]
 
 The data directories of each release open whole and answer as PostgreSQL does after the same
-statements. Programs compiled against a release's headers run with today's shared library."""
+statements. Its clusters, backups, audit logs, slots and edges go on working. Programs compiled against a release's headers run with today's shared library."""
 
 import argparse
 import difflib
@@ -21,6 +21,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[1:1] = [str(HERE.parent / name) for name in ("server", "tools", "embedded")]
 
 from check import promised, run  # noqa: E402
+from deployments import DEPLOYMENTS, site  # noqa: E402
 from fixtures import VARIANTS, key_flags, psql  # noqa: E402
 from postgres import Postgres  # noqa: E402
 from wire import Failed, Server, expect  # noqa: E402
@@ -42,6 +43,14 @@ def directory_opens(build, release, variant, answers, directory):
                 expect_same(psql(("127.0.0.1", server.port), release / script), wanted)
     # The first start has fixed the literals of indexes, so another default zone finds them intact.
     run([program, "check", *flags, "--timezone=Pacific/Honolulu", f"{directory}/data"])
+
+
+def deployment_goes_on(build, deployment, directory):
+    with site(str(build / "dbaspot")) as cluster:
+        for _ in range(deployment.nodes):
+            cluster.new()
+        shutil.copytree(directory, cluster.directory, dirs_exist_ok=True)
+        deployment.go_on(cluster)
 
 
 def programs_run(build, sanitize, directory):
@@ -84,6 +93,9 @@ def main():
         for variant in VARIANTS:
             archive = release / f"{variant}.tar.xz"
             results.append(passes(archive, directory_opens, build, release, variant, answers))
+        for name, deployment in DEPLOYMENTS.items():
+            if (archive := release / f"{name}.tar.xz").exists():  # 0.1.0 had none
+                results.append(passes(archive, deployment_goes_on, build, deployment))
         results.append(passes(release / "sdk.tar.xz", programs_run, build, options.sanitize))
     print(f"{results.count(True)} passed, {results.count(False)} failed")
     return 0 if results and all(results) else 1

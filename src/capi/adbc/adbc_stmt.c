@@ -362,7 +362,7 @@ static Status create_text(Ctx *ctx, const AdbcStmt *stmt, const struct ArrowSche
         SqlType type;
         TRY(arrow_type(ctx, schema->children[i], &type));
         strbuf_append_c(out, i ? ", " : " (");
-        ident_append(out, str_from(schema->children[i]->name));
+        sql_quote_identifier(out, str_from(schema->children[i]->name));
         strbuf_printf(out, " %s", type_format(scope, type));
     }
     strbuf_append_char(out, ')');

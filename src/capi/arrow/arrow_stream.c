@@ -179,7 +179,7 @@ static Status read_schema(Ingest *in, StrBuf *columns)
         TRY(arrow_type(&in->ctx, in->schema.children[i], &type));
         if (i)
             strbuf_append_c(columns, ", ");
-        ident_append(columns, str_from(in->schema.children[i]->name));
+        sql_quote_identifier(columns, str_from(in->schema.children[i]->name));
     }
 done:
     return st;

@@ -118,7 +118,7 @@ static Status write_state(Ctx *ctx, const Export *self)
     strbuf_printf(&line, "%llu ", (unsigned long long)self->output_bytes);
     audit_checkpoint_print(&line, &self->done);
     strbuf_printf(&line, "\n%s", self->output_path);
-    Status st = audit_file_replace(ctx, files_os(), self->command->state, strbuf_str(&line));
+    Status st = files_replace(ctx, files_os(), self->command->state, strbuf_str(&line));
     strbuf_free(&line);
     return st;
 }

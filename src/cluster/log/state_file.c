@@ -43,8 +43,6 @@ Status state_file_write(Ctx *ctx, Files *files, const char *dir, const NodeState
     Status st = OK;
     Scope *scope = scope_open(NULL, "state file");
     const char *path = scope_printf(scope, "%s/" NODE_RAFT_STATE, dir);
-    const char *draft = scope_printf(scope, "%s.new", path);
-    File *file = NULL;
     StrBuf out;
 
     strbuf_init_in(&out, scope);
@@ -59,14 +57,8 @@ Status state_file_write(Ctx *ctx, Files *files, const char *dir, const NodeState
     members_encode(&out, &state->members);
     bytes_put_str(&out, state->wrapped_key);
     bytes_put_u32(&out, crc32c(0, out.ptr, out.len));
-    TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE, &file));
-    TRY(file_write(ctx, file, out.ptr, out.len, 0));
-    TRY(file_truncate(ctx, file, out.len));
-    TRY(file_sync(ctx, file));
-    TRY(files_rename(ctx, files, draft, path));
-    TRY(files_sync_dir(ctx, files, scope_printf(scope, "%s/" NODE_RAFT_DIR, dir)));
+    TRY(files_replace(ctx, files, path, strbuf_str(&out)));
 done:
-    file_close(file);
     scope_close(scope);
     return st;
 }

@@ -361,7 +361,7 @@ static bool accepts_change(Measure *m, const Object *view, const Column *column)
     ddl_append_name(&text, &env, view);
     if (column) {
         strbuf_append_c(&text, " SET ");
-        ident_append(&text, column->name);
+        sql_quote_identifier(&text, column->name);
         strbuf_append_c(&text, " = DEFAULT");
     }
     ctx_init(&ctx);

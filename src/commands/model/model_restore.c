@@ -68,9 +68,9 @@ static Str quote_name(Scope *scope, const AstName *name)
     StrBuf *text = scope_new(scope, StrBuf);
 
     strbuf_init_in(text, scope);
-    ident_append(text, name->schema);
+    sql_quote_identifier(text, name->schema);
     strbuf_append_char(text, '.');
-    ident_append(text, name->name);
+    sql_quote_identifier(text, name->name);
     return strbuf_str(text);
 }
 

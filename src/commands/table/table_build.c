@@ -638,7 +638,7 @@ static Str requoted_column(Ddl *d, const TableDraft *draft, const AstOption *opt
           str_is(option->name, "expire_column")) ||
         ddl_column_at(draft->columns.data, draft->columns.count, value) == UINT32_MAX)
         return value;
-    ident_append(&quoted, value);
+    sql_quote_identifier(&quoted, value);
     value = str_copy(d->scope, strbuf_str(&quoted));
     strbuf_free(&quoted);
     return value;

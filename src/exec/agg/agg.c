@@ -652,9 +652,9 @@ static bool wants_extremes(const AggStage *self)
 
     for (uint32_t i = 0; i < self->items_count; i++) {
         const Expr *expr = self->items[i].expr;
-        const char *name = self->items[i].info->name;
-        extremes &= (strcmp(name, "min") == 0 || strcmp(name, "max") == 0) &&
-                    expr->args[0]->kind == EXPR_COLUMN && expr->agg.filter == NULL;
+        KnownAgg known = self->items[i].info->known;
+        extremes &= (known == AGG_MIN || known == AGG_MAX) && expr->args[0]->kind == EXPR_COLUMN &&
+                    expr->agg.filter == NULL;
     }
     return extremes;
 }

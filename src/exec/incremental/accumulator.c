@@ -27,20 +27,14 @@ static bool can_subtract(SqlType type)
 
 AccumulatorKind accumulator_kind(const Expr *agg)
 {
-    static const char *const names[] = {[ACCUMULATE_COUNT] = "count",
-                                        [ACCUMULATE_SUM] = "sum",
-                                        [ACCUMULATE_AVG] = "avg",
-                                        [ACCUMULATE_MIN] = "min",
-                                        [ACCUMULATE_MAX] = "max"};
-
-    for (size_t i = ACCUMULATE_COUNT; !agg->agg.info->is_routine && i < ARRAY_COUNT(names); i++) {
-        if (strcmp(agg->agg.info->name, names[i]) != 0)
-            continue;
-        if ((i == ACCUMULATE_SUM || i == ACCUMULATE_AVG) && !can_subtract(agg->args[0]->type))
-            break;
-        return (AccumulatorKind)i;
+    switch (agg->agg.info->known) {
+    case AGG_COUNT: return ACCUMULATE_COUNT;
+    case AGG_SUM: return can_subtract(agg->args[0]->type) ? ACCUMULATE_SUM : ACCUMULATE_NONE;
+    case AGG_AVG: return can_subtract(agg->args[0]->type) ? ACCUMULATE_AVG : ACCUMULATE_NONE;
+    case AGG_MIN: return ACCUMULATE_MIN;
+    case AGG_MAX: return ACCUMULATE_MAX;
+    default: return ACCUMULATE_NONE;
     }
-    return ACCUMULATE_NONE;
 }
 
 static bool is_sum(const AccumulatorSpec *spec)

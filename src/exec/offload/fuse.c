@@ -229,17 +229,17 @@ static void generate_states(Generator *g, const FusedAgg *agg)
 
 static bool generate_call(Generator *g, const Expr *call)
 {
-    static const char *const names[] = {[FUSED_COUNT] = "count",
-                                        [FUSED_SUM] = "sum",
-                                        [FUSED_AVG] = "avg",
-                                        [FUSED_MIN] = "min",
-                                        [FUSED_MAX] = "max"};
+    static const KnownAgg kinds[] = {[FUSED_COUNT] = AGG_COUNT,
+                                     [FUSED_SUM] = AGG_SUM,
+                                     [FUSED_AVG] = AGG_AVG,
+                                     [FUSED_MIN] = AGG_MIN,
+                                     [FUSED_MAX] = AGG_MAX};
     FusedAgg agg = {.state = g->fused->states_count++};
 
-    while (agg.kind < ARRAY_COUNT(names) && strcmp(call->agg.info->name, names[agg.kind]) != 0)
+    while (agg.kind < ARRAY_COUNT(kinds) && call->agg.info->known != kinds[agg.kind])
         agg.kind++;
-    if (agg.kind == ARRAY_COUNT(names) || call->agg.info->is_routine || call->agg.info->extension ||
-        call->agg.distinct || call->agg.order_count || agg.state + 3 > FUSED_WORDS_MAX)
+    if (agg.kind == ARRAY_COUNT(kinds) || call->agg.info->extension || call->agg.distinct ||
+        call->agg.order_count || agg.state + 3 > FUSED_WORDS_MAX)
         return false;
     EMIT(g, "for (int once = 0; once < 1; once++) {\n");
     if ((call->agg.filter && !generate_filter(g, generate_inline(g, call->agg.filter))) ||

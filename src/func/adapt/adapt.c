@@ -80,7 +80,7 @@ static Status spread_row(FuncCall *call, const Datum *arg, Datum *out)
     inner.func = ((const Adapter *)call->func)->inner;
     if (!arg[fixed].is_null)
         TRY(kernel_elements(call, &arg[fixed], &rest));
-    else if (strcmp(inner.func->name, "format") != 0) /* which takes NULL for no values */
+    else if (inner.func->known != KNOWN_FORMAT) /* which takes NULL for no values */
         return kernel_return_null(out);
     inner.args_count = fixed + rest.count;
     TRY(scope_alloc_data(call->ctx, call->scope, (inner.args_count + 1) * sizeof(Vector),

@@ -271,7 +271,7 @@ done:
 static Status finish_sum(AggCall *call, const SumState *s, StrView *out)
 {
     Status st = OK;
-    double divisor = strcmp(call->agg->name, "avg") == 0 ? (double)s->count : 1;
+    double divisor = call->agg->known == AGG_AVG ? (double)s->count : 1;
     float *elements;
 
     TRY(embedding_new(call->ctx, call->scope, s->dimensions, &elements));

@@ -267,7 +267,7 @@ static Status reduce(AggCall *call, const AggValues *values, StrView *out)
     Status st = OK;
     Scope *scope = scope_open(call->scope, "ranges");
     Datum result = {.type = call->result_type, .string = values->elements[0].string};
-    bool unite = strcmp(call->agg->name, "range_agg") == 0;
+    bool unite = call->agg->known == AGG_RANGE_UNION;
     RangeSpans spans = {0};
 
     for (uint32_t i = 0; i < values->count; i++) {

@@ -11,7 +11,7 @@ typedef struct BitsState {
 
 static Status merge(AggCall *call, BitsState *s, Str digits)
 {
-    char op = call->agg->name[strlen("bit_")];
+    KnownAgg op = call->agg->known;
     AggText old = s->digits;
     bool first = !s->any;
 
@@ -27,7 +27,9 @@ static Status merge(AggCall *call, BitsState *s, Str digits)
     }
     for (size_t i = 0; i < digits.len; i++) {
         char a = old.bytes[i], b = digits.ptr[i];
-        s->digits.bytes[i] = (char)('0' | (op == 'a' ? a & b : op == 'o' ? a | b : a ^ b));
+        s->digits.bytes[i] = (char)('0' | (op == AGG_BIT_AND  ? a & b
+                                           : op == AGG_BIT_OR ? a | b
+                                                              : a ^ b));
     }
     return OK;
 }

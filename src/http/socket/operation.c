@@ -134,7 +134,7 @@ static Status start_listen(Ctx *ctx, Operation *operation, const Fields *fields)
     StrBuf *sql = http_buffer(operation->scope);
 
     strbuf_append_c(sql, "LISTEN ");
-    ident_append(sql, fields->text[FIELD_CHANNEL]);
+    sql_quote_identifier(sql, fields->text[FIELD_CHANNEL]);
     query_add(&operation->query, strbuf_str(sql));
     operation->query.listens = true;
     return topic_subscribe(ctx, operation);

@@ -75,9 +75,9 @@ static void append_table(Session *session, StrBuf *out, const Table *table)
 {
     const Object *schema = catalog_by_oid(session->catalog, table->object.schema);
 
-    ident_append(out, schema->name);
+    sql_quote_identifier(out, schema->name);
     strbuf_append_char(out, '.');
-    ident_append(out, table->object.name);
+    sql_quote_identifier(out, table->object.name);
 }
 
 static Status bind_default(Session *session, CopyIn *copy, uint32_t at)
@@ -834,7 +834,7 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
     for (uint32_t i = 0; i < count; i++) {
         if (i)
             strbuf_append_c(&text, ", ");
-        ident_append(&text, table->columns[column_at[i]].name);
+        sql_quote_identifier(&text, table->columns[column_at[i]].name);
     }
     strbuf_append_c(&text, " FROM ");
     append_table(session, &text, table);

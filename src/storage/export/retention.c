@@ -29,7 +29,7 @@ static_assert(sizeof(FlushPoint) == 16 && sizeof(LoadedFile) == 32 && sizeof(Ret
 
 typedef struct Retention {
     Storage *storage;
-    const char *dir, *state_path, *draft_path;
+    const char *dir, *state_path;
     Mutex mutex; /* guards the rest; taken after commit_mutex */
     Scope *scope;
     uint64_t bytes_max;
@@ -94,8 +94,6 @@ static void *take_array(Scope *scope, ByteReader *reader, size_t item_bytes, uin
 static Status write_state_locked(Ctx *ctx, Retention *retention)
 {
     Status st = OK;
-    Files *files = retention->storage->files;
-    File *file = NULL;
     StrBuf out = {0};
 
     bytes_put_u32(&out, STATE_VERSION);
@@ -106,16 +104,9 @@ static Status write_state_locked(Ctx *ctx, Retention *retention)
     put_array(&out, retention->slots.data, retention->slots.count, sizeof(RetentionSlot));
     bytes_put_u32(&out, crc32c(0, out.ptr, out.len));
     TRY(make_dir_locked(ctx, retention));
-    (void)files->ops->unlink(files, retention->draft_path);
-    TRY(file_open(ctx, files, retention->draft_path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE,
-                  &file));
-    TRY(file_write(ctx, file, out.ptr, out.len, 0));
-    TRY(file_sync(ctx, file));
     retention->has_state = true;
-    TRY(files_rename(ctx, files, retention->draft_path, retention->state_path));
-    TRY(files_sync_dir(ctx, files, retention->dir));
+    TRY(files_replace(ctx, retention->storage->files, retention->state_path, strbuf_str(&out)));
 done:
-    file_close(file);
     strbuf_free(&out);
     return st;
 }
@@ -302,7 +293,6 @@ Status retention_open(Ctx *ctx, Storage *storage, LogPosition *keep_from)
     retention->scope = scope;
     retention->dir = scope_printf(scope, RETENTION_DIR, storage->dir);
     retention->state_path = scope_printf(scope, "%s/slots", retention->dir);
-    retention->draft_path = scope_printf(scope, "%s.new", retention->state_path);
     mutex_init(&retention->mutex);
     TRY(files_exists(ctx, storage->files, retention->dir, &retention->has_dir));
     if (retention->has_dir)

@@ -5,6 +5,7 @@
 // starts one timeline more. See timeline.h.
 #include "storage/export/timeline.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/random.h"
 #include "storage/storage_core.h"
@@ -122,20 +123,11 @@ Status copy_mark_new(Ctx *ctx, CopyMark *out)
 
 Status copy_mark_write(Ctx *ctx, const char *dir, const CopyMark *mark)
 {
-    Status st = OK;
-    Scope *scope = scope_open(NULL, "copy mark");
-    const char *draft = scope_printf(scope, MARK_PATH ".new", dir);
+    char *path = mem_printf(MARK_PATH, dir);
     uint64_t fields[] = {MARK_VERSION, mark->id, mark->base_ts};
-    File *file = NULL;
+    Status st = files_replace(ctx, files_os(), path, str_make((const char *)fields, sizeof fields));
 
-    TRY(file_open(ctx, files_os(), draft, FILE_WRITE | FILE_CREATE, &file));
-    TRY(file_write(ctx, file, fields, sizeof fields, 0));
-    TRY(file_sync(ctx, file));
-    TRY(files_rename(ctx, files_os(), draft, scope_printf(scope, MARK_PATH, dir)));
-    TRY(files_sync_dir(ctx, files_os(), dir));
-done:
-    file_close(file);
-    scope_close(scope);
+    mem_free(path);
     return st;
 }
 

@@ -7,26 +7,12 @@
 #include "types/contrib/embedding.h"
 #include "types/float.h"
 #include "types/graph/agtype.h"
+#include "types/json.h"
 #include "types/numeric.h"
 #include "types/ops.h"
 #include "types/unicode.h"
 
 #include <math.h>
-
-static void print_escaped(StrBuf *out, Str text)
-{
-    static const char plain[] = "\"\\\b\f\n\r\t", escaped[] = "\"\\bfnrt";
-
-    for (size_t i = 0; i < text.len; i++) {
-        const char *special = memchr(plain, text.ptr[i], sizeof plain - 1);
-        if (special)
-            strbuf_printf(out, "\\%c", escaped[special - plain]);
-        else if ((uint8_t)text.ptr[i] < ' ')
-            strbuf_printf(out, "\\u%04x", text.ptr[i]);
-        else
-            strbuf_append_char(out, text.ptr[i]);
-    }
-}
 
 static void print_float(StrBuf *out, double value, bool as_json)
 {
@@ -47,7 +33,7 @@ static void print_entity(StrBuf *out, Str value, bool as_json)
 
     strbuf_printf(out, "{\"id\": %lld, \"label\": \"", (long long)ag_int(ag_item(value, AG_ID)));
     for (labels = is_edge ? labels : ag_items(labels); ag_next(&labels, &label);) {
-        print_escaped(out, ag_string(label));
+        json_append_escaped(out, ag_string(label));
         strbuf_append_c(out, labels.len ? ":" : "");
     }
     strbuf_append_c(out, "\", ");
@@ -74,7 +60,7 @@ void ag_print(StrBuf *out, Str value, bool as_json)
     case AG_EDGE: print_entity(out, value, as_json); break;
     case AG_STRING:
         strbuf_append_char(out, '"');
-        print_escaped(out, ag_string(value));
+        json_append_escaped(out, ag_string(value));
         strbuf_append_char(out, '"');
         break;
     default:

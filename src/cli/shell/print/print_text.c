@@ -3,6 +3,7 @@
 // The formats that need no widths: unaligned, csv, html, json, jsonlines, line and markdown. Each
 // row is written as it comes.
 #include "cli/shell/print/print_int.h"
+#include "types/json.h"
 
 static const char *separator(bool is_zero, const char *text, size_t *length)
 {
@@ -276,25 +277,11 @@ const PrintMethods print_html_expanded = {
 
 static void write_json_text(Printer *printer, Str value)
 {
-    Output *out = printer->output;
-    size_t begin = 0;
+    StrBuf text = {0};
 
-    output_char(out, '"');
-    for (size_t i = 0; i < value.len; i++) {
-        unsigned char c = (unsigned char)value.ptr[i];
-        if (c >= 0x20 && c != '"' && c != '\\')
-            continue;
-        output_str(out, (Str){value.ptr + begin, i - begin});
-        begin = i + 1;
-        if (c == '\n')
-            output_c(out, "\\n");
-        else if (c < 0x20)
-            output_printf(out, "\\u%04x", c);
-        else
-            output_printf(out, "\\%c", c);
-    }
-    output_str(out, (Str){value.ptr + begin, value.len - begin});
-    output_char(out, '"');
+    json_append_string(&text, value);
+    output_str(printer->output, strbuf_str(&text));
+    strbuf_free(&text);
 }
 
 /* JSON has no NaN and no infinity: they stay texts. */
