@@ -657,6 +657,12 @@ static bool commit_blocks(const Session *session)
            (txn_commit_blocks(session->txn) || deferred_keys_pending(session->deferred));
 }
 
+/* Deferred checks wait for locks in place. In a block, only a transaction command runs them. */
+static bool may_check_deferred(const Session *session)
+{
+    return session->block != BLOCK_EXPLICIT && session_has_deferred(session);
+}
+
 /* A Bind, and a Sync inside a block, neither commit nor read. */
 static bool request_blocks(const Session *session)
 {
@@ -673,6 +679,8 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
     Request *request = &session->request;
     bool waits;
 
+    if (!on_pool && ast_is(request->run.ast, AST_TRANSACTION) && session_has_deferred(session))
+        return STEP_POOL;
     if (!request->run.is_done) {
         RunAnswer answer = session_run(session, &request->run, on_pool);
         if (answer == RUN_FAILED)
@@ -683,7 +691,7 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
         session_audit_result(session);
         request->run.is_done = true;
     }
-    if (!on_pool && commit_blocks(session))
+    if (!on_pool && (commit_blocks(session) || may_check_deferred(session)))
         return STEP_POOL;
     if (request->run.phase != RUN_FINISH && finish_statement(session, last, &waits) != OK)
         return request->lost ? STEP_POOL : fail(session);
@@ -867,7 +875,7 @@ static SessionStep step_request(Session *session, bool on_pool)
 
     if (still_waits(session))
         return STEP_WAIT;
-    if (!on_pool && (session->request.lost || session_has_deferred(session) ||
+    if (!on_pool && (session->request.lost || may_check_deferred(session) ||
                      notify_is_pending(session) || request_blocks(session)))
         return STEP_POOL;
     if (session->request.lost) {
