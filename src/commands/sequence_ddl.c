@@ -149,6 +149,9 @@ static Status set_values(Ddl *d, Sequence *sequence, const SequenceOptions *opti
 
         TRY(sequence_state(d->ctx, catalog_manager(d->catalog), sequence, &last, &is_called));
         TRY(check_within(d, sequence, "RESTART", last));
+        /* In a state of its own, what is drawn under the new definition is rolled back with it. */
+        sequence->state = catalog_new_oid(d->catalog);
+        TRY(sequence_set(d->ctx, catalog_manager(d->catalog), sequence, last, is_called));
     }
     if (options->cache) {
         TRY(ast_option_int64(d->ctx, options->cache, &sequence->cache));
