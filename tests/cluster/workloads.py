@@ -60,6 +60,7 @@ class Workloads:
     """Also the `run` that history_test.Session expects."""
 
     registers = True
+    locks = False
 
     def __init__(self, cluster, seed):
         self.cluster = cluster

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Random transactions from many sessions, the server killed (SIGKILL) in between, and what they saw
-held against their isolation level by checker.py.
+held against their isolation level by checker.py. They also wait for locks and change the schema.
 
     tests/history/history_test.py PROGRAM [--seed N] [--transactions N]
 
@@ -33,7 +33,19 @@ SECONDS_MAX = 600
 APPENDS_MAX = 20  # to a key, about
 TABLES = ("CREATE TABLE lists (k int PRIMARY KEY, part int, v text);"
           "CREATE INDEX ON lists (part);"
-          "CREATE TABLE registers (k int PRIMARY KEY, v int)")
+          "CREATE TABLE registers (k int PRIMARY KEY, v int);"
+          "CREATE TABLE gate (k int PRIMARY KEY); INSERT INTO gate VALUES (1)")
+# Statements that wait for locks, or make others wait, between the reads and writes of a transaction.
+LOCKS = ("SELECT k FROM gate", "SELECT k FROM gate", "LOCK gate", "LOCK gate IN SHARE MODE",
+         "SELECT k FROM gate FOR UPDATE", "SELECT pg_advisory_xact_lock(1)",
+         "LOCK lists IN SHARE ROW EXCLUSIVE MODE", "ALTER TABLE gate ALTER k SET DEFAULT 0")
+# Schema changes, each a transaction of its own. None rewrites a table: as in PostgreSQL, older snapshots would find
+# it empty.
+CHANGES = ("ALTER TABLE lists ADD COLUMN IF NOT EXISTS spare int DEFAULT 1",
+           "ALTER TABLE lists DROP COLUMN IF EXISTS spare",
+           "CREATE INDEX IF NOT EXISTS by_value ON registers (v)", "DROP INDEX IF EXISTS by_value",
+           "ALTER TABLE lists ALTER part SET NOT NULL", "ALTER TABLE lists ALTER part DROP NOT NULL",
+           "ANALYZE lists")
 
 
 # Histories with one anomaly: its name, the levels that forbid it, the transactions, and the lists in
@@ -63,6 +75,8 @@ class Aborted(Exception):
 
 class Run:
     """A server, its sessions, and their history."""
+
+    locks = True  # its sessions also run LOCKS and CHANGES
 
     def __init__(self, program, level, registers, seed, flags=()):
         self.program = program
@@ -172,6 +186,16 @@ class Session:
                   "DO UPDATE SET v = lists.v || ',' || excluded.v")
         self.transaction.appends.append((f"l{key}", value))
 
+    def append_with_recheck(self):
+        """To a list that exists, by a statement that waits in place and rechecks the row."""
+        key, value = self.key(), self.run.value()
+        if self.rows(f"UPDATE lists SET v = v || ',{value}' WHERE k BETWEEN {key} AND {key} RETURNING k"):
+            self.transaction.appends.append((f"l{key}", value))
+
+    def take_lock(self):
+        """Reads and writes nothing that the checker knows of."""
+        self.rows(self.random.choice(LOCKS))
+
     def read(self):
         """A list, by its key."""
         key = self.key()
@@ -213,10 +237,14 @@ class Session:
         steps = [self.append, self.append, self.read, self.read_range]
         if self.random.random() < 0.02:
             self.rows("VACUUM")
+        if self.run.locks:
+            steps += [self.append_with_recheck, self.take_lock]
+        if self.run.locks and self.random.random() < 0.04:
+            self.rows(self.random.choice(CHANGES))
         if self.run.registers:
             steps += [self.read_register, self.write_register]
         self.rows("BEGIN")
-        for step in self.random.choices(steps, k=self.random.randint(1, 4)):
+        for step in self.random.choices(steps, k=self.random.randint(1, 5 if self.run.locks else 4)):
             step()
         if self.random.random() < 0.05:
             self.rows("ROLLBACK")

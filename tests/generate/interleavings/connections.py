@@ -52,7 +52,8 @@ class Connections:
         pairs = [(a, b) for a in sorted(self.pending) for b in self.clients if a != b]
         calls = (f"pg_isolation_test_session_is_blocked({self.clients[a].pid}, '{{{self.clients[b].pid}}}')"
                  for a, b in pairs)
-        return {pair for pair, found in zip(pairs, self.control.rows("SELECT " + ", ".join(calls))[0]) if found == "t"}
+        answers = self.control.rows("SELECT " + ", ".join(calls))[0]
+        return {pair for pair, found in zip(pairs, answers, strict=True) if found == "t"}
 
     def _receive(self, name):
         answer = self.clients[name].until_ready()
