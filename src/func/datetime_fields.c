@@ -8,6 +8,7 @@
 #include "func/zone.h"
 #include "types/datetime.h"
 #include "types/numeric.h"
+#include "types/tz/tzdata.h"
 
 static const TimeZone *zone_of(const FuncCall *call)
 {
@@ -228,8 +229,12 @@ Status func_date_trunc_timestamptz(KERNEL_PARAMS)
     for (uint32_t i = 0; i < rows; i++) {
         if (!kernel_row_valid(out, i))
             continue;
-        if (call->func->args_count > 2 && timestamp_is_finite(KERNEL_ARG(int64_t, 1)))
+        if (call->func->args_count > 2 && timestamp_is_finite(KERNEL_ARG(int64_t, 1))) {
             TRY(func_find_zone(call->ctx, KERNEL_STR(2), &space, &zone));
+            /* Here an abbreviation whose meaning has changed stands for its whole zone. */
+            const TimeZone *history = tzdata_abbreviation_history(zone);
+            zone = history ? history : zone;
+        }
         TRY(timestamptz_trunc(call->ctx, name_at(args[0], i, &name), KERNEL_ARG(int64_t, 1), zone,
                               &vector_flat(out, int64_t)[i]));
     }

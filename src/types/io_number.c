@@ -352,10 +352,12 @@ static void numeric_output(OUTPUT_ARGS)
     }
 }
 
-#define WIRE_NEGATIVE 0x4000
-#define WIRE_NAN      0xc000
-#define WIRE_POS_INF  0xd000
-#define WIRE_NEG_INF  0xf000
+#define WIRE_NEGATIVE  0x4000
+#define WIRE_NAN       0xc000
+#define WIRE_POS_INF   0xd000
+#define WIRE_NEG_INF   0xf000
+/* PostgreSQL sends this display scale with an infinity. */
+#define WIRE_INF_SCALE 32
 
 /* Base-10000 digits -> a plain text, which numeric_parse reads. */
 static Status receive_finite(Ctx *ctx, Scope *scope, Str bytes, int count, Numeric *out)
@@ -451,7 +453,7 @@ static void numeric_send(OUTPUT_ARGS)
     }
     io_put_be(out, 0, 4);
     io_put_be(out, signs[x.kind], 2);
-    io_put_be(out, 0, 2);
+    io_put_be(out, x.kind == NUMERIC_NAN ? 0 : WIRE_INF_SCALE, 2);
 }
 
 /* --- uuid --- */

@@ -45,7 +45,6 @@ KNOWN_DIFFERENCES = [
     ("real is summed in double precision", r'"sum".*3\.4e38', "value 22003"),
     ("char(n) is held without trailing blanks", r" '::\"\w+\"::\"bpchar\"", "value value"),
     ("PostgreSQL 15 returns invalid UTF-8", r"351'::\"char\"::\"bpchar\"", "value value"),
-    ("PostgreSQL takes MSK as Europe/Moscow here", r'"date_trunc".*MSK', "value value"),
     ("the date is not converted to a timestamp", r'"date_part".*5874897', "value 22008"),
     ("a series is computed a batch ahead of LIMIT", r'"generate_series".*timestamp', "22008 value"),
     ("ntile reads its argument once for each partition", r'"ntile".*\(0, NULL', "value .*"),

@@ -38,6 +38,9 @@ INTENDED = {
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
+    "abbreviated-networks": Intended(
+        "PostgreSQL has a second way to shorten IPv6 addresses.", "types.md",
+        "`abbrev` shortens an IPv6 `cidr` as it is printed"),
     "float-rounding": Intended(
         "PostgreSQL rounds intermediate results more often.", "values.md",
         "can differ from PostgreSQL's in the last digits"),

@@ -82,7 +82,9 @@ VECTORIZED static bool find_digit(const Vector *v, uint32_t rows, Digit *out)
         break;
     default: return false;
     }
-    out->base -= v->validity != NULL;
+    if (range >= CODES_MAX)
+        return false;
+    out->base = (int64_t)((uint64_t)out->base - (v->validity != NULL));
     range += v->validity != NULL;
     out->radix = (uint32_t)range + 1;
     return range < CODES_MAX;

@@ -4,6 +4,7 @@
 // group's column, any other column of the query's own FROM is the error 42803, unless the primary
 // key of its table is grouped by: then it is one more (dependent) group column.
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/derived/derived.h"
 #include "sql/bind/query_int.h"
 
 static const RangeItem *item_of(const Level *level, ColumnId id, uint32_t *at)
@@ -206,6 +207,32 @@ static void regroup_plan(Regrouping *r, Plan *plan)
         regroup_plan(r, plan->children[i]);
 }
 
+/* bind_fold_row_test has moved the left row of this ANY or ALL into its subquery's projection. */
+static bool holds_row_test(const Expr *expr)
+{
+    return expr->kind == EXPR_SUBQUERY && expr->args_count == 1 &&
+           expr->subquery.plan->kind == PLAN_PROJECT &&
+           expr->subquery.plan->columns[0].name == bind_row_test_name;
+}
+
+/* That row may hold grouped expressions, unlike the rest of the subquery. */
+static Status regroup_row_test(Binder *b, Grouping *grouping, Expr **expr)
+{
+    Status st = OK;
+    Plan *plan = (*expr)->subquery.plan;
+    ColumnList outer = {0};
+
+    for (uint32_t i = 0; i < plan->children[0]->columns_count; i++) /* They are not the level's. */
+        bind_column_info(b, plan->children[0]->columns[i].id)->computed = true;
+    TRY(bind_regroup(b, grouping, &plan->project.exprs.data[0]));
+    plan_outer_columns(b->scope, plan, &outer);
+    *expr = expr_copy(b->scope, *expr);
+    (*expr)->subquery.outer = outer.data;
+    (*expr)->subquery.outer_count = outer.count;
+done:
+    return st;
+}
+
 Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
 {
     Status st = OK;
@@ -225,6 +252,8 @@ Status bind_regroup(Binder *b, Grouping *grouping, Expr **expr)
         *expr = group;
         goto done;
     }
+    if (holds_row_test(*expr))
+        TRY(regroup_row_test(b, grouping, expr));
     if ((*expr)->kind == EXPR_SUBQUERY)
         TRY(check_subquery(b, grouping, *expr));
     if ((*expr)->kind == EXPR_SUBQUERY && grouping->sets.count)

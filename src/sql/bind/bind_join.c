@@ -149,8 +149,21 @@ static Status merge_columns(Binder *b, const JoinSides *sides, Expr *left, Expr 
 
     TRY(bind_common_type(b, both, 2, "JOIN/USING", &common));
     if (sides->ast->type != AST_JOIN_FULL) {
-        Expr *side = sides->ast->type == AST_JOIN_RIGHT ? right : left;
+        int32_t typmod = left->type.oid == right->type.oid &&
+                                 bind_reported_typmod(left) == bind_reported_typmod(right)
+                             ? bind_reported_typmod(left)
+                             : -1;
+        bool left_fits = left->type.oid == common && bind_reported_typmod(left) == typmod;
+        bool right_fits = right->type.oid == common && bind_reported_typmod(right) == typmod;
+        /* An inner join prefers the side that needs no cast. */
+        bool takes_right = sides->ast->type == AST_JOIN_RIGHT ||
+                           (sides->ast->type == AST_JOIN_INNER && !left_fits && right_fits);
+        Expr *side = takes_right ? right : left;
         TRY(bind_coerce(b, side, sql_type(common), CAST_IMPLICIT, side->location, out));
+        if (bind_reported_typmod(*out) != typmod) {
+            *out = expr_copy(b->scope, *out);
+            (*out)->typmod_use = TYPMOD_HIDDEN;
+        }
         goto done;
     }
     TRY(bind_to_common(b, both, 2, common, "JOIN/USING", &type));

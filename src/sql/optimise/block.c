@@ -48,6 +48,8 @@ static uint32_t count_rels(const Plan *plan)
     switch (plan->kind) {
     case PLAN_FILTER:
     case PLAN_PROJECT: return count_rels(plan->children[0]);
+    case PLAN_SORT:
+        return plan->sort.limit || plan->sort.offset ? 1 : count_rels(plan->children[0]);
     case PLAN_JOIN: return count_rels(plan->children[0]) + count_rels(plan->children[1]);
     default: return 1;
     }

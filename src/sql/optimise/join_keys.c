@@ -49,6 +49,21 @@ static bool is_side(const JoinSides *s, const Expr *expr, const IdSet *own, cons
     return idset_overlaps(&used, own) && !idset_overlaps(&used, other);
 }
 
+/* The join tells UNKNOWN from false, for IN or NOT IN. A hash join does so only for its keys. */
+static bool is_three_valued(const Optimiser *o, const JoinPlan *join)
+{
+    return join->type == JOIN_ANTI_NULL ||
+           (join->type == JOIN_MARK && !idset_has(&o->two_valued, join->mark));
+}
+
+/* As the 1 in (1, x) NOT IN (…). */
+static bool is_constant_operand(const JoinSides *s, const Plan *join, const Expr *expr)
+{
+    IdSet used = idset_of_expr(s->o->scope, expr);
+
+    return is_three_valued(s->o, &join->join) && !idset_overlaps(&used, &s->right);
+}
+
 static bool as_key(JoinSides *s, Plan *join, Expr *condition, bool *null_safe)
 {
     bool distinct = condition->kind == EXPR_DISTINCT && condition->test.negated;
@@ -63,7 +78,8 @@ static bool as_key(JoinSides *s, Plan *join, Expr *condition, bool *null_safe)
         Expr *swap = a;
         a = b;
         b = swap;
-    } else if (!is_side(s, a, &s->left, &s->right) || !is_side(s, b, &s->right, &s->left)) {
+    } else if (!is_side(s, b, &s->right, &s->left) ||
+               !(is_side(s, a, &s->left, &s->right) || is_constant_operand(s, join, a))) {
         return false;
     }
     *null_safe = distinct;
@@ -98,7 +114,8 @@ void join_choose_keys(Optimiser *o, Plan *plan)
     if (join->method == JOIN_INDEX)
         return;
     split_conditions(o, plan);
-    bool hash = join->left_keys.count > 0 && !join->dependent;
+    bool hash = join->left_keys.count > 0 && !join->dependent &&
+                !(join->residual.count && is_three_valued(o, join));
     if (hash) {
         if (join->method != JOIN_HASH) {
             bool mirrored = join->type == JOIN_INNER || join->type == JOIN_LEFT ||

@@ -67,7 +67,7 @@ const TimeZone *timezone_abbreviation(Str name)
 
 const TimeZone *tzdata_abbreviation_history(const TimeZone *zone)
 {
-    for (uint32_t i = 0; i < ARRAY_COUNT(rows); i++) {
+    for (uint32_t i = 0; zone && i < ARRAY_COUNT(rows); i++) {
         if (zone->name == rows[i].fixed.name && *rows[i].history)
             return tzdata_find(str_from(rows[i].history));
     }

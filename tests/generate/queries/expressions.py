@@ -68,6 +68,7 @@ class Expressions:
         self.choices, self.pool = schema.choices, schema.pool
         self.pick, self.chance = self.choices.pick, self.choices.chance
         self.merges_columns = False
+        self.untyped_count = None  # of the parameters whose types the server infers, if there may be any
         self.parameters = None  # [(type, value)] while a prepared statement is made
 
     def kind(self, scope, test=lambda kind: True):
@@ -83,8 +84,9 @@ class Expressions:
         node = sql(f"{quoted(value)}::{type_name(kind)}", kind=kind)
         if self.parameters is not None and self.chance(50):
             self.parameters.append((kind, value))
-            return sql(f"${len(self.parameters)}", kind=kind, plain=node)
-        if kind == "int4" and value is not None:
+            cast = f"::{type_name(kind)}" * (kind == "bpchar")  # A parameter's type has no length.
+            return sql(f"${len(self.parameters)}{cast}", kind=kind, plain=node)
+        if kind == "int4" and value is not None and len(value) < 9:
             return sql(f"({value})", kind=kind)
         return node
 
@@ -117,6 +119,10 @@ class Expressions:
             return node
         return sql(INEXACT[node.kind], node, kind=node.kind, exact=True)
 
+    def exact_constant(self, kind):
+        """Every char value has the same length here, so equal ones are identical."""
+        return self.constant(kind) if kind == "bpchar" else self.exact(self.constant(kind))
+
     def key(self, scope, depth=1):
         """An expression that can be grouped and sorted."""
         exact = [column for column in scope.columns if column.exact and column.kind in INEXACT]
@@ -134,6 +140,9 @@ class Expressions:
 
     def operand(self, kind, scope, depth):
         """A value that can be compared with the type: also one of a related type, or an untyped literal."""
+        if self.untyped_count is not None and kind != "pair" and self.chance(50):
+            self.untyped_count += 1
+            return sql(f"${self.untyped_count}")
         if self.chance(15):
             return sql(quoted(self.pool.pick(kind, nulls=4))) if kind != "pair" else self.constant(kind)
         return self.expression(self.pick(family_of(kind)) if self.chance(20) else kind, scope, depth)

@@ -2,6 +2,7 @@
 """Runs a step on one server, and compares the outcomes of two."""
 
 import collections
+import math
 import re
 import struct
 
@@ -13,7 +14,9 @@ Error = collections.namedtuple("Error", "code message is_located")
 
 SESSION = ("timezone = 'Europe/Berlin'", "synchronous_commit = off", "client_min_messages = error")
 FIRST_USER_OID = 16384
-NESTED_OIDS = (2249, 2287, 1007, 1009, 1231)  # records, and the arrays that may be of domains
+PRICE_TYPMOD = (11 << 16 | 2) + 4
+RECORD = 2249
+FLOATS = {700: "!f", 701: "!d"}
 # A statement that runs out of time or memory has no outcome.
 RESOURCES = ("57014", "53", "54")
 # Errors that only evaluating an expression raises.
@@ -26,17 +29,23 @@ class Connection:
 
     def __init__(self, server, database, *settings):
         self.client = wire.Client(server, database=database)
-        self.type_names, self.type_oids = {}, {}
+        self.type_names, self.type_oids, self.array_types, self.row_types = {}, {}, set(), set()
         self.client.rows("; ".join(f"set {setting}" for setting in (*SESSION, *settings)))
 
     def read_types(self):
-        types = self.client.rows("select oid, typname, typbasetype, typarray from pg_type")
-        self.type_oids = {name: int(oid) for oid, name, _, _ in types}
+        types = self.client.rows("select oid, typname, typbasetype, typarray, typtype from pg_type")
+        self.type_oids = {row[1]: int(row[0]) for row in types}
         self.type_names = {oid: name for name, oid in self.type_oids.items() if oid >= FIRST_USER_OID}
-        arrays = {oid: int(array) for oid, _, _, array in types}
-        for oid, _, base, array in types:
+        arrays = {oid: int(array) for oid, _, _, array, _ in types}
+        for oid, _, base, array, _ in types:
             if base != "0" and int(oid) >= FIRST_USER_OID and intended("domains-as-base-types"):
                 self.type_names |= {int(oid): int(base), int(array): arrays[base]}
+        self.array_types = {self.type_name(oid) for oid in arrays.values()}
+        self.row_types = {RECORD} | {self.type_name(int(row[0])) for row in types if row[4] == "c"}
+
+    def type_name(self, oid):
+        """The row type of a view that the step itself has made has no name."""
+        return self.type_names.get(oid, min(oid, FIRST_USER_OID))
 
     def send(self, step):
         """Sends everything at once, so that two servers work at the same time."""
@@ -44,6 +53,9 @@ class Connection:
         for text in step.texts():
             if step.protocol == "simple":
                 messages.append(wire.query(text))
+                continue
+            if step.protocol == "describe":
+                messages += [wire.parse(text), wire.describe("S"), wire.SYNC]
                 continue
             messages += [wire.parse(text, types=[self.type_oids.get(kind, 0) for kind, _ in step.parameters]),
                          wire.bind([value and value.encode() if value != "" else b"" for _, value in step.parameters],
@@ -56,6 +68,12 @@ class Connection:
         self.client.until_ready()
         return [self.outcome(self.client.until_ready(), step.protocol == "binary") for _ in step.statements.parts]
 
+    def abandon(self):
+        """Skips the answers that are pending, and ends the transaction."""
+        self.client.send(wire.query("rollback; deallocate all; select 'abandoned'"))
+        while not any(m.kind == "D" and m.columns() == [b"abandoned"] for m in self.client.until_ready()):
+            pass
+
     def outcome(self, messages, is_binary):
         columns, rows, tag = [], [], ""
         for message in messages:
@@ -63,6 +81,8 @@ class Connection:
                 return Error(message.fields()["C"], message.fields()["M"], "P" in message.fields())
             if message.kind == "T":
                 columns = list(self.columns(message.body))
+            elif message.kind == "t":
+                rows.append([self.type_name(oid) for oid, in struct.iter_unpack("!I", message.body[2:])])
             elif message.kind == "D":
                 rows.append(message.columns())
             elif message.kind == "C":
@@ -78,21 +98,37 @@ class Connection:
         while at < len(body):
             end = body.index(b"\0", at)
             _, _, oid, _, typmod, _ = struct.unpack_from("!IhIhih", body, end + 1)
-            yield body[at:end].decode(), self.type_names.get(oid, min(oid, FIRST_USER_OID)), typmod
+            if typmod == PRICE_TYPMOD and intended("domains-as-base-types"):
+                typmod = -1
+            yield body[at:end].decode(), self.type_name(oid), typmod
             at = end + 19
 
     def portable(self, value, kind):
-        """Binary arrays and rows contain the oids of their parts, and a NaN may have either sign."""
-        for oid, name in self.type_names.items() if value and (isinstance(kind, str) or kind in NESTED_OIDS) else ():
-            value = value.replace(struct.pack("!I", oid), name.encode() if isinstance(name, str) else struct.pack("!I", name))
-        return value and value.replace(b"\xff\xf8\0\0\0\0\0\0", b"\x7f\xf8\0\0\0\0\0\0").replace(
-            b"\xff\xc0\0\0", b"\x7f\xc0\0\0")
+        """A binary value without the oids that arrays and rows contain, and without the sign of a NaN."""
+        if value is None:
+            return None
+        if kind in FLOATS:
+            return "NaN" if math.isnan(struct.unpack(FLOATS[kind], value)[0]) else value
+        if kind not in self.row_types and kind not in self.array_types:
+            return value
+        at, parts = 4, []
+        if kind in self.array_types:
+            dimensions, has_nulls, oid = struct.unpack_from("!iiI", value)
+            at = 12 + 8 * dimensions
+            parts = [has_nulls, self.type_name(oid), value[12:at]]
+        while at < len(value):
+            if kind in self.row_types:
+                (oid,), at = struct.unpack_from("!I", value, at), at + 4
+            (length,), at = struct.unpack_from("!i", value, at), at + 4
+            parts += [self.type_name(oid), self.portable(value[at:at + length] if length >= 0 else None, self.type_name(oid))]
+            at += max(length, 0)
+        return tuple(parts)
 
 
 def is_of_evaluation(error):
     """Some functions reject an argument as a syntax error or as unsupported, but without a position in the text."""
     return error.code.startswith(EVALUATION) or (
-        error.code in ("42601", "0A000") and not error.is_located and "supported yet" not in error.message)
+        error.code in ("42601", "42704", "0A000") and not error.is_located and "supported yet" not in error.message)
 
 
 def is_excused(error):

@@ -33,6 +33,7 @@ STEPS = 40
 SETTINGS = ["dbaspot.fast_paths = force", "dbaspot.fast_paths = force", "dbaspot.fast_paths = off",
             "dbaspot.optimiser = off", "work_mem = '64kB'", "plan_cache_mode = force_generic_plan",
             "plan_cache_mode = force_custom_plan", "join_collapse_limit = 1", "dbaspot.query_threads = 1"]
+REFERENCE_SETTINGS = {"postgres": ["jit = off"], "plans": ["dbaspot.optimiser = off", "dbaspot.fast_paths = off"]}
 SWEDISH = "create database swedish template template0 locale_provider icu icu_locale 'sv'"
 TIMEOUT = "statement_timeout = '1s'"
 
@@ -51,41 +52,63 @@ class Queries:
         self.statistics = collections.Counter()
         self.culprit = None  # while a case shrinks, the label of the step that differs
         self.tried = set()
-        self.start()
-        self.catalog = read_catalog(self.ours.client)
+        self.start_ours()
+        self.start_reference()
+        self.catalog = read_catalog(self.our_connections["postgres"].client)
 
-    def start(self):
+    def start_ours(self):
         program, mode = self.options.program, self.options.mode
-        self.servers = contextlib.ExitStack()
         if mode == "sharded":
             self.server = ShardedServer(program, "--dbaspot-fragment-rows", "0")
         else:
             self.server = wire.Server(program, *["--row-group-rows", "3"] * (mode == "tiers"))
-        self.servers.enter_context(self.server)
-        reference = self.servers.enter_context(Postgres() if mode == "postgres" else wire.Server(program))
-        settings = {"postgres": ["jit = off"], "plans": ["dbaspot.optimiser = off", "dbaspot.fast_paths = off"]}
-        self.connections = {}
-        for database in ("postgres", "swedish")[:1 if self.options.without_icu_default else 2]:
-            pair = Connection(self.server, database), Connection(reference, database, *settings.get(mode, []))
-            for connection in pair:
-                self.servers.callback(connection.client.close)
-                if database == "postgres" and not self.options.without_icu_default:
-                    connection.client.rows(SWEDISH)
-            pair[0].client.run("set dbaspot.verify_plans = on")  # Earlier releases lack the setting.
-            self.connections[database] = pair
-        self.ours, self.theirs = self.connections["postgres"]
+        self.tested = contextlib.ExitStack()
+        self.tested.enter_context(self.server)
+        self.our_connections = self.connect(self.tested, self.server)
+        for connection in self.our_connections.values():
+            connection.client.run("set dbaspot.verify_plans = on")  # Earlier releases lack the setting.
         self.loaded = None  # the committed steps that the servers have run
+
+    def start_reference(self):
+        mode = self.options.mode
+        self.reference = contextlib.ExitStack()
+        server = self.reference.enter_context(Postgres() if mode == "postgres" else wire.Server(self.options.program))
+        self.their_connections = self.connect(self.reference, server, *REFERENCE_SETTINGS.get(mode, []))
+        self.loaded = None
+
+    def connect(self, stack, server, *settings):
+        """A connection to each database."""
+        connections = {"postgres": Connection(server, "postgres", *settings)}
+        if not self.options.without_icu_default:
+            connections["postgres"].client.rows(SWEDISH)
+            connections["swedish"] = Connection(server, "swedish", *settings)
+        for connection in connections.values():
+            stack.callback(connection.client.close)
+        return connections
+
+    def recover(self):
+        """Starts anew after a server has ended. PostgreSQL only has to finish what it was sent."""
+        with contextlib.suppress(wire.Failed):
+            self.tested.close()
+        self.start_ours()
+        if self.options.mode == "postgres":
+            self.theirs.abandon()
+            return
+        with contextlib.suppress(wire.Failed):
+            self.reference.close()
+        self.start_reference()
 
     def close(self):
         for outcome, count in self.statistics.most_common(40 * self.options.statistics):
             print(f"{count:7} {outcome}")
-        self.servers.close()
+        with self.reference, self.tested:
+            pass
 
     def make(self, choices):
         schema = Schema(choices)
         self.culprit, self.tried = None, set()
         steps = [step(some(schema.statements, ";\n"), role="setup", label="setup",
-                      database=choices.pick(["postgres"] * 3 + list(self.connections)))]
+                      database=choices.pick(["postgres"] * 3 + list(self.our_connections)))]
         upkeep = ["analyze"] + ["vacuum", "vacuum", "checkpoint"] * (self.options.mode == "tiers")
         for at in range(STEPS):
             if at % 10 == 0 and choices.chance(70):
@@ -108,16 +131,14 @@ class Queries:
         try:
             return self.run_steps(steps)
         except (EOFError, ConnectionError):
-            log = self.server.text()[-1500:]
-            with contextlib.suppress(wire.Failed):
-                self.servers.close()
-            self.start()
+            log = "\n".join(line for line in self.server.text().splitlines()[-70:] if " LOG " not in line)
+            self.recover()
             return harness.Difference("a server ended", log, "")
 
     def run_steps(self, steps):
         """While the last query shrinks, the steps before it are not run again."""
         committed = [one for one in steps if one.role != "query"]
-        self.ours, self.theirs = self.connections[steps[0].database]
+        self.ours, self.theirs = self.our_connections[steps[0].database], self.their_connections[steps[0].database]
         if committed != self.loaded or steps[:len(committed)] != committed:
             for connection in self.ours, self.theirs:
                 connection.client.rows("drop schema public cascade; create schema public")
@@ -167,7 +188,7 @@ class Queries:
             self.statistics[f"{'both fail' if isinstance(ours, Error) else 'it fails'}: {theirs.message[:40]}"] += 1
         elif isinstance(ours, Error):
             self.statistics[f"we fail: {ours.message[:60]}"] += 1
-        else:
+        elif theirs.columns:
             self.statistics["rows" if theirs.rows else "no rows"] += 1
 
 

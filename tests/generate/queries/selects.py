@@ -66,10 +66,14 @@ class Selects(Sources):
         clauses, _, source = self.from_where(outer, depth)
         columns = [column for column in source.columns if can_sort(column)]
         keys = [self.exact(self.pick(columns)) for _ in range(self.choices.below(4) if columns else 0)]
-        keys = [sql("coalesce(§, §)", key, self.exact(self.constant(key.kind)), kind=key.kind)
+        keys = [sql("coalesce(§, §)", key, self.exact_constant(key.kind), kind=key.kind)
                 if key.kind not in INEXACT and self.chance(15) else key for key in keys]
         scope = Scope(tuple(keys), outer, grouped=Scope(source.columns, rows=source.rows), grouping=tuple(keys))
-        targets, fields = self.targets(self.values(scope, 1, kinds, exact), names)
+        values = self.values(scope, 1, kinds, exact)
+        if kinds is None and self.chance(10):
+            values.append(self.peer_window(Scope(tuple(keys))) if keys and not exact else
+                          sql("sum(count(*)) over ()", kind="numeric", exact=True))
+        targets, fields = self.targets(values, names)
         group = sql(" group by §", self.group_by(keys)) if keys else " group by ()"
         having = optional(" having §", self.expression("bool", scope, 1)) if self.chance(25) else ""
         return Query(sql("select §§§§", targets, clauses, group, having, kind="query"), fields)
@@ -80,7 +84,8 @@ class Selects(Sources):
         usable = range(5) if offset else (0, 2, 4)
         start = self.pick([at for at in usable if at < 4])
         end = self.pick([at for at in usable if at >= max(start, 1)])
-        exclude = self.pick(["", "", "", " exclude current row", " exclude group", " exclude ties"])
+        # PostgreSQL's first_value and last_value are wrong for EXCLUDE TIES if the frame lacks the current row.
+        exclude = self.pick(["", "", "", " exclude current row", " exclude group"] + [" exclude ties"] * (start <= 2 <= end))
         return optional(f" {mode} between {bounds[start]} and {bounds[end]}§", optional(exclude))
 
     def peer_window(self, scope):
@@ -136,6 +141,8 @@ class Selects(Sources):
             narrower = [self.pick(NUMBERS[:3]) if kind in ("int8", "numeric") and self.chance(30) else kind
                         for kind in kinds]
             right = self.pick([self.plain, self.grouped])(outer, depth, narrower, exact, [f.name for f in left.fields])
+            if exact and self.chance(15):
+                right = right._replace(node=sql("§ order by § limit 2", right.node, self.order_by(right.fields)))
             node = sql(f"(§) {operator} (§)", node, right.node, kind="query")
         return Query(node, [field._replace(exact=exact) for field in left.fields])
 
@@ -192,7 +199,8 @@ class Selects(Sources):
         return listed(sql(f"{field.name}§", optional(self.pick(DIRECTIONS)), tag=field.name) for field in fields)
 
     def ordered(self, outer, depth, kinds=None, limit=None):
-        if kinds is None and self.chance(12):
+        is_distinct_on = kinds is None and self.chance(12)
+        if is_distinct_on:
             clauses, _, scope = self.from_where(outer, depth)
             targets, fields = self.targets(self.values(scope, 1, None, True))
             query = Query(sql(f"select distinct on ({fields[0].name}) §§", targets, clauses), fields)
@@ -202,6 +210,11 @@ class Selects(Sources):
             count = self.constant("int8", ["1", "2", "3", "5", "20", "0"])
             limit = self.pick(["", optional(" limit §", count), optional(" limit § offset 2", count),
                                optional(" offset §", count), optional(" fetch first (§) rows with ties", count)])
+        if limit == "" and not is_distinct_on and self.chance(30):
+            source = self.item("(§) as {}", [query.node], query.fields)
+            keys = [optional("§", self.sort_key(self.key(Scope(source.columns)))), self.order_by(query.fields)]
+            return Query(sql("select * from § order by § limit 7", source.node, listed(keys), kind="query", ordered=True),
+                         query.fields)
         return Query(sql("§ order by §§", query.node, self.order_by(query.fields), limit, kind="query", ordered=True),
                      query.fields)
 

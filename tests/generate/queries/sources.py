@@ -104,7 +104,7 @@ class Sources(Expressions):
 
     def equality(self, left, right):
         pairs = [(a, b) for a in left for b in right if a.kind == b.kind and a.kind not in WITHOUT_ORDER]
-        common = [(a, b) for a, b in pairs if a.kind in ("int4", "text")]
+        common = [(a, b) for a, b in pairs if str(a).split(".")[-1] == str(b).split(".")[-1]]
         return sql("§ = §", *self.pick(common if common and self.chance(60) else pairs)) if pairs else sql("true")
 
     def joined(self, left, outer, depth):
@@ -147,7 +147,9 @@ class Sources(Expressions):
         scope = Scope(source.columns, outer, source.rows)
         if outer and self.chance(60):
             conditions.append(self.equality(source.columns, outer))
-        conditions += [self.expression("bool", scope, depth) for _ in range(self.pick([0, 0, 1, 1, 1, 2]))]
+        # Most random conditions hold for few rows, and an empty result shows little.
+        conditions += [sql(self.pick(["§", "§", "(§) is not false", "(§) is not true"]), self.expression("bool", scope, depth))
+                       for _ in range(self.pick([0, 0, 0, 1, 1, 1, 1, 2]))]
         where = optional(" where §", some(conditions, " and ")) if conditions else ""
         return sql(" from §§", source.node, where), source, scope
 

@@ -5,8 +5,8 @@ import dataclasses
 
 from differences import intended
 from expressions import Scope
-from selects import Selects
-from tree import Node, listed, optional, some, sql
+from idioms import Idioms
+from tree import Node, listed, optional, replacing, some, sql
 from values import is_key_type, quoted, type_name
 
 FETCHES = ["fetch 2", "fetch next", "fetch prior", "fetch last", "fetch absolute 3", "fetch relative -2", "move 1",
@@ -20,7 +20,7 @@ class Step:
     statements: Node
     role: str = "query"  # "setup" and "change" are committed; "own" runs on the tested server only
     settings: tuple = ()  # of the tested server
-    protocol: str = "simple"  # or the extended protocol with "text" or "binary" results
+    protocol: str = "simple"  # or the extended protocol with "text" or "binary" results, or only to "describe"
     parameters: tuple = ()  # (type, value)
     label: str = ""
     database: str = "postgres"  # of the setup, and so of the whole case
@@ -30,7 +30,7 @@ class Step:
 
     def is_ordered(self):
         queries = [node for node in self.statements.descendants() if node.kind == "query"]
-        return bool(queries) and queries[0].ordered
+        return bool(queries) and queries[0].ordered and self.texts()[0].split(" ")[0] not in ("insert", "update", "delete")
 
     def __str__(self):
         lines = [f"\\connect {self.database}"] * (self.database != "postgres")
@@ -44,7 +44,7 @@ class Step:
             yield dataclasses.replace(self, settings=self.settings[:at] + self.settings[at + 1:])
         if self.database != "postgres":
             yield dataclasses.replace(self, database="postgres")
-        if self.protocol != "simple":
+        if self.protocol in ("text", "binary"):
             yield dataclasses.replace(self, protocol="simple")
         if self.role == "query":
             for node in [node for node in self.statements.descendants() if node.kind == "query"][:8]:
@@ -59,10 +59,12 @@ def step(*statements, **fields):
     return Step(listed(statements, ";\n"), **fields)
 
 
-class Statements(Selects):
+class Statements(Idioms):
     """One instance makes one step."""
 
     def any_query(self):
+        if self.chance(30):
+            return self.idiom()
         return self.star(2) if self.chance(25) else self.query(Scope(), 2).node
 
     def simple(self):
@@ -82,6 +84,15 @@ class Statements(Selects):
                     *[optional(f"execute q ({', '.join(quoted(value) for _, value in values)})")
                       for values in (self.parameters, again)])
 
+    def described(self):
+        """A query with one part in another's place, or with untyped parameters. It is bound, but not run."""
+        self.untyped_count = 0 if self.chance(30) else None
+        query = self.any_query()
+        nodes = [node for node in query.descendants() if node.kind not in ("", "query", "from")]
+        if self.untyped_count is None and nodes:
+            query = query.rewritten(replacing(self.pick(nodes), self.pick(nodes)))
+        return step(query, protocol="describe")
+
     def stored(self):
         """Through a view or a table. Sorting it again shows the collations that its columns got."""
         query = self.query(Scope(), 2)
@@ -90,7 +101,8 @@ class Statements(Selects):
         statements = [sql(f"create {kind} v as §", query.node.but(ordered=False)), optional("table v")]
         statements += [optional(f"select {key}, rank() over (order by {key}) from v") for key in keys]
         if kind == "view":
-            statements.append(optional("do $$ begin execute 'create view again as ' || pg_get_viewdef('v'); end $$; "
+            statements.append(optional("do $$ begin execute 'create view again as ' || "
+                                       f"pg_get_viewdef('v', {self.chance(50)}); end $$; "
                                        "table again"))
         return step(*statements)
 
@@ -146,5 +158,5 @@ class Statements(Selects):
 
     def any_step(self):
         makers = [self.simple] * 9 + [self.extended] * 4 + [self.prepared, self.stored, self.returning] * 2 + [
-            self.cursor, self.function, self.explained, self.change]
+            self.cursor, self.function, self.described, self.described, self.described, self.explained, self.change]
         return self.pick(makers)()

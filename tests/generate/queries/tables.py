@@ -37,7 +37,7 @@ class Schema:
         self.collation = choices.pick(COLLATIONS) if choices.chance(50) else '"default"'
         self.statements = [sql(text) for text in user_types(self.collation)]
         self.statements += [sql(f"create function {definition}") for *_, definition in USER_FUNCTIONS]
-        self.tables = [self.table(f"t{i}", i == 2 and choices.chance(25)) for i in range(3)]
+        self.tables = [self.table(f"t{i}", i == 2 and choices.chance(35)) for i in range(3)]
         self.statements.append(sql("create function rows_of_t0() returns setof t0 language sql stable as 'table t0'"))
 
     def column(self, table, name, kind):
@@ -60,7 +60,7 @@ class Schema:
         parts += [optional(f"create table {name}_{at} partition of {name} {bound}", tag=name)
                   for at, bound in enumerate(partition_bounds(partitioned))]
         indexes = [optional("§", self.index(name, fields)) for _ in range(choices.below(4))]
-        rows = [optional("§", self.rows(name, fields, is_large))] if choices.chance(95) else []
+        rows = [optional("§", self.rows(name, fields, is_large))] if choices.chance(97) else []
         self.statements.append(listed(parts + (indexes + rows if choices.chance(50) else rows + indexes), ";\n"))
         return Relation(name, [Field("id", "int4", True), *fields], is_large)
 

@@ -17,6 +17,9 @@ VALUES["_int8"] = VALUES["_int4"]
 VALUES["_date"] = ["{}", "{2024-02-29}", "{2000-01-01,NULL,1970-01-01}"]
 VALUES["_text"] += ["{B,a}", "{ä,Z}"]
 
+# The ends of the integers upset code that subtracts the least value from the greatest.
+ENDS = {f"int{size}": [str(-2 ** (8 * size - 1)), str(2 ** (8 * size - 1) - 1)] for size in (2, 4, 8)}
+
 COMMON = ["int4"] * 8 + ["text"] * 5 + ["int8", "numeric", "bool", "float8", "date", "timestamp", "varchar"] * 2 + [
     "int2", "timestamptz", "interval", "mood", "_int4", "_text", "jsonb", "pair", "bpchar"]
 NUMBERS = ["int2", "int4", "int8", "numeric", "float8"]
@@ -40,8 +43,8 @@ COLLATIONS = ['"en-x-icu"', '"de-x-icu"', '"sv-x-icu"', '"und-x-icu"']
 def user_types(collation):
     return ["create type mood as enum ('sad', 'ok', 'happy')",
             f"create type pair as (n int, s text collate {collation})",
-            "create domain small as int check (value < 100000)",
-            "create domain price as numeric(10,2)",
+            "create domain small as int check (value <> 12345)",
+            "create domain price as numeric(11,2)",
             f"create domain label as text collate {collation}"]
 
 
@@ -78,6 +81,8 @@ class Pool:
             return None
         if kind not in self.values:
             self.values[kind] = [choices.pick(VALUES[kind]) for _ in range(5)] + ["1", "2"] * (kind in NUMBERS)
+            if choices.chance(20 if kind != "int4" else 5):
+                self.values[kind] += ENDS.get(kind, []) + ["infinity", "-infinity"] * (kind in FAMILIES[2])
         return choices.pick(self.values[kind] if choices.chance(85) else VALUES[kind])
 
     def kind(self):

@@ -22,6 +22,8 @@ Status bind_current_of(Binder *b, const Level *level, const AstCurrentOf *ast, E
 Status bind_hypothetical(Binder *b, Level *level, const AstFuncCall *ast, Expr **out);
 /* Turns (a, b) op ANY (SELECT x, y) into true = ANY (SELECT (a, b) op (x, y)); ALL likewise. */
 Status bind_fold_row_test(Binder *b, Level *level, Str op, ExprList *left, BoundQuery *query);
+/* The name of the column that it makes, which is recognized by its address. */
+extern const char bind_row_test_name[];
 
 /* The items of a WITH clause in the order to bind them; 0A000 for mutual recursion. */
 Status bind_sort_ctes(Binder *b, const AstWith *with, AstList *out);

@@ -68,6 +68,8 @@ void bind_reproject(Binder *b, Level *level, const TargetList *targets, BoundQue
     }
 }
 
+const char bind_row_test_name[] = "test";
+
 Status bind_fold_row_test(Binder *b, Level *level, Str op, ExprList *left, BoundQuery *query)
 {
     Status st = OK;
@@ -91,6 +93,7 @@ Status bind_fold_row_test(Binder *b, Level *level, Str op, ExprList *left, Bound
     strbuf_append_char(&sql, ')');
     TRY(bind_over_values(b, strbuf_c(&sql), &values, &test.expr));
     bind_reproject(b, level, &(TargetList){&test, 1, 1}, query);
+    query->plan->columns[0].name = bind_row_test_name;
     left->data[0] = expr_bool(b->scope, true);
     left->count = 1;
 done:

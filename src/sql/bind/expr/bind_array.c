@@ -71,6 +71,12 @@ Status bind_array(Binder *b, Level *level, const AstArray *ast, Oid target, Expr
     }
     const TypeInfo *info = type_info(element);
     expr->type = sql_type(info->array || !info->element ? info->array : element);
+    expr->type.typmod = expr->args[0]->type.typmod;
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        if (bind_reported_typmod(expr->args[i]) != expr->type.typmod)
+            expr->type.typmod = -1;
+    }
+    expr->typmod_use = TYPMOD_REPORTED;
     if (expr->type.oid == OID_INVALID)
         BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
                   bind_type_name(b, element));

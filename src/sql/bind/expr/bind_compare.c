@@ -157,6 +157,10 @@ static Status in_of_one_type(Binder *b, Expr *left, Expr *const *items, uint32_t
     TRY(bind_common_type(b, in->args, count + 1, NULL, &type));
     if (type == OID_VARCHAR)
         type = left->type.oid == OID_VARCHAR ? OID_VARCHAR : OID_TEXT;
+    for (uint32_t i = 0; type && !type_is_row(type) && i < count; i++) {
+        if (items[i]->kind == EXPR_PARAM && items[i]->type.oid == OID_UNKNOWN)
+            TRY(bind_param_type(b, items[i], type));
+    }
     /* Rows may be of different types, which only their operator sees. */
     if (type == OID_INVALID || type == OID_RECORD ||
         (type != OID_VARCHAR && operator_exact("=", type, type) == NULL))
@@ -176,8 +180,9 @@ done:
     return st;
 }
 
+/* The items from `first` on. If there are items before it, *out is their test. */
 static Status in_of_equalities(Binder *b, Level *level, Expr *left, Expr *const *items,
-                               const AstInList *ast, Expr **out)
+                               uint32_t first, const AstInList *ast, Expr **out)
 {
     Status st = OK;
     int32_t location = ast->node.location;
@@ -186,11 +191,14 @@ static Status in_of_equalities(Binder *b, Level *level, Expr *left, Expr *const 
     Str op = ast->negated ? STR("<>") : STR("=");
     Expr *expr = expr_new(b->scope, kind, sql_type(OID_BOOL), count);
 
-    for (uint32_t i = 0; i < count; i++) {
+    expr->args[0] = *out;
+    expr->args_count = first > 0;
+    for (uint32_t i = first; i < count; i++) {
+        Expr **test = &expr->args[expr->args_count++];
         if (i > 0)
             TRY(bind_again(b, level, ast->arg, &left));
-        TRY(bind_apply_op(b, op, left, items[i], location, &expr->args[i]));
-        TRY(bind_coerce_bool(b, expr->args[i], "IN", &expr->args[i]));
+        TRY(bind_apply_op(b, op, left, items[i], location, test));
+        TRY(bind_coerce_bool(b, *test, "IN", test));
     }
     expr->location = location;
     *out = count == 1 ? expr->args[0] : expr;
@@ -224,6 +232,47 @@ done:
     return st;
 }
 
+typedef struct ColumnSearch {
+    Binder *b;
+    const Level *level;
+    bool found;
+} ColumnSearch;
+
+static bool find_column(void *arg, Expr *expr)
+{
+    ColumnSearch *search = arg;
+
+    if (expr->kind == EXPR_COLUMN)
+        search->found |= bind_column_info(search->b, expr->column.id)->level == search->level;
+    for (uint32_t i = 0; expr->kind == EXPR_SUBQUERY && i < expr->subquery.outer_count; i++)
+        search->found |=
+            bind_column_info(search->b, expr->subquery.outer[i])->level == search->level;
+    return !search->found;
+}
+
+/* Returns how many items are brought to one type. As in PostgreSQL, those with columns are compared
+   one by one instead, which makes a difference only if there are several types. */
+static uint32_t put_shared_first(Binder *b, const Level *level, const Expr *left, Expr **items,
+                                 uint32_t count)
+{
+    Expr **apart = scope_new_array(b->scope, Expr *, count);
+    uint32_t shared = 0, apart_count = 0;
+    bool is_uniform = true;
+
+    for (uint32_t i = 0; i < count; i++)
+        is_uniform &= items[i]->type.oid == left->type.oid;
+    for (uint32_t i = 0; !is_uniform && i < count; i++) {
+        ColumnSearch search = {b, level, false};
+        expr_walk(items[i], find_column, &search);
+        if (search.found)
+            apart[apart_count++] = items[i];
+        else
+            items[shared++] = items[i];
+    }
+    memcpy(items + shared, apart, apart_count * sizeof *items);
+    return count - apart_count;
+}
+
 Status bind_in_list(Binder *b, Level *level, const AstInList *ast, Expr **out)
 {
     Status st = OK;
@@ -235,11 +284,12 @@ Status bind_in_list(Binder *b, Level *level, const AstInList *ast, Expr **out)
     TRY(bind_expr(b, level, ast->arg, &left));
     for (uint32_t i = 0; i < ast->items.count; i++)
         TRY(bind_expr(b, level, ast->items.items[i], &items[i]));
+    uint32_t shared = put_shared_first(b, level, left, items, ast->items.count);
     *out = NULL;
-    if (ast->items.count > 1)
-        TRY(in_of_one_type(b, left, items, ast->items.count, ast, out));
-    if (*out == NULL)
-        TRY(in_of_equalities(b, level, left, items, ast, out));
+    if (shared > 1)
+        TRY(in_of_one_type(b, left, items, shared, ast, out));
+    if (*out == NULL || shared < ast->items.count)
+        TRY(in_of_equalities(b, level, left, items, *out ? shared : 0, ast, out));
 done:
     return st;
 }

@@ -11,6 +11,7 @@ bool overload_accepts(Oid input, Oid declared)
     case OID_ANY:
     case OID_ANYELEMENT: return true;
     case OID_ANYNONARRAY: return input == OID_UNKNOWN || type_info(input)->element == 0;
+    case OID_ANYCOMPATIBLEARRAY:
     case OID_ANYARRAY: return input == OID_UNKNOWN || type_info(input)->element != 0;
     case OID_ANYENUM: return input == OID_UNKNOWN || type_info(input)->category == 'E';
     case OID_ANYRANGE: return input == OID_UNKNOWN || type_ops(input) == &range_ops;
@@ -48,6 +49,15 @@ static bool arrays_alone(const Oid *declared, uint32_t count)
     return true;
 }
 
+static bool has_array(const Oid *declared, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (declared[i] == OID_ANYARRAY || declared[i] == OID_ANYCOMPATIBLEARRAY)
+            return true;
+    }
+    return false;
+}
+
 static bool is_any_range(Oid declared)
 {
     return declared == OID_ANYRANGE || declared == OID_ANYMULTIRANGE;
@@ -67,13 +77,15 @@ bool overload_polymorphic(const Oid *declared, const Oid *inputs, uint32_t count
         if (inputs[i] == OID_UNKNOWN)
             continue;
         Oid element = inputs[i];
-        if (declared[i] == OID_ANYARRAY)
+        if (declared[i] == OID_ANYARRAY || declared[i] == OID_ANYCOMPATIBLEARRAY)
             element = type_info(inputs[i])->element;
         if (is_any_range(declared[i]))
             element = range_bound_type(inputs[i]);
         if (element == OID_INVALID || !poly_agree(out, element, compatible))
             return false;
     }
+    if (out->element == OID_INVALID && compatible && count > 1 && has_array(declared, count))
+        out->element = OID_TEXT;
     for (uint32_t i = 0; out->element != OID_INVALID && i < count; i++) {
         if (overload_actual(declared[i], out) == OID_INVALID && type_is_polymorphic(declared[i]))
             return false; /* the element type has no array or range type */
@@ -87,6 +99,7 @@ Oid overload_actual(Oid declared, const PolyTypes *poly)
     case OID_ANYELEMENT:
     case OID_ANYENUM:
     case OID_ANYNONARRAY: return poly->element;
+    case OID_ANYCOMPATIBLEARRAY:
     case OID_ANYARRAY: return poly->element ? type_info(poly->element)->array : OID_INVALID;
     case OID_ANYRANGE: return range_type_over(poly->element);
     case OID_ANYMULTIRANGE: return range_type_over(range_type_over(poly->element));

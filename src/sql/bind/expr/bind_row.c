@@ -132,7 +132,7 @@ static Expr *never_null(Binder *b, const RangeItem *item, int32_t location)
         if (item->table->columns[i].not_null)
             return bind_range_ref(b, &item->columns[i], location);
     }
-    if (item->is_join || item->columns_count == 0 || item->columns[0].expr->kind != EXPR_COLUMN)
+    if (item->columns_count == 0 || item->columns[0].expr->kind != EXPR_COLUMN)
         return NULL;
     ColumnId id = item->columns[0].expr->column.id;
     Level *level = bind_column_info(b, id)->level;
@@ -180,7 +180,7 @@ Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr *
     else
         *out = make_row(b, &fields, location);
     (*out)->type = type;
-    if (!item->nullable)
+    if (!item->nullable || item->is_join) /* PostgreSQL 15 gives a missing join a row of NULLs. */
         goto done;
     Expr *marker = never_null(b, item, location);
     if (marker == NULL)

@@ -71,7 +71,8 @@ static Status bind_array_query(Binder *b, Level *level, BoundQuery *query, int32
     if (array == OID_INVALID)
         BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
                   bind_type_name(b, element.oid));
-    *out = make_subquery(b, SUBQUERY_ARRAY, query, sql_type(array), 0);
+    *out = make_subquery(b, SUBQUERY_ARRAY, query, (SqlType){array, element.typmod}, 0);
+    (*out)->typmod_use = query->columns[0].declared ? TYPMOD_REPORTED : TYPMOD_HIDDEN;
 done:
     return st;
 }
@@ -157,8 +158,11 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     if (left.count != query->columns_count)
         BIND_FAIL(b, location, E_SYNTAX, "subquery has too %s columns",
                   left.count < query->columns_count ? "many" : "few");
-    if (left.count > 1 && !str_is(op, "=")) {
-        TRY(bind_fold_row_test(b, level, op, &left, query));
+    /* For rows, <> ANY is NOT (= ALL), and <> ALL is NOT (= ANY). */
+    bool negates = left.count > 1 && str_is(op, "<>");
+    if (left.count > 1) {
+        if (!negates && !str_is(op, "="))
+            TRY(bind_fold_row_test(b, level, op, &left, query));
         op = STR("=");
     }
     SqlType *types = scope_new_array(b->scope, SqlType, left.count);
@@ -170,11 +174,11 @@ static Status bind_any_query(Binder *b, Level *level, const AstSublink *ast, Bou
     TRY(bind_retype_query(b, level, query, types, CAST_IMPLICIT));
     if (bind_compares_by_order(compare[0]->func))
         TRY(compare_keys(b, level, &left.data[0], query));
-    SubqueryKind kind = ast->kind == AST_SUBLINK_ALL ? SUBQUERY_ALL : SUBQUERY_ANY;
+    SubqueryKind kind = (ast->kind == AST_SUBLINK_ALL) != negates ? SUBQUERY_ALL : SUBQUERY_ANY;
     Expr *expr = make_subquery(b, kind, query, sql_type(OID_BOOL), left.count);
     memcpy(expr->args, left.data, left.count * sizeof *expr->args);
     expr->subquery.compare = compare;
-    *out = expr;
+    *out = negates ? bind_not(b, expr, location) : expr;
 done:
     return st;
 }

@@ -265,7 +265,7 @@ static SqlType common_typmod(Expr *const *exprs, uint32_t count, Oid type)
         else if (common.typmod != next.typmod)
             common.typmod = -1;
     }
-    return (SqlType){type, common.oid == OID_INVALID ? -1 : common.typmod};
+    return (SqlType){type, common.oid == OID_INVALID ? exprs[0]->type.typmod : common.typmod};
 }
 
 Status bind_to_common(Binder *b, Expr **exprs, uint32_t count, Oid type, const char *context,

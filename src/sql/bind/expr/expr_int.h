@@ -5,6 +5,7 @@
 #ifndef DBASPOT_SQL_BIND_EXPR_EXPR_INT_H
 #define DBASPOT_SQL_BIND_EXPR_EXPR_INT_H
 
+#include "catalog/routine/shape.h"
 #include "sql/bind/bind_int.h"
 
 // --- types (bind_types.c, bind_coerce.c, bind_numeric.c) ---------------------------------------
@@ -75,7 +76,8 @@ Oid overload_actual(Oid declared, const PolyTypes *poly);
 static inline bool type_is_polymorphic(Oid oid)
 {
     return oid == OID_ANYELEMENT || oid == OID_ANYARRAY || oid == OID_ANYNONARRAY ||
-           oid == OID_ANYENUM || oid == OID_ANYRANGE || oid == OID_ANYMULTIRANGE;
+           oid == OID_ANYCOMPATIBLEARRAY || oid == OID_ANYENUM || oid == OID_ANYRANGE ||
+           oid == OID_ANYMULTIRANGE;
 }
 
 // --- expressions -------------------------------------------------------------------------------

@@ -2,19 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Do random statements find bugs of the optimiser?
 
-    tests/random/planted_test.py [BUG...]       the names below; none: all
-    tests/random/planted_test.py --soak         all with SOAK=1; else only whether each has its place
+    tests/generate/queries/planted_test.py [BUG...]       the names below; none: all
+    tests/generate/queries/planted_test.py --soak         all with SOAK=1; else only whether each has its place
 """
 
 import os
 import re
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 import planted
 
-SCHEMAS = 400  # each with 40 statements; most bugs need few
-SECONDS_MAX = 900
+SECONDS_MAX = 900  # most bugs need few
 OPTIMISE = "src/sql/optimise/"
 
 # name: what is broken, file, the piece of source, what is planted
@@ -64,12 +63,9 @@ BUGS = {
 
 def find(build, name):
     """Random statements beside PostgreSQL until one differs."""
-    schemas = str(SCHEMAS if name else 10)
-    code, output = planted.execute(
-        ["timeout", "--signal=INT", str(SECONDS_MAX), "tests/random/run.py", os.path.join(build, "dbaspot"), "--schemas", schemas, "--first"],
-        cwd=planted.COPY)
-    if code == 77:
-        sys.exit("planted: there is no PostgreSQL to compare with")
+    _, output = planted.execute(
+        ["tests/generate/queries/run.py", os.path.join(build, "dbaspot"), "--seed=1", "--kinds=1", "--shrink-seconds=0",
+         f"--seconds={SECONDS_MAX if name else 20}"], cwd=planted.COPY)
     seed = re.search(r"--- seed (\d+)", output)
     return f"found with seed {seed.group(1)}" if seed else ""
 
