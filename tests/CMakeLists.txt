@@ -136,9 +136,7 @@ if(TARGET dbaspot)
   endforeach()
   add_test(NAME "shard/isolation" COMMAND tests/isolation/run $<TARGET_FILE:dbaspot> --sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  add_test(NAME "shard/random" COMMAND tests/random/run.py $<TARGET_FILE:dbaspot> --sharded --schemas 5
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("shard/isolation" "shard/random" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
+  set_tests_properties("shard/isolation" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
 # The audit log and retention.
@@ -217,7 +215,7 @@ if(TARGET dbaspot)
   endforeach()
 
   # Bugs planted in a copy of the sources; without SOAK=1 only whether their places are there.
-  foreach(folder cluster crash fuzz random)
+  foreach(folder cluster crash fuzz)
     add_test(NAME "${folder}/planted" COMMAND tests/${folder}/planted_test.py --soak
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("${folder}/planted" PROPERTIES LABELS ${folder} TIMEOUT 3600)
@@ -235,17 +233,6 @@ if(TARGET dbaspot)
   add_test(NAME "workload/answers" COMMAND tests/workload/answers_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("workload/answers" PROPERTIES LABELS sql TIMEOUT 300 SKIP_RETURN_CODE 77)
-endif()
-
-# Random statements beside PostgreSQL, on rows and on columns, and beside ourselves without the optimiser.
-if(TARGET dbaspot)
-  add_test(NAME "sql/random" COMMAND tests/random/run.py $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  add_test(NAME "sql/random/columns" COMMAND tests/random/run.py $<TARGET_FILE:dbaspot> --columns --seed 1000000
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  add_test(NAME "sql/random/written" COMMAND tests/random/run.py $<TARGET_FILE:dbaspot> --written --seed 2000000
-    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("sql/random/written" PROPERTIES LABELS sql TIMEOUT 300)
-  set_tests_properties("sql/random" "sql/random/columns" PROPERTIES LABELS sql TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()
 
 # Every function, operator and cast of the catalog, compared with PostgreSQL.

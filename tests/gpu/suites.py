@@ -12,11 +12,14 @@ from unittest import mock
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.dont_write_bytecode = True
-sys.path += [str(HERE.parent / name) for name in ("server", "shard", "cluster", "tools", "random", "access")]
+sys.path += [str(HERE.parent / name) for name in ("server", "shard", "cluster", "tools", "random", "access",
+                                                  "functions", "generate", "generate/queries")]
 
 from answers import equal, outcome  # noqa: E402
 from choices import Choices  # noqa: E402
-from queries import Query, Schema  # noqa: E402
+from routines import read_catalog  # noqa: E402
+from statements import Statements  # noqa: E402
+from tables import Schema  # noqa: E402
 from wire import Client, Server, expect  # noqa: E402
 
 STRATEGIES = ("linear", "cuckoo", "robin_hood")
@@ -99,19 +102,23 @@ def run_tpch(program, server, client, check=compare):
         expect(check(client, file.read_text())[0] != "error", f"{file.name}: {server.text()}")
 
 
-def run_random(client, seeds, check=compare):
-    from run import differ  # the rules of the random differential test
+def same_but_for_evaluation(*outcomes):
+    """Whether a row that is not needed raises an error depends on the plan."""
+    codes = [o[1] for o in outcomes if o[0] == "error"]
+    return outcomes[0] == outcomes[1] or len(codes) == len(outcomes) or any(code.startswith("22") for code in codes)
 
+
+def run_random(client, seeds, check=compare):
+    catalog = read_catalog(client)
     for seed in seeds:
-        tables = Schema(Choices(seed=seed), 40)
-        client.rows("SET dbaspot.gpu = off; DROP TABLE IF EXISTS t0, t1, t2, t3, t4")
-        for statement in tables.statements:
-            client.run(statement)
-        for number in range(20):
-            sql = Query(Choices(seed=seed * 1000003 + number), tables.tables).statement()
+        schema = Schema(Choices(seed=seed))
+        client.rows("SET dbaspot.gpu = off; DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        for statement in schema.statements:
+            client.run(str(statement))
+        for _ in range(30):
+            sql = str(Statements(schema, catalog, 8).any_query())
             client.rows("SET dbaspot.gpu = off; SET statement_timeout = '1s'")
             is_quick = outcome(client, sql)[:2] != ("error", "57014")
             client.rows("SET statement_timeout = 0")
             if is_quick:
-                check(client, sql, same=lambda *both: not differ("", *(
-                    o if o[0] == "error" else ("rows", o[1], o[0]) for o in both)))
+                check(client, sql, same=same_but_for_evaluation)

@@ -19,12 +19,12 @@ sys.path[:0] = [os.path.join(os.path.dirname(HERE), folder) for folder in ("serv
 sys.dont_write_bytecode = True
 
 from postgres import Postgres, is_installed  # noqa: E402
-from run import outcome, plain  # noqa: E402
 from sharded import ShardedServer  # noqa: E402
-from wire import Client, Server  # noqa: E402
+from wire import Client, Server, error_of  # noqa: E402
 
 ROWS = 90
 QUERIES = 60
+FRACTION = re.compile(rb"-?\d+\.\d+")
 # Stored values by column. The times lie around the changes of Berlin's offset.
 TIMES = [f"'2024-{day} 0{hour}:30'" for day in ("03-31", "10-27") for hour in range(5)] + ["'infinity'"]
 COLUMNS = {
@@ -82,6 +82,23 @@ TEMPLATES = [
     "select x.id, {window} over (partition by x.{c} order by x.b) from x order by x.{c} {dir}, x.id {limit}",
     "select count(*) from (select from x {join} y on {on} {limit}) q",
 ]
+
+
+def outcome(client, text):
+    """('rows', them in order) or ('error', SQLSTATE, message)."""
+    answer = client.run(text)
+    error = error_of(answer)
+    if error:
+        fields = next(m.fields() for m in answer if m.kind == "E")
+        return "error", fields["C"], fields["M"]
+    tags = [m.body.rstrip(b"\0").decode() for m in answer if m.kind == "C"]
+    return "rows", [m.columns() for m in answer if m.kind == "D"], tags
+
+
+def plain(rows):
+    """Without the zeros at a number's end: of equal numbers in a group any may stand for it."""
+    return [[v if v is None or not FRACTION.fullmatch(v) else v.rstrip(b"0").rstrip(b".") for v in row]
+            for row in rows]
 
 
 class Generator(random.Random):

@@ -21,6 +21,7 @@ FLOATS = {700: "!f", 701: "!d"}
 RESOURCES = ("57014", "53", "54")
 # Errors that only evaluating an expression raises.
 EVALUATION = ("22", "21000", "23514", "42P22")
+FOLDED = re.compile(r"\b(case|coalesce)\b")
 DOMAIN = re.compile(r"\b(small|price|label)\b")
 
 
@@ -155,18 +156,24 @@ def compare_errors(ours, theirs):
     return f"{'refused' if errors[0] is ours else 'accepted'}: {errors[0].code} {without_names(errors[0].message)}"
 
 
-def compare(ours, theirs, is_ordered):
+def differ_by_folding(ours, theirs, step):
+    """Whether PostgreSQL's columns only have more type modifiers, which a constant condition can explain."""
+    return (step.protocol != "describe" and FOLDED.search(str(step)) and len(ours) == len(theirs) and
+            all(a in (b, (*b[:2], -1)) for a, b in zip(ours, theirs, strict=True)) and intended("folded-modifiers"))
+
+
+def compare(ours, theirs, step):
     """The kind of difference and what differs on each side, or None."""
     if isinstance(ours, Error) or isinstance(theirs, Error):
         kind = compare_errors(ours, theirs)
         return kind and (kind, ours, theirs)
     if ours.tag == "EXPLAIN":
         return None
-    if ours.columns != theirs.columns:
+    if ours.columns != theirs.columns and not differ_by_folding(ours.columns, theirs.columns, step):
         return "columns", ours.columns, theirs.columns
     counts = [collections.Counter(map(tuple, outcome.rows)) for outcome in (ours, theirs)]
     if counts[0] != counts[1]:
         return "rows", list((counts[0] - counts[1]).elements())[:8], list((counts[1] - counts[0]).elements())[:8]
-    if is_ordered and ours.rows != theirs.rows:
+    if ours.rows != theirs.rows and step.is_ordered():
         return "order", ours.rows[:20], theirs.rows[:20]
     return ("tag", ours.tag, theirs.tag) if ours.tag != theirs.tag else None

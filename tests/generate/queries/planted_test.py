@@ -33,8 +33,12 @@ BUGS = {
     "sides-not-turned": (
         "a RIGHT JOIN keeps the rows of the wrong side",
         OPTIMISE + "normalise.c",
-        "    plan->children[0] = plan->children[1];\n    plan->children[1] = left;\n",
-        "    (void)left;\n"),
+        "    plan->children[0] = right_join->children[1];\n    plan->children[1] = right_join->children[0];\n",
+        "    plan->children[0] = right_join->children[0];\n    plan->children[1] = right_join->children[1];\n"),
+    "columns-turned": (
+        "a RIGHT JOIN returns the columns of its second side first",
+        OPTIMISE + "normalise.c", "return plan_shaped(o->scope, plan, right_join->columns, right_join->columns_count);",
+        "return plan;"),
     "null-in-not-in": (
         "NOT IN answers true where there is a NULL",
         OPTIMISE + "unnest/unnest.c",

@@ -170,7 +170,7 @@ class Queries:
         difference, failed = None, False
         for ours, theirs in zip(self.ours.receive(one), self.theirs.receive(one), strict=True):
             failed = isinstance(ours, Error) or isinstance(theirs, Error)
-            difference = compare(ours, theirs, one.is_ordered())
+            difference = compare(ours, theirs, one)
             self.count(ours, theirs)
             if difference or failed:
                 break

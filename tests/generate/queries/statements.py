@@ -110,6 +110,18 @@ class Statements(Idioms):
         return step(sql("declare c scroll cursor for §", self.ordered((), 1).node),
                     *[optional(f"{self.pick(FETCHES)} from c") for _ in range(4)])
 
+    def volatile(self):
+        """Calls that observe each other, over rows in a known order. The sequence shows how many were made."""
+        rows = self.ordered((), 1, limit=" limit 20")
+        source = self.item("(§) as {}", [rows.node], rows.fields)
+        condition = self.expression("bool", Scope(source.columns), 1)
+        calls = [self.pick([sql("nextval('s')"), sql("currval('s')"), sql("lastval()"), sql("setval('s', currval('s') + 3)"),
+                            sql("case when § then nextval('s') end", condition), sql("coalesce(null, nextval('s'))")])
+                 for _ in range(3)]
+        query = sql("select §, * from §§", some(calls), source.node, self.pick(["", " limit 2", " limit 2 offset 1"]))
+        uses = self.pick([[query], [sql("declare c no scroll cursor for §", query), "fetch 2 from c"]])
+        return step("create sequence s", "select nextval('s')", *uses, "select currval('s')")
+
     def function(self):
         query = self.query(Scope(), 1)
         kinds = {f.name: "text" if f.kind == "bpchar" and intended("char-without-length") else type_name(f.kind)
@@ -158,5 +170,5 @@ class Statements(Idioms):
 
     def any_step(self):
         makers = [self.simple] * 9 + [self.extended] * 4 + [self.prepared, self.stored, self.returning] * 2 + [
-            self.cursor, self.function, self.described, self.described, self.described, self.explained, self.change]
+            self.cursor, self.volatile, self.function, self.explained, self.change] + [self.described] * 3
         return self.pick(makers)()
