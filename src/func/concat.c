@@ -8,7 +8,7 @@
 
 /* --- quoting --- */
 
-static bool is_plain_ident(Str name)
+bool quote_is_plain(Str name)
 {
     for (size_t i = 0; i < name.len; i++) {
         char c = name.ptr[i];
@@ -21,7 +21,7 @@ static bool is_plain_ident(Str name)
 
 void sql_quote_identifier(StrBuf *out, Str name)
 {
-    if (is_plain_ident(name)) {
+    if (quote_is_plain(name)) {
         strbuf_append_str(out, name);
         return;
     }

@@ -10,6 +10,8 @@
 
 /* A key word that an identifier can only be in quotes. */
 bool quote_is_reserved(Str name);
+/* An identifier that needs no quotes. */
+bool quote_is_plain(Str name);
 /* Quoted where needed (upper case, keywords): "Name", "select", name. */
 void sql_quote_identifier(StrBuf *out, Str name);
 /* 'it''s', or E'a\\b' if there is a backslash. */

@@ -679,8 +679,6 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
     Request *request = &session->request;
     bool waits;
 
-    if (!on_pool && ast_is(request->run.ast, AST_TRANSACTION) && session_has_deferred(session))
-        return STEP_POOL;
     if (!request->run.is_done) {
         RunAnswer answer = session_run(session, &request->run, on_pool);
         if (answer == RUN_FAILED)

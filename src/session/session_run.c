@@ -570,7 +570,9 @@ done:
 
 RunAnswer session_run(Session *session, Run *run, bool on_pool)
 {
-    if (!on_pool && session->txn && txn_is_distributed(session->txn))
+    if (!on_pool && session->txn &&
+        (txn_is_distributed(session->txn) ||
+         (ast_is(run->ast, AST_TRANSACTION) && session_has_deferred(session))))
         return RUN_POOL;
     RunAnswer answer;
 

@@ -256,6 +256,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
                                            &prepared->audit_entry)
                   : session_audit_store(session)) != OK) {
         st = session->ctx.error.status;
+        ASSERT(st != OK); /* a check that asked for the pool would lose the transaction unnoticed */
         session_txn_abort(session);
         return st;
     }

@@ -485,7 +485,7 @@ static void deparse_extract(StrBuf *buf, const AstList *args)
     const AstConst *field = (const AstConst *)args->items[0];
 
     strbuf_append_c(buf, "EXTRACT(");
-    if (field->node.kind == AST_CONST && is_plain_identifier(field->text))
+    if (field->node.kind == AST_CONST && quote_is_plain(field->text))
         strbuf_append_str(buf, field->text);
     else
         sql_deparse_expr(buf, &field->node);

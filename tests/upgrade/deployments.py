@@ -76,7 +76,7 @@ class Archived:
     def restored_rows(cls, cluster):
         node = cluster.new(member=False)
         succeed(cluster, "restore", "--from", cluster.directory / "archive", "--data", node.data)
-        rows = node.launch().ready().rows(cls.ROWS)
+        rows = node.launch("--audit-dir", "off").ready().rows(cls.ROWS)
         node.stop()
         return rows
 

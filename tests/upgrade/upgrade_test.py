@@ -24,7 +24,7 @@ from check import promised, run  # noqa: E402
 from deployments import DEPLOYMENTS, site  # noqa: E402
 from fixtures import VARIANTS, key_flags, psql  # noqa: E402
 from postgres import Postgres  # noqa: E402
-from wire import Failed, Server, expect  # noqa: E402
+from wire import Client, Failed, Server, expect  # noqa: E402
 
 SCRIPTS = ["read.sql", "change.sql", "read.sql"]
 
@@ -55,10 +55,10 @@ def deployment_goes_on(build, deployment, directory):
 
 def programs_run(build, sanitize, directory):
     headers = "".join(path.read_text() for path in Path(directory, "include").iterdir())
-    declared = set(re.findall(r"\b(dbaspot_\w+)\(", headers))
+    declared = set(re.findall(r"\b(dbaspot_\w+)\(", headers)) - {"dbaspot_plugin_entry"}  # a plugin defines it
     exported = set(run(["nm", "-Dj", "--without-symbol-versions", build / "libdbaspot.so.0"]).split())
     expect(declared and declared <= exported, f"no longer exported: {declared - exported}")
-    sources = sorted(Path(directory, "examples").iterdir())
+    sources = sorted(Path(directory, "examples").glob("*.c"))
     expect(sources, "no examples")
     for source in sources:
         binary = source.with_suffix("")
@@ -66,6 +66,12 @@ def programs_run(build, sanitize, directory):
         flags += [f"-fsanitize={sanitize}"] if sanitize else []
         run([os.environ.get("CC", "cc"), source, build / "libdbaspot.so.0", "-o", binary, *flags])
         expect_same(run([binary], cwd=directory), promised(source))
+    for source in Path(directory, "examples").glob("plugin/*.c"):
+        plugin = source.with_suffix(".so")
+        run([os.environ.get("CC", "cc"), "-shared", "-fPIC", f"-I{directory}/include", source, "-o", plugin])
+        with Server(str(build / "dbaspot"), "--plugins", str(plugin)) as server, Client(server) as client:
+            client.rows(f"CREATE EXTENSION {source.stem}")
+            expect(client.value("SELECT harmonic_mean(x) FROM unnest('{1,3}'::float8[]) x") == "1.5", "the plugin's aggregate")
 
 
 def passes(archive, test, *arguments):
