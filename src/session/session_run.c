@@ -22,6 +22,7 @@
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
+#include "session/session_constraints.h"
 
 #include <stdio.h>
 
