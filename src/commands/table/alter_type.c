@@ -5,7 +5,6 @@
 // indexes and foreign keys over them again. Where stored values are already of the new type, the
 // table is not rewritten. One thread.
 #include "catalog/class/class.h"
-#include "catalog/incremental/incremental.h"
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
@@ -87,9 +86,8 @@ typedef struct ViewSearch {
 static bool find_view(void *arg, const Object *object)
 {
     ViewSearch *search = arg;
-    const View *view = object->kind == OBJECT_VIEW          ? (const View *)object
-                       : incremental_state_relation(object) ? ((const Table *)object)->definition
-                                                            : NULL;
+    const View *view =
+ object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
 
     for (uint32_t i = 0; view && i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
