@@ -229,18 +229,35 @@ done:
 
 // --- keys ---------------------------------------------------------------------------------------
 
-/* UNIQUE beside a PRIMARY KEY of the same columns makes no second index. */
-static bool is_redundant(const CreateTable *t, const IndexSpec *spec)
+static bool is_same_key(const IndexSpec *a, const IndexSpec *b)
 {
-    for (uint32_t i = 0; spec->name.ptr == NULL && i < t->specs.count; i++) {
-        const IndexSpec *other = &t->specs.data[i];
-        bool same = other->columns_count == spec->columns_count && other->constraint &&
-                    other->unique && spec->unique &&
-                    other->nulls_not_distinct == spec->nulls_not_distinct;
-        for (uint32_t k = 0; same && k < spec->columns_count; k++)
-            same = other->columns[k].column == spec->columns[k].column;
-        if (same)
-            return true;
+    bool same = a->constraint && b->constraint && a->exclusion == b->exclusion &&
+                a->method == b->method && a->deferrable == b->deferrable &&
+                a->initially_deferred == b->initially_deferred &&
+                a->nulls_not_distinct == b->nulls_not_distinct &&
+                a->columns_count == b->columns_count && a->included_count == b->included_count &&
+                str_equal(a->predicate_sql, b->predicate_sql);
+
+    for (uint32_t i = 0; same && i < a->columns_count; i++)
+        same = a->columns[i].column == b->columns[i].column &&
+               str_equal(a->columns[i].expr_sql, b->columns[i].expr_sql) &&
+               str_equal(a->columns[i].excludes, b->columns[i].excludes);
+    for (uint32_t i = 0; same && i < a->included_count; i++)
+        same = a->included[i] == b->included[i];
+    return same;
+}
+
+/* A key that repeats an earlier one makes no second index, but may give that one its name. */
+static bool merge_key(CreateTable *t, const IndexSpec *spec)
+{
+    for (uint32_t i = 0; i < t->specs.count; i++) {
+        IndexSpec *earlier = &t->specs.data[i];
+
+        if (!is_same_key(earlier, spec))
+            continue;
+        if (earlier->name.ptr == NULL)
+            earlier->name = spec->name;
+        return true;
     }
     return false;
 }
@@ -258,8 +275,7 @@ static Status add_spec(CreateTable *t, const IndexSpec *spec, int32_t location)
                                STR_ARGS(t->draft.table.object.name))));
     for (uint32_t i = 0; spec->primary && spec->unique && i < spec->columns_count; i++)
         t->draft.key_ids[t->draft.key_count++] = spec->columns[i].column;
-    if (spec->primary || !is_redundant(t, spec))
-        array_push(d->scope, &t->specs, *spec);
+    array_push(d->scope, &t->specs, *spec);
 done:
     return st;
 }
@@ -325,7 +341,8 @@ static Status add_keys(CreateTable *t)
             if ((key->ast->kind == AST_CONSTR_PRIMARY_KEY) != (pass == 0))
                 continue;
             TRY(ddl_key_spec(t->d, &t->draft, key->ast, key->column, &spec));
-            TRY(add_spec(t, &spec, key->ast->node.location));
+            if (spec.primary || !merge_key(t, &spec))
+ TRY(add_spec(t, &spec, key->ast->node.location));
         }
         for (uint32_t i = 0; i < t->likes.count; i++) {
             if (t->likes.data[i].index->primary == (pass == 0))
