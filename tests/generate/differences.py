@@ -21,6 +21,12 @@ INTENDED = {
     "lenient-partitions": Intended(
         "These statements take their locks on all partitions, so they need no restriction.",
         "partitioning.md", "A partitioned table accepts `CREATE INDEX CONCURRENTLY`"),
+    "inherited-by-name": Intended(
+        "A partition's constraint is linked to its parent's by its name.",
+        "partitioning.md", "Renaming a foreign key renames the partitions' copies"),
+    "copied-index-names": Intended(
+        "An index has no column names of its own.",
+        "sql.md", "is named after the columns as they are called now"),
     "domain-operators": Intended(
         "A domain's values have the type below it.",
         "sql.md", "have the operators of their base types"),

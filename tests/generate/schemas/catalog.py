@@ -100,8 +100,16 @@ class Catalog:
             self.enums.setdefault(name, []).append(label)
 
     @classmethod
+    def empty(cls):
+        return cls({name: [] for name in QUERIES})
+
+    @staticmethod
+    def prepare(client):
+        client.rows(";".join(f"PREPARE {name} AS {text}" for name, text in QUERIES.items()))
+
+    @classmethod
     def read(cls, client):
-        return cls({name: sorted(client.rows(text), key=repr) for name, text in QUERIES.items()})
+        return cls({name: sorted(client.rows(f"EXECUTE {name}"), key=repr) for name in QUERIES})
 
     def of_kind(self, kinds):
         return [each for each in self.relations.values() if each.kind in kinds and not each.is_incremental]

@@ -3,6 +3,7 @@
 
 from catalog import Column
 from definitions import ROLES, Definitions
+from differences import intended
 from expressions import NothingToPick
 from step import Effect, Step
 
@@ -98,6 +99,7 @@ class Changes(Definitions):
         return [Step(f"ALTER TABLE {partition.parent} DETACH PARTITION {partition.name}")]
 
     def attach(self):
+        self.copy_indexes()
         parent = self.one_of(self.catalog.of_kind("p"))
         table = self.one_of(each for each in self.catalog.tables if not each.parent and each.name.startswith("p"))
         return [Step(f"ALTER TABLE {parent.name} ATTACH PARTITION {table.name} {self.bound_of(parent)}")]
@@ -163,9 +165,11 @@ class Changes(Definitions):
         relation = self.one_of(self.catalog.of_kind("rpvm"))
         if self.chance(40):
             column = self.other_column(relation).name
+            self.has_renamed_column = True
             return [Step(f"ALTER TABLE {relation.name} RENAME {column} TO {self.name(column[0])}")]
         if self.chance(20):
-            constraint = self.one_of(self.catalog.constraints(relation.name)).name
+            is_inherited = (relation.parent or relation.kind == "p") and intended("inherited-by-name")
+            constraint = self.one_of(self.catalog.constraints(relation.name, "cpu" if is_inherited else "cfpux")).name
             return [Step(f"ALTER TABLE {relation.name} RENAME CONSTRAINT {constraint} TO {self.name('k')}")]
         kind, name = self.any_name()
         prefix = name[:len(name) - len(name.lstrip("abcdefghijklmnopqrstuvwxyz"))]

@@ -7,8 +7,8 @@ from differences import intended
 from harness import Difference
 from step import Event
 
-# The errors that a row can cause: data exceptions, constraints, policies, check options and RAISE.
-ROW_ERRORS = ("21", "22", "23", "27", "42501", "44", "P0")
+# The errors that a row can cause: data exceptions, constraints, check options and RAISE.
+ROW_ERRORS = ("21", "22", "23", "27", "44", "P0")
 ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
     "on partitioned table .* concurrently|NOT VALID foreign key on partitioned|REINDEX TABLE cannot run inside":
@@ -27,12 +27,15 @@ def has_several_faults(step, ours, theirs):
         return False
     if ours.error.startswith("XX") or "not supported" in ours.message:
         return False
-    is_about_a_row = all(outcome.error.startswith(ROW_ERRORS) for outcome in (ours, theirs))
+    is_about_a_row = all(outcome.error.startswith(ROW_ERRORS) or "row-level" in outcome.message
+                         for outcome in (ours, theirs))
     return (step.many_rows or not is_about_a_row) and intended("first-error")
 
 
 def plain(what, rows):
-    """An incremental view is a plain view on PostgreSQL."""
+    """An incremental view is a plain view on PostgreSQL. The types of views' columns are a matter of queries."""
+    if what == "columns":
+        return [row[:3] if re.match(r"(i?v|m)\d", row[0]) else row for row in rows]
     return [row for row in rows if what != "relations" or not row[0].startswith("iv")]
 
 

@@ -49,7 +49,7 @@ class Database:
         self.client.rows(PRELUDE)
         self.observations = []
         self.contents = {}
-        self.catalog = Catalog.read(self.client)
+        self.catalog = Catalog.empty()
         self.is_catalog_stale = False
         self.is_prepared = False
         self.alignments = 0
@@ -58,6 +58,7 @@ class Database:
     def connect(self):
         self.client = wire.Client(self.server, database=self.name, **SETTINGS)
         self.status = "I"
+        Catalog.prepare(self.client)
 
     def close(self):
         self.client.close()
@@ -74,11 +75,12 @@ class Database:
 
     def run(self, step, observes=True):
         """Without `observes`, only the outcome is recorded."""
+        was_idle = self.status == "I"
         if isinstance(step, Event):
             outcome, effect = self.undergo(step), Effect.SCHEMA
         else:
             outcome, effect = self.execute(step), step.effect
-        self.is_catalog_stale |= effect == Effect.SCHEMA
+        self.is_catalog_stale |= effect == Effect.SCHEMA and not (outcome.error and was_idle)
         # A prepared transaction holds its locks, and a failed one answers nothing.
         if self.status != "E" and not self.is_prepared and effect != Effect.NOTHING:
             if self.sequences_differ:

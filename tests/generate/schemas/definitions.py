@@ -2,8 +2,9 @@
 """Makes schemas: the statements that create an object, given those that exist. Each method returns a list of steps."""
 
 from catalog import Column
+from differences import intended
 from expressions import Expressions, NothingToPick, quote
-from step import Step
+from step import Effect, Step
 
 ROLES = ("alice", "bob")
 ACTIONS = ("NO ACTION", "CASCADE", "CASCADE", "SET NULL", "SET DEFAULT", "RESTRICT")
@@ -40,6 +41,8 @@ CREATE FUNCTION kept.refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE
 
 
 class Definitions(Expressions):
+    has_renamed_column = False
+
     def schema(self):
         """The makers of a new schema's objects, in an order in which each can use the earlier ones."""
         yield from (maker for maker in (self.enum, self.domain, self.composite, self.domain, self.sequence,
@@ -130,8 +133,10 @@ class Definitions(Expressions):
         nulls = self.maybe(10 if kind == "UNIQUE" else 0, " NULLS NOT DISTINCT")
         return f"{kind}{nulls} ({', '.join(names)}){self.timing()}"
 
-    def foreign_key(self, columns):
-        target = self.one_of(table for table in self.catalog.tables if self.catalog.constraints(table.name, "pu"))
+    def foreign_key(self, columns, is_partitioned):
+        """PostgreSQL cannot let a partitioned table reference one of its partitions."""
+        target = self.one_of(table for table in self.catalog.tables
+                             if self.catalog.constraints(table.name, "pu") and not (is_partitioned and table.parent))
         key = self.pick(self.catalog.constraints(target.name, "pu"))
         own = []
         for name in key.columns:
@@ -154,7 +159,7 @@ class Definitions(Expressions):
         return self.maybe(40, f"CONSTRAINT {self.name('k')} ") + self.weighted({
             lambda: f"CHECK ({self.condition(columns, lenient=True)})": 4,
             lambda: self.key("UNIQUE", columns, needed): 3,
-            lambda: self.foreign_key(columns): 7,
+            lambda: self.foreign_key(columns, bool(needed)): 7,
             lambda: self.exclusion(columns): 0 if needed else 1})()
 
     def elements(self, columns, needed=()):
@@ -178,7 +183,7 @@ class Definitions(Expressions):
         return [Step(f"CREATE TABLE {name} (", self.elements(columns), ")"), *self.grant_all(name)]
 
     def grant_all(self, name):
-        return [Step(f"GRANT ALL ON {name} TO alice")] if self.chance(80) else []
+        return [Step(f"GRANT ALL ON {name} TO alice", effect=Effect.NOTHING)] if self.chance(80) else []
 
     def partitioned_table(self):
         name, key = self.name("t"), Column(self.name("c"), self.type())
@@ -208,7 +213,12 @@ class Definitions(Expressions):
             return "DEFAULT"
         return self.bound(parent.partition_key.split()[0], parent.column(parent.keys[0]).type)
 
+    def copy_indexes(self):
+        if self.has_renamed_column and intended("copied-index-names"):
+            raise NothingToPick
+
     def partition(self):
+        self.copy_indexes()
         parent, name = self.one_of(self.catalog.of_kind("p")), self.name("p")
         if self.chance(40):
             return [Step(f"CREATE TABLE {name} (LIKE {parent.name} INCLUDING CONSTRAINTS INCLUDING GENERATED"
@@ -223,6 +233,7 @@ class Definitions(Expressions):
                 Step(f"CREATE TABLE {self.name('p')} PARTITION OF {name} DEFAULT")]
 
     def table_from_table(self):
+        self.copy_indexes()
         table = self.one_of(self.catalog.tables)
         return [Step(f"CREATE TABLE {self.name('t')} (LIKE {table.name} INCLUDING ALL)")]
 

@@ -77,7 +77,7 @@ class History(Writes):
                     Step(f"{self.pick(('COMMIT', 'COMMIT', 'ROLLBACK'))} PREPARED 'x'")]
         if text.startswith(("ROLLBACK TO", "RELEASE")):
             del self.savepoints[self.savepoints.index(name) + text.startswith("ROLLBACK"):]
-        return [Step(text)]
+        return [Step(text, effect=Effect.SCHEMA if text.startswith(("COMMIT", "ROLLBACK")) else Effect.ROWS)]
 
     def savepoint(self):
         self.savepoints.append(self.name("s"))

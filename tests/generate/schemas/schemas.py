@@ -18,9 +18,9 @@ from compare import compare, is_excused
 from database import Database
 from differences import intended
 from history import History
-from step import Step
+from step import Effect, Step
 
-SHUFFLES = 8
+SHUFFLES = 6
 
 
 class Schemas:
@@ -66,28 +66,47 @@ class Schemas:
         return isinstance(steps[-1], Step) and intended("row-order") and any(
             compare(steps[-1], self.expected(steps, seed)[-1], theirs) for seed in range(SHUFFLES))
 
+    def first_difference(self, steps, expected, is_new):
+        """Returns it, and the number of steps up to it."""
+        with contextlib.closing(Database(self.ours)) as database:
+            for at, (step, theirs) in enumerate(zip(steps, expected, strict=True), 1):
+                database.run(step, observes=is_new or at == len(steps))
+                ours = database.observations[-1]
+                difference = compare(step, ours, theirs)
+                if difference:
+                    # The two databases have parted, so the case ends here even if that is intended.
+                    return None if is_excused(ours.outcome, theirs.outcome) else difference, at
+        return None, len(steps)
+
     def check(self, steps):
         """A new case is observed after every step, and is cut off at its first difference."""
         expected, is_new = self.expected(steps), self.made[0] is steps
+        self.made = (None, None)
         try:
-            with contextlib.closing(Database(self.ours)) as database:
-                for at, (step, theirs) in enumerate(zip(steps, expected, strict=True), 1):
-                    database.run(step, observes=is_new or at == len(steps))
-                    ours = database.observations[-1]
-                    difference = compare(step, ours, theirs)
-                    if difference:
-                        # The two databases have parted, so the case ends here in any event.
-                        del steps[at:]
-                        self.made = (None, None)
-                        is_intended = is_excused(ours.outcome, theirs.outcome) or (
-                            is_new and self.depends_on_order(steps, theirs))
-                        return None if is_intended else difference
+            difference, count = self.first_difference(steps, expected, is_new)
         except (EOFError, OSError, wire.Failed) as failure:
             log = self.ours.server.text()[-1800:]
             self.ours.close()
             self.ours = self.start()
             return harness.Difference("the server fails", f"{failure!r}\n{log}", None)
-        return None
+        if difference and is_new:
+            del steps[count:]
+            if self.depends_on_order(steps, expected[count - 1]):
+                return None
+            self.trim(steps, expected, difference)
+        return difference
+
+    def trim(self, steps, expected, difference):
+        """Tries to drop at once the steps that are unlikely to matter, since each trial is slow."""
+        failed = [step for step, seen in zip(steps[:-1], expected, strict=False) if seen.outcome.error]
+        for is_needed in (lambda step: not any(step is other for other in failed),
+                          lambda step: isinstance(step, Step) and step.effect == Effect.SCHEMA,
+                          lambda step: isinstance(step, Step) and step.head.startswith(("CREATE", "GRANT", "INSERT")),
+                          lambda step: isinstance(step, Step) and step.effect != Effect.NOTHING):
+            candidate = [*filter(is_needed, steps[:-1]), steps[-1]]
+            found = self.check(candidate) if self.options.shrink_seconds and candidate != steps else None
+            if found and found.kind == difference.kind:
+                steps[:] = candidate
 
     @staticmethod
     def simpler(step):
