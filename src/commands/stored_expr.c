@@ -3,6 +3,7 @@
 // Expressions that the catalog keeps as text: defaults, CHECKs, expressions and predicates of
 // indexes. They are checked as they were written, then stored resolved (sql/stored/stored.h). A
 // rename of a column rewrites the texts of its table. One thread.
+#include "catalog/types/domain.h"
 #include "commands/stored/stored.h"
 #include "commands/type_ddl.h"
 #include "sql/ast_walk.h"
@@ -123,6 +124,21 @@ void ddl_expr_named_columns(Ddl *d, Expr *expr, PositionList *out)
     void *arg[2] = {out, d};
 
     expr_walk(expr, collect_named_column, arg);
+}
+
+static bool strip_domain_checks(void *arg UNUSED, Expr *expr)
+{
+    while (expr->kind == EXPR_FUNC && expr->func.info->oid == DOMAIN_FUNC_OID)
+        *expr = *expr->args[0];
+    return true;
+}
+
+bool ddl_is_immutable(Ddl *d, const Expr *expr)
+{
+    Expr *copy = expr_copy(d->scope, expr);
+
+    expr_walk(copy, strip_domain_checks, NULL);
+    return expr_is_immutable(copy);
 }
 
 Status ddl_store_check(Ddl *d, const Table *table, const AstNode *expr, Str *out,

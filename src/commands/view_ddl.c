@@ -311,7 +311,12 @@ static Status check_updatable(Ddl *d, const AstCreateView *ast)
     if (ast->check == AST_VIEW_CHECK_NONE ||
         sql_bind(d->ctx, d->scope, &env, &insertion.node, &unused) == OK)
         return OK;
-    const char *why = d->ctx->error.detail;
+    const char *why = d->ctx->error.detail, *refused = d->ctx->error.table_name;
+
+    if (refused && !str_is(ast->view->name.name, refused)) { /* a view below it may change yet */
+        error_clear(d->ctx);
+        return OK;
+    }
     Str hint = str_copy(d->scope, why ? str_from(why) : STR(""));
     error_clear(d->ctx);
     Status st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,

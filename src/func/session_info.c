@@ -120,7 +120,7 @@ KERNEL_TRY_ROWS(func_nextval, {
     const SessionHooks *hooks;
     TRY(need_hooks(call, &hooks));
     TRY(hooks->sequence_next(call->session->session, call->ctx, (Oid)KERNEL_ARG(int64_t, 0),
-                             &KERNEL_RESULT(int64_t)));
+                             call->func->variant, &KERNEL_RESULT(int64_t)));
 })
 
 KERNEL_TRY_ROWS(func_currval, {

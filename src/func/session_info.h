@@ -49,7 +49,8 @@ struct SessionInfo {
 /* What functions reach above their room: sequences, settings, the transaction. Results in `scope`.
  */
 typedef struct SessionHooks {
-    Status (*sequence_next)(void *session, Ctx *ctx, Oid sequence, int64_t *out);
+    /* The default of an identity column needs no privilege on its sequence. */
+    Status (*sequence_next)(void *session, Ctx *ctx, Oid sequence, bool is_identity, int64_t *out);
     Status (*sequence_current)(void *session, Ctx *ctx, Oid sequence, int64_t *out);
     Status (*sequence_set)(void *session, Ctx *ctx, Oid sequence, int64_t value, bool is_called);
     Status (*last_value)(void *session, Ctx *ctx, int64_t *out);

@@ -79,7 +79,7 @@ static bool may_advance(const Session *session, const Sequence *sequence)
            catalog_is_temp(session->catalog, &sequence->object);
 }
 
-static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
+static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, bool is_identity, int64_t *out)
 {
     Status st = OK;
     Session *session = arg;
@@ -88,7 +88,8 @@ static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
     TRY(find_sequence(session, ctx, oid, &sequence));
     if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
-    TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
+    if (!is_identity)
+        TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
     if (session_coordinates(session)) {
         TRY(txn_next_sequence_value(ctx, session->txn, oid, sequence->cache, out));
     } else {

@@ -27,6 +27,15 @@ INTENDED = {
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),
+    "policy-recursion": Intended(
+        "Only the conditions that a statement uses are bound.",
+        "sql.md", "only if the statement evaluates a condition that recurs"),
+    "copy-checks-domains": Intended(
+        "PostgreSQL would store a NULL that the domain forbids.",
+        "sql.md", "`COPY` checks the domain of a column that it leaves out"),
+    "view-default": Intended(
+        "Views have no defaults of their own, and NULL is never what was meant.",
+        "sql.md", "`SET column = DEFAULT` through a view takes the table's default"),
     "domain-operators": Intended(
         "A domain's values have the type below it.",
         "sql.md", "have the operators of their base types"),

@@ -7,6 +7,10 @@
 
 #include "catalog/catalog.h"
 
+/* The function that gives a value back or raises what a failed condition means; see func/enum.def.
+ */
+#define DOMAIN_FUNC_OID 9006
+
 #define DOMAIN_ARRAY_BIT 0x20000000u
 
 static inline bool domain_is_array(Oid type)

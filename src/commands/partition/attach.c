@@ -4,8 +4,11 @@
 // are checked against the rows of the new and the default partition.
 #include "catalog/external/external.h"
 #include "catalog/types/collation.h"
+#include "catalog/types/domain.h"
+#include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "func/hash/partition_hash.h"
 #include "sql/deparse.h"
@@ -29,7 +32,7 @@ static Status key_column(Ddl *d, const Table *table, const AstNode *ast, Partiti
 
     TRY(sql_bind_expr(d->ctx, d->scope, d->bind, ast, table, (SqlType){0}, &bound));
     ddl_expr_columns(d, bound, &used);
-    if (!expr_is_immutable(bound))
+    if (!ddl_is_immutable(d, bound))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
              "functions in partition key expression must be marked IMMUTABLE");
     if (used.count == 0)
@@ -126,7 +129,8 @@ static Status bound_value(Ddl *d, const PartitionKey *key, SqlType type, const A
     type_output_datum(&text, &value, &io);
     sql_quote_literal(&sql, strbuf_str(&text));
     if (type_is_user(type.oid))
-        strbuf_printf(&sql, "::\"#%u=\"", type.oid);
+        strbuf_printf(&sql, "::\"#%u=\"%s", catalog_type_object(d->catalog, type.oid)->oid,
+                      type_info(type.oid)->element ? "[]" : "");
     else if (type_info(type.oid)->extension)
         strbuf_printf(&sql, "::\"#%u\".%s",
                       catalog_extension(d->catalog, type_info(type.oid)->extension)->oid,
@@ -139,6 +143,28 @@ static Status bound_value(Ddl *d, const PartitionKey *key, SqlType type, const A
 done:
     strbuf_free(&text);
     strbuf_free(&sql);
+    return st;
+}
+
+/* A bound of a column must be a value of the column's domain. */
+static Status check_bound_domain(Ddl *d, const PartitionKey *key, uint32_t column,
+                                 const BoundValue *value)
+{
+    Status st = OK;
+    const Table *table = table_of(d, key->head.parent);
+    uint32_t attnum = key->columns[column].attnum;
+    Oid domain = attnum ? table->columns[ddl_column_by_id(table, attnum - 1)].domain : OID_INVALID;
+    Str sql = value->kind == BOUND_NULL ? STR("NULL") : value->sql;
+    Vector unused;
+    Expr *cast;
+
+    if (domain == OID_INVALID || sql.len == 0)
+        return OK;
+    sql = str_from(scope_printf(d->scope, "(%.*s)::\"#%u\"%s", STR_ARGS(sql),
+                                domain_without_array(domain), domain_is_array(domain) ? "[]" : ""));
+    TRY(ddl_bind_stored(d, NULL, sql, sql_type(OID_INVALID), &cast));
+    TRY(exec_eval(d->ctx, d->scope, cast, &d->env->exec, NULL, &unused));
+done:
     return st;
 }
 
@@ -167,6 +193,7 @@ static Status make_bound(Ddl *d, const PartitionKey *key, const AstPartitionBoun
         TRY(bound_value(d, key, key->columns[column].type,
                         i < ast->values.count ? ast->values.items[i] : ast->upper.items[column],
                         &values[i]));
+        TRY(check_bound_domain(d, key, column, &values[i]));
         if (column && values[i - 1].kind != BOUND_VALUE && values[i].kind != values[i - 1].kind)
             FAIL(d->ctx, E_DATATYPE_MISMATCH,
                  "every bound following MINVALUE or MAXVALUE must be the same");

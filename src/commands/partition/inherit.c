@@ -367,6 +367,11 @@ Status ddl_alter_hierarchy(Ddl *d, Oid table, const AstAlterCommand *command, bo
                                        command->name))
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot drop inherited constraint \"%s\"",
              command->name.ptr);
+    if (parent && kind == AST_ALTER_ALTER_CONSTRAINT &&
+        partition_inherited_constraint(d->catalog, d->scope, alter_table_now(d, table),
+                                       command->constraint->name))
+        FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "cannot alter inherited constraint \"%s\"",
+             command->constraint->name.ptr);
     if (!catalog_partition_key(d->catalog, d->scope, table))
         return action(d, table, command);
     if (only)

@@ -30,6 +30,8 @@ Status ddl_remove_check(Ddl *d, Oid owner, Oid check);
 /* As ddl_expr_columns, without whole-row references, which depend on no single column. */
 void ddl_expr_named_columns(Ddl *d, Expr *expr, PositionList *out);
 bool ddl_is_whole_row(const Expr *expr);
+/* As expr_is_immutable, but the conditions of domains do not count, as they change no value. */
+bool ddl_is_immutable(Ddl *d, const Expr *expr);
 
 /* Resolves view->query_sql and completes view->depends. */
 Status ddl_resolve_view(Ddl *d, const BindEnv *env, View *view);

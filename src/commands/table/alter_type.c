@@ -87,7 +87,7 @@ static bool find_view(void *arg, const Object *object)
 {
     ViewSearch *search = arg;
     const View *view =
- object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
+        object->kind == OBJECT_VIEW ? (const View *)object : ((const Table *)object)->definition;
 
     for (uint32_t i = 0; view && i < view->sources_count; i++) {
         const ViewSource *source = &view->sources[i];
@@ -340,7 +340,7 @@ static Status rebind_index_expr(Ddl *d, TableChange *change, Str *sql, SqlType *
     TRY(rebind(d, change, &expr, &bound));
     if (bound == NULL)
         return OK;
-    if (!expr_is_immutable(bound))
+    if (!ddl_is_immutable(d, bound))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "functions in index %s must be marked IMMUTABLE",
              key_type ? "expression" : "predicate");
     if (key_type && !type_equal(*key_type, bound->type)) {

@@ -6,6 +6,7 @@
 #include "commands/ddl_int.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/stored/stored.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
 
@@ -36,7 +37,7 @@ static Status add_expression(Ddl *d, const Table *table, const AstIndexKey *key,
     Expr *bound;
 
     TRY(sql_bind_expr(d->ctx, d->scope, d->bind, key->expr, table, sql_type(OID_INVALID), &bound));
-    if (!expr_is_immutable(bound))
+    if (!ddl_is_immutable(d, bound))
         TRY(mutable_error(d, "expression"));
     TRY(ddl_store_expr(d, key->expr, table, sql_type(OID_INVALID), &out->expr_sql));
     out->column = UINT32_MAX;
@@ -97,7 +98,7 @@ static Status add_predicate(Ddl *d, const Table *table, const AstNode *where, In
     Expr *bound;
 
     TRY(sql_bind_expr(d->ctx, d->scope, d->bind, where, table, sql_type(OID_BOOL), &bound));
-    if (!expr_is_immutable(bound))
+    if (!ddl_is_immutable(d, bound))
         TRY(mutable_error(d, "predicate"));
     TRY(ddl_store_expr(d, where, table, sql_type(OID_BOOL), &spec->predicate_sql));
 done:

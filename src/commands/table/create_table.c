@@ -231,12 +231,11 @@ done:
 
 static bool is_same_key(const IndexSpec *a, const IndexSpec *b)
 {
-    bool same = a->constraint && b->constraint && a->exclusion == b->exclusion &&
-                a->method == b->method && a->deferrable == b->deferrable &&
-                a->initially_deferred == b->initially_deferred &&
-                a->nulls_not_distinct == b->nulls_not_distinct &&
-                a->columns_count == b->columns_count && a->included_count == b->included_count &&
-                str_equal(a->predicate_sql, b->predicate_sql);
+    bool same =
+        a->constraint && b->constraint && a->exclusion == b->exclusion && a->method == b->method &&
+        a->deferrable == b->deferrable && a->initially_deferred == b->initially_deferred &&
+        a->nulls_not_distinct == b->nulls_not_distinct && a->columns_count == b->columns_count &&
+        a->included_count == b->included_count && str_equal(a->predicate_sql, b->predicate_sql);
 
     for (uint32_t i = 0; same && i < a->columns_count; i++)
         same = a->columns[i].column == b->columns[i].column &&
@@ -342,7 +341,7 @@ static Status add_keys(CreateTable *t)
                 continue;
             TRY(ddl_key_spec(t->d, &t->draft, key->ast, key->column, &spec));
             if (spec.primary || !merge_key(t, &spec))
- TRY(add_spec(t, &spec, key->ast->node.location));
+                TRY(add_spec(t, &spec, key->ast->node.location));
         }
         for (uint32_t i = 0; i < t->likes.count; i++) {
             if (t->likes.data[i].index->primary == (pass == 0))

@@ -10,6 +10,7 @@
 #include "commands/options.h"
 #include "commands/retention/retention_ddl.h"
 #include "commands/security/security_ddl.h"
+#include "commands/stored/stored.h"
 #include "commands/table/index_method.h"
 #include "commands/table/index_order.h"
 #include "commands/table/sharding.h"
@@ -336,7 +337,7 @@ Status ddl_store_generated(Ddl *d, TableDraft *draft, uint32_t at, const AstCons
         error_detail(d->ctx, "A generated column cannot reference another generated column.");
         TRY(ddl_at(d, ast->expr->location, st));
     }
-    if (!expr_is_immutable(bound))
+    if (!ddl_is_immutable(d, bound))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "generation expression is not immutable");
     TRY(ddl_store_expr(d, ast->expr, table, table->columns[at].type, &sql));
     draft->columns.data[at].default_sql = sql;

@@ -48,10 +48,8 @@ static Status rewrite(Ddl *d, const Table *table, const AttributeChange *change)
     Status st = OK;
     Oid type = change->type;
     Expr **values = scope_new_array(d->scope, Expr *, table->columns_count);
-    BindEnv env = *d->bind;
     TableDraft draft;
 
-    env.defines = true; /* the owner may not call the function by hand */
     if (alter_is_pending(d, table->object.oid))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type %s because %s uses it",
              ddl_type_name(d, sql_type(type)), ddl_describe(d, &table->object));
@@ -61,7 +59,8 @@ static Status rewrite(Ddl *d, const Table *table, const AttributeChange *change)
             continue;
         AstNode *call =
             stored_reshape_call(d->scope, change, ddl_ast_column(d, table->columns[i].name));
-        TRY(sql_bind_expr(d->ctx, d->scope, &env, call, table, sql_type(OID_INVALID), &values[i]));
+        TRY(sql_bind_expr(d->ctx, d->scope, d->bind, call, table, sql_type(OID_INVALID),
+                          &values[i]));
         alter_forget_statistics(d, &draft, table->columns[i].id);
     }
     ddl_draft_new_relation(d, &draft);

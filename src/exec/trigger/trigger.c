@@ -35,6 +35,7 @@ struct Triggers {
     ScalarEnv env;       /* its scope lasts for one row */
     Scalar **conditions; /* by trigger */
     Scalar **generated;  /* by column */
+    bool has_generated;
 };
 
 static bool has_side(uint32_t event, int side)
@@ -191,6 +192,7 @@ Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool r
     for (uint32_t i = 0; set->generated && i < set->shape.count; i++) {
         if (set->generated[i])
             self->generated[i] = scalar_compile(scope, set->generated[i]);
+        self->has_generated |= set->generated[i] != NULL;
     }
     for (size_t i = 0; !rows_only && i < ARRAY_COUNT(events); i++) {
         TriggerTarget *target = set->events & events[i] ? target_of(self, events[i]) : NULL;
@@ -297,8 +299,8 @@ Status triggers_before_row(Triggers *triggers, Scope *scope, uint32_t event, Bat
         if (event != TRIGGER_DELETE)
             firing.rows[TRIGGER_NEW_ROW] = firing.result;
     }
-    if (firing.result && event != TRIGGER_DELETE)
-        TRY(replace_values(triggers, scope, firing.result, row));
+    if (event != TRIGGER_DELETE && (firing.result || triggers->has_generated))
+        TRY(replace_values(triggers, scope, firing.rows[TRIGGER_NEW_ROW], row));
 done:
     return st;
 }

@@ -39,7 +39,7 @@ void bind_need_any_column(Binder *b, Oid relation, uint32_t privileges)
 void bind_need_scan(Binder *b, Oid relation, const RangeItem *item)
 {
     bind_need_any_column(b, relation, ACL_SELECT);
-    for (uint32_t i = 0; i < item->columns_count; i++) {
+    for (uint32_t i = 0; i < item->columns_count + item->later_count; i++) {
         ColumnInfo *info = bind_column_info(b, item->columns[i].expr->column.id);
         Access *read = scope_new(b->scope, Access);
         *read = (Access){relation, b->role, ACL_SELECT,

@@ -3,6 +3,7 @@
 // Generated columns: a projection over the new rows computes them from the other columns, after
 // defaults and SET lists have had their say. One thread.
 #include "sql/bind/query_int.h"
+#include "sql/plan/routine_call.h"
 
 static bool has_generated(const Table *table)
 {
@@ -66,4 +67,23 @@ Status bind_generated_plan(Binder *b, const Table *table, const ColumnId *ids, P
     *plan = project;
 done:
     return st;
+}
+
+void bind_update_generated(ModifyPlan *modify)
+{
+    for (uint32_t i = 0; modify->updated && i < modify->table->columns_count; i++)
+        modify->updated[i] |= modify->table->columns[i].generated == GENERATED_STORED;
+}
+
+void bind_leave_generated_to_triggers(Binder *b, const ModifyPlan *modify, Plan *project)
+{
+    const Table *table = modify->table;
+    uint32_t event = modify->kind == MODIFY_INSERT ? TRIGGER_INSERT : TRIGGER_UPDATE;
+
+    for (uint32_t i = 0;
+         modify->triggers && modify->triggers->before_row & event && i < table->columns_count;
+         i++) {
+        if (table->columns[i].generated == GENERATED_STORED)
+            project->project.exprs.data[i] = expr_null(b->scope, project->columns[i].type);
+    }
 }

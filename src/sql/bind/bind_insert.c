@@ -414,6 +414,7 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
     if (child->kind == PLAN_VALUES) /* else bind_row_checks routes to all partitions */
         TRY(bind_routing(b, &plan->modify, child));
     TRY(bind_row_checks(b, &plan->modify));
+    bind_leave_generated_to_triggers(b, &plan->modify, child);
     if (insert->view)
         TRY(bind_view_checks(b, insert->view, &plan->modify));
     level_init(returning, NULL);

@@ -78,6 +78,8 @@ typedef struct RangeItem {
     Str table_name; /* the table's own name, for hints */
     uint32_t columns_count;
     RangeColumn *columns;
+    uint32_t
+        later_count; /* columns after those, added since the view was made: only in whole rows */
     bool rel_visible;
     bool is_scalar; /* a function's one value: the item's name alone means it, not a row */
     bool cols_visible;

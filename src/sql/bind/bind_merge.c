@@ -228,8 +228,6 @@ static Status bind_update_row(Binder *b, Merge *m, const AstMergeWhen *when, boo
     for (uint32_t i = 0; i < m->table->columns_count; i++)
         row[i] = bind_range_ref(b, &m->target->columns[i], -1);
     TRY(bind_set_list(b, &set, &when->targets));
-    for (uint32_t i = 0; i < m->table->columns_count; i++)
-        updated[i] |= m->table->columns[i].generated == GENERATED_STORED;
 done:
     return st;
 }
@@ -301,8 +299,10 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Pl
     }
     unite_updated_columns(m, modify);
     for (uint32_t i = 0; i < count; i++) {
-        if (modify->actions[i].modify)
-            TRY(bind_row_checks(b, modify->actions[i].modify));
+        if (modify->actions[i].modify == NULL)
+            continue;
+        TRY(bind_row_checks(b, modify->actions[i].modify));
+        bind_update_generated(modify->actions[i].modify);
     }
     Plan *project = plan_new(b->scope, PLAN_PROJECT, m->columns.count);
     project->children[0] = child;

@@ -100,6 +100,7 @@ void bind_apply_source(const Binder *b, const AstName *name, const Column *colum
         while (at < source->columns_count && source->column_ids[at] != columns[i].id)
             at++;
         if (at == source->columns_count) {
+            item->later_count = item->columns_count - i;
             item->columns_count = i;
             break;
         }

@@ -141,7 +141,9 @@ static Status returning_level(Binder *b, Level *level, const ChangedTable *targe
 
     level_init(returning, NULL);
     returning->ctes = level->ctes;
-    bind_row_item(b, returning, table, level->items.data[0]->name, ids);
+    RangeItem *row = bind_row_item(b, returning, table, level->items.data[0]->name, ids);
+
+    TRY(bind_update_identity(b, row));
     for (uint32_t i = 0; i < table->columns_count; i++)
         returning->items.data[0]->columns[i].name = level->items.data[0]->columns[i].name;
     if (target->view) {
@@ -190,9 +192,9 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
     find_extras(&extras, &plan->modify.returning);
     const ColumnId *inner = bind_generated_ids(b, level, table, ids);
     plan->children[0] = row_project(b, table, set.new_row, inner, &extras);
-    for (uint32_t i = 0; i < count; i++)
-        set.updated[i] |= table->columns[i].generated == GENERATED_STORED;
+    bind_update_generated(&plan->modify);
     TRY(bind_generated_plan(b, table, ids, &plan->children[0]));
+    bind_leave_generated_to_triggers(b, &plan->modify, plan->children[0]);
 done:
     return st;
 }

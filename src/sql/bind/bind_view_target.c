@@ -42,6 +42,7 @@ static Status refuse(Binder *b, const View *view, const char *verb, const char *
                             STR_ARGS(view->object.name));
 
     error_detail(b->ctx, "%s", why);
+    error_object(b->ctx, NULL, bind_c(b, view->object.name), NULL, NULL);
     error_hint(b->ctx,
                "To enable %s the view, provide an INSTEAD OF %s trigger or an unconditional ON %s "
                "DO INSTEAD rule.",
@@ -128,6 +129,7 @@ Status bind_view_columns(Binder *b, const ViewTarget *t, Level *level, const Ran
             (RangeColumn){t->view->columns[i].name, targets.data[i].expr, t->view->object.oid,
                           false, (int16_t)(t->view->columns[i].id + 1)};
     item->table_name = t->view->object.name;
+    item->row_type = type_of_relation(t->view->object.oid);
     *out = item;
     return OK;
 done:

@@ -200,6 +200,10 @@ Status bind_insert_row(Binder *b, Level *level, const Table *table, const AstIns
 ColumnId *bind_generated_ids(Binder *b, Level *level, const Table *table, const ColumnId *ids);
 /* Puts a projection over the plan, whose first columns are the new row, if the table needs one. */
 Status bind_generated_plan(Binder *b, const Table *table, const ColumnId *ids, Plan **plan);
+/* Adds the generated columns to those that an UPDATE may change, after its triggers are bound. */
+void bind_update_generated(ModifyPlan *modify);
+/* If BEFORE ROW triggers may change the row, `project` of bind_generated_plan computes nothing. */
+void bind_leave_generated_to_triggers(Binder *b, const ModifyPlan *modify, Plan *project);
 /* The value of one generated column for the row. */
 Status bind_generated_value(Binder *b, const Table *table, uint32_t at, Expr *const *row,
                             Expr **out);

@@ -11,10 +11,10 @@ from step import Event
 ROW_ERRORS = ("21", "22", "23", "27", "44", "P0")
 ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
-    "on partitioned table .* concurrently|NOT VALID foreign key on partitioned|REINDEX TABLE cannot run inside":
-        intended("lenient-partitions"),
+    "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
     "cannot alter (type|table) .* because column .* uses": intended("stored-types-change"),
+    "infinite recursion detected in policy": intended("policy-recursion"),
 }
 ONLY_WE_REFUSE = {
     "ON CONFLICT for a view with triggers": intended("upsert-through-view"),

@@ -93,7 +93,7 @@ class Definitions(Expressions):
              f"SELECT {columns} FROM {name}()"),
             (f"(r {table.name}) RETURNS text", "LANGUAGE sql AS 'SELECT r::text'",
              f"SELECT {name}(r) AS shown FROM {table.name} r"),
-            ("() RETURNS bigint", f"BEGIN ATOMIC SELECT count(ROW({columns})) FROM {table.name}; END",
+            ("() RETURNS bigint", f"BEGIN ATOMIC SELECT sum(length(ROW({columns})::text)) FROM {table.name}; END",
              f"SELECT {name}() AS total")))
         return [Step(f"CREATE FUNCTION {name}{signature} STABLE {body}"),
                 Step(f"CREATE VIEW {self.name('v')} AS {query}")]

@@ -90,6 +90,8 @@ class History(Writes):
         table = self.one_of(self.catalog.tables).name
         if self.chance(10):
             return self.event(100)
+        if self.database.status != "I":
+            return [Step(self.pick(("CHECKPOINT", f"ANALYZE {table}")), effect=Effect.ROWS)]
         return [Step(self.pick(("CHECKPOINT", "CHECKPOINT", f"VACUUM {table}", f"VACUUM {table}",
                                 f"VACUUM FULL {table}", f"ANALYZE {table}", f"REINDEX TABLE {table}")),
                      effect=Effect.ROWS)]

@@ -4,6 +4,7 @@
 from catalog import Column
 from changes import Changes
 from definitions import ROLES
+from differences import intended
 from expressions import quote
 from step import Effect, Step
 
@@ -79,6 +80,9 @@ class Writes(Changes):
     def copy(self):
         relation = self.target("rpv" if self.chance(30) else "rp")
         columns, is_csv = self.filled(relation), self.chance(40)
+        if intended("copy-checks-domains"):
+            columns += [each for each in relation.columns
+                        if each.type.startswith("dom") and not each.generated and each not in columns]
         rows = [[self.input(relation, column) for column in columns] for _ in range(self.pick((1, 1, 2, 4)))]
         data = "".join(("," if is_csv else "\t").join(copy_field(value, is_csv) for value in row) + "\n"
                        for row in rows)
@@ -88,7 +92,7 @@ class Writes(Changes):
 
     def assignments(self, relation, sources):
         def value(column):
-            if self.chance(8) and not column.counts:
+            if self.chance(8) and not column.counts and not (relation.kind == "v" and intended("view-default")):
                 return "DEFAULT"
             return quote(self.input(relation, column)) if self.chance(50) else self.expression(column.type, sources)
         return [f"{column.name} = {value(column)}"

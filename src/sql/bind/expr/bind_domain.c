@@ -8,9 +8,7 @@
 #include "sql/bind/row_shape.h"
 #include "sql/plan/effects.h"
 
-/* The function that raises what a failed condition means; its row in func/enum.def. */
-#define DOMAIN_FUNC_OID 9006
-#define FIELDS_MAX      65536
+#define FIELDS_MAX 65536
 
 /* VALUE in a condition is a column of this one item. */
 static void value_level(Binder *b, Level *level, const Expr *value)

@@ -153,7 +153,7 @@ static SqlType item_row_type(Binder *b, const RangeItem *item)
 {
     Oid type = item->table ? type_of_relation(item->table->object.oid) : item->row_type;
     RowType row = catalog_row_type(b->env->catalog, type);
-    bool same = row.count > 0 && row.count == item->columns_count;
+    bool same = row.count > 0 && row.count == item->columns_count + item->later_count;
 
     for (uint32_t i = 0; same && i < row.count; i++)
         same = row.columns[i].type.oid == item->columns[i].expr->type.oid;
@@ -169,7 +169,7 @@ Status bind_whole_row(Binder *b, const RangeItem *item, int32_t location, Expr *
         *out = bind_range_ref(b, &item->columns[0], location);
         return OK;
     }
-    for (uint32_t i = 0; i < item->columns_count; i++) {
+    for (uint32_t i = 0; i < item->columns_count + item->later_count; i++) {
         Target field = {.expr = bind_range_ref(b, &item->columns[i], location),
                         .name = item->columns[i].name};
         array_push(b->scope, &fields, field);

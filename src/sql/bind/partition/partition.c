@@ -185,6 +185,40 @@ done:
     return st;
 }
 
+static void append_leaf_choice(Binder *b, Oid table, StrBuf *out)
+{
+    ClassObjects all = catalog_partitions(b->env->catalog, b->scope, table);
+
+    if (all.count == 0) {
+        strbuf_printf(out, "'%u'::pg_catalog.oid", table);
+        return;
+    }
+    strbuf_append_c(out, "CASE");
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Partition *partition = (const Partition *)all.data[i];
+
+        strbuf_append_c(out, " WHEN ");
+        strbuf_append_str(out, partition_condition(b->env->catalog, b->scope, partition));
+        strbuf_append_c(out, " THEN ");
+        append_leaf_choice(b, partition->table, out);
+    }
+    strbuf_append_c(out, " END");
+}
+
+Status bind_leaf_of_row(Binder *b, RangeItem *item, Expr **out)
+{
+    Level *level = scope_new(b->scope, Level);
+    StrBuf sql = {0};
+
+    level_init(level, NULL);
+    array_push(b->scope, &level->items, item);
+    append_leaf_choice(b, item->table->object.oid, &sql);
+    Status st = bind_stored_expr(b, level, CLAUSE_CHECK, str_copy(b->scope, strbuf_str(&sql)), out);
+
+    strbuf_free(&sql);
+    return st;
+}
+
 typedef struct Routing {
     Binder *b;
     const ModifyPlan *root;
@@ -300,12 +334,12 @@ static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, 
         modify->new_columns[i] = bind_new_column(b, NULL);
         rows->columns[i] = (PlanColumn){modify->new_columns[i], table->columns[i].type, ""};
         if (modify->updated)
-            modify->updated[i] = root->updated[leaf->from_root[i]] ||
-                                 table->columns[i].generated == GENERATED_STORED;
+            modify->updated[i] = root->updated[leaf->from_root[i]];
     }
     if (root->conflict)
         TRY(bind_leaf_conflict(b, root, modify));
     TRY(bind_row_checks(b, modify));
+    bind_update_generated(modify);
     plan_each_expr(plan, find_subquery, &has_subquery);
     if (has_subquery)
         return bind_unsupported(b, -1, "subqueries in ON CONFLICT of a partitioned table are");

@@ -37,5 +37,9 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name);
 /* Gives the rows of an INSERT the xmax and tableoid columns that the executor fills in for
  * RETURNING, whose row is `item`. */
 void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert);
+/* The oid of the leaf in which the item's row belongs. */
+Status bind_leaf_of_row(Binder *b, RangeItem *item, Expr **out);
+/* Gives the item of an UPDATE's RETURNING its tableoid, which is that of the new row. */
+Status bind_update_identity(Binder *b, RangeItem *item);
 
 #endif

@@ -59,6 +59,14 @@ void bind_insert_identity(Binder *b, Level *level, RangeItem *item, Plan *insert
         item->tableoid = add_column(b, level, insert, OID_OID, "tableoid");
 }
 
+Status bind_update_identity(Binder *b, RangeItem *item)
+{
+    if (!mentions(b, STR("tableoid")) ||
+        !catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))
+        return OK;
+    return bind_leaf_of_row(b, item, &item->tableoid);
+}
+
 static Status row_version(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
 {
     for (uint32_t row = 0; row < rows; row++) {

@@ -103,21 +103,6 @@ done:
     return st;
 }
 
-static bool updates_listed_column(const ModifyPlan *modify, const Trigger *trigger)
-{
-    const bool *updated = modify->conflict ? modify->conflict->updated : modify->updated;
-
-    for (uint32_t i = 0; updated && i < modify->table->columns_count; i++) {
-        const Column *column = &modify->table->columns[i];
-        for (uint32_t k = 0; k < trigger->columns_count; k++) {
-            if (trigger->columns[k] == column->id &&
-                (updated[i] || column->generated == GENERATED_STORED))
-                return true;
-        }
-    }
-    return trigger->columns_count == 0;
-}
-
 /* A BEFORE trigger may change what generated columns are computed from. */
 static Status bind_generated_columns(Binder *b, const Table *table, TriggerSet *set)
 {
@@ -133,6 +118,48 @@ static Status bind_generated_columns(Binder *b, const Table *table, TriggerSet *
     }
 done:
     return st;
+}
+
+typedef struct SourceSearch {
+    const bool *updated;
+    bool found;
+} SourceSearch;
+
+static bool find_updated_source(void *arg, Expr *expr)
+{
+    SourceSearch *search = arg;
+
+    search->found |= expr->kind == EXPR_PARAM && search->updated[expr->param.at];
+    return true;
+}
+
+static bool has_before_update(ClassObjects triggers)
+{
+    const uint32_t wanted = TRIGGER_ROW | TRIGGER_BEFORE | TRIGGER_UPDATE;
+
+    for (uint32_t i = 0; i < triggers.count; i++) {
+        if ((((const Trigger *)triggers.data[i])->type & wanted) == wanted)
+            return true;
+    }
+    return false;
+}
+
+/* UPDATE OF counts a generated column if one of its sources is set, or could be by a trigger. */
+static bool updates_listed_column(const ModifyPlan *modify, const TriggerSet *set, ClassObjects all,
+                                  const Trigger *trigger)
+{
+    SourceSearch search = {modify->conflict ? modify->conflict->updated : modify->updated, false};
+
+    for (uint32_t i = 0; search.updated && i < modify->table->columns_count; i++) {
+        for (uint32_t k = 0; k < trigger->columns_count; k++) {
+            if (trigger->columns[k] != modify->table->columns[i].id)
+                continue;
+            search.found |= search.updated[i] || (set->generated[i] && has_before_update(all));
+            if (set->generated[i])
+                expr_walk(set->generated[i], find_updated_source, &search);
+        }
+    }
+    return search.found || trigger->columns_count == 0;
 }
 
 Status bind_triggers(Binder *b, ModifyPlan *modify)
@@ -151,10 +178,11 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
                                                   : TRIGGER_DELETE;
     if (modify->conflict && modify->conflict->do_update)
         set->events |= TRIGGER_UPDATE;
+    TRY(bind_generated_columns(b, table, set));
     for (uint32_t i = 0; i < all.count; i++) {
         const Trigger *trigger = (const Trigger *)all.data[i];
         BoundTrigger bound = {.trigger = trigger, .events = trigger->type & set->events};
-        if (!updates_listed_column(modify, trigger))
+        if (!updates_listed_column(modify, set, all, trigger))
             bound.events &= ~(uint32_t)TRIGGER_UPDATE;
         if (bound.events == 0 || trigger->mode == TRIGGER_DISABLED)
             continue;
@@ -171,8 +199,6 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
     }
     if (set->triggers.count == 0)
         return OK;
-    if (set->before_row)
-        TRY(bind_generated_columns(b, table, set));
     for (uint32_t i = 0; modify->updated && set->before_row && i < table->columns_count; i++)
         modify->updated[i] = true;
     modify->triggers = set;
