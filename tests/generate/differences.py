@@ -45,6 +45,21 @@ INTENDED = {
     "upsert-through-view": Intended(
         "The conflict clause is bound to one table's layout.",
         "sql.md", "`INSERT … ON CONFLICT` does not work through a view that has `INSTEAD OF` triggers"),
+    "nowait-never-waits": Intended(
+        "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
+        "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),
+    "holder-goes-first": Intended(
+        "PostgreSQL 15 refuses such a request, although it grants the same one at once if it may wait.",
+        "transactions.md", "A holder goes before those who wait for it, also with `NOWAIT` or a `pg_try_` function"),
+    "snapshot-after-locks": Intended(
+        "A snapshot from before the wait could only cause serialization failures.",
+        "transactions.md", "A transaction's first statement takes its snapshot after its table locks"),
+    "row-queue": Intended(
+        "PostgreSQL also queues it if the row's header still names a stronger lock of a transaction that has ended.",
+        "transactions.md", "A request that conflicts with no holder of the row is granted at once"),
+    "serializable-validation": Intended(
+        "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
+        "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),
     # Queries
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",
@@ -62,6 +77,15 @@ INTENDED = {
     "float-rounding": Intended(
         "PostgreSQL rounds intermediate results more often.", "values.md",
         "can differ from PostgreSQL's in the last digits"),
+    "new-enum-label": Intended(
+        "A rollback removes the label together with the rows and index entries that have it.",
+        "sql.md", "A new enum label can be used before its transaction commits"),
+    "domain-after-trigger": Intended(
+        "Programs rely on triggers that fill in such a column.",
+        "sql.md", "The domain of a column is checked after the `BEFORE` triggers"),
+    "moved-generated": Intended(
+        "The trigger may still change what the column is computed from.",
+        "partitioning.md", "Generated columns are NULL in the `BEFORE INSERT` triggers of a row that moves"),
 }
 
 

@@ -5,6 +5,7 @@
 // add up counts and 128-bit sums. See run.h.
 #include "exec/offload/run.h"
 
+#include "exec/cte.h"
 #include "types/numeric.h"
 
 #include <math.h>
@@ -329,12 +330,12 @@ Status output_build(Query *query, const Fused *fused, RowStore *rows, Stage *to)
 {
     CteSlot *slot = scope_new(query->scope, CteSlot);
 
-    *slot = (CteSlot){query->ctes, UINT32_MAX, rows};
+    *slot = (CteSlot){.id = UINT32_MAX, .rows = rows};
     if (!fused_aggregates(fused)) {
         pipeline_add(query, store_source_new(query, &slot->rows), to);
         return OK;
     }
-    query->ctes = slot;
+    query_add_cte(query, slot);
     Status st = build_aggregate(query, merging_plan(query->scope, fused, rows, slot->id), to);
     query->ctes = slot->next;
     return st;

@@ -20,7 +20,8 @@ typedef struct Run {
     SqlType *types; /* of the parameters */
     Datum *params;
     uint32_t params_count;
-    bool newest;
+    bool newest;        /* it reads the newest state, not the transaction's one snapshot */
+    bool is_crosscheck; /* an orphan is one that this snapshot hid from the action */
 } Run;
 
 // --- parameters ---------------------------------------------------------------------------------
@@ -82,7 +83,7 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
 
     if (batch->rows_count == 0)
         return OK;
-    if (run->newest)
+    if (run->is_crosscheck)
         return error_raise(ctx, E_SERIALIZATION_FAILURE,
                            "could not serialize access due to concurrent update");
     if (run->event->added)
@@ -164,16 +165,22 @@ static Status run_statements(Run *run)
     Status st = OK;
     const ExecEnv *env = run->env;
     ForeignKeyStatement kind = statement_of(run->event);
+    bool has_one_snapshot = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
+    bool is_check = kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS;
 
-    run->newest = false;
-    if (kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS)
+    run->is_crosscheck = false;
+    run->newest = has_one_snapshot && is_check && !run->event->added;
+    if (is_check)
         TRY(run_statement(run, kind));
     else /* it evaluates the defaults, checks and BEFORE triggers that the owner wrote */
         TRY(env->session->routines->as_role(env->session->session, run->event->table->object.owner,
                                             run_action, run));
-    run->newest = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
-    if (run->newest)
+    if (kind == FOREIGN_KEY_DEFAULT) /* the default may be the key that went */
         TRY(run_statement(run, FOREIGN_KEY_ORPHANS));
+    if (has_one_snapshot && !run->newest) {
+        run->newest = run->is_crosscheck = true;
+        TRY(run_statement(run, FOREIGN_KEY_ORPHANS));
+    }
 done:
     return st;
 }
@@ -213,21 +220,27 @@ Status referential_run(Ctx *ctx, Scope *scope, const ExecEnv *env, const Referen
 {
     Status st = OK;
     Scope *own = scope_open(scope, "foreign key");
-    const RowStore *keys = event->keys;
+    ReferentialEvent missing;
+    uint32_t count = event->keys->columns_count;
     Run run = {.ctx = ctx,
                .scope = own,
                .env = env,
                .event = event,
                .referenced = (const Table *)catalog_by_oid(env->catalog, event->key->references),
-               .types = scope_new_array(own, SqlType, keys->columns_count),
-               .params = scope_new_array(own, Datum, keys->columns_count),
-               .params_count = keys->columns_count};
+               .types = scope_new_array(own, SqlType, count),
+               .params = scope_new_array(own, Datum, count),
+               .params_count = count};
 
     ASSERT(run.referenced != NULL);
+    if (event->added && event->key->deferrable) { /* its keys may not be locked yet */
+        TRY(referential_find_missing(ctx, own, env, event, &missing));
+        run.event = &missing;
+    }
+    const RowStore *keys = run.event->keys;
     if (foreign_key_has_array(event->table, event->key)) {
         for (uint32_t i = 0; i < keys->batches.count; i++)
             TRY(run_for_each_key(&run, &keys->batches.data[i]));
-    } else {
+    } else if (keys->rows_count) {
         TRY(run_for_all_keys(&run));
     }
 done:

@@ -7,9 +7,11 @@
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/duplicates.h"
+#include "sql/optimise/locking/locking.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/unread.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/row_order.h"
 #include "sql/plan/verify.h"
 
 #include <math.h>
@@ -422,6 +424,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     survey_plan(&survey, statement->plan);
     TRY(survey.status);
     o.cte_next = survey.cte_max + 1;
+    locking_plan(&o);
     TRY(rewrite_logical(&o));
     origins_note(&o, statement->plan);
     TRY(plan_query(&o, &statement->plan, &none, true));
@@ -441,6 +444,7 @@ Status sql_optimise(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage
     unread_mark_columns(scope, statement->plan);
     statement->is_small = !statement->runs_routines && is_short_plan(statement->plan);
     statement->is_short = statement->is_small && !o.distributed;
+    statement->row_order = plan_row_order(statement->plan);
     statement->no_fast_paths = paths_are_off(&o);
     statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
                           !paths_are_off(&o) && !env->planner.as_written &&

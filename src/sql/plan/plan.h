@@ -123,6 +123,8 @@ typedef struct ModifyPlan {
     const struct TriggerSet *triggers;      /* NULL: none can fire */
     const struct PartitionRouting *routing; /* of a partitioned table, else NULL */
     bool is_leaf;                           /* part of another plan's routing */
+    struct Recheck *recheck;                /* recheck.h; NULL: the statement runs again instead */
+    RowLock assignment_lock;                /* UPDATE: what the columns that SET names ask for */
 } ModifyPlan;
 
 /* The rows around the current one that a window function sees. */
@@ -222,10 +224,13 @@ struct Plan {
             uint32_t count;
             RowLock mode;
             bool nowait, skip_locked;
-            bool all_first; /* no row is passed on before all are locked */
+            struct Recheck *recheck; /* recheck.h; NULL: the statement runs again instead */
         } lock_rows;
     };
 };
+
+/* What must be finished for one row before the next begins; see row_order.h. */
+typedef enum RowOrder { ROW_ORDER_NONE, ROW_ORDER_EXPRESSIONS, ROW_ORDER_WRITES } RowOrder;
 
 /* A finished statement: what a plan cache keeps. Lives in its own scope. */
 typedef ARRAY(RelationId) CursorKeys;
@@ -250,6 +255,7 @@ typedef struct PlannedStatement {
     bool no_fast_paths;     /* dbaspot.fast_paths is off */
     bool authorized;        /* privileges were checked; the executor refuses the plan otherwise */
     bool runs_routines;     /* calls user-defined code or fires triggers */
+    bool waits_in_place;    /* for row locks, instead of running again */
     const struct RoutineCall *procedure; /* of CALL; the plan computes its arguments */
     uint64_t catalog_version;            /* stale when the catalog's differs */
     uint64_t joins_tried;                /* while it was planned */
@@ -257,6 +263,7 @@ typedef struct PlannedStatement {
     uint32_t nodes_count;                /* with those of subqueries: each node_id is below it */
     Oid *tables;                         /* tables touched: to lock */
     TableLock *table_modes;
+    RowOrder row_order;
     uint32_t tables_count;
 } PlannedStatement;
 /* Whether the statement may bypass exec_run. Every fast path asks this before it looks at the
@@ -268,6 +275,7 @@ static inline bool plan_allows_fast_path(const PlannedStatement *statement)
 }
 
 Plan *plan_new(Scope *scope, PlanKind kind, uint32_t columns_count);
+SqlType *plan_column_types(Scope *scope, const Plan *plan);
 /* Ids of columns used from outside: those in the subtree's expressions that no node in it makes. */
 typedef ARRAY(ColumnId) ColumnList;
 void plan_outer_columns(Scope *scope, const Plan *plan, ColumnList *out);
