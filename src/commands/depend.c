@@ -245,6 +245,12 @@ static Status add_column_of_type(DropSet *set, const Object *owner, const Column
 
     if (contains(set, owner->oid))
         return OK;
+    const PartitionKey *key = catalog_partition_key(d->catalog, d->scope, owner->oid);
+
+    for (uint32_t i = 0; key && i < key->head.depends_count; i++) {
+        if (key->head.depends[i].attnum == column->id + 1) /* no table outlives its partition key */
+            return add_dependent(set, owner, on);
+    }
     if (set->cascade)
         TRY(ddl_lock(d, owner->oid, TABLE_ACCESS_EXCLUSIVE));
     report(

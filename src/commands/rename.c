@@ -478,13 +478,15 @@ Status ddl_set_schema(Ddl *d, const AstSetSchema *ast)
     if (ddl_is_system_schema(schema->object.oid))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for schema %.*s",
              STR_ARGS(schema->object.name));
-    if (object->schema == schema->object.oid)
+    bool is_owned = object->kind == OBJECT_SEQUENCE && ((const Sequence *)object)->owned_by_table;
+
+    if (object->schema == schema->object.oid && !is_owned)
         return OK;
     if (catalog_is_temp(d->catalog, object) ||
         schema->object.oid == catalog_temp_schema(d->catalog))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "cannot move objects into or out of temporary schemas");
-    if (object->kind == OBJECT_SEQUENCE && ((const Sequence *)object)->owned_by_table) {
+    if (is_owned) {
         st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
                          "cannot move an owned sequence into another schema");
         error_detail(d->ctx, "Sequence \"%.*s\" is linked to a table.", STR_ARGS(object->name));

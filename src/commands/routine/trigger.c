@@ -254,6 +254,8 @@ Status ddl_enable_triggers(Ddl *d, Oid table, const AstAlterCommand *command)
         Trigger trigger = *(const Trigger *)all.data[i];
         if (command->name.ptr && !str_equal(command->name, trigger.head.object.name))
             continue;
+        if (command->if_exists && !trigger.inherited_from) /* passed on from the parent table */
+            continue;
         trigger.mode = (TriggerMode)command->value.ptr[0];
         TRY(ddl_class_put(d, &trigger.head));
         found = true;

@@ -3,10 +3,13 @@
 // INSERT … ON CONFLICT, one row at a time: the row is inserted unless a live one is in the way;
 // then it is left out, or that one is locked, read and updated. If the row in the way is newer
 // than the snapshot, READ COMMITTED takes the row's turn again at a newer one; other levels fail.
+#include "base/map.h"
 #include "exec/modify/modify_int.h"
 #include "sql/plan/recheck.h"
 #include "txn/delegated.h"
 #include "txn/rows/row_lock.h"
+
+#define SEEN_SLOT_BYTES 64
 
 struct Conflict {
     RowWriter *writer;
@@ -15,7 +18,7 @@ struct Conflict {
     RowCodec *codec; /* all columns */
     Eval *where;
     Eval **new_row;
-    AggTable *seen; /* keys inserted or updated by this statement */
+    StrMap *seen; /* keys inserted or updated by this statement */
     RowLock mode;
     bool is_stale; /* the turn has met a newer row before it changed anything */
 };
@@ -28,7 +31,6 @@ Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
     Conflict *self = scope_new(worker->scope, Conflict);
     const ConflictPlan *plan = writer->plan->conflict;
     uint32_t *all = scope_new_array(worker->scope, uint32_t, table->columns_count + 1);
-    SqlType bytea = sql_type(OID_BYTEA);
 
     self->writer = writer;
     self->plan = plan;
@@ -40,7 +42,7 @@ Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
         all[i] = i;
     self->mode = table_assignment_lock(table, plan->updated);
     self->codec = row_codec_new(worker->scope, &table->relation, all, table->columns_count);
-    self->seen = agg_table_new(worker->scope, &bytea, 1, 0);
+    self->seen = strmap_new(worker->scope);
     Visible visible = {.first = row_writer_columns(writer, plan->existing),
                        .first_count = table->columns_count,
                        .second = row_writer_columns(writer, plan->excluded),
@@ -126,19 +128,39 @@ static Status mark_touched(Conflict *self, Str key)
 {
     Status st = OK;
     Worker *worker = self->writer->worker;
-    uint32_t fresh[1], count;
-    Vector v;
 
     if (self->seen == NULL)
-        goto done;
-    key_vector(worker, key, &v);
-    TRY(keys_first_seen(worker, self->seen, &v, 1, fresh, &count));
-    if (count == 0) {
-        st = error_raise(worker->ctx, E_CARDINALITY_VIOLATION,
-                         "ON CONFLICT DO UPDATE command cannot affect row a second time");
-        error_hint(worker->ctx, "Ensure that no rows proposed for insertion within the same "
-                                "command have duplicate constrained values.");
-    }
+        return OK;
+    TRY(scope_charge(worker->ctx, worker->scope, key.len + SEEN_SLOT_BYTES));
+    strmap_put(self->seen, str_copy(worker->scope, key), self);
+done:
+    return st;
+}
+
+/* A row that was only locked, because WHERE or a trigger skipped it, may be met again. */
+static Status check_untouched(Conflict *self, Str key)
+{
+    Ctx *ctx = self->writer->worker->ctx;
+
+    if (strmap_get(self->seen, key) == NULL)
+        return OK;
+    error_raise(ctx, E_CARDINALITY_VIOLATION,
+                "ON CONFLICT DO UPDATE command cannot affect row a second time");
+    error_hint(ctx, "Ensure that no rows proposed for insertion within the same command have "
+                    "duplicate constrained values.");
+    return E_CARDINALITY_VIOLATION;
+}
+
+/* `row` is the new row; an update of the primary key has moved it. */
+static Status mark_updated(Conflict *self, Str key, const Batch *row)
+{
+    Status st = OK;
+    RowWriter *writer = self->writer;
+
+    if (!writer->key_touched || writer->table->key_columns_count == 0)
+        return mark_touched(self, key);
+    TRY(row_writer_encode_keys(writer, row));
+    TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
 done:
     return st;
 }
@@ -197,6 +219,8 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
         goto done;
     TRY(row_writer_check(self->writer, &row, POLICY_UPDATED_ROW));
     TRY(row_writer_update(self->writer, &row));
+    TRY(mark_updated(self, key, &row));
+    TRY(row_writer_check_views(self->writer, &row));
     TRY(row_writer_after(self->writer, MODIFY_UPDATE, &row));
     row.columns = memmove(update, row.columns, columns * sizeof *update);
     (*written)++;
@@ -232,7 +256,7 @@ static Status meet(Conflict *self, const Index *hit, const Batch *row, uint64_t 
         st = unseen_row(self);
         goto done;
     }
-    TRY(mark_touched(self, key));
+    TRY(check_untouched(self, key));
     TRY(update_existing(self, &existing, key, row, written));
 done:
     return st;
@@ -249,6 +273,7 @@ static Status take_turn(Conflict *self, const Batch *row, uint64_t *written)
     if (hit)
         return meet(self, hit, row, written);
     TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
+    TRY(row_writer_check_views(writer, row));
     TRY(row_writer_after(writer, MODIFY_INSERT, row));
     (*written)++;
     if (self->returning)

@@ -109,6 +109,8 @@ static Status store_rows(RowWriter *writer, const Batch *rows)
     TRY((kind == MODIFY_INSERT   ? row_writer_insert
          : kind == MODIFY_UPDATE ? row_writer_update
                                  : row_writer_delete)(writer, rows));
+    if (kind != MODIFY_DELETE)
+        TRY(row_writer_check_views(writer, rows));
     TRY(row_writer_after(writer, kind, rows));
 done:
     return st;

@@ -182,12 +182,11 @@ static Status run_checks(RowWriter *writer, const Batch *rows, bool of_domains)
 
     for (uint32_t i = 0; i < writer->plan->checks_count; i++) {
         const CheckExpr *check = &writer->plan->checks[i];
-        if ((check->domain != NULL) != of_domains || check->policy)
+        if ((check->domain != NULL) != of_domains || check->policy || check->of_view)
             continue;
         TRY(eval_run(writer->worker, writer->checks[i], rows, &v));
         for (uint32_t row = 0; row < rows->rows_count; row++) {
-            int holds = eval_bool_at(v, row);
-            if (holds == 0 || (check->of_view && holds != 1))
+            if (eval_bool_at(v, row) == 0)
                 TRY(raise_check(writer, check, rows, row));
         }
     }
@@ -242,6 +241,30 @@ Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
         TRY(row_writer_check_policies(writer, stage, rows));
     TRY(check_not_null(writer, rows));
     TRY(run_checks(writer, rows, false));
+done:
+    return st;
+}
+
+Status row_writer_check_views(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+    RowWriter *named = writer->routed_by ? writer->routed_by : writer;
+    const ModifyPlan *plan = named->plan;
+    const Vector *v;
+
+    for (uint32_t i = 0; i < plan->checks_count; i++) {
+        if (!plan->checks[i].of_view)
+            continue;
+        Batch own = {rows->rows_count, named->table->columns_count, rows->columns};
+
+        if (named != writer)
+            own = rows_reorder(writer->worker->batch, &own, writer->to_root, own.columns_count, 1);
+        TRY(eval_run(writer->worker, named->checks[i], &own, &v));
+        for (uint32_t row = 0; row < own.rows_count; row++) {
+            if (eval_bool_at(v, row) != 1)
+                return raise_check(named, &plan->checks[i], &own, row);
+        }
+    }
 done:
     return st;
 }

@@ -239,14 +239,14 @@ done:
     return st;
 }
 
-/* A view's CHECK OPTION and the root's own bound; the leaves have all other checks. */
+/* The root's own bound; the leaves have all other checks. */
 static Status check_root(RowWriter *root, const Batch *rows)
 {
-    const ModifyPlan *plan = root->plan;
-    const CheckExpr *last = plan->checks_count ? &plan->checks[plan->checks_count - 1] : NULL;
-
-    return last && (last->of_view || last->of_partition) ? row_writer_check(root, rows, POLICY_NONE)
-                                                         : OK;
+    for (uint32_t i = 0; i < root->plan->checks_count; i++) {
+        if (root->plan->checks[i].of_partition)
+            return row_writer_check(root, rows, POLICY_NONE);
+    }
+    return OK;
 }
 
 /* Also removes the prefixes of the row keys. */

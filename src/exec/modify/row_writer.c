@@ -417,6 +417,10 @@ static Status try_insert_entry(RowWriter *writer, IndexWriter *index, const Batc
     if (!index->present[0])
         goto done;
     TRY(index_insert(writer, index, &writer->keys, 0, &exists));
+    /* An entry with a NULL ends in the row's key, so finding it means that the primary key is
+     * taken. */
+    for (uint32_t i = 0; !index->index->nulls_not_distinct && i < index->index->columns_count; i++)
+        exists &= !vector_is_null(index->values[i], 0);
     if (index_is_checked_later(index->index) &&
         (!writer->arbiter || writer->arbiter == index->index)) {
         if (index->index->deferrable)

@@ -85,6 +85,8 @@ Status row_writer_finish(RowWriter *writer);
 Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage);
 /* The policies of the table that the statement names; row_writer_check includes them. */
 Status row_writer_check_policies(RowWriter *writer, PolicyStage stage, const Batch *rows);
+/* WITH CHECK OPTION. It applies to rows as they were written, so after all else. */
+Status row_writer_check_views(RowWriter *writer, const Batch *rows);
 Status row_writer_insert(RowWriter *writer, const Batch *rows);
 /* `rows`: new row, old row, key. */
 Status row_writer_update(RowWriter *writer, const Batch *rows);

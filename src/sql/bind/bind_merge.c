@@ -203,9 +203,9 @@ static Status add_new_row(Binder *b, Merge *m, int32_t number, Expr *const *row,
     Status st = OK;
 
     for (uint32_t i = 0; i < m->table->columns_count; i++) {
-        Expr *value = row[i];
-        if (m->table->columns[i].generated == GENERATED_STORED)
-            TRY(bind_generated_value(b, m->table, i, row, &value));
+        Expr *value = m->table->columns[i].generated == GENERATED_STORED
+                          ? expr_null(b->scope, m->table->columns[i].type)
+                          : row[i];
         Expr *choice = expr_new(b->scope, EXPR_CASE, value->type, 3);
         TRY(bind_apply_op(b, STR("="), column_of(b, &m->action), bind_int4(b, number), -1,
                           &choice->args[0]));
@@ -266,6 +266,58 @@ done:
     return st;
 }
 
+/* Computes the generated columns of one clause's new row, in a projection over the finished rows.
+ */
+static Status add_generated(Binder *b, Merge *m, uint32_t at, const MergeAction *action,
+                            Plan *project)
+{
+    Status st = OK;
+    const Table *table = m->table;
+    Expr **row = project->project.exprs.data + action->first;
+
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        if (table->columns[i].generated != GENERATED_STORED)
+            continue;
+        Expr *choice = expr_new(b->scope, EXPR_CASE, row[i]->type, 3);
+
+        TRY(bind_apply_op(b, STR("="), column_of(b, &m->action), bind_int4(b, (int32_t)at), -1,
+                          &choice->args[0]));
+        TRY(bind_generated_value(b, table, i, row, &choice->args[1]));
+        choice->args[2] = expr_null(b->scope, choice->type);
+        row[i] = choice;
+        /* The row checks know the column by its id, which moves up here. */
+        project->children[0]->columns[action->first + i].id = bind_new_column(b, m->level);
+    }
+done:
+    return st;
+}
+
+static Status bind_generated_rows(Binder *b, Merge *m, const ModifyPlan *merge, Plan **plan)
+{
+    Status st = OK;
+    Plan *project = plan_new(b->scope, PLAN_PROJECT, m->columns.count);
+    bool has_generated = false;
+
+    for (uint32_t i = 0; i < m->table->columns_count; i++)
+        has_generated |= m->table->columns[i].generated == GENERATED_STORED;
+    if (!has_generated)
+        return OK;
+    project->children[0] = *plan;
+    for (uint32_t i = 0; i < m->columns.count; i++) {
+        project->columns[i] = m->columns.data[i];
+        array_push(b->scope, &project->project.exprs, column_of(b, &m->columns.data[i]));
+    }
+    for (uint32_t i = 0; i < merge->actions_count; i++) {
+        const MergeAction *action = &merge->actions[i];
+
+        if (action->modify && action->modify->kind != MODIFY_DELETE)
+            TRY(add_generated(b, m, i, action, project));
+    }
+    *plan = project;
+done:
+    return st;
+}
+
 /* UPDATE OF triggers fire for the columns that any clause of the statement sets. */
 static void unite_updated_columns(const Merge *m, const ModifyPlan *merge)
 {
@@ -311,6 +363,7 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Pl
     memcpy(project->columns, m->columns.data, m->columns.count * sizeof *project->columns);
     project->project.exprs = m->exprs;
     *out = project;
+    TRY(bind_generated_rows(b, m, modify, out));
 done:
     return st;
 }

@@ -363,6 +363,10 @@ static Expr *system_column(Binder *b, const RangeItem *item, Str name, int32_t l
 {
     if ((item->table == NULL && item->tableoid == NULL) || !str_is(name, "tableoid"))
         return bind_row_identity(b, item, name);
+    if (item->table && item->columns_count && !b->stored) /* the row counts as read for policies */
+        bind_note_named(b, &(Expr){.kind = EXPR_COLUMN,
+                                   .column = item->columns[0].expr->column,
+                                   .location = location});
     if (item->tableoid)
         return expr_copy(b->scope, item->tableoid);
     if (!item->scan && catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid))

@@ -182,13 +182,15 @@ static AstTypeName *type_name_of(Show *s, SqlType type)
     const TypeInfo *info = type_info(type.oid);
     AstTypeName *name = NULL;
 
-    if (type.oid == OID_INVALID || type.oid == OID_UNKNOWN || type.oid == OID_BIT ||
-        type_is_user(type.oid) || (info && info->category == 'P'))
+    if (type.oid == OID_INVALID || type.oid == OID_UNKNOWN || type_is_user(type.oid) ||
+        (info && info->category == 'P'))
         return NULL;
     const char *text = sql_type_format(&s->env, s->scope, type);
 
     if (info && type.typmod < 0 && (type.oid == OID_BPCHAR || info->element == OID_BPCHAR))
         text = type.oid == OID_BPCHAR ? "bpchar" : "bpchar[]";
+    if (type.oid == OID_BIT && type.typmod < 0)
+        text = "\"bit\"";
     if (sql_parse_type(s->ctx, s->scope, str_from(text), &name) != OK)
         error_clear(s->ctx);
     return name;
