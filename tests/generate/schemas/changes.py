@@ -37,7 +37,10 @@ class Changes(Definitions):
 
     def add_column(self, table):
         # A sequence would number the existing rows in no defined order.
-        return "ADD " + self.column(table.columns, may_count=self.count_rows(table) < 2)[1]
+        column, text = self.column(table.columns, may_count=self.count_rows(table) < 2)
+        if column.generated and table.kind == "p" and self.catalog.rows["triggers"] and intended("moved-generated"):
+            raise NothingToPick
+        return "ADD " + text
 
     def drop_column(self, table):
         return f"DROP {self.other_column(table).name}{self.cascade()}"
@@ -61,7 +64,7 @@ class Changes(Definitions):
 
     def column_property(self, table):
         column = self.one_of(table.columns)
-        forms = [f"SET DEFAULT {self.literal(column.type, 10)}", "DROP DEFAULT", "SET NOT NULL", "DROP NOT NULL",
+        forms = [f"SET DEFAULT {self.literal(column.type, 20 * column.type.startswith('dom'))}", "DROP DEFAULT", "SET NOT NULL", "DROP NOT NULL",
                  "SET STATISTICS 50"]
         if column.generated:
             forms += ["DROP EXPRESSION"] * 3

@@ -15,6 +15,8 @@ ONLY_THEY_REFUSE = {
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
     "cannot alter (type|table) .* because column .* uses": intended("stored-types-change"),
     "infinite recursion detected in policy": intended("policy-recursion"),
+    "unsafe use of new value": intended("new-enum-label"),
+    "does not support deferrable unique": intended("first-arbiter"),
 }
 ONLY_WE_REFUSE = {
     "ON CONFLICT for a view with triggers": intended("upsert-through-view"),
@@ -63,6 +65,9 @@ def compare(step, ours, theirs):
 
 
 def is_excused(ours, theirs):
-    """Whether two outcomes differ as the manual says. A dump that PostgreSQL cannot restore proves nothing."""
-    return (theirs.error == "restore" or any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE)
-            or any(re.search(pattern, ours.message) for pattern in ONLY_WE_REFUSE))
+    """Whether two observations differ as the manual says. A dump that PostgreSQL cannot restore proves nothing."""
+    message = theirs.outcome.message
+    if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
+        return intended("domain-after-trigger")
+    return (theirs.outcome.error == "restore" or any(re.search(pattern, message) for pattern in ONLY_THEY_REFUSE)
+            or any(re.search(pattern, ours.outcome.message) for pattern in ONLY_WE_REFUSE))

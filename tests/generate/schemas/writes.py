@@ -46,8 +46,14 @@ class Writes(Changes):
                 return self.referenced_value(relation, key, key.columns.index(column.name))
         return self.text(column.type, 2 if column.not_null or column.name == "id" else 12)
 
+    def long_input(self, relation, column):
+        """Only for COPY: PostgreSQL refuses a constant that is too long even if no row needs it."""
+        return "abcde" if self.family(column.type) == "text" and self.chance(5) else self.input(relation, column)
+
     def row(self, relation, columns):
-        values = ("DEFAULT" if self.chance(6) else quote(self.input(relation, column)) for column in columns)
+        # In a list of several rows, PostgreSQL evaluates DEFAULT before the defaults of columns that are left out.
+        values = ("DEFAULT" if self.chance(6) and (not column.counts or self.options.unfinished)
+                  else quote(self.input(relation, column)) for column in columns)
         return f"({', '.join(values)})"
 
     def insert(self, relation=None, conflict=""):
@@ -83,7 +89,7 @@ class Writes(Changes):
         if intended("copy-checks-domains"):
             columns += [each for each in relation.columns
                         if each.type.startswith("dom") and not each.generated and each not in columns]
-        rows = [[self.input(relation, column) for column in columns] for _ in range(self.pick((1, 1, 2, 4)))]
+        rows = [[self.long_input(relation, column) for column in columns] for _ in range(self.pick((1, 1, 2, 4)))]
         data = "".join(("," if is_csv else "\t").join(copy_field(value, is_csv) for value in row) + "\n"
                        for row in rows)
         where = self.maybe(15, f" WHERE {self.condition(columns, lenient=True)}")
