@@ -99,7 +99,7 @@ done:
     return st;
 }
 
-static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
+static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, bool is_identity, int64_t *out)
 {
     Status st = OK;
     Session *session = arg;
@@ -108,7 +108,8 @@ static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, int64_t *out)
     TRY(lock_sequence(session, ctx, oid, &sequence));
     if (!may_advance(session, sequence))
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
-    TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
+    if (!is_identity)
+        TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
     if (session_coordinates(session)) {
         TRY(txn_next_sequence_value(ctx, session->txn, oid, sequence->cache, out));
     } else if (session->txn == NULL || !txn_redraw(session->txn, oid, out)) {

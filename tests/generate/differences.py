@@ -9,6 +9,42 @@ import collections
 Intended = collections.namedtuple("Intended", "reason page line")
 
 INTENDED = {
+    "first-error": Intended(
+        "Rows are checked in batches and the clauses of a statement in another order.",
+        "sql.md", "If several rows or clauses of a statement fail, the error can be that of any of them"),
+    "row-order": Intended(
+        "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
+        "sql.md", "A statement visits rows in another order than PostgreSQL"),
+    "pending-events": Intended(
+        "A key that has its match is checked at once, so nothing is left to do for it.",
+        "sql.md", "only while a deferred check could still fail"),
+    "lenient-partitions": Intended(
+        "These statements take their locks on all partitions, so they need no restriction.",
+        "partitioning.md", "A partitioned table accepts `CREATE INDEX CONCURRENTLY`"),
+    "inherited-by-name": Intended(
+        "A partition's constraint is linked to its parent's by its name.",
+        "partitioning.md", "Renaming a foreign key renames the partitions' copies"),
+    "copied-index-names": Intended(
+        "An index has no column names of its own.",
+        "sql.md", "is named after the columns as they are called now"),
+    "policy-recursion": Intended(
+        "Only the conditions that a statement uses are bound.",
+        "sql.md", "only if the statement evaluates a condition that recurs"),
+    "copy-checks-domains": Intended(
+        "PostgreSQL would store a NULL that the domain forbids.",
+        "sql.md", "`COPY` checks the domain of a column that it leaves out"),
+    "view-default": Intended(
+        "Views have no defaults of their own, and NULL is never what was meant.",
+        "sql.md", "`SET column = DEFAULT` through a view takes the table's default"),
+    "domain-operators": Intended(
+        "A domain's values have the type below it.",
+        "sql.md", "have the operators of their base types"),
+    "stored-types-change": Intended(
+        "The tables that store the type are checked or rewritten.",
+        "sql.md", "can be altered while other tables store"),
+    "upsert-through-view": Intended(
+        "The conflict clause is bound to one table's layout.",
+        "sql.md", "`INSERT … ON CONFLICT` does not work through a view that has `INSTEAD OF` triggers"),
     "nowait-never-waits": Intended(
         "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
         "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),
@@ -47,27 +83,18 @@ INTENDED = {
     "float-rounding": Intended(
         "PostgreSQL rounds intermediate results more often.", "values.md",
         "can differ from PostgreSQL's in the last digits"),
-    "first-error": Intended(
-        "Rows are checked in batches and the clauses of a statement in another order.",
-        "sql.md", "If several rows or clauses of a statement fail, the error can be that of any of them"),
-    "row-order": Intended(
-        "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
-        "sql.md", "A statement visits rows in another order than PostgreSQL"),
-    "pending-events": Intended(
-        "A key that has its match is checked at once, so nothing is left to do for it.",
-        "sql.md", "only while a deferred check could still fail"),
-    "lenient-partitions": Intended(
-        "These statements take their locks on all partitions, so they need no restriction.",
-        "partitioning.md", "A partitioned table accepts `CREATE INDEX CONCURRENTLY`"),
-    "domain-operators": Intended(
-        "A domain's values have the type below it.",
-        "sql.md", "have the operators of their base types"),
-    "stored-types-change": Intended(
-        "The tables that store the type are checked or rewritten.",
-        "sql.md", "can be altered while other tables store"),
-    "upsert-through-view": Intended(
-        "The conflict clause is bound to one table's layout.",
-        "sql.md", "`INSERT … ON CONFLICT` does not work through a view that has `INSTEAD OF` triggers"),
+    "first-arbiter": Intended(
+        "One of several equal keys decides as well as all of them.",
+        "sql.md", "`ON CONFLICT` uses the first key that matches"),
+    "new-enum-label": Intended(
+        "A rollback removes the label together with the rows and index entries that have it.",
+        "sql.md", "A new enum label can be used before its transaction commits"),
+    "domain-after-trigger": Intended(
+        "Programs rely on triggers that fill in such a column.",
+        "sql.md", "The domain of a column is checked after the `BEFORE` triggers"),
+    "moved-generated": Intended(
+        "The trigger may still change what the column is computed from.",
+        "partitioning.md", "Generated columns are NULL in the `BEFORE INSERT` triggers of a row that moves"),
 }
 
 

@@ -7,14 +7,16 @@ from differences import intended
 from harness import Difference
 from step import Event
 
-# The errors that a row can cause: data exceptions, constraints, policies, check options and RAISE.
-ROW_ERRORS = ("21", "22", "23", "27", "42501", "44", "P0")
+# The errors that a row can cause: data exceptions, constraints, check options and RAISE.
+ROW_ERRORS = ("21", "22", "23", "27", "44", "P0")
 ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
-    "on partitioned table .* concurrently|NOT VALID foreign key on partitioned|REINDEX TABLE cannot run inside":
-        intended("lenient-partitions"),
+    "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
     "cannot alter (type|table) .* because column .* uses": intended("stored-types-change"),
+    "infinite recursion detected in policy": intended("policy-recursion"),
+    "unsafe use of new value": intended("new-enum-label"),
+    "does not support deferrable unique": intended("first-arbiter"),
 }
 ONLY_WE_REFUSE = {
     "ON CONFLICT for a view with triggers": intended("upsert-through-view"),
@@ -27,12 +29,15 @@ def has_several_faults(step, ours, theirs):
         return False
     if ours.error.startswith("XX") or "not supported" in ours.message:
         return False
-    is_about_a_row = all(outcome.error.startswith(ROW_ERRORS) for outcome in (ours, theirs))
+    is_about_a_row = all(outcome.error.startswith(ROW_ERRORS) or "row-level" in outcome.message
+                         for outcome in (ours, theirs))
     return (step.many_rows or not is_about_a_row) and intended("first-error")
 
 
 def plain(what, rows):
-    """An incremental view is a plain view on PostgreSQL."""
+    """An incremental view is a plain view on PostgreSQL. The types of views' columns are a matter of queries."""
+    if what == "columns":
+        return [row[:3] if re.match(r"(i?v|m)\d", row[0]) else row for row in rows]
     return [row for row in rows if what != "relations" or not row[0].startswith("iv")]
 
 
@@ -60,6 +65,9 @@ def compare(step, ours, theirs):
 
 
 def is_excused(ours, theirs):
-    """Whether two outcomes differ as the manual says. A dump that PostgreSQL cannot restore proves nothing."""
-    return (theirs.error == "restore" or any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE)
-            or any(re.search(pattern, ours.message) for pattern in ONLY_WE_REFUSE))
+    """Whether two observations differ as the manual says. A dump that PostgreSQL cannot restore proves nothing."""
+    message = theirs.outcome.message
+    if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
+        return intended("domain-after-trigger")
+    return (theirs.outcome.error == "restore" or any(re.search(pattern, message) for pattern in ONLY_THEY_REFUSE)
+            or any(re.search(pattern, ours.outcome.message) for pattern in ONLY_WE_REFUSE))

@@ -4,6 +4,7 @@
 from catalog import Column
 from changes import Changes
 from definitions import ROLES
+from differences import intended
 from expressions import quote
 from step import Effect, Step
 
@@ -45,8 +46,14 @@ class Writes(Changes):
                 return self.referenced_value(relation, key, key.columns.index(column.name))
         return self.text(column.type, 2 if column.not_null or column.name == "id" else 12)
 
+    def long_input(self, relation, column):
+        """Only for COPY: PostgreSQL refuses a constant that is too long even if no row needs it."""
+        return "abcde" if self.family(column.type) == "text" and self.chance(5) else self.input(relation, column)
+
     def row(self, relation, columns):
-        values = ("DEFAULT" if self.chance(6) else quote(self.input(relation, column)) for column in columns)
+        # In a list of several rows, PostgreSQL evaluates DEFAULT before the defaults of columns that are left out.
+        values = ("DEFAULT" if self.chance(6) and (not column.counts or self.options.unfinished)
+                  else quote(self.input(relation, column)) for column in columns)
         return f"({', '.join(values)})"
 
     def insert(self, relation=None, conflict=""):
@@ -79,7 +86,10 @@ class Writes(Changes):
     def copy(self):
         relation = self.target("rpv" if self.chance(30) else "rp")
         columns, is_csv = self.filled(relation), self.chance(40)
-        rows = [[self.input(relation, column) for column in columns] for _ in range(self.pick((1, 1, 2, 4)))]
+        if intended("copy-checks-domains"):
+            columns += [each for each in relation.columns
+                        if each.type.startswith("dom") and not each.generated and each not in columns]
+        rows = [[self.long_input(relation, column) for column in columns] for _ in range(self.pick((1, 1, 2, 4)))]
         data = "".join(("," if is_csv else "\t").join(copy_field(value, is_csv) for value in row) + "\n"
                        for row in rows)
         where = self.maybe(15, f" WHERE {self.condition(columns, lenient=True)}")
@@ -88,7 +98,7 @@ class Writes(Changes):
 
     def assignments(self, relation, sources):
         def value(column):
-            if self.chance(8) and not column.counts:
+            if self.chance(8) and not column.counts and not (relation.kind == "v" and intended("view-default")):
                 return "DEFAULT"
             return quote(self.input(relation, column)) if self.chance(50) else self.expression(column.type, sources)
         return [f"{column.name} = {value(column)}"
