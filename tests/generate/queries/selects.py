@@ -76,7 +76,11 @@ class Selects(Sources):
         targets, fields = self.targets(values, names)
         group = sql(" group by §", self.group_by(keys)) if keys else " group by ()"
         having = optional(" having §", self.expression("bool", scope, 1)) if self.chance(25) else ""
-        return Query(sql("select §§§§", targets, clauses, group, having, kind="query"), fields)
+        query = sql("select §§§§", targets, clauses, group, having, kind="query")
+        # PostgreSQL 15 does not sort by a key that equals a constant, although a grouping set makes it NULL.
+        if " = " in str(clauses) and any(word in str(group) for word in ("rollup", "cube", "grouping sets")):
+            query = sql("select * from (§ offset 0) as g", query, kind="query")
+        return Query(query, fields)
 
     def frame(self, mode, offset):
         bounds = ["unbounded preceding", f"{offset} preceding", "current row", f"{offset} following",

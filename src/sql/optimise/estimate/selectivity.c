@@ -67,7 +67,9 @@ static bool datum_order(const Datum *a, const Datum *b, int *out)
         *out = (x > y) - (x < y);
         return true;
     }
-    if (type_phys(a->type) != type_phys(b->type))
+    bool are_strings =
+        type_info(a->type.oid)->category == 'S' && type_info(b->type.oid)->category == 'S';
+    if (type_phys(a->type) != type_phys(b->type) || (a->type.oid != b->type.oid && !are_strings))
         return false;
     *out = datum_compare(a, b);
     return true;
