@@ -36,6 +36,8 @@ typedef enum KnownFunc {
     KNOWN_DATE_PART,
     KNOWN_SUBSTRING,
     KNOWN_FORMAT,
+    KNOWN_NUMERIC_ARITHMETIC,
+    KNOWN_PART_ASSIGNMENT,
 } KnownFunc;
 
 /* The same for aggregates. */
@@ -50,6 +52,7 @@ typedef enum KnownAgg {
     AGG_BOOL_OR,
     AGG_BIT_AND,
     AGG_BIT_OR,
+    AGG_BIT_XOR,
 } KnownAgg;
 
 #endif

@@ -8,13 +8,8 @@
 
 static bool is_arithmetic(const Expr *expr)
 {
-    static const char *const names[] = {"numeric_add", "numeric_sub", "numeric_mul"};
-
-    for (size_t i = 0; expr->kind == EXPR_FUNC && i < ARRAY_COUNT(names); i++) {
-        if (strcmp(expr->func.info->name, names[i]) == 0 && expr->args_count == 2 &&
-            !expr_is_volatile(expr))
-            return is_arithmetic(expr->args[0]) && is_arithmetic(expr->args[1]);
-    }
+    if (expr->kind == EXPR_FUNC && expr->func.info->known == KNOWN_NUMERIC_ARITHMETIC)
+        return is_arithmetic(expr->args[0]) && is_arithmetic(expr->args[1]);
     return expr->kind == EXPR_COLUMN || expr->kind == EXPR_CONST || expr->kind == EXPR_PARAM;
 }
 

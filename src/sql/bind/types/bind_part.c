@@ -13,11 +13,7 @@ static const char *const setters[] = {"dbaspot_row_set", "dbaspot_array_set_elem
 
 bool bind_is_part_assignment(const Expr *expr)
 {
-    for (size_t i = 0; expr->kind == EXPR_FUNC && i < ARRAY_COUNT(setters); i++) {
-        if (strcmp(expr->func.info->name, setters[i]) == 0)
-            return true;
-    }
-    return false;
+    return expr->kind == EXPR_FUNC && expr->func.info->known == KNOWN_PART_ASSIGNMENT;
 }
 
 static Expr *setter(Binder *b, int which, Expr *whole, uint32_t args_count)

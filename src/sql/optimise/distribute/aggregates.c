@@ -5,11 +5,12 @@
 #include "sql/optimise/distribute/distribute.h"
 
 static const struct {
-    const char *name, *combined_by;
+    KnownAgg known;
+    const char *combined_by;
 } combinable[] = {
-    {"count", "sum"},         {"sum", "sum"},         {"min", "min"},     {"max", "max"},
-    {"bool_and", "bool_and"}, {"bool_or", "bool_or"}, {"every", "every"}, {"bit_and", "bit_and"},
-    {"bit_or", "bit_or"},     {"bit_xor", "bit_xor"},
+    {AGG_COUNT, "sum"},       {AGG_SUM, "sum"},           {AGG_MIN, "min"},
+    {AGG_MAX, "max"},         {AGG_BOOL_AND, "bool_and"}, {AGG_BOOL_OR, "bool_or"},
+    {AGG_BIT_AND, "bit_and"}, {AGG_BIT_OR, "bit_or"},     {AGG_BIT_XOR, "bit_xor"},
 };
 
 typedef struct Split {
@@ -66,7 +67,7 @@ static Expr *combine(const Split *split, Expr *call)
     Optimiser *o = split->o;
 
     for (size_t i = 0; call && i < ARRAY_COUNT(combinable); i++) {
-        if (strcmp(call->agg.info->name, combinable[i].name) != 0)
+        if (call->agg.info->known != combinable[i].known)
             continue;
         Expr *total =
             call_of(o->scope, combinable[i].combined_by, add_output(o, split->partial, call), NULL);
