@@ -27,9 +27,13 @@ static const CteSlot *find_cte(const Query *query, uint32_t id)
 }
 
 typedef struct ReaderSearch {
+    const Query *query;
     uint32_t id;
-    bool may_stop; /* the node being visited may be left before its last row */
-    bool found;
+    bool may_stop;           /* the node being visited may be left before its last row */
+    bool in_subquery;        /* it may not run at all */
+    bool any_stops;          /* a reader of any common table expression may stop */
+    bool stops, may_not_run; /* a reader of this one */
+    bool reads_on_demand;    /* a reader of one that is known to be computed on demand */
 } ReaderSearch;
 
 static void search_plan(ReaderSearch *search, const Plan *plan);
@@ -37,13 +41,15 @@ static void search_plan(ReaderSearch *search, const Plan *plan);
 static bool search_subquery(void *arg, Expr *expr)
 {
     ReaderSearch *search = arg;
+    bool may_stop = search->may_stop, in_subquery = search->in_subquery;
 
-    if (expr->kind == EXPR_SUBQUERY) {
-        bool outer = search->may_stop;
-        search->may_stop = expr->subquery.kind == SUBQUERY_EXISTS;
-        search_plan(search, expr->subquery.plan);
-        search->may_stop = outer;
-    }
+    if (expr->kind != EXPR_SUBQUERY)
+        return true;
+    search->may_stop = expr->subquery.kind == SUBQUERY_EXISTS;
+    search->in_subquery = true;
+    search_plan(search, expr->subquery.plan);
+    search->may_stop = may_stop;
+    search->in_subquery = in_subquery;
     return true;
 }
 
@@ -52,35 +58,54 @@ static void search_expr(void *search, Expr **expr)
     expr_walk(*expr, search_subquery, search);
 }
 
+static void note_reader(ReaderSearch *search, uint32_t id)
+{
+    const CteSlot *slot = find_cte(search->query, id);
+
+    search->any_stops |= search->may_stop;
+    search->stops |= id == search->id && search->may_stop;
+    search->may_not_run |= id == search->id && search->in_subquery;
+    search->reads_on_demand |= slot && slot->producer;
+}
+
+/* The readers of a later definition come first: if one of them stops, so may the definition. */
 static void search_plan(ReaderSearch *search, const Plan *plan)
 {
     bool outer = search->may_stop;
 
-    search->found |= plan->kind == PLAN_CTE_REF && plan->cte.id == search->id && outer;
+    if (plan->kind == PLAN_CTE_REF)
+        note_reader(search, plan->cte.id);
     plan_each_expr((Plan *)plan, search_expr, search);
     if (plan->kind == PLAN_LIMIT)
         search->may_stop = true;
     else if (plan->kind == PLAN_SORT || plan->kind == PLAN_AGGREGATE || plan->kind == PLAN_MODIFY)
         search->may_stop = false;
-    for (int i = 0; i < 2; i++) {
-        if (plan->children[i])
-            search_plan(search, plan->children[i]);
-    }
+    if (plan->children[1])
+        search_plan(search, plan->children[1]);
+    if (plan->kind == PLAN_CTE)
+        search->may_stop = search->any_stops;
+    if (plan->children[0])
+        search_plan(search, plan->children[0]);
     search->may_stop = outer;
 }
 
 static bool is_computed_on_demand(const Query *query, const Plan *plan, const Stage *to)
 {
     const Plan *definition = plan->children[0];
+    ReaderSearch search = {
+        .query = query, .id = plan->cte.id, .may_stop = pace_may_end_early(query, to)};
+    ReaderSearch inside = {.query = query};
 
     if (exec_plan_modifies(definition))
         return false;
-    if (query->row_by_row && plan_is_volatile(definition))
-        return true;
-    ReaderSearch search = {.id = plan->cte.id, .may_stop = pace_may_end_early(query, to)};
     search_plan(&search, plan->children[1]);
-    return search.found &&
-           (pace_plan_has_effects(definition) || plan_traits(definition).is_recursive);
+    if ((query->row_by_row || search.may_not_run) && plan_is_volatile(definition))
+        return true;
+    if (!search.stops)
+        return false;
+    search_plan(&inside, definition);
+    return inside.reads_on_demand || pace_plan_has_effects(definition) ||
+           plan_traits(definition).is_recursive;
 }
 
 Status build_cte(Query *query, const Plan *plan, Stage *to)

@@ -18,7 +18,7 @@ typedef struct OpenQueryOptions {
     const PlannedStatement *statement;
     const Datum *params;
     ResultStore *rows;
-    bool outlives_transaction; /* a routine that ends the transaction computes the rest first */
+    bool outlives_transaction; /* the rest is computed before the transaction ends */
 } OpenQueryOptions;
 
 /* An empty store within the session's work_mem. */
@@ -35,7 +35,8 @@ Status open_query_fill(OpenQuery *query, uint64_t rows);
 
 /* Before DDL: the session's queries read what they still need from tables. */
 Status open_queries_read_ahead(Session *session);
-/* Before a routine ends the transaction: those that outlive it compute all their rows. */
+/* Before a commit, or a routine's rollback: those that outlive the transaction compute all their
+ * rows. */
 Status open_queries_complete(Session *session);
 /* Before the transaction ends: the others give up. */
 void open_queries_end(Session *session);

@@ -18,11 +18,11 @@
 #include "session/audit/audit.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
+#include "session/session_constraints.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
-#include "session/session_constraints.h"
 
 #include <stdio.h>
 
@@ -431,14 +431,15 @@ static bool has_limit_within(const Plan *plan, uint64_t rows)
            !plan->limit.with_ties && (uint64_t)count->constant.int64 <= rows;
 }
 
-/* A held cursor runs to its end at commit anyway. Drivers set a row limit on all their queries, and
-   most then fetch every row, which is faster in parallel. */
+/* Outside a block, a held cursor's commit follows at once. Drivers set a row limit on all their
+   queries, and most then fetch every row, which is faster in parallel. */
 static bool runs_on_demand(const Session *session, const Run *run)
 {
     const PlannedStatement *plan = run_plan(run);
     const Cursor *cursor = run->portal->cursor;
 
-    if (run->ast->kind != AST_SELECT || (cursor && cursor->hold))
+    if (run->ast->kind != AST_SELECT ||
+        (cursor && cursor->hold && session->block != BLOCK_EXPLICIT))
         return false;
     if (!cursor && (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
                     !exec_stream_matters(plan)))
@@ -459,7 +460,10 @@ static Status open_portal(Session *session, Run *run)
     PlannedStatement *plan = scope_new(portal->scope, PlannedStatement);
     SqlType *params = portal->prepared->params;
     uint32_t params_count = portal->prepared->params_count;
-    OpenQueryOptions options = {.statement = plan, .params = portal->params, .rows = portal->rows};
+    OpenQueryOptions options = {.statement = plan,
+                                .params = portal->params,
+                                .rows = portal->rows,
+                                .outlives_transaction = portal->cursor && portal->cursor->hold};
     const Snapshot *snapshot;
 
     if (session->request.on_loop)
@@ -573,7 +577,8 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
 {
     if (!on_pool && session->txn &&
         (txn_is_distributed(session->txn) ||
-         (ast_is(run->ast, AST_TRANSACTION) && session_has_deferred(session))))
+         (ast_is(run->ast, AST_TRANSACTION) &&
+          (session_has_deferred(session) || session->nested.open_queries))))
         return RUN_POOL;
     RunAnswer answer;
 

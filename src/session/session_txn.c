@@ -248,8 +248,8 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
     bool early = prepared == NULL && acknowledges_early(session);
 
     *waits = false;
-    if (routine_fire_deferred(session, true) != OK || session_check_deferred(session) != OK ||
-        (prepared && check_detachable(session) != OK) ||
+    if (open_queries_complete(session) != OK || routine_fire_deferred(session, true) != OK ||
+        session_check_deferred(session) != OK || (prepared && check_detachable(session) != OK) ||
         session_temp_before_commit(session) != OK ||
         notify_check(session, prepared != NULL) != OK ||
         (prepared ? session_audit_prepared(session, prepared->name, AUDIT_PREPARED,

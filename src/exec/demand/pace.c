@@ -33,7 +33,7 @@ static bool node_has_effects(const Plan *plan)
     if (plan->kind == PLAN_JOIN && plan->join.dependent && plan_is_volatile(plan->children[1]))
         return true;
     return plan->kind == PLAN_LOCK_ROWS || node_is_volatile(plan) ||
-           (plan->kind == PLAN_PROJECT && node_is_partial(plan));
+           ((plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER) && node_is_partial(plan));
 }
 
 bool pace_plan_has_effects(const Plan *plan)

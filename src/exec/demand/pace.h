@@ -12,7 +12,7 @@
 bool pace_may_end_early(const Query *query, const Stage *stage);
 /* How many rows to compute next for these stages; 0 if they have all they need. */
 uint64_t pace_rows(const Query *query, const Stage *stage);
-/* Whether any node of the plan has an effect. Errors count only in select lists. */
+/* Whether any node of the plan has an effect. Errors in a scan's own conditions do not count. */
 bool pace_plan_has_effects(const Plan *plan);
 
 /* `to` is a stage of `node`. Returns where the node's input is to be pushed. */

@@ -205,7 +205,8 @@ Status nested_end_transaction(Session *session, bool commit, bool chain)
     if (session->savepoints)
         FAIL(&session->ctx, E_INVALID_TRANSACTION_TERMINATION,
              "cannot %s while a subtransaction is active", commit ? "commit" : "roll back");
-    TRY(open_queries_complete(session));
+    if (!commit)
+        TRY(open_queries_complete(session));
     /* Running the CALL again would repeat what it has committed. */
     replay_forbid(session);
     if (commit)
