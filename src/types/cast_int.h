@@ -31,6 +31,7 @@ Status cast_int8_int4(const CastCall *call, const Vector *in, uint32_t rows, Vec
 Status cast_int2_oid(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_int4_oid(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_int8_oid(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_xid8_xid(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_oid_int4(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_int2_float4(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_int2_float8(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);

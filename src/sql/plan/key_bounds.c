@@ -62,8 +62,11 @@ uint32_t key_sorted_count(const Table *table, const Index *index)
 
 const KeyColumn *key_part_column(const Table *table, const Index *index, uint32_t part)
 {
+    static const KeyColumn row_id = {.type = {OID_INT8, -1}};
     uint32_t own = index ? index->columns_count : 0;
 
+    if (part >= own && table->key_columns_count == 0)
+        return &row_id;
     return part < own ? &index->columns[part].key : &table->key_columns[part - own];
 }
 
@@ -72,7 +75,7 @@ uint32_t key_part_position(const Table *table, const Index *index, uint32_t part
     uint32_t own = index ? index->columns_count : 0;
 
     if (part >= own)
-        return table->key_column_at[part - own];
+        return table->key_columns_count ? table->key_column_at[part - own] : UINT32_MAX;
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (table->columns[i].id == index->columns[part].column)
             return i;

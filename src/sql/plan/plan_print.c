@@ -250,6 +250,8 @@ static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
             if (scan->table->indexes[i]->clustered)
                 index = scan->table->indexes[i];
         }
+        if (index == NULL)
+            return scope_printf(p->scope, "Tid Scan on %s", table);
     }
     if (index == NULL || scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE)
         return scope_printf(p->scope, "Seq Scan on %s", table);

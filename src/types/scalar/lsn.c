@@ -4,6 +4,8 @@
 // See lsn.h.
 #include "types/scalar/lsn.h"
 
+#include "types/cast_int.h"
+
 #include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -91,3 +93,11 @@ static void xid8_output(TYPE_WRITE_PARAMS)
 }
 
 const TypeOps xid8_ops = {.io = {xid8_input, xid8_output, receive, type_write_bytes}};
+
+Status cast_xid8_xid(const CastCall *call UNUSED, const Vector *in, uint32_t rows, Vector *out)
+{
+    for (uint32_t row = 0; row < rows; row++)
+        vector_flat(out, int64_t)[row] =
+            vector_is_null(in, row) ? 0 : (uint32_t)lsn_number(vector_str(in, row));
+    return OK;
+}

@@ -56,10 +56,11 @@ Status bind_current_of(Binder *b, const Level *level, const AstCurrentOf *ast, E
 
     if (st != OK)
         return st;
-    if (table == NULL || item->key == 0 || item->scan == NULL || item->scan->kind != PLAN_SCAN)
+    if (table == NULL || table->object.kind != OBJECT_TABLE || item->key == 0 || item->scan == NULL)
         return bind_unsupported(b, -1, "WHERE CURRENT OF on this kind of relation is");
     for (int32_t i = -1; i < (int32_t)table->key_columns_count; i++) {
-        if (i >= 0 && !is_decodable(table->key_columns[i].type))
+        /* The key of a partitioned table's row is that of a partition, with a prefix. */
+        if (i >= 0 && (item->scan->kind != PLAN_SCAN || !is_decodable(table->key_columns[i].type)))
             break;
         PlanColumn column = i < 0 ? (PlanColumn){item->key, sql_type(OID_BYTEA), "ctid"}
                                   : item->scan->columns[table->key_column_at[i]];

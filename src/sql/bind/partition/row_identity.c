@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
+#include "sql/plan/ctid.h"
 
 static bool mentions(const Binder *b, Str word)
 {
@@ -101,8 +102,6 @@ static Expr *if_matched(Binder *b, const RangeItem *item, Expr *value)
 
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
 {
-    Expr *ctid = NULL;
-
     if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
         return NULL;
     if (str_is(name, "xmax"))
@@ -111,11 +110,14 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
                    : if_matched(b, item, expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)}));
     if (str_is(name, "xmin"))
         return if_matched(b, item, bind_xmin(b, item));
-    if (!str_is(name, "ctid") || item->key == 0)
+    if (!str_is(name, "ctid") || (item->key == 0 && b->view == NULL))
         return NULL;
-    Expr *args[] = {expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"),
-                    bind_unknown_literal(b, STR("hex"), -1)};
+    bool is_partitioned =
+        catalog_partition_key(b->env->catalog, b->scope, item->table->object.oid) != NULL;
+    if (item->key == 0) /* a column of a view that is written through */
+        return ctid_expr(b->scope, item->table, is_partitioned, NULL);
     bind_need(b, item->table->object.oid, ACL_SELECT);
     bind_column_info(b, item->key)->is_named = true;
-    return bind_call(b, STR("encode"), args, 2, -1, &ctid) == OK ? ctid : NULL;
+    return ctid_expr(b->scope, item->table, is_partitioned,
+                     expr_column(b->scope, item->key, sql_type(OID_BYTEA), "ctid"));
 }

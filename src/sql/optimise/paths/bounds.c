@@ -4,6 +4,7 @@
 // range or a prefix. Parameters may be bounds, so that a cached plan serves every value.
 #include "sql/optimise/paths/paths.h"
 #include "sql/plan/collation_key.h"
+#include "sql/plan/ctid.h"
 #include "sql/plan/effects.h"
 #include "types/array.h"
 #include "types/cast.h"
@@ -340,6 +341,71 @@ static bool take(Match *m, bool (*matcher)(Match *m, const Expr *conjunct))
     return false;
 }
 
+// --- ctid ---
+
+/* The ctid, or the array of them, that the conjunct asks for; NULL if it is no such conjunct. */
+static Expr *wanted_ctids(const Match *m, const Expr *conjunct)
+{
+    const Plan *scan = m->s->scan;
+    Expr *value = NULL;
+
+    if (conjunct->args_count < 2)
+        return NULL;
+    bool is_first = ctid_is_of_scan(conjunct->args[0], scan);
+    if (is_first && conjunct->kind == EXPR_IN && !conjunct->test.negated) {
+        value = expr_new(m->s->o->scope, EXPR_ARRAY,
+                         sql_type(type_info(conjunct->args[0]->type.oid)->array),
+                         conjunct->args_count - 1);
+        memcpy(value->args, conjunct->args + 1, value->args_count * sizeof(Expr *));
+    } else if (is_first && conjunct->kind == EXPR_ANY) {
+        if (!conjunct->func.all && conjunct->func.op && strcmp(conjunct->func.op->name, "=") == 0)
+            value = conjunct->args[1];
+    } else if ((is_first || ctid_is_of_scan(conjunct->args[1], scan)) &&
+               predicate_compare(conjunct) == COMPARE_EQ) {
+        value = conjunct->args[is_first];
+    }
+    return value && bounds_may_use(m->s, value) ? value : NULL;
+}
+
+/* Bounds the table's key by the parts of the ctids. A tid says no more than its key, so only a text
+   keeps its filter. Of a list, only the first part is used. */
+static bool take_ctid(Match *m, uint32_t at)
+{
+    Scope *scope = m->s->o->scope;
+    const Table *table = m->s->scan->scan.table;
+    KeyBounds *bounds = &m->path->bounds;
+    Expr *ctids = wanted_ctids(m, m->s->conjuncts->data[at]);
+    Expr *value = ctids ? ctid_key_part(scope, table, ctids, 0) : NULL;
+
+    if (value == NULL)
+        return false;
+    m->path->served[at] = true;
+    m->path->used[at] = m->s->conjuncts->data[at]->args[0]->type.oid == OID_TID;
+    if (type_is_array(type_info(ctids->type.oid))) {
+        bounds->array = value;
+        m->path->ranges = estimate_array_length(ctids);
+        m->part = 1;
+        return true;
+    }
+    bounds->equal = scope_new_array(scope, Expr *, m->key->count);
+    while (value) {
+        bounds->equal[bounds->equal_count++] = value;
+        value = ++m->part < m->key->count ? ctid_key_part(scope, table, ctids, m->part) : NULL;
+    }
+    return true;
+}
+
+static bool take_any_ctid(Match *m)
+{
+    if (m->key->index || m->key->count == 0 || !m->s->scan->scan.with_key)
+        return false;
+    for (uint32_t i = 0; i < m->s->conjuncts->count; i++) {
+        if (take_ctid(m, i))
+            return true;
+    }
+    return false;
+}
+
 bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out)
 {
     Match m = {.s = s, .key = key, .path = out};
@@ -349,9 +415,11 @@ bool bounds_match(const AccessSearch *s, KeyInfo *key, AccessPath *out)
         .method = key->index ? SCAN_INDEX : SCAN_KEY_RANGE, .index = key->index, .ranges = 1};
     out->used = scope_new_array(s->o->scope, bool, 2 * count + 1);
     out->served = out->used + count;
-    while (take(&m, match_equal))
-        m.part++;
-    m.part += take(&m, match_in) || take(&m, match_array);
+    if (!take_any_ctid(&m)) {
+        while (take(&m, match_equal))
+            m.part++;
+        m.part += take(&m, match_in) || take(&m, match_array);
+    }
     out->bounds.is_point = key->unique && m.part == key->count && !out->bounds.null_safe;
     out->unique = out->bounds.is_point && !key_bounds_has_list(&out->bounds);
     bool is_ranged = take(&m, match_end);

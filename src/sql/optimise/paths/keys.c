@@ -15,13 +15,15 @@ static KeyInfo describe(Optimiser *o, const Plan *scan, const Index *index)
     KeyInfo key = {
         .index = index, .count = key_sorted_count(table, index), .unique = !index || index->unique};
 
+    if (index == NULL && key.count == 0 && scan->scan.with_key) /* ctid can bound the hidden id */
+        key.count = 1;
     if (key.count > PARTS_MAX || paths_are_off(o) ||
         (index && (index->clustered || index_is_inverted(index) || !index_is_readable(o, index))))
         return (KeyInfo){0};
     key.ids = scope_new_array(o->scope, ColumnId, key.count + 1);
     for (uint32_t part = 0; part < key.count; part++) {
         uint32_t position = key_part_position(table, index, part);
-        key.has_exprs |= position == UINT32_MAX;
+        key.has_exprs |= index && position == UINT32_MAX;
         for (uint32_t i = 0; i < scan->columns_count - scan->scan.with_key; i++) {
             if (scan->scan.column_at[i] == position)
                 key.ids[part] = scan->columns[i].id;

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// See ctid.h. A tid is the integer of the key, split into a block and an offset. Negative keys
+// trade places with keys from 2^47 on, so that they too have a tid that PostgreSQL's clients can
+// read.
+#include "sql/plan/ctid.h"
+
+#include "func/datum_kernel.h"
+#include "types/array.h"
+#include "types/equal_bytes.h"
+
+#define SWAPPED_AT    (INT64_C(1) << 47)
+#define SWAPPED_COUNT (INT64_C(1) << 46)
+
+static const char hex_digits[] = "0123456789abcdef";
+
+/* It is its own inverse. */
+static int64_t swap_negative(int64_t value)
+{
+    if (value < 0 && value >= -SWAPPED_COUNT)
+        return value + SWAPPED_AT + SWAPPED_COUNT;
+    if (value >= SWAPPED_AT && value < SWAPPED_AT + SWAPPED_COUNT)
+        return value - SWAPPED_AT - SWAPPED_COUNT;
+    return value;
+}
+
+// --- from the key -------------------------------------------------------------------------------
+
+/* The variant is the key's type. */
+static Status tid_of(FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    KeyColumn column = {.type = sql_type((Oid)call->func->variant)};
+    Str key = datum_str(arg);
+    Datum id;
+
+    TRY(key_decode(call->ctx, call->scope, &column, &key, &id));
+    int64_t value = column.type.oid == OID_INT8 ? id.int64 : id.int32;
+    out->int64 = swap_negative(column.type.oid == OID_INT2 ? id.int16 : value);
+done:
+    return st;
+}
+
+static Status key_to_tid(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    return kernel_each_row(call, args, rows, tid_of, out);
+}
+
+static Status text_of(FuncCall *call, const Datum *arg, Datum *out)
+{
+    Str key = datum_str(arg);
+    char *text = scope_alloc(call->scope, 2 * key.len + 1);
+
+    for (size_t i = 0; i < key.len; i++) {
+        text[2 * i] = hex_digits[(uint8_t)key.ptr[i] >> 4];
+        text[2 * i + 1] = hex_digits[key.ptr[i] & 0xF];
+    }
+    return kernel_return((Str){text, 2 * key.len}, out);
+}
+
+static Status key_to_text(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    return kernel_each_row(call, args, rows, text_of, out);
+}
+
+static Status no_key_yet(FuncCall *call, const Vector *const *args UNUSED, uint32_t rows UNUSED,
+                         Vector *out UNUSED)
+{
+    return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                       "the ctid of a row that is being written is not supported");
+}
+
+#define CTID_FUNC(type, function, key_type)                                                       \
+    {                                                                                             \
+        .name = "ctid", .args_count = 1, .args = {OID_BYTEA}, .result = (type),                   \
+        .kernel = (function), .variant = (key_type), .strict = true, .leakproof = true, .cost = 2 \
+    }
+static const FuncInfo tid_funcs[] = {CTID_FUNC(OID_TID, key_to_tid, OID_INT2),
+                                     CTID_FUNC(OID_TID, key_to_tid, OID_INT4),
+                                     CTID_FUNC(OID_TID, key_to_tid, OID_INT8)};
+static const FuncInfo text_func = CTID_FUNC(OID_TEXT, key_to_text, 0);
+static const FuncInfo no_key_func = {
+    .name = "ctid", .kernel = no_key_yet, .volatility = STABLE, .partial = true};
+
+Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key)
+{
+    const FuncInfo *info = &text_func;
+
+    for (size_t i = 0; i < ARRAY_COUNT(tid_funcs); i++) {
+        if (!is_partitioned && table->key_columns_count <= 1 &&
+            key_part_column(table, NULL, 0)->type.oid == (Oid)tid_funcs[i].variant)
+            info = &tid_funcs[i];
+    }
+    Expr *call = expr_new(scope, EXPR_FUNC, sql_type(info->result), key ? 1 : 0);
+    call->func.info = key ? info : &no_key_func;
+    if (key)
+        call->args[0] = key;
+    return call;
+}
+
+bool ctid_is_of_scan(const Expr *expr, const Plan *scan)
+{
+    return scan->scan.with_key && expr->kind == EXPR_FUNC &&
+           (expr->func.info->kernel == key_to_tid || expr->func.info->kernel == key_to_text) &&
+           expr->args[0]->kind == EXPR_COLUMN &&
+           expr->args[0]->column.id == scan->columns[scan->columns_count - 1].id;
+}
+
+// --- back to the key ----------------------------------------------------------------------------
+
+static Str bytes_of_hex(Scope *scope, Str text)
+{
+    char *bytes = scope_alloc(scope, text.len / 2 + 1);
+
+    for (size_t i = 0; i < text.len; i++) {
+        const char *digit = text.ptr[i] ? strchr(hex_digits, text.ptr[i]) : NULL;
+        if (digit == NULL)
+            return STR("");
+        bytes[i / 2] = (char)((uint8_t)bytes[i / 2] << 4 | (digit - hex_digits));
+    }
+    return (Str){bytes, text.len / 2};
+}
+
+/* A text that is no key gives NULL, which bounds a scan to no row. */
+static Datum part_of(FuncCall *call, const Datum *ctid, SqlType type)
+{
+    const Table *table = call->func->data;
+    Datum value = datum_null(type);
+
+    if (ctid->is_null)
+        return value;
+    if (ctid->type.oid == OID_TID)
+        return (Datum){.type = type, .int64 = swap_negative(ctid->int64)};
+    Str key = bytes_of_hex(call->scope, datum_str(ctid));
+    for (int i = 0; i <= call->func->variant; i++) {
+        if (key_decode(call->ctx, call->scope, &table->key_columns[i], &key, &value) != OK) {
+            error_clear(call->ctx);
+            return datum_null(type);
+        }
+    }
+    value.type = type;
+    return value;
+}
+
+static Status parts_of(FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    DatumList list = {0};
+
+    if (!type_is_array(type_info(arg->type.oid))) {
+        *out = part_of(call, arg, call->result_type);
+        return OK;
+    }
+    TRY(kernel_elements(call, arg, &list));
+    for (uint32_t i = 0; i < list.count; i++)
+        list.data[i] = part_of(call, &list.data[i], array_element_type(call->result_type));
+    TRY(kernel_return_array(call, &list, out));
+done:
+    return st;
+}
+
+static Status to_part(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    return kernel_each_row(call, args, rows, parts_of, out);
+}
+
+Expr *ctid_key_part(Scope *scope, const Table *table, Expr *ctid, uint32_t part)
+{
+    bool is_array = type_is_array(type_info(ctid->type.oid));
+    bool is_tid = (is_array ? array_element_type(ctid->type) : ctid->type).oid == OID_TID;
+    Oid type = is_tid ? OID_INT8 : table->key_columns[part].type.oid;
+    FuncInfo *info = scope_new(scope, FuncInfo);
+
+    if (!is_tid && (!type_has_equal_bytes(table->key_columns[part].type) || type == OID_NUMERIC ||
+                    key_column_collation(&table->key_columns[part]) || type_is_user(type) ||
+                    !type_info(type)->array))
+        return NULL;
+    *info = (FuncInfo){.name = "ctid_key",
+                       .args_count = 1,
+                       .result = is_array ? type_info(type)->array : type,
+                       .kernel = to_part,
+                       .volatility = STABLE,
+                       .strict = true,
+                       .variant = (int)part,
+                       .cost = 2,
+                       .data = table};
+    Expr *call = expr_new(scope, EXPR_FUNC, sql_type(info->result), 1);
+    call->func.info = info;
+    call->args[0] = ctid;
+    return call;
+}

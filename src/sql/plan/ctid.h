@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ctid as a function of a row's key, and the way back, which lets a condition on it bound a scan.
+// A key that is one integer gives a tid. No other key fits into one, so it gives its bytes as text.
+// Any thread.
+#ifndef DBASPOT_SQL_PLAN_CTID_H
+#define DBASPOT_SQL_PLAN_CTID_H
+
+#include "sql/plan/plan.h"
+
+/* `key` is the column with the row's key. NULL: the row is not stored yet, and the result fails if
+   it is evaluated. */
+Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key);
+/* Whether the expression is the ctid of the rows of this scan. */
+bool ctid_is_of_scan(const Expr *expr, const Plan *scan);
+/* The value that a part of the table's key has in the row with this ctid; for an array of ctids, an
+   array of values. NULL if the part cannot be read from a key. */
+Expr *ctid_key_part(Scope *scope, const Table *table, Expr *ctid, uint32_t part);
+
+#endif
