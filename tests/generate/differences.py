@@ -9,6 +9,9 @@ import collections
 Intended = collections.namedtuple("Intended", "reason page line")
 
 INTENDED = {
+    "unchanged-foreign-key": Intended(
+        "PostgreSQL checks it, and locks the parent, if the same transaction wrote the old version of the row.",
+        "transactions.md", "A foreign key that keeps its value is not checked"),
     "nowait-never-waits": Intended(
         "PostgreSQL's FOR KEY SHARE waits, despite these words, while it follows the newer versions of a row.",
         "transactions.md", "`NOWAIT` and `SKIP LOCKED` never wait for a row"),

@@ -13,8 +13,19 @@ typedef struct LockStage {
     uint32_t *slots; /* of the keys in the child's columns */
     bool one_by_one; /* a LIMIT may have enough at any row: those behind it are left alone */
     RowWait wait;
+    const ExecEnv *env;
     Rechecker *rechecker;
 } LockStage;
+
+/* Whether the transaction has itself written the row since the query's snapshot, as it may while a
+   cursor is open. PostgreSQL leaves such a row out. */
+static bool is_rewritten(const ExecEnv *env, const KeyPlace *at)
+{
+    const Snapshot *snapshot = env->snapshot;
+
+    return (snapshot->own == NULL || snapshot->own_mark) && !relation_is_sharded(at->relation) &&
+           table_is_rewritten(snapshot, txn_profile(env->txn).writes, at->relation, at->key);
+}
 
 /* Locks one row of the batch in all tables. */
 static Status lock_row(const LockStage *self, const Batch *in, uint32_t row, RowWait wait,
@@ -36,7 +47,9 @@ static Status lock_row(const LockStage *self, const Batch *in, uint32_t row, Row
             .mode = plan->lock_rows.mode,
             .wait = wait,
             .cannot_recheck = plan->lock_rows.recheck == NULL};
-        TRY(rechecker_lock(self->rechecker, i, &request, &state));
+        state = ROW_GONE;
+        if (!is_rewritten(self->env, &request.place))
+            TRY(rechecker_lock(self->rechecker, i, &request, &state));
         if (state != ROW_CURRENT)
             *out = state;
     }
@@ -111,6 +124,7 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
     if (query->env->txn == NULL)
         FAIL(query->ctx, E_INTERNAL, "locking rows needs a transaction");
     self->plan = plan;
+    self->env = query->env;
     self->one_by_one = query->below_limit;
     self->wait = plan->lock_rows.skip_locked ? ROW_SKIP_LOCKED
                  : plan->lock_rows.nowait    ? ROW_NOWAIT

@@ -436,6 +436,30 @@ done:
     return st;
 }
 
+/* Tries each unique key alone, so that the row holds none of them while it waits for another. */
+static Status probe_keys(RowWriter *writer, const Batch *rows, const Index **hit)
+{
+    Status st = OK;
+    TxnSavepoint savepoint = txn_savepoint(writer->txn);
+    uint32_t keys_count = writer->clustered != NULL;
+
+    for (uint32_t i = 0; i < writer->indexes_count; i++)
+        keys_count += writer->indexes[i].index->unique || writer->indexes[i].index->exclusion;
+    if (keys_count < 2 || relation_is_sharded(writer->table->relation_id))
+        return OK;
+    if (writer->clustered)
+        TRY(try_insert_row(writer, rows, hit));
+    txn_undo_insert(writer->txn, savepoint);
+    for (uint32_t i = 0; i < writer->indexes_count && *hit == NULL; i++) {
+        if (!writer->indexes[i].index->unique && !writer->indexes[i].index->exclusion)
+            continue;
+        TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
+        txn_undo_insert(writer->txn, savepoint);
+    }
+done:
+    return st;
+}
+
 Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index **hit)
 {
     Status st = OK;
@@ -446,6 +470,8 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
     *hit = NULL;
     TRY(charge_quota(writer, rows));
     TRY(row_writer_encode(writer, rows));
+    if (writer->arbiter == NULL)
+        TRY(probe_keys(writer, rows, hit));
     if (first)
         TRY(try_insert_entry(writer, &writer->indexes[0], rows, hit));
     if (*hit == NULL)

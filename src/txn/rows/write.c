@@ -108,6 +108,7 @@ void txn_undo_insert(Txn *txn, TxnSavepoint savepoint)
 {
     LockTag tag;
     uint8_t mode;
+    Str own;
 
     txn_undo_writes(txn, savepoint);
     for (uint32_t i = txn->owner.held_count; i-- > savepoint.locks;) {
@@ -115,6 +116,13 @@ void txn_undo_insert(Txn *txn, TxnSavepoint savepoint)
         if ((tag.kind == LOCK_ROW && mode == ROW_INSERTED) || tag.kind == LOCK_CLAIM)
             bulk_release_at(txn, i);
     }
+    if (txn->owner.held_count == 0)
+        return;
+    /* A statement that runs again already holds the key that it waited for. */
+    lock_held_at(&txn->owner, txn->owner.held_count - 1, &tag, &mode);
+    if (tag.kind == LOCK_ROW && mode == ROW_INSERTED &&
+        writeset_get(txn->writes, tag.object, tag.key, &own) == WRITE_ABSENT)
+        bulk_release_at(txn, txn->owner.held_count - 1);
 }
 
 /* Locks a row that is about to be overwritten, unless `late` lets that wait for the commit, and

@@ -49,6 +49,8 @@ class Comparison:
         self.last = {}  # by connection: its latest statement
         self.is_serializable = False
         self.blockers = set()  # before the step at hand
+        self.writes_child = set()  # the connections whose transactions may have
+        self.rewrites_child = False  # a transaction may have updated a row of child that it had written
 
     def _may_race(self):
         """Whether one release could wake several connections."""
@@ -60,6 +62,16 @@ class Comparison:
     def _queues_for_row(self):
         return self.theirs.control.rows("SELECT 1 FROM pg_locks WHERE locktype = 'tuple' AND NOT granted")
 
+    def _note(self, step):
+        self.last[step.name] = step.text
+        self.is_serializable |= "SERIALIZABLE" in step.text
+        self.blockers = {blocker for _, blocker in self.theirs.edges}
+        self.rewrites_child |= step.text.startswith("UPDATE child") and step.name in self.writes_child
+        if step.text.startswith(("UPDATE child", "INSERT INTO child", "UPDATE parent SET", "INSERT INTO parent")):
+            self.writes_child.add(step.name)
+        elif step.text in ("COMMIT", "ROLLBACK"):
+            self.writes_child.discard(step.name)
+
     def _is_intended(self, step, ours, theirs):
         own, other = ours[step.name], theirs[step.name]
         is_attempt = any(word in step.text for word in ("NOWAIT", "SKIP LOCKED", "pg_try"))
@@ -67,8 +79,10 @@ class Comparison:
             return intended("serializable-validation")
         if own != WAITS == other and self._queues_for_row():
             return intended("row-queue")
-        if is_attempt and own != WAITS == other and "KEY SHARE" in step.text:
+        if own != WAITS and other in (WAITS, "ERROR 40P01") and is_attempt and "KEY SHARE" in step.text:
             return intended("nowait-never-waits")
+        if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
+            return intended("unchanged-foreign-key")
         if is_attempt and own != WAITS and "FOR " not in step.text and step.name in self.blockers:
             return intended("holder-goes-first")
         return False
@@ -81,9 +95,7 @@ class Comparison:
         if step.name in self.theirs.pending:
             return None
         may_race = self._may_race()
-        self.blockers = {blocker for _, blocker in self.theirs.edges}
-        self.last[step.name] = step.text
-        self.is_serializable |= "SERIALIZABLE" in step.text
+        self._note(step)
         theirs = self.theirs.step(step.name, step.text)
         ours = self.ours.step(step.name, step.text)
         releases = any(word in step.text for word in ("ROLLBACK", "unlock")) or step.text == "COMMIT"

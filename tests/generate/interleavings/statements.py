@@ -198,9 +198,18 @@ def definitions(c):
     ])
 
 
+def cursors(c):
+    return c.pick([
+        f"DECLARE c NO SCROLL CURSOR FOR SELECT id, v FROM parent WHERE id BETWEEN 1 AND 9{c.pick(['', ' AND v <= 20'])} "
+        f"ORDER BY id FOR {c.pick(STRENGTHS)}; FETCH c",
+        "FETCH c",
+        "FETCH ALL c; CLOSE c",
+    ])
+
+
 def savepoints(c):
     return c.pick(["SAVEPOINT s", "SAVEPOINT s", "ROLLBACK TO s", "ROLLBACK TO s", "RELEASE s"])
 
 
 FEATURES = [row_locks, updates, foreign_keys, upserts, merges, savepoints, partitions, exclusions, table_locks,
-            advisory_locks, sequences, definitions]
+            advisory_locks, sequences, definitions, cursors]
