@@ -347,7 +347,7 @@ def try_checker():
     """How many of the small histories it sees as they are, and how many not."""
     passed = failed = 0
     for name, forbidden, texts, lists in SMALL:
-        for mark, level in zip(forbidden, LEVELS):
+        for mark, level in zip(forbidden, LEVELS, strict=True):
             found = anomaly_of((small_history(texts), lists, {}), level)
             if (found is None) == (mark == "-"):
                 passed += 1

@@ -325,3 +325,17 @@ Status notify_send(Session *session, FuncCall *call, const Datum *arg, Datum *ou
 
     return session_pass_error(session, call, notify_command(session, &command));
 }
+
+Status notify_usage(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED, Datum *out)
+{
+    NotifyHub *hub = session->node->notify;
+    size_t bytes = 0;
+
+    mutex_lock(&hub->mutex);
+    for (const NotifyState *listener = hub->sessions; listener; listener = listener->next)
+        bytes = MAX(bytes, listener->inbox.len);
+    mutex_unlock(&hub->mutex);
+    *out = (Datum){.type = sql_type(OID_FLOAT8),
+                   .float64 = (double)MIN(bytes, INBOX_BYTES_MAX) / INBOX_BYTES_MAX};
+    return OK;
+}
