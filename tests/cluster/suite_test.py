@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The SQL suite through a follower's port, with a failover half-way. Afterwards the replicas, a
 standby, and a backup from before the suite with the archived log, must have equal contents.
-Without SOAK=1, only the areas that depend on session and catalog state run.
 
     tests/cluster/suite_test.py PROGRAM"""
 
@@ -12,8 +11,6 @@ import subprocess
 import sys
 
 from nodes import TESTS, Cluster, Failed, expect, wait_for
-
-AREAS = ["*"] if os.environ.get("SOAK") else ["catalog", "ddl", "error", "partition", "routine", "session", "txn"]
 
 
 def succeed(cluster, *arguments):
@@ -38,7 +35,7 @@ def run(cluster):
     leader, follower, other = cluster.roles()
     succeed(cluster, "backup", follower.url, "--to", archive)
     standby = cluster.new(member=False).launch("--standby-of", other.url).ready()
-    files = sorted(path for area in AREAS for path in TESTS.glob(f"sql/{area}/*.slt"))
+    files = sorted(TESTS.glob("sql/*/*.slt"))
 
     run_files(cluster, follower, files[::2])
     leader.kill()
