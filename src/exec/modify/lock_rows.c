@@ -13,18 +13,29 @@ typedef struct LockStage {
     uint32_t *slots; /* of the keys in the child's columns */
     bool one_by_one; /* a LIMIT may have enough at any row: those behind it are left alone */
     RowWait wait;
-    const ExecEnv *env;
+    const Worker *worker; /* the calling thread */
     Rechecker *rechecker;
 } LockStage;
 
 /* Whether the transaction has itself written the row since the query's snapshot, as it may while a
    cursor is open. PostgreSQL leaves such a row out. */
-static bool is_rewritten(const ExecEnv *env, const KeyPlace *at)
+static Status check_rewritten(const Worker *worker, const KeyPlace *at, bool *out)
 {
+    const ExecEnv *env = worker->query->env;
     const Snapshot *snapshot = env->snapshot;
+    RemoteRead read = {.scope = worker->batch,
+                       .snapshot = snapshot,
+                       .relation = at->relation,
+                       .keys = &at->key,
+                       .keys_count = 1};
 
-    return (snapshot->own == NULL || snapshot->own_mark) && !relation_is_sharded(at->relation) &&
-           table_is_rewritten(snapshot, txn_profile(env->txn).writes, at->relation, at->key);
+    *out = false;
+    if (!relation_is_sharded(at->relation))
+        *out = (snapshot->own == NULL || snapshot->own_mark) &&
+               table_is_rewritten(snapshot, txn_profile(env->txn).writes, at->relation, at->key);
+    else if (snapshot->own_mark && txn_savepoint(env->txn).writes > snapshot->own_mark)
+        return remote_table_get(worker->ctx, &read, NULL, out);
+    return OK;
 }
 
 /* Locks one row of the batch in all tables. */
@@ -48,7 +59,9 @@ static Status lock_row(const LockStage *self, const Batch *in, uint32_t row, Row
             .wait = wait,
             .cannot_recheck = plan->lock_rows.recheck == NULL};
         state = ROW_GONE;
-        if (!is_rewritten(self->env, &request.place))
+        bool is_rewritten;
+        TRY(check_rewritten(self->worker, &request.place, &is_rewritten));
+        if (!is_rewritten)
             TRY(rechecker_lock(self->rechecker, i, &request, &state));
         if (state != ROW_CURRENT)
             *out = state;
@@ -124,7 +137,7 @@ Status build_lock_rows(Query *query, const Plan *plan, Stage *to)
     if (query->env->txn == NULL)
         FAIL(query->ctx, E_INTERNAL, "locking rows needs a transaction");
     self->plan = plan;
-    self->env = query->env;
+    self->worker = query->caller;
     self->one_by_one = query->below_limit;
     self->wait = plan->lock_rows.skip_locked ? ROW_SKIP_LOCKED
                  : plan->lock_rows.nowait    ? ROW_NOWAIT
