@@ -432,7 +432,7 @@ static Status bind_view(Binder *b, Level *level, const AstTableRef *ast, const V
     if (system) {
         item->tableoid = item->columns[--item->columns_count].expr;
     } else {
-        bind_use_table(b, view->object.oid, TABLE_ACCESS_SHARE);
+        bind_use_table(b, view->object.oid, lock ? TABLE_ROW_SHARE : TABLE_ACCESS_SHARE);
         bind_need_scan(b, view->object.oid, item);
         if (lock)
             bind_need_any_column(b, view->object.oid, ACL_UPDATE);

@@ -260,7 +260,7 @@ Status bind_view_target(Binder *b, const View *view, const char *verb, const Ast
     if (why)
         return refuse(b, view, verb, why);
     t->from = (const AstTableRef *)t->query->from.items[0];
-    bind_use_table(b, view->object.oid, TABLE_ACCESS_SHARE);
+    bind_use_table(b, view->object.oid, TABLE_ROW_EXCLUSIVE);
     bind_enter_view(b, view, &place);
     st = find_inner(b, t, location);
     bind_leave_view(b, &place);

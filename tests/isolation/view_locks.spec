@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+# A statement locks a view in the mode in which it locks the table behind it.
+setup
+    CREATE TABLE test (id int PRIMARY KEY, value int);
+    INSERT INTO test VALUES (1, 10), (2, 20);
+    CREATE VIEW test_view AS SELECT * FROM test
+check
+    SELECT * FROM test ORDER BY id
+session a
+    a1  UPDATE test_view SET value = 0 WHERE id = 1
+    a2  SELECT * FROM test_view WHERE id = 1 FOR UPDATE
+    a3  SELECT mode FROM pg_locks WHERE relation = 'test_view'::regclass AND mode <> 'AccessShareLock'
+    ac  COMMIT
+session b
+    b1  LOCK test_view IN EXCLUSIVE MODE
+    bc  COMMIT
+run a1 a3 b1 ac bc
+read committed, repeatable read, serializable
+    a1 UPDATE 1
+    a3 RowExclusiveLock
+    b1 waits
+    ac COMMIT
+    b1 LOCK TABLE
+    bc COMMIT
+    check 1 0 | 2 20
+
+run a2 a3 b1 ac bc
+read committed, repeatable read, serializable
+    a2 1 10
+    a3 RowShareLock
+    b1 waits
+    ac COMMIT
+    b1 LOCK TABLE
+    bc COMMIT
+    check 1 10 | 2 20
