@@ -57,6 +57,15 @@ INTENDED = {
     "snapshot-after-locks": Intended(
         "A snapshot from before the wait could only cause serialization failures.",
         "transactions.md", "A transaction's first statement takes its snapshot after its table locks"),
+    "one-version-per-key": Intended(
+        "Rows are stored by key, so a transaction's own row hides the deleted one that its snapshot still has.",
+        "transactions.md", "A transaction sees one version of each key"),
+    "alter-with-cursor": Intended(
+        "The cursor keeps the definition with which it was opened.",
+        "sql.md", "An open cursor of the same session does not block `ALTER TABLE`"),
+    "exclusion-claim": Intended(
+        "A writer claims its values before it looks for conflicts. PostgreSQL's ON CONFLICT looks once before it writes.",
+        "transactions.md", "keeps its claim under an exclusion constraint while it waits"),
     "row-queue": Intended(
         "PostgreSQL also queues it if the row's header still names a stronger lock of a transaction that has ended.",
         "transactions.md", "A request that conflicts with no holder of the row is granted at once"),

@@ -6,6 +6,7 @@ fails, what each statement returns and what is left in the tables."""
 import collections
 import contextlib
 import os
+import re
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -51,6 +52,10 @@ class Comparison:
         self.blockers = set()  # before the step at hand
         self.writes_child = set()  # the connections whose transactions may have
         self.rewrites_child = False  # a transaction may have updated a row of child that it had written
+        self.has_cursor = set()  # the connections that may have one open
+        self.keeps_snapshot = set()  # the connections above READ COMMITTED
+        self.freed_keys = set()  # of (connection, table): it may have deleted a key
+        self.reuses_key = set()  # the connections of keeps_snapshot that may have written such a key
 
     def _may_race(self):
         """Whether one release could wake several connections."""
@@ -71,6 +76,23 @@ class Comparison:
             self.writes_child.add(step.name)
         elif step.text in ("COMMIT", "ROLLBACK"):
             self.writes_child.discard(step.name)
+        if step.text.startswith("DECLARE"):
+            self.has_cursor.add(step.name)
+        self._note_keys(step)
+
+    def _note_keys(self, step):
+        if step.text.startswith("BEGIN") and "READ COMMITTED" not in step.text:
+            self.keeps_snapshot.add(step.name)
+        elif step.text in ("COMMIT", "ROLLBACK"):
+            self.keeps_snapshot.discard(step.name)
+        write = re.search(r"(INSERT INTO|MERGE INTO|DELETE FROM|UPDATE) (\w+?)(?:_view)?\b( SET (?:id|region) )?", step.text)
+        if not write or (write[1] == "UPDATE" and not write[3]):
+            return
+        is_freed = any(name != step.name and table == write[2] for name, table in self.freed_keys)
+        if write[1] != "DELETE FROM" and is_freed and step.name in self.keeps_snapshot:
+            self.reuses_key.add(step.name)
+        if write[1] != "INSERT INTO":
+            self.freed_keys.add((step.name, write[2]))
 
     def _is_intended(self, step, ours, theirs):
         own, other = ours[step.name], theirs[step.name]
@@ -83,8 +105,17 @@ class Comparison:
             return intended("nowait-never-waits")
         if self.rewrites_child and any(kind_of(one) != "result" for one in theirs.values()):
             return intended("unchanged-foreign-key")
-        if is_attempt and own != WAITS and "FOR " not in step.text and step.name in self.blockers:
+        tries_no_row = is_attempt and ("pg_try" in step.text or "FOR " not in step.text)
+        if tries_no_row and own != WAITS and step.name in self.blockers:
             return intended("holder-goes-first")
+        bookings = [self.last[name] for name in ours if "booking" in self.last[name]]
+        is_held_up = own == WAITS or "ERROR 40P01" in f"{ours}{theirs}"
+        if is_held_up and len(bookings) > 1 and any("ON CONFLICT" in text for text in bookings):
+            return intended("exclusion-claim")
+        if other == "ERROR 55006" and step.name in self.has_cursor:
+            return intended("alter-with-cursor")
+        if own != other and step.name in self.reuses_key & self.keeps_snapshot:
+            return intended("one-version-per-key")
         return False
 
     def step(self, step):
