@@ -85,14 +85,24 @@ static Status plan_internal(void *arg, Ctx *ctx, Str text, const SqlType *params
 {
     Status st = OK;
     InternalPlans *plans = arg;
+    Catalog *catalog = plans->session->catalog;
     InternalPlan *plan;
 
     ASSERT(ctx == &plans->session->ctx);
     forget_stale(plans);
-    plan = strmap_get(plans->by_text, text);
-    if (plan == NULL)
-        TRY(make_plan(plans, text, params, params_count, &plan));
-    TRY(session_lock_tables(plans->session, &plan->plan));
+    for (;;) {
+        plan = strmap_get(plans->by_text, text);
+        if (plan == NULL)
+            TRY(make_plan(plans, text, params, params_count, &plan));
+        TRY(session_lock_tables(plans->session, &plan->plan));
+        catalog_refresh(catalog);
+        if (plans->catalog_version == catalog_version(catalog))
+            break;
+        /* A table may have had other storage before its lock was granted. The old plans are kept:
+           a cascade may be running one of them. */
+        plans->by_text = strmap_new(plans->scope);
+        plans->catalog_version = catalog_version(catalog);
+    }
     *out = &plan->plan;
 done:
     return st;
