@@ -54,7 +54,9 @@ class Queries:
         self.tried = set()
         self.start_ours()
         self.start_reference()
-        self.catalog = read_catalog(self.our_connections["postgres"].client)
+        with wire.Client(self.server) as client:
+            client.rows("set dbaspot.optimiser = off")  # A fault of the optimiser must not change the grammar.
+            self.catalog = read_catalog(client)
 
     def start_ours(self):
         program, mode = self.options.program, self.options.mode
