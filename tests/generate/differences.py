@@ -69,7 +69,7 @@ INTENDED = {
         "values.md", "one plan may raise an error that another never reaches"),
     "folded-modifiers": Intended(
         "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
-        "values.md", "`CASE` and `COALESCE` report a length or precision only if all their branches have it"),
+        "values.md", "`CASE`, `COALESCE` and `UNION ALL` report a length or precision only if all their branches have it"),
     "scaled-numeric-nan": Intended(
         "numeric(p,s) is stored as an integer.", "values.md", "The scaled integer types cannot hold `NaN`"),
     "domains-as-base-types": Intended(

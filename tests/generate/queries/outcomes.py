@@ -21,7 +21,7 @@ FLOATS = {700: "!f", 701: "!d"}
 RESOURCES = ("57014", "53", "54")
 # Errors that only evaluating an expression raises.
 EVALUATION = ("22", "21000", "23514", "42P22")
-FOLDED = re.compile(r"\b(case|coalesce)\b")
+FOLDED = re.compile(r"\b(case|coalesce|union all)\b")
 DOMAIN = re.compile(r"\b(small|price|label)\b")
 
 

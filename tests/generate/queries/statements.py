@@ -97,6 +97,8 @@ class Statements(Idioms):
         """Through a view or a table. Sorting it again shows the collations that its columns got."""
         query = self.query(Scope(), 2)
         kind = self.pick(["view", "view", "view", "table", "materialized view"])
+        if any(field.kind == "bpchar" for field in query.fields) and intended("char-without-length"):
+            kind = "view"
         keys = [field.name for field in query.fields if field.kind in ("text", "varchar")][:1]
         statements = [sql(f"create {kind} v as §", query.node.but(ordered=False)), optional("table v")]
         statements += [optional(f"select {key}, rank() over (order by {key}) from v") for key in keys]
