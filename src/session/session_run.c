@@ -22,6 +22,7 @@
 #include "sql/plan/effects.h"
 #include "txn/read_only.h"
 #include "txn/remote.h"
+#include "session/session_constraints.h"
 
 #include <stdio.h>
 
@@ -561,13 +562,18 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
             return RUN_POOL;
         st = execute(session, run);
     } while (st == STATUS_RETRY);
+    if (UNLIKELY(run_plan(run)->reads_outside) && run->prepared && !run->suspended &&
+        !(run->portal && run->portal->rows))
+        run->prepared->plan_epoch = PLAN_EPOCH_NONE;
 done:
     return session_answer(session, st);
 }
 
 RunAnswer session_run(Session *session, Run *run, bool on_pool)
 {
-    if (!on_pool && session->txn && txn_is_distributed(session->txn))
+    if (!on_pool && session->txn &&
+        (txn_is_distributed(session->txn) ||
+         (ast_is(run->ast, AST_TRANSACTION) && session_has_deferred(session))))
         return RUN_POOL;
     RunAnswer answer;
 

@@ -64,6 +64,9 @@ INTENDED = {
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",
         "values.md", "one plan may raise an error that another never reaches"),
+    "folded-modifiers": Intended(
+        "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
+        "values.md", "`CASE` and `COALESCE` report a length or precision only if all their branches have it"),
     "scaled-numeric-nan": Intended(
         "numeric(p,s) is stored as an integer.", "values.md", "The scaled integer types cannot hold `NaN`"),
     "domains-as-base-types": Intended(
@@ -74,6 +77,9 @@ INTENDED = {
     "text-search-order": Intended(
         "The values are compared in their stored form.", "types.md",
         "Queries that differ only in weights or prefix marks are not equal."),
+    "abbreviated-networks": Intended(
+        "PostgreSQL has a second way to shorten IPv6 addresses.", "types.md",
+        "`abbrev` shortens an IPv6 `cidr` as it is printed"),
     "float-rounding": Intended(
         "PostgreSQL rounds intermediate results more often.", "values.md",
         "can differ from PostgreSQL's in the last digits"),

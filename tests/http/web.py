@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 import nodes
 from nodes import expect, wait_for, wire
 
-__all__ = ["ROOT", "Api", "Cluster", "Server", "Socket", "equal", "expect", "nodes", "run", "wait_for", "wire"]
+__all__ = ["ROOT", "Api", "Cluster", "Server", "Socket", "equal", "expect", "nodes", "wait_for", "wire"]
 
 PASSWORD = "s\u00e9same"
 ROLES = f"ALTER ROLE postgres PASSWORD '{PASSWORD}'; CREATE ROLE clerk LOGIN PASSWORD '{PASSWORD}'"
@@ -25,11 +25,6 @@ HTTP_PORT = 28432
 
 def equal(found, wanted):
     expect(found == wanted, f"{str(found)[:2000]} is not {str(wanted)[:2000]}")
-
-
-def run(names, prepare=None):
-    """Runs a module's test_ functions."""
-    wire.main([test for name, test in names.items() if name.startswith("test_")], prepare)
 
 
 class Server(wire.Server):

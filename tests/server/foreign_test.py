@@ -23,6 +23,9 @@ SPELLINGS = [
     PLAIN, PLAIN.rstrip(), PLAIN.replace("\n", "\r"), PLAIN.replace("\n", "\n\n"), "\ufeff" + PLAIN,
     "Prices\nas of, today\n\n" + PLAIN, "Prices;;;\r\n;;;\r\n" + GERMAN + ";;;\r\n", "sep=;\n" + GERMAN,
     GERMAN.encode("cp1252"), GERMAN.replace(";", "\t").encode("utf-16"), gzip.compress(PLAIN.encode()),
+    "# exported on 1 May, by tool\n# version 2\n" + PLAIN, "Account,12,,\nPeriod,2024,from,to\n\n" + PLAIN,
+    PLAIN.replace("01\n", "01,\n").replace("13\n", "13,\n"), PLAIN.replace("day", "day,"),
+    'id, city, price, day\n1, Köln, 1234.50, 2024-02-01\n2, "a ""b"", c", , 2024-02-13\n',
     'id|city|price|day\n 1|Köln|1,234.50|2/1/2024\n 2|a "b", c|N/A|2/13/2024\n',
 ]
 # The file, words of the error, the option that resolves it, and then the first row.
@@ -33,6 +36,14 @@ AMBIGUOUS = [
     ("price\n1,5\n2,5\n", "fewer fields", "delimiter => ';'", ["1.5"]),
     ("a\nМосква\n".encode("cp1251"), "neither UTF-8", "encoding => 'WIN1251'", ["Москва"]),
     ("a\n" + "1\n" * 20000 + "007\n", "line 20002", "sample_size => -1", ["1"]),
+    ("name\nKing, Ada\nHopper, Grace\n", "fewer fields", "delimiter => ';'", ["King, Ada"]),
+    ("product,2022\nbolts,150\n", "names years", "header => true", ["bolts", "150"]),
+    ("# name, city\nAnn,Paris\n", "comment or the header", "skip => 0", ["Ann", "Paris"]),
+    ("a,b\nx,1\n\nday,n\n2024-01-01,2\n", "two tables", "skip => 3", ["2024-01-01", "2"]),
+    ('list,kg\n"1,2",1.250\n', "decimal separator", "decimal_separator => '.'", ["1.2", "1.250"]),
+    *((f"a\n{name}\n".encode(f"cp{page}"), "neither UTF-8", f"encoding => 'WIN{page}'", [name])
+      for page, names in [(1250, "Łódź Wrocław Gdańsk Świdnica Dvořák Budějovice Győr Timişoara"), (1254, "Eskişehir")]
+      for name in names.split()),
     ('a\n"x\n', "unterminated", "quote => ''", ['"x']),
 ]
 
@@ -53,14 +64,14 @@ def fails(client, sql, words):
     expect(errors and words in errors[0], f"{sql}: {errors}")
 
 
-def spellings_of_one_table_read_alike(server):
+def test_spellings_of_one_table_read_alike(server):
     with Client(server) as c:
         for number, content in enumerate(SPELLINGS):
             gives(c, f"SELECT id + 0, city, price * 2, day + 1 FROM read_csv({write(server, content, f's{number}')})",
                   ["1", "Köln", "2469.00", "2024-02-02"], ["2", 'a "b", c', None, "2024-02-14"])
 
 
-def ambiguous_and_damaged_files_name_the_cause(server):
+def test_ambiguous_and_damaged_files_name_the_cause(server):
     with Client(server) as c:
         for content, words, option, row in AMBIGUOUS:
             fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
@@ -71,7 +82,7 @@ def ambiguous_and_damaged_files_name_the_cause(server):
         fails(c, f"SELECT * FROM read_csv({write(server, PLAIN)}, nonsense => 1)", "42883")
 
 
-def mutated_json_lines_are_read_or_refused(server):
+def test_mutated_json_lines_are_read_or_refused(server):
     rng = random.Random(1)
     with Client(server) as c:
         for _ in range(20000 if os.environ.get("SOAK") else 200):
@@ -83,7 +94,7 @@ def mutated_json_lines_are_read_or_refused(server):
             expect(all(m.fields()["C"].startswith("22") for m in answer if m.kind == "E"), (text, answer))
 
 
-def columns_are_detected_or_declared(server):
+def test_columns_are_detected_or_declared(server):
     with Client(server) as c:
         path = write(server, "true,01234,2024-01-01T10:00:00+02:00,9:30,1e-3\n")
         gives(c, f"SELECT *, pg_typeof(column2) FROM read_csv({path})",
@@ -95,7 +106,45 @@ def columns_are_detected_or_declared(server):
         gives(c, f"SELECT * FROM read_csv('{server.directory}/part*')", ["1", "x"], ["2.5", "y"])
 
 
-def records_and_characters_span_blocks(server):
+def test_headers_and_conventions_are_not_guessed(server):
+    western = "São Paulo;Müllerstraße;cœur;España;Århus;Søren;città;où;Camões;m³;£5;¿Qué?;1º".split(";")
+    with Client(server) as c:
+        for content, columns, *rows in [
+            ("client,s\n192.168.100.200,1.250\n", "*", ["192.168.100.200", "1.250"]),
+            ("part,s\n12.345.678,1.250\n", "*", ["12.345.678", "1.250"]),
+            ("product,2022,2023\nbolts,150,170\n", '"2023"', ["170"]),
+            ("product,2024-01-01\nbolts,150\n", '"2024-01-01"', ["150"]),
+            ("Ann,2022,2023\nBob,2019,2021\n", "column1", ["Ann"], ["Bob"]),
+            ("Account,12345\nPeriod,2024\n\ndate,amount\n2024-01-01,5.00\n", "date + 1", ["2024-01-02"]),
+            ("a,1\n\nb,unknown\nc,3\n", "column1", ["a"], ["b"], ["c"]),
+            ("Staff,\n,\nname,city\nAnn,Paris\n", "city", ["Paris"]),
+            ("#id,name\n1,Ann\n", '"#id"', ["1"]),
+            ("id,note\n1, indented\n2,plain\n", "note", [" indented"], ["plain"]),
+            ("n,ratio\n1,1.5\n2,-inf\n", "ratio * 2", ["3.0"], ["-Infinity"]),
+            ("\n".join(["w", *western]).encode("cp1252"), "w", *([word] for word in western)),
+        ]:
+            gives(c, f"SELECT {columns} FROM read_csv({write(server, content)})", *rows)
+        one_long_row = "id,name,note\n1,Ann,x\n2,King, Ada,\n"
+        fails(c, f"SELECT * FROM read_csv({write(server, one_long_row)})", "line 3")
+        for first, second in [("rice;2,5", "oats,1.250"), ("rice;13.02.2024", "oats,01/02/2024")]:
+            write(server, f"item;n\n{first}\n", "export1")
+            write(server, f"item,n\n{second}\n", "export2")
+            for sample in 1, -1:
+                fails(c, f"SELECT * FROM read_csv('{server.directory}/export*', sample_size => {sample})", "ambiguous")
+
+
+def test_kept_plans_follow_a_changed_file(server):
+    with Client(server) as c:
+        total = f"SELECT sum(kg) FROM read_csv({write(server, 'item;kg' + chr(10) + 'rice;2,5')})"
+        c.rows(f"CREATE FUNCTION total() RETURNS numeric LANGUAGE plpgsql AS $$ BEGIN RETURN ({total}); END $$")
+        c.rows(f"PREPARE total AS {total}")
+        for content, expected in [("item;kg\nrice;2,5\n", "2.5"), ("kg;item\n1.25;oats\n1.250;rye\n", "2.500")]:
+            write(server, content)
+            gives(c, "SELECT total()", [expected])
+            gives(c, "EXECUTE total", [expected])
+
+
+def test_records_and_characters_span_blocks(server):
     text = "n,s\r\n" + "".join(f'{i},"{"€😀" * 50}\r\n"""\r\n' for i in range(7000))
     with Client(server) as c:
         for content in [text, text.encode("utf-16"), gzip.compress(text.encode())]:
@@ -103,7 +152,7 @@ def records_and_characters_span_blocks(server):
                   [str(sum(range(7000))), "103"])
 
 
-def json_objects_are_rows(server):
+def test_json_objects_are_rows(server):
     rows = ['{"a": 1, "s": "}\\"\\u00e9"}', '{"o": {"k": [1]},\n "a": 2.5, "s": null}']
     with Client(server) as c:
         for content in ["\r\n\n".join(rows), f"[{','.join(rows)}]"]:
@@ -111,6 +160,9 @@ def json_objects_are_rows(server):
             gives(c, f"SELECT a * 2, s, o -> 'k' FROM read_json({path})", ["2", '}"é', None], ["5.0", None, "[1]"])
         gives(c, f"SELECT * FROM read_json({path}) t(z int, a real)", [None, "1"], [None, "2.5"])
         fails(c, f"SELECT s FROM read_json({path}, sample_size => 1)", "not in the sample")
+        path = write(server, '{"n": NaN, "s": "NaN", "t": [["a\\"", null], ["{", 1]]}\n{"n": -Infinity}\n{"n": 0.5}')
+        gives(c, f"SELECT n * 2, s FROM read_json({path})", [None, "NaN"], ["-Infinity", None], ["1.0", None])
+        gives(c, f"SELECT t FROM read_json({path}) j(t text[]) LIMIT 1", ['{{"a\\"",NULL},{"{",1}}'])
         for content in ['{"a": 1}\n{"a" 2}', '{"a": 1}\n{"a"', '{"a": 1}\n7']:
             fails(c, f"SELECT * FROM read_json({write(server, content)})", "line 2")
 
@@ -133,14 +185,14 @@ def check_remote(local, remote, address):
     fails(local, f"SET LOCAL statement_timeout = 100; SELECT * FROM {table('slow')}", "57014")
 
 
-def remote_tables_get_conditions_and_columns(server):
+def test_remote_tables_get_conditions_and_columns(server):
     with Client(server) as c, Postgres() as postgres, Client(postgres) as remote:
         check_remote(c, remote, f"host={postgres.directory} port=5432")
         check_remote(c, c, f"host=127.0.0.1 port={server.port}")
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "08006")
 
 
-def foreign_tables_take_their_columns_from_the_data(server):
+def test_foreign_tables_take_their_columns_from_the_data(server):
     parquet = f"'{server.directory}/p.parquet'"
     with Client(server) as c:
         c.rows(f"""CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw; CREATE SCHEMA there;
@@ -155,7 +207,7 @@ def foreign_tables_take_their_columns_from_the_data(server):
         fails(c, "SET LOCAL ROLE guest; TABLE p", "asks for no password")
 
 
-def outside_data_needs_a_privilege(server):
+def test_outside_data_needs_a_privilege(server):
     with Client(server) as c:
         c.rows("CREATE ROLE plain; SET ROLE plain")
         for function in ["read_csv", "read_json"]:
@@ -165,8 +217,4 @@ def outside_data_needs_a_privilege(server):
         fails(c, f"SELECT * FROM read_postgres('host={server.directory}', table_name => 't')", "42501")
 
 
-main([mutated_json_lines_are_read_or_refused,
-      spellings_of_one_table_read_alike, ambiguous_and_damaged_files_name_the_cause,
-      columns_are_detected_or_declared, records_and_characters_span_blocks, json_objects_are_rows,
-      remote_tables_get_conditions_and_columns, foreign_tables_take_their_columns_from_the_data,
-      outside_data_needs_a_privilege], Server)
+main(Server)

@@ -92,8 +92,8 @@ def test_commit(server):
             a.rows(text)
             begin(b, "SERIALIZABLE")
             b.rows("UPDATE t SET v = v + 1 WHERE id = 2")
-            b.rows("COMMIT")
             a.rows("INSERT INTO t VALUES (9, 90)")
+            b.rows("COMMIT")
             answer = a.run("COMMIT")
             expect(error_of(answer) == error, f"{text}: {error_of(answer)}")
             expect(answer[-1].body == b"I", "still in the transaction")
@@ -135,4 +135,4 @@ def test_many_at_one_row(server):
 
 
 if __name__ == "__main__":
-    main([value for name, value in list(globals().items()) if name.startswith("test_")], start)
+    main(start)

@@ -3,7 +3,7 @@
 """Release promises: tests/upgrade/upgrade_test.py BUILD_DIR [--sanitize=LIST]
 
 The data directories of each release open whole and answer as PostgreSQL does after the same
-statements. Programs compiled against a release's headers run with today's shared library."""
+statements. Its clusters, backups, audit logs, slots and edges go on working. Programs compiled against a release's headers run with today's shared library."""
 
 import argparse
 import difflib
@@ -21,9 +21,10 @@ HERE = Path(__file__).resolve().parent
 sys.path[1:1] = [str(HERE.parent / name) for name in ("server", "tools", "embedded")]
 
 from check import promised, run  # noqa: E402
+from deployments import DEPLOYMENTS, site  # noqa: E402
 from fixtures import VARIANTS, key_flags, psql  # noqa: E402
 from postgres import Postgres  # noqa: E402
-from wire import Failed, Server, expect  # noqa: E402
+from wire import Client, Failed, Server, expect  # noqa: E402
 
 SCRIPTS = ["read.sql", "change.sql", "read.sql"]
 
@@ -44,12 +45,20 @@ def directory_opens(build, release, variant, answers, directory):
     run([program, "check", *flags, "--timezone=Pacific/Honolulu", f"{directory}/data"])
 
 
+def deployment_goes_on(build, deployment, directory):
+    with site(str(build / "dbaspot")) as cluster:
+        for _ in range(deployment.nodes):
+            cluster.new()
+        shutil.copytree(directory, cluster.directory, dirs_exist_ok=True)
+        deployment.go_on(cluster)
+
+
 def programs_run(build, sanitize, directory):
     headers = "".join(path.read_text() for path in Path(directory, "include").iterdir())
-    declared = set(re.findall(r"\b(dbaspot_\w+)\(", headers))
+    declared = set(re.findall(r"\b(dbaspot_\w+)\(", headers)) - {"dbaspot_plugin_entry"}  # a plugin defines it
     exported = set(run(["nm", "-Dj", "--without-symbol-versions", build / "libdbaspot.so.0"]).split())
     expect(declared and declared <= exported, f"no longer exported: {declared - exported}")
-    sources = sorted(Path(directory, "examples").iterdir())
+    sources = sorted(Path(directory, "examples").glob("*.c"))
     expect(sources, "no examples")
     for source in sources:
         binary = source.with_suffix("")
@@ -57,6 +66,12 @@ def programs_run(build, sanitize, directory):
         flags += [f"-fsanitize={sanitize}"] if sanitize else []
         run([os.environ.get("CC", "cc"), source, build / "libdbaspot.so.0", "-o", binary, *flags])
         expect_same(run([binary], cwd=directory), promised(source))
+    for source in Path(directory, "examples").glob("plugin/*.c"):
+        plugin = source.with_suffix(".so")
+        run([os.environ.get("CC", "cc"), "-shared", "-fPIC", f"-I{directory}/include", source, "-o", plugin])
+        with Server(str(build / "dbaspot"), "--plugins", str(plugin)) as server, Client(server) as client:
+            client.rows(f"CREATE EXTENSION {source.stem}")
+            expect(client.value("SELECT harmonic_mean(x) FROM unnest('{1,3}'::float8[]) x") == "1.5", "the plugin's aggregate")
 
 
 def passes(archive, test, *arguments):
@@ -84,6 +99,9 @@ def main():
         for variant in VARIANTS:
             archive = release / f"{variant}.tar.xz"
             results.append(passes(archive, directory_opens, build, release, variant, answers))
+        for name, deployment in DEPLOYMENTS.items():
+            if (archive := release / f"{name}.tar.xz").exists():  # 0.1.0 had none
+                results.append(passes(archive, deployment_goes_on, build, deployment))
         results.append(passes(release / "sdk.tar.xz", programs_run, build, options.sanitize))
     print(f"{results.count(True)} passed, {results.count(False)} failed")
     return 0 if results and all(results) else 1
