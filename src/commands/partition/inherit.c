@@ -146,7 +146,8 @@ static bool covers_key(const Index *index, const PartitionKey *key)
     for (uint32_t i = 0; i < key->columns_count; i++) {
         bool found = false;
         for (uint32_t k = 0; key->columns[i].attnum && k < index->columns_count; k++)
-            found |= index->columns[k].column == key->columns[i].attnum - 1;
+            found |= index->columns[k].column == key->columns[i].attnum - 1 ||
+                     str_equal(index->columns[k].expr_sql, key->columns[i].sql); /* written "(c)" */
         if (!found)
             return false;
     }

@@ -17,7 +17,7 @@ typedef struct Mode {
 typedef struct DeferredEvent {
     Oid table;
     Oid key;
-    bool added, checked;
+    bool added, deleted, checked;
     bool is_live; /* some of its keys come from work that has not been rolled back */
     RowStore keys;
 } DeferredEvent;
@@ -131,8 +131,8 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, Txn *txn, const Referent
         return OK;
     for (uint32_t i = 0; i < self->events.count && to == NULL; i++) {
         DeferredEvent *kept = self->events.data[i];
-        if (kept->key == event->key->oid && kept->added == event->added && kept->is_live &&
-            !kept->checked)
+        if (kept->key == event->key->oid && kept->added == event->added &&
+            kept->deleted == event->deleted && kept->is_live && !kept->checked)
             to = kept;
     }
     if (to == NULL) {
@@ -143,6 +143,7 @@ Status deferred_keys_take(Ctx *ctx, DeferredKeys *self, Txn *txn, const Referent
         to->table = event->table->object.oid;
         to->key = event->key->oid;
         to->added = event->added;
+        to->deleted = event->deleted;
         row_store_init(&to->keys, self->scope, types, columns);
         array_push(self->scope, &self->events, to);
     }
@@ -166,6 +167,7 @@ static bool find_objects(const Catalog *catalog, DeferredEvent *deferred, Refere
         *out = (ReferentialEvent){.table = table,
                                   .key = &table->foreign_keys[i],
                                   .added = deferred->added,
+                                  .deleted = deferred->deleted,
                                   .keys = &deferred->keys};
         return true;
     }
