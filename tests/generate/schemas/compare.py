@@ -65,9 +65,12 @@ def compare(step, ours, theirs):
 
 
 def is_excused(ours, theirs):
-    """Whether two observations differ as the manual says. A dump that PostgreSQL cannot restore proves nothing."""
+    """Whether two observations differ as the manual says."""
     message = theirs.outcome.message
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
-    return (theirs.outcome.error == "restore" or any(re.search(pattern, message) for pattern in ONLY_THEY_REFUSE)
+    # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
+    if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
+        return True
+    return (any(re.search(pattern, message) for pattern in ONLY_THEY_REFUSE)
             or any(re.search(pattern, ours.outcome.message) for pattern in ONLY_WE_REFUSE))
