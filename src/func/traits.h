@@ -37,6 +37,8 @@ typedef enum KnownFunc {
     KNOWN_DATE_PART,
     KNOWN_SUBSTRING,
     KNOWN_FORMAT,
+    KNOWN_NUMERIC_ARITHMETIC,
+    KNOWN_PART_ASSIGNMENT,
 } KnownFunc;
 
 /* The same for aggregates. */
@@ -52,6 +54,7 @@ typedef enum KnownAgg {
     AGG_BIT_AND,
     AGG_BIT_OR,
     AGG_RANGE_UNION,
+    AGG_BIT_XOR,
 } KnownAgg;
 
 #endif
