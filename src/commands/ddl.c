@@ -22,28 +22,6 @@
 #include "commands/types/composite.h"
 #include "sql/statement.h"
 
-/* An invalid value is reported when the statement runs. */
-static bool reindexes_concurrently(const AstReindex *ast)
-{
-    const AstOption *option = ast_option_find(&ast->options, "concurrently");
-    bool is_on = false;
-    Ctx ctx;
-
-    ctx_init(&ctx);
-    if (option && ast_option_bool(&ctx, option, &is_on) != OK)
-        error_clear(&ctx);
-    ctx_free(&ctx);
-    return is_on;
-}
-
-static bool detaches_concurrently(const AstAlterTable *ast)
-{
-    const AstAlterCommand *first = (const AstAlterCommand *)ast->commands.items[0];
-
-    return first->kind == AST_ALTER_DETACH &&
-           ((const AstPartitionBound *)first->expr)->concurrently;
-}
-
 bool ddl_needs_no_block(const AstNode *statement)
 {
     switch (statement->kind) {

@@ -17,3 +17,15 @@ foreach(list ${lists})
   get_filename_component(folder "${list}" DIRECTORY)
   add_subdirectory("${folder}")
 endforeach()
+
+# make soak searches with fresh seeds, for an hour in all.
+function(dbaspot_add_search name script)
+  add_test(NAME "generate/fresh/${name}"
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:dbaspot> --seconds 900 ${ARGN}
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("generate/fresh/${name}" PROPERTIES LABELS soak)
+endfunction()
+dbaspot_add_search(queries queries/run.py)
+dbaspot_add_search(schemas schemas/schemas.py)
+dbaspot_add_search(schemas_sharded schemas/schemas.py --sharded)
+dbaspot_add_search(interleavings interleavings/run.py)

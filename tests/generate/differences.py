@@ -15,6 +15,12 @@ INTENDED = {
     "row-order": Intended(
         "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
         "sql.md", "A statement visits rows in another order than PostgreSQL"),
+    "wider-foreign-key": Intended(
+        "The released versions accept and enforce such a key, so their dumps must restore.",
+        "sql.md", "can reference a narrower type of number"),
+    "same-type-under-view": Intended(
+        "It changes nothing, and the released versions accept it.",
+        "sql.md", "can be altered to the type that it has"),
     "pending-events": Intended(
         "A key that has its match is checked at once, so nothing is left to do for it.",
         "sql.md", "only while a deferred check could still fail"),

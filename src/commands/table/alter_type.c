@@ -159,7 +159,7 @@ static bool find_class_user(void *arg, const Object *object)
     return search->use == NULL;
 }
 
-static Status check_users(Ddl *d, const Table *table, uint32_t at)
+static Status check_users(Ddl *d, const Table *table, uint32_t at, bool changes)
 {
     Status st = OK;
     const Column *column = &table->columns[at];
@@ -168,7 +168,8 @@ static Status check_users(Ddl *d, const Table *table, uint32_t at)
     catalog_each(d->catalog, OBJECT_ANY_CLASS, find_class_user, &search);
     if (search.use)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
-    TRY(check_views(d, table, column));
+    if (changes)
+        TRY(check_views(d, table, column));
     TRY(attribute_check_retype(d, &table->object, at));
 done:
     return st;
@@ -281,7 +282,10 @@ Status alter_column_type(Ddl *d, Oid table, const AstAlterCommand *command)
     if (column_is_identity(column))
         TRY(ddl_retype_sequence(d, column->sequence, column->type.oid));
     TRY(check_default(d, change->before, column));
-    TRY(check_users(d, now, at));
+    const Column *was = &now->columns[at];
+    TRY(check_users(d, now, at,
+                    !conversion->keeps_bytes || !type_equal(was->type, column->type) ||
+                        was->domain != column->domain || was->collation != column->collation));
     TRY(check_generated_users(d, change, now, column));
     alter_forget_statistics(d, &draft, column->id);
     change->rewrites |= !conversion->keeps_bytes;

@@ -388,11 +388,14 @@ static int operator_family(Oid type)
     return -1;
 }
 
-/* A referencing value is compared by the equality of the referenced column's index. */
+/* A referencing value is compared by the equality of the referenced column's index. Unlike in
+   PostgreSQL, any number may also refer to a narrower one. */
 static bool can_reference(Oid own, Oid referenced)
 {
     if (own == referenced ||
         (operator_family(own) >= 0 && operator_family(own) == operator_family(referenced)))
+        return true;
+    if (type_info(own)->category == 'N' && cast_find(referenced, own, CAST_IMPLICIT) != CAST_NONE)
         return true;
     return !type_info(own)->element && cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE;
 }

@@ -15,6 +15,7 @@ ONLY_THEY_REFUSE = {
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
     "cannot alter (type|table) .* because column .* uses": intended("stored-types-change"),
     "infinite recursion detected in policy": intended("policy-recursion"),
+    "foreign key constraint .* cannot be implemented": intended("wider-foreign-key"),
     "unsafe use of new value": intended("new-enum-label"),
     "does not support deferrable unique": intended("first-arbiter"),
 }
@@ -69,6 +70,8 @@ def is_excused(ours, theirs):
     message = theirs.outcome.message
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
+    if "used by a view" in message and ours.catalog.get("columns") == theirs.catalog.get("columns"):
+        return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
         return True
