@@ -292,10 +292,7 @@ static bool match_prefix(Match *m, const Expr *call)
     static const struct {
         const char *name;
         PrefixKind kind;
-    } tests[] = {{"~~", PREFIX_LIKE},
-                 {"~", PREFIX_REGEX},
-                 {"^@", PREFIX_PLAIN},
-                 {"starts_with", PREFIX_PLAIN}};
+    } tests[] = {{"~~", PREFIX_LIKE}, {"~", PREFIX_REGEX}, {"^@", PREFIX_PLAIN}};
 
     if (call->kind != EXPR_FUNC || call->args_count != 2 || call->func.info->is_routine ||
         !is_text(m->type.oid) || !is_text(call->args[1]->type.oid) || !is_part(m, call->args[0]) ||
@@ -303,7 +300,9 @@ static bool match_prefix(Match *m, const Expr *call)
         return false;
     Expr *pattern = call->args[1];
     for (size_t i = 0; i < ARRAY_COUNT(tests); i++) {
-        if (strcmp(call->func.op ? call->func.op->name : call->func.info->name, tests[i].name) != 0)
+        if (call->func.op
+                ? strcmp(call->func.op->name, tests[i].name) != 0
+                : call->func.info->known != KNOWN_STARTS_WITH || tests[i].kind != PREFIX_PLAIN)
             continue;
         if (pattern->kind == EXPR_CONST &&
             (pattern->constant.is_null ||
