@@ -94,7 +94,7 @@ def test_own_features_check_privileges(program):
     with Server(program, "--row-group-rows=1000") as server:
         found = outcomes(server, {"own": OWN_STATEMENTS}, OWN_SETUP)
     for (sql, role), got in found.items():
-        is_refused = got in ("25006" if role == "read-only" else "42501", (set(), [])) or (got == "42501" and not OWN_STATEMENTS[sql])
+        is_refused = got in ("25006" if role == "read-only" else "42501", (set(), [])) or (got == "42501" and "owner" not in OWN_STATEMENTS[sql])
         is_allowed = not isinstance(got, str) and got[1]
         expect(is_allowed if role in OWN_STATEMENTS[sql] else is_refused, f"{sql} ({role}): {got}")
 

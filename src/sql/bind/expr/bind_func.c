@@ -273,8 +273,10 @@ static Status make_call(Binder *b, Level *level, const Call *call, const FuncInf
             BIND_FAIL(b, call->location, E_DATATYPE_MISMATCH, "VARIADIC argument must be an array");
         info = func_with_spread_array(b->scope, info);
     }
-    /* Calls without a location are the binder's own. */
-    if (call->location >= 0 && !b->env->defines &&
+    /* Calls without a location are the binder's own. A handler's privilege is checked when it is
+       called, so that a query can guard the call with a condition. */
+    bool is_checked_later = (info->handler || info->set_handler) && info->privilege != FOR_BINDER;
+    if (call->location >= 0 && !b->env->defines && !is_checked_later &&
         !acl_has_privilege(b->env->catalog,
                            b->env->view ? b->env->view->object.owner : b->env->role,
                            info->privilege))
