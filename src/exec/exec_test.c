@@ -819,6 +819,8 @@ static Plan *upsert(Fixture *f, const int32_t *numbers, uint32_t count, bool upd
         conflict->existing[i] = f->next_id++;
         conflict->excluded[i] = f->next_id++;
     }
+    static const bool updated[3] = {false, true, false};
+    conflict->updated = updated;
     for (uint32_t i = 0; i < 3; i++) {
         SqlType type = i < 2 ? int4 : text;
         ColumnId id = i == 1 ? conflict->excluded[i] : conflict->existing[i];

@@ -92,4 +92,6 @@ def test_cluster(program):
         disturb(cluster.nodes, lambda: cluster.nodes[0].admin("transfer-leader"))
 
 
-web.run({"test_server": test_server, **({"test_cluster": test_cluster} if os.environ.get("SOAK") else {})})
+if not os.environ.get("SOAK"):
+    del test_cluster
+web.wire.main()
