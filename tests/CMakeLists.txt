@@ -127,6 +127,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  set_tests_properties(cluster/suite PROPERTIES TIMEOUT 1200) # every SQL file; it also starts first
   set_tests_properties(cluster/faults PROPERTIES RUN_SERIAL ON) # it keeps two cores busy
   add_test(NAME "shard/faults" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

@@ -17,6 +17,18 @@ static const Keyword keywords[] = {
 #undef KEYWORD
 };
 
+/* The binder asks for every column of every table, so no word's length is computed. */
+static inline int compare_word(Str name, const char *word)
+{
+    size_t at = 0;
+
+    while (at < name.len && word[at] && name.ptr[at] == word[at])
+        at++;
+    return at == name.len                              ? -(word[at] != '\0')
+           : (uint8_t)name.ptr[at] < (uint8_t)word[at] ? -1
+                                                       : 1;
+}
+
 bool quote_is_reserved(Str name)
 {
     size_t low = 0;
@@ -24,7 +36,7 @@ bool quote_is_reserved(Str name)
 
     while (low < high) {
         size_t middle = (low + high) / 2;
-        int order = str_compare(name, str_from(keywords[middle].word));
+        int order = compare_word(name, keywords[middle].word);
         if (order == 0)
             return keywords[middle].category != 'U';
         if (order < 0)
