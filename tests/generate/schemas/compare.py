@@ -65,12 +65,19 @@ def compare(step, ours, theirs):
     return None
 
 
+def keeps_types(ours, theirs):
+    """Whether the columns that both have are of the same types."""
+    own, other = ({(row[0], row[2]): row[3] for row in plain("columns", side.catalog.get("columns", [])) if len(row) > 3}
+                  for side in (ours, theirs))
+    return all(own[column] == other[column] for column in own.keys() & other.keys())
+
+
 def is_excused(ours, theirs):
     """Whether two observations differ as the manual says."""
     message = theirs.outcome.message
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
-    if "used by a view" in message and ours.catalog.get("columns") == theirs.catalog.get("columns"):
+    if "used by a view" in message and keeps_types(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
