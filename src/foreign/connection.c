@@ -4,12 +4,14 @@
 // See connection.h.
 #include "foreign/connection.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/thread.h"
 
 #include <libpq-fe.h>
+#include <stdlib.h>
 
 #define LIBRARY "libpq.so.5"
 #define POLL_MS 50
@@ -21,7 +23,8 @@
     X(connectionUsedPassword) X(setNoticeProcessor) X(sendQuery) X(consumeInput) X(isBusy)        \
     X(getResult) X(resultStatus) X(resultErrorField) X(nfields) X(fname) X(ftype) X(fmod)         \
     X(getCopyData) X(freemem) X(setnonblocking) X(flush) X(ntuples) X(getvalue) X(putCopyData)    \
-    X(serverVersion) X(sendQueryParams) X(getlength)
+    X(serverVersion) X(sendQueryParams) X(getlength) X(conninfo) X(conninfoFree) X(host) \
+    X(port) X(hostaddr)
 // clang-format on
 
 static struct {
@@ -54,6 +57,11 @@ static Status lost(Ctx *ctx, const Connection *self)
     error_raise(ctx, E_CONNECTION_FAILURE, "the connection to the remote server failed");
     error_detail(ctx, "%.*s", (int)reason.len, reason.ptr);
     return E_CONNECTION_FAILURE;
+}
+
+static Status timed_out(Ctx *ctx)
+{
+    return error_raise(ctx, E_CONNECTION_FAILURE, "connecting to the remote server timed out");
 }
 
 /* The pool replaces a waiting thread: the remote server may be this one, and need it. */
@@ -189,54 +197,186 @@ static const char *setup_sql(Scope *scope, Str region)
     return strbuf_c(sql);
 }
 
+/* --- connecting ------------------------------------------------------------------------------ */
+
+/* Of the options in effect, which include those of the environment and of a service file. */
+static const char *option(const PQconninfoOption *options, const char *keyword)
+{
+    while (options->keyword && strcmp(options->keyword, keyword) != 0)
+        options++;
+    return options->val ? options->val : "";
+}
+
+static Str list_item(const char *list, size_t index)
+{
+    for (; index > 0 && strchr(list, ','); index--)
+        list = strchr(list, ',') + 1;
+    return index ? STR("") : str_make(list, strcspn(list, ","));
+}
+
+static size_t list_count(const char *list)
+{
+    size_t count = 1;
+
+    for (; *list; list++)
+        count += *list == ',';
+    return count;
+}
+
+/* A list of one item, such as a port for all hosts, stays. */
+static const char *list_without(Scope *scope, const char *list, size_t index)
+{
+    if (index >= list_count(list) || list_count(list) == 1)
+        return list;
+    Str item = list_item(list, index);
+    const char *after = item.ptr + item.len;
+    return *after ? scope_printf(scope, "%.*s%s", (int)(item.ptr - list), list, after + 1)
+                  : scope_strndup(scope, list, (size_t)(item.ptr - list) - 1);
+}
+
+/* The position of the host that is being tried; SIZE_MAX if there is no other. */
+static size_t current_host(const PGconn *conn, const PQconninfoOption *options)
+{
+    const char *hosts = option(options, "host"), *addresses = option(options, "hostaddr");
+    const char *ports = option(options, "port");
+    size_t count = list_count(*addresses ? addresses : hosts);
+
+    for (size_t i = 0; count > 1 && i < count; i++) {
+        Str name = list_item(hosts, i), address = list_item(addresses, i);
+        Str port = list_item(ports, list_count(ports) > 1 ? i : 0);
+        const char *tried_port = pq.port(conn);
+
+        if (str_is(name.len ? name : address, pq.host(conn)) &&
+            (!name.len || !address.len || str_is(address, pq.hostaddr(conn))) &&
+            (str_is(port, tried_port) || (!port.len && str_is(STR("5432"), tried_port))))
+            return i;
+    }
+    return SIZE_MAX;
+}
+
+static void free_options(void *options)
+{
+    pq.conninfoFree(options);
+}
+
+static const PQconninfoOption *options_in_effect(Scope *scope, PGconn *conn)
+{
+    static const PQconninfoOption none = {0};
+    PQconninfoOption *options = pq.conninfo(conn);
+
+    scope_defer(scope, free_options, options);
+    return options ? options : &none;
+}
+
+/* Starts again without the host that is being tried. False: it is the only one. */
+static bool drop_host(Scope *scope, Connection *self)
+{
+    const PQconninfoOption *options = options_in_effect(scope, self->conn);
+    size_t index = current_host(self->conn, options);
+    ARRAY(const char *) keys = {0}, values = {0};
+
+    if (index == SIZE_MAX)
+        return false;
+    for (; options->keyword; options++) {
+        const char *key = options->keyword;
+        bool is_list = !strcmp(key, "host") || !strcmp(key, "hostaddr") || !strcmp(key, "port");
+
+        array_push(scope, &keys, key);
+        array_push(scope, &values,
+                   is_list && options->val ? list_without(scope, options->val, index)
+                                           : options->val);
+    }
+    array_push(scope, &keys, NULL);
+    pq.finish(self->conn);
+    self->conn = pq.connectStartParams(keys.data, values.data, false);
+    return true;
+}
+
+/* libpq's polling leaves connect_timeout to its caller, and moves on only after a failure. So an
+   address that does not answer is made to fail, and a host that accepts the connection and then
+   stays silent is taken off the list. */
+static Status poll_hosts(Ctx *ctx, Scope *scope, Connection *self)
+{
+    Status st = OK;
+    long long seconds =
+        strtoll(option(options_in_effect(scope, self->conn), "connect_timeout"), NULL, 10);
+    int64_t timeout_ns = (seconds > 0 ? MIN(seconds, INT32_MAX) : INT32_MAX) * 1000000000,
+            deadline_ns = 0;
+    PostgresPollingStatusType state = PGRES_POLLING_WRITING;
+    bool has_timed_out = false;
+
+    while (state != PGRES_POLLING_OK) {
+        if (state == PGRES_POLLING_FAILED || pq.status(self->conn) == CONNECTION_BAD)
+            return has_timed_out ? timed_out(ctx) : lost(ctx, self);
+        bool is_dialing = pq.status(self->conn) == CONNECTION_STARTED;
+        pq.setNoticeProcessor(self->conn, ignore_notice, NULL);
+        if (is_dialing || deadline_ns == 0)
+            deadline_ns = clock_mono_ns() + timeout_ns;
+        TRY(await(ctx, self, state == PGRES_POLLING_WRITING, deadline_ns));
+        has_timed_out = clock_mono_ns() >= deadline_ns;
+        if (has_timed_out && is_dialing && !host_wait_writable(pq.socket(self->conn), 0)) {
+            host_abort_connecting(pq.socket(self->conn));
+        } else if (has_timed_out) {
+            if (!drop_host(scope, self))
+                return timed_out(ctx);
+            state = PGRES_POLLING_WRITING;
+            deadline_ns = 0;
+            has_timed_out = false;
+            continue;
+        }
+        state = pq.connectPoll(self->conn);
+    }
+done:
+    return st;
+}
+
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out)
 {
     /* The connection string can override what precedes it. */
-    static const char *const keys[] = {"keepalives_idle",  "keepalives_interval",
-                                       "tcp_user_timeout", "sslcert",
-                                       "sslkey",           "sslrootcert",
-                                       "sslcrl",           "dbname",
-                                       "sslmode",          "ssl_min_protocol_version",
-                                       "client_encoding",  "fallback_application_name",
-                                       "replication",      NULL};
+    static const char *const keys[] = {"connect_timeout",
+                                       "keepalives_idle",
+                                       "keepalives_interval",
+                                       "tcp_user_timeout",
+                                       "sslcert",
+                                       "sslkey",
+                                       "sslrootcert",
+                                       "sslcrl",
+                                       "dbname",
+                                       "sslmode",
+                                       "ssl_min_protocol_version",
+                                       "client_encoding",
+                                       "fallback_application_name",
+                                       "replication",
+                                       NULL};
     static Once once = ONCE_INIT;
     Status st = OK;
     TlsClient tls = tls_of(scope, options);
-    const char *values[] = {"30",
-                            "10",
-                            "60000",
-                            tls.cert_file,
-                            tls.key_file,
-                            tls.ca_file,
-                            tls.crl_file,
-                            str_to_c(scope, options->info),
-                            tls.mode,
-                            tls.min_version,
-                            "UTF8",
-                            options->application,
-                            options->replicates ? "database" : NULL,
-                            NULL};
-    int64_t seconds = options->timeout_seconds;
+    const char *values[] = {
+        scope_printf(scope, "%lld", (long long)MIN(MAX(options->timeout_seconds, 0), INT32_MAX)),
+        "30",
+        "10",
+        "60000",
+        tls.cert_file,
+        tls.key_file,
+        tls.ca_file,
+        tls.crl_file,
+        str_to_c(scope, options->info),
+        tls.mode,
+        tls.min_version,
+        "UTF8",
+        options->application,
+        options->replicates ? "database" : NULL,
+        NULL};
     Connection *self = *out = scope_new(scope, Connection);
 
     once_run(&once, load_library);
     if (!pq.loaded)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
              "remote servers need " LIBRARY ", which could not be loaded");
-    int64_t deadline_ns =
-        clock_mono_ns() + (seconds > 0 ? MIN(seconds, INT32_MAX) : INT32_MAX) * 1000000000;
     self->session = options->session;
     self->conn = pq.connectStartParams(keys, values, true);
     scope_defer(scope, release, self);
-    pq.setNoticeProcessor(self->conn, ignore_notice, NULL);
-    for (PostgresPollingStatusType state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;
-         state = pq.connectPoll(self->conn)) {
-        if (state == PGRES_POLLING_FAILED || pq.status(self->conn) == CONNECTION_BAD)
-            return lost(ctx, self);
-        TRY(await(ctx, self, state == PGRES_POLLING_WRITING, deadline_ns));
-        if (clock_mono_ns() >= deadline_ns)
-            FAIL(ctx, E_CONNECTION_FAILURE, "connecting to the remote server timed out");
-    }
+    TRY(poll_hosts(ctx, scope, self));
     if (options->needs_password && !pq.connectionUsedPassword(self->conn))
         FAIL(ctx, E_INSUFFICIENT_PRIVILEGE,
              "only superusers may use a remote server that asks for no password");

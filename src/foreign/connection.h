@@ -13,7 +13,7 @@ typedef struct Connection Connection;
 typedef struct ConnectionOptions {
     Str info;                /* a connection string */
     const char *application; /* unless that names one */
-    int64_t timeout_seconds; /* for connecting; 0: none */
+    int64_t timeout_seconds; /* for each host, unless `info` has connect_timeout; 0: none */
     Str region;              /* stated as replication.region, unless empty */
     bool needs_password, replicates;
     const SessionInfo *session; /* whose pool thread waits; may be NULL */

@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #define CANCEL_CHECK_NS INT64_C(50000000)
 
@@ -54,6 +55,11 @@ bool host_wait_readable(int fd, int timeout_ms)
 bool host_wait_writable(int fd, int timeout_ms)
 {
     return poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, timeout_ms) > 0;
+}
+
+void host_abort_connecting(int fd)
+{
+    (void)shutdown(fd, SHUT_RDWR);
 }
 
 Status host_sleep_until(Ctx *ctx, int64_t deadline_ns)

@@ -22,6 +22,8 @@ void host_keep_signals(void (*start)(void *arg), void *arg);
 /* Waits until the socket has input or has failed, or for `timeout_ms`. False: it has not. */
 bool host_wait_readable(int fd, int timeout_ms);
 bool host_wait_writable(int fd, int timeout_ms);
+/* Makes a connection attempt that is in progress on this socket fail. */
+void host_abort_connecting(int fd);
 /* Sleeps until a clock_mono_ns time; E_QUERY_CANCELED soon after the context is cancelled. */
 Status host_sleep_until(Ctx *ctx, int64_t deadline_ns);
 

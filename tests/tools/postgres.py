@@ -17,7 +17,8 @@ def is_installed():
 class Postgres:
     """A cluster in a temporary directory, on a Unix socket, with collation C as ours; a context manager."""
 
-    def __init__(self, options=""):
+    def __init__(self, options="", programs=BIN):
+        self.programs = programs
         self.directory = tempfile.mkdtemp(prefix="dbaspot-postgres-")
         self.where = (self.directory, 5432)  # what PGHOST and PGPORT are
         self.url = f"postgresql://postgres@/postgres?host={self.directory}&port=5432"
@@ -38,7 +39,7 @@ class Postgres:
 
     def _run(self, program, *arguments):
         """One of the cluster's programs, which refuse to run as root."""
-        command = [os.path.join(BIN, program), "-D", os.path.join(self.directory, "data")]
+        command = [os.path.join(self.programs, program), "-D", os.path.join(self.directory, "data")]
         if os.getuid() == 0:
             command = ["runuser", "-u", "postgres", "--", *command]
         with open(os.path.join(self.directory, program + ".out"), "wb") as out:

@@ -87,13 +87,17 @@ Status slot_check_name(Ctx *ctx, Str name)
     return E_INVALID_NAME;
 }
 
-Status progress_get(Ctx *ctx, const Catalog *catalog, Oid object, uint64_t *lsn)
+static Status read_progress(Ctx *ctx, const Catalog *catalog, Oid object, bool is_durable,
+                            uint64_t *lsn)
 {
     Scope *scope = scope_open(NULL, "progress");
     Snapshot snapshot = {.read_ts = TIMESTAMP_MAX,
                          .view = storage_view_pin(catalog_storage(catalog))};
     ByteReader row = {0};
     bool found = false;
+
+    if (is_durable)
+        snapshot.read_ts = storage_durable_ts(catalog_storage(catalog));
     Status st = table_get(ctx, scope, &snapshot, RELATION_PROGRESS,
                           str_make((const char *)&object, sizeof object), &row.rest, &found);
 
@@ -104,6 +108,16 @@ Status progress_get(Ctx *ctx, const Catalog *catalog, Oid object, uint64_t *lsn)
     scope_close(scope);
     storage_view_unpin(snapshot.view);
     return st;
+}
+
+Status progress_get(Ctx *ctx, const Catalog *catalog, Oid object, uint64_t *lsn)
+{
+    return read_progress(ctx, catalog, object, false, lsn);
+}
+
+Status progress_get_visible(Ctx *ctx, const Catalog *catalog, Oid object, uint64_t *lsn)
+{
+    return read_progress(ctx, catalog, object, true, lsn);
 }
 
 Status progress_put(Ctx *ctx, Txn *txn, Oid object, uint64_t lsn)

@@ -42,6 +42,8 @@ Status slot_check_name(Ctx *ctx, Str name);
 /* For a Subscription, the publisher's position up to which all is applied. For a SubscribedTable,
    that of its initial copy. 0: none. */
 Status progress_get(Ctx *ctx, const Catalog *catalog, Oid object, uint64_t *lsn);
+/* The same without a commit whose rows a new query would not see yet. */
+Status progress_get_visible(Ctx *ctx, const Catalog *catalog, Oid object, uint64_t *lsn);
 Status progress_put(Ctx *ctx, Txn *txn, Oid object, uint64_t lsn);
 
 #endif

@@ -179,7 +179,7 @@ static bool write_subscribed_table(void *arg, const Object *object)
     const ViewWalk *view = arg;
     uint64_t copied_lsn;
 
-    if (progress_get(view->ctx, view->catalog, object->oid, &copied_lsn) != OK)
+    if (progress_get_visible(view->ctx, view->catalog, object->oid, &copied_lsn) != OK)
         return false;
     writer_int(view->writer, table->subscription);
     writer_int(view->writer, table->head.parent);
