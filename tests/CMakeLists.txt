@@ -160,7 +160,7 @@ endif()
 
 # Logical replication, beside PostgreSQL.
 if(TARGET dbaspot)
-  foreach(test decode slots statements chain edge)
+  foreach(test decode slots statements publisher chain edge)
     add_test(NAME "stream/${test}" COMMAND tests/stream/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("stream/${test}" PROPERTIES LABELS client TIMEOUT 600)
@@ -176,7 +176,7 @@ endif()
 
 # Backups, the log archive and standbys. The label integration runs only when it is asked for.
 if(TARGET dbaspot)
-  foreach(test backup archive standby cluster objects suite)
+  foreach(test backup archive standby cloud cluster objects suite)
     add_test(NAME "backup/${test}" COMMAND tests/backup/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)
@@ -184,6 +184,9 @@ if(TARGET dbaspot)
   add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)
+  add_test(NAME "integration/postgresql18" COMMAND tests/stream/publisher_test.py $<TARGET_FILE:dbaspot> --version-18
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/postgresql18" PROPERTIES LABELS integration TIMEOUT 300)
   foreach(test kafka spark)
     add_test(NAME "integration/${test}" COMMAND env build/spark/venv/bin/python tests/stream/${test}_test.py
       $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

@@ -101,6 +101,7 @@ def run_test(test):
     if not test.command:
         return Result(0, 1, 0.0, "its program was not built")
     environment = {**SANITIZER_OPTIONS, **os.environ, **test.environment}
+    environment["AWS_EC2_METADATA_DISABLED"] = "true"
     timeout_s = test.timeout_s * float(os.environ.get("TEST_TIMEOUT_FACTOR", "1"))
     note = ""
     with tempfile.TemporaryFile() as log:

@@ -125,6 +125,22 @@ Status archive_walk_next(Ctx *ctx, ArchiveWalk *walk, const ArchiveSegment **out
     return st;
 }
 
+static void end_read_ahead(void *repository)
+{
+    ((Repository *)repository)->ahead = NULL;
+}
+
+void archive_read_ahead(Scope *scope, Repository *repository, ArchiveSegments segments)
+{
+    StoreNames names = {0};
+
+    for (uint32_t i = 0; i < segments.count; i++)
+        array_push(scope, &names,
+                   scope_strdup(scope, repository_segment_name(&segments.data[i]).text));
+    repository->ahead = store_window_open(scope, repository->store->location, WINDOW_READ, names);
+    scope_defer(scope, end_read_ahead, repository);
+}
+
 Status archive_read_segment(Ctx *ctx, Repository *repository, const ArchiveSegment *segment,
                             Timestamp last_ts, StreamEmit emit, void *arg)
 {
@@ -134,6 +150,8 @@ Status archive_read_segment(Ctx *ctx, Repository *repository, const ArchiveSegme
     Str rest;
 
     repository_begin_segment(repository, segment);
+    if (repository->ahead)
+        (void)store_window_take(ctx, repository->ahead, strbuf_c(&stream->name), &stream->stored);
     while (!stream->at_end) {
         TRY(frames_read(ctx, stream, &rest));
         while (rest.len) {

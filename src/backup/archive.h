@@ -34,6 +34,9 @@ typedef struct ArchiveWalk {
 /* The segment that continues after walk->ts, which moves to its end; NULL at the archive's end.
    E_UNDEFINED_FILE for a gap, after which the walk can go on. */
 Status archive_walk_next(Ctx *ctx, ArchiveWalk *walk, const ArchiveSegment **out);
+/* Announces the segments that archive_read_segment is about to get, in that order, so that they are
+   fetched in parallel. That ends when `scope` closes. */
+void archive_read_ahead(Scope *scope, Repository *repository, ArchiveSegments segments);
 /* Emits a segment's records, and stops before the commit record of the first commit after
    `last_ts`. */
 Status archive_read_segment(Ctx *ctx, Repository *repository, const ArchiveSegment *segment,

@@ -47,17 +47,26 @@ done:
     return st;
 }
 
-static Status erase(Ctx *ctx, const Prune *prune, const char *name, uint32_t *count)
+/* In parallel, so in no certain order. */
+static Status erase(Ctx *ctx, const Prune *prune, StoreNames names, uint32_t *count)
 {
     Status st = OK;
     Store *store = prune->repository->store;
+    Scope *scope = scope_open(NULL, "erase");
 
-    TRY(ctx_check_cancel(ctx));
+    *count += names.count;
+    if (prune->dry_run)
+        goto done;
     TRY(store->ops->lock(ctx, store, true));
-    if (!prune->dry_run)
-        TRY(store->ops->erase(ctx, store, name));
-    ++*count;
+    StoreWindow *window = store_window_open(scope, store->location, WINDOW_ERASE, names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(store->ops->lock(ctx, store, true));
+        if (!store_window_take(ctx, window, names.data[i], NULL))
+            TRY(store->ops->erase(ctx, store, names.data[i]));
+    }
 done:
+    scope_close(scope);
     return st;
 }
 
@@ -66,6 +75,8 @@ static Status sweep_log(Ctx *ctx, const Prune *prune, uint32_t *count)
 {
     Status st = OK;
     const Archive *archive = &prune->archive;
+    Scope *scope = prune->repository->scope;
+    StoreNames names = {0};
     ArchiveSegment head;
 
     for (uint32_t i = 0; i < archive->histories.count; i++) {
@@ -76,9 +87,11 @@ static Status sweep_log(Ctx *ctx, const Prune *prune, uint32_t *count)
 
             if (segment->timeline == head.timeline && segment->through_ts < head.through_ts &&
                 segment->through_ts <= prune->oldest_ts)
-                TRY(erase(ctx, prune, repository_segment_name(segment).text, count));
+                array_push(scope, &names,
+                           scope_strdup(scope, repository_segment_name(segment).text));
         }
     }
+    TRY(erase(ctx, prune, names, count));
 done:
     return st;
 }
@@ -93,7 +106,7 @@ Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_ru
                    .dry_run = dry_run,
                    .chunks = strmap_new(scope),
                    .oldest_ts = TIMESTAMP_MAX};
-    StoreNames ids, chunks = {0};
+    StoreNames ids, chunks = {0}, old_backups = {0}, old_chunks = {0};
 
     ASSERT(keep > 0);
     *removed = (BackupCounts){0};
@@ -108,16 +121,17 @@ Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_ru
         strmap_put(prune.chunks, str_from(chunks.data[i]), &used[i]);
     for (uint32_t i = ids.count; i-- > 0 && (ids.count - i <= keep || !prune.newest_has_backup);)
         TRY(mark_backup(ctx, &prune, ids.data[i], ids.count - i <= keep, &stays[i]));
-    for (uint32_t i = 0; i < ids.count; i++) { /* BACKUP-1 */
+    for (uint32_t i = 0; i < ids.count; i++) {
         if (!stays[i])
-            TRY(erase(ctx, &prune, scope_printf(scope, BACKUPS_FOLDER "/%s", ids.data[i]),
-                      &removed->backups));
+            array_push(scope, &old_backups, scope_printf(scope, BACKUPS_FOLDER "/%s", ids.data[i]));
     }
     for (uint32_t i = 0; i < chunks.count; i++) {
         if (!used[i] && repository_is_chunk(chunks.data[i]))
-            TRY(erase(ctx, &prune, scope_printf(scope, CHUNKS_FOLDER "/%s", chunks.data[i]),
-                      &removed->chunks));
+            array_push(scope, &old_chunks,
+                       scope_printf(scope, CHUNKS_FOLDER "/%s", chunks.data[i]));
     }
+    TRY(erase(ctx, &prune, old_backups, &removed->backups)); /* BACKUP-1 */
+    TRY(erase(ctx, &prune, old_chunks, &removed->chunks));
     if (ids.count)
         TRY(sweep_log(ctx, &prune, &removed->segments));
     if (ids.count)

@@ -7,6 +7,7 @@
 
 #include "backup/frame.h"
 #include "backup/manifest.h"
+#include "os/store/window.h"
 #include "storage/keys/keyring.h"
 
 #define BACKUPS_FOLDER  "backups"
@@ -18,6 +19,7 @@ typedef struct Repository {
     Store *store;
     FrameStream *objects;
     FrameStream *log;              /* for segments: with the data key, if there is one */
+    StoreWindow *ahead;            /* fetches the next segments; may be NULL */
     Keyring *keyring;              /* of the backup that was unlocked */
     StrBuf wrapped_key;            /* of the last segment that was read */
     uint8_t key[CIPHER_KEY_BYTES]; /* the same, unwrapped */

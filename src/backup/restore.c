@@ -176,7 +176,9 @@ static Status apply_log(Ctx *ctx, Restore *restore, const char *dir)
 {
     Status st = OK;
     NodeOptions options = {.dir = dir, .settings = restore->options->settings, .replica = true};
+    Scope *scope = scope_open(NULL, "log");
 
+    archive_read_ahead(scope, restore->repository, restore->chain);
     TRY(node_open(ctx, &options, &restore->node));
     for (uint32_t i = 0; i < restore->chain.count; i++) {
         const ArchiveSegment *segment = &restore->chain.data[i];
@@ -190,6 +192,7 @@ static Status apply_log(Ctx *ctx, Restore *restore, const char *dir)
     if (restore->options->finish)
         TRY(restore->options->finish(ctx, restore->options->finish_arg, restore->node, ts));
 done:
+    scope_close(scope);
     node_close_fast(restore->node);
     return st;
 }

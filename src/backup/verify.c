@@ -84,7 +84,9 @@ static Status verify_log(Ctx *ctx, Verification *verification)
     Status st = OK;
     const Archive *archive = &verification->archive;
     Repository *repository = verification->repository;
+    Scope *scope = scope_open(NULL, "log");
 
+    archive_read_ahead(scope, repository, archive->segments);
     repository->log->checks_only = true;
     for (uint32_t i = 0; i < archive->segments.count; i++) {
         TRY(note(ctx, verification,
@@ -102,6 +104,7 @@ static Status verify_log(Ctx *ctx, Verification *verification)
             TRY(note(ctx, verification, archive_walk_next(ctx, &walk, &segment)));
     }
 done:
+    scope_close(scope);
     repository->log->checks_only = false;
     return st;
 }

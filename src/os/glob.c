@@ -41,7 +41,7 @@ static bool is_hidden(const char *name)
 
 static void add(Glob *glob, const char *path)
 {
-    GlobMatch match = {path, glob->literal_bytes, 0};
+    GlobMatch match = {.path = path, .literal_bytes = glob->literal_bytes};
 
     array_push(glob->scope, glob->out, match);
 }

@@ -12,6 +12,7 @@ typedef struct GlobMatch {
     const char *path;
     size_t literal_bytes; /* length of the leading components that the pattern spelled out */
     uint64_t bytes;       /* of an S3 object */
+    const char *etag;     /* its version; may be NULL */
 } GlobMatch;
 
 typedef ARRAY(GlobMatch) GlobMatches;

@@ -158,7 +158,7 @@ def test_s3(site):
             del os.environ[name]
         os.environ.update(AWS_ENDPOINT_URL=f"http://127.0.0.1:{proxy.server_port}",
                           AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET,
-                          no_proxy="127.0.0.1")
+                          AWS_EC2_METADATA_DISABLED="true", no_proxy="127.0.0.1")
         try:
             query_objects(site, ports["filer.port"])
             exercise(site, ports["filer.port"], proxy.paths)

@@ -7,6 +7,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import socket
 import ssl
 import struct
@@ -111,7 +112,8 @@ class Hsm:
 
     def new_key(self, name):
         subprocess.run(["pkcs11-tool", "--module", SOFTHSM, "--token-label", "my token", "--login", "--pin", "123456",
-                        "--keygen", "--key-type", "AES:32", "--sensitive", "--label", name], check=True, capture_output=True)
+                        "--keygen", "--key-type", "AES:32", "--sensitive", "--label", name,
+                        "--id", "0001" + name.encode().hex()], check=True, capture_output=True)
         return f"pkcs11:token=my%20token;object={name}?module-path={SOFTHSM}&pin-source={self.pin}"
 
     def set_down(self, is_down):
@@ -204,6 +206,13 @@ def test_pkcs11(site):
     first, second = life_cycle(site, hsm)
     for uri, said in ((first, "could not unwrap"), (second.replace("second", "third"), "no secret key"),
                       (second.replace(SOFTHSM, str(site.root / "none.so")), "could not load")):
+        site.refuse_start("primary", "--encryption-key", uri, fails=said)
+    slots = subprocess.check_output(["softhsm2-util", "--show-slots"], text=True)
+    serial, options = re.search(r"Serial number: +(\w+)", slots)[1], second.split("?")[1]
+    printed = f"pkcs11:model=SoftHSM%20v2;manufacturer=SoftHSM%20project;serial={serial};id=%00%01second;type=secret-key?{options}"
+    site.run("check", site.data("primary"), "--encryption-key", printed)
+    for uri, said in ((printed.replace("%20v2", "%20v3"), "no slot has it"), (printed.replace(serial, "0"), "no slot has it"),
+                      (printed.replace("%01", "%02"), "no secret key"), (printed.replace("id=", "object=first;id="), "no secret key")):
         site.refuse_start("primary", "--encryption-key", uri, fails=said)
     hsm.pin.write_text("000000")
     site.refuse_start("primary", *site.key, fails="refused the PIN")

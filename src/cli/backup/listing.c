@@ -138,6 +138,7 @@ Status backup_print_log(Ctx *ctx, BackupCommand *command)
     Status st = OK;
     Repository *repository = command->repository;
     LogPrinter printer = {.scratch = scope_open(command->scope, "commit"), .head = writeset_new()};
+    Scope *reading = scope_open(NULL, "log");
     const TimelineHistory *history;
     BackupManifest manifest;
     Archive archive;
@@ -153,6 +154,7 @@ Status backup_print_log(Ctx *ctx, BackupCommand *command)
         TRY(repository_unlock(ctx, repository, &manifest,
                               kms_provider_from_settings(command->scope, settings)));
     }
+    archive_read_ahead(reading, repository, archive.segments);
     for (uint32_t i = 0; i < archive.segments.count; i++) {
         const ArchiveSegment *segment = &archive.segments.data[i];
         Timestamp end_ts = archive_segment_end(history, segment);
@@ -161,6 +163,7 @@ Status backup_print_log(Ctx *ctx, BackupCommand *command)
             TRY(archive_read_segment(ctx, repository, segment, end_ts, print_record, &printer));
     }
 done:
+    scope_close(reading);
     writeset_free(printer.head);
     return st;
 }

@@ -67,7 +67,8 @@ static Status add_master(Ctx *ctx, const KeyUri *uri, MasterKeys *out)
     if (out->count == URIS_MAX)
         FAIL(ctx, E_CONFIG_FILE, "there are more than %u master keys", URIS_MAX);
     TRY(key_uri_check_options(ctx, uri, master.service ? master.service->options : ""));
-    TRY(key_uri_decode(ctx, uri, uri->path, &master.path));
+    if (!master.service)
+        TRY(key_uri_decode(ctx, uri, uri->path, &master.path));
     array_push(uri->scope, out, master);
 done:
     return st;
@@ -318,15 +319,33 @@ static Status name(Ctx *ctx, const void *arg, StrBuf *out)
 
 /* --- unwrapping ------------------------------------------------------------------------------ */
 
-static Status unwrap_by_service(Ctx *ctx, const MasterKey *master, const Envelope *envelope,
-                                Str wrapped, uint8_t key[CIPHER_KEY_BYTES])
+/* Each round tries all master keys. A key that names the right one comes before an alias that may
+   have, since the wrapping key is then cached, and used for wrapping, under that name. */
+typedef enum Round { ROUND_CACHED, ROUND_SERVICE, ROUND_FORMER_KEYS, ROUNDS_COUNT } Round;
+
+static bool is_tried_in(Round round, const MasterKey *master, const Envelope *envelope)
+{
+    if (!master->service || !envelope)
+        return !master->service && !envelope && round == ROUND_CACHED;
+    if (master->service->code != envelope->service)
+        return false;
+    if (round == ROUND_CACHED)
+        return recall(master->uri.text, envelope) != NULL;
+    return round == ROUND_SERVICE || master->service->decrypt_former;
+}
+
+static Status unwrap_by_service(Ctx *ctx, const MasterKey *master, Round round,
+                                const Envelope *envelope, Str wrapped,
+                                uint8_t key[CIPHER_KEY_BYTES])
 {
     Status st = OK;
     const WrappingKey *known = recall(master->uri.text, envelope);
     Str fetched = {0};
     bool valid = false;
 
-    if (!known)
+    if (!known && round == ROUND_FORMER_KEYS)
+        TRY(master->service->decrypt_former(ctx, &master->uri, envelope->ciphertext, &fetched));
+    else if (!known)
         TRY(master->service->decrypt(ctx, &master->uri, envelope->ciphertext, &fetched));
     if (known || fetched.len == CIPHER_KEY_BYTES)
         TRY(key_unwrap(ctx, known ? known->key : (const uint8_t *)fetched.ptr, envelope->bytes,
@@ -362,18 +381,20 @@ static Status unwrap(Ctx *ctx, const void *arg, Str wrapped, uint8_t key[CIPHER_
     bool by_service = parse_wrapped(wrapped, &envelope, &inner);
 
     TRY(begin(ctx, scope, arg, &masters));
-    for (uint32_t i = 0; i < 2 * masters.count; i++) { /* first those that ask no service */
+    for (uint32_t i = 0; i < ROUNDS_COUNT * masters.count; i++) {
         const MasterKey *master = &masters.data[i % masters.count];
-        bool fits =
-            master->service ? by_service && master->service->code == envelope.service : !by_service;
+        Round round = (Round)(i / masters.count);
 
-        if (!fits || (by_service && !recall(master->uri.text, &envelope)) != (i >= masters.count))
+        if (round == ROUND_FORMER_KEYS && kept.error.status != E_CONFIG_FILE)
+            break; /* the right key may be behind an outage */
+        if (!is_tried_in(round, master, by_service ? &envelope : NULL))
             continue;
-        st = by_service ? unwrap_by_service(&attempt, master, &envelope, inner, key)
+        st = by_service ? unwrap_by_service(&attempt, master, round, &envelope, inner, key)
                         : keys_in_file(master->path).unwrap(&attempt, master->path, wrapped, key);
         if (st == OK)
             goto done;
-        keep_worse(&kept, &attempt);
+        if (st != STATUS_ENOUGH)
+            keep_worse(&kept, &attempt);
     }
     for (size_t i = 0; by_service && i < ARRAY_COUNT(services); i++)
         needed = services[i]->code == envelope.service ? services[i]->scheme : needed;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What needs no key service: lists of key files, URIs that are refused before any request, and the
-// reading of answers. tests/encryption/kms_test.py has the services.
+// What needs no key service: lists of key files, and URIs that are refused before any request.
+// tests/encryption/kms_test.py has the services.
 #include "os/kms/kms.h"
 
 #include "os/file.h"
@@ -80,6 +80,7 @@ static void bad_uris_are_refused_without_their_secrets(void **state UNUSED)
         {"vault:http://127.0.0.2:1/transit/key", "must be https"},
         {"vault:ftp://127.0.0.1:1/transit/key", "must be https"},
         {"pkcs11:token=a;object=b", "it needs"},
+        {"pkcs11:model=a;id=%00?module-path=m&pin-source=p", "it needs"},
         {"pkcs11:token=a;pin-value=SECRET", "unknown option"},
         {"awskms:a\"b?region=r&endpoint=http://127.0.0.1:1", "expected a key id"},
         {"awskms:a?region=r/s&endpoint=http://127.0.0.1:1", "needs a region"},
@@ -96,32 +97,11 @@ static void bad_uris_are_refused_without_their_secrets(void **state UNUSED)
     }
 }
 
-static void strings_are_found_in_json(void **state UNUSED)
-{
-    static const char *const cases[][2] = {
-        {"{\"data\": {\"a\" : \"x\\/y\\u002Bz\"}}", "x/y+z"},
-        {"{\"b\":\"a\",\"c\":\"\\\"a\\\":\\\"no\",\"a\":[\"1\\n\xC3\xA9\"]}", "1 ??"},
-        {"{\"a\": null}", NULL},
-        {"{\"a\": \"open\\", NULL},
-        {"{\"a\"", NULL},
-    };
-
-    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
-        StrBuf found = {0};
-
-        assert_int_equal(key_service_json_string(str_from(cases[i][0]), "a", &found),
-                         cases[i][1] != NULL);
-        assert_string_equal(strbuf_c(&found), cases[i][1] ? cases[i][1] : "");
-        strbuf_free(&found);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_key_wraps_and_all_unwrap),
         cmocka_unit_test(bad_uris_are_refused_without_their_secrets),
-        cmocka_unit_test(strings_are_found_in_json),
     };
 
     scope = scope_open(NULL, "test");

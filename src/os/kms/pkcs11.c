@@ -58,17 +58,59 @@ done:
     return st;
 }
 
-static Status open_session(Ctx *ctx, Token *token, const char *label)
+/* The module pads its texts with spaces. */
+static bool text_matches(const Token *token, const char *attribute, const void *text, size_t bytes)
+{
+    const char *wanted = key_uri_option(&token->uri, attribute);
+
+    return !wanted ||
+           str_equal(str_trim(str_make(text, strnlen(text, bytes))), str_trim(str_from(wanted)));
+}
+
+#define MATCHES(attribute, field) text_matches(token, attribute, field, sizeof(field))
+
+static bool module_matches(const Token *token)
+{
+    const char *version = key_uri_option(&token->uri, "library-version");
+    CK_INFO info;
+
+    if (token->module->C_GetInfo(&info) != CKR_OK)
+        return false;
+    if (version && !strchr(version, '.'))
+        version = scope_printf(token->uri.scope, "%s.0", version);
+    if (version &&
+        strcmp(version, scope_printf(token->uri.scope, "%d.%d", info.libraryVersion.major,
+                                     info.libraryVersion.minor)) != 0)
+        return false;
+    return MATCHES("library-manufacturer", info.manufacturerID) &&
+           MATCHES("library-description", info.libraryDescription);
+}
+
+static bool slot_matches(const Token *token, CK_SLOT_ID id)
+{
+    const char *wanted_id = key_uri_option(&token->uri, "slot-id");
+    CK_SLOT_INFO slot;
+    CK_TOKEN_INFO info;
+
+    if ((wanted_id && strcmp(wanted_id, scope_printf(token->uri.scope, "%lu", id)) != 0) ||
+        token->module->C_GetSlotInfo(id, &slot) != CKR_OK ||
+        token->module->C_GetTokenInfo(id, &info) != CKR_OK || !(info.flags & CKF_TOKEN_INITIALIZED))
+        return false;
+    return MATCHES("slot-description", slot.slotDescription) &&
+           MATCHES("slot-manufacturer", slot.manufacturerID) && MATCHES("token", info.label) &&
+           MATCHES("manufacturer", info.manufacturerID) && MATCHES("model", info.model) &&
+           MATCHES("serial", info.serialNumber);
+}
+
+static Status open_session(Ctx *ctx, Token *token)
 {
     Status st = OK;
     CK_SLOT_ID slots[SLOTS_MAX];
     CK_ULONG count = SLOTS_MAX;
-    CK_TOKEN_INFO info;
 
     CALL(C_GetSlotList, CK_TRUE, slots, &count);
     for (CK_ULONG i = 0; i < count; i++) {
-        if (token->module->C_GetTokenInfo(slots[i], &info) == CKR_OK &&
-            str_is(str_trim(str_make((const char *)info.label, sizeof info.label)), label)) {
+        if (module_matches(token) && slot_matches(token, slots[i])) {
             CALL(C_OpenSession, slots[i], CKF_SERIAL_SESSION, NULL, NULL, &token->session);
             goto done;
         }
@@ -78,20 +120,24 @@ done:
     return st;
 }
 
-static Status find_key(Ctx *ctx, Token *token, const char *label)
+static Status find_key(Ctx *ctx, Token *token)
 {
     Status st = OK;
     CK_OBJECT_CLASS class = CKO_SECRET_KEY;
-    CK_ATTRIBUTE wanted[] = {{CKA_CLASS, &class, sizeof class},
-                             {CKA_LABEL, (void *)label, strlen(label)}};
+    Str label = key_uri_bytes(&token->uri, "object"), id = key_uri_bytes(&token->uri, "id");
+    CK_ATTRIBUTE wanted[3] = {{CKA_CLASS, &class, sizeof class}};
     CK_OBJECT_HANDLE found[2];
-    CK_ULONG count = 0;
+    CK_ULONG count = 0, wanted_count = 1;
 
-    CALL(C_FindObjectsInit, token->session, wanted, ARRAY_COUNT(wanted));
+    if (label.len)
+        wanted[wanted_count++] = (CK_ATTRIBUTE){CKA_LABEL, (void *)label.ptr, label.len};
+    if (id.len)
+        wanted[wanted_count++] = (CK_ATTRIBUTE){CKA_ID, (void *)id.ptr, id.len};
+    CALL(C_FindObjectsInit, token->session, wanted, wanted_count);
     CALL(C_FindObjects, token->session, found, ARRAY_COUNT(found), &count);
     CALL(C_FindObjectsFinal, token->session);
     if (count != 1)
-        FAIL(ctx, E_CONFIG_FILE, "the token of \"%s\" has %s secret key with that label",
+        FAIL(ctx, E_CONFIG_FILE, "the token of \"%s\" has %s secret key with that label and id",
              token->uri.text, count ? "more than one" : "no");
     token->key = found[0];
 done:
@@ -104,19 +150,27 @@ static Status open_token(Ctx *ctx, Token *token)
     KeyUri *uri = &token->uri;
 
     TRY(key_uri_add_options(ctx, uri, uri->path, ';'));
-    TRY(key_uri_check_options(ctx, uri, " token object type module-path pin-source "));
-    const char *label = key_uri_option(uri, "token"), *object = key_uri_option(uri, "object");
+    TRY(key_uri_check_options(ctx, uri,
+                              " token manufacturer model serial slot-id slot-description "
+                              "slot-manufacturer library-description library-manufacturer "
+                              "library-version object id type module-path pin-source "));
     const char *path = key_uri_option(uri, "module-path"), *pin = key_uri_option(uri, "pin-source");
-    if (!label || !object || !path || !pin)
-        return key_uri_invalid(ctx, uri, "it needs token, object, module-path and pin-source");
+    /* The PIN must not be tried on any token that happens to be there: that could lock it. */
+    bool names_token = key_uri_option(uri, "token") || key_uri_option(uri, "serial") ||
+                       key_uri_option(uri, "slot-id");
+    if (!names_token || !(key_uri_option(uri, "object") || key_uri_option(uri, "id")) || !path ||
+        !pin)
+        return key_uri_invalid(ctx, uri,
+                               "it needs token, object, module-path and pin-source; serial may "
+                               "replace token, and id object");
     TRY(key_service_read_secret(ctx, uri, strncmp(pin, "file:", 5) ? pin : pin + 5, &pin));
     TRY(load_module(ctx, token, path));
-    TRY(open_session(ctx, token, label));
+    TRY(open_session(ctx, token));
     CK_RV result =
         token->module->C_Login(token->session, CKU_USER, (CK_UTF8CHAR *)pin, strlen(pin));
     if (result != CKR_USER_ALREADY_LOGGED_IN)
         TRY(check(ctx, token, "C_Login", result));
-    TRY(find_key(ctx, token, object));
+    TRY(find_key(ctx, token));
 done:
     return st;
 }
@@ -183,5 +237,5 @@ done:
     return st;
 }
 
-const KeyService pkcs11_service = {"pkcs11", 3, " module-path pin-source ", encrypt_key,
-                                   decrypt_key};
+const KeyService pkcs11_service = {"pkcs11",    3,           " module-path pin-source ",
+                                   encrypt_key, decrypt_key, NULL};

@@ -6,11 +6,11 @@
 
 #include "os/crypto.h"
 #include "os/file.h"
-
-#include <stdlib.h>
+#include "os/web/text.h"
 
 #define SECRET_BYTES_MAX  ((size_t)16 << 10)
 #define MESSAGE_BYTES_MAX 300
+#define CALL_SECONDS      10
 
 static void erase_buffer(void *arg)
 {
@@ -70,120 +70,52 @@ Status key_service_decode_base64(Ctx *ctx, const KeyUri *uri, Str text, Str *out
     return crypto_base64_decode(uri->scope, text, out) ? OK : fail_answer(ctx, uri);
 }
 
-/* --- JSON ------------------------------------------------------------------------------------ */
-
-/* The offset after the string that opens at `at`; 0 if it does not close. */
-static size_t string_end(Str json, size_t at)
-{
-    for (at++; at < json.len; at += json.ptr[at] == '\\' ? 2 : 1) {
-        if (json.ptr[at] == '"')
-            return at + 1;
-    }
-    return 0;
-}
-
-static void append_unescaped(StrBuf *out, Str text)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        unsigned long c = (unsigned char)text.ptr[i];
-
-        if (c == '\\' && text.len - i > 5 && text.ptr[i + 1] == 'u') {
-            char digits[5] = {0};
-
-            memcpy(digits, text.ptr + i + 2, 4);
-            c = strtoul(digits, NULL, 16);
-            i += 5;
-        } else if (c == '\\' && ++i < text.len) {
-            c = strchr("bfnrt", text.ptr[i]) ? ' ' : (unsigned char)text.ptr[i];
-        }
-        strbuf_append_char(out, (char)(c >= ' ' && c <= '~' ? c : '?'));
-    }
-}
-
-static size_t skip(Str json, size_t at, const char *characters)
-{
-    while (at < json.len && json.ptr[at] && strchr(characters, json.ptr[at]))
-        at++;
-    return at;
-}
-
-bool key_service_json_string(Str json, const char *name, StrBuf *out)
-{
-    for (size_t at = 0, end; at < json.len; at = end) {
-        end = json.ptr[at] == '"' ? string_end(json, at) : at + 1;
-        if (end == 0)
-            break;
-        if (json.ptr[at] != '"' || !str_is(str_make(json.ptr + at + 1, end - at - 2), name))
-            continue;
-        size_t value = skip(json, end, " \t\r\n");
-        if (value == json.len || json.ptr[value] != ':')
-            continue;
-        value = skip(json, value + 1, " \t\r\n[");
-        size_t after = value < json.len && json.ptr[value] == '"' ? string_end(json, value) : 0;
-        if (after) {
-            append_unescaped(out, str_make(json.ptr + value + 1, after - value - 2));
-            return true;
-        }
-    }
-    return false;
-}
-
 /* --- requests -------------------------------------------------------------------------------- */
 
-static Status check_url(Ctx *ctx, const KeyUri *uri, const char *url)
+Status key_service_prepare(Ctx *ctx, const KeyUri *uri, HttpCall *call)
 {
-    static const char *const loopback[] = {"http://127.0.0.1", "http://localhost", "http://[::1]"};
-
-    if (strchr(url, '@'))
+    if (strchr(call->url, '@'))
         return key_uri_invalid(ctx, uri, "it must not hold credentials");
-    if (strncmp(url, "https://", strlen("https://")) == 0)
-        return OK;
-    for (size_t i = 0; i < ARRAY_COUNT(loopback); i++) {
-        size_t length = strlen(loopback[i]);
-
-        if (strncmp(url, loopback[i], length) == 0 && strchr(":/", url[length]))
-            return OK;
-    }
-    return key_uri_invalid(ctx, uri, "the address must be https://, or http:// on loopback");
+    if (!web_url_is_private(call->url))
+        return key_uri_invalid(ctx, uri, "the address must be https://, or http:// on loopback");
+    call->method = "POST";
+    call->timeout_seconds = CALL_SECONDS;
+    call->is_secret = call->needs_tls_1_3 = true;
+    if (key_uri_option(uri, "ca-file"))
+        call->ca_file = key_uri_option(uri, "ca-file");
+    call->cert_file = key_uri_option(uri, "cert-file");
+    call->key_file = key_uri_option(uri, "key-file");
+    return OK;
 }
 
-static Status fail_status(Ctx *ctx, const KeyUri *uri, long status, Str body)
+static Status fail_status(Ctx *ctx, const KeyUri *uri, const HttpReply *reply, bool is_transient)
 {
     static const char *const fields[] = {"__type", "errors", "message", "Message"};
     StrBuf *reason = key_service_buffer(uri);
 
     for (size_t i = 0; i < ARRAY_COUNT(fields); i++) {
         strbuf_append_char(reason, ' ');
-        reason->len -= !key_service_json_string(body, fields[i], reason);
+        reason->len -= !web_json_string(reply->body, fields[i], reason);
     }
-    bool refused = status >= 400 && status < 500 && status != 408 && status != 429 &&
-                   !strstr(strbuf_c(reason), "Throttling");
+    bool refused = reply->status / 100 == 4 && !is_transient;
     return error_raise(ctx, refused ? E_CONFIG_FILE : E_IO,
                        "the key service of \"%s\" %s: HTTP %ld%.*s", uri->text,
-                       refused ? "refused the request" : "is unavailable", status,
+                       refused ? "refused the request" : "is unavailable", reply->status,
                        (int)MIN(reason->len, MESSAGE_BYTES_MAX), reason->ptr);
 }
 
-Status key_service_post(Ctx *ctx, const KeyUri *uri, HttpCall *call, const char *field, Str *out)
+Status key_service_result(Ctx *ctx, const KeyUri *uri, const HttpReply *reply, bool is_transient,
+                          const char *field, Str *out)
 {
-    Status st = OK;
-    StrBuf *body = key_service_buffer(uri), *value = key_service_buffer(uri);
-    const char *failure = NULL;
-    long status = 0;
+    StrBuf *value = key_service_buffer(uri);
 
-    TRY(check_url(ctx, uri, call->url));
-    if (key_uri_option(uri, "ca-file"))
-        call->ca_file = key_uri_option(uri, "ca-file");
-    call->cert_file = key_uri_option(uri, "cert-file");
-    call->key_file = key_uri_option(uri, "key-file");
-    TRY(http_call(ctx, call, &status, body, &failure));
-    if (failure)
-        FAIL(ctx, E_IO, "the key service of \"%s\" is unavailable: %s", uri->text, failure);
-    if (status != 200)
-        return fail_status(ctx, uri, status, strbuf_str(body));
-    if (!key_service_json_string(strbuf_str(body), field, value))
+    if (reply->failure)
+        return error_raise(ctx, E_IO, "the key service of \"%s\" is unavailable: %s", uri->text,
+                           reply->failure);
+    if (reply->status != 200)
+        return fail_status(ctx, uri, reply, is_transient);
+    if (!web_json_string(reply->body, field, value))
         return fail_answer(ctx, uri);
     *out = strbuf_str(value);
-done:
-    return st;
+    return OK;
 }

@@ -18,12 +18,12 @@ Status key_uri_invalid(Ctx *ctx, const KeyUri *uri, const char *reason)
                        uri->text, uri->text[shown] ? "..." : "", reason);
 }
 
-Status key_uri_decode(Ctx *ctx, const KeyUri *uri, Str encoded, const char **out)
+static Status decode(Ctx *ctx, const KeyUri *uri, Str encoded, bool is_binary, Str *out)
 {
     char *to = scope_alloc(uri->scope, encoded.len + 1);
 
-    *out = to;
-    for (size_t i = 0; i < encoded.len; i++, to++) {
+    *out = str_make(to, 0);
+    for (size_t i = 0; i < encoded.len; i++, to++, out->len++) {
         *to = encoded.ptr[i];
         if (*to == '%') {
             if (encoded.len - i < 3 || !isxdigit((unsigned char)encoded.ptr[i + 1]) ||
@@ -32,19 +32,33 @@ Status key_uri_decode(Ctx *ctx, const KeyUri *uri, Str encoded, const char **out
             *to = (char)strtoul((char[]){encoded.ptr[i + 1], encoded.ptr[i + 2], 0}, NULL, 16);
             i += 2;
         }
-        if ((unsigned char)*to < ' ')
+        if ((unsigned char)*to < ' ' && !is_binary)
             return key_uri_invalid(ctx, uri, "it has a control character");
     }
     return OK;
 }
 
-const char *key_uri_option(const KeyUri *uri, const char *name)
+Status key_uri_decode(Ctx *ctx, const KeyUri *uri, Str encoded, const char **out)
+{
+    Str text;
+    Status st = decode(ctx, uri, encoded, false, &text);
+
+    *out = text.ptr;
+    return st;
+}
+
+Str key_uri_bytes(const KeyUri *uri, const char *name)
 {
     for (uint32_t i = 0; i < uri->options_count; i++) {
         if (strcmp(uri->options[i].name, name) == 0)
             return uri->options[i].value;
     }
-    return NULL;
+    return (Str){0};
+}
+
+const char *key_uri_option(const KeyUri *uri, const char *name)
+{
+    return key_uri_bytes(uri, name).ptr;
 }
 
 Status key_uri_add_options(Ctx *ctx, KeyUri *uri, Str pairs, char separator)
@@ -56,14 +70,15 @@ Status key_uri_add_options(Ctx *ctx, KeyUri *uri, Str pairs, char separator)
         end = end ? end : limit;
         const char *equals = memchr(at, '=', (size_t)(end - at));
 
-        if (!equals || equals == at || equals + 1 == end)
+        if (!equals || equals == at || (equals + 1 == end && separator != ';'))
             return key_uri_invalid(ctx, uri, "options have the form NAME=VALUE");
         const char *name = scope_strndup(uri->scope, at, (size_t)(equals - at));
         if (uri->options_count == KEY_URI_OPTIONS_MAX || key_uri_option(uri, name))
             return key_uri_invalid(ctx, uri, "it repeats an option or has too many");
+        bool is_binary = strcmp(name, "id") == 0; /* in RFC 7512 */
         uri->options[uri->options_count].name = name;
-        TRY(key_uri_decode(ctx, uri, str_make(equals + 1, (size_t)(end - equals - 1)),
-                           &uri->options[uri->options_count].value));
+        TRY(decode(ctx, uri, str_make(equals + 1, (size_t)(end - equals - 1)), is_binary,
+                   &uri->options[uri->options_count].value));
         uri->options_count++;
         at = end + (end < limit);
     }

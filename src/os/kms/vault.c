@@ -5,6 +5,7 @@
 // ciphertext. See service.h.
 #include "os/host.h"
 #include "os/kms/service.h"
+#include "os/web/text.h"
 
 static Status make_url(Ctx *ctx, const KeyUri *uri, const char *action, const char **out)
 {
@@ -19,6 +20,42 @@ static Status make_url(Ctx *ctx, const KeyUri *uri, const char *action, const ch
     return OK;
 }
 
+/* Vault answers 412 while a standby has not caught up. */
+static bool is_transient(const HttpReply *reply)
+{
+    return http_is_transient(reply) || reply->status == 412;
+}
+
+/* A standby that cannot forward a request redirects it to the active node. The token goes along, so
+   the new address must be as well protected as the first. */
+static bool may_follow(const char *from, const char *to)
+{
+    return web_url_is_private(to) && !strchr(to, '@') &&
+           (str_is(web_url_split(to).scheme, "https") ||
+            str_is(web_url_split(from).scheme, "http"));
+}
+
+static Status send_call(Ctx *ctx, const KeyUri *uri, const HttpCall *call, HttpReply *out)
+{
+    Status st = OK;
+    HttpClient *client;
+
+    TRY(http_open(ctx, uri->scope, &client));
+    for (int attempt = 1;; attempt++) {
+        HttpCall redirected = *call;
+
+        TRY(http_send(ctx, client, call, out));
+        redirected.url = scope_strdup(uri->scope, http_reply_header(client, "Location"));
+        if ((out->status == 307 || out->status == 308) && may_follow(call->url, redirected.url))
+            TRY(http_send(ctx, client, &redirected, out));
+        if (!is_transient(out) || out->has_timed_out || attempt == KEY_SERVICE_ATTEMPTS_MAX)
+            break;
+        TRY(http_back_off(ctx, attempt));
+    }
+done:
+    return st;
+}
+
 static Status post(Ctx *ctx, const KeyUri *uri, const char *action, Str body, const char *field,
                    Str *out)
 {
@@ -28,6 +65,7 @@ static Status post(Ctx *ctx, const KeyUri *uri, const char *action, Str body, co
     const char *namespace = key_uri_option(uri, "namespace");
     StrBuf *header = key_service_buffer(uri);
     HttpCall call = {.body = body, .ca_file = host_variable("VAULT_CACERT")};
+    HttpReply reply;
 
     TRY(make_url(ctx, uri, action, &call.url));
     if (token_file)
@@ -40,7 +78,9 @@ static Status post(Ctx *ctx, const KeyUri *uri, const char *action, Str body, co
     call.headers[1] = strbuf_c(header);
     if (namespace)
         call.headers[2] = scope_printf(uri->scope, "X-Vault-Namespace: %s", namespace);
-    TRY(key_service_post(ctx, uri, &call, field, out));
+    TRY(key_service_prepare(ctx, uri, &call));
+    TRY(send_call(ctx, uri, &call, &reply));
+    TRY(key_service_result(ctx, uri, &reply, is_transient(&reply), field, out));
 done:
     return st;
 }
@@ -71,5 +111,6 @@ done:
     return st;
 }
 
-const KeyService vault_service = {"vault", 1, " token-file namespace ca-file cert-file key-file ",
-                                  encrypt_key, decrypt_key};
+const KeyService vault_service = {
+    "vault",     1,           " token-file namespace ca-file cert-file key-file ",
+    encrypt_key, decrypt_key, NULL};

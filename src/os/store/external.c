@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An S3 object is a File whose reads are ranged GET requests. Patterns are matched against a
-// listing of their literal prefix, which also gives the sizes.
+// listing of their literal prefix, which also gives the sizes, and the versions that the reads
+// insist on.
 #include "os/store/external.h"
 
 #include "os/store/store.h"
@@ -17,8 +18,8 @@ typedef struct ObjectFile {
     Scope *scope;
     Ctx *ctx; /* gets the details that an errno cannot carry */
     Store *bucket;
-    const char *key;
-    uint64_t bytes, window_offset;
+    StoreObject object;
+    uint64_t window_offset;
     StrBuf window; /* the last response */
 } ObjectFile;
 
@@ -63,7 +64,8 @@ static Status expand_url(Ctx *ctx, Scope *scope, const char *url, GlobMatches *o
             array_push(scope, out,
                        (GlobMatch){str_to_c(scope, path),
                                    MIN(strlen(bucket->location) + 1 + spelled, path.len),
-                                   object->bytes});
+                                   object->bytes,
+                                   object->etag ? scope_strdup(scope, object->etag) : NULL});
     }
 done:
     scope_close(listing);
@@ -85,14 +87,14 @@ static int object_read(File *file, void *out, size_t bytes, uint64_t offset, siz
     ObjectFile *self = (ObjectFile *)file;
 
     *done = 0;
-    if (offset >= self->bytes)
+    if (offset >= self->object.bytes)
         return 0;
     if (offset < self->window_offset || offset >= self->window_offset + self->window.len) {
         size_t wanted = MIN(MAX(bytes, REQUEST_BYTES_MIN), REQUEST_BYTES_MAX);
         self->window_offset = offset;
         strbuf_clear(&self->window);
-        if (self->bucket->ops->get(self->ctx, self->bucket, self->key, offset,
-                                   MIN(wanted, self->bytes - offset), &self->window) != OK ||
+        if (s3_store_get(self->ctx, self->bucket, &self->object, offset,
+                         MIN(wanted, self->object.bytes - offset), &self->window) != OK ||
             self->window.len == 0)
             return EIO;
     }
@@ -103,7 +105,7 @@ static int object_read(File *file, void *out, size_t bytes, uint64_t offset, siz
 
 static int object_size(File *file, uint64_t *out)
 {
-    *out = ((ObjectFile *)file)->bytes;
+    *out = ((ObjectFile *)file)->object.bytes;
     return 0;
 }
 
@@ -124,9 +126,10 @@ Status external_open(Ctx *ctx, const GlobMatch *match, File **out)
     *self = (ObjectFile){.file = {&objects, scope_strdup(scope, match->path)},
                          .scope = scope,
                          .ctx = ctx,
-                         .bytes = match->bytes};
+                         .object = {.bytes = match->bytes,
+                                    .etag = match->etag ? scope_strdup(scope, match->etag) : NULL}};
     strbuf_init_in(&self->window, scope);
-    Status st = open_bucket(ctx, scope, self->file.path, &self->bucket, &self->key);
+    Status st = open_bucket(ctx, scope, self->file.path, &self->bucket, &self->object.key);
     if (st == OK)
         *out = &self->file;
     else

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files that queries read: local paths, or s3://bucket/key with the credentials of the environment.
+// Files that queries read: local paths, or s3://bucket/key with the process's AWS credentials.
 // One thread per File.
 #ifndef DBASPOT_OS_STORE_EXTERNAL_H
 #define DBASPOT_OS_STORE_EXTERNAL_H

@@ -3,30 +3,40 @@
 // An S3 prefix as an object store: ranged reads, multipart uploads, paged listings. S3 has no
 // locks, so a lock is a lease object with an expiry time: a process writes its own, then looks for
 // conflicting ones. See store.h.
+#include "os/aws/aws.h"
 #include "os/clock.h"
+#include "os/crypto.h"
 #include "os/host.h"
 #include "os/random.h"
-#include "os/store/http.h"
 #include "os/store/store.h"
+#include "os/web/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-/* An upload has at most 10,000 parts, so they grow by this much every PARTS_PER_STEP. */
-#define PART_BYTES     ((size_t)8 << 20)
-#define PARTS_PER_STEP 500u
-#define LEASE_SECONDS  600
-#define RENEW_SECONDS  60
-#define LEASE_FOLDER   "leases"
-#define LEASE_SIZE     64
-#define BUCKET_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
+/* Some services demand parts of one size. But an upload has at most 10,000, so after EQUAL_PARTS
+   they grow by PART_BYTES every PARTS_PER_STEP. */
+#define PART_BYTES          ((size_t)8 << 20)
+#define EQUAL_PARTS         8000u
+#define PARTS_PER_STEP      16u
+#define ATTEMPTS_MAX        7
+#define BEST_EFFORT_SECONDS 3
+#define REGION_SIZE         64
+#define LEASE_SECONDS       600
+#define RENEW_SECONDS       60
+#define LEASE_FOLDER        "leases"
+#define LEASE_SIZE          64
+#define BUCKET_LETTERS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
 typedef struct S3Store {
     Store store; /* first */
     HttpClient *http;
-    const char *bucket_url;
+    Scope *scratch;       /* of one request */
+    const char *endpoint; /* without a final slash; NULL: Amazon's for the region */
+    const char *bucket;
+    char region[REGION_SIZE];
     const char *prefix;            /* empty, or ends with a slash */
-    StrBuf url;                    /* of the request being made */
+    StrBuf url;                    /* of the request being made, after the endpoint */
     StrBuf pending;                /* bytes of the object being written that are not uploaded yet */
     StrBuf upload_name, upload_id; /* of a multipart upload; the id is percent-encoded */
     StrBuf parts;                  /* its completion request so far */
@@ -35,105 +45,156 @@ typedef struct S3Store {
     int64_t leased_s;
 } S3Store;
 
-static void append_encoded(StrBuf *out, Str text, bool keeps_slashes)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-
-        if ((c && strchr(BUCKET_LETTERS "~", c)) || (c == '/' && keeps_slashes))
-            strbuf_append_char(out, c);
-        else
-            strbuf_printf(out, "%%%02X", (unsigned char)c);
-    }
-}
-
-/* The text of the next <tag> element, which *rest then follows; ptr NULL: there is none. */
-static Str next_element(Str *rest, const char *tag)
-{
-    char opening[40];
-    size_t length = (size_t)snprintf(opening, sizeof opening, "<%s>", tag);
-    const char *limit = rest->ptr + rest->len;
-    const char *start = memmem(rest->ptr, rest->len, opening, length);
-    const char *end = start ? memchr(start + length, '<', (size_t)(limit - start) - length) : NULL;
-
-    if (!end)
-        return (Str){0};
-    *rest = str_make(end, (size_t)(limit - end));
-    return str_make(start + length, (size_t)(end - start) - length);
-}
-
-static Str element(Str document, const char *tag)
-{
-    Str text = next_element(&document, tag);
-
-    return text.ptr ? text : STR("");
-}
-
 static void address(S3Store *s3, const char *name)
 {
     strbuf_clear(&s3->url);
-    strbuf_printf(&s3->url, "%s/", s3->bucket_url);
-    append_encoded(&s3->url, str_from(s3->prefix), true);
-    append_encoded(&s3->url, str_from(name), true);
+    strbuf_printf(&s3->url, "/%s/", s3->bucket);
+    web_append_encoded(&s3->url, str_from(s3->prefix), true);
+    web_append_encoded(&s3->url, str_from(name), true);
 }
 
-static Status fail_response(Ctx *ctx, const HttpRequest *request, const HttpResponse *response)
+/* The region that a refusal says the bucket is in, if that is another one; else empty. */
+static Str other_region(const S3Store *s3, const HttpReply *response)
 {
-    Str code = element(response->body, "Code"), message = element(response->body, "Message");
-    Status st = error_raise(ctx, E_IO, "%s %s failed: HTTP %ld %.*s", request->method, request->url,
-                            response->status, (int)code.len, code.ptr);
+    if (response->status != 301 && response->status != 307 && response->status != 400)
+        return STR("");
+    Str region = str_from(http_reply_header(s3->http, "x-amz-bucket-region"));
+    if (region.len == 0)
+        region = web_xml_element(response->body, "Region");
+    return aws_is_region(region) && region.len < REGION_SIZE && !str_is(region, s3->region)
+               ? region
+               : STR("");
+}
+
+static Status fail_response(Ctx *ctx, const S3Store *s3, const HttpCall *request,
+                            const HttpReply *response)
+{
+    Str code = web_xml_element(response->body, "Code");
+    Str message = web_xml_element(response->body, "Message");
+    const char *region = http_reply_header(s3->http, "x-amz-bucket-region");
+    bool names_region = response->status / 100 == 3 && *region;
+    Status st =
+        error_raise(ctx, E_IO, "%s %s failed: HTTP %ld %.*s%s%s", request->method, request->url,
+                    response->status, (int)code.len, code.ptr,
+                    names_region ? ": the bucket is in region " : "", names_region ? region : "");
 
     if (message.len)
         error_detail(ctx, "%.*s", (int)message.len, message.ptr);
     return st;
 }
 
-/* Sends it to s3->url. A response must have the element `expected`, unless that is NULL: S3 reports
-   some failures with status 200. */
-static Status perform(Ctx *ctx, S3Store *s3, HttpRequest request, const char *expected,
-                      HttpResponse *out)
+/* A bucket with Object Lock demands this checksum. Without MD5, as in FIPS mode, it is left out. */
+static void describe_body(S3Store *s3, HttpCall *request)
 {
-    request.url = strbuf_c(&s3->url);
-    Status st = http_request(ctx, s3->http, &request, out);
+    uint8_t digest[DIGEST_BYTES_MAX];
+    size_t count = 0;
+    StrBuf text = {0};
+    Ctx ctx = {0};
 
-    if (st == OK && (out->status / 100 != 2 || (expected && !element(out->body, expected).len)))
-        return fail_response(ctx, &request, out);
+    http_call_add_header(request, "content-type: application/octet-stream");
+    if (request->body.len && crypto_digest(&ctx, DIGEST_MD5, request->body, digest, &count) == OK) {
+        crypto_base64_append(&text, str_make((const char *)digest, count));
+        http_call_add_header(request,
+                             scope_printf(s3->scratch, "content-md5: %s", strbuf_c(&text)));
+    }
+    strbuf_free(&text);
+    ctx_free(&ctx);
+}
+
+/* Sends it to s3->url, and once more if the bucket is in another region. A request with a timeout
+   gets one attempt. E_IO if no response arrives. */
+static Status exchange(Ctx *ctx, S3Store *s3, HttpCall *request, HttpReply *out)
+{
+    Status st = OK;
+
+    scope_reset(s3->scratch);
+    if (strcmp(request->method, "PUT") == 0 || strcmp(request->method, "POST") == 0)
+        describe_body(s3, request);
+    for (bool has_moved = false;; has_moved = true) {
+        request->url =
+            scope_printf(s3->scratch, "%s%s",
+                         s3->endpoint ? s3->endpoint : aws_endpoint(s3->scratch, "s3", s3->region),
+                         strbuf_c(&s3->url));
+        TRY(aws_send(ctx, s3->http,
+                     &(AwsRequest){.call = *request,
+                                   .service = "s3",
+                                   .region = s3->region,
+                                   .attempts_max = request->timeout_seconds ? 1 : ATTEMPTS_MAX},
+                     out));
+        if (out->failure)
+            FAIL(ctx, E_IO, "%s %s failed: %s", request->method, request->url, out->failure);
+        Str region = other_region(s3, out);
+        if (has_moved || region.len == 0)
+            break;
+        snprintf(s3->region, sizeof s3->region, "%.*s", (int)region.len, region.ptr);
+    }
+done:
+    return st;
+}
+
+/* A response must have the element `expected`, unless that is NULL: S3 reports some failures with
+   status 200. */
+static Status perform(Ctx *ctx, S3Store *s3, HttpCall request, const char *expected, HttpReply *out)
+{
+    Status st = exchange(ctx, s3, &request, out);
+
+    if (st == OK &&
+        (out->status / 100 != 2 || (expected && !web_xml_element(out->body, expected).len)))
+        return fail_response(ctx, s3, &request, out);
     return st;
 }
 
 static void delete_quietly(S3Store *s3)
 {
-    HttpResponse response;
+    HttpReply response;
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (perform(&ctx, s3, (HttpRequest){.method = "DELETE", .best_effort = true}, NULL,
-                &response) != OK)
+    if (perform(&ctx, s3, (HttpCall){.method = "DELETE", .timeout_seconds = BEST_EFFORT_SECONDS},
+                NULL, &response) != OK)
         error_clear(&ctx);
     ctx_free(&ctx);
+}
+
+Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t offset,
+                    size_t bytes, StrBuf *out)
+{
+    Status st = OK;
+    S3Store *s3 = (S3Store *)store;
+    unsigned long long first = offset;
+    StrBuf condition = {0};
+    HttpReply response;
+    char range[64];
+
+    snprintf(range, sizeof range, "range: bytes=%llu-%llu", first, first + bytes - 1);
+    HttpCall request = {.method = "GET", .headers = {range}};
+    if (object->etag) {
+        strbuf_printf(&condition, "if-match: \"%s\"", object->etag);
+        http_call_add_header(&request, strbuf_c(&condition));
+    }
+    address(s3, object->key);
+    TRY(exchange(ctx, s3, &request, &response));
+    if (response.status == 206 || (response.status == 200 && offset == 0)) {
+        strbuf_append(out, response.body.ptr, MIN(response.body.len, bytes));
+    } else if (response.status == 404 &&
+               !str_is(web_xml_element(response.body, "Code"), "NoSuchBucket")) {
+        st = store_fail_missing(ctx, store, object->key);
+    } else if (response.status == 412 || (response.status == 416 && offset < object->bytes)) {
+        st = error_raise(ctx, E_IO, "the object \"%s/%s\" has changed while it was being read",
+                         store->location, object->key);
+        error_hint(ctx, "Run the statement again.");
+    } else if (response.status != 416) { /* the range starts past the end */
+        st = fail_response(ctx, s3, &request, &response);
+    }
+done:
+    strbuf_free(&condition);
+    return st;
 }
 
 static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
                   StrBuf *out)
 {
-    Status st = OK;
-    S3Store *s3 = (S3Store *)store;
-    unsigned long long first = offset;
-    HttpResponse response;
-    char range[48];
-
-    snprintf(range, sizeof range, "%llu-%llu", first, first + bytes - 1);
-    address(s3, name);
-    HttpRequest request = {.method = "GET", .url = strbuf_c(&s3->url), .range = range};
-    TRY(http_request(ctx, s3->http, &request, &response));
-    if (response.status == 206 || (response.status == 200 && offset == 0))
-        strbuf_append(out, response.body.ptr, MIN(response.body.len, bytes));
-    else if (response.status == 404 && !str_is(element(response.body, "Code"), "NoSuchBucket"))
-        st = store_fail_missing(ctx, store, name);
-    else if (response.status != 416) /* the range starts past the end */
-        st = fail_response(ctx, &request, &response);
-done:
-    return st;
+    return s3_store_get(ctx, store, &(StoreObject){.key = name}, offset, bytes, out);
 }
 
 /* --- writing -------------------------------------------------------------------------------- */
@@ -141,12 +202,14 @@ done:
 static Status begin_upload(Ctx *ctx, S3Store *s3, const char *name)
 {
     Status st = OK;
-    HttpResponse response;
+    HttpReply response;
 
     address(s3, name);
     strbuf_append_c(&s3->url, "?uploads=");
-    TRY(perform(ctx, s3, (HttpRequest){.method = "POST"}, "UploadId", &response));
-    append_encoded(&s3->upload_id, element(response.body, "UploadId"), false);
+    TRY(perform(ctx, s3, (HttpCall){.method = "POST"}, "UploadId", &response));
+    web_append_encoded(
+        &s3->upload_id,
+        str_from(web_xml_unescape(s3->scratch, web_xml_element(response.body, "UploadId"))), false);
     strbuf_append_c(&s3->upload_name, name);
     strbuf_append_c(&s3->parts, "<CompleteMultipartUpload>");
 done:
@@ -172,33 +235,55 @@ static void forget_upload(S3Store *s3)
     s3->parts_count = 0;
 }
 
+static size_t next_part_bytes(const S3Store *s3)
+{
+    return PART_BYTES * (1 + (MAX(s3->parts_count, EQUAL_PARTS) - EQUAL_PARTS) / PARTS_PER_STEP);
+}
+
+static Status put_part(Ctx *ctx, S3Store *s3, const char *name)
+{
+    Status st = OK;
+    HttpReply response;
+
+    if (s3->parts_count == 0)
+        TRY(begin_upload(ctx, s3, name));
+    address_upload(s3, ++s3->parts_count);
+    TRY(perform(ctx, s3, (HttpCall){.method = "PUT", .body = strbuf_str(&s3->pending)}, NULL,
+                &response));
+    strbuf_printf(&s3->parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>",
+                  s3->parts_count, http_reply_header(s3->http, "ETag"));
+    strbuf_clear(&s3->pending);
+done:
+    return st;
+}
+
 static Status put(Ctx *ctx, Store *store, const char *name, Str bytes, bool last)
 {
     Status st = OK;
     S3Store *s3 = (S3Store *)store;
-    HttpResponse response;
+    HttpReply response;
 
+    while (s3->pending.len + bytes.len > next_part_bytes(s3)) {
+        size_t room = next_part_bytes(s3) - s3->pending.len;
+
+        strbuf_append(&s3->pending, bytes.ptr, room);
+        bytes = str_make(bytes.ptr + room, bytes.len - room);
+        TRY(put_part(ctx, s3, name));
+    }
     strbuf_append_str(&s3->pending, bytes);
-    HttpRequest request = {.method = "PUT", .body = strbuf_str(&s3->pending)};
-    if (!last && s3->pending.len < PART_BYTES * (1 + s3->parts_count / PARTS_PER_STEP))
+    if (!last)
         return OK;
-    if (last && s3->parts_count == 0) {
+    if (s3->parts_count == 0) {
+        HttpCall request = {.method = "PUT", .body = strbuf_str(&s3->pending)};
+
         address(s3, name);
         forget_upload(s3);
         return perform(ctx, s3, request, NULL, &response);
     }
-    if (s3->parts_count == 0)
-        TRY(begin_upload(ctx, s3, name));
-    address_upload(s3, ++s3->parts_count);
-    TRY(perform(ctx, s3, request, NULL, &response));
-    strbuf_printf(&s3->parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>",
-                  s3->parts_count, response.etag.ptr);
-    strbuf_clear(&s3->pending);
-    if (!last)
-        goto done;
+    TRY(put_part(ctx, s3, name));
     strbuf_append_c(&s3->parts, "</CompleteMultipartUpload>");
     address_upload(s3, 0);
-    TRY(perform(ctx, s3, (HttpRequest){.method = "POST", .body = strbuf_str(&s3->parts)}, "ETag",
+    TRY(perform(ctx, s3, (HttpCall){.method = "POST", .body = strbuf_str(&s3->parts)}, "ETag",
                 &response));
     forget_upload(s3);
 done:
@@ -219,33 +304,33 @@ static void discard(Store *store)
 static Status erase(Ctx *ctx, Store *store, const char *name)
 {
     S3Store *s3 = (S3Store *)store;
-    HttpResponse response;
+    HttpReply response;
 
     address(s3, name);
-    return perform(ctx, s3, (HttpRequest){.method = "DELETE"}, NULL, &response);
+    return perform(ctx, s3, (HttpCall){.method = "DELETE"}, NULL, &response);
 }
 
 /* --- listing and locking -------------------------------------------------------------------- */
 
-/* Replaces the XML entities that S3 writes in keys. */
-static char *unescape_key(Scope *scope, Str text)
+/* The elements of an entry come in any order, so it is cut from the listing first. */
+static bool next_object(Scope *scope, Str *rest, StoreObject *out)
 {
-    static const char *const entities[] = {"&&amp;",  "<&lt;",   ">&gt;", "\"&quot;",
-                                           "'&apos;", "\"&#34;", "'&#39;"};
-    char *key = str_to_c(scope, text);
+    Str closing = STR("</Contents>");
+    const char *end = memmem(rest->ptr, rest->len, closing.ptr, closing.len);
 
-    for (char *at = key; (at = strchr(at, '&')); at++) {
-        for (size_t i = 0; i < ARRAY_COUNT(entities); i++) {
-            const char *entity = entities[i] + 1;
-            size_t length = strlen(entity);
-            if (strncmp(at, entity, length) != 0)
-                continue;
-            *at = entities[i][0];
-            memmove(at + 1, at + length, strlen(at + length) + 1);
-            break;
-        }
-    }
-    return key;
+    if (!end)
+        return false;
+    Str entry = str_make(rest->ptr, (size_t)(end - rest->ptr));
+    *rest = str_make(end + closing.len, rest->len - entry.len - closing.len);
+    char *etag = web_xml_unescape(scope, web_xml_element(entry, "ETag"));
+    etag += *etag == '"';
+    size_t length = strcspn(etag, "\"\r\n");
+    bool is_strong = length > 0 && strncmp(etag, "W/", 2) != 0;
+    etag[length] = '\0';
+    *out = (StoreObject){web_xml_unescape(scope, web_xml_element(entry, "Key")),
+                         strtoull(web_xml_element(entry, "Size").ptr, NULL, 10),
+                         is_strong ? etag : NULL};
+    return true;
 }
 
 Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recursive,
@@ -254,32 +339,33 @@ Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recu
     Status st = OK;
     S3Store *s3 = (S3Store *)store;
     Str token = {0};
-    HttpResponse response;
+    HttpReply response;
 
     for (;;) {
         strbuf_clear(&s3->url);
-        strbuf_printf(&s3->url, "%s/?", s3->bucket_url);
+        strbuf_printf(&s3->url, "/%s/?", s3->bucket);
         if (token.len) {
             strbuf_append_c(&s3->url, "continuation-token=");
-            append_encoded(&s3->url, token, false);
+            web_append_encoded(&s3->url, token, false);
             strbuf_append_char(&s3->url, '&');
         }
         strbuf_printf(&s3->url, "%slist-type=2&prefix=", recursive ? "" : "delimiter=%2F&");
-        append_encoded(&s3->url, prefix, false);
-        TRY(perform(ctx, s3, (HttpRequest){.method = "GET"}, "IsTruncated", &response));
-        for (Str rest = response.body, key; (key = next_element(&rest, "Key")).ptr;) {
-            TRY(scope_charge(ctx, scope, key.len + 2 * sizeof(StoreObject)));
-            StoreObject object = {unescape_key(scope, key),
-                                  strtoull(element(rest, "Size").ptr, NULL, 10)};
+        web_append_encoded(&s3->url, prefix, false);
+        TRY(perform(ctx, s3, (HttpCall){.method = "GET"}, "IsTruncated", &response));
+        StoreObject object;
+        for (Str rest = response.body; next_object(scope, &rest, &object);) {
+            TRY(scope_charge(ctx, scope,
+                             strlen(object.key) + str_from(object.etag).len + 2 * sizeof object));
             if (strncmp(object.key, prefix.ptr, prefix.len) == 0)
                 array_push(scope, out, object);
         }
-        if (!str_is(element(response.body, "IsTruncated"), "true"))
+        if (!str_is(web_xml_element(response.body, "IsTruncated"), "true"))
             break;
-        Str next = element(response.body, "NextContinuationToken");
+        Str next = str_from(
+            web_xml_unescape(scope, web_xml_element(response.body, "NextContinuationToken")));
         if (next.len == 0 || str_equal(next, token))
             FAIL(ctx, E_IO, "the listing of \"%s\" is incomplete", store->location);
-        token = str_copy(scope, next);
+        token = next;
     }
 done:
     return st;
@@ -369,6 +455,7 @@ static void release(void *arg)
 
     discard(&s3->store);
     drop_lease(s3);
+    scope_close(s3->scratch);
     strbuf_free(&s3->url);
     strbuf_free(&s3->pending);
     strbuf_free(&s3->upload_name);
@@ -376,12 +463,25 @@ static void release(void *arg)
     strbuf_free(&s3->parts);
 }
 
-static const char *variable(const char *name, const char *alternative, const char *otherwise)
+static const char *custom_endpoint(Scope *scope)
 {
-    const char *value = host_variable(name);
+    const char *given = host_variable("AWS_ENDPOINT_URL_S3");
+    Str url = str_from(given ? given : host_variable("AWS_ENDPOINT_URL"));
 
-    value = value ? value : host_variable(alternative);
-    return value ? value : otherwise;
+    return url.len ? scope_strndup(scope, url.ptr, url.len - (url.ptr[url.len - 1] == '/')) : NULL;
+}
+
+/* A lack of credentials is reported at once. A source that is down is asked again by each request.
+ */
+static Status check_credentials(Ctx *ctx, S3Store *s3)
+{
+    AwsCredentials credentials;
+    Status st = aws_credentials(ctx, s3->scratch, NULL, &credentials);
+
+    if (st != E_IO)
+        return st;
+    error_clear(ctx);
+    return OK;
 }
 
 Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
@@ -389,9 +489,7 @@ Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
     static const StoreOps ops = {get, put, discard, list, erase, lock};
     Status st = OK;
     S3Store *s3 = scope_new(scope, S3Store);
-    const char *region = variable("AWS_REGION", "AWS_DEFAULT_REGION", "us-east-1");
-    const char *endpoint = variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL",
-                                    scope_printf(scope, "https://s3.%s.amazonaws.com", region));
+    const char *region = aws_region(scope), *endpoint = custom_endpoint(scope);
     int bucket = (int)strspn(path, BUCKET_LETTERS);
     const char *whole = scope_printf(scope, "/%s/", path);
 
@@ -402,14 +500,17 @@ Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
         strstr(whole, "/../"))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "an S3 prefix must not contain & < > ' \" or an empty, . or .. component");
-    if (strchr(endpoint, '@'))
+    if (endpoint && strchr(endpoint, '@'))
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "the S3 endpoint must not contain credentials");
     s3->store.ops = &ops;
     s3->prefix = whole + bucket + 2;
-    s3->bucket_url = scope_printf(scope, "%s%s%.*s", endpoint,
-                                  endpoint[strlen(endpoint) - 1] == '/' ? "" : "/", bucket, path);
-    TRY(http_open(ctx, scope, region, &s3->http));
+    s3->endpoint = endpoint;
+    s3->bucket = scope_strndup(scope, path, (size_t)bucket);
+    snprintf(s3->region, sizeof s3->region, "%s", region ? region : "us-east-1");
+    TRY(http_open(ctx, scope, &s3->http));
+    s3->scratch = scope_open(NULL, "S3 request"); /* a child would close before `release` runs */
     scope_defer(scope, release, s3);
+    TRY(check_credentials(ctx, s3));
     *out = &s3->store;
 done:
     return st;

@@ -47,11 +47,15 @@ Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out);
 typedef struct StoreObject {
     const char *key;
     uint64_t bytes;
+    const char *etag; /* without quotes; NULL: unknown */
 } StoreObject;
 typedef ARRAY(StoreObject) StoreObjects;
 /* Appends the bucket's objects whose keys start with `prefix`. */
 Status s3_store_list(Ctx *ctx, Scope *scope, Store *store, Str prefix, bool recursive,
                      StoreObjects *out);
+/* As `get`, but E_IO if the object is no longer the one that was listed. */
+Status s3_store_get(Ctx *ctx, Store *store, const StoreObject *object, uint64_t offset,
+                    size_t bytes, StrBuf *out);
 Status store_fail_missing(Ctx *ctx, const Store *store, const char *name);
 Status store_fail_locked(Ctx *ctx, const Store *store);
 

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The command runs in a process group of its own, with default signals, no input, our standard
+// error and none of our other descriptors. See subprocess.h.
+#include "os/subprocess.h"
+
+#include "os/clock.h"
+#include "os/host.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define OUTPUT_BYTES_MAX ((size_t)64 << 10)
+#define POLL_NS          INT64_C(10000000)
+
+/* Returns an errno value. */
+static int start(const char *command, int output_fd, pid_t *out)
+{
+    const char *arguments[] = {"sh", "-c", command, NULL};
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    sigset_t none, all;
+
+    sigemptyset(&none);
+    sigfillset(&all);
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setsigdefault(&attributes, &all);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
+                                              POSIX_SPAWN_SETPGROUP);
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
+    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+    int error = posix_spawn(out, "/bin/sh", &actions, &attributes, (char **)arguments, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    posix_spawnattr_destroy(&attributes);
+    return error;
+}
+
+/* Reads what is there, without waiting. */
+static void read_output(int fd, char *text, size_t *length)
+{
+    ssize_t count = 1;
+
+    while (count > 0 && *length < OUTPUT_BYTES_MAX && host_wait_readable(fd, 0)) {
+        count = read(fd, text + *length, OUTPUT_BYTES_MAX - *length);
+        *length += (size_t)MAX(count, 0);
+    }
+}
+
+Status subprocess_run(Ctx *ctx, Scope *scope, const char *name, const char *command,
+                      int timeout_seconds, Str *out)
+{
+    Status st = OK;
+    int64_t deadline_ns = clock_mono_ns() + timeout_seconds * INT64_C(1000000000);
+    char *text = scope_alloc(scope, OUTPUT_BYTES_MAX + 1);
+    size_t length = 0;
+    int ends[2], status = 0;
+    pid_t child = 0;
+
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return error_raise(ctx, E_IO, "could not run %s: %s", name, strerror(errno));
+    int error = start(command, ends[1], &child);
+    (void)close(ends[1]);
+    bool is_running = error == 0;
+    if (error)
+        FAIL(ctx, E_IO, "could not run %s: %s", name, strerror(error));
+    /* The exit ends this, not the end of the output: a daemon that it starts may keep the pipe. If
+       the embedding program reaps its children, waitpid fails and the output alone decides. */
+    while (is_running) {
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+        is_running = waitpid(child, &status, WNOHANG) == 0;
+        read_output(ends[0], text, &length);
+        if (length == OUTPUT_BYTES_MAX)
+            FAIL(ctx, E_IO, "%s wrote too much", name);
+        if (is_running && clock_mono_ns() > deadline_ns)
+            FAIL(ctx, E_IO, "%s did not end within %d s", name, timeout_seconds);
+    }
+    if (status != 0)
+        FAIL(ctx, E_IO, "%s failed with %s %d", name, WIFEXITED(status) ? "exit status" : "signal",
+             WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+    *out = str_make(text, length);
+done:
+    if (is_running) {
+        (void)kill(-child, SIGKILL);
+        (void)waitpid(child, NULL, 0);
+    }
+    (void)close(ends[0]);
+    return st;
+}

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs a shell command that an administrator has configured, and collects its output. The caller
+// waits for it. Any thread.
+#ifndef DBASPOT_OS_SUBPROCESS_H
+#define DBASPOT_OS_SUBPROCESS_H
+
+#include "base/str.h"
+
+/* The output, of at most 64 KiB, is in `scope`. E_IO if the command fails or is late; a late or
+   cancelled one is killed. Messages call it `name`, since its text may hold secrets. */
+Status subprocess_run(Ctx *ctx, Scope *scope, const char *name, const char *command,
+                      int timeout_seconds, Str *out);
+
+#endif

@@ -1,0 +1,232 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One server on loopback that stands in for S3, KMS, STS, credential endpoints and Vault. It applies the rules that their
+manuals state and SeaweedFS and moto do not: signatures, Object Lock's checksum, equal parts, regions and moving aliases."""
+
+import base64
+import contextlib
+import datetime
+import hashlib
+import hmac
+import http.server
+import json
+import os
+import re
+import threading
+import time
+import urllib.parse
+from xml.sax.saxutils import escape
+
+
+class Refusal(Exception):
+    def __init__(self, status, code, headers=None):
+        super().__init__(code)
+        self.status, self.code, self.headers = status, code, headers or {}
+
+
+def require(condition, *refusal):
+    if not condition:
+        raise Refusal(*refusal)
+
+
+def xml(**fields):
+    return "".join(f"<{name}>{escape(str(value), {chr(34): '&quot;'})}</{name}>" for name, value in fields.items())
+
+
+def etag(data):
+    return f'"{hashlib.md5(data).hexdigest()}"'
+
+
+class Cloud(http.server.ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.objects, self.uploads, self.part_sizes, self.ciphertexts = {}, {}, [], {}
+        self.keys, self.revoked, self.used = {}, set(), []
+        self.aliases, self.region, self.page_keys = {}, "us-east-1", 1000
+        self.token, self.lifetime, self.role_requests = "first-token", 3600, []
+        self.before = lambda request: None  # may wait, or raise a Refusal
+
+    def issue(self, source):
+        """New temporary credentials."""
+        key_id, expiry = f"{source}-{len(self.keys)}", int(time.time()) + self.lifetime
+        self.keys[key_id] = {"AccessKeyId": key_id, "SecretAccessKey": "test/" + os.urandom(8).hex(), "SessionToken": f"{key_id}+/=",
+                             "Expiration": datetime.datetime.fromtimestamp(expiry, datetime.UTC).isoformat()}
+        return dict(self.keys[key_id])
+
+    def static_keys(self):
+        keys = self.issue("static")
+        return {"AWS_ACCESS_KEY_ID": keys["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": keys["SecretAccessKey"],
+                "AWS_SESSION_TOKEN": keys["SessionToken"]}
+
+    def handle_error(self, request, client_address):
+        pass  # a client has hung up
+
+
+@contextlib.contextmanager
+def running(home):
+    """The server, and an environment in which every AWS client finds it and nothing else."""
+    saved = dict(os.environ)
+    with Cloud() as cloud:
+        threading.Thread(target=cloud.serve_forever, args=(0.05,), daemon=True).start()
+        for name in [name for name in saved if name.startswith(("AWS_", "VAULT_")) or name.lower().endswith("_proxy")]:
+            del os.environ[name]
+        os.environ.update(HOME=str(home), AWS_ENDPOINT_URL=cloud.url, AWS_ENDPOINT_URL_KMS=cloud.url,
+                          AWS_EC2_METADATA_SERVICE_ENDPOINT=cloud.url, AWS_EC2_METADATA_DISABLED="true")
+        try:
+            yield cloud
+        finally:
+            cloud.shutdown()
+            os.environ.clear()
+            os.environ.update(saved)
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def serve(self):
+        self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        path, _, query = self.path.partition("?")
+        self.resource, self.query = urllib.parse.unquote(path), dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
+        service = (self.kms if "X-Amz-Target" in self.headers else self.sts if path == "/" else self.vault if "/transit/" in path
+                   else self.instance if path.startswith("/latest/") else self.container if path == "/container" else self.s3)
+        try:
+            self.server.before(self)
+            answer = service()
+            status, headers, body = answer if isinstance(answer, tuple) else (200, {}, answer)
+        except Refusal as refusal:
+            status, headers = refusal.status, refusal.headers
+            body = {"__type": f"kms#{refusal.code}"} if service in (self.kms, self.vault) else f"<Error>{xml(Code=refusal.code)}</Error>"
+        body = json.dumps(body) if isinstance(body, dict) else body
+        body = body.encode() if isinstance(body, str) else body
+        self.send_response(status)
+        for name, value in {**headers, "Content-Length": len(body)}.items():
+            self.send_header(name, str(value))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def __getattr__(self, name):
+        if name.startswith("do_"):
+            return self.serve
+        raise AttributeError(name)
+
+    def log_message(self, *_):
+        pass
+
+    def authenticate(self, service):
+        """Signature Version 4, from the decoded request. Returns the key's id."""
+        found = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=([^/]+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
+                             self.headers.get("Authorization", ""))
+        require(found and found[1] in self.server.keys, 403, "InvalidAccessKeyId")
+        key_id, scope, names, signature = found.groups()
+        keys = self.server.keys[key_id]
+        require(self.headers["X-Amz-Security-Token"] == keys["SessionToken"], 400, "InvalidToken")
+        require(key_id not in self.server.revoked and datetime.datetime.fromisoformat(keys["Expiration"]).timestamp() > time.time(),
+                400, "ExpiredToken")
+        require({name.lower() for name in self.headers if re.match("x-amz-|host", name, re.I)} <= set(names.split(";")), 403, "AccessDenied")
+        text = "\n".join([self.command, urllib.parse.quote(self.resource),
+                          urllib.parse.urlencode(sorted(self.query.items()), quote_via=urllib.parse.quote),
+                          *(f"{name}:{self.headers[name]}" for name in sorted(names.split(";"))), "", names,
+                          hashlib.sha256(self.body).hexdigest()])
+        key = f"AWS4{keys['SecretAccessKey']}".encode()
+        for step in (*scope.split("/"), f"AWS4-HMAC-SHA256\n{self.headers['X-Amz-Date']}\n{scope}\n{hashlib.sha256(text.encode()).hexdigest()}"):
+            key = hmac.digest(key, step.encode(), "sha256")
+        require(key.hex() == signature and scope.split("/")[2] == service, 403, "SignatureDoesNotMatch")
+        require(service != "s3" or scope.split("/")[1] == self.server.region, 301, "PermanentRedirect",
+                {"x-amz-bucket-region": self.server.region})
+        self.server.used.append(key_id)
+        return key_id
+
+    def s3(self):
+        self.authenticate("s3")
+        objects, key = self.server.objects, self.resource.removeprefix("/bucket/")
+        if "list-type" in self.query:
+            return self.listing()
+        if self.command == "PUT":
+            require(self.headers["Content-MD5"] == base64.b64encode(hashlib.md5(self.body).digest()).decode(), 400, "InvalidRequest")
+        if "uploads" in self.query or "uploadId" in self.query:
+            return self.upload(key)
+        if self.command == "PUT":
+            objects[key] = self.body
+        elif self.command == "DELETE":
+            objects.pop(key, None)
+        else:
+            require(key in objects, 404, "NoSuchKey")
+            require("If-Match" not in self.headers or self.headers["If-Match"] == etag(objects[key]), 412, "PreconditionFailed")
+            first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
+            require(first < len(objects[key]), 416, "InvalidRange")
+            return 206, {}, objects[key][first:last + 1]
+        return ""
+
+    def listing(self):
+        prefix, after = self.query["prefix"], self.query.get("continuation-token", "+ &/=").split("+ &/=")[1]
+        keys = [key for key in sorted(self.server.objects) if key.startswith(prefix) and key > after
+                and not ("delimiter" in self.query and "/" in key[len(prefix):])]
+        page = {key: self.server.objects.get(key, b"") for key in keys[:self.server.page_keys]}
+        return (xml(IsTruncated="true", NextContinuationToken="+ &/=" + max(page)) if len(page) < len(keys) else xml(IsTruncated="false")) + \
+            "".join(f"<Contents>{xml(ETag=etag(data), Key=key, Size=len(data))}</Contents>" for key, data in page.items())
+
+    def upload(self, key):
+        if "uploads" in self.query:
+            name = f"+/={os.urandom(4).hex()}"
+            self.server.uploads[name] = {}
+            return xml(UploadId=name)
+        parts = self.server.uploads[self.query["uploadId"]]
+        if self.command == "PUT":
+            parts[int(self.query["partNumber"])] = self.body
+            return 200, {"ETag": etag(self.body)}, ""
+        if self.command == "POST":
+            sizes = [len(parts[number]) for number in sorted(parts)]
+            require(len(set(sizes[:-1])) == 1 and 0 < sizes[-1] <= sizes[0], 400, "InvalidPart")
+            self.server.part_sizes.append(sizes)
+            self.server.objects[key] = b"".join(parts[number] for number in sorted(parts))
+        return xml(ETag='"whole"')
+
+    def kms(self):
+        self.authenticate("kms")
+        request = json.loads(self.body)
+        key = self.server.aliases.get(request.get("KeyId"), request.get("KeyId"))
+        if "Plaintext" in request:
+            blob = base64.b64encode(os.urandom(24)).decode()
+            self.server.ciphertexts[blob] = (key, request["Plaintext"])
+            return {"CiphertextBlob": blob, "KeyId": key}
+        maker, plaintext = self.server.ciphertexts[request["CiphertextBlob"]]
+        require(key in (None, maker), 400, "IncorrectKeyException")
+        require(maker not in self.server.revoked, 400, "DisabledException")
+        return {"Plaintext": plaintext, "KeyId": maker}
+
+    def sts(self):
+        form = dict(urllib.parse.parse_qsl(self.body.decode()))
+        if form["Action"] == "AssumeRole":
+            form["signer"] = self.authenticate("sts")
+        else:
+            require(form["WebIdentityToken"] == self.server.token, 400, "InvalidIdentityToken")
+        self.server.role_requests.append(form)
+        return f"<Credentials>{xml(**self.server.issue('role'))}</Credentials>"
+
+    def agent_answer(self, source):
+        keys = self.server.issue(source)
+        return {"Code": "Success", "Token": keys.pop("SessionToken"), **keys}
+
+    def container(self):
+        require(self.headers["Authorization"] == self.server.token, 401, "Unauthorized")
+        return self.agent_answer("container")
+
+    def instance(self):
+        if self.resource == "/latest/api/token":
+            require(self.command == "PUT" and "X-aws-ec2-metadata-token-ttl-seconds" in self.headers, 400, "")
+            return "session"
+        require(self.headers["X-aws-ec2-metadata-token"] == "session", 401, "")
+        role = self.resource.removeprefix("/latest/meta-data/iam/security-credentials/")
+        require(role in ("", "database"), 404, "")
+        return self.agent_answer("instance") if role else "database\n"
+
+    def vault(self):
+        """A standby, which redirects to the same server."""
+        require(self.headers["X-Vault-Token"] == self.server.token, 403, "")
+        require("active" in self.query, 307, "", {"Location": f"{self.server.url}{self.resource}?active"})
+        request = json.loads(self.body)
+        return {"data": {"ciphertext": "vault:v1:" + request["plaintext"]} if "plaintext" in request
+                else {"plaintext": request["ciphertext"].removeprefix("vault:v1:")}}
