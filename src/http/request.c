@@ -9,6 +9,10 @@
 
 #include <llhttp.h>
 
+static_assert(LLHTTP_VERSION_MAJOR * 10000 + LLHTTP_VERSION_MINOR * 100 + LLHTTP_VERSION_PATCH >=
+                  90201,
+              "older versions allow request smuggling");
+
 #define HEAD_BYTES_MAX ((size_t)32 << 10)
 
 typedef struct Parser {
@@ -16,6 +20,8 @@ typedef struct Parser {
     llhttp_t state;
     StrBuf piece; /* of the URL, or of a header's name or value */
     HttpHeader header;
+    uint32_t hosts_count;
+    Str authority; /* of an absolute target; else empty */
     size_t head_bytes, body_bytes_max;
 } Parser;
 
@@ -44,6 +50,41 @@ static int on_piece(llhttp_t *state, const char *at, size_t length)
     return 0;
 }
 
+/* Takes the scheme and the authority off an absolute target (RFC 9112, section 3.2.2). */
+static Str take_authority(Str *path)
+{
+    Str rest = *path, scheme = http_split(&rest, ':');
+
+    if (!(str_equal_nocase(scheme, STR("http")) || str_equal_nocase(scheme, STR("https"))) ||
+        !http_skip(&rest, "//"))
+        return (Str){0};
+    const char *slash = memchr(rest.ptr, '/', rest.len);
+    Str authority = str_make(rest.ptr, slash ? (size_t)(slash - rest.ptr) : rest.len);
+    *path = slash ? str_make(slash, rest.len - authority.len) : STR("/");
+    return authority;
+}
+
+static bool is_authority(Str text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if ((unsigned char)text.ptr[i] <= ' ' || strchr("\"#/<>?@\\^`{|}", text.ptr[i]))
+            return false;
+    }
+    return true;
+}
+
+static int check_host(Parser *parser)
+{
+    Str *host = &parser->request.headers[HEADER_HOST];
+
+    if (parser->hosts_count > 1 || (parser->hosts_count == 0 && parser->request.allows_chunks) ||
+        !is_authority(*host) || !is_authority(parser->authority))
+        return refuse(parser, 400, "the request needs exactly one valid Host header");
+    if (parser->authority.len)
+        *host = parser->authority;
+    return 0;
+}
+
 static int on_url(llhttp_t *state)
 {
     Parser *parser = state->data;
@@ -51,6 +92,7 @@ static int on_url(llhttp_t *state)
 
     request->query = str_copy(request->scope, strbuf_str(&parser->piece));
     request->path = http_split(&request->query, '?');
+    parser->authority = take_authority(&request->path);
     strbuf_clear(&parser->piece);
     return 0;
 }
@@ -65,6 +107,7 @@ static int on_name(llhttp_t *state)
     while (parser->header < HEADERS_COUNT &&
            !str_equal_nocase(names[parser->header], strbuf_str(&parser->piece)))
         parser->header++;
+    parser->hosts_count += parser->header == HEADER_HOST;
     strbuf_clear(&parser->piece);
     return 0;
 }
@@ -89,7 +132,7 @@ static int on_headers(llhttp_t *state)
     parser->request.allows_chunks = state->http_major == 1 && state->http_minor == 1;
     parser->request.keeps_alive = parser->request.allows_chunks && llhttp_should_keep_alive(state);
     state->upgrade = 0; /* the route decides; other offers, such as h2c, are ignored */
-    return check_body_size(parser, state->content_length);
+    return check_host(parser) != 0 ? -1 : check_body_size(parser, state->content_length);
 }
 
 static int on_body(llhttp_t *state, const char *at, size_t length)
@@ -129,6 +172,7 @@ void http_request_reset(HttpRequest *request)
     *request = (HttpRequest){.scope = request->scope, .method = ""};
     strbuf_clear(&parser->piece);
     parser->head_bytes = 0;
+    parser->hosts_count = 0;
     llhttp_init(&parser->state, HTTP_REQUEST, &callbacks);
     parser->state.data = parser;
 }

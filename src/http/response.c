@@ -5,6 +5,8 @@
 #include "http/response.h"
 
 #include "http/text.h"
+#include "os/clock.h"
+#include "types/datetime.h"
 
 /* The first matching prefix counts. A cancelled statement is no 408, which browsers send again. */
 static const struct {
@@ -38,6 +40,21 @@ static const char *status_line(int status)
     }
 }
 
+static void put_date(StrBuf *out)
+{
+    static const char *const days[] = {"Thu", "Fri", "Sat", "Sun",
+                                       "Mon", "Tue", "Wed"}; /* from 1970 */
+    static const char *const months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    int64_t now_us = MAX(clock_wall_us(), 0);
+    DateTime at;
+
+    timestamp_split(now_us - EPOCH_2000_US, &at);
+    strbuf_printf(out, "Date: %s, %02d %s %04d %02d:%02d:%02d GMT\r\n",
+                  days[now_us / 1000000 / 86400 % 7], at.day, months[at.month - 1], at.year,
+                  at.hour, at.minute, at.second);
+}
+
 static void put_head(HttpConnection *connection, int status, const char *media_type,
                      const char *headers)
 {
@@ -47,6 +64,7 @@ static void put_head(HttpConnection *connection, int status, const char *media_t
     metrics_add(connection->loop->base, METRIC_HTTP_ERRORS, status >= 500);
     strbuf_append_c(out, "HTTP/1.1 ");
     strbuf_append_c(out, status_line(status));
+    put_date(out);
     strbuf_append_c(out, "Content-Type: ");
     strbuf_append_c(out, media_type);
     strbuf_append_c(out, "\r\nX-Content-Type-Options: nosniff\r\n");

@@ -139,8 +139,15 @@ static void append_field(StrBuf *out, const char *key, Str value)
 {
     if (value.len == 0)
         return;
-    strbuf_printf(out, ",\"%s\":", key);
-    json_append_string(out, value);
+    strbuf_printf(out, ",\"%s\":\"", key);
+    /* JSON must be UTF-8, but a client's names need not be, and a statement may have been cut. */
+    for (size_t bad_at = 0; !str_utf8_valid(value, &bad_at);) {
+        json_append_escaped(out, str_make(value.ptr, bad_at));
+        strbuf_append_c(out, "\xef\xbf\xbd");
+        value = str_make(value.ptr + bad_at + 1, value.len - bad_at - 1);
+    }
+    json_append_escaped(out, value);
+    strbuf_append_char(out, '"');
 }
 
 static void append_json(StrBuf *out, const LogRecord *record)

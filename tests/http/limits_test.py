@@ -56,6 +56,15 @@ def test_rates_and_connection_limits(program):
         equal(datetime.datetime.fromisoformat(record["@timestamp"]).utcoffset(), datetime.timedelta(0))
 
 
+def test_json_logs_are_utf8(program):
+    for form in ("json", "ecs"):
+        with Server(program, "--log-format", form) as server, web.wire.Client(server, start=False) as client:
+            client.send(client.startup(user="caf? é").replace(b"?", b"\xe9"))
+            wait_for(lambda: "caf" in server.text(), "the refusal")
+            lines = pathlib.Path(server.log).read_bytes().decode().splitlines()
+            expect(any("caf\ufffd é" in json.loads(line)["message"] for line in lines), lines)
+
+
 def test_timeouts(program):
     with Server(program, "--http-timeout", "1s", "--http-token-lifetime", "3s") as server:
         server.rows("CREATE TABLE t ()")

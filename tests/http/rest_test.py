@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The REST routes on one server."""
 
+import email.utils
 import http.client
 import json
 import socket
+import time
 
 import web
 from web import PASSWORD, Api, equal, expect, wait_for
@@ -195,15 +197,50 @@ def test_rows(server):
 
 
 def test_http_details(server):
-    head = f"POST /v1/sql HTTP/1.1\r\nAuthorization: Bearer {Api(server).token}\r\n"
+    head = f"POST /v1/sql HTTP/1.1\r\nHost: db\r\nAuthorization: Bearer {Api(server).token}\r\n"
     with socket.create_connection(server.http, timeout=60) as raw, raw.makefile("rb") as reader:
         raw.sendall(f"{head}Expect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n".encode())
         equal(reader.readline(), b"HTTP/1.1 100 Continue\r\n")
         raw.sendall(('7\r\n{"sql":\r\nb\r\n"SELECT 1"}\r\n0\r\n\r\n' + head + "Connection: Upgrade\r\nUpgrade: h2c\r\nX-Empty:\r\n"
-                     'Content-Length: 18\r\n\r\n{"sql":"SELECT 2"}HEAD /healthz HTTP/1.1\r\n\r\nnonsense\r\n\r\n').encode())
+                     'Content-Length: 18\r\n\r\n{"sql":"SELECT 2"}HEAD /healthz HTTP/1.1\r\nHost: db\r\n\r\nnonsense\r\n\r\n').encode())
         answers = reader.read().decode().split("HTTP/1.1 ")[1:]
     equal([answer[:3] for answer in answers], ["200", "200", "200", "400"])
     expect("[[1]]" in answers[0] and "[[2]]" in answers[1] and answers[2].endswith("\r\n\r\n"), answers)
+
+
+def exchange(server, request):
+    """The status and the headers of the first answer."""
+    with socket.create_connection(server.http, timeout=60) as raw, raw.makefile("rb") as reader:
+        raw.sendall(request.encode())
+        return int(reader.readline().split()[1]), http.client.parse_headers(reader)
+
+
+def test_requests_that_a_proxy_could_read_differently_are_refused(server):
+    chunked = "Transfer-Encoding: chunked\r\n\r\n"
+    for rest in ("X:\rxOrigin: http://other\r\n\r\n", "X: a\rY: b\r\n\r\n", "X: a\nY: b\r\n\r\n", "X: a\r\n\rx",
+                 "X: a\r\n Content-Length: 1\r\n\r\nx", "Content-Length : 1\r\n\r\nx", ": a\r\n\r\n", "X: \0\r\n\r\n",
+                 "Content-Length: 1\r\nContent-Length: 2\r\n\r\nxx", "Content-Length: +1\r\n\r\nx",
+                 f"Content-Length: 5\r\n{chunked}0\r\n\r\n", "Transfer-Encoding: chunked, gzip\r\n\r\n0\r\n\r\n",
+                 f"{chunked}1\rxx\r\n0\r\n\r\n", f"{chunked}1;a\nx\r\n0\r\n\r\n", f"{chunked}1\r\nxyz0\r\n\r\n",
+                 "Host: other\r\n\r\n"):
+        status, headers = exchange(server, f"GET /healthz HTTP/1.1\r\nHost: db\r\n{rest}")
+        equal((rest, status, headers["Connection"]), (rest, 400, "close"))
+
+
+def test_targets_hosts_and_dates(server):
+    for head, wanted in (("GET /healthz HTTP/1.1", 400), ("GET /healthz HTTP/1.0", 200),
+                         ("GET /healthz HTTP/1.1\r\nHost: a b", 400), ("GET /healthz HTTP/1.1\r\nHost: [::1]:80", 200),
+                         ("GET HTTP://db:80/healthz?a=/b HTTP/1.1\r\nHost: db", 200),
+                         ("GET http://user@db/healthz HTTP/1.1\r\nHost: db", 400),
+                         ("GET http://db/healthz HTTP/1.1\r\nHost: other\r\nOrigin: http://db", 200),
+                         ("GET http://db/healthz HTTP/1.1\r\nHost: other\r\nOrigin: http://other", 403)):
+        before = int(time.time())
+        status, headers = exchange(server, head + "\r\n\r\n")
+        equal((head, status), (head, wanted))
+        expect(headers["Date"] in [email.utils.formatdate(at, usegmt=True) for at in range(before, int(time.time()) + 1)], headers)
+    status, headers = exchange(server, "GET /v1/ws HTTP/1.1\r\nHost: db\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                                       "Sec-WebSocket-Version: 8\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
+    equal((status, headers["Sec-WebSocket-Version"]), (400, "13"))
 
 
 def test_metrics(server):

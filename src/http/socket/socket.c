@@ -4,6 +4,7 @@
 // connection's buffers. See socket.h.
 #include "http/socket/socket.h"
 
+#include "http/response.h"
 #include "http/text.h"
 #include "os/crypto.h"
 
@@ -151,6 +152,17 @@ static void free_socket(void *arg)
     wslay_event_context_free(socket->framing);
 }
 
+static void refuse_handshake(HttpConnection *connection)
+{
+    Scope *scope = connection->request->scope;
+    const Failure *failure =
+        failure_new(scope, E_PROTOCOL_VIOLATION, "expected a WebSocket handshake of version 13");
+
+    http_respond(connection, 400, MEDIA_JSON,
+                 "Sec-WebSocket-Version: 13\r\nCache-Control: no-store\r\n",
+                 str_from(scope_printf(scope, "{\"error\":%s}\n", failure->json)));
+}
+
 Status websocket_accept(Ctx *ctx, ApiCall *call)
 {
     static const struct wslay_event_callbacks callbacks = {.recv_callback = take_input,
@@ -166,8 +178,10 @@ Status websocket_accept(Ctx *ctx, ApiCall *call)
 
     if (!http_list_has(headers[HEADER_UPGRADE], STR("websocket")) ||
         !str_is(headers[HEADER_SOCKET_VERSION], "13") || key.len == 0 ||
-        !crypto_base64_decode(scope, key, &nonce) || nonce.len != KEY_BYTES)
-        FAIL(ctx, E_PROTOCOL_VIOLATION, "expected a WebSocket handshake of version 13");
+        !crypto_base64_decode(scope, key, &nonce) || nonce.len != KEY_BYTES) {
+        refuse_handshake(connection);
+        return OK;
+    }
     TRY(crypto_named_digest(
         ctx, "sha1", NULL,
         str_from(scope_printf(scope, "%.*s" ACCEPT_SUFFIX, (int)key.len, key.ptr)), digest));
