@@ -103,14 +103,32 @@ Str unicode_prepare_password(Scope *scope, Str text)
 
 // --- cases -------------------------------------------------------------------------------------
 
+/* Keys, hashes and indexes store what the functions below compute, so a newer ICU must not change
+   it. Unicode keeps the case pairs and normal forms of its characters stable, and so it is enough
+   to treat those that came after version 15.0 as unassigned. */
+static bool is_assigned(UChar32 code)
+{
+    UVersionInfo age;
+
+    if (code < 0x378) /* the first gap */
+        return true;
+    u_charAge(code, age);
+    return age[0] != 0 && (age[0] < 15 || (age[0] == 15 && age[1] == 0));
+}
+
+static uint32_t stable_mapping(UChar32 code, UChar32 mapped)
+{
+    return (uint32_t)(mapped == code || (is_assigned(code) && is_assigned(mapped)) ? mapped : code);
+}
+
 uint32_t unicode_lower(uint32_t code)
 {
-    return (uint32_t)u_tolower((UChar32)code);
+    return stable_mapping((UChar32)code, u_tolower((UChar32)code));
 }
 
 uint32_t unicode_upper(uint32_t code)
 {
-    return (uint32_t)u_toupper((UChar32)code);
+    return stable_mapping((UChar32)code, u_toupper((UChar32)code));
 }
 
 /* Most text; the loop has no branches. */
@@ -133,8 +151,8 @@ size_t unicode_to_case(char *out, Str text, UnicodeCase to)
         UChar32 c;
         U8_NEXT(text.ptr, i, (int64_t)text.len, c);
         bool upper = to == UNICODE_UPPER || (to == UNICODE_INITCAP && !in_word);
-        in_word = u_isalnum(c);
-        c = upper ? u_toupper(c) : u_tolower(c);
+        in_word = to == UNICODE_INITCAP && u_isalnum(c) && is_assigned(c);
+        c = (UChar32)(upper ? unicode_upper((uint32_t)c) : unicode_lower((uint32_t)c));
         U8_APPEND_UNSAFE((uint8_t *)out, length, c);
     }
     return (size_t)length;
@@ -169,6 +187,12 @@ Status unicode_normalize(Ctx *ctx, Scope *scope, Str text, Str form, StrBuf *out
         for (int32_t next = at; at < end; at = next) {
             UChar32 code;
             U8_NEXT_OR_FFFD(text.ptr, next, end, code);
+            if (!is_assigned(code) && units == 0) {
+                strbuf_append(out, text.ptr + at, (size_t)(next - at));
+                continue;
+            }
+            if (!is_assigned(code))
+                break;
             if (units >= SEGMENT_UNITS_MAX / 2 && unorm2_hasBoundaryBefore(normalizer, code))
                 break;
             if (units + 2 > SEGMENT_UNITS_MAX)
@@ -208,7 +232,8 @@ bool unicode_is_letter(uint32_t code)
 {
     return code < 128
                ? (code | 32) - 'a' < 26
-               : (U_GET_GC_MASK((UChar32)code) & (U_GC_L_MASK | U_GC_M_MASK | U_GC_ND_MASK)) != 0;
+               : (U_GET_GC_MASK((UChar32)code) & (U_GC_L_MASK | U_GC_M_MASK | U_GC_ND_MASK)) != 0 &&
+                     is_assigned((UChar32)code);
 }
 
 void unicode_append_lower(StrBuf *out, Str text)

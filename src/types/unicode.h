@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What Unicode knows of characters, by ICU: upper and lower case, and the normal form in which
-// passwords are compared. Any thread.
+// passwords are compared. Cases, letters and normal forms are those of Unicode 15.0 with any ICU.
+// Any thread.
 #ifndef DBASPOT_TYPES_UNICODE_H
 #define DBASPOT_TYPES_UNICODE_H
 
