@@ -7,12 +7,13 @@
 #include "audit/entry.h"
 #include "types/datetime.h"
 
-#define UNIX_TO_2000_US    INT64_C(946684800000000)
-#define FACILITY_LOG_AUDIT 13u
-#define SEVERITY_WARNING   4u
-#define SEVERITY_INFO      6u
+#define UNIX_TO_2000_US       INT64_C(946684800000000)
+#define FACILITY_LOG_AUDIT    13u
+#define SEVERITY_WARNING      4u
+#define SEVERITY_INFO         6u
 /* Of all but the host name in the header of a syslog message. */
-#define SYSLOG_HEADER_MAX  256u
+#define CEF_MESSAGE_BYTES_MAX 1023u
+#define SYSLOG_HEADER_MAX     256u
 
 typedef enum Escaping { ESCAPE_JSON, ESCAPE_CEF, ESCAPE_TEXT } Escaping;
 
@@ -215,9 +216,39 @@ static void append_pair(StrBuf *out, const char *key, Str value, Escaping escapi
         append_string(out, value);
 }
 
+/* How much of the text fits, without splitting a character. */
+static size_t part_bytes(Str text, size_t room)
+{
+    size_t bytes = MIN(text.len, room);
+
+    while (bytes < text.len && bytes > 1 && (text.ptr[bytes] & 0xc0) == 0x80)
+        bytes--;
+    return bytes;
+}
+
+/* As much of the JSON as fits CEF's msg, also if a collector counts it with its escapes. The JSON
+   has no control characters. A collector trims blanks, so a part neither ends nor begins with one
+   if that can be helped. */
+static size_t cef_part_bytes(Str json)
+{
+    size_t room = 0;
+
+    for (size_t escaped = 0; room < json.len; room++) {
+        escaped += json.ptr[room] == '\\' || json.ptr[room] == '=' ? 2 : 1;
+        if (escaped > CEF_MESSAGE_BYTES_MAX)
+            break;
+    }
+    size_t bytes = room;
+    while (
+        bytes > 0 && bytes < json.len &&
+        (json.ptr[bytes - 1] == ' ' || json.ptr[bytes] == ' ' || (json.ptr[bytes] & 0xc0) == 0x80))
+        bytes--;
+    return bytes ? bytes : part_bytes(json, room);
+}
+
 /* `entry` may be NULL. */
-static void append_cef(StrBuf *out, const AuditStyle *style, const Message *message,
-                       const AuditEntry *entry)
+static void append_cef_head(StrBuf *out, const AuditStyle *style, const Message *message,
+                            const AuditEntry *entry)
 {
     strbuf_printf(out, "CEF:0|dbaspot|dbaspot|" DBASPOT_VERSION "|%s|%s|%d|rt=%lld", message->event,
                   message->event, message->is_warning ? 6 : 2, (long long)message->time_us / 1000);
@@ -231,18 +262,27 @@ static void append_cef(StrBuf *out, const AuditStyle *style, const Message *mess
         append_pair(out, "app", entry->source.protocol, ESCAPE_CEF);
         append_pair(out, "cs1Label=database cs1", entry->source.database, ESCAPE_CEF);
     }
-    append_pair(out, "msg", message->json, ESCAPE_CEF);
-    strbuf_append_char(out, '\n');
 }
 
-/* How much of the text fits, without splitting a character. */
-static size_t part_bytes(Str text, size_t room)
+/* A long message becomes several events, which differ only in their number and msg. */
+static void append_cef(StrBuf *out, const AuditStyle *style, const Message *message,
+                       const AuditEntry *entry)
 {
-    size_t bytes = MIN(text.len, room);
+    Str rest = message->json;
+    uint32_t parts = 0;
 
-    while (bytes < text.len && bytes > 1 && (text.ptr[bytes] & 0xc0) == 0x80)
-        bytes--;
-    return bytes;
+    for (size_t at = 0; at < rest.len; parts++)
+        at += cef_part_bytes(str_make(rest.ptr + at, rest.len - at));
+    for (uint32_t part = 1; part <= parts; part++) {
+        size_t bytes = cef_part_bytes(rest);
+
+        append_cef_head(out, style, message, entry);
+        if (parts > 1)
+            strbuf_printf(out, " cn1Label=part cn1=%u cn2Label=parts cn2=%u", part, parts);
+        append_pair(out, "msg", str_make(rest.ptr, bytes), ESCAPE_CEF);
+        strbuf_append_char(out, '\n');
+        rest = str_make(rest.ptr + bytes, rest.len - bytes);
+    }
 }
 
 /* A collector may split an oversized message and parse the rest as a new one, so none is. The

@@ -68,7 +68,8 @@ Status tls_sender_connect(Ctx *ctx, Scope *scope, const char *address, const Tls
     sender->context = SSL_CTX_new(TLS_client_method());
     if (!sender->context || !load_files(sender->context, options))
         return failure(ctx, sender, "load the certificates for");
-    SSL_CTX_set_min_proto_version(sender->context, TLS1_3_VERSION);
+    SSL_CTX_set_min_proto_version(sender->context,
+                                  options->allow_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_verify(sender->context, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_options(sender->context, SSL_OP_IGNORE_UNEXPECTED_EOF);
     sender->ssl = SSL_new(sender->context);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A blocking TLS 1.3 connection that only sends, for tools. The server's certificate must be signed
+// A blocking TLS connection that only sends, for tools. The server's certificate must be signed
 // by a trusted authority and name the host. The caller ignores SIGPIPE. One thread at a time.
 #ifndef DBASPOT_OS_TLS_SENDER_H
 #define DBASPOT_OS_TLS_SENDER_H

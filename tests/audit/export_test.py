@@ -3,12 +3,15 @@
 """`dbaspot audit`: offline verification, and exports that resume and cannot be forged. With --rsyslog: delivery to
 a real rsyslog over TLS."""
 
+import contextlib
 import json
 import re
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
+import threading
 
 from audited import case, entries, expect, one, same, sql, start, texts, wait_for, wire
 from certificates import Certificates
@@ -46,12 +49,17 @@ def test_formats_keep_text_as_text(site):
     lines = site.run("audit", "export", directory, "--format", "syslog").splitlines()
     expect(max(len(line.encode()) for line in lines) <= 8000, "an oversized message")
     same(from_syslog(lines), wanted)
-    found = []
+    found, pieces = [], []
     for line in site.run("audit", "export", directory, "--format=cef").splitlines():
         words = re.split(r" ?(\w+)=", line.split("|", 7)[7])[1:]
         fields = dict(zip(words[::2], words[1::2], strict=True))
         same(fields.get("suser", "postgres"), "postgres")
-        found.append(json.loads(re.sub(r"\\(.)", r"\1", fields["msg"])))
+        expect(len(fields["msg"].encode()) <= 1023, "an oversized msg")
+        pieces.append(re.sub(r"\\(.)", r"\1", fields["msg"].strip()))
+        same(int(fields.get("cn1", 1)), len(pieces))
+        if len(pieces) == int(fields.get("cn2", 1)):
+            found.append(json.loads("".join(pieces)))
+            pieces = []
     same(found[:-1], wanted)
     shown = site.run("audit", "show", directory)
     same([line.split()[0] for line in shown.splitlines() if line[0] != " "], [str(e["sequence"]) for e in wanted])
@@ -124,6 +132,31 @@ def test_export_resumes(site):
     same(other.stat().st_size, 500000)
     segment.write_bytes(earlier)
     site.run(*export, fails="no longer has entry")
+
+
+@case
+def test_a_collector_with_only_tls_1_2(site):
+    directory, received = logged(site, "select 1"), []
+    Certificates(str(site.root))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    context.load_cert_chain(site.root / "server.crt", site.root / "server.key")
+
+    def collect():
+        for _ in range(2):
+            with contextlib.suppress(ssl.SSLError), context.wrap_socket(listener.accept()[0], server_side=True) as link:
+                received.extend(iter(lambda: link.recv(65536), b""))
+                link.unwrap().close()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        collector = threading.Thread(target=collect, daemon=True)
+        collector.start()
+        export = ("audit", "export", directory, "--syslog", f"127.0.0.1:{listener.getsockname()[1]}",
+                  "--ca-file", site.root / "ca.crt")
+        site.run(*export, fails="could not establish TLS")
+        site.run(*export, "--allow-tls-1.2")
+        collector.join()
+    expect(b'"event":"stop"' in b"".join(received), received)
 
 
 @case

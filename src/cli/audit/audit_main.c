@@ -31,6 +31,7 @@ static const char usage[] =
     "  --follow            keep exporting new entries\n"
     "  --syslog HOST:PORT  send RFC 5424 messages over TLS\n"
     "  --ca-file FILE, --cert-file FILE, --key-file FILE   for that connection\n"
+    "  --allow-tls-1.2     accept a collector that lacks TLS 1.3\n"
     "  --message-size N    split longer syslog messages [8000]\n"
     "  --hostname NAME     the host that messages name [this one]\n"
     "rewrap      wraps the log's keys with another master key\n"
@@ -83,6 +84,8 @@ static Status read_flags(Ctx *ctx, AuditCommand *command, int *argc, char **argv
             at++;
         if (strcmp(argv[i], "--follow") == 0) {
             command->follows = true;
+        } else if (strcmp(argv[i], "--allow-tls-1.2") == 0) {
+            command->tls.allow_1_2 = true;
         } else if (at == ARRAY_COUNT(flags)) {
             argv[kept++] = argv[i];
         } else {
