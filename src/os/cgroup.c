@@ -35,11 +35,14 @@ static void apply_group(const char *dir, CgroupLimits *limits)
 {
     uint64_t memory =
         read_number(dir, "memory.max", 0) + read_number(dir, "memory.limit_in_bytes", 0);
+    uint64_t throttled = read_number(dir, "memory.high", 0);
     uint64_t quota = read_number(dir, "cpu.max", 0) + read_number(dir, "cpu.cfs_quota_us", 0);
     uint64_t period = read_number(dir, "cpu.max", 1) + read_number(dir, "cpu.cfs_period_us", 0);
 
     if (memory)
         limits->memory_bytes = MIN(limits->memory_bytes, memory);
+    if (throttled)
+        limits->memory_bytes = MIN(limits->memory_bytes, throttled);
     if (quota && period)
         limits->cores = MIN(limits->cores, (quota + period - 1) / period);
 }

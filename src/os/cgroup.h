@@ -9,8 +9,8 @@
 
 /* UINT64_MAX: no limit. */
 typedef struct CgroupLimits {
-    uint64_t memory_bytes;
-    uint64_t cores; /* the CPU quota, rounded up */
+    uint64_t memory_bytes; /* beyond which the kernel throttles or kills */
+    uint64_t cores;        /* the CPU quota, rounded up */
 } CgroupLimits;
 
 /* `mount` is where the hierarchies are mounted; `membership` is the text of /proc/self/cgroup. */

@@ -38,9 +38,13 @@ static void the_tightest_ancestor_wins(void **state UNUSED)
     put(scope, scope_printf(scope, "%s/memory", mount), "memory.limit_in_bytes", "3000\n");
     CgroupLimits unified = cgroup_limits(mount, "0::/slice/unit\n");
     CgroupLimits legacy = cgroup_limits(mount, "3:cpu,cpuacct:/\n2:memory:/not/visible\n");
+    put(scope, scope_printf(scope, "%s/slice", mount), "memory.high", "max\n");
+    put(scope, scope_printf(scope, "%s/slice/unit", mount), "memory.high", "900\n");
+    CgroupLimits throttled = cgroup_limits(mount, "0::/slice/unit\n");
     assert_int_equal(files_remove_tree(&ctx, files_os(), mount), OK);
     scope_close(scope);
     assert_int_equal(unified.memory_bytes, 1000);
+    assert_int_equal(throttled.memory_bytes, 900);
     assert_int_equal(unified.cores, 2);
     assert_int_equal(legacy.memory_bytes, 3000);
     assert_int_equal(legacy.cores, UINT64_MAX);

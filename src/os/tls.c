@@ -15,9 +15,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PIECE_BYTES    ((size_t)16 << 10) /* a record's most */
-#define PSK_IDENTITY   "dbaspot cluster"
-#define PSK_ITERATIONS 20000u
+#define PIECE_BYTES     ((size_t)16 << 10) /* a record's most */
+/* RFC 8446, section 5.5, allows an AES-GCM key 2^24.5 full records. */
+#define RECORDS_PER_KEY (UINT64_C(1) << 23)
+#define PSK_IDENTITY    "dbaspot cluster"
+#define PSK_ITERATIONS  20000u
 
 struct TlsContext {
     _Atomic uint32_t refs;
@@ -33,6 +35,7 @@ struct Tls {
     SSL *ssl;
     BIO *received; /* both owned by `ssl` */
     BIO *sealed;
+    uint64_t records_count, records_max; /* sent under the current key */
 };
 
 static_assert(EVP_MAX_MD_SIZE <= TLS_BINDING_BYTES_MAX, "a digest fits");
@@ -288,6 +291,7 @@ Tls *tls_new(TlsContext *context)
     Tls *tls = mem_alloc_zero(sizeof *tls);
 
     tls->context = ref_current(context);
+    tls->records_max = RECORDS_PER_KEY;
     tls->ssl = SSL_new(tls->context->ssl);
     tls->received = BIO_new(BIO_s_mem());
     tls->sealed = BIO_new(BIO_s_mem());
@@ -367,6 +371,20 @@ Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *seal
     return st;
 }
 
+/* The peer changes its own key in the same way. TLS 1.2 has no key updates. */
+static void count_record(Tls *tls)
+{
+    if (++tls->records_count < tls->records_max || SSL_version(tls->ssl) < TLS1_3_VERSION)
+        return;
+    if (SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
+        tls->records_count = 0;
+}
+
+void tls_limit_records(Tls *tls, uint64_t records_max)
+{
+    tls->records_max = records_max;
+}
+
 void tls_send(Tls *tls, Str plain, StrBuf *sealed)
 {
     ASSERT(tls_is_open(tls));
@@ -376,6 +394,7 @@ void tls_send(Tls *tls, Str plain, StrBuf *sealed)
         if (sent <= 0)
             break; /* the peer has ended the connection: nobody will read it */
         plain = (Str){plain.ptr + sent, plain.len - (size_t)sent};
+        count_record(tls);
         take_sealed(tls, sealed);
     }
     ERR_clear_error();

@@ -64,6 +64,8 @@ void tls_free(Tls *tls);
 Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *sealed);
 /* Encrypts; REQUIRES: tls_is_open. */
 void tls_send(Tls *tls, Str plain, StrBuf *sealed);
+/* For tests: the number of records after which the sending key is replaced. */
+void tls_limit_records(Tls *tls, uint64_t records_max);
 /* Says goodbye. */
 void tls_end(Tls *tls, StrBuf *sealed);
 /* The handshake is done. */
