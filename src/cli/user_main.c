@@ -32,6 +32,7 @@ typedef struct UserCommand {
     const char *dir;
     const char *url;
     const char *password_file;
+    const char *config;
     const char *settings[ARRAY_COUNT(open_settings)];
     bool superuser, create_db, create_role, no_password;
 } UserCommand;
@@ -53,6 +54,7 @@ static void usage(FILE *out)
         "  --data DIR             a data directory that no server has open\n"
         "  --url URL              a running server: postgresql://postgres@127.0.0.1:5432/postgres\n"
         "  --password-file FILE   take the password from FILE's first line\n"
+        "  --config FILE          the server's config file, for the settings below\n"
         "  --encryption-key URIS, --encryption-key-file FILE\n"
         "                         the key of an encrypted data directory\n"
         "  --audit-dir DIR, --audit-key URIS\n"
@@ -79,6 +81,7 @@ static const char **value_of(UserCommand *command, Str flag)
             return &command->settings[i];
     }
     return str_is(flag, "--data")            ? &command->dir
+           : str_is(flag, "--config")        ? &command->config
            : str_is(flag, "--url")           ? &command->url
            : str_is(flag, "--password-file") ? &command->password_file
                                              : NULL;
@@ -180,6 +183,24 @@ done:
 
 // --- statements ---------------------------------------------------------------------------------
 
+/* Fills in the settings that no flag gave, as a server with this config file has them. */
+static Status read_config(Ctx *ctx, Scope *scope, UserCommand *command)
+{
+    char *arguments[] = {scope_strdup(scope, "user"),
+                         scope_printf(scope, "--config=%s", command->config), NULL};
+    Settings *settings = settings_new();
+    Status st = cli_settings(ctx, settings, NULL, &(int){2}, arguments);
+
+    for (size_t i = 0; i < ARRAY_COUNT(open_settings); i++) {
+        SettingId id = setting_find(str_from(open_settings[i].name));
+
+        if (!command->settings[i])
+            command->settings[i] = str_to_c(scope, settings_string(settings, id));
+    }
+    settings_free(settings);
+    return st;
+}
+
 static Status connect_target(Ctx *ctx, const UserCommand *command, Target *out)
 {
     if (command->url) {
@@ -277,6 +298,8 @@ int user_main(int argc, char **argv)
         code = 2;
         goto done;
     }
+    if (command.config)
+        TRY(read_config(&ctx, scope, &command));
     TRY(connect_target(&ctx, &command, &target));
     TRY(make_sql(&ctx, scope, &command, &sql));
     TRY(target.server ? run_on_server(&ctx, &target, strbuf_c(&sql))

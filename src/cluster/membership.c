@@ -5,6 +5,7 @@
 // steers placement but decides nothing. The Raft thread.
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
+#include "os/file.h"
 
 static bool may_propose(const Cluster *cluster)
 {
@@ -77,6 +78,11 @@ void membership_fail_removed(Cluster *cluster)
 
     ctx_init(&ctx);
     atomic_store(&cluster->removed, true);
+    /* An empty file that tells whoever starts the node, such as the container's script. */
+    const char *mark =
+        scope_printf(cluster->scratch, "%s/" NODE_RAFT_DIR "/removed", cluster->disk.dir);
+    if (!cluster->home && files_replace(&ctx, files_os(), mark, STR("")) != OK)
+        error_clear(&ctx);
     error_raise(&ctx, E_CONFIG_FILE, "node %u was removed from the cluster", cluster->id);
     error_hint(&ctx,
                "To add this machine again, start it with an empty data directory and --join.");

@@ -18,12 +18,15 @@ import web
 from web import Api, equal, nodes, wait_for
 
 
-def render(replicas, tls="tlsSecret=tls"):
+def manifests(*values):
     text = output("helm", "template", "db", ROOT / "packaging/helm/dbaspot", "--namespace", "test", "--kube-version", "1.32.0",
-                  "--set", f"image=dbaspot,secret=db,{tls},replicas={replicas}", env={**os.environ, "KUBECONFIG": os.devnull})
+                  "--set", ",".join(("image=dbaspot,secret=db", *values)), env={**os.environ, "KUBECONFIG": os.devnull})
     output("kubernetes-validate", "--strict", "-", input=text)
-    return {item["kind"]: item["spec"]["template"]["spec"]["containers"][0]
-            for item in yaml.safe_load_all(text) if "template" in item["spec"]}
+    return {item["kind"]: item["spec"] for item in yaml.safe_load_all(text) if "template" in item["spec"]}
+
+
+def render(replicas, values="tlsSecret=tls"):
+    return {kind: spec["template"]["spec"]["containers"][0] for kind, spec in manifests(values, f"replicas={replicas}").items()}
 
 
 class Machines(nodes.Cluster):
@@ -37,19 +40,24 @@ class Machines(nodes.Cluster):
 
     def localize(self, text):
         text = re.sub(r"\bnode(\d)|db-(\d|%s)\.db-nodes\.test\.svc", rf"{self.network}.1\1\2", text)
-        return re.sub(r"^/(secret|tls|run/secrets)", str(self.directory), text)
+        return re.sub(r"(^|[=:])/(secret|tls|keys|run/secrets)", rf"\1{self.directory}", text)
 
     def environment(self, variables):
         return {**os.environ, **{name: self.localize(value) for name, value in variables.items()},
                 "PATH": f"{os.path.dirname(self.program)}:{ROOT}/packaging/container:{os.environ['PATH']}",
                 "SQL_PORT": str(nodes.CLIENT_PORT), "CLUSTER_PORT": str(nodes.CLUSTER_PORT), "HTTP_PORT": str(web.HTTP_PORT)}
 
-    def start(self, node, command, variables):
+    def start(self, node, command, variables, is_new_pod=True):
         environment = self.environment(variables)
         node.http = (environment["NODE_HOST"], web.HTTP_PORT)
+        node.environment = {**environment, "BIND_ADDRESS": node.http[0], "VOLUME": node.disk, "TMPDIR": node.disk / "tmp"}
+        if is_new_pod:
+            shutil.rmtree(node.disk / "tmp", ignore_errors=True)
         with open(node.log, "ab") as log:
-            node.process = subprocess.Popen(command, stdout=log, stderr=log, env={
-                **environment, "BIND_ADDRESS": node.http[0], "VOLUME": node.disk, "TMPDIR": node.disk})
+            node.process = subprocess.Popen([self.localize(word) for word in command], stdout=log, stderr=log, env=node.environment)
+
+    def run_job(self, job):
+        output(*map(self.localize, job["command"]), env={**self.environment(variables_of(job)), "TMPDIR": self.directory})
 
     def connect(self, node, path="/readyz", tls=None):
         def is_ready():
@@ -92,20 +100,72 @@ def test_chart(program):
         await_members(api, 4)
         api.rows("CREATE TABLE t (n int PRIMARY KEY) WITH (shard_key = 'n', shards = 8, replicas = 3)")
         api.rows("INSERT INTO t SELECT generate_series(1, 1000)")
-        output(*map(machines.localize, job["command"]), env=machines.environment(variables_of(job)))
+        machines.run_job(job)
         pods[3].exit_code()
         equal(api.rows("SELECT DISTINCT zone FROM dbaspot.shards, unnest(replicas) r LEFT JOIN dbaspot.nodes ON id = r ORDER BY 1"),
               [["zone-0"], ["zone-1"], ["zone-2"]])
 
-        for node in pods[:3]:
+        machines.start(pods[3], pod["command"], variables_of(pod, 3), is_new_pod=False)
+        equal(pods[3].exit_code(), 1)  # it must not join again just before it is deleted
+
+        for node in pods[:3]:  # to zero, and back with the volumes that were kept
             node.stop()
-        await_members(start(0, 1, 2), 3)
+        await_members(start(0, 1, 2, 3), 4)
+        web.expect((pods[3].disk / "removed").is_dir(), "the removed node's directory was not set aside")
+        machines.run_job(job)
+        pods[3].exit_code()
 
         pods[0].kill()
         shutil.rmtree(pods[0].disk)  # the founder must not found a second cluster
         api = start(0)
         await_members(api, 3)
         equal(api.rows("SELECT count(*) FROM t"), [["1000"]])
+
+
+def test_chart_defaults(_):
+    equal(manifests("plaintext=true")["StatefulSet"]["persistentVolumeClaimRetentionPolicy"],
+          {"whenDeleted": "Retain", "whenScaled": "Retain"})
+    for resources, threads in (("requests.cpu=3", "3"), ("requests.cpu=2500m", "3"), ("limits.cpu=4", None), ("requests=null", None)):
+        equal(variables_of(render(3, f"plaintext=true,resources.{resources}")["StatefulSet"]).get("DBASPOT_THREADS"), threads)
+
+
+def test_chart_with_encryption_and_mutual_tls(program):
+    values = ("tlsSecret=tls,settings.encryption_key=file:/keys/master,settings.ssl_mutual=true,settings.ssl_ca_file=/tls/ca.crt,"
+              "volumes[0].name=keys,volumes[0].secret.secretName=keys,volumeMounts[0].name=keys,volumeMounts[0].mountPath=/keys,"
+              "serviceAccountName=db,env[0].name=AWS_REGION,env[0].value=eu-west-1")
+    specs = {kind: spec["template"]["spec"] for kind, spec in manifests(values).items()}
+    pod, job = specs["StatefulSet"]["containers"][0], specs["Job"]["containers"][0]
+    equal((specs["StatefulSet"]["volumes"][-1]["name"], pod["volumeMounts"][-1]["mountPath"]), ("keys", "/keys"))
+    with Machines(program) as machines:
+        (machines.directory / "master").write_text("5a" * 32)
+        pods = [machines.new() for _ in range(3)]
+
+        def passes(node, probe):
+            web.expect(node.is_running(), "a node has ended")
+            return subprocess.run(pod[probe]["exec"]["command"], env=node.environment, capture_output=True, check=False).returncode == 0
+
+        for ordinal in (1, 2, 0):
+            machines.start(pods[ordinal], pod["command"], variables_of(pod, ordinal))
+            wait_for(lambda node=pods[ordinal]: passes(node, "startupProbe"), "the start")
+            web.expect(ordinal == 0 or not passes(pods[ordinal], "readinessProbe"), "ready without a cluster")
+        for node in pods:
+            wait_for(lambda node=node: passes(node, "readinessProbe") and passes(node, "livenessProbe"), "the probes")
+            web.expect((node.data / "key").exists(), "the directory is not encrypted")
+        machines.run_job(job)
+
+
+def test_a_lone_container_is_created_with_its_settings(program):
+    with Machines(program) as machines:
+        (machines.directory / "master").write_text("5a" * 32)
+        (machines.directory / "config").write_text(f"encryption_key_file = {machines.directory}/master\n")
+        for flags in (["--config", "/keys/config"], ["--encryption_key_file", "/keys/master", "--audit-dir=/keys/audit"]):
+            node = machines.new()
+            node.http = (node.host, web.HTTP_PORT)
+            environment = machines.environment({"PASSWORD_FILE": "/secret/password", "DBASPOT_HTTP_TLS": "off"})
+            with open(node.log, "ab") as log:
+                node.process = subprocess.Popen(["dbaspot", "container", *map(machines.localize, flags)], stdout=log, stderr=log, env={
+                    **environment, "BIND_ADDRESS": node.host, "VOLUME": node.disk, "TMPDIR": node.disk})
+            equal(machines.connect(node).rows("SELECT provider FROM dbaspot.encryption_keys"), [["file"]])
 
 
 def test_compose(program):

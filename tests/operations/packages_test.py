@@ -40,6 +40,7 @@ def test_deb(_):
     output("apt-get", "install", "--simulate", package)
     with tempfile.TemporaryDirectory() as root:
         output("dpkg-deb", "--extract", package, root)
+        output("grep", "^StartLimitIntervalSec=0", f"{root}/usr/lib/systemd/system/dbaspot.service")
         output("grep", "^ExecStart=/usr/bin/dbaspot", f"{root}/usr/lib/systemd/system/dbaspot.service")
         check_prefix(f"{root}/usr")
 

@@ -9,9 +9,10 @@ secret: ""
 tlsSecret: ""
 plaintext: false
 
-# From 3 to 32. Change it with "helm upgrade", which drains the surplus nodes first.
+# From 3 to 32. Change it with "helm upgrade", which drains the surplus nodes first. Their volumes are kept.
 replicas: 3
 storage: {size: 20Gi, className: ""}
+# Without a CPU limit, the setting threads defaults to the CPU request.
 resources:
   requests: {cpu: "1", memory: 4Gi}
   limits: {memory: 4Gi}
@@ -24,3 +25,9 @@ tolerations: []
 settings: {log_format: ecs}
 # More environment, such as the credentials of an S3 archive.
 envFrom: []
+env: []
+# More volumes and their mounts, for files that settings name, such as a Vault token or pg_hba.conf.
+volumes: []
+volumeMounts: []
+# An existing service account, such as one with an AWS role.
+serviceAccountName: ""

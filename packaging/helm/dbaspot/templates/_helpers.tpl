@@ -7,6 +7,43 @@
 .{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{/* Not empty if clients need a certificate. */}}
+{{- define "dbaspot.mutual" -}}
+{{- range $name, $value := .Values.settings }}
+{{- if and (eq (lower $name | replace "-" "_") "ssl_mutual") (has (toString $value | lower) (list "on" "true" "yes" "1")) }}on{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "dbaspot.tlsEnv" -}}
+{{- if .Values.tlsSecret -}}
+- {name: TLS_DIR, value: /tls}
+{{- else -}}
+- {name: DBASPOT_HTTP_TLS, value: "off"}
+{{- end }}
+{{- if include "dbaspot.mutual" . }}
+- {name: TLS_MUTUAL, value: "on"}
+{{- end }}
+{{- end }}
+
+{{/* Takes the context and a path. The kubelet has no client certificate. */}}
+{{- define "dbaspot.probe" -}}
+{{- if include "dbaspot.mutual" (first .) -}}
+exec: {command: [dbaspot, probe, {{ last . }}]}
+{{- else -}}
+httpGet: {path: {{ last . }}, port: http, scheme: {{ empty (first .).Values.tlsSecret | ternary "HTTP" "HTTPS" }}}
+{{- end }}
+{{- end }}
+
+{{/* The CPU request, rounded up, unless there is a limit. The server sees a limit by itself, but not a request. */}}
+{{- define "dbaspot.threads" -}}
+{{- $resources := .Values.resources | default dict }}
+{{- $request := dig "requests" "cpu" "" $resources | toString }}
+{{- if and $request (not (dig "limits" "cpu" "" $resources)) }}
+{{- divf (trimSuffix "m" $request) (hasSuffix "m" $request | ternary 1000 1) | ceil | int }}
+{{- end }}
+{{- end }}
+
+{{/* It ends with the list of volumes. */}}
 {{- define "dbaspot.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

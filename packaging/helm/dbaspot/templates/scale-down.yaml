@@ -16,5 +16,12 @@ spec:
         - name: scale-down
           {{- include "dbaspot.container" . | nindent 10 }}
           command: [dbaspot, scale-down, "{{ .Release.Name }}-%s{{ include "dbaspot.domain" . }}", "{{ .Values.replicas }}"]
-          env: [{name: PASSWORD_FILE, value: /secret/password}]
-          volumeMounts: [{name: scratch, mountPath: /tmp}, {name: secret, mountPath: /secret}]
+          env:
+            - {name: PASSWORD_FILE, value: /secret/password}
+            {{- include "dbaspot.tlsEnv" . | nindent 12 }}
+          volumeMounts:
+            - {name: scratch, mountPath: /tmp}
+            - {name: secret, mountPath: /secret}
+            {{- if .Values.tlsSecret }}
+            - {name: tls, mountPath: /tls}
+            {{- end }}

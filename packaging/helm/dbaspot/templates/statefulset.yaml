@@ -13,8 +13,8 @@ spec:
   # No pod is ready without a quorum.
   podManagementPolicy: Parallel
   minReadySeconds: 15
-  # A removed node's directory cannot join again.
-  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
+  # Scaling to zero is a common way to stop a StatefulSet, and must not destroy the database.
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels: {{ $labels }}
   template:
@@ -23,6 +23,12 @@ spec:
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080", prometheus.io/scheme: {{ lower $scheme }}}
     spec:
       {{- include "dbaspot.pod" . | nindent 6 }}
+      {{- range .Values.volumes }}
+        - {{ toJson . }}
+      {{- end }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       terminationGracePeriodSeconds: 300
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
@@ -50,18 +56,20 @@ spec:
             - {name: VOLUME, value: /var/lib/dbaspot}
             - {name: PASSWORD_FILE, value: /secret/password}
             - {name: CLUSTER_SECRET_FILE, value: /secret/cluster-secret}
-            {{- if .Values.tlsSecret }}
-            - {name: TLS_DIR, value: /tls}
-            {{- else }}
-            - {name: DBASPOT_HTTP_TLS, value: "off"}
+            {{- include "dbaspot.tlsEnv" . | nindent 12 }}
+            {{- with include "dbaspot.threads" . }}
+            - {name: DBASPOT_THREADS, value: {{ quote . }}}
+            {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
             {{- end }}
           ports:
             - {name: sql, containerPort: 5432}
             - {name: cluster, containerPort: 7432}
             - {name: http, containerPort: 8080}
-          startupProbe: {httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}, periodSeconds: 5, failureThreshold: 720}
-          livenessProbe: {httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}, periodSeconds: 3, timeoutSeconds: 3}
+          startupProbe: { {{- include "dbaspot.probe" (list . "/healthz") }}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
+          livenessProbe: { {{- include "dbaspot.probe" (list . "/healthz") }}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: { {{- include "dbaspot.probe" (list . "/readyz") }}, periodSeconds: 3, timeoutSeconds: 3}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/dbaspot}
@@ -69,6 +77,9 @@ spec:
             - {name: secret, mountPath: /secret}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /tls}
+            {{- end }}
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
             {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
