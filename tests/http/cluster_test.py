@@ -14,6 +14,10 @@ def check_every_node(cluster, token):
         api.rows(f"ALTER TABLE new{number} ADD b int")
         equal(len(api.ok(f"GET /v1/tables/new{number}/rows")["columns"]), 2)
         api.fails(409, "23505", "POST /v1/batch", {"statements": [{"sql": f"INSERT INTO new{number} VALUES (1)"}] * 3})
+        results = api.ok("POST /v1/batch", {"statements": [
+            {"sql": f"INSERT INTO new{number} SELECT unnest($1::int[]), jsonb_array_length($2) RETURNING b", "params": [[n], [0, 0]]}
+            for n in (1, 2)] + [{"sql": "SELECT $1::jsonb", "params": [[]]}]})["results"]
+        equal([result["rows"] for result in results], [[[2]], [[2]], [[[]]]])
         equal(api.rows("SELECT dbaspot_cluster_node()::text", consistency="eventual"), [[node.id()]])
         equal(len(api.rows("SELECT generate_series(1, 100000)", consistency="linearizable")), 100000)
         equal(sorted(series["node"] for series in api.rows("SELECT dbaspot_metrics(60)")[0][0]), [1, 2, 3])

@@ -34,6 +34,7 @@ withClient("values survive a round trip", async (db) => {
     for (const [type, value] of Object.entries(values)) {
         assert.deepEqual(await db.sql`SELECT ${value}::${sql.unsafe(type)} AS value`, [{ value }]);
     }
+    assert.deepEqual(await db.sql`SELECT ${[1, "2", []]}::jsonb AS j`, [{ j: [1, "2", []] }]);
     assert.deepEqual(
         await db.sql`SELECT ${sql.json([1])}::json AS ${sql.identifier('a"b')}
       WHERE 2 IN (${sql.join([1, sql`${2}`])}) AND ${new Date(0)} = timestamptz 'epoch'`,

@@ -196,6 +196,28 @@ def test_rows(server):
     equal(api.ok("PATCH /v1/tables/line/rows?id=eq.1", {"t": "5", "given": ["a"]})["rows"], [[1, "5", ["a"]]])
 
 
+def test_arrays_follow_their_parameters_type(server):
+    api = Api(server)
+    for value in ([], [1, "2", [None, {"a": []}]]):
+        for _ in range(2):  # the second time the statement is cached
+            equal(api.ok("POST /v1/sql", {"sql": "SELECT $1::jsonb, $2::int, $3::int[], $4::json, $5::jsonb",
+                                          "params": [value, 5, [1, 2], value, None]})["rows"], [[value, 5, [1, 2], value, None]])
+    insert = "INSERT INTO documents VALUES ($1, $2)"
+    results = api.ok("POST /v1/batch", {"statements": [
+        {"sql": "CREATE DOMAIN document AS jsonb"}, {"sql": "CREATE TABLE documents (j document, a text[])"},
+        {"sql": insert, "params": ["1", None]}, {"sql": insert, "params": [[], []]}, {"sql": insert, "params": [["a"], ["a"]]},
+        {"sql": "SELECT j::jsonb, a FROM documents WHERE a = $1 OR j = $2::jsonb ORDER BY a", "params": [[], ["a"]]}]})["results"]
+    equal((len(results), results[-1]["rows"]), (6, [[[], []], [["a"], ["a"]]]))
+    for failing in ({"sql": "SELECT 1 / 0"}, {"sql": "SELECT $1 FROM absent", "params": [[]]}, {"sql": "SELECT 1", "params": [[]]}):
+        status, answer = api.call("POST /v1/batch", {"statements": [
+            {"sql": "DELETE FROM documents"}, failing, {"sql": insert, "params": [[], []]}]})
+        expect(status in (400, 404) and answer["error"]["statement"] == 1, answer)
+    transaction = api.begin()
+    api.ok(f"{transaction}/sql", {"sql": insert, "params": [[7], []]})
+    api.ok(f"{transaction}/commit")
+    equal(server.rows("SELECT count(*), count(*) FILTER (WHERE j = '[7]') FROM documents"), [["4", "1"]])
+
+
 def test_http_details(server):
     head = f"POST /v1/sql HTTP/1.1\r\nHost: db\r\nAuthorization: Bearer {Api(server).token}\r\n"
     with socket.create_connection(server.http, timeout=60) as raw, raw.makefile("rb") as reader:

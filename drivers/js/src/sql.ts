@@ -12,7 +12,12 @@ function encode(value: unknown): unknown {
     if (value instanceof Uint8Array) {
         return "\\x" + Array.from(value, (byte) => byte.toString(16).padStart(2, "0")).join("");
     }
-    return Array.isArray(value) ? value.map(encode) : value;
+    return Array.isArray(value) ? value.map(encodeElement) : value;
+}
+
+/** An array may be meant as JSON, so its numbers stay numbers. */
+function encodeElement(value: unknown): unknown {
+    return typeof value === "number" && Number.isFinite(value) ? value : encode(value);
 }
 
 export class Statement {
@@ -52,5 +57,5 @@ sql.identifier = (...parts: string[]): Statement =>
 sql.join = (items: readonly unknown[]): Statement =>
     new Statement([...items.map((_, at) => (at ? ", " : "")), ""], items);
 
-/** A parameter for json or jsonb, needed for arrays and strings. */
+/** A parameter for json or jsonb, needed for strings. */
 sql.json = (value: unknown): Statement => sql`${JSON.stringify(value)}`;

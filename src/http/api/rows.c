@@ -27,7 +27,9 @@ static Status read_url(Ctx *ctx, ApiCall *call, RowRequest **out)
 static void add_statement(Query *query, const RowRequest *request, const char *sql)
 {
     array_push(query->scope, &query->statements,
-               (QueryStatement){str_from(sql), strbuf_str(request->params), request->params_count});
+               (QueryStatement){.sql = str_from(sql),
+                                .params = strbuf_str(request->params),
+                                .params_count = request->params_count});
 }
 
 // --- reading ------------------------------------------------------------------------------------

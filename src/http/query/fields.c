@@ -143,10 +143,11 @@ Status fields_add_statement(Ctx *ctx, const Fields *fields, Query *query)
 {
     Status st = OK;
     QueryStatement statement = {.sql = fields->text[FIELD_SQL]};
-    StrBuf *params = http_buffer(query->scope), text = {0};
+    StrBuf *params = http_buffer(query->scope), *json_params = http_buffer(query->scope),
+           text = {0};
     JsonValue value;
     JsonWalk walk;
-    bool more;
+    bool more, has_arrays = false;
 
     json_walk(
         &walk,
@@ -162,7 +163,15 @@ Status fields_add_statement(Ctx *ctx, const Fields *fields, Query *query)
             TRY(value_put_parameter(ctx, &text, value));
         wire_put_int32(params, is_null ? -1 : (int32_t)text.len);
         strbuf_append_str(params, strbuf_str(&text));
+        if (json_kind(value) == JSON_ARRAY) {
+            has_arrays = true;
+            strbuf_clear(&text);
+            json_print(&text, value);
+        }
+        wire_put_int32(json_params, is_null ? -1 : (int32_t)text.len);
+        strbuf_append_str(json_params, strbuf_str(&text));
     }
+    statement.json_params = has_arrays ? strbuf_str(json_params) : STR("");
     statement.params = strbuf_str(params);
     array_push(query->scope, &query->statements, statement);
 done:

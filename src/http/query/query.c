@@ -1,21 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The client's side of the protocol: sends the statements as one pipeline with a single Sync, and
-// feeds the answers to the encoder. See query.h.
+// feeds the answers to the encoder. The pipeline pauses where it needs the types of parameters.
+// See query.h.
 #include "http/query/admission.h"
 #include "http/query/backend.h"
 #include "http/text.h"
 #include "os/clock.h"
 
-static void put_execution(StrBuf *out, const char *name, const QueryStatement *statement)
+static Str take_param(WireReader *params)
+{
+    const char *start = params->rest.ptr;
+    int32_t length = wire_read_int32(params);
+
+    (void)wire_read_bytes(params, (size_t)MAX(length, 0));
+    return str_make(start, (size_t)(params->rest.ptr - start));
+}
+
+static void put_params(StrBuf *out, const Query *query, const QueryStatement *statement)
+{
+    WireReader plain = {.rest = statement->params}, json = {.rest = statement->json_params};
+    WireReader types = {.rest = query->param_types};
+
+    if (statement->json_params.len == 0) {
+        strbuf_append_str(out, statement->params);
+        return;
+    }
+    (void)wire_read_int16(&types);
+    for (uint32_t i = 0; i < statement->params_count; i++) {
+        Oid type = (Oid)wire_read_int32(&types); /* 0 after the last */
+        Str as_array = take_param(&plain), as_json = take_param(&json);
+        bool has_brackets = type == OID_JSON || type == OID_JSONB || type == OID_VECTOR;
+
+        strbuf_append_str(out, has_brackets ? as_json : as_array);
+    }
+}
+
+static void put_execution(StrBuf *out, const Query *query, const QueryStatement *statement)
 {
     size_t start = wire_begin(out, 'B');
 
     wire_put_string(out, "");
-    wire_put_string(out, name);
+    wire_put_string(out, query->prepared_name);
     wire_put_int16(out, 0);
     wire_put_int16(out, (int16_t)statement->params_count);
-    strbuf_append_str(out, statement->params);
+    put_params(out, query, statement);
     wire_put_int16(out, 0);
     wire_end(out, start);
     start = wire_begin(out, 'D');
@@ -27,11 +56,23 @@ static void put_execution(StrBuf *out, const char *name, const QueryStatement *s
     wire_end(out, start);
 }
 
+static void ask_for_types(Query *query, StrBuf *out)
+{
+    size_t start = wire_begin(out, 'D');
+
+    strbuf_append_char(out, 'S');
+    wire_put_string(out, query->prepared_name);
+    wire_end(out, start);
+    wire_empty(out, 'H');
+    query->types_state = TYPES_AWAITED;
+}
+
+/* Those that have not been sent, up to the next pause. */
 static void put_statements(Query *query, StrBuf *out)
 {
     const QueryStatement *statements = query->statements.data;
     bool caches = query->statements.count == 1 && !query->keeps_backend;
-    const char *name = "";
+    bool resumes = query->types_state == TYPES_KNOWN, has_types = resumes;
 
     if (query->is_script) {
         size_t start = wire_begin(out, 'Q');
@@ -39,10 +80,20 @@ static void put_statements(Query *query, StrBuf *out)
         wire_end(out, start);
         return;
     }
-    for (uint32_t i = 0; i < query->statements.count; i++) {
-        if (i == 0 || !str_equal(statements[i].sql, statements[i - 1].sql))
-            name = backend_prepare(query->backend, statements[i].sql, caches);
-        put_execution(out, name, &statements[i]);
+    query->types_state = TYPES_NOT_ASKED;
+    for (; query->sent_count < query->statements.count && !query->failure; query->sent_count++) {
+        uint32_t i = query->sent_count;
+
+        if (!resumes && (i == 0 || !str_equal(statements[i].sql, statements[i - 1].sql))) {
+            query->prepared_name = backend_prepare(query->backend, statements[i].sql, caches);
+            has_types = false;
+        }
+        if (statements[i].json_params.len && !has_types) {
+            ask_for_types(query, out);
+            return;
+        }
+        put_execution(out, query, &statements[i]);
+        resumes = false;
     }
     wire_empty(out, 'S');
 }
@@ -90,6 +141,8 @@ static void send_statements(Query *query)
     if (prepare(&ctx, query) == OK) {
         query->is_sent = true;
         query->sent_ns = clock_mono_ns();
+        query->sent_count = 0;
+        query->types_state = TYPES_NOT_ASKED;
         put_statements(query, &backend->client.conn->in);
         inner_send(&backend->client);
     } else if (backend->is_reused) {
@@ -114,7 +167,14 @@ static void take_message(Query *query, char type, Str payload)
 {
     bool in_batch = query->encoder.format == RESULT_BATCH && query->is_sent;
 
-    if (type == 'Z') {
+    if (type == 'E' && query->types_state != TYPES_NOT_ASKED) /* the Sync is still to be sent */
+        query->types_state = TYPES_KNOWN;
+    if (type == 't' && query->types_state == TYPES_AWAITED) {
+        query->param_types = str_copy(query->scope, payload);
+        query->types_state = TYPES_ARRIVING;
+    } else if ((type == 'T' || type == 'n') && query->types_state == TYPES_ARRIVING) {
+        query->types_state = TYPES_KNOWN;
+    } else if (type == 'Z') {
         query->backend->status = payload.ptr[0];
         query->is_ready = query->is_sent;
     } else if (type == 'E' && query->failure == NULL) {
@@ -174,6 +234,17 @@ static void finish(Query *query)
     query->events->done(query);
 }
 
+/* A cancellation during the pause has found no statement to stop. */
+static void send_rest(Query *query)
+{
+    if (query->is_cancelled && !query->failure) {
+        query_abort(query, E_QUERY_CANCELED, "canceling statement due to user request");
+        return;
+    }
+    put_statements(query, &query->backend->client.conn->in);
+    inner_send(&query->backend->client);
+}
+
 static void advance(HttpTask *task)
 {
     Query *query = OWNER_OF(task, Query, task);
@@ -186,6 +257,8 @@ static void advance(HttpTask *task)
         return;
     if (query->backend)
         take_output(query);
+    if (query->backend && query->is_sent && query->types_state == TYPES_KNOWN)
+        send_rest(query);
     if (query->backend && query->backend->is_reused && !query->keeps_backend &&
         !query->is_cancelled && query->failure && query->failure->is_stale_plan &&
         !encoder->rows_count && !encoder->results_count)

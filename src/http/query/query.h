@@ -35,6 +35,9 @@ typedef struct QueryStatement {
     Str sql;
     Str params; /* as in a Bind message: the length and text of each */
     uint32_t params_count;
+    /* The same with arrays as JSON instead of SQL arrays; empty if there are none. The type of each
+       parameter decides between the two. */
+    Str json_params;
 } QueryStatement;
 
 typedef struct QueryEvents {
@@ -62,6 +65,10 @@ struct Query {
     const Failure *failure;
     TokenLease lease;
     int64_t sent_ns;
+    uint32_t sent_count;       /* of the statements */
+    const char *prepared_name; /* of the last one that was parsed */
+    Str param_types;           /* its ParameterDescription; empty: none has come */
+    enum { TYPES_NOT_ASKED, TYPES_AWAITED, TYPES_ARRIVING, TYPES_KNOWN } types_state;
     HttpTask task;
     TAILQ_ENTRY(Query) link;
     int64_t slot_ends; /* at this tick; 0: it has none */

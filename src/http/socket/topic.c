@@ -204,7 +204,7 @@ static void start_run(Topic *topic)
     };
     array_push(scope, &query->statements,
                (QueryStatement){str_copy(scope, statement->sql), str_copy(scope, statement->params),
-                                statement->params_count});
+                                statement->params_count, str_copy(scope, statement->json_params)});
     topic->runs++;
     topic->stamp = commit_stamp(query->loop);
     query_start(query);
@@ -279,6 +279,7 @@ static void join_topic(Operation *operation, bool is_by_origin)
     wire_put_text(key, query->access.consistency);
     wire_put_text(key, statement->sql);
     strbuf_append_str(key, statement->params);
+    strbuf_append_str(key, statement->json_params);
     Topic *topic = operation->topic = find_or_add(query->loop->topics, strbuf_str(key));
     topic->is_by_origin = is_by_origin;
     TAILQ_INSERT_TAIL(&topic->subscribers, operation, topic_link);
