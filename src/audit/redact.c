@@ -4,55 +4,15 @@
 // the end of the text. See redact.h.
 #include "audit/redact.h"
 
+#include "audit/secrets.h"
 #include "base/find.h"
 
 #define BODY_DEPTH_MAX 8
 
 typedef struct Redaction {
     StrBuf *out;
-    bool keeps_numbers;
+    bool keeps_literals;
 } Redaction;
-
-static bool has_word_at(const char *at, const char *end, Str word)
-{
-    if ((size_t)(end - at) < word.len)
-        return false;
-    for (size_t i = 1; i < word.len; i++) {
-        if ((at[i] | 0x20) != word.ptr[i])
-            return false;
-    }
-    return true;
-}
-
-/* Anywhere in it, since a connection string or a routine's body hides its own words. */
-static bool suggests_secret(Str text)
-{
-    static const Str words[128][3] = {
-        [':'] = {{"://", 3}},
-        ['a'] = {{"apikey", 6}},
-        ['c'] = {{"crypt", 5}, {"credential", 10}, {"connection", 10}},
-        ['h'] = {{"hmac", 4}},
-        ['i'] = {{"identified", 10}}, /* a password in the syntax of MySQL and Oracle */
-        ['p'] = {{"passw", 5}, {"passphrase", 10}, {"pwd", 3}},
-        ['s'] = {{"secret", 6}},
-        ['t'] = {{"token", 5}},
-    };
-    const char *end = text.ptr + text.len;
-
-    for (const char *at = text.ptr; at + 2 < end; at++) {
-        const Str *word = words[(*at | 0x20) & 0x7f];
-        if (word->len == 0) {
-            if (*at == '_' && has_word_at(at, end, STR("_key")))
-                return true;
-            continue;
-        }
-        for (uint32_t i = 0; i < ARRAY_COUNT(words[0]) && word[i].len; i++) {
-            if ((at[1] | 0x20) == word[i].ptr[1] && has_word_at(at, end, word[i]))
-                return true;
-        }
-    }
-    return false;
-}
 
 static bool is_digit(char c)
 {
@@ -120,12 +80,36 @@ static bool is_word(Str token, const char *word)
 
 static void redact_tokens(const Redaction *self, Str text, uint32_t depth);
 
+/* What follows the blanks and comments at `at`. */
+static Str rest_at(const char *at, const char *end)
+{
+    for (const char *next; at < end; at = next) {
+        next = is_blank(*at) ? at + 1 : skip_comment(at, end);
+        if (next == at)
+            break;
+    }
+    return str_make(at, (size_t)(end - at));
+}
+
+/* `token` has a quote of `quote_bytes` at each end, unless it is not closed. */
+static void redact_string(const Redaction *self, SecretFinder *finder, Str token,
+                          size_t quote_bytes, const char *end)
+{
+    Str contents = str_make(token.ptr + quote_bytes, token.len - MIN(token.len, 2 * quote_bytes));
+    bool is_secret =
+        !self->keeps_literals ||
+        secret_finder_take_string(finder, contents, rest_at(token.ptr + token.len, end));
+
+    strbuf_append_str(self->out, is_secret ? STR("'***'") : token);
+}
+
 /* The body of a routine is kept as code; any other dollar-quoted text is a string. */
-static const char *redact_dollar_quoted(const Redaction *self, Str rest, Str tag, Str previous,
-                                        uint32_t depth)
+static const char *redact_dollar_quoted(const Redaction *self, SecretFinder *finder, Str rest,
+                                        Str tag, Str previous, uint32_t depth)
 {
     Str body = {rest.ptr + tag.len, rest.len - tag.len};
-    const char *close = str_find(body, tag);
+    const char *close = str_find(body, tag), *end = rest.ptr + rest.len;
+    const char *next = close ? close + tag.len : end;
     bool is_code = is_word(previous, "as") || is_word(previous, "do") ||
                    is_word(previous, "plpgsql") || is_word(previous, "execute");
 
@@ -134,9 +118,9 @@ static const char *redact_dollar_quoted(const Redaction *self, Str rest, Str tag
         redact_tokens(self, str_make(body.ptr, (size_t)(close - body.ptr)), depth + 1);
         strbuf_append_str(self->out, tag);
     } else {
-        strbuf_append_c(self->out, "'***'");
+        redact_string(self, finder, str_make(rest.ptr, (size_t)(next - rest.ptr)), tag.len, end);
     }
-    return close ? close + tag.len : rest.ptr + rest.len;
+    return next;
 }
 
 static const char *skip_word(const char *at, const char *end)
@@ -152,6 +136,7 @@ static void redact_tokens(const Redaction *self, Str text, uint32_t depth)
 {
     const char *end = text.ptr + text.len, *next;
     Str previous = {0}; /* the last token */
+    SecretFinder finder = {0};
     bool has_escapes = false;
 
     for (const char *at = text.ptr; at < end && self->out->len <= AUDIT_TEXT_BYTES_MAX; at = next) {
@@ -167,19 +152,25 @@ static void redact_tokens(const Redaction *self, Str text, uint32_t depth)
         has_escapes =
             *at == '\'' && (has_escapes || (is_word(previous, "e") && previous.ptr + 1 == at));
         if (tag.len) {
-            next =
-                redact_dollar_quoted(self, str_make(at, (size_t)(end - at)), tag, previous, depth);
+            next = redact_dollar_quoted(self, &finder, str_make(at, (size_t)(end - at)), tag,
+                                        previous, depth);
             instead = "";
-        } else if (*at == '\'' || *at == '"') {
+        } else if (*at == '\'') {
             next = skip_quoted(at, end, has_escapes);
-            instead = *at == '\'' || is_word(previous, "password") ? "'***'" : NULL;
+            redact_string(self, &finder, str_make(at, (size_t)(next - at)), 1, end);
+            instead = "";
+        } else if (*at == '"') {
+            next = skip_quoted(at, end, false);
+            instead = is_word(previous, "password") ? "'***'" : NULL;
         } else if (is_letter(*at) || is_digit(*at)) {
             next = skip_word(at, end);
-            instead = is_digit(*at) && !self->keeps_numbers && !str_is(previous, "$") ? "?" : NULL;
+            instead = is_digit(*at) && !self->keeps_literals && !str_is(previous, "$") ? "?" : NULL;
         } else {
             next = at + 1;
         }
         previous = str_make(at, (size_t)(next - at));
+        if (!instead && self->keeps_literals)
+            secret_finder_pass(&finder, previous, rest_at(next, end));
         strbuf_append_str(self->out, instead ? str_from(instead) : previous);
     }
 }
@@ -189,7 +180,7 @@ Str audit_redact(Str text, bool keeps_literals, StrBuf *scratch)
     Str result = text;
 
     strbuf_clear(scratch);
-    if (text.len && (!keeps_literals || suggests_secret(text))) {
+    if (text.len && (!keeps_literals || secret_is_suggested(text))) {
         redact_tokens(&(Redaction){scratch, keeps_literals}, text, 0);
         result = strbuf_str(scratch);
     }

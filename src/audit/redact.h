@@ -10,9 +10,9 @@
 /* Longer texts are cut, and end in a comment that says so. */
 #define AUDIT_TEXT_BYTES_MAX ((size_t)1 << 20)
 
-/* If the text has a word that suggests a secret, the result has '***' for each string constant and
-   no comments. Without `keeps_literals` that holds for every text, and numbers become ? as well.
-   The result is `text` itself, or lies in `scratch`. */
+/* If the text has a word that suggests a secret, the result has '***' for each secret (secrets.h)
+   and no comments. Without `keeps_literals` every string of every text is one, and numbers become
+   ?. The result is `text` itself, or lies in `scratch`. */
 Str audit_redact(Str text, bool keeps_literals, StrBuf *scratch);
 
 #endif

@@ -50,18 +50,68 @@ static void redacts_secrets(void **state UNUSED)
           "UPDATE t1 SET a = '***', b = ? WHERE c = $12");
 }
 
+/* Each 'x' is a secret, and no other constant is. */
+static void redacts_only_where_secrets_stand(void **state UNUSED)
+{
+    static const char *const texts[] = {
+        "UPDATE a SET b = '7' WHERE n = 'm' AND 'token' <> ''",
+        "UPDATE a token SET b = '7' WHERE token.n = 'm' RETURNING '1' AS secret, '2' pwd, '3'",
+        "UPDATE a SET n = 'my token', b = token + '7' FROM (SELECT 0 AS token) secret WHERE n = "
+        "'m'",
+        "WITH token AS (UPDATE a SET b = '7') SELECT CASE token WHEN '1' THEN '2' END",
+        "INSERT INTO a AS token (n, b) VALUES ('m', '7') ON CONFLICT (n) DO UPDATE SET b = '8'",
+        "SELECT 'https://a.test/b', '7'; SELECT token; DELETE FROM a WHERE n = 'm'",
+        "DO $$ <<token>> BEGIN EXECUTE 'UPDATE a SET b = 7 /* token */'; PERFORM f('7'); END $$",
+        "UPDATE u SET n = 'm', \"Password\" = 'x' || lower('x'), b = '7' WHERE n = 'm'",
+        "UPDATE u SET pwd = CASE WHEN a THEN 'x' ELSE (SELECT 'x') END, b = '7'",
+        "UPDATE u SET (n, pwd) = ('x', 'x') WHERE n = 'm'",
+        "UPDATE app.secrets SET v = 'x', w = 'x' WHERE n = 'm'",
+        "SELECT '1' FROM u WHERE u.pwd::text = 'x' OR lower(pwd) <> 'x' AND n = 'm'",
+        "SELECT FROM u WHERE token IN ('x', 'x') OR 'x' = u.pwd OR pwd IS DISTINCT FROM 'x'",
+        "INSERT INTO u (n, pwd, b) VALUES ('m', 'x', '7'), (f('m', 'n'), md5('x'), '8') RETURNING "
+        "'1'",
+        "INSERT INTO u (n, pwd) SELECT 'm', 'x' UNION SELECT 'n', 'x' FROM t WHERE n = 'm'",
+        "INSERT INTO api_tokens VALUES ('x', 'x'); INSERT INTO s VALUES ('api_key', 'x', '7')",
+        "MERGE INTO u USING s ON n = 'm' WHEN NOT MATCHED THEN INSERT (n, pwd) VALUES ('m', 'x')",
+        "CREATE USER MAPPING FOR a SERVER s OPTIONS (user 'm', password 'x', b '7')",
+        "SET secret.value TO 'x'; SELECT set_config('app.api_key', 'x', 'true'), f(token => 'x', b "
+        "=> '7')",
+        "SELECT jsonb_build_object('n', 'm', 'password', 'x'), j ->> 'token' = 'x', '7'",
+        "DO $$ DECLARE v_pwd text := 'x'; n text := 'm'; BEGIN PERFORM crypt('x', g('x')), '7'; "
+        "END $$",
+        "SELECT format('ALTER ROLE %I PASSWORD %L', 'x', 'x'), 'PASSWORD ' || quote_literal('x'), "
+        "'7'",
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        StrBuf expected = {0};
+
+        for (const char *at = texts[i]; *at; at++) {
+            if (*at == 'x' && at[-1] == '\'')
+                strbuf_append_c(&expected, "***");
+            else
+                strbuf_append_char(&expected, *at);
+        }
+        check(texts[i], true, strbuf_c(&expected));
+        strbuf_free(&expected);
+    }
+    check("UPDATE a SET b = '7' /* token */", true, "UPDATE a SET b = '7'  ");
+    check("SELECT f('host=h password=x', '{\"token\": 1}', $$PASSWORD 'x'$$, '7')", true,
+          "SELECT f('***', '***', '***', '7')");
+}
+
 static void cuts_long_texts(void **state UNUSED)
 {
     StrBuf text = {0}, scratch = {0};
 
-    strbuf_append_c(&text, "SELECT 'x'");
+    strbuf_append_c(&text, "SELECT /**/'x'");
     while (text.len <= AUDIT_TEXT_BYTES_MAX)
         strbuf_append_c(&text, ", 12345");
     assert_in_range(audit_redact(strbuf_str(&text), true, &scratch).len, AUDIT_TEXT_BYTES_MAX,
                     AUDIT_TEXT_BYTES_MAX + 40);
     assert_non_null(strstr(strbuf_c(&scratch), "/* cut from"));
     strbuf_append_c(&text, " AS password"); /* beyond the cut */
-    assert_memory_equal(audit_redact(strbuf_str(&text), true, &scratch).ptr, "SELECT '***'", 12);
+    assert_memory_equal(audit_redact(strbuf_str(&text), true, &scratch).ptr, "SELECT  'x'", 11);
     strbuf_free(&text);
     strbuf_free(&scratch);
 }
@@ -69,6 +119,7 @@ static void cuts_long_texts(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(redacts_secrets),
+                                       cmocka_unit_test(redacts_only_where_secrets_stand),
                                        cmocka_unit_test(cuts_long_texts)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
