@@ -28,9 +28,9 @@
 {{/* Takes the context and a path. The kubelet has no client certificate. */}}
 {{- define "dbaspot.probe" -}}
 {{- if include "dbaspot.mutual" (first .) -}}
-exec: {command: [dbaspot, probe, {{ last . }}]}
+exec: {command: [dbaspot, probe, {{ last . | quote }}]}
 {{- else -}}
-httpGet: {path: {{ last . }}, port: http, scheme: {{ empty (first .).Values.tlsSecret | ternary "HTTP" "HTTPS" }}}
+httpGet: {path: {{ last . | quote }}, port: http, scheme: {{ empty (first .).Values.tlsSecret | ternary "HTTP" "HTTPS" }}}
 {{- end }}
 {{- end }}
 

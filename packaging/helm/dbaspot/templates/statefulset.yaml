@@ -69,7 +69,7 @@ spec:
             - {name: http, containerPort: 8080}
           startupProbe: { {{- include "dbaspot.probe" (list . "/healthz") }}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           livenessProbe: { {{- include "dbaspot.probe" (list . "/healthz") }}, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: { {{- include "dbaspot.probe" (list . "/readyz") }}, periodSeconds: 3, timeoutSeconds: 3}
+          readinessProbe: { {{- include "dbaspot.probe" (list . "/readyz?scope=node") }}, periodSeconds: 3, timeoutSeconds: 3}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/dbaspot}
