@@ -5,6 +5,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -98,6 +99,7 @@ CREATE TABLE part (item int REFERENCES item, data bytea) PARTITION BY LIST (item
 CREATE TABLE "Odd"."a'b" PARTITION OF part DEFAULT; CREATE INDEX ON part (data);
 INSERT INTO part VALUES (1, '\x00'), (1, '\x00'), (NULL, NULL);
 CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM item;
+CREATE ACCESS METHOD lacking TYPE TABLE HANDLER heap_tableam_handler;
 CREATE TEXT SEARCH PARSER unsupported (START = prsd_start, GETTOKEN = prsd_nexttoken, END = prsd_end, LEXTYPES = prsd_lextype);
 """
 
@@ -107,9 +109,10 @@ def test_import(server):
     with Postgres() as source:
         url = f"host={source.directory} port=5432 user=postgres"
         subprocess.run(["psql", "-Xq", url, "-c", SOURCE], check=True)
-        project.run(1, "import", url)
+        refused = project.run(1, "import", url)
+        expect("PARSER public.unsupported" in refused and "METHOD lacking" in refused, refused)
         equal(project.rows("SELECT to_regtype('mood')"), [[None]])
-        subprocess.run(["psql", "-Xq", url, "-c", "DROP TEXT SEARCH PARSER unsupported; SELECT lo_from_bytea(7, 'large')"], check=True)
+        subprocess.run(["psql", "-Xq", url, "-c", "DROP TEXT SEARCH PARSER unsupported; DROP ACCESS METHOD lacking; SELECT lo_from_bytea(7, 'large')"], check=True)
         equal({t["rows"]: t["result"] for t in json.loads(project.run(0, "import", url, "--json"))}, {3: "equal", 500: "equal"})
         equal(project.rows("SELECT nextval('item_id_seq'), length(lo_get(7)), * FROM total"), [["501", "5", "500"]])
         expect("not empty" in project.run(1, "import", url), "a second import")
@@ -124,14 +127,35 @@ def test_import_follows(server):
     with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
         client.rows("CREATE TABLE t (id serial); INSERT INTO t DEFAULT VALUES")
         expect("public.t" in project.run(1, "import", source.url, "--follow"), "a table without an identity")
-        client.rows("ALTER TABLE t ADD PRIMARY KEY (id)")
+        client.rows("ALTER TABLE t ADD PRIMARY KEY (id); CREATE MATERIALIZED VIEW z AS TABLE t; CREATE MATERIALIZED VIEW a AS TABLE z;"
+                    "CREATE MATERIALIZED VIEW unfilled AS SELECT 1 / 0 AS n WITH NO DATA")
         project.run(0, "import", source.url, "--follow")
         expect("not empty" in project.run(1, "import", source.url, "--follow"), "a second import")
         client.rows("SET synchronous_commit = off; DELETE FROM t; INSERT INTO t DEFAULT VALUES")
         project.run(0, "import", source.url, "--finish")
         equal(project.rows("SELECT id, nextval('t_id_seq') FROM t"), [["2", "3"]])
+        equal(project.rows("TABLE a"), [["2"]])
         equal(client.rows("SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots"), [])
         project.run(1, "import", source.url, "--finish")
+
+
+def test_import_keeps_the_default_collation(server):
+    plain, query = Project(server, "bytewise"), "SELECT string_agg(s, ',' ORDER BY s) FROM n"
+    with Postgres() as source:
+        with wire.Client(source) as client:
+            client.rows("CREATE DATABASE english TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
+        with wire.Client(source, database="english") as client:
+            client.rows("CREATE TABLE n (s text PRIMARY KEY); INSERT INTO n VALUES ('apple'), ('Banana'), ('cherry')")
+            wanted = client.rows(query)
+        url = source.url.replace("/postgres?", "/english?")
+        advice = re.search("CREATE DATABASE name (.*), or give", plain.run(1, "import", url))[1]
+        server.rows(f"CREATE DATABASE english {advice}")
+        target = server.url.removesuffix("postgres") + "english"
+        expect("collation" in plain.run(1, "import", source.url, "--to", target), "code point order became English")
+        plain.run(0, "import", url, "--to", target)
+        equal(server.rows(query, database="english"), wanted)
+        plain.run(0, "import", url, "--change-collation")
+        equal(plain.rows(query), [["Banana,apple,cherry"]])
 
 
 def test_top_and_plugins(server):

@@ -54,7 +54,7 @@ def rewrite_while_the_copy_waits(publisher, url, subscriber):
         holder.rows("COMMIT")
         await_copies(target)
         wait_for(lambda: target.rows("SELECT (SELECT count(*) FROM b), count(*) FROM c") == [["101", "100"]], "all rows")
-        expect_equal(source.value("SELECT count(*) FROM pg_replication_slots"), "1")
+        wait_for(lambda: source.value("SELECT count(*) FROM pg_replication_slots") == "1", "the end of the temporary slots")
 
 
 def test_tables_rewritten_while_they_wait_are_copied_whole(program):

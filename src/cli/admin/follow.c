@@ -4,6 +4,7 @@
 // its log. See follow.h.
 #include "cli/admin/follow.h"
 
+#include "base/array.h"
 #include "foreign/connection.h"
 #include "os/clock.h"
 #include "os/host.h"
@@ -134,6 +135,27 @@ done:
     return st;
 }
 
+/* Their rows are not replicated. pg_dump created each after those that it reads. */
+static Status refresh_views(const Following *self)
+{
+    Status st = OK;
+    ARRAY(const char *) views = {0};
+
+    TRY(RUN(self, target,
+            "SELECT oid::regclass FROM pg_class WHERE relkind = 'm' ORDER BY pg_class.oid"));
+    for (int row = 0; row < pg_client_rows_count(self->target); row++)
+        array_push(self->admin->scope, &views,
+                   scope_strdup(self->admin->scope, pg_client_value(self->target, row, 0)));
+    for (uint32_t i = 0; i < views.count; i++) {
+        TRY(RUN(self, source, "SELECT FROM pg_class WHERE oid = to_regclass(%s) AND relispopulated",
+                literal(self, views.data[i])));
+        if (pg_client_rows_count(self->source))
+            TRY(RUN(self, target, "REFRESH MATERIALIZED VIEW %s", views.data[i]));
+    }
+done:
+    return st;
+}
+
 Status follow_catch_up(Following *self)
 {
     Status st = OK;
@@ -150,6 +172,7 @@ Status follow_catch_up(Following *self)
         TRY(RUN(self, target, "SELECT setval(%s, %s)",
                 literal(self, pg_client_value(self->source, row, 0)),
                 literal(self, pg_client_value(self->source, row, 1))));
+    TRY(refresh_views(self));
 done:
     return st;
 }

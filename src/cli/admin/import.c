@@ -5,12 +5,14 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "cli/admin/follow.h"
+#include "cli/admin/source_collation.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,9 +24,11 @@ static const char usage[] =
     "constraints and rows of each table. Needs psql, and a pg_dump as new as the source.\n\n"
     "  --to URL        " ADMIN_URL_HELP
     "  --keep-owners   also copy owners and privileges; their roles must exist\n"
+    "  --change-collation  accept a target whose default collation is not the source's\n"
     "  --verify-only   only compare\n"
     "  --follow        afterwards keep applying the source's changes\n"
-    "  --finish        catch up, copy sequences, compare, and if all is equal stop following\n"
+    "  --finish        catch up, copy sequences, refresh materialized views, compare,\n"
+    "                  and if all is equal stop following\n"
     "  --json          print the result as JSON\n\n"
     "Exit codes: 0 equal, 1 failed, 2 wrong usage, 3 a table differs.\n";
 
@@ -48,12 +52,16 @@ static const char describe_table[] =
 
 // --- copying ------------------------------------------------------------------------------------
 
-static Status start(Ctx *ctx, const char *const *argv, int fd, int as_fd, pid_t *out)
+/* `input` and `output` replace the standard ones, unless they are negative. */
+static Status start(Ctx *ctx, const char *const *argv, int input, int output, pid_t *out)
 {
     posix_spawn_file_actions_t actions;
 
     posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, fd, as_fd);
+    if (input >= 0)
+        posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
+    if (output >= 0)
+        posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     int failed = posix_spawnp(out, argv[0], &actions, NULL, (char *const *)argv, environ);
     posix_spawn_file_actions_destroy(&actions);
     return failed ? error_raise(ctx, E_IO, "could not run %s: %s", argv[0], strerror(failed)) : OK;
@@ -66,41 +74,85 @@ static bool succeeds(pid_t child)
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
-/* COMMIT is sent only if pg_dump has succeeded; psql's own -1 would commit a truncated dump. */
-static Status copy(Admin *admin, const char *snapshot, bool keeps_owners)
+typedef struct Restore {
+    const char *dump_option;
+    const char *opening, *closing; /* psql's input before and after the dump */
+    int output;                    /* for what psql echoes; negative: ours */
+    bool keeps_owners;
+} Restore;
+
+/* The closing is sent only if pg_dump has succeeded; psql's own -1 would commit a truncated dump.
+ */
+static Status run_restore(Admin *admin, const Restore *job)
 {
-    const char *restore[] = {
-        "psql",     "-Xqw", "--output=/dev/null", "--set=ON_ERROR_STOP=1", "--dbname",
-        admin->url, NULL};
-    const char *dump[] = {"pg_dump",
-                          "--no-password",
-                          "--encoding=UTF8",
-                          "--no-tablespaces",
-                          "--no-publications",
-                          "--no-subscriptions",
-                          "--snapshot",
-                          snapshot,
-                          "--dbname",
-                          admin->words[0],
-                          keeps_owners ? NULL : "--no-owner",
-                          "--no-privileges",
-                          NULL};
+    const char *restore[] = {"psql", "-Xqw", "--output=/dev/null", "--dbname", admin->url, NULL};
+    const char *dump[] = {"pg_dump",           "--no-password",
+                          "--encoding=UTF8",   "--no-tablespaces",
+                          "--no-publications", "--no-subscriptions",
+                          job->dump_option,    "--dbname",
+                          admin->words[0],     job->keeps_owners ? NULL : "--no-owner",
+                          "--no-privileges",   NULL};
     pid_t reader = 0, writer = 0;
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_raise(admin->ctx, E_IO, "could not create a pipe: %s", strerror(errno));
-    dprintf(ends[1], "BEGIN;\n");
-    Status st = start(admin->ctx, restore, ends[0], STDIN_FILENO, &reader);
+    dprintf(ends[1], "%s", job->opening);
+    Status st = start(admin->ctx, restore, ends[0], job->output, &reader);
     close(ends[0]);
     if (st == OK)
-        st = start(admin->ctx, dump, ends[1], STDOUT_FILENO, &writer);
+        st = start(admin->ctx, dump, -1, ends[1], &writer);
     signal(SIGPIPE, SIG_IGN);
-    bool is_sent = succeeds(writer) && dprintf(ends[1], "COMMIT;\n") > 0;
+    bool is_sent = succeeds(writer) && dprintf(ends[1], "%s", job->closing) > 0;
     close(ends[1]);
     if ((succeeds(reader) && is_sent) || st != OK)
         return st;
     return error_raise(admin->ctx, E_IO, "the import has failed; see the message above");
+}
+
+/* Creates all objects without their rows and rolls back, so that psql reports every one that fails
+   before any time is spent on copying. */
+static Status rehearse(Admin *admin, bool keeps_owners)
+{
+    Status st = OK;
+    char state[sizeof "00000"] = "";
+    int output = memfd_create("psql", MFD_CLOEXEC);
+
+    if (output < 0)
+        return error_raise(admin->ctx, E_IO, "could not create a file: %s", strerror(errno));
+    TRY(run_restore(admin,
+                    &(Restore){"--schema-only",
+                               "\\set ON_ERROR_ROLLBACK on\n\\set ECHO errors\nBEGIN;\n",
+                               "ROLLBACK;\n\\echo :LAST_ERROR_SQLSTATE\n", output, keeps_owners}));
+    if (pread(output, state, sizeof state - 1, 0) < 0 || strcmp(state, "00000") != 0)
+        FAIL(admin->ctx, E_FEATURE_NOT_SUPPORTED,
+             "nothing was imported, because the target refuses the statements above");
+done:
+    close(output);
+    return st;
+}
+
+static Status copy(Admin *admin, const char *snapshot, bool keeps_owners)
+{
+    return run_restore(admin, &(Restore){scope_printf(admin->scope, "--snapshot=%s", snapshot),
+                                         "\\set ON_ERROR_STOP on\nBEGIN;\n", "COMMIT;\n", -1,
+                                         keeps_owners});
+}
+
+static Status check_target(Admin *admin, PgClient *source, PgClient *target, bool changes_collation,
+                           bool keeps_owners)
+{
+    Status st = OK;
+
+    TRY(pg_client_execute(admin->ctx, target, list_tables));
+    if (pg_client_rows_count(target))
+        FAIL(admin->ctx, E_NOT_IN_PREREQUISITE_STATE, "the target database is not empty: it has %s",
+             pg_client_value(target, 0, 0));
+    if (!changes_collation)
+        TRY(source_collation_check(admin, source, target));
+    TRY(rehearse(admin, keeps_owners));
+done:
+    return st;
 }
 
 // --- comparing ----------------------------------------------------------------------------------
@@ -193,10 +245,11 @@ static Status run(Admin *admin)
     Status st = OK;
     Ctx *ctx = admin->ctx;
     bool keeps_owners = false, only_verifies = false, follows = false, finishes = false,
-         json = false;
+         changes_collation = false, json = false;
     const Flag flags[] = {{"--to", .text = &admin->url},
                           {"--url", .text = &admin->url},
                           {"--keep-owners", .is_given = &keeps_owners},
+                          {"--change-collation", .is_given = &changes_collation},
                           {"--verify-only", .is_given = &only_verifies},
                           {"--follow", .is_given = &follows},
                           {"--finish", .is_given = &finishes},
@@ -216,16 +269,14 @@ static Status run(Admin *admin)
     if (strstr(pg_client_value(target, 0, 0), "dbaspot") == NULL)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE,
              "the target is not a dbaspot server; name one with --to");
+    if (!only_verifies && !finishes)
+        TRY(check_target(admin, source, target, changes_collation, keeps_owners));
     following = (Following){.admin = admin, .source = source, .target = target};
     TRY(follows ? follow_begin(&following) : finishes ? follow_catch_up(&following) : OK);
     TRY(pg_client_execute(
         ctx, source,
         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT pg_export_snapshot()"));
     if (!only_verifies && !finishes) {
-        TRY(pg_client_execute(ctx, target, list_tables));
-        if (pg_client_rows_count(target))
-            FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "the target database is not empty: it has %s",
-                 pg_client_value(target, 0, 0));
         TRY(copy(admin, pg_client_value(source, 0, 0), keeps_owners));
         TRY(pg_client_execute(ctx, target, "ANALYZE"));
     }
