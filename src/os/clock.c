@@ -36,6 +36,11 @@ void clock_set_source(const ClockSource *source)
     atomic_store_explicit(&clock_source, source, memory_order_release);
 }
 
+bool clock_is_simulated(void)
+{
+    return atomic_load_explicit(&clock_source, memory_order_acquire) != NULL;
+}
+
 static int64_t sim_wall_us(void *arg)
 {
     return atomic_load(&((SimClock *)arg)->wall_us);

@@ -23,6 +23,7 @@ int64_t clock_wall_us(void);
 int64_t clock_mono_ns(void);
 /* Replaces the source for the whole process; NULL: the system's. It must live until replaced. */
 void clock_set_source(const ClockSource *source);
+bool clock_is_simulated(void);
 
 /* The simulated twin: time stands still until it is moved. */
 typedef struct SimClock {

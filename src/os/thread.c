@@ -82,6 +82,14 @@ void thread_join(Thread *thread)
     thread->started = false;
 }
 
+void thread_detach(Thread *thread)
+{
+    int error = pthread_detach(thread->native);
+
+    ASSERT(error == 0);
+    thread->started = false;
+}
+
 bool thread_is_self(const Thread *thread)
 {
     return thread->started && pthread_equal(thread->native, pthread_self());

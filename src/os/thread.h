@@ -52,6 +52,8 @@ typedef struct Event {
 Status thread_start(Ctx *ctx, Thread *thread, const char *name, void (*fn)(void *), void *arg);
 /* Waits until it ends. A Thread that was never started is left alone. */
 void thread_join(Thread *thread);
+/* Lets it end by itself; nobody can wait for it afterwards. */
+void thread_detach(Thread *thread);
 /* True if the calling thread is `thread`. */
 bool thread_is_self(const Thread *thread);
 void thread_yield(void);
