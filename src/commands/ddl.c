@@ -36,12 +36,39 @@ bool ddl_needs_no_block(const AstNode *statement)
 
 // --- REINDEX ------------------------------------------------------------------------------------
 
+static Status rebuild_index(Ddl *d, const Index *damaged)
+{
+    Status st = OK;
+
+    TRY(ddl_lock(d, damaged->table, TABLE_ACCESS_EXCLUSIVE));
+    Index index = *(const Index *)catalog_by_oid(d->catalog, damaged->object.oid);
+    TRY(txn_drop_relation(d->ctx, d->txn, index.relation_id));
+    index.relation_id =
+        sharding_index_relation(d, (const Table *)catalog_by_oid(d->catalog, index.table));
+    TRY(catalog_put(d->ctx, d->catalog, &index.object));
+    TRY(ddl_build_index(d, (const Table *)catalog_by_oid(d->catalog, index.table),
+                        (const Index *)catalog_by_oid(d->catalog, index.object.oid)));
+done:
+    return st;
+}
+
 static Status check_index(Ddl *d, const Table *table, const Index *index)
 {
-    Status st = ddl_check_index(d, table, index);
+    Status st = OK;
+    const AstOption *option =
+        ast_option_find(&((const AstReindex *)d->statement)->options, "repair");
+    bool repairs = false;
 
+    if (option)
+        TRY(ast_option_bool(d->ctx, option, &repairs));
+    st = ddl_check_index(d, table, index);
+    if (st == E_INDEX_CORRUPTED && repairs) {
+        error_clear(d->ctx);
+        return rebuild_index(d, index);
+    }
     if (st == E_INDEX_CORRUPTED)
-        error_hint(d->ctx, "Drop the index, or its constraint, and create it again.");
+        error_hint(d->ctx, "REINDEX (REPAIR) builds it again.");
+done:
     return st;
 }
 
@@ -78,7 +105,8 @@ done:
     return st;
 }
 
-/* Indexes hold no garbage that rebuilding would remove: they are compared with their tables. */
+/* Indexes hold no garbage that rebuilding would remove: they are compared with their tables,
+   and with the option REPAIR rebuilt if they differ. */
 Status ddl_reindex(Ddl *d, const AstReindex *ast)
 {
     Status st = OK;

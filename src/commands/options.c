@@ -83,6 +83,7 @@ static const OptionInfo known_options[] = {
     {"index_cleanup", OPTION_VACUUM, VALUE_BOOL_OR_AUTO, 0, 0},
     {"parallel", OPTION_VACUUM, VALUE_NUMBER, 0, 1024},
     {"upgrade", OPTION_REINDEX, VALUE_BOOL, 0, 0},
+    {"repair", OPTION_REINDEX, VALUE_BOOL, 0, 0},
     {"concurrently", OPTION_REINDEX, VALUE_BOOL, 0, 0},
     {"tablespace", OPTION_REINDEX, VALUE_TABLESPACE, 0, 0},
 };
