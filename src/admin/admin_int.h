@@ -18,4 +18,6 @@ bool admin_attribute_is_constant(const Datum *name);
 /* Writes microseconds since 1970 as a timestamptz, and 0 as NULL. */
 void admin_write_time(RowWriter *writer, int64_t us);
 
+void admin_write_ids(RowWriter *writer, NodeIds nodes);
+
 #endif

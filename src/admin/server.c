@@ -103,3 +103,20 @@ Status admin_log_files(Session *session, FuncCall *call, const Datum *arg UNUSED
 done:
     return st;
 }
+
+static void write_log_line(void *writer, int64_t time_us, const char *level, const char *message)
+{
+    admin_write_time(writer, time_us);
+    writer_c(writer, level);
+    writer_c(writer, scope_strdup(writer_scope(writer), message));
+    writer_end(writer);
+}
+
+Status admin_write_server_log(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
+{
+    const NodeControl *control = &session_node(session)->control;
+
+    if (control->log_lines)
+        control->log_lines(control->arg, write_log_line, writer);
+    return OK;
+}

@@ -120,7 +120,8 @@ static Status find_position(Ctx *ctx, Archiver *archiver, bool uploads)
     if (!uploads)
         goto done;
     if (archiver->outer)
-        TRY(parts_ensure_base(ctx, archiver->outer, archiver->repository, archiver->storage));
+        TRY(parts_ensure_base(ctx, archiver->outer, archiver->repository, archiver->storage,
+                              end_ts && start_ts > end_ts));
     if (end_ts ? start_ts > end_ts : !archiver->outer)
         warn_of_start(archiver, end_ts, start_ts);
     archiver->timeline = timeline_current(&history)->id;

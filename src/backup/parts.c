@@ -47,7 +47,8 @@ done:
     return st;
 }
 
-Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage)
+Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage,
+                         bool follows_gap)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "base backup");
@@ -60,7 +61,7 @@ Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage 
                         &part)); /* its lock ends with the scope */
     TRY(repository_identify(ctx, part, &marker.database_id));
     TRY(repository_list_backups(ctx, part, &ids));
-    if (ids.count == 0) {
+    if (ids.count == 0 || follows_gap) {
         TRY(backup_source_open(ctx, scope, storage, &source));
         TRY(backup_create(ctx, part, source, false, &(Meter){0}, &id));
     }

@@ -18,7 +18,8 @@ Status parts_mark(Ctx *ctx, Repository *outer, PartMarker marker);
 /* Backs a set up, before the home group. */
 Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full, Meter *meter);
 /* For a set's archiver: makes sure that its log has a backup to be applied to. */
-Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage);
+Status parts_ensure_base(Ctx *ctx, Repository *outer, Repository *part, Storage *storage,
+                         bool follows_gap);
 
 /* These add to the counts of the outer repository. */
 Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Meter *meter,

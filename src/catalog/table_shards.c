@@ -211,6 +211,39 @@ uint32_t table_relations(Scope *scope, const Table *table, RelationId **out)
     return count;
 }
 
+typedef struct OwnerSearch {
+    Scope *scope;
+    RelationId relation;
+    const Table *found;
+} OwnerSearch;
+
+static bool lacks_relation(void *arg, const Object *object)
+{
+    OwnerSearch *search = arg;
+    RelationId *ids;
+
+    for (uint32_t i = table_relations(search->scope, (const Table *)object, &ids); i-- > 0;) {
+        if (ids[i] == search->relation)
+            search->found = (const Table *)object;
+    }
+    return !search->found;
+}
+
+const Table *table_of_relation(const Catalog *catalog, Scope *scope, RelationId relation)
+{
+    OwnerSearch search = {scope, relation, NULL};
+
+    catalog_each(catalog, OBJECT_TABLE, lacks_relation, &search);
+    return search.found;
+}
+
+const char *table_full_name(const Catalog *catalog, Scope *scope, const Table *table)
+{
+    return scope_printf(
+        scope, "%s.%s.%s", catalog_by_oid(catalog, table->object.database)->name.ptr,
+        catalog_by_oid(catalog, table->object.schema)->name.ptr, table->object.name.ptr);
+}
+
 Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
                            const RelationId *relations)
 {

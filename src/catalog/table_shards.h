@@ -39,6 +39,10 @@ Status table_place_shards(Ctx *ctx, Txn *txn, const Table *table, const Index *i
 bool table_keys_suit_shards(const Table *table);
 /* That of its rows, then those of its indexes that have one; returns their number. */
 uint32_t table_relations(Scope *scope, const Table *table, RelationId **out);
+/* The table that has the relation; NULL: none. It looks at all tables. */
+const Table *table_of_relation(const Catalog *catalog, Scope *scope, RelationId relation);
+/* database.schema.table, for messages about several databases. */
+const char *table_full_name(const Catalog *catalog, Scope *scope, const Table *table);
 /* Gives it other relations with the same contents, in that order. */
 Status table_put_relocated(Ctx *ctx, Catalog *catalog, const Table *table,
                            const RelationId *relations);

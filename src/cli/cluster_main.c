@@ -3,6 +3,7 @@
 // `dbaspot cluster`: shows and administers a cluster through any of its nodes, as a SQL client.
 // A command calls its dbaspot_cluster_ function and repeats it until dbaspot.nodes shows the
 // result, so it survives a change of leader. `recover` works on a stopped node. One thread.
+#include "cli/admin/cluster_command.h"
 #include "cli/cli.h"
 #include "cli/workload/pg_client.h"
 #include "cluster/cluster.h"
@@ -18,47 +19,60 @@
 #define REPEAT_POLLS 100
 #define POLLS_MAX    1200
 
-typedef struct Arguments {
-    const char *action, *url, *node, *dir, *key, *key_file;
-    bool json, force;
-} Arguments;
+typedef enum IdUse { ID_NONE, ID_OPTIONAL, ID_REQUIRED } IdUse;
 
 typedef struct Action {
     const char *name;
+    IdUse id;
+    /* Either a command of its own, */
+    Status (*run)(Ctx *ctx, Scope *scope, PgClient *client, const ClusterArguments *arguments);
+    /* or perhaps a function to call, and then the status. */
     const char *function;
     /* An aggregate over dbaspot.nodes; $1 is the node, $2 the leader before the command. */
     const char *is_done;
+    bool stops_node, is_offline;
 } Action;
 
 static const Action actions[] = {
-    {"drain", "drain", "bool_or(id = $1 AND draining) AND bool_or(id <> $1 AND role = 'leader')"},
-    {"resume", "resume", "bool_or(id = $1 AND NOT draining)"},
-    {"remove", "remove", "bool_and(id <> $1)"},
-    {"transfer-leader", "transfer_leader",
-     "bool_or(role = 'leader' AND (id = $1 OR $1 = 0 AND id <> $2))"},
+    {"status", .id = ID_NONE},
+    {"can-stop", ID_OPTIONAL, .run = cluster_check_stop},
+    {"repair", ID_OPTIONAL, .run = cluster_run_repair},
+    {"recover", ID_NONE, .is_offline = true},
+    {"drain", ID_REQUIRED, .function = "drain",
+     .is_done = "bool_or(id = $1 AND draining) AND bool_or(id <> $1 AND role = 'leader')"},
+    {"resume", ID_REQUIRED, .function = "resume", .is_done = "bool_or(id = $1 AND NOT draining)"},
+    {"remove", ID_REQUIRED, .function = "remove", .is_done = "bool_and(id <> $1)",
+     .stops_node = true},
+    {"transfer-leader", ID_OPTIONAL, .function = "transfer_leader",
+     .is_done = "bool_or(role = 'leader' AND (id = $1 OR $1 = 0 AND id <> $2))"},
 };
-
-static const char *const columns[] = {"id",   "address", "role",    "live", "region",
-                                      "zone", "lag",     "version", "note"};
 
 static void usage(FILE *out)
 {
     fputs("Usage: dbaspot cluster status [URL]\n"
+          "       dbaspot cluster can-stop [URL] [NODE] [--wait SECONDS]\n"
           "       dbaspot cluster transfer-leader [URL] [NODE]\n"
           "       dbaspot cluster drain|resume|remove [URL] NODE\n"
+          "       dbaspot cluster repair [URL] [SET] [--from replica|backup|nothing]\n"
+          "                              [--backup DEST] [--force]\n"
           "       dbaspot cluster recover --data DIR [--force] [--encryption-key URIS]\n"
           "                               [--encryption-key-file FILE]\n\n"
-          "  status           list the nodes; works without a quorum\n"
+          "  status           list the nodes, the sets and what is wrong; works without a quorum\n"
+          "  can-stop         exit with 0 if stopping NODE, or the node at URL, leaves every\n"
+          "                   quorum intact; --wait polls until it does\n"
           "  transfer-leader  make NODE, or any other voter, the leader\n"
           "  drain            move leadership off NODE, and its vote if a spare node exists\n"
           "  resume           undo drain, as restarting the node does\n"
           "  remove           take NODE out of the cluster for good\n"
+          "  repair           show the data at stake in sets that have lost their quorum; with\n"
+          "                   --force, found them anew from a surviving replica, from the log\n"
+          "                   archive or the backups in DEST, or empty\n"
           "  recover          after the permanent loss of a majority: show how far a stopped\n"
           "                   node's log reaches; with --force, make it a single server\n\n"
           "  URL, --url URL   any node [" DEFAULT_URL "]\n"
-          "  NODE             an id that status shows\n"
+          "  NODE, SET        an id that status shows\n"
           "  --json           print the result as JSON\n\n"
-          "All commands but status need a superuser, and wait up to a minute for their effect.\n",
+          "All commands but status and can-stop need a superuser, and wait for their effect.\n",
           out);
 }
 
@@ -67,19 +81,27 @@ static bool is_number(const char *text)
     return text[0] && strlen(text) < 10 && text[strspn(text, "0123456789")] == '\0';
 }
 
-static bool read_arguments(int argc, char **argv, Arguments *out)
+static bool read_arguments(int argc, char **argv, ClusterArguments *out)
 {
+    const struct {
+        const char *name, **value;
+    } flags[] = {{"--url", &out->url},
+                 {"--data", &out->dir},
+                 {"--encryption-key", &out->key},
+                 {"--encryption-key-file", &out->key_file},
+                 {"--from", &out->from},
+                 {"--backup", &out->backup},
+                 {"--wait", &out->wait}};
+
     out->action = argc > 1 ? argv[1] : "";
     for (int i = 2; i < argc; i++) {
         const char *arg = argv[i];
         Str flag = {arg, strcspn(arg, "=")};
-        const char **value = str_is(flag, "--url")                   ? &out->url
-                             : str_is(flag, "--data")                ? &out->dir
-                             : str_is(flag, "--encryption-key")      ? &out->key
-                             : str_is(flag, "--encryption-key-file") ? &out->key_file
-                                                                     : NULL;
-        const char **positional = is_number(arg) ? &out->node : &out->url;
+        const char **value = NULL;
+        const char **positional = is_number(arg) ? &out->id : &out->url;
 
+        for (size_t k = 0; k < ARRAY_COUNT(flags); k++)
+            value = str_is(flag, flags[k].name) ? flags[k].value : value;
         if (value && (arg[flag.len] || i + 1 < argc))
             *value = arg[flag.len] ? arg + flag.len + 1 : argv[++i];
         else if (strcmp(arg, "--json") == 0)
@@ -91,49 +113,7 @@ static bool read_arguments(int argc, char **argv, Arguments *out)
         else
             *positional = arg;
     }
-    return true;
-}
-
-// --- status -------------------------------------------------------------------------------------
-
-static void print_table(const PgClient *client)
-{
-    int widths[ARRAY_COUNT(columns)] = {0};
-    int rows = pg_client_rows_count(client), last = (int)ARRAY_COUNT(columns) - 1;
-
-    for (int pass = 0; pass < 2; pass++) {
-        for (int row = -1; row < rows; row++) {
-            for (int i = 0; i <= last; i++) {
-                const char *text = row < 0 ? columns[i] : pg_client_value(client, row, i);
-
-                if (pass == 0)
-                    widths[i] = i == last ? 0 : MAX(widths[i], (int)strlen(text));
-                else
-                    printf("%-*s%s", widths[i], text, i == last ? "\n" : "  ");
-            }
-        }
-    }
-}
-
-static Status print_status(Ctx *ctx, PgClient *client, bool json)
-{
-    Status st = OK;
-
-    TRY(pg_client_execute(
-        ctx, client,
-        json ? "SELECT json_agg(n ORDER BY id) FROM dbaspot.nodes n"
-             : "SELECT id, address, role, CASE WHEN live THEN 'yes' ELSE 'no' END, region, zone, "
-               "lag, version, "
-               "concat_ws(', ', CASE WHEN read_only THEN 'read-only' END, CASE WHEN draining THEN "
-               "'draining' END) FROM dbaspot.nodes ORDER BY id"));
-    if (pg_client_rows_count(client) == 0 || pg_client_value(client, 0, 0)[0] == '\0')
-        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this server is not part of a cluster");
-    if (json)
-        puts(pg_client_value(client, 0, 0));
-    else
-        print_table(client);
-done:
-    return st;
+    return !out->wait || is_number(out->wait);
 }
 
 // --- commands -----------------------------------------------------------------------------------
@@ -162,7 +142,7 @@ static Status run_action(Ctx *ctx, Scope *scope, PgClient *client, const Action 
     Event never;
 
     event_init(&never);
-    if (strcmp(action->name, "remove") == 0)
+    if (action->stops_node)
         TRY(refuse_own_removal(ctx, scope, client, node));
     TRY(pg_client_prepare(
         ctx, client, "done",
@@ -188,7 +168,7 @@ done:
     return st;
 }
 
-static Status run_online(Ctx *ctx, const Arguments *arguments, const Action *action)
+static Status run_online(Ctx *ctx, const ClusterArguments *arguments, const Action *action)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "cluster command");
@@ -196,15 +176,16 @@ static Status run_online(Ctx *ctx, const Arguments *arguments, const Action *act
 
     TRY(pg_client_open(ctx, scope, arguments->url ? arguments->url : DEFAULT_URL, &client));
     TRY(pg_client_execute(ctx, client, "SET dbaspot.consistency = eventual"));
-    if (action)
-        TRY(run_action(ctx, scope, client, action, arguments->node ? arguments->node : "0"));
-    TRY(print_status(ctx, client, arguments->json));
+    if (action->function)
+        TRY(run_action(ctx, scope, client, action, arguments->id ? arguments->id : "0"));
+    TRY(action->run ? action->run(ctx, scope, client, arguments)
+                    : cluster_print_status(ctx, scope, client, arguments->json));
 done:
     scope_close(scope);
     return st;
 }
 
-static Status run_recover(Ctx *ctx, const Arguments *arguments)
+static Status run_recover(Ctx *ctx, const ClusterArguments *arguments)
 {
     Status st = OK;
     Settings *settings = settings_new();
@@ -235,10 +216,10 @@ done:
 
 int cluster_main(int argc, char **argv)
 {
-    Arguments arguments = {0};
+    ClusterArguments arguments = {0};
     const Action *action = NULL;
     bool is_valid = read_arguments(argc, argv, &arguments);
-    bool recovers = strcmp(arguments.action, "recover") == 0;
+
     Ctx ctx;
 
     if (argc > 1 && strcmp(argv[argc - 1], "--help") == 0) {
@@ -247,17 +228,14 @@ int cluster_main(int argc, char **argv)
     }
     for (size_t i = 0; i < ARRAY_COUNT(actions); i++)
         action = strcmp(arguments.action, actions[i].name) == 0 ? &actions[i] : action;
-    if (action)
-        is_valid = is_valid && (arguments.node || strcmp(action->name, "transfer-leader") == 0);
-    else
-        is_valid =
-            is_valid && !arguments.node && (recovers || strcmp(arguments.action, "status") == 0);
-    if (!is_valid || recovers != (arguments.dir && arguments.dir[0])) {
+    if (!is_valid || !action || action->id == (arguments.id ? ID_NONE : ID_REQUIRED) ||
+        action->is_offline != (arguments.dir && arguments.dir[0])) {
         usage(stderr);
         return 2;
     }
     ctx_init(&ctx);
-    Status st = recovers ? run_recover(&ctx, &arguments) : run_online(&ctx, &arguments, action);
+    Status st =
+        action->is_offline ? run_recover(&ctx, &arguments) : run_online(&ctx, &arguments, action);
     int code = st == OK ? 0 : cli_fail(&ctx);
     ctx_free(&ctx);
     return code;

@@ -19,6 +19,7 @@ static const Subcommand subcommands[] = {
     {"shell", shell_main, "run SQL on a data directory or a server"},
     {"cluster", cluster_main, "show and administer a replicated cluster"},
     {"top", top_main, "watch the nodes and queries of a running server"},
+    {"debug", debug_main, "collect logs, settings and views for a bug report"},
     {"migrate", migrate_main, "create, apply and revert schema migrations"},
     {"import", import_main, "copy a PostgreSQL database and verify the copy"},
     {"check", check_main, "read all of a data directory and say what is wrong in it"},

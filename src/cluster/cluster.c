@@ -9,6 +9,8 @@
 #include "os/clock.h"
 
 #define COMPLAINT_INTERVAL_NS (10000 * MS_NS)
+/* Of the read barrier that tells when the node has caught up. */
+#define FIRST_TICKET          1u
 
 void cluster_log(Cluster *cluster, const char *format, ...)
 {
@@ -106,6 +108,10 @@ static void on_tick(uv_timer_t *timer)
         return;
     }
     peers_dial(cluster);
+    if (!cluster->status.leader)
+        join_introduce(cluster);
+    reports_tick(cluster);
+    leadership_tick(cluster);
     gossip_tick(cluster->gossip);
     driver_tick(cluster);
     membership_tick(cluster);
@@ -117,6 +123,8 @@ static void on_advance(uv_prepare_t *handle)
 
     if (cluster->consensus && !atomic_load(&cluster->failed)) {
         snapshot_reap(cluster, false);
+        if (cluster->has_new_report)
+            reports_send_all(cluster);
         membership_advance(cluster);
         leadership_advance(cluster);
         driver_advance(cluster);
@@ -190,8 +198,9 @@ Status cluster_start_member(Ctx *ctx, Cluster *cluster)
     cluster->gossip = gossip_new(state.id, (uint64_t)clock_wall_us(), send_gossip, cluster);
     atomic_store(&cluster->id, state.id);
     membership_install(cluster, &state.members);
-    cluster_log(cluster, "this is node %u of cluster %016llx", state.id,
-                (unsigned long long)state.members.cluster_id);
+    if (!cluster->home)
+        cluster_log(cluster, "this is node %u of cluster %016llx", state.id,
+                    (unsigned long long)state.members.cluster_id);
     TRY(driver_open(ctx, cluster, &state));
     TRY(engine_start(ctx, cluster->engine));
 done:
@@ -215,6 +224,7 @@ static Cluster *cluster_new(const Settings *settings, const ClusterHost *host)
     mutex_init(&cluster->shared.mutex);
     ctx_init(&cluster->shared.failure);
     lease_init(&cluster->lease, clock_boot_ns());
+    cluster->rounds.requested = FIRST_TICKET;
     return cluster;
 }
 
@@ -239,12 +249,12 @@ Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
     return start(ctx, *out, address);
 }
 
-Status cluster_open_set(Ctx *ctx, Cluster *home, uint32_t set, const Settings *settings,
-                        const ClusterHost *host, Cluster **out)
+Status cluster_open_set(Ctx *ctx, Cluster *home, const SetOpening *opening,
+                        const Settings *settings, const ClusterHost *host, Cluster **out)
 {
     *out = cluster_new(settings, host);
     (*out)->home = home;
-    (*out)->set = set;
+    (*out)->opening = *opening;
     return start(ctx, *out, "");
 }
 
@@ -284,6 +294,8 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
     strbuf_free(&cluster->proposal);
     strbuf_free(&cluster->leadership.deferred_vote);
     tls_context_unref(cluster->links.tls);
+    resolver_unref(cluster->links.resolver);
+    strbuf_free(&cluster->shared.report);
     file_close(cluster->lock);
     waker_close(&cluster->waker);
     mutex_free(&cluster->shared.mutex);
@@ -318,6 +330,11 @@ uint64_t cluster_request_barrier(Cluster *cluster)
 bool cluster_barrier_passed(const Cluster *cluster, uint64_t ticket)
 {
     return atomic_load(&cluster->id) && engine_passed_ticket(cluster->engine) >= ticket;
+}
+
+bool cluster_has_caught_up(const Cluster *cluster)
+{
+    return cluster_barrier_passed(cluster, FIRST_TICKET);
 }
 
 bool cluster_is_live(Cluster *cluster, NodeId id)

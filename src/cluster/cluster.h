@@ -12,6 +12,9 @@
 
 typedef struct Cluster Cluster;
 
+/* With less free space, a node opens no Raft group. */
+#define CLUSTER_DISK_BYTES_MIN (16u << 20)
+
 /* Called on the cluster's threads. Only attach and detach may block. */
 typedef struct ClusterHost {
     void *arg;
@@ -42,10 +45,29 @@ typedef struct ClusterHost {
    too. */
 Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
                     const ClusterHost *host, Cluster **out);
+/* A set is founded anew when it is repaired, or when its id is used again. Each incarnation has its
+   own range of terms, so no term repeats. */
+#define INCARNATION_TERM_BITS 24
+
+typedef struct SetOpening {
+    uint32_t set;
+    /* For a directory that is no member's yet. */
+    bool founds;
+    uint32_t incarnation;
+    NodeId first_seed; /* the node that is most likely to lead the set */
+} SetOpening;
+
 /* The same for a replica of a set: another Raft group, reached through the listener of `home`,
    which must outlive it. Its host needs no accept_, cancel or vetoes_removal callbacks. */
-Status cluster_open_set(Ctx *ctx, Cluster *home, uint32_t set, const Settings *settings,
-                        const ClusterHost *host, Cluster **out);
+Status cluster_open_set(Ctx *ctx, Cluster *home, const SetOpening *opening,
+                        const Settings *settings, const ClusterHost *host, Cluster **out);
+
+static inline uint32_t cluster_incarnation(uint64_t term)
+{
+    return (uint32_t)(term >> INCARNATION_TERM_BITS);
+}
+/* Of the replica in that directory, without opening it. 0 if it has received no data yet. */
+Status cluster_read_incarnation(Ctx *ctx, const char *dir, uint32_t *out);
 /* A set numbers its members itself; this is the member's id in the home group. */
 NodeId cluster_set_member_node(const Member *member);
 /* It has stopped because it is no longer a member. */
@@ -91,6 +113,8 @@ ClusterControl cluster_control(Cluster *cluster);
    acknowledged before the request. It passes only with a quorum. */
 uint64_t cluster_request_barrier(Cluster *cluster);
 bool cluster_barrier_passed(const Cluster *cluster, uint64_t ticket);
+/* It has applied all that was committed when it was opened. */
+bool cluster_has_caught_up(const Cluster *cluster);
 
 /* A link on the caller's loop whose first frame, if the node accepts, is FRAME_WELCOME. */
 Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose purpose,

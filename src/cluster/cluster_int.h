@@ -26,6 +26,7 @@ typedef struct Peer {
     NodeId id; /* 0: the slot is free; changed under shared.mutex, as is `address` */
     char address[MEMBER_ADDRESS_BYTES];
     Link *links[PEER_CHANNELS]; /* outgoing */
+    NodeId node;                /* its id in the home group; changed under shared.mutex too */
     bool is_welcome[PEER_CHANNELS];
     bool is_absent;          /* its address refuses connections, or answers as another node */
     _Atomic bool is_cut_off; /* the last connection to it failed without being refused */
@@ -33,7 +34,15 @@ typedef struct Peer {
     bool needs_snapshot;
     int64_t live_ns; /* when it was last live */
     int64_t heard_ns;
+    _Atomic uint32_t silent_ticks; /* which, unlike time, stand still while this process does */
     PeerStatus status;
+
+    /* From its reports, in the home group. */
+    _Atomic bool is_deaf; /* it does not hear this node */
+    bool is_unfit;
+    _Atomic bool is_report_current; /* it has not reconnected since */
+    int64_t clock_offset_us;        /* 0: not known; changed under shared.mutex, as is `report` */
+    StrBuf report;
 } Peer;
 
 /* What other threads ask of the Raft thread. */
@@ -52,6 +61,7 @@ typedef struct ClusterShared {
     MemberTable members;
     Health health[MEMBERS_MAX]; /* by position in `members`, as is `lag` */
     uint64_t lag[MEMBERS_MAX];
+    LogPoint last; /* of the log, as of the last tick */
     AdminRequest commands[REQUESTS_MAX];
     uint32_t commands_count;
     CancelRequest cancels[REQUESTS_MAX];
@@ -62,6 +72,7 @@ typedef struct ClusterShared {
     } complaints[COMPLAINTS_MAX];
     Ctx failure;
     Cluster *sets; /* of the home group */
+    StrBuf report;
 } ClusterShared;
 
 /* Read-index rounds, for barriers and the lease. */
@@ -111,8 +122,8 @@ struct Cluster {
     Member self; /* but for its id */
     int64_t tick_ns;
     File *lock;
-    Cluster *home; /* of a set; NULL and 0 in the home group */
-    uint32_t set;
+    Cluster *home; /* of a set; NULL and zeros in the home group */
+    SetOpening opening;
 
     /* Of a set, under the home group's shared.mutex. */
     Cluster *next_set;
@@ -122,6 +133,7 @@ struct Cluster {
     _Atomic NodeId leader;
     _Atomic uint64_t term;
     _Atomic bool retiring, stopping, failed, removed;
+    _Atomic bool is_unfit, has_new_report;
     ClusterShared shared;
     Waker waker;
     RaftLog *log;
@@ -133,8 +145,8 @@ struct Cluster {
     uv_poll_t wakes;
     uv_prepare_t advance;
     uv_timer_t ticker, alarm;
-    uint64_t ticks;
-    bool is_retired;
+    uint64_t ticks, reported_tick;
+    bool is_retired, has_agreed_on_time;
     Consensus *consensus;
     RaftStatus status; /* refreshed after each input */
     RaftLogCursor cursor;
@@ -183,6 +195,7 @@ void driver_process(Cluster *cluster);
 void leadership_transfer(Cluster *cluster, NodeId to);
 void leadership_advance(Cluster *cluster);
 void leadership_note_absent(Cluster *cluster, NodeId id);
+void leadership_tick(Cluster *cluster);
 
 /* membership.c: changes of the member table, and the members' health. */
 void membership_install(Cluster *cluster, const MemberTable *table);
@@ -196,6 +209,8 @@ void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer);
 
 /* join.c */
 void join_tick(Cluster *cluster);
+/* For a member that knows no leader: tells one of the seeds where this node is. */
+void join_introduce(Cluster *cluster);
 /* OK if the node that sent the proof can open a snapshot of this one, E_CONFIG_FILE if it cannot.
    Anything else: that is not known yet. */
 Status join_check_key(Cluster *cluster, Str proof);
@@ -203,7 +218,13 @@ Status join_check_key(Cluster *cluster, Str proof);
 /* peers.c: outgoing links. */
 Peer *peers_find(Cluster *cluster, NodeId id);
 /* Adds the peer or changes its address; NULL: there is no room. */
-Peer *peers_meet(Cluster *cluster, NodeId id, const char *address);
+Peer *peers_meet(Cluster *cluster, NodeId id, NodeId node, const char *address);
+/* The member's id in the home group, by which logs name it. Any thread, without shared.mutex. */
+NodeId peers_node(Cluster *cluster, NodeId id);
+/* Where it listens, as the home group knows; empty: not known. Likewise any thread. */
+void peers_address(Cluster *cluster, NodeId id, char out[MEMBER_ADDRESS_BYTES]);
+/* Begins the first frame of a link; frame_close ends it. Likewise any thread. */
+size_t peers_open_hello(Cluster *cluster, StrBuf *out, LinkPurpose purpose, NodeId to);
 void peers_forget(Peer *peer);
 void peers_dial(Cluster *cluster);
 /* Where frames for the peer go; NULL: they would be lost. */
@@ -213,6 +234,14 @@ size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind);
 void peers_flush(Cluster *cluster);
 /* OK for FRAME_WELCOME, or why the peer refused. Any thread. */
 Status peers_check_welcome(Ctx *ctx, const Frame *frame);
+
+/* report.c */
+void reports_tick(Cluster *cluster);
+void reports_send(Cluster *cluster, Peer *peer);
+void reports_send_all(Cluster *cluster);
+/* For every frame from the peer. */
+void reports_note_frame(Cluster *cluster, Peer *from);
+void reports_receive(Cluster *cluster, Peer *from, ByteReader *payload);
 
 /* inbound.c: incoming links. */
 void inbound_accept(uv_stream_t *listener, int result);
@@ -236,7 +265,7 @@ void sets_leave(Cluster *cluster);
 /* For a FRAME_SET_HELLO; the caller closes the link. */
 void sets_hand_over(Cluster *home, Link *link, ByteReader *payload);
 void sets_take_handovers(Cluster *cluster, bool accepts);
-/* As frame_open. */
-size_t sets_open_hello(const Cluster *cluster, StrBuf *out);
+/* Where a replica that joins should ask next. */
+void sets_next_seed(Cluster *cluster, char out[MEMBER_ADDRESS_BYTES]);
 
 #endif

@@ -162,10 +162,11 @@ static void observe(Cluster *cluster)
         status.term == atomic_load(&cluster->term))
         return;
     if (status.leader)
-        cluster_log(cluster, "node %u is the leader in term %llu", (NodeId)status.leader,
-                    (unsigned long long)status.term);
+        cluster_log(cluster, "node %u is the leader in term %llu",
+                    peers_node(cluster, (NodeId)status.leader), (unsigned long long)status.term);
     else if (atomic_load(&cluster->leader))
-        cluster_log(cluster, "node %u is no longer the leader", atomic_load(&cluster->leader));
+        cluster_log(cluster, "node %u is no longer the leader",
+                    peers_node(cluster, cluster->leader));
     if (status.leader || status.term != atomic_load(&cluster->term))
         leadership->campaign_ns = clock_boot_ns() + LEASE_NS + leadership->stagger_ns;
     if (status.leader)

@@ -15,9 +15,12 @@
 #define BATCH_INTERVAL_NS (4 * MS_NS)
 #define BATCH_ENTRIES_MAX 64u
 #define UPKEEP_NS         (500 * MS_NS)
+/* Flushes are repeated, and the log has their commits meanwhile. */
+#define FLUSH_PATIENCE_NS (10000 * MS_NS)
 
 struct Engine {
     Timestamp erasing_ts; /* the last request to erase that the log was told of; the thread's */
+    int64_t flushed_ns;   /* when flushes last did not fail; likewise */
     Cluster *cluster;
     Thread thread;
     RaftLogCursor cursor;
@@ -351,6 +354,18 @@ done:
     return st;
 }
 
+static Status check_flushes(Ctx *ctx, Engine *engine)
+{
+    Status st = engine->node ? storage_check_disk(ctx, node_storage(engine->node)) : OK;
+
+    if (st == OK || !engine->flushed_ns)
+        engine->flushed_ns = clock_mono_ns();
+    if (clock_mono_ns() - engine->flushed_ns > FLUSH_PATIENCE_NS)
+        return st;
+    error_clear(ctx);
+    return OK;
+}
+
 static Status upkeep_locked(Ctx *ctx, Engine *engine)
 {
     if (engine->node)
@@ -359,6 +374,8 @@ static Status upkeep_locked(Ctx *ctx, Engine *engine)
     Status st = raftlog_trim(ctx, engine->cluster->log);
     if (st == OK && engine->node)
         st = erase_log(ctx, engine, node_retention(engine->node));
+    if (st == OK)
+        st = check_flushes(ctx, engine);
     mutex_lock(&engine->mutex);
     return st;
 }

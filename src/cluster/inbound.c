@@ -44,21 +44,55 @@ static bool answer_hello(Cluster *cluster, const Hello *hello, StrBuf *out)
         return false;
     }
     if (hello->cluster_id != table->cluster_id) {
-        reason = "the two nodes belong to different clusters";
-    } else if (hello->to != cluster->id || hello->from == cluster->id) {
+        reason = cluster->home ? "the two replicas are of different incarnations of the set"
+                               : "the two nodes belong to different clusters";
+    } else if (hello->purpose == LINK_INTRODUCE &&
+               hello->from == cluster->id) { /* it is its own seed */
+        return false;
+    } else if ((hello->to != cluster->id && hello->purpose != LINK_INTRODUCE) ||
+               hello->from == cluster->id) {
         reason = "the address now belongs to another node than the one that was called";
     } else if (hello->from <= table->last_id && !members_find(table, hello->from)) {
-        cluster_complain(cluster, "refused node %u at %s: it was removed from the cluster",
-                         hello->from, hello->address);
+        cluster_complain(cluster, "refused node %u at %s: it was removed from the %s", hello->node,
+                         hello->address, cluster->home ? "set" : "cluster");
         frame_put(out, FRAME_REMOVED, STR(""));
         return false;
-    } else if (!peers_meet(cluster, hello->from, hello->address)) {
+    } else if (!peers_meet(cluster, hello->from, hello->node, hello->address)) {
         reason = "too many nodes";
     }
     if (reason)
-        cluster_complain(cluster, "refused node %u at %s: %s", hello->from, hello->address, reason);
+        cluster_complain(cluster, "refused node %u at %s: %s", hello->node, hello->address, reason);
     frame_put(out, reason ? FRAME_REFUSE : FRAME_WELCOME, reason ? str_from(reason) : STR(""));
     return reason == NULL;
+}
+
+/* The home group's connections tell the operator; those of the sets would only repeat it. */
+static void refuse_version(Inbound *inbound, Frame *frame)
+{
+    Cluster *cluster = inbound->cluster;
+    Member joiner = {0};
+    Hello hello = {0};
+
+    if (frame->kind == FRAME_HELLO)
+        hello_decode(&frame->payload, frame->version, &hello);
+    if (frame->version == 1 && hello.purpose == LINK_JOIN)
+        member_decode(&frame->payload, &joiner);
+    const Member *known = members_find(&cluster->shared.members, hello.from);
+    const char *release =
+        hello.release[0] ? hello.release : (known ? known : &joiner)->profile.version;
+    char *reason =
+        mem_printf("incompatible versions: the caller runs dbaspot %s with protocol %u, and the "
+                   "node at %s runs dbaspot %s with protocol %u",
+                   release[0] ? release : "of an unknown release", frame->version,
+                   cluster->self.profile.cluster_address, DBASPOT_VERSION, FRAME_VERSION);
+
+    if (frame->kind == FRAME_HELLO)
+        cluster_complain(cluster, "refused a cluster connection from %s: %s",
+                         inbound->link->address, reason);
+    frame_put_refusal(&inbound->link->output, frame->version, str_from(reason));
+    link_flush(inbound->link);
+    mem_free(reason);
+    drop(inbound);
 }
 
 /* Unless the link stays with this thread, `inbound` is gone afterwards. */
@@ -71,7 +105,7 @@ static void greet(Inbound *inbound, ByteReader *payload)
     Member joiner;
     Hello hello;
 
-    hello_decode(payload, &hello);
+    hello_decode(payload, FRAME_VERSION, &hello);
     Str key_proof = {0};
     if (hello.purpose == LINK_JOIN) {
         member_decode(payload, &joiner);
@@ -95,15 +129,17 @@ static void greet(Inbound *inbound, ByteReader *payload)
     if (is_welcome) {
         Peer *peer = peers_find(cluster, hello.from);
 
-        peer->heard_ns = clock_boot_ns();
+        reports_note_frame(cluster, peer);
         peer->is_absent = false;
+        if (hello.purpose == LINK_CONTROL) /* it may have restarted */
+            peer->is_report_current = peer->is_deaf = false;
         membership_refresh(cluster);
     }
     if (is_welcome && hello.purpose < PEER_CHANNELS) {
         inbound->from = hello.from;
         return;
     }
-    if (is_welcome && link_detach(link, &socket)) {
+    if (is_welcome && hello.purpose != LINK_INTRODUCE && link_detach(link, &socket)) {
         if (hello.purpose == LINK_SESSION)
             cluster->host.accept_session(cluster->host.arg, socket, hello.from);
         else if (hello.purpose == LINK_CALLS)
@@ -126,7 +162,7 @@ static void dispatch(Cluster *cluster, Peer *from, Frame *frame)
     LogPoint base;
     Member member;
 
-    from->heard_ns = clock_boot_ns();
+    reports_note_frame(cluster, from);
     switch (frame->kind) {
     case FRAME_RAFT:
         peer_status_decode(payload, &from->status);
@@ -136,6 +172,7 @@ static void dispatch(Cluster *cluster, Peer *from, Frame *frame)
         peer_status_decode(payload, &from->status);
         gossip_receive(cluster->gossip, payload->rest);
         break;
+    case FRAME_REPORT: reports_receive(cluster, from, payload); break;
     case FRAME_DESCRIBE:
         member_decode(payload, &member);
         if (!payload->bad && member.id == from->id)
@@ -170,6 +207,8 @@ static Status on_received(Ctx *ctx, Link *link)
         Inbound *inbound = link->owner;
         if (inbound->from)
             dispatch(cluster, peers_find(cluster, inbound->from), &frame);
+        else if (frame.version != FRAME_VERSION)
+            refuse_version(inbound, &frame);
         else if (frame.kind == FRAME_HELLO)
             greet(inbound, &frame.payload);
         else if (frame.kind == FRAME_SET_HELLO)

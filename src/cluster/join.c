@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A node without a state file asks its seeds, and the leader that they name, until the member
-// table has it. It keeps trying while they are down, and gives up when it is refused. The Raft
-// thread.
+// table has it. It keeps trying while they are down, and gives up when it is refused. A member uses
+// its seeds only to find peers that have new addresses. The Raft thread.
 #include "cluster/cluster_int.h"
 #include "os/kms/kms.h"
 #include "os/random.h"
@@ -10,7 +10,8 @@
 #include <stdio.h>
 
 /* After this many answers without admission, the wait is worth a log line. */
-#define ATTEMPTS_QUIET 30u
+#define ATTEMPTS_QUIET     30u
+#define INTRODUCTION_TICKS 3u
 
 static Status become_member(Ctx *ctx, Cluster *cluster, ByteReader *payload)
 {
@@ -63,7 +64,11 @@ static void on_failed(Link *link, const Error *error)
 
     cluster->joiner.link = NULL;
     if (error->status == E_CONNECTION_FAILURE) {
-        cluster_complain(cluster, "waiting to join through %s: %s", link->address, error->message);
+        /* Version 1 does not say why it refuses another version. */
+        cluster_complain(cluster, "waiting to join through %s: %s%s", link->address, error->message,
+                         link->error == UV_EOF
+                             ? "; dbaspot 0.1.0 does that, and this node runs " DBASPOT_VERSION
+                             : "");
         return;
     }
     ctx_init(&ctx);
@@ -140,6 +145,11 @@ Status join_check_key(Cluster *cluster, Str proof)
     return E_IO;
 }
 
+static const char *next_seed(Joiner *joiner)
+{
+    return joiner->seeds.data[joiner->attempts++ % joiner->seeds.count];
+}
+
 void join_tick(Cluster *cluster)
 {
     static const LinkEvents events = {.received = on_received, .failed = on_failed};
@@ -148,17 +158,57 @@ void join_tick(Cluster *cluster)
 
     if (joiner->link)
         return;
-    const char *address = joiner->redirect[0]
-                              ? joiner->redirect
-                              : joiner->seeds.data[joiner->attempts++ % joiner->seeds.count];
+    if (!joiner->redirect[0] && cluster->home)
+        sets_next_seed(cluster, joiner->redirect);
+    const char *address =
+        joiner->redirect[0] || cluster->home ? joiner->redirect : next_seed(joiner);
+    if (!address[0])
+        return;
     joiner->link = link_connect(&cluster->loop, &cluster->links, address, &events, cluster);
     joiner->redirect[0] = '\0';
+
     StrBuf *out = &joiner->link->output;
-    size_t start = sets_open_hello(cluster, out);
-    hello_encode(out, &(Hello){.purpose = LINK_JOIN});
+    size_t start = peers_open_hello(cluster, out, LINK_JOIN, 0);
     member_encode(out, &cluster->self);
     ctx_init(&ctx);
     if (put_key_proof(&ctx, &cluster->disk.keys, out) != OK)
         cluster_fail(cluster, &ctx);
     frame_close(out, start);
+}
+
+// --- members whose peers have moved -------------------------------------------------------------
+
+static Status on_introduced(Ctx *ctx, Link *link)
+{
+    Cluster *cluster = link->owner;
+    Frame frame;
+    bool found;
+    Status st = link_take_frame(ctx, link, &frame, &found);
+
+    if (st != OK || !found)
+        return st;
+    if (frame.kind == FRAME_REMOVED)
+        membership_fail_removed(cluster);
+    link_close(link);
+    cluster->joiner.link = NULL;
+    return OK;
+}
+
+static void on_introduction_failed(Link *link, const Error *error UNUSED)
+{
+    ((Cluster *)link->owner)->joiner.link = NULL;
+}
+
+/* The seed then connects to this node, and so tells its own address. */
+void join_introduce(Cluster *cluster)
+{
+    static const LinkEvents events = {.received = on_introduced, .failed = on_introduction_failed};
+    Joiner *joiner = &cluster->joiner;
+
+    if (joiner->link || joiner->seeds.count == 0 || cluster->ticks % INTRODUCTION_TICKS)
+        return;
+    joiner->link =
+        link_connect(&cluster->loop, &cluster->links, next_seed(joiner), &events, cluster);
+    StrBuf *out = &joiner->link->output;
+    frame_close(out, peers_open_hello(cluster, out, LINK_INTRODUCE, 0));
 }

@@ -2,14 +2,16 @@
 //
 // Changes of leadership that do not wait for an election timeout. A planned transfer lets open
 // transactions end, releases the lease, and has Raft hand over. When the leader's host refuses
-// connections its process is gone, and the voters campaign in turn as soon as their lease promises
-// end; pre-vote makes a wrong guess harmless. The Raft thread.
+// connections its process is gone. Then, or when it is silent, the voters campaign in turn as soon
+// as their lease promises end; pre-vote makes a wrong guess harmless. The Raft thread.
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
 
-#define DRAIN_NS      (2000 * MS_NS)
-#define POLL_NS       (2 * MS_NS)
-#define CAMPAIGNS_MAX 3u
+#define DRAIN_NS         (2000 * MS_NS)
+#define POLL_NS          (2 * MS_NS)
+#define CAMPAIGNS_MAX    3u
+/* Raft itself waits for a random time of ELECTION_TICKS to twice that. */
+#define SILENT_TICKS_MAX 8u
 
 void leadership_transfer(Cluster *cluster, NodeId to)
 {
@@ -22,7 +24,8 @@ void leadership_transfer(Cluster *cluster, NodeId to)
            : placement_successor(&cluster->shared.members, cluster->shared.health, cluster->id);
     if (!leadership->successor)
         return;
-    cluster_log(cluster, "handing leadership over to node %u", leadership->successor);
+    cluster_log(cluster, "handing leadership over to node %u",
+                peers_node(cluster, leadership->successor));
     leadership->drain_ns = clock_boot_ns() + DRAIN_NS;
     atomic_store(&leadership->is_handing_over, true);
 }
@@ -41,7 +44,8 @@ static void end_transfer(Cluster *cluster)
     Leadership *leadership = &cluster->leadership;
 
     if (leadership->term)
-        cluster_log(cluster, "node %u did not take over", leadership->successor);
+        cluster_log(cluster, "node %u did not take over",
+                    peers_node(cluster, leadership->successor));
     leadership->successor = 0;
     leadership->is_released = false;
     lease_revoke(&cluster->lease, false);
@@ -97,6 +101,22 @@ void leadership_note_absent(Cluster *cluster, NodeId id)
     leadership->campaign_ns =
         MAX(cluster->lease.promised_until_ns, clock_boot_ns()) + leadership->stagger_ns;
     leadership->campaigns_left = CAMPAIGNS_MAX;
+}
+
+/* A set's leader whose node is still heard in the home group is more likely busy than gone. */
+void leadership_tick(Cluster *cluster)
+{
+    const Peer *leader = peers_find(cluster, (NodeId)cluster->status.leader);
+    bool is_silent = leader && leader->silent_ticks >= SILENT_TICKS_MAX;
+
+    if (is_silent && cluster->home) {
+        mutex_lock(&cluster->home->shared.mutex);
+        const Peer *node = peers_find(cluster->home, leader->node);
+        is_silent = !node || node->silent_ticks >= SILENT_TICKS_MAX - 1;
+        mutex_unlock(&cluster->home->shared.mutex);
+    }
+    if (is_silent)
+        leadership_note_absent(cluster, leader->id);
 }
 
 void leadership_advance(Cluster *cluster)

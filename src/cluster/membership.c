@@ -33,7 +33,8 @@ static Health health_of(Cluster *cluster, Peer *peer, int64_t now_ns)
     if (peer->is_absent || !(is_heard || gossip_is_live(cluster->gossip, peer->id)))
         return now_ns - peer->live_ns > patience_ns ? HEALTH_LOST : HEALTH_DOWN;
     peer->live_ns = now_ns;
-    return is_heard && peer->status.applied_index >= MAX(cluster->leadership.past_commits[0], 1)
+    return is_heard && !peer->is_unfit &&
+                   peer->status.applied_index >= MAX(cluster->leadership.past_commits[0], 1)
                ? HEALTH_GOOD
                : HEALTH_BEHIND;
 }
@@ -57,6 +58,7 @@ static bool refresh_health_locked(Cluster *cluster)
         shared->health[i] = health;
         shared->lag[i] = commit - MIN(commit, applied);
     }
+    shared->last = raftlog_point(cluster->log, raftlog_last_index(cluster->log));
     return changed;
 }
 
@@ -77,7 +79,8 @@ void membership_fail_removed(Cluster *cluster)
 
     ctx_init(&ctx);
     atomic_store(&cluster->removed, true);
-    error_raise(&ctx, E_CONFIG_FILE, "node %u was removed from the cluster", cluster->id);
+    error_raise(&ctx, E_CONFIG_FILE, "node %u was removed from the cluster",
+                peers_node(cluster, cluster->id));
     error_hint(&ctx,
                "To add this machine again, start it with an empty data directory and --join.");
     cluster_fail(cluster, &ctx);
@@ -90,7 +93,7 @@ void membership_install(Cluster *cluster, const MemberTable *table)
 
         if (id == 0 || id > table->last_id || members_find(table, id))
             continue;
-        cluster_log(cluster, "node %u was removed", id);
+        cluster_log(cluster, "node %u was removed", cluster->peers[i].node);
         inbound_close(cluster, id);
         peers_forget(&cluster->peers[i]);
     }
@@ -98,13 +101,14 @@ void membership_install(Cluster *cluster, const MemberTable *table)
         const Member *member = &table->members[i];
         const Member *before = members_find(&cluster->shared.members, member->id);
         const char *address = member->profile.cluster_address;
+        NodeId node = cluster->home ? cluster_set_member_node(member) : member->id;
 
         if (!before || before->is_voter != member->is_voter)
-            cluster_log(cluster, "node %u at %s is a %s", member->id, address,
+            cluster_log(cluster, "node %u at %s is a %s", node, address,
                         member->is_voter ? "voter" : "learner");
         if (member->id != cluster->id &&
             (!before || strcmp(before->profile.cluster_address, address) != 0))
-            peers_meet(cluster, member->id, address);
+            peers_meet(cluster, member->id, node, address);
     }
     mutex_lock(&cluster->shared.mutex);
     cluster->shared.members = *table;
@@ -133,7 +137,14 @@ void membership_describe(Cluster *cluster, const Member *member)
     propose(cluster, &next);
 }
 
-/* A new node at the address of one that is down replaces it: that one has lost its disk. */
+static bool is_in_same_place(const Cluster *cluster, const Member *known, const Member *member)
+{
+    if (cluster->home)
+        return cluster_set_member_node(known) == cluster_set_member_node(member);
+    return strcmp(known->profile.cluster_address, member->profile.cluster_address) == 0;
+}
+
+/* A new member in the place of one that is down replaces it: that one has lost its disk. */
 static void add_member(Cluster *cluster, const Member *member)
 {
     MemberTable next = cluster->shared.members;
@@ -141,15 +152,15 @@ static void add_member(Cluster *cluster, const Member *member)
     for (uint32_t i = 0; i < next.count; i++) {
         Member *known = &next.members[i];
 
-        if (strcmp(known->profile.cluster_address, member->profile.cluster_address) != 0)
+        if (!is_in_same_place(cluster, known, member))
             continue;
         if (!known->is_leaving && cluster->shared.health[i] <= HEALTH_DOWN) {
             known->is_leaving = true;
             propose(cluster, &next);
         }
-        cluster_complain(cluster,
-                         "a new node has the address of node %u, and replaces it once that is down",
-                         known->id);
+        cluster_complain(
+            cluster, "a new member is in the place of node %u, and replaces it once that is down",
+            peers_node(cluster, known->id));
         return;
     }
     next.members[next.count++] =
@@ -160,10 +171,11 @@ static void add_member(Cluster *cluster, const Member *member)
 void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer)
 {
     const MemberTable *table = &cluster->shared.members;
-    const Peer *leader = peers_find(cluster, (NodeId)cluster->status.leader);
-    const char *next = cluster->status.is_leader ? cluster->self.profile.cluster_address
-                       : leader                  ? leader->address
-                                                 : "";
+    char next[MEMBER_ADDRESS_BYTES];
+
+    peers_address(cluster, (NodeId)cluster->status.leader, next);
+    if (cluster->status.is_leader)
+        memcpy(next, cluster->self.profile.cluster_address, sizeof next);
 
     for (uint32_t i = 0; i < table->count; i++) {
         if (table->members[i].run == member->run) {
@@ -239,7 +251,7 @@ static void place_voters(Cluster *cluster)
         propose(cluster, &next);
     } else if (placement_step(&next, cluster->shared.health, cluster->id)) {
         propose(cluster, &next);
-    } else if (!placement_is_eligible(members_find(&next, cluster->id))) {
+    } else if (cluster->is_unfit || !placement_is_eligible(members_find(&next, cluster->id))) {
         leadership_transfer(cluster, 0);
     }
 }

@@ -31,17 +31,18 @@ static void hang_up(Peer *peer, int channel)
     peer->is_welcome[channel] = false;
 }
 
-static void set_identity(Peer *peer, NodeId id, const char *address)
+static void set_identity(Peer *peer, NodeId id, NodeId node, const char *address)
 {
     for (int channel = 0; channel < PEER_CHANNELS; channel++)
         hang_up(peer, channel);
     mutex_lock(&peer->cluster->shared.mutex);
-    *peer = (Peer){.cluster = peer->cluster, .id = id, .live_ns = clock_boot_ns()};
+    strbuf_free(&peer->report);
+    *peer = (Peer){.cluster = peer->cluster, .id = id, .node = node, .live_ns = clock_boot_ns()};
     snprintf(peer->address, sizeof peer->address, "%s", address);
     mutex_unlock(&peer->cluster->shared.mutex);
 }
 
-Peer *peers_meet(Cluster *cluster, NodeId id, const char *address)
+Peer *peers_meet(Cluster *cluster, NodeId id, NodeId node, const char *address)
 {
     Peer *peer = peers_find(cluster, id);
 
@@ -50,7 +51,7 @@ Peer *peers_meet(Cluster *cluster, NodeId id, const char *address)
     peer = peer ? peer : find_slot(cluster, 0);
     if (peer) {
         peer->cluster = cluster;
-        set_identity(peer, id, address);
+        set_identity(peer, id, node, address);
     }
     return peer;
 }
@@ -58,26 +59,64 @@ Peer *peers_meet(Cluster *cluster, NodeId id, const char *address)
 void peers_forget(Peer *peer)
 {
     if (peer->id)
-        set_identity(peer, 0, "");
+        set_identity(peer, 0, 0, "");
+}
+
+NodeId peers_node(Cluster *cluster, NodeId id)
+{
+    if (!cluster->home)
+        return id;
+    mutex_lock(&cluster->shared.mutex);
+    const Peer *peer = peers_find(cluster, id);
+    NodeId node = peer ? peer->node : 0;
+    mutex_unlock(&cluster->shared.mutex);
+    return id == cluster->id ? cluster->home->id : node;
+}
+
+static void copy_address(Cluster *cluster, NodeId id, char out[MEMBER_ADDRESS_BYTES])
+{
+    mutex_lock(&cluster->shared.mutex);
+    const Peer *peer = peers_find(cluster, id);
+    if (peer)
+        memcpy(out, peer->address, MEMBER_ADDRESS_BYTES);
+    mutex_unlock(&cluster->shared.mutex);
+}
+
+void peers_address(Cluster *cluster, NodeId id, char out[MEMBER_ADDRESS_BYTES])
+{
+    out[0] = '\0';
+    copy_address(cluster, id, out);
+    if (cluster->home)
+        copy_address(cluster->home, peers_node(cluster, id), out);
+}
+
+size_t peers_open_hello(Cluster *cluster, StrBuf *out, LinkPurpose purpose, NodeId to)
+{
+    Hello hello = {.purpose = purpose,
+                   .from = cluster->id,
+                   .to = to,
+                   .release = DBASPOT_VERSION,
+                   .node = cluster->home ? cluster->home->id : cluster->id};
+    size_t start = frame_open(out, cluster->home ? FRAME_SET_HELLO : FRAME_HELLO);
+
+    memcpy(hello.address, cluster->self.profile.cluster_address, sizeof hello.address);
+    mutex_lock(&cluster->shared.mutex);
+    hello.cluster_id = cluster->shared.members.cluster_id;
+    mutex_unlock(&cluster->shared.mutex);
+    if (cluster->home)
+        bytes_put_u32(out, cluster->opening.set);
+    hello_encode(out, &hello);
+    return start;
 }
 
 Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose purpose,
                       const LinkEvents *events, void *owner)
 {
-    Hello hello = {.purpose = purpose, .from = cluster->id, .to = to};
-    char address[MEMBER_ADDRESS_BYTES] = "";
+    char address[MEMBER_ADDRESS_BYTES];
 
-    memcpy(hello.address, cluster->self.profile.cluster_address, sizeof hello.address);
-    mutex_lock(&cluster->shared.mutex);
-    const Peer *peer = peers_find(cluster, to);
-    if (peer)
-        memcpy(address, peer->address, sizeof address);
-    hello.cluster_id = cluster->shared.members.cluster_id;
-    mutex_unlock(&cluster->shared.mutex);
+    peers_address(cluster, to, address);
     Link *link = link_connect(loop, &cluster->links, address, events, owner);
-    size_t start = sets_open_hello(cluster, &link->output);
-    hello_encode(&link->output, &hello);
-    frame_close(&link->output, start);
+    frame_close(&link->output, peers_open_hello(cluster, &link->output, purpose, to));
     return link;
 }
 
@@ -113,6 +152,8 @@ static Status on_received(Ctx *ctx, Link *link)
     peer->is_welcome[channel_of(peer, link)] = true;
     peer->is_absent = false;
     peer->is_cut_off = false;
+    if (channel_of(peer, link) == LINK_CONTROL)
+        reports_send(peer->cluster, peer);
 done:
     return st;
 }
@@ -128,8 +169,10 @@ static void on_failed(Link *link, const Error *error)
     if (channel == LINK_APPEND || atomic_load(&cluster->failed))
         return;
     peer->is_cut_off = !link->is_refused;
-    cluster_complain(cluster, "no connection to node %u at %s: %s", peer->id, peer->address,
-                     error->message);
+    if (!cluster->home ||
+        cluster_is_reachable(cluster->home, peer->node)) /* or the home group says so */
+        cluster_complain(cluster, "no connection to node %u at %s: %s", peer->node, link->address,
+                         error->message);
     if (was_welcome) {
         peers_dial(cluster);
     } else if (link->is_refused || error->status == E_INVALID_AUTHORIZATION) {
@@ -185,13 +228,4 @@ void peers_flush(Cluster *cluster)
                 link_flush(cluster->peers[i].links[channel]);
         }
     }
-}
-
-bool cluster_is_reachable(Cluster *cluster, NodeId id)
-{
-    mutex_lock(&cluster->shared.mutex);
-    const Peer *peer = peers_find(cluster, id);
-    bool is_cut_off = peer && peer->is_cut_off;
-    mutex_unlock(&cluster->shared.mutex);
-    return !is_cut_off && cluster_is_live(cluster, id);
 }

@@ -22,6 +22,7 @@ void sets_inherit(Cluster *cluster)
 
     cluster->links = home->links;
     tls_context_ref(cluster->links.tls);
+    resolver_ref(cluster->links.resolver);
     *profile = home->self.profile;
     profile->read_only = false;
     memset(profile->address, 0, sizeof profile->address);
@@ -35,6 +36,18 @@ void sets_inherit(Cluster *cluster)
 NodeId cluster_set_member_node(const Member *member)
 {
     return (NodeId)strtoul(member->profile.address, NULL, 10);
+}
+
+Status cluster_read_incarnation(Ctx *ctx, const char *dir, uint32_t *out)
+{
+    Scope *scope = scope_open(NULL, "state file");
+    NodeState state;
+    Status st = state_file_read(ctx, scope, files_os(), dir, &state);
+
+    if (st == OK)
+        *out = cluster_incarnation(state.base.term);
+    scope_close(scope);
+    return st;
 }
 
 void sets_take_handovers(Cluster *cluster, bool accepts)
@@ -75,7 +88,7 @@ void sets_hand_over(Cluster *home, Link *link, ByteReader *payload)
 
     mutex_lock(&home->shared.mutex);
     Cluster *set = home->shared.sets;
-    while (set && (set->set != id || atomic_load(&set->stopping)))
+    while (set && (set->opening.set != id || atomic_load(&set->stopping)))
         set = set->next_set;
     if (!set) {
         bool joins = bytes_take_u8(payload) == LINK_JOIN;
@@ -92,11 +105,17 @@ void sets_hand_over(Cluster *home, Link *link, ByteReader *payload)
     mutex_unlock(&home->shared.mutex);
 }
 
-size_t sets_open_hello(const Cluster *cluster, StrBuf *out)
+/* The likely leader and each other node in turn, since the set's members may all be new. */
+void sets_next_seed(Cluster *cluster, char out[MEMBER_ADDRESS_BYTES])
 {
-    size_t start = frame_open(out, cluster->set ? FRAME_SET_HELLO : FRAME_HELLO);
+    Cluster *home = cluster->home;
+    uint32_t attempt = cluster->joiner.attempts++;
+    NodeId node = cluster->opening.first_seed;
 
-    if (cluster->set)
-        bytes_put_u32(out, cluster->set);
-    return start;
+    mutex_lock(&home->shared.mutex);
+    const MemberTable *table = &home->shared.members;
+    if (attempt % 2 || !peers_find(home, node))
+        node = table->members[attempt / 2 % table->count].id;
+    mutex_unlock(&home->shared.mutex);
+    peers_address(home, node, out);
 }

@@ -5,6 +5,9 @@
 #include "cluster/cluster_int.h"
 #include "os/kms/kms.h"
 #include "os/random.h"
+#include "os/resources.h"
+#include "session/monitor/replication.h"
+#include "storage/export/retention.h"
 
 #include <stdio.h>
 
@@ -198,8 +201,9 @@ Status setup_network(Ctx *ctx, Cluster *cluster, const char *address)
     TRY(random_entropy(ctx, &cluster->self.run, sizeof cluster->self.run));
     if (cluster->home) {
         sets_inherit(cluster);
-        return read_seeds(ctx, cluster);
+        return OK;
     }
+    cluster->links.resolver = resolver_new();
     TRY(copy_label(ctx, cluster->settings, SETTING_REGION, profile->region));
     TRY(copy_label(ctx, cluster->settings, SETTING_ZONE, profile->zone));
     TRY(advertise(ctx, cluster, SETTING_ADVERTISE, address, profile->address));
@@ -243,8 +247,10 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
                          .replication_factor = REPLICATION_FACTOR_DEFAULT,
                          .count = 1,
                          .members = {cluster->self}};
-    LogPoint base = {.index = 1, .term = 1};
+    LogPoint base = {.index = 1,
+                     .term = 1 + ((uint64_t)cluster->opening.incarnation << INCARNATION_TERM_BITS)};
     Node *node = NULL;
+    Timestamp held_ts;
 
     if (cluster->self.profile.read_only)
         FAIL(ctx, E_CONFIG_FILE, "a read-only replica cannot found a cluster: give --join");
@@ -253,13 +259,29 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
     TRY(random_entropy(ctx, &table.cluster_id, sizeof table.cluster_id));
     TRY(node_open(ctx, &(NodeOptions){.dir = cluster->disk.dir, .settings = cluster->settings},
                   &node));
+    /* A restored directory has just begun a timeline, and the archive must not miss that commit. */
+    if (text_of(cluster->settings, SETTING_ARCHIVE))
+        TRY(retention_hold(ctx, node_storage(node), ARCHIVE_SLOT, 0, &held_ts));
     base.commit_ts = storage_installed_ts(node_storage(node));
     TRY(storage_wait_durable(ctx, node_storage(node), base.commit_ts));
     TRY(raftlog_create(ctx, &cluster->disk, 1, &base, &table));
-    cluster_log(cluster, "founded a new cluster");
+    cluster_log(cluster, cluster->home ? "founded the set" : "founded a new cluster");
 done:
     node_close_fast(node);
     return st;
+}
+
+/* A node that is restarted again and again on a full disk must not seem live, or it is never
+ * replaced. */
+static Status check_disk(Ctx *ctx, const Cluster *cluster)
+{
+    DiskSpace disk = resources_disk_space(cluster->disk.dir);
+
+    if (disk.total_bytes == 0 || disk.available_bytes >= CLUSTER_DISK_BYTES_MIN)
+        return OK;
+    error_raise(ctx, E_DISK_FULL, "No space left on the device of \"%s\"", cluster->disk.dir);
+    error_hint(ctx, "A cluster node needs %u MB of free space.", CLUSTER_DISK_BYTES_MIN >> 20);
+    return E_DISK_FULL;
 }
 
 Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member)
@@ -269,10 +291,11 @@ Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member)
     bool has_data;
 
     TRY(setup_lock(ctx, cluster->scratch, dir, &cluster->lock));
+    TRY(check_disk(ctx, cluster));
     TRY(node_is_cluster_member(ctx, dir, is_member));
     if (*is_member)
         goto done;
-    *is_member = cluster->joiner.seeds.count == 0;
+    *is_member = cluster->home ? cluster->opening.founds : cluster->joiner.seeds.count == 0;
     if (*is_member)
         return found_cluster(ctx, cluster);
     TRY(files_exists(ctx, files_os(), scope_printf(cluster->scratch, "%s/wos", dir), &has_data));

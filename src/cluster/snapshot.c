@@ -111,7 +111,7 @@ static Status serve(Transfer *transfer)
     if (checkpoint->end_ts < transfer->point.commit_ts)
         FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the database was reopened");
     cluster_log(cluster, "sending a snapshot of %llu bytes to node %u",
-                (unsigned long long)checkpoint->bytes, transfer->peer);
+                (unsigned long long)checkpoint->bytes, peers_node(cluster, transfer->peer));
     for (uint32_t i = 0; i < checkpoint->files_count; i++)
         TRY(send_file(transfer, checkpoint, i));
     size_t start = frame_open(&transfer->link->output, FRAME_SNAPSHOT_END);
@@ -212,7 +212,7 @@ static void transfer_main(void *arg)
     uv_timer_start(&timer, on_poll, POLL_MS, POLL_MS);
     if ((transfer->is_fetch ? fetch(transfer) : serve(transfer)) != OK)
         cluster_complain(cluster, "snapshot %s node %u failed: %s",
-                         transfer->is_fetch ? "from" : "for", transfer->peer,
+                         transfer->is_fetch ? "from" : "for", peers_node(cluster, transfer->peer),
                          transfer->ctx.error.message);
     link_close(transfer->link);
     uv_close((uv_handle_t *)&timer, NULL);
@@ -296,7 +296,7 @@ void snapshot_accepted(void *arg)
     TRY(raftlog_reset(ctx, cluster->log, &transfer->point, &transfer->members));
     engine_install(cluster->engine, transfer->point.index);
     membership_install(cluster, &transfer->members);
-    cluster_log(cluster, "installing a snapshot from node %u", transfer->peer);
+    cluster_log(cluster, "installing a snapshot from node %u", peers_node(cluster, transfer->peer));
 done:
     if (st != OK)
         cluster_fail(cluster, ctx);

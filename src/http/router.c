@@ -24,7 +24,8 @@ static Status serve_health(Ctx *ctx UNUSED, ApiCall *call)
 
 static Status serve_readiness(Ctx *ctx, ApiCall *call)
 {
-    const char *reason = metrics_unready_reason(call->connection->loop->base);
+    bool is_of_node = str_is(call->connection->request->query, "scope=node");
+    const char *reason = metrics_unready_reason(call->connection->loop->base, !is_of_node);
 
     if (reason)
         return error_raise(ctx, E_CANNOT_CONNECT_NOW, "%s", reason);

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_OS_RESOURCES_H
 #define DBASPOT_OS_RESOURCES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct DiskSpace {
@@ -15,5 +16,12 @@ typedef struct DiskSpace {
 double resources_cpu_seconds(void);
 /* Zeros if the path cannot be examined. */
 DiskSpace resources_disk_space(const char *path);
+
+/* Less than a tenth is left, and less than 20 GiB: time to warn. */
+static inline bool disk_space_is_low(DiskSpace disk)
+{
+    return disk.available_bytes < disk.total_bytes / 10 && disk.available_bytes < (uint64_t)20
+                                                                                      << 30;
+}
 
 #endif

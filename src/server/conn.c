@@ -117,7 +117,7 @@ void conn_close_session(Conn *conn)
     session_close(conn->session);
     conn->session = NULL;
     conn->loop->sessions_count--;
-    server_leave(conn->loop->server);
+    server_leave(conn->loop->server, conn);
 }
 
 /* REQUIRES: not busy, so that nobody else has the session (SERVER-2). */

@@ -21,14 +21,24 @@
 /* The choices of log_format. */
 enum { FORMAT_TEXT, FORMAT_JSON, FORMAT_ECS };
 
+#define RECENT_MAX 1000u
+
+typedef struct RecentLine {
+    int64_t time_us;
+    LogLevel level;
+    char *message;
+} RecentLine;
+
 struct Log {
     void (*write)(void *arg, Str line);
     void *arg;
     _Atomic int level;
     _Atomic int format;
-    Mutex mutex; /* guards the file */
+    Mutex mutex; /* guards the rest */
     File *file;
     uint64_t at;
+    uint64_t recent_count; /* ever added */
+    RecentLine recent[RECENT_MAX];
 };
 
 static const char *const level_names[] = {"DEBUG", "INFO", "NOTICE", "WARNING",
@@ -46,6 +56,8 @@ Log *log_new(void (*write)(void *arg, Str line), void *arg)
 
 void log_free(Log *log)
 {
+    for (uint32_t i = 0; i < RECENT_MAX; i++)
+        mem_free(log->recent[i].message);
     file_close(log->file);
     mutex_free(&log->mutex);
     mem_free(log);
@@ -204,6 +216,46 @@ static void write_line(Log *log, Str line)
     ctx_free(&ctx);
 }
 
+static void remember(Log *log, const LogRecord *record)
+{
+    static const char *const fault_classes[] = {"53", "58", "XX"};
+    char *message = NULL;
+    size_t bytes;
+
+    if (record->is_shareable) {
+        if (str_utf8_valid(str_from(record->message), &bytes))
+            bytes = strlen(record->message);
+        message = mem_printf("%.*s", (int)bytes, record->message);
+    }
+    for (size_t i = 0; !message && record->sqlstate && i < ARRAY_COUNT(fault_classes); i++) {
+        if (strncmp(record->sqlstate, fault_classes[i], 2) == 0)
+            message =
+                mem_printf("an error with SQLSTATE %s, whose text is left out", record->sqlstate);
+    }
+    if (!message)
+        return;
+    mutex_lock(&log->mutex);
+    RecentLine *line = &log->recent[log->recent_count++ % RECENT_MAX];
+    mem_free(line->message);
+    *line = (RecentLine){clock_wall_us(), record->level, message};
+    mutex_unlock(&log->mutex);
+}
+
+void log_each_recent(Log *log,
+                     void (*visit)(void *arg, int64_t time_us, const char *level,
+                                   const char *message),
+                     void *arg)
+{
+    mutex_lock(&log->mutex);
+    for (uint64_t i = log->recent_count - MIN(log->recent_count, RECENT_MAX); i < log->recent_count;
+         i++) {
+        const RecentLine *line = &log->recent[i % RECENT_MAX];
+
+        visit(arg, line->time_us, level_names[line->level], line->message);
+    }
+    mutex_unlock(&log->mutex);
+}
+
 void log_write(Log *log, const LogRecord *record)
 {
     LogRecord copy = *record;
@@ -212,6 +264,7 @@ void log_write(Log *log, const LogRecord *record)
 
     if (!log_wants(log, record->level))
         return;
+    remember(log, record);
     copy.statement.len = MIN(copy.statement.len, STATEMENT_BYTES_MAX);
     if (!str_utf8_valid(copy.statement, &bad_at))
         copy.statement.len = bad_at;

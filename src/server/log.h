@@ -33,6 +33,7 @@ typedef struct LogRecord {
     Str user;
     Str database;
     Str client;
+    bool is_shareable; /* its message quotes no row, statement or secret */
 } LogRecord;
 
 /* `write` gets whole lines while no file is set. */
@@ -44,5 +45,11 @@ Status log_configure(Ctx *ctx, Log *log, const Settings *settings);
 /* Cheap: ask before a message is made. */
 bool log_wants(const Log *log, LogLevel level);
 void log_write(Log *log, const LogRecord *record);
+/* The latest shareable messages, and the SQLSTATEs of other records that point to a fault of the
+   server or its machine; the oldest first. The visitor must not log. */
+void log_each_recent(Log *log,
+                     void (*visit)(void *arg, int64_t time_us, const char *level,
+                                   const char *message),
+                     void *arg);
 
 #endif

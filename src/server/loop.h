@@ -91,6 +91,8 @@ struct Server {
     _Atomic uint32_t conns_count;   /* with a session */
     _Atomic uint32_t streams_count; /* those of them that a standby follows */
     _Atomic uint32_t sockets_count; /* open, in whatever state */
+    /* Those of the two above that other nodes relay here. They count on the client's node. */
+    _Atomic uint32_t relayed_conns_count, relayed_sockets_count;
     uint32_t sockets_max;
     _Atomic bool reload_wanted;
     _Atomic int32_t next_pid;
@@ -117,7 +119,9 @@ Config *server_config(Server *server);
 void server_want_reload(Server *server);
 /* 53300 if there are too many connections for this one; else it counts, until server_leave. */
 Status server_enter(Ctx *ctx, Server *server, Conn *conn);
-void server_leave(Server *server);
+void server_leave(Server *server, const Conn *conn);
+/* The sessions that count against max_connections. */
+uint32_t server_count_clients(const Server *server);
 /* From here to server_remove_cancellable a cancel request finds the connection. */
 void server_add_cancellable(Server *server, Conn *conn);
 void server_remove_cancellable(Server *server, Conn *conn);

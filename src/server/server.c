@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "cluster/cluster.h"
+#include "cluster/members.h"
 #include "foreign/connection.h"
 #include "os/clock.h"
 #include "os/kms/kms.h"
@@ -38,7 +39,7 @@ void server_say(Server *server, LogLevel level, const char *format, ...)
     va_start(args, format);
     char *message = mem_vprintf(format, args);
     va_end(args);
-    log_write(server->log, &(LogRecord){.level = level, .message = message});
+    log_write(server->log, &(LogRecord){.level = level, .message = message, .is_shareable = true});
     mem_free(message);
 }
 
@@ -147,19 +148,30 @@ static Status check_limits(Ctx *ctx, Server *server, const Conn *conn, uint32_t 
     return st;
 }
 
+uint32_t server_count_clients(const Server *server)
+{
+    uint32_t all = atomic_load(&server->conns_count),
+             relayed = atomic_load(&server->relayed_conns_count);
+
+    return all - MIN(all, relayed);
+}
+
 Status server_enter(Ctx *ctx, Server *server, Conn *conn)
 {
-    uint32_t others = atomic_fetch_add(&server->conns_count, 1);
-    Status st = check_limits(ctx, server, conn, others);
-
+    atomic_fetch_add(&server->relayed_conns_count, route_is_twin(conn));
+    atomic_fetch_add(&server->conns_count, 1);
+    Status st = route_is_twin(conn)
+                    ? OK
+                    : check_limits(ctx, server, conn, MAX(server_count_clients(server), 1u) - 1);
     if (st != OK)
-        server_leave(server);
+        server_leave(server, conn);
     return st;
 }
 
-void server_leave(Server *server)
+void server_leave(Server *server, const Conn *conn)
 {
     atomic_fetch_sub(&server->conns_count, 1);
+    atomic_fetch_sub(&server->relayed_conns_count, route_is_twin(conn));
 }
 
 // --- settings -----------------------------------------------------------------------------------
@@ -267,7 +279,8 @@ static void take_socket(Loop *loop, int fd)
 {
     Random random;
 
-    if (atomic_fetch_add(&loop->server->sockets_count, 1) >= loop->server->sockets_max) {
+    if (atomic_fetch_add(&loop->server->sockets_count, 1) >=
+        loop->server->sockets_max + loop->server->relayed_sockets_count) {
         atomic_fetch_sub(&loop->server->sockets_count, 1);
         uv_fs_t request;
         uv_fs_close(NULL, &request, fd, NULL);
@@ -500,11 +513,13 @@ done:
     return st;
 }
 
-/* Each connection needs a file, and so does the node. */
+/* Each connection needs a file, and so does the node. A leader has the other nodes' too. */
 static void set_limits(Server *server)
 {
     uint64_t conns = (uint64_t)settings_int(server->settings, SETTING_MAX_CONNECTIONS);
-    uint64_t files = sysinfo_raise_files_limit(FILES_RESERVED + 2 * conns);
+    bool is_clustered = settings_string(server->settings, SETTING_CLUSTER_LISTEN).len > 0;
+    uint64_t files =
+        sysinfo_raise_files_limit(FILES_RESERVED + (is_clustered ? 2 + MEMBERS_MAX : 2) * conns);
     uint64_t reserved = MIN(FILES_RESERVED, files / 2);
 
     /* Some more than may have sessions: those are told so. */
@@ -520,6 +535,11 @@ static void write_metrics(void *arg, int32_t seconds, StrBuf *out)
     metric_history_write(((Server *)arg)->history, seconds, out);
 }
 
+static void each_log_line(void *arg, LogLineVisitor visit, void *visit_arg)
+{
+    log_each_recent(((Server *)arg)->log, visit, visit_arg);
+}
+
 Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl cluster)
 {
     NodeControl control = {
@@ -529,6 +549,7 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .stop = stop_connection,
         .metrics = write_metrics,
         .warn = warn,
+        .log_lines = each_log_line,
         .ports = server_describe_ports,
         .rules = server_write_rules,
         .cluster = cluster,

@@ -53,6 +53,8 @@ bool node_has_password(Node *node);
 
 struct PortSecurity;
 struct RowWriter;
+typedef void (*LogLineVisitor)(void *arg, int64_t time_us, const char *level, const char *message);
+
 /* The functions by which SQL reaches the server around the node: pg_reload_conf() and its like. Any
    thread calls them. False: there is nothing of the kind. */
 typedef struct NodeControl {
@@ -64,6 +66,8 @@ typedef struct NodeControl {
     /* Appends the recent metrics as a JSON object. */
     void (*metrics)(void *arg, int32_t seconds, StrBuf *out);
     void (*warn)(void *arg, const char *message);
+    void (*log_lines)(void *arg, LogLineVisitor visit,
+                      void *visit_arg); /* for dbaspot.server_log */
     uint32_t (*ports)(void *arg, Scope *scope, struct PortSecurity *out); /* for dbaspot.tls */
     void (*rules)(void *arg, struct RowWriter *writer); /* for dbaspot.authentication_rules */
     ClusterControl cluster;

@@ -11,6 +11,7 @@
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "commands/options.h"
+#include "session/monitor/events.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/session_snapshot.h"
@@ -66,6 +67,37 @@ void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindE
     session_exec_env(session, snapshot, NULL, 0, &out->exec);
 }
 
+/* In the statement's transaction, so that the event log has exactly the DDL that has committed. */
+static Status log_ddl_event(Session *session, const Run *run)
+{
+    const Request *request = &session->request;
+    StrBuf key = {0}, row = {0};
+    Str text = run->text;
+
+    if (!session->node->is_clustered || !txn_has_written(session->txn))
+        return OK;
+    if (request->parsed && text.ptr == request->text.ptr &&
+        request->at < request->statements.count) {
+        size_t start =
+            MIN((size_t)((const AstStatement *)request->statements.items[request->at])->start,
+                text.len);
+
+        text = str_make(text.ptr + start, text.len - start);
+    }
+    text = cluster_event_statement_head(text);
+    cluster_event_encode(
+        &(ClusterEvent){.kind = EVENT_DDL,
+                        .user = session->info.user,
+                        .database = session_database(session),
+                        .message = text.len ? text : str_from(ast_command_tag(run->ast))},
+        &key, &row);
+    Status st = txn_put_unlocked(&session->ctx, session->txn, RELATION_EVENTS, strbuf_str(&key),
+                                 strbuf_str(&row));
+    strbuf_free(&key);
+    strbuf_free(&row);
+    return st;
+}
+
 static Status run_ddl(Session *session, Run *run)
 {
     Status st = OK;
@@ -90,6 +122,8 @@ static Status run_ddl(Session *session, Run *run)
             env.txns = atomic_load(&session->node->txns);
         env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
         st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
+        if (st == OK)
+            st = log_ddl_event(session, run);
         if (st == OK)
             txn_statement_end(session->txn);
         else

@@ -2,6 +2,7 @@
 //
 // Reads and writes of the system relations that hold the state of sharding.
 // See shard_int.h.
+#include "shard/coord/shard_map.h"
 #include "shard/shard_int.h"
 
 Status rows_get(Ctx *ctx, Scope *scope, Storage *storage, const KeyPlace *at, Str *row, bool *found)
@@ -83,5 +84,40 @@ Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table)
     if (st == OK)
         return rows_commit(ctx, storage, set);
     writeset_free(set);
+    return st;
+}
+
+typedef struct Usage {
+    Scope *scope;
+    const SetTable *table;
+    bool *is_used, *policies;
+} Usage;
+
+static Status note_map(Ctx *ctx, void *arg, Str key UNUSED, Str row)
+{
+    Usage *usage = arg;
+    ShardMap *map;
+
+    scope_reset(usage->scope);
+    Status st = shard_map_decode(ctx, usage->scope, row, &map);
+    for (uint32_t i = 0; st == OK && i < map->count; i++)
+        usage->is_used[map->shards[i].set] = true;
+    for (SetId id = 1; usage->policies && id <= usage->table->last; id++)
+        usage->policies[id] |=
+            shard_policy_equal(&usage->table->sets[id].policy, &map->spec.policy);
+    return st;
+}
+
+Status rows_find_used_sets(Ctx *ctx, Storage *storage, const SetTable *table,
+                           bool is_used[SETS_MAX], bool policies[SETS_MAX])
+{
+    Usage usage = {scope_open(NULL, "shard map"), table, is_used, policies};
+
+    memset(is_used, 0, SETS_MAX * sizeof *is_used);
+    if (policies)
+        memset(policies, 0, SETS_MAX * sizeof *policies);
+    Status st =
+        rows_each(ctx, storage, &(KeyPlace){.relation = RELATION_SHARD_MAP}, note_map, &usage);
+    scope_close(usage.scope);
     return st;
 }

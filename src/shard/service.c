@@ -7,6 +7,9 @@
 #include "os/sysinfo.h"
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
+#include "shard/health/events.h"
+#include "shard/health/monitor.h"
+#include "shard/health/notes.h"
 #include "shard/set/replicas.h"
 
 static _Thread_local bool is_event_loop;
@@ -24,6 +27,9 @@ ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
     service->channels = channel_pool_new();
     service->endpoints = endpoints_new();
     service->replicas = replicas_new(service);
+    service->notes = notes_new();
+    service->events = events_new(service);
+    service->monitor = monitor_new(service);
     mutex_init(&service->mutex);
     condition_init(&service->returned);
     return service;
@@ -31,7 +37,13 @@ ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
 
 Status shard_service_start(Ctx *ctx, ShardService *service)
 {
-    return replicas_start(ctx, service->replicas);
+    Status st = OK;
+
+    TRY(replicas_start(ctx, service->replicas));
+    TRY(monitor_start(ctx, service->monitor));
+    TRY(events_start(ctx, service->events));
+done:
+    return st;
 }
 
 void shard_service_retire(ShardService *service)
@@ -43,6 +55,8 @@ void shard_service_stop(ShardService *service)
 {
     replicas_stop(service->replicas);
     service->stopping = true;
+    monitor_stop(service->monitor);
+    events_stop(service->events);
     endpoints_stop(service->endpoints);
 }
 
@@ -51,6 +65,9 @@ void shard_service_free(ShardService *service)
     ASSERT(!service->coordinator);
     endpoints_free(service->endpoints);
     replicas_free(service->replicas);
+    monitor_free(service->monitor);
+    events_free(service->events);
+    notes_free(service->notes);
     channel_pool_free(service->channels);
     condition_free(&service->returned);
     mutex_free(&service->mutex);
@@ -162,6 +179,16 @@ void shard_raise(_Atomic Timestamp *value, Timestamp ts)
 
     while (known < ts && !atomic_compare_exchange_weak(value, &known, ts)) {
     }
+}
+
+void shard_learn_incarnations(ShardService *service, const SetTable *table)
+{
+    mutex_lock(&service->mutex);
+    for (SetId id = 1; id <= table->last; id++) {
+        if (table->sets[id].incarnation > service->incarnations[id])
+            service->incarnations[id] = table->sets[id].incarnation;
+    }
+    mutex_unlock(&service->mutex);
 }
 
 void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active)

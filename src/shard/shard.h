@@ -7,6 +7,7 @@
 #define DBASPOT_SHARD_SHARD_H
 
 #include "cluster/cluster.h"
+#include "session/monitor/events.h"
 
 typedef struct ShardService ShardService;
 
@@ -28,6 +29,13 @@ void shard_detach(ShardService *service);
 uint32_t shard_count_transactions(ShardService *service);
 void shard_accept(ShardService *service, LinkSocket socket, NodeId from);
 const char *shard_vetoes_removal(ShardService *service, NodeId id);
+
+/* The cluster as this node sees it, in `scope`. It does not block, and needs no quorum. */
+void shard_health(ShardService *service, Scope *scope, ClusterHealth *out);
+/* Time since the most backward archive of a set that this node leads was up to date. */
+double shard_archive_lag_seconds(ShardService *service);
+/* Adds to the event log, soon and if a leader can be reached. The message is copied. */
+void shard_add_event(ShardService *service, ClusterEvent event);
 
 /* The calling thread must not wait for the network. */
 void shard_mark_event_loop(void);

@@ -8,6 +8,7 @@
 #include "base/array.h"
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/steady_clock.h"
 #include "session/node_state.h"
 #include "shard/balance/load.h"
 #include "shard/balance/set_table.h"
@@ -30,10 +31,16 @@ struct ShardService {
     _Atomic Timestamp tick_ts;            /* of the last directive */
     _Atomic NodeId set_leaders[SETS_MAX]; /* the same */
     _Atomic Timestamp set_durable_ts[SETS_MAX];
+    _Atomic uint32_t incarnations[SETS_MAX];
+    /* From the monitor: the set has had no quorum for a while. */
+    _Atomic bool is_down[SETS_MAX];
     _Atomic uint32_t fragments_count; /* running here */
     struct ChannelPool *channels;
     struct Endpoints *endpoints;
     struct Replicas *replicas;
+    struct Monitor *monitor;
+    struct Notes *notes;
+    struct Events *events;
 
     Mutex mutex; /* guards the rest */
     Condition returned;
@@ -50,7 +57,7 @@ static inline ClusterView shard_home_view(const ShardService *service)
 
 static inline Timestamp shard_wall_ts(void)
 {
-    return (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
+    return (Timestamp)clock_steady_us() << TIMESTAMP_COUNTER_BITS;
 }
 
 /* NULL unless this node leads the home group. */
@@ -63,6 +70,7 @@ void shard_log(const ShardService *service, const char *format, ...) PRINTF_LIKE
 bool shard_on_event_loop(void);
 void shard_sleep(int64_t ns);
 void shard_raise(_Atomic Timestamp *value, Timestamp ts);
+void shard_learn_incarnations(ShardService *service, const SetTable *table);
 /* Waits while failpoint_directory has a file of this name, unless `*active` turns false. */
 void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active);
 /* True if no other node could have led the group at some moment during the call. */
@@ -76,6 +84,10 @@ Status rows_each(Ctx *ctx, Storage *storage, const KeyPlace *from,
                  Status (*visit)(Ctx *ctx, void *arg, Str key, Str row), void *arg);
 /* Commits the set, frees it, and waits until it is durable. For the home group. */
 Status rows_commit(Ctx *ctx, Storage *storage, WriteSet *set);
+/* Which sets the newest shard maps name. `policies`, if not NULL, gets the sets whose policy any
+ * has. */
+Status rows_find_used_sets(Ctx *ctx, Storage *storage, const SetTable *table,
+                           bool is_used[SETS_MAX], bool policies[SETS_MAX]);
 Status rows_read_sets(Ctx *ctx, Storage *storage, SetTable *out);
 Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table);
 

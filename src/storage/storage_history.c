@@ -7,11 +7,12 @@
 #include "storage/storage_core.h"
 
 #include "os/clock.h"
+#include "os/steady_clock.h"
 
 /* So long ago. */
 static Timestamp before_now(int64_t us)
 {
-    int64_t then = clock_wall_us() - us;
+    int64_t then = clock_steady_us() - us;
 
     return then > 0 ? (Timestamp)then << TIMESTAMP_COUNTER_BITS : 0;
 }

@@ -506,6 +506,25 @@ bool lock_has_others(LockTable *table, const LockOwner *owner, const LockTag *ta
     return found;
 }
 
+uint32_t lock_conflicting(LockTable *table, const LockTag *tag, uint8_t mode, LockOwnerName *out,
+                          uint32_t max)
+{
+    uint64_t hash = tag_hash(tag);
+    LockShard *shard = lock_shard_of(table, hash);
+    uint32_t count = 0;
+
+    mutex_lock(&shard->mutex);
+    const LockEntry *entry = find_locked(shard, hash, tag);
+    for (uint32_t i = 0; entry && i < entry->holders_count && count < max; i++) {
+        const LockOwner *owner = entry->holders[i].owner;
+
+        if ((entry->holders[i].modes & lock_conflicts_of(tag->kind, mode)) && !owner->is_recallable)
+            out[count++] = (LockOwnerName){owner->id, owner->pid};
+    }
+    mutex_unlock(&shard->mutex);
+    return count;
+}
+
 static bool is_claimed_by_other(const LockEntry *entry, const LockOwner *owner)
 {
     for (uint32_t i = 0; i < entry->holders_count; i++) {

@@ -93,6 +93,14 @@ bool lock_release_one(LockTable *table, LockOwner *owner, const LockTag *tag, ui
 void lock_release_last(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t modes);
 /* Whether another owner holds the lock in any mode. */
 bool lock_has_others(LockTable *table, const LockOwner *owner, const LockTag *tag);
+typedef struct LockOwnerName {
+    uint64_t id;
+    int32_t pid;
+} LockOwnerName;
+
+/* Up to `max` holders that conflict with the mode and cannot be recalled; returns how many. */
+uint32_t lock_conflicting(LockTable *table, const LockTag *tag, uint8_t mode, LockOwnerName *out,
+                          uint32_t max);
 /* Takes a LOCK_CLAIM, and in the same instant lists the keys of those that others hold in its
  * group.
  */

@@ -242,10 +242,14 @@ static Status store(Ctx *ctx, TxnManager *manager, Str name, const StrBuf *row, 
     if (exists)
         FAIL(ctx, E_DUPLICATE_OBJECT, "transaction identifier \"%.*s\" is already in use",
              (int)name.len, name.ptr);
+    if (row && !manager->has_prepared)
+        TRY(txn_put_unlocked(ctx, txn, RELATION_SHARD_STATE, PREPARED_MARK_KEY, STR("")));
     txn_statement_end(txn);
     TRY(store_audit(ctx, txn, audit_entry));
     st = txn_commit(ctx, txn, durable_ts);
     txn = NULL;
+    if (st == OK && row)
+        manager->has_prepared = true;
 done:
     if (txn)
         txn_abort(txn);

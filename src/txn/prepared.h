@@ -39,4 +39,7 @@ Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const Prepar
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);
 
+/* A row of RELATION_SHARD_STATE that says that this database has prepared a transaction. */
+#define PREPARED_MARK_KEY STR("prepared")
+
 #endif

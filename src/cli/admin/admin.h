@@ -20,6 +20,7 @@ typedef struct Admin {
     int exit_code; /* 0: 1 after an error, else 0 */
 } Admin;
 
+int debug_main(int argc, char **argv);
 int import_main(int argc, char **argv);
 int migrate_main(int argc, char **argv);
 int security_main(int argc, char **argv);

@@ -3,6 +3,7 @@
 // `dbaspot top`: three tables from SQL, redrawn at an interval. Each frame has its own connection,
 // so the display outlives restarts and failovers.
 #include "cli/admin/admin.h"
+#include "cli/admin/cluster_command.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -15,7 +16,7 @@
 
 static const char usage[] =
     "Usage: dbaspot top [URL] [--interval SECONDS] [--count N | --once]\n\n"
-    "Shows the nodes, running queries and top statements until Ctrl-C. Needs the role "
+    "Shows problems, nodes, running queries and top statements until Ctrl-C. Needs the role "
     "pg_monitor.\n\n"
     "  URL, --url URL       any node " ADMIN_URL_HELP "  --interval SECONDS   between frames [2]\n"
     "  --count N, --once    stop after N frames, or one [1 unless the output is a terminal]\n";
@@ -23,6 +24,7 @@ static const char usage[] =
 typedef struct Section {
     const char *headings[COLUMNS_MAX];
     const char *sql;
+    const char *sql_without_leader; /* NULL: the same */
 } Section;
 
 static const Section sections[] = {
@@ -33,16 +35,20 @@ static const Section sections[] = {
      "round((m->'p99_seconds'->>0)::numeric * 1000, 2), round((m->'cpu_seconds'->>0)::numeric * "
      "100), pg_size_pretty((m->'memory_bytes'->>0)::bigint), m->'connections'->>0, lag FROM "
      "json_array_elements(dbaspot_metrics(1)) m FULL JOIN dbaspot.nodes ON id = (m->>'node')::int "
-     "ORDER BY id"},
+     "ORDER BY id",
+     OWN_SELECT "id, CASE WHEN NOT live THEN 'down' ELSE role END, '', '', '', '', '', '', lag "
+                "FROM dbaspot.nodes ORDER BY id"},
     {{"PID", "USER", "SECONDS", "STATE", "BLOCKED BY", "RUNNING QUERY"},
      OWN_SELECT "pid, usename, round(extract(epoch FROM now() - query_start), 1), state, "
                 "array_to_string(pg_blocking_pids(pid), ','), regexp_replace(query, '\\s+', ' ', "
                 "'g') FROM pg_stat_activity WHERE state <> 'idle' AND pid <> pg_backend_pid() "
-                "ORDER BY query_start LIMIT 10"},
+                "ORDER BY query_start LIMIT 10",
+     NULL},
     {{"CALLS", "TOTAL MS", "MEAN MS", "TOP STATEMENT"},
      OWN_SELECT "calls, round(total_exec_time::numeric), round(mean_exec_time::numeric, 2), "
                 "regexp_replace(query, '\\s+', ' ', 'g') FROM pg_stat_statements WHERE query !~ "
-                "'/[*] (top|dashboard) ' ORDER BY total_exec_time DESC LIMIT 10"},
+                "'/[*] (top|dashboard) ' ORDER BY total_exec_time DESC LIMIT 10",
+     NULL},
 };
 
 typedef struct Screen {
@@ -89,19 +95,45 @@ static void add_table(Screen *screen, const char *const *headings, const PgClien
     strbuf_free(&line);
 }
 
+/* Without a leader, the session stays on the connected node. */
+static Status add_problems(Ctx *ctx, Screen *screen, PgClient *client, bool *has_leader)
+{
+    Status st = OK;
+    StrBuf *text = scope_new(screen->scope, StrBuf);
+
+    strbuf_init_in(text, screen->scope);
+    TRY(pg_client_execute(ctx, client,
+                          "SET /* top */ dbaspot.consistency = eventual; " OWN_SELECT
+                          "bool_or(role = 'leader' AND live) FROM dbaspot.nodes"));
+    *has_leader = strcmp(pg_client_value(client, 0, 0), "f") != 0;
+    if (cluster_describe_problems(screen->scope, client, text)) {
+        for (const char *line = strbuf_c(text); *line; line += strcspn(line, "\n") + 1)
+            add_line(screen, scope_strndup(screen->scope, line, strcspn(line, "\n")));
+        add_line(screen, "");
+    }
+    if (*has_leader)
+        TRY(pg_client_execute(ctx, client, "RESET /* top */ dbaspot.consistency"));
+done:
+    return st;
+}
+
 static Status draw(Admin *admin, bool is_first, bool redraws)
 {
     Status st = OK;
     Scope *scope = scope_open(admin->scope, "frame");
     Screen screen = {.scope = scope, .width = 200, .lines_left = SIZE_MAX};
     struct winsize size;
+    bool has_leader;
     PgClient *client;
 
     if (redraws && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 1)
         screen = (Screen){.scope = scope, .width = size.ws_col, .lines_left = size.ws_row - 1u};
     TRY(pg_client_open(admin->ctx, scope, admin->url, &client));
+    TRY(add_problems(admin->ctx, &screen, client, &has_leader));
     for (size_t i = 0; i < ARRAY_COUNT(sections); i++) {
-        TRY(pg_client_execute(admin->ctx, client, sections[i].sql));
+        const char *fallback = has_leader ? NULL : sections[i].sql_without_leader;
+
+        TRY(pg_client_execute(admin->ctx, client, fallback ? fallback : sections[i].sql));
         add_table(&screen, sections[i].headings, client);
     }
 done:

@@ -7,11 +7,13 @@
 #include "cli/backup/command.h"
 #include "cli/cli.h"
 #include "server/replication/client.h"
+#include "server/replication/protocol.h"
 
 #include <stdio.h>
 
 static const char usage[] =
-    "Usage: dbaspot backup URL --to DEST [--full] [--max-rate RATE] [--progress | --quiet]\n"
+    "Usage: dbaspot backup URL --to DEST [--full] [--allow-partial] [--max-rate RATE]\n"
+    "                      [--progress | --quiet]\n"
     "       dbaspot backup list DEST [--json]\n"
     "       dbaspot backup log DEST [--encryption-key URIS] [--encryption-key-file FILE]\n"
     "       dbaspot backup verify DEST [--max-rate RATE] [--progress | --quiet]\n"
@@ -24,6 +26,7 @@ static const char usage[] =
     "  verify           Read everything, and name each missing or damaged piece.\n"
     "  prune            Remove all but the newest N backups, and the log before them.\n"
     "  --full           Copy everything again; this replaces damaged chunks.\n"
+    "  --allow-partial  Exit with 0 even if shards without a quorum had to be left out.\n"
     "  --max-rate RATE  Bytes per second, such as 20MB; a bare number is kB.\n"
     "  --progress       Report progress even if standard error is not a terminal.\n\n"
     "Exit status: 0 on success, 1 on failure or damage, 2 for wrong usage.\n";
@@ -52,19 +55,41 @@ done:
     return st;
 }
 
+/* When a set has no leader, everything else is still worth backing up. */
+static Status open_source(Ctx *ctx, BackupCommand *command, Upstream **upstream,
+                          BackupSource **source, const char **missing)
+{
+    Status st = OK;
+    Ctx retry = {.cancel = ctx->cancel};
+
+    TRY(upstream_connect(ctx, command->scope, command->url, &(UpstreamIdentity){0}, NULL,
+                         upstream));
+    st = upstream_open_source(ctx, *upstream, 0, source);
+    if (st == E_CANNOT_CONNECT_NOW &&
+        upstream_connect(&retry, command->scope, command->url, &(UpstreamIdentity){0}, NULL,
+                         upstream) == OK &&
+        upstream_open_partial(&retry, *upstream, source, missing) == OK) {
+        error_clear(ctx);
+        st = OK;
+    }
+done:
+    ctx_free(&retry);
+    return st;
+}
+
 static Status create(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
     Upstream *upstream;
     BackupSource *source;
-    const char *id;
+    const char *id, *missing = NULL;
 
-    TRY(upstream_connect(ctx, command->scope, command->url, &(UpstreamIdentity){0}, NULL,
-                         &upstream));
-    TRY(upstream_open_source(ctx, upstream, 0, &source));
+    TRY(open_source(ctx, command, &upstream, &source, &missing));
     BackupManifest sets = {0};
     TRY(create_parts(ctx, command, upstream, source, &sets));
     TRY(backup_create(ctx, command->repository, source, command->full, &command->meter, &id));
+    if (upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP) != OK)
+        error_clear(ctx); /* only the event log misses it */
     backup_command_clear_bar(command);
     const Checkpoint *checkpoint = &source->manifest.checkpoint;
     if (!command->quiet)
@@ -72,6 +97,10 @@ static Status create(Ctx *ctx, BackupCommand *command)
                commit_time_text(checkpoint->end_ts).text,
                size_text(checkpoint->bytes + sets.checkpoint.bytes).text,
                size_text(source->manifest.written_bytes + sets.written_bytes).text);
+    if (missing && command->allows_partial)
+        fprintf(stderr, "dbaspot: warning: the backup is partial. %s\n", missing);
+    else if (missing)
+        FAIL(ctx, E_CANNOT_CONNECT_NOW, "the backup is stored, but it is partial. %s", missing);
 done:
     return st;
 }
@@ -125,8 +154,8 @@ static Status prune(Ctx *ctx, BackupCommand *command)
 
 int backup_main(int argc, char **argv)
 {
-    static const BackupCommandSpec taking = {usage, "URL --to ",
-                                             "--full --max-rate --progress --quiet ", create};
+    static const BackupCommandSpec taking = {
+        usage, "URL --to ", "--full --allow-partial --max-rate --progress --quiet ", create};
     static const struct {
         const char *name;
         BackupCommandSpec spec;

@@ -111,6 +111,8 @@ static Status parse(Ctx *ctx, const BackupCommandSpec *spec, char **arguments, B
         {"--progress", .is_given = &into->progress},
         {"--json", .is_given = &into->json},
         {"--dry-run", .is_given = &into->dry_run},
+        {"--allow-partial", .is_given = &into->allows_partial},
+        {"--stale-sets", .text = &into->stale_sets},
     };
     int64_t bytes_per_second = 0;
     size_t count = 0;

@@ -10,9 +10,9 @@
 typedef struct BackupCommand {
     Scope *scope;
     const char *url, *location, *dir, *at, *backup_id, *timeline, *rate, *memory_limit;
-    const char *key, *key_file;
+    const char *key, *key_file, *stale_sets;
     int64_t keep;
-    bool full, quiet, progress, json, dry_run;
+    bool full, quiet, progress, json, dry_run, allows_partial;
     Repository *repository; /* at `location`, if the command has one */
     Meter meter;
     int64_t started_ns, drawn_ns;

@@ -20,6 +20,8 @@ static const char restore_usage[] =
     "                              commit number from \"dbaspot backup log\"; inclusive.\n"
     "  --backup ID                 Start from this backup; given alone, apply no log.\n"
     "  --timeline ID               Follow this timeline instead of the newest.\n"
+    "  --stale-sets ID,...         Restore these sets of a sharded cluster only as far as\n"
+    "                              their own archives reach, and the others further.\n"
     "  --encryption-key URIS       The master keys of an encrypted database and its archive.\n"
     "  --encryption-key-file FILE  A master key in a file.\n"
     "  --memory-limit SIZE         Memory for applying the log.\n"
@@ -31,11 +33,31 @@ static const char promote_usage[] =
     "Makes the standby at URL a primary, as SELECT pg_promote() does. Needs a superuser.\n"
     "Stop the old primary first: nothing keeps it from accepting writes.\n";
 
+static void warn(void *command, const char *message)
+{
+    backup_command_clear_bar(command);
+    fprintf(stderr, "dbaspot: warning: %s\n", message);
+}
+
+static Status parse_sets(Ctx *ctx, const char *text, bool sets[SETS_MAX])
+{
+    for (char *end = NULL; text && (!end || *end); text = end + 1) {
+        unsigned long id = strtoul(text, &end, 10);
+
+        if (id == 0 || id >= SETS_MAX || (*end && *end != ','))
+            return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
+                               "--stale-sets takes ids of sets, separated by commas");
+        sets[id] = true;
+    }
+    return OK;
+}
+
 static Status restore(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
     Settings *settings;
     RestoreOptions options = {.dir = command->dir, .backup_id = command->backup_id};
+    ShardRestore shards = {.warn = warn, .arg = command};
     RestoreResult result;
     char *end;
 
@@ -50,7 +72,8 @@ static Status restore(Ctx *ctx, BackupCommand *command)
         if (*end || !options.timeline)
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid timeline \"%s\"", command->timeline);
     }
-    TRY(shard_restore(ctx, command->repository, &options, &command->meter, &result));
+    TRY(parse_sets(ctx, command->stale_sets, shards.is_stale));
+    TRY(shard_restore(ctx, command->repository, &options, &shards, &command->meter, &result));
     backup_command_clear_bar(command);
     if (!command->quiet)
         printf("restored backup %s and %" PRIu64 " commits of timeline %016" PRIx64
@@ -65,7 +88,7 @@ int restore_main(int argc UNUSED, char **argv)
 {
     static const BackupCommandSpec spec = {
         restore_usage, "--from --data ",
-        "--at --backup --timeline --encryption-key-file "
+        "--at --backup --timeline --stale-sets --encryption-key-file "
         "--encryption-key --memory-limit --max-rate --progress --quiet ",
         restore};
 

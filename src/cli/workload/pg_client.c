@@ -86,16 +86,12 @@ Status pg_client_open(Ctx *ctx, Scope *scope, const char *url, PgClient **out)
     return pg_client_open_database(ctx, scope, url, NULL, out);
 }
 
-Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const char *database,
-                               PgClient **out)
+static Status adopt(Ctx *ctx, Scope *scope, PGconn *conn, PgClient **out)
 {
     Status st = OK;
     PgClient *client = scope_new(scope, PgClient);
 
-    /* libpq expands only the first dbname as a connection string. */
-    client->conn = database ? PQconnectdbParams((const char *[]){"dbname", "dbname", NULL},
-                                                (const char *[]){url, database, NULL}, true)
-                            : PQconnectdb(url);
+    client->conn = conn;
     if (!client->conn)
         FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
     scope_defer(scope, close_connection, client);
@@ -105,6 +101,27 @@ Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const ch
     *out = client;
 done:
     return st;
+}
+
+Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const char *database,
+                               PgClient **out)
+{
+    /* libpq expands only the first dbname as a connection string. */
+    return adopt(ctx, scope,
+                 database ? PQconnectdbParams((const char *[]){"dbname", "dbname", NULL},
+                                              (const char *[]){url, database, NULL}, true)
+                          : PQconnectdb(url),
+                 out);
+}
+
+Status pg_client_open_at(Ctx *ctx, Scope *scope, const char *url, const char *host,
+                         const char *port, PgClient **out)
+{
+    const char *keys[] = {"dbname", "host", "port", "connect_timeout", "target_session_attrs",
+                          NULL};
+    const char *values[] = {url, host, port, "5", "any", NULL};
+
+    return adopt(ctx, scope, PQconnectdbParams(keys, values, true), out);
 }
 
 Status pg_client_execute(Ctx *ctx, PgClient *client, const char *sql)

@@ -18,6 +18,9 @@ Status pg_client_open(Ctx *ctx, Scope *scope, const char *url, PgClient **out);
 /* The same, to another database of that server; NULL: the one in `url`. */
 Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const char *database,
                                PgClient **out);
+/* The same, to another server with the credentials in `url`. It gives up after a few seconds. */
+Status pg_client_open_at(Ctx *ctx, Scope *scope, const char *url, const char *host,
+                         const char *port, PgClient **out);
 /* Runs a text; of several statements the last one's rows are kept. */
 Status pg_client_execute(Ctx *ctx, PgClient *client, const char *sql);
 Status pg_client_prepare(Ctx *ctx, PgClient *client, const char *name, const char *sql);

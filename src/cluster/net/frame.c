@@ -39,6 +39,15 @@ void frame_put(StrBuf *out, FrameKind kind, Str payload)
     frame_close(out, start);
 }
 
+void frame_put_refusal(StrBuf *out, uint8_t version, Str reason)
+{
+    size_t start = frame_open(out, FRAME_REFUSE);
+
+    out->ptr[start] = (char)version;
+    strbuf_append_str(out, reason);
+    frame_close(out, start);
+}
+
 Status frame_take(Ctx *ctx, Str *rest, Frame *out, bool *found)
 {
     ByteReader reader = {.rest = *rest};
@@ -50,13 +59,15 @@ Status frame_take(Ctx *ctx, Str *rest, Frame *out, bool *found)
     *found = false;
     if (reader.bad)
         return OK;
-    if (version != FRAME_VERSION)
+    if (version != FRAME_VERSION && kind != FRAME_HELLO && kind != FRAME_SET_HELLO &&
+        kind != FRAME_REFUSE)
         return error_raise(ctx, E_PROTOCOL_VIOLATION,
                            "the peer speaks protocol version %u, this node version %u", version,
                            FRAME_VERSION);
     if (length > FRAME_PAYLOAD_MAX)
         return error_raise(ctx, E_PROTOCOL_VIOLATION, "a frame of %u bytes is too long", length);
-    *out = (Frame){.kind = (FrameKind)kind, .payload.rest = bytes_take(&reader, length)};
+    *out = (Frame){
+        .version = version, .kind = (FrameKind)kind, .payload.rest = bytes_take(&reader, length)};
     if (reader.bad)
         return OK;
     if (checksum != checksum_of(rest->ptr, length))

@@ -7,7 +7,9 @@
 
 #include "base/bytes.h"
 
-#define FRAME_VERSION      1u
+/* Of everything that nodes exchange; raise it with any incompatible change. Every version keeps the
+   header, the beginning of a Hello and FRAME_REFUSE, so that others can be refused clearly. */
+#define FRAME_VERSION      2u
 #define FRAME_HEADER_BYTES 10u
 #define FRAME_PAYLOAD_MAX  ((size_t)2 << 20)
 
@@ -27,9 +29,12 @@ typedef enum FrameKind {
     FRAME_SNAPSHOT_END = 12,  /* LogPoint, MemberTable */
     FRAME_CANCEL = 13,        /* pid and secret of a relayed session */
     FRAME_SET_HELLO = 14,     /* the id of a set, then a FRAME_HELLO for its Raft group */
+    FRAME_REPORT =
+        15, /* whether the sender hears the receiver, its clock, whether it is unfit, its report */
 } FrameKind;
 
 typedef struct Frame {
+    uint8_t version; /* FRAME_VERSION, except perhaps for a hello or a refusal */
     FrameKind kind;
     ByteReader payload;
 } Frame;
@@ -38,6 +43,8 @@ typedef struct Frame {
 size_t frame_open(StrBuf *out, FrameKind kind);
 void frame_close(StrBuf *out, size_t start);
 void frame_put(StrBuf *out, FrameKind kind, Str payload);
+/* A FRAME_REFUSE that a peer of that version accepts. */
+void frame_put_refusal(StrBuf *out, uint8_t version, Str reason);
 /* Takes a frame off the front; *found false: more bytes are needed. E_PROTOCOL_VIOLATION. */
 Status frame_take(Ctx *ctx, Str *rest, Frame *out, bool *found);
 

@@ -54,7 +54,7 @@ static void decode_small_payloads(ByteReader reader)
     Member member;
     Hello hello;
 
-    hello_decode(&reader, &hello);
+    hello_decode(&reader, FRAME_VERSION, &hello);
     ASSERT(reader.bad || strlen(hello.address) < sizeof hello.address);
     member_decode(&reader, &member);
     peer_status_decode(&reader, &status);

@@ -14,6 +14,7 @@
 #define READ_BYTES_MIN   ((size_t)4 << 10)
 #define READ_BYTES_MAX   ((size_t)256 << 10)
 #define KEEPALIVE_PROBES 5
+#define LOOKUP_POLL_MS   10
 
 bool link_split_address(char *address, char **host, char **port)
 {
@@ -74,6 +75,8 @@ static void on_timer(uv_timer_t *timer)
                              ? "the peer closed the connection"
                              : uv_strerror(link->error ? link->error : UV_ETIMEDOUT);
 
+    if (link->lookup_failure)
+        reason = link->lookup_failure;
     link->is_refused = link->error == UV_ECONNREFUSED;
     fail(link, &(Error){.status = E_CONNECTION_FAILURE, .message = (char *)reason});
 }
@@ -271,7 +274,7 @@ static Link *link_new(uv_loop_t *loop, const LinkConfig *config, const LinkEvent
     uv_tcp_init(loop, &link->tcp);
     uv_timer_init(loop, &link->timer);
     link->tcp.data = link->timer.data = link;
-    link->resolver.data = link->connector.data = link->writer.data = link;
+    link->connector.data = link->writer.data = link;
     return link;
 }
 
@@ -307,48 +310,45 @@ static void on_connected(uv_connect_t *request, int result)
     decrypt(link, STR("")); /* produces the ClientHello */
 }
 
-static void dial(Link *link, const struct addrinfo *addresses)
+static void dial(Link *link, const struct sockaddr *to)
 {
     const struct sockaddr *source = (const struct sockaddr *)&link->config->source;
-    int family = source->sa_family ? source->sa_family : AF_INET;
-    const struct addrinfo *to = addresses;
 
-    while (to->ai_next && to->ai_family != family)
-        to = to->ai_next;
-    if (to->ai_family != source->sa_family || check(link, uv_tcp_bind(&link->tcp, source, 0)))
-        check(link, uv_tcp_connect(&link->connector, &link->tcp, to->ai_addr, on_connected));
+    link_expect_frame(link, link->config->timeout_ms);
+    if (to->sa_family != source->sa_family || check(link, uv_tcp_bind(&link->tcp, source, 0)))
+        check(link, uv_tcp_connect(&link->connector, &link->tcp, to, on_connected));
 }
 
-static void on_resolved(uv_getaddrinfo_t *request, int result, struct addrinfo *addresses)
+static void resolve(uv_timer_t *timer)
 {
-    Link *link = request->data;
+    Link *link = timer->data;
+    char split[sizeof link->address], *host, *port;
+    struct sockaddr_storage to;
+    const char *reason;
 
-    if (check(link, result))
-        dial(link, addresses);
-    uv_freeaddrinfo(addresses);
-    unref(link);
+    memcpy(split, link->address, sizeof split);
+    if (!link_split_address(split, &host, &port)) {
+        check(link, UV_EINVAL);
+        return;
+    }
+    switch (resolver_find(link->config->resolver, host, (uint16_t)strtoul(port, NULL, 10),
+                          link->config->source.ss_family, &to, &reason)) {
+    case RESOLVED: dial(link, (const struct sockaddr *)&to); break;
+    case RESOLUTION_PENDING: uv_timer_start(timer, resolve, LOOKUP_POLL_MS, 0); break;
+    case RESOLUTION_FAILED:
+        link->lookup_failure = reason;
+        check(link, UV_EAI_FAIL);
+        break;
+    }
 }
 
 Link *link_connect(uv_loop_t *loop, const LinkConfig *config, const char *address,
                    const LinkEvents *events, void *owner)
 {
     Link *link = link_new(loop, config, events, owner);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
-    char split[sizeof link->address], *host, *port;
 
     snprintf(link->address, sizeof link->address, "%s", address);
-    memcpy(split, link->address, sizeof split);
-    link_expect_frame(link, config->timeout_ms);
-    if (!link_split_address(split, &host, &port)) {
-        check(link, UV_EINVAL);
-    } else if (uv_getaddrinfo(loop, &link->resolver, NULL, host, port, &hints) == 0) {
-        dial(link, link->resolver.addrinfo);
-        uv_freeaddrinfo(link->resolver.addrinfo);
-    } else { /* a name: resolved on libuv's thread pool */
-        hints.ai_flags = 0;
-        link->references +=
-            check(link, uv_getaddrinfo(loop, &link->resolver, on_resolved, host, port, &hints));
-    }
+    resolve(&link->timer);
     return link;
 }
 

@@ -7,6 +7,7 @@
 #define DBASPOT_CLUSTER_NET_LINK_H
 
 #include "cluster/net/message.h"
+#include "os/resolver.h"
 #include "os/tls.h"
 
 #include <uv.h>
@@ -26,7 +27,8 @@ typedef struct LinkEvents {
 typedef struct LinkConfig {
     TlsContext *tls;
     struct sockaddr_storage source; /* of outgoing connections; family 0: any */
-    uint32_t timeout_ms;            /* for connecting, and for the peer's host to answer */
+    Resolver *resolver;
+    uint32_t timeout_ms; /* for connecting, and for the peer's host to answer */
 } LinkConfig;
 
 /* An established connection between two loops. */
@@ -46,21 +48,23 @@ struct Link {
     const LinkConfig *config;
     uv_tcp_t tcp;
     uv_timer_t timer;
-    uv_getaddrinfo_t resolver;
+
     uv_connect_t connector;
     uv_write_t writer;
     Tls *tls;
     StrBuf ciphertext, plaintext, sealed, sending;
     size_t read_bytes;
-    int error;      /* libuv's, to be reported by the timer */
-    int references; /* handles and requests that libuv still has */
+    int error; /* libuv's, to be reported by the timer */
+    const char *lookup_failure;
+    int references; /* handles that libuv still has */
     bool is_closed;
 };
 
 /* Splits HOST:PORT in place; false if it is malformed. */
 bool link_split_address(char *address, char **host, char **port);
 
-/* Output may be appended at once. The first frame must arrive within the timeout. */
+/* Output may be appended at once. The first frame must arrive within the timeout, which begins when
+ * the host's name is known. */
 Link *link_connect(uv_loop_t *loop, const LinkConfig *config, const char *address,
                    const LinkEvents *events, void *owner);
 Link *link_accept(uv_stream_t *listener, const LinkConfig *config, const LinkEvents *events,

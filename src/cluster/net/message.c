@@ -15,16 +15,22 @@ void hello_encode(StrBuf *out, const Hello *hello)
     bytes_put_u32(out, hello->from);
     bytes_put_u32(out, hello->to);
     bytes_put_str(out, str_from(hello->address));
+    bytes_put_str(out, str_from(hello->release));
+    bytes_put_u32(out, hello->node);
 }
 
-void hello_decode(ByteReader *reader, Hello *out)
+void hello_decode(ByteReader *reader, uint8_t version, Hello *out)
 {
-    out->purpose = (LinkPurpose)bytes_take_u8(reader);
+    *out = (Hello){.purpose = (LinkPurpose)bytes_take_u8(reader)};
     out->cluster_id = bytes_take_u64(reader);
     out->from = bytes_take_u32(reader);
     out->to = bytes_take_u32(reader);
     bytes_take_text(reader, out->address, sizeof out->address);
-    reader->bad = reader->bad || out->purpose > LINK_CALLS;
+    if (version < 2)
+        return;
+    bytes_take_text(reader, out->release, sizeof out->release);
+    out->node = bytes_take_u32(reader);
+    reader->bad = reader->bad || (version == FRAME_VERSION && out->purpose > LINK_INTRODUCE);
 }
 
 void peer_status_encode(StrBuf *out, const PeerStatus *status)

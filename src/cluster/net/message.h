@@ -13,8 +13,9 @@ typedef enum LinkPurpose {
     LINK_APPEND = 1,  /* log entries, apart so that they cannot delay heartbeats */
     LINK_JOIN = 2,
     LINK_SNAPSHOT = 3,
-    LINK_SESSION = 4, /* after FRAME_WELCOME, relayed client messages instead of frames */
-    LINK_CALLS = 5,   /* after FRAME_WELCOME, a Channel */
+    LINK_SESSION = 4,   /* after FRAME_WELCOME, relayed client messages instead of frames */
+    LINK_CALLS = 5,     /* after FRAME_WELCOME, a Channel */
+    LINK_INTRODUCE = 6, /* to whichever member is at the address: only says where the caller is */
 } LinkPurpose;
 
 typedef struct Hello {
@@ -23,6 +24,9 @@ typedef struct Hello {
     NodeId from;
     NodeId to;
     char address[MEMBER_ADDRESS_BYTES]; /* where the caller listens now */
+    /* From protocol version 2 on. */
+    char release[MEMBER_LABEL_BYTES];
+    NodeId node; /* the caller's id in the home group */
 } Hello;
 
 typedef struct PeerStatus {
@@ -40,7 +44,7 @@ typedef struct LogPoint {
 } LogPoint;
 
 void hello_encode(StrBuf *out, const Hello *hello);
-void hello_decode(ByteReader *reader, Hello *out);
+void hello_decode(ByteReader *reader, uint8_t version, Hello *out);
 void peer_status_encode(StrBuf *out, const PeerStatus *status);
 void peer_status_decode(ByteReader *reader, PeerStatus *out);
 void log_point_encode(StrBuf *out, const LogPoint *point);

@@ -217,7 +217,7 @@ static bool is_scarce(const Conn *conn)
     Server *server = conn->loop->server;
 
     return conn->identity.role_limit >= 0 || conn->identity.database_limit >= 0 ||
-           atomic_load(&server->conns_count) >
+           server_count_clients(server) >
                settings_int(server->settings, SETTING_MAX_CONNECTIONS) * 3 / 4;
 }
 

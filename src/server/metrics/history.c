@@ -4,9 +4,11 @@
 // enters a new interval, so the series of different nodes line up. See metrics.h.
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/resources.h"
 #include "server/loop.h"
 
-#define POINTS_MAX 150
+#define POINTS_MAX          150
+#define WARNING_INTERVAL_NS INT64_C(3600000000000)
 
 static const int64_t steps_s[] = {2, 24, 576};
 
@@ -18,7 +20,8 @@ typedef struct Ring {
 struct MetricHistory {
     Loop *loop;
     uv_timer_t timer;
-    Mutex mutex; /* guards the rings */
+    int64_t warned_ns; /* about the disk; 0: it is not low */
+    Mutex mutex;       /* guards the rings */
     Ring rings[ARRAY_COUNT(steps_s)];
 };
 
@@ -32,6 +35,22 @@ static int64_t interval_start(const MetricSample *sample, int64_t step_s)
     return (int64_t)sample->time_s / step_s * step_s;
 }
 
+/* A cluster reports this as a problem instead. */
+static void warn_of_disk(MetricHistory *history, const MetricSample *sample)
+{
+    DiskSpace disk = {(uint64_t)sample->values[METRIC_DISK_SIZE],
+                      (uint64_t)sample->values[METRIC_DISK_AVAILABLE]};
+
+    if (history->loop->cluster || !disk_space_is_low(disk)) {
+        history->warned_ns = 0;
+    } else if (!history->warned_ns || clock_mono_ns() - history->warned_ns > WARNING_INTERVAL_NS) {
+        history->warned_ns = clock_mono_ns();
+        server_say(history->loop->server, LOG_LEVEL_WARNING,
+                   "the data directory's disk has only %llu MB left",
+                   (unsigned long long)(disk.available_bytes >> 20));
+    }
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     MetricHistory *history = timer->data;
@@ -39,6 +58,7 @@ static void on_timer(uv_timer_t *timer)
     MetricSample sample;
 
     metrics_sample(history->loop, &sample);
+    warn_of_disk(history, &sample);
     mutex_lock(&history->mutex);
     for (size_t i = 0; i < ARRAY_COUNT(steps_s); i++) {
         Ring *ring = &history->rings[i];

@@ -24,6 +24,8 @@ typedef struct Sources {
     int64_t started_s, backup_s, connections, connections_max;
     uint64_t memory_limit, term, lag;
     uint32_t node, nodes, live_nodes;
+    ClusterHealth health; /* its figures only */
+    uint32_t led_sets;
     double standby_lag_s, archive_lag_s;
     EdgeStatus edge;
     int64_t edge_lag_s;
@@ -53,41 +55,45 @@ void metrics_note_query(Loop *loop, int64_t ns)
     increase(&loop->metrics.latency_ns, ns);
 }
 
-const char *metrics_unready_reason(const Loop *loop)
+const char *metrics_unready_reason(const Loop *loop, bool with_shards)
 {
+    ClusterHealth health;
+
     if (loop->stopping)
         return "the server is stopping";
     if (!loop->has_node)
         return "the node is joining its cluster or reopening its database";
-    if (loop->cluster && cluster_view(loop->server->cluster->cluster).leader == 0)
+    if (!loop->cluster)
+        return NULL;
+    if (cluster_view(loop->server->cluster->cluster).leader == 0)
         return "the node knows no leader";
-    return NULL;
+    Scope *scope = scope_open(NULL, "readiness");
+    shard_health(loop->server->cluster->shards, scope, &health);
+    scope_close(scope);
+    if (!health.has_caught_up)
+        return "the node is catching up";
+    return with_shards && health.unavailable_count ? "some shards have no leader with a quorum"
+                                                   : NULL;
 }
 
-static double lag_seconds(ReplicationLink *link, Timestamp source_ts, int64_t started_s)
-{
-    mutex_lock(&link->mutex);
-    int64_t since_us = MAX(link->current_us, started_s * 1000000);
-    bool is_active = link->state != NULL && link->commit_ts < source_ts;
-    mutex_unlock(&link->mutex);
-    return is_active ? (double)MAX(clock_wall_us() - since_us, 0) / 1e6 : 0;
-}
-
-static void read_cluster(Cluster *cluster, Sources *out)
+static void read_cluster(ServerCluster *host, Sources *out)
 {
     Scope *scope = scope_open(NULL, "metrics");
-    ClusterControl control = cluster_control(cluster);
-    ClusterView view = cluster_view(cluster);
-    ClusterNodeRow *rows;
+    ClusterView view = cluster_view(host->cluster);
+    ClusterHealth *health = &out->health;
 
+    shard_health(host->shards, scope, health);
     out->node = view.self;
     out->term = view.term;
     out->is_leader = cluster_role_leads(view.role);
-    out->nodes = control.list(control.arg, scope, &rows);
-    for (uint32_t i = 0; i < out->nodes; i++) {
-        out->live_nodes += rows[i].live;
-        out->lag += rows[i].is_local ? rows[i].lag : 0;
+    out->nodes = health->nodes_count;
+    for (uint32_t i = 0; i < health->nodes_count; i++) {
+        out->live_nodes += health->nodes[i].live;
+        out->lag += health->nodes[i].is_local ? health->nodes[i].lag : 0;
     }
+    for (uint32_t i = 0; i < health->sets_count; i++)
+        out->led_sets += health->sets[i].leader == view.self;
+    out->archive_lag_s = shard_archive_lag_seconds(host->shards);
     scope_close(scope);
 }
 
@@ -96,10 +102,10 @@ static void read_sources(Loop *loop, Sources *out)
     Server *server = loop->server;
 
     *out = (Sources){
-        .is_ready = metrics_unready_reason(loop) == NULL,
+        .is_ready = metrics_unready_reason(loop, true) == NULL,
         .started_s = server->started_s,
         .backup_s = atomic_load(&server->backup_s),
-        .connections = atomic_load(&server->conns_count),
+        .connections = server_count_clients(server),
         .connections_max = settings_int(server->settings, SETTING_MAX_CONNECTIONS),
         .memory_limit = node_memory_limit(server->settings),
         .disk = resources_disk_space(settings_string(server->settings, SETTING_DATA_DIRECTORY).ptr),
@@ -110,18 +116,23 @@ static void read_sources(Loop *loop, Sources *out)
     storage_stats(node_storage(server->node), &out->storage);
     out->is_leader = !node_is_replica(server->node);
     if (server->cluster)
-        read_cluster(server->cluster->cluster, out);
+        read_cluster(server->cluster, out);
     out->edge = node_edge_status(server->node);
     out->sync_conflicts = edge_conflicts_count(server->node);
     out->journal_bytes = stream_journal_bytes(server->node);
     if (out->edge.state && out->is_leader)
         out->edge_lag_s =
             (clock_wall_us() - MAX(out->edge.synced_us, out->started_s * 1000000)) / 1000000;
-    if (out->is_leader)
-        out->archive_lag_s = lag_seconds(
-            &replication->archive, storage_durable_ts(node_storage(server->node)), out->started_s);
+    if (out->is_leader) {
+        double lag_s = replication_link_lag_seconds(&replication->archive,
+                                                    storage_durable_ts(node_storage(server->node)),
+                                                    out->started_s * 1000000);
+
+        out->archive_lag_s = MAX(out->archive_lag_s, lag_s);
+    }
     if (atomic_load(&replication->is_standby))
-        out->standby_lag_s = lag_seconds(&replication->standby, UINT64_MAX, out->started_s);
+        out->standby_lag_s = replication_link_lag_seconds(&replication->standby, UINT64_MAX,
+                                                          out->started_s * 1000000);
 }
 
 void metrics_sample(Loop *loop, MetricSample *out)

@@ -49,8 +49,9 @@ void metrics_note_query(Loop *loop, int64_t ns);
 void metrics_sample(Loop *loop, MetricSample *out);
 /* Appends Prometheus's text format. */
 void metrics_expose(Loop *loop, StrBuf *out);
-/* Why the node cannot run statements; NULL if it can. */
-const char *metrics_unready_reason(const Loop *loop);
+/* Why the node cannot run statements; NULL if it can. Shards without a quorum count only
+   `with_shards`. */
+const char *metrics_unready_reason(const Loop *loop, bool with_shards);
 
 MetricHistory *metric_history_new(void);
 /* Samples until the loop closes its handles. */

@@ -263,7 +263,7 @@ static Status fetch(Ctx *ctx, BackupSource *source, const BackupChunk *chunk, ui
     return st == OK && collector.left ? fail_response(ctx) : st;
 }
 
-Status upstream_open_source(Ctx *ctx, Upstream *upstream, uint64_t slot, BackupSource **out)
+static Status open_source(Ctx *ctx, Upstream *upstream, const char *command, BackupSource **out)
 {
     Status st = OK;
     Collector collector = {&upstream->response, INT32_MAX};
@@ -271,9 +271,28 @@ Status upstream_open_source(Ctx *ctx, Upstream *upstream, uint64_t slot, BackupS
 
     source->hash = hash;
     source->fetch = fetch;
-    TRY(upstream_request(ctx, upstream, collect, &collector, COMMAND_CHECKPOINT " %" PRIu64, slot));
+    TRY(upstream_request(ctx, upstream, collect, &collector, "%s", command));
     if (!backup_manifest_decode(upstream->scope, strbuf_str(collector.out), &source->manifest))
         st = fail_response(ctx);
+done:
+    return st;
+}
+
+Status upstream_open_source(Ctx *ctx, Upstream *upstream, uint64_t slot, BackupSource **out)
+{
+    return open_source(ctx, upstream,
+                       scope_printf(upstream->scope, COMMAND_CHECKPOINT " %" PRIu64, slot), out);
+}
+
+Status upstream_open_partial(Ctx *ctx, Upstream *upstream, BackupSource **out, const char **missing)
+{
+    Status st = OK;
+    Collector collector = {&upstream->response, INT32_MAX};
+
+    TRY(open_source(ctx, upstream, COMMAND_PARTIAL, out));
+    strbuf_clear(collector.out);
+    TRY(upstream_request(ctx, upstream, collect, &collector, COMMAND_MISSING));
+    *missing = collector.out->len ? str_to_c(upstream->scope, strbuf_str(collector.out)) : NULL;
 done:
     return st;
 }

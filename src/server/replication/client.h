@@ -29,6 +29,9 @@ Status upstream_request(Ctx *ctx, Upstream *upstream, UpstreamReceive receive, v
                         const char *format, ...) PRINTF_LIKE(5, 6);
 /* Opens a checkpoint on the server; see COMMAND_CHECKPOINT. Once per connection. */
 Status upstream_open_source(Ctx *ctx, Upstream *upstream, uint64_t slot, BackupSource **out);
+/* The same with COMMAND_PARTIAL. *missing says what it lacks, and is NULL if it is complete. */
+Status upstream_open_partial(Ctx *ctx, Upstream *upstream, BackupSource **out,
+                             const char **missing);
 /* Turns that source to another part; see COMMAND_PART. */
 Status upstream_select_part(Ctx *ctx, Upstream *upstream, uint32_t part, bool *found);
 /* Calls pg_promote() over an ordinary connection. */

@@ -14,9 +14,14 @@
 /* DATABASE TIMELINE TS. Fails unless that state is in the server's history. */
 #define COMMAND_VERIFY     "VERIFY"
 /* SLOT. Opens a checkpoint and answers with its manifest, without hashes. A SLOT other than 0
-   retains the log after it, until the connection ends or KEEP makes it permanent. */
+   retains the log after it, until the connection ends or KEEP makes it permanent. After a backup,
+   KEEP says that it is stored. */
 #define COMMAND_CHECKPOINT "CHECKPOINT"
 #define COMMAND_KEEP       "KEEP"
+/* As CHECKPOINT 0, but it leaves out the sets that have no leader. */
+#define COMMAND_PARTIAL    "PARTIAL"
+/* Answers with a sentence about what PARTIAL has left out, or with nothing. */
+#define COMMAND_MISSING    "MISSING"
 /* PART. Turns to another checkpoint of a sharded cluster, 0 being the first; answers with its
    manifest, or with nothing if there are fewer. */
 #define COMMAND_PART       "PART"

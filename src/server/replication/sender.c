@@ -39,7 +39,7 @@ typedef struct Sender {
     BackupSource *source;
     BackupSources parts;
     uint64_t provisional_slot;
-    bool is_backup;
+    bool is_backup, may_be_partial;
     uint64_t permitted_version; /* see residency_check_copy */
     LogCursor *cursor;
     StrBuf records;
@@ -78,9 +78,9 @@ static Status run_part(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args)
 {
     StrBuf *out = &sender->conn->out;
 
-    if (!sender->source || args[0] >= sender->parts.count)
+    if (!sender->source || args[0] >= sender->parts.all.count)
         return OK;
-    sender->source = sender->parts.data[args[0]];
+    sender->source = sender->parts.all.data[args[0]];
     size_t start = wire_begin(out, 'd');
     backup_manifest_encode(out, &sender->source->manifest);
     wire_end(out, start);
@@ -103,8 +103,9 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
     sender->provisional_slot = args[0];
     if (args[0])
         TRY(retention_hold(ctx, sender->storage, slot_name(sender, args[0]), 0, &held_ts));
-    TRY(shard_backup_open(ctx, sender->checkpoint, shards, sender->storage, &sender->parts));
-    sender->source = sender->parts.data[0];
+    TRY(shard_backup_open(ctx, sender->checkpoint, shards, sender->conn->loop->server->node,
+                          sender->may_be_partial, &sender->parts));
+    sender->source = sender->parts.all.data[0];
     if (args[0] == 0)
         atomic_store(&sender->conn->loop->server->backup_s, clock_wall_us() / 1000000);
     TRY(run_part(ctx, sender, &(uint64_t){0}));
@@ -112,9 +113,43 @@ done:
     return st;
 }
 
+static Status run_partial(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    sender->may_be_partial = true;
+    return run_checkpoint(ctx, sender, args);
+}
+
+static Status run_missing(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args UNUSED)
+{
+    const BackupSources *parts = &sender->parts;
+    StrBuf *out = &sender->conn->out;
+
+    if (!parts->missing_sets)
+        return OK;
+    size_t start = wire_begin(out, 'd');
+    strbuf_printf(out,
+                  "The sets %s have no leader. They have shards of %s. To restore this backup, "
+                  "give --stale-sets %s.",
+                  parts->missing_sets, parts->missing_tables, parts->missing_sets);
+    wire_end(out, start);
+    return OK;
+}
+
 static Status run_keep(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args UNUSED)
 {
+    ShardService *shards = server_shards(sender->conn->loop->server);
+    const char *missing = sender->parts.missing_sets;
+
     sender->provisional_slot = 0;
+    if (!shards || !sender->is_backup || !sender->source)
+        return OK;
+    const char *message =
+        scope_printf(sender->scratch, "took a backup up to %s%s%s",
+                     commit_time_text(sender->source->manifest.checkpoint.end_ts).text,
+                     missing ? ", without the sets " : "", missing ? missing : "");
+    shard_add_event(shards, (ClusterEvent){.kind = EVENT_BACKUP,
+                                           .user = session_user(sender->conn->session),
+                                           .message = str_from(message)});
     return OK;
 }
 
@@ -286,10 +321,11 @@ static const struct {
     uint32_t args_count;
     Status (*run)(Ctx *ctx, Sender *sender, const uint64_t *args);
 } commands[] = {
-    {COMMAND_VERIFY, 3, run_verify}, {COMMAND_CHECKPOINT, 1, run_checkpoint},
-    {COMMAND_KEEP, 0, run_keep},     {COMMAND_HASH, 1, run_hash},
-    {COMMAND_FETCH, 3, run_fetch},   {COMMAND_STREAM, 4, run_stream},
-    {COMMAND_PART, 1, run_part},     {COMMAND_RELEASE, 1, run_release},
+    {COMMAND_VERIFY, 3, run_verify},   {COMMAND_CHECKPOINT, 1, run_checkpoint},
+    {COMMAND_KEEP, 0, run_keep},       {COMMAND_HASH, 1, run_hash},
+    {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
+    {COMMAND_PART, 1, run_part},       {COMMAND_RELEASE, 1, run_release},
+    {COMMAND_PARTIAL, 0, run_partial}, {COMMAND_MISSING, 0, run_missing},
 };
 
 static Status dispatch(Ctx *ctx, Sender *sender)

@@ -20,6 +20,7 @@ void replication_warn(Server *server, const char *service, const Error *error)
         return;
     char *message = mem_printf("%s: %s", service, error->message);
     log_write(server->log, &(LogRecord){.level = LOG_LEVEL_LOG,
+                                        .is_shareable = true,
                                         .message = message,
                                         .sqlstate = error_sqlstate(error->status),
                                         .detail = error->detail,

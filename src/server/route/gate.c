@@ -32,11 +32,18 @@ void route_free(Conn *conn)
 {
     ConnRoute *route = conn->route;
 
+    if (route->origin)
+        atomic_fetch_sub(&conn->loop->server->relayed_sockets_count, 1);
     strbuf_free(&route->query);
     strbuf_free(&route->saved);
     strbuf_free(&route->relay.departure);
     strbuf_free(&route->relay.unanswered);
     mem_free(route);
+}
+
+bool route_is_twin(const Conn *conn)
+{
+    return conn->route && conn->route->origin;
 }
 
 void route_set_leading(Conn *conn, bool is_leading)

@@ -126,6 +126,7 @@ static void take_arrivals(Loop *loop, bool accepts)
         if (conn) {
             conn->tls = arrival->socket.tls;
             conn->route->origin = arrival->origin;
+            atomic_fetch_add(&loop->server->relayed_sockets_count, 1);
         } else if (accepts) {
             tls_free(arrival->socket.tls);
         } else {

@@ -38,6 +38,8 @@ bool route_rewind_query(Conn *conn);
 void route_note_ready(Conn *conn, char status);
 /* After input was handled. */
 void route_settle(Conn *conn);
+/* Another node relays its session here. */
+bool route_is_twin(const Conn *conn);
 /* It handles no input until something else happens. */
 bool route_is_waiting(const Conn *conn);
 /* A wake in the phase CONN_HELD or CONN_RELAYED: a cancel request. */

@@ -118,3 +118,12 @@ Status session_check_replication(Ctx *ctx, const Session *session)
     return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
                        "permission denied: backup and replication need a role with REPLICATION");
 }
+
+double replication_link_lag_seconds(ReplicationLink *link, Timestamp source_ts, int64_t started_us)
+{
+    mutex_lock(&link->mutex);
+    int64_t since_us = MAX(link->current_us, started_us);
+    bool is_active = link->state != NULL && link->commit_ts < source_ts;
+    mutex_unlock(&link->mutex);
+    return is_active ? (double)MAX(clock_wall_us() - since_us, 0) / 1e6 : 0;
+}

@@ -51,6 +51,8 @@ void replication_link_set_peer(ReplicationLink *link, const char *peer);
 /* The link works. `state` is a literal; `is_current`: nothing is left to transfer. */
 void replication_link_set_state(ReplicationLink *link, const char *state, bool is_current);
 void replication_link_advance(ReplicationLink *link, Timestamp commit_ts, uint32_t transfers);
+/* Since it last had all commits up to `source_ts`, but not since before `started_us`. */
+double replication_link_lag_seconds(ReplicationLink *link, Timestamp source_ts, int64_t started_us);
 /* True if the problem is new, and so worth logging. */
 bool replication_link_fail(ReplicationLink *link, const Error *error);
 

@@ -21,8 +21,54 @@ typedef struct ClusterNodeRow {
     bool read_only;
     bool draining;
     uint64_t term;
-    bool is_local; /* the node that answers */
+    bool is_local;                                  /* the node that answers */
+    uint64_t disk_available_bytes, disk_size_bytes; /* a size of 0: not known */
+    const char *stop_risk; /* why stopping it now is not safe; NULL: it is */
 } ClusterNodeRow;
+
+typedef struct NodeIds {
+    const uint32_t *ids;
+    uint32_t count;
+} NodeIds;
+
+typedef struct ClusterSetRow {
+    uint32_t id, leader; /* leader 0: none */
+    const char *state, *regions;
+    NodeIds replicas, healthy; /* its voters, and those of them that are live and caught up */
+    uint32_t wanted_count;
+    uint64_t lag;
+    bool has_shards;
+    /* Without a quorum: the live replica whose log reaches furthest, and its last commit. */
+    uint32_t survivor;
+    int64_t survivor_us;
+} ClusterSetRow;
+
+typedef struct ClusterProblemRow {
+    const char *kind, *message, *advice;
+    const char *detail; /* may name tables and files; NULL: none */
+    bool is_critical;
+    uint32_t node, set; /* 0: it is about none */
+} ClusterProblemRow;
+
+/* The cluster as one node sees it. */
+typedef struct ClusterHealth {
+    ClusterNodeRow *nodes;
+    ClusterSetRow *sets;
+    ClusterProblemRow *problems;
+    uint32_t nodes_count, sets_count, problems_count;
+    uint32_t unavailable_count, degraded_count; /* of the sets that have shards */
+    uint32_t blocked_moves_count, cut_links_count;
+    /* Of this node. */
+    bool has_caught_up; /* in all its groups, once since it started */
+    bool is_unfit;      /* it cannot write */
+    int64_t clock_error_us;
+} ClusterHealth;
+
+typedef enum RepairSource {
+    REPAIR_FROM_REPLICA,
+    REPAIR_FROM_BACKUP,
+    REPAIR_FROM_NOTHING
+} RepairSource;
 
 typedef enum ClusterCommand {
     CLUSTER_DRAIN,
@@ -39,6 +85,8 @@ typedef struct ShardRow {
     uint64_t rows, bytes;
     uint64_t copied_rows; /* by the move under way */
     const char *state;
+    bool is_measured;   /* otherwise `rows` and `bytes` are 0 */
+    int32_t blocked_by; /* the session that delays its move; 0: none */
 } ShardRow;
 
 typedef struct ShardControl {
@@ -47,6 +95,9 @@ typedef struct ShardControl {
     Status (*list)(void *arg, Ctx *ctx, Scope *scope, RelationId relation, bool measures,
                    ShardRow **out, uint32_t *count);
     Status (*pause_moves)(void *arg, Ctx *ctx, bool pauses);
+    void (*health)(void *arg, Scope *scope, ClusterHealth *out);
+    /* Starts to found a set without a quorum anew. An empty `location` means the log archive. */
+    Status (*repair)(void *arg, Ctx *ctx, uint32_t set, RepairSource source, Str location);
     /* On the leader: appends what cluster_activity_serve answers on each live follower. */
     void (*ask_followers)(void *arg, Str request, StrBuf *answers);
 } ShardControl;

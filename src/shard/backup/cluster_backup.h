@@ -6,21 +6,35 @@
 #define DBASPOT_SHARD_BACKUP_CLUSTER_BACKUP_H
 
 #include "backup/backup.h"
+#include "shard/balance/set_table.h"
 #include "shard/shard.h"
 
-typedef ARRAY(BackupSource *) BackupSources;
+typedef struct BackupSources {
+    ARRAY(BackupSource *) all;
+    /* The sets that were left out, and the tables that have shards in them; NULL: none. */
+    const char *missing_sets, *missing_tables;
+} BackupSources;
 
 /* Checkpoints that end at the same timestamp: the home group's, which is `home`, and then each
-   set's. They stay open until the scope ends. Any node; `service` is NULL outside a cluster. */
-Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
-                         BackupSources *out);
+   set's. They stay open until the scope ends. Any node; `service` is NULL outside a cluster. A set
+   with shards and without a leader is an error, unless the backup `may_be_partial`. */
+Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Node *home,
+                         bool may_be_partial, BackupSources *out);
 /* Raises 0A000 if the database has a sharded table, which a standby would lack. */
 Status shard_refuse_standby(Ctx *ctx, Storage *home);
 
+typedef struct ShardRestore {
+    /* These sets are restored as far as their own archives reach, or left empty, instead of holding
+       the others back. */
+    bool is_stale[SETS_MAX];
+    void (*warn)(void *arg, const char *message);
+    void *arg;
+} ShardRestore;
+
 /* As backup_restore. The rows of sharded tables are merged into the one directory, which then
    serves alone or founds a cluster of any size. */
-Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
-                     RestoreResult *out);
+Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options,
+                     const ShardRestore *shards, Meter *meter, RestoreResult *out);
 
 /* As cluster_recover, with the same merge from the node's own replicas. It needs one of each set.
  */

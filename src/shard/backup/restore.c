@@ -2,22 +2,29 @@
 //
 // Restores the home group, then one set at a time beside it, and merges them.
 // See cluster_backup.h.
+#include "backup/commit_time.h"
 #include "backup/parts.h"
 #include "shard/backup/merge.h"
+#include "shard/balance/contents.h"
+
+/* The archives of the groups ordinarily end within this of each other. */
+#define LAG_TS_USUAL ((Timestamp)5000000 << TIMESTAMP_COUNTER_BITS)
 
 typedef struct Restoration {
     Repository *repository;
     const RestoreOptions *options;
+    const ShardRestore *shards;
     Meter *meter;
     Timestamp ts;
     char *set_dir;
 } Restoration;
 
-static Status copy_set(Ctx *ctx, const Restoration *self, Merge *merge, SetId set, Repository *part)
+static Status copy_set(Ctx *ctx, const Restoration *self, Merge *merge, SetId set, Repository *part,
+                       Timestamp ts)
 {
     Status st = OK;
     RestoreOptions options = {
-        .dir = self->set_dir, .at_ts = self->ts, .settings = self->options->settings};
+        .dir = self->set_dir, .at_ts = ts, .settings = self->options->settings};
     RestoreResult result;
     Node *node = NULL;
 
@@ -32,6 +39,40 @@ done:
     return st == OK ? files_remove_tree(ctx, files_os(), options.dir) : st;
 }
 
+static void warn(const Restoration *self, const char *message)
+{
+    self->shards->warn(self->shards->arg, message);
+}
+
+static Status blame_set(Ctx *ctx, SetId id, Status st)
+{
+    if (st == E_UNDEFINED_FILE || st == E_INVALID_PARAMETER_VALUE)
+        error_hint(ctx,
+                   "This concerns set %u. With --stale-sets %u the other shards are restored all "
+                   "the same.",
+                   id, id);
+    return st;
+}
+
+static Status copy_stale_set(Ctx *ctx, const Restoration *self, Merge *merge, SetId id,
+                             Repository *part)
+{
+    Scope *scope = self->repository->scope;
+    Timestamp end_ts;
+    Status st = backup_reach(ctx, part, &end_ts);
+
+    if (st == OK)
+        st = copy_set(ctx, self, merge, id, part, MIN(end_ts, self->ts));
+    if (st == OK && end_ts < self->ts)
+        warn(self, scope_printf(scope, "set %u is restored only up to %s", id,
+                                commit_time_text(end_ts).text));
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    warn(self, scope_printf(scope, "set %u is left empty: %s", id, ctx->error.message));
+    error_clear(ctx);
+    return OK;
+}
+
 /* STATUS_RETRY: the timestamp was lowered to what every set's archive has. */
 static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table,
                         const bool *is_used)
@@ -43,37 +84,76 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
 
     for (SetId id = 1; id < SETS_MAX; id++) {
         Timestamp end_ts = TIMESTAMP_MAX;
+
         if (is_used[id])
             TRY(parts_open(ctx, self->repository, table->sets[id].database_id, &parts[id]));
-        if (parts[id] && !self->options->at_ts && !self->options->backup_id)
-            TRY(backup_reach(ctx, parts[id], &end_ts));
+        if (parts[id] && !self->options->at_ts && !self->options->backup_id &&
+            !self->shards->is_stale[id])
+            TRY(blame_set(ctx, id, backup_reach(ctx, parts[id], &end_ts)));
+        if (end_ts < wanted_ts - LAG_TS_USUAL)
+            warn(self, scope_printf(self->repository->scope,
+                                    "the archive of set %u ends at %s, so all later commits are "
+                                    "left out; with --stale-sets %u the other shards can reach %s",
+                                    id, commit_time_text(end_ts).text, id,
+                                    commit_time_text(wanted_ts).text));
         self->ts = MIN(self->ts, end_ts);
     }
+
     if (self->ts < wanted_ts)
         return STATUS_RETRY;
     for (SetId id = 1; id < SETS_MAX; id++) {
-        if (parts[id])
-            TRY(copy_set(ctx, self, merge, id, parts[id]));
+        if (parts[id] && self->shards->is_stale[id])
+            TRY(copy_stale_set(ctx, self, merge, id, parts[id]));
+        else if (parts[id])
+            TRY(blame_set(ctx, id, copy_set(ctx, self, merge, id, parts[id], self->ts)));
     }
 done:
     return st;
 }
 
+static void repair_indexes(Ctx *ctx, const Restoration *self, Scope *scope, Node *node,
+                           const TableList *tables)
+{
+    const Catalog *catalog = catalog_open(node->catalogs, scope, 0, NULL);
+
+    warn(self, scope_printf(scope, "these tables may lack rows, or have old ones: %s",
+                            contents_name_tables(scope, catalog, tables)));
+    for (uint32_t i = 0; i < tables->count; i++) {
+        if (contents_repair_indexes(ctx, node, catalog, tables->data[i]) != OK)
+            warn(self, scope_printf(scope, "run REINDEX (REPAIR) on %s: %s",
+                                    table_full_name(catalog, scope, tables->data[i]),
+                                    ctx->error.message));
+        error_clear(ctx);
+    }
+}
+
 static Status finish(Ctx *ctx, void *arg, Node *node, Timestamp ts)
 {
+    Status st = OK;
     Restoration *self = arg;
+    Scope *scope = scope_open(NULL, "merge");
+    TableList stale;
 
     self->ts = ts;
-    self->set_dir = mem_printf("%s/set", node->dir);
-    Status st = merge_shards(ctx, node, &(MergeSource){self, self->meter, copy_sets});
-    mem_free(self->set_dir);
+    self->set_dir = scope_printf(scope, "%s/set", node->dir);
+    TRY(contents_find_tables(ctx, scope, node->storage,
+                             catalog_open(node->catalogs, scope, 0, NULL), self->shards->is_stale,
+                             &stale));
+    TRY(merge_shards(ctx, node, &(MergeSource){self, self->meter, copy_sets}));
+    if (stale.count == 0)
+        goto done;
+    repair_indexes(ctx, self, scope, node, &stale);
+    TRY(storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage)));
+done:
+    scope_close(scope);
     return st;
 }
 
-Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
-                     RestoreResult *out)
+Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options,
+                     const ShardRestore *shards, Meter *meter, RestoreResult *out)
 {
-    Restoration self = {.repository = repository, .options = options, .meter = meter};
+    Restoration self = {
+        .repository = repository, .options = options, .shards = shards, .meter = meter};
     RestoreOptions merging = *options;
     Status st;
 

@@ -3,6 +3,7 @@
 // The sets' checkpoints are opened first, then the home group's at a later timestamp, and then the
 // sets' logs are extended to exactly that. See cluster_backup.h.
 #include "shard/backup/cluster_backup.h"
+#include "shard/balance/contents.h"
 #include "shard/rpc/call.h"
 
 #define RETRY_NS (10 * SHARD_MS_NS)
@@ -11,12 +12,24 @@ typedef struct SetSource {
     BackupSource source; /* first */
     Call call;
     SetId set;
+    uint32_t incarnation;
 } SetSource;
+
+typedef struct Opening {
+    ShardService *service;
+    Node *home;
+    bool may_be_partial;
+    int64_t deadline_ns; /* for sets without a leader */
+    bool is_missing[SETS_MAX];
+    Timestamp newest_ts;
+} Opening;
 
 static StrBuf *begin(SetSource *self, CallKind kind, Timestamp ts)
 {
-    set_header_encode(call_begin(&self->call, kind),
-                      &(SetHeader){.set = self->set, .home_term = UINT64_MAX, .read_ts = ts});
+    set_header_encode(call_begin(&self->call, kind), &(SetHeader){.set = self->set,
+                                                                  .incarnation = self->incarnation,
+                                                                  .home_term = UINT64_MAX,
+                                                                  .read_ts = ts});
     return &self->call.request;
 }
 
@@ -56,18 +69,17 @@ static void close_call(void *call)
     call_close(call);
 }
 
-static Status open_set(Ctx *ctx, SetSource *self, Timestamp *newest_ts)
+static Status open_set(Ctx *ctx, SetSource *self, int64_t deadline_ns, Timestamp *newest_ts)
 {
     Status st = OK;
     const ShardService *service = self->call.service;
-    int64_t deadline_ns = clock_mono_ns() + service->timeout_ns;
     Health health[MEMBERS_MAX];
     MemberTable members;
 
     cluster_members(*service->home, &members, health);
     begin(self, CALL_CHECKPOINT, 0);
     for (uint32_t i = 0; (st = run(ctx, self, members.members[i % members.count].id)) != OK; i++) {
-        if (st != E_CANNOT_CONNECT_NOW || clock_mono_ns() > deadline_ns)
+        if (st != E_CANNOT_CONNECT_NOW || (i >= members.count && clock_mono_ns() > deadline_ns))
             goto done;
         error_clear(ctx);
         TRY(ctx_check_cancel(ctx));
@@ -94,38 +106,91 @@ done:
     return st;
 }
 
-/* STATUS_RETRY if a set became ready meanwhile. */
-static Status open_sources(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
-                           BackupSources *out)
+/* A set that is down and has no shards is not missed. */
+static Status open_sets(Ctx *ctx, Scope *scope, Opening *opening, const SetTable *table,
+                        BackupSources *out)
+{
+    Status st = OK;
+    bool is_used[SETS_MAX];
+
+    TRY(rows_find_used_sets(ctx, opening->home->storage, NULL, is_used, NULL));
+    for (SetId id = 1; id <= table->last; id++) {
+        bool is_optional = opening->may_be_partial || !is_used[id];
+
+        if (!set_may_have_rows(&table->sets[id]))
+            continue;
+        SetSource *set = scope_new(scope, SetSource);
+        *set = (SetSource){.source = {.hash = hash, .fetch = fetch},
+                           .call.service = opening->service,
+                           .set = id,
+                           .incarnation = table->sets[id].incarnation};
+        scope_defer(scope, close_call, &set->call);
+        st = open_set(ctx, set,
+                      is_optional && opening->service->is_down[id] ? 0 : opening->deadline_ns,
+                      &opening->newest_ts);
+        opening->is_missing[id] = st == E_CANNOT_CONNECT_NOW && is_optional;
+        if (opening->is_missing[id])
+            error_clear(ctx);
+        else if (st == OK)
+            array_push(scope, &out->all, &set->source);
+        else
+            goto done;
+    }
+    st = OK;
+done:
+    return st;
+}
+
+/* STATUS_RETRY if a set has come or gone meanwhile. */
+static Status check_sets(Ctx *ctx, Scope *scope, Opening *opening, const SetTable *before,
+                         BackupSources *out)
 {
     Status st = OK;
     SetTable *table = scope_new(scope, SetTable);
-    Timestamp newest_ts = 0;
-    uint32_t ready = 0;
+    const Catalog *catalog = catalog_open(opening->home->catalogs, scope, 0, NULL);
+    bool is_used[SETS_MAX];
+    TableList tables;
 
-    array_push(scope, out, NULL);
-    TRY(rows_read_sets(ctx, home, table));
-    for (SetId id = 1; service && id <= table->last; id++) {
-        if (!table->sets[id].is_ready)
-            continue;
-        SetSource *set = scope_new(scope, SetSource);
-        *set = (SetSource){
-            .source = {.hash = hash, .fetch = fetch}, .call.service = service, .set = id};
-        scope_defer(scope, close_call, &set->call);
-        array_push(scope, out, &set->source);
-        TRY(open_set(ctx, set, &newest_ts));
+    TRY(rows_read_sets(ctx, opening->home->storage, table));
+    TRY(rows_find_used_sets(ctx, opening->home->storage, NULL, is_used, NULL));
+    for (SetId id = 1; id <= table->last; id++) {
+        if (set_may_have_rows(&table->sets[id]) != set_may_have_rows(&before->sets[id]) ||
+            table->sets[id].incarnation != before->sets[id].incarnation ||
+            (opening->is_missing[id] && is_used[id] && !opening->may_be_partial))
+            return STATUS_RETRY;
+        if (opening->is_missing[id] && is_used[id])
+            out->missing_sets =
+                scope_printf(scope, "%s%s%u", out->missing_sets ? out->missing_sets : "",
+                             out->missing_sets ? "," : "", id);
     }
-    if (service)
-        TRY(await_home(ctx, service, home, newest_ts));
-    TRY(backup_source_open(ctx, scope, home, &out->data[0]));
+    if (!out->missing_sets)
+        return OK;
+    TRY(contents_find_tables(ctx, scope, opening->home->storage, catalog, opening->is_missing,
+                             &tables));
+    out->missing_tables = contents_name_tables(scope, catalog, &tables);
+done:
+    return st;
+}
+
+static Status open_sources(Ctx *ctx, Scope *scope, Opening opening, BackupSources *out)
+{
+    Status st = OK;
+    Storage *home = opening.home->storage;
+    SetTable *table = scope_new(scope, SetTable);
+
+    array_push(scope, &out->all, NULL);
+    if (!opening.service)
+        return backup_source_open(ctx, scope, home, &out->all.data[0]);
+    opening.deadline_ns = clock_mono_ns() + opening.service->timeout_ns;
     TRY(rows_read_sets(ctx, home, table));
-    for (SetId id = 1; service && id <= table->last; id++)
-        ready += table->sets[id].is_ready;
-    if (ready != out->count - 1)
-        return STATUS_RETRY;
-    for (uint32_t i = 1; i < out->count; i++) {
-        SetSource *set = (SetSource *)out->data[i];
-        begin(set, CALL_CUT, out->data[0]->manifest.checkpoint.end_ts);
+    TRY(open_sets(ctx, scope, &opening, table, out));
+    TRY(await_home(ctx, opening.service, home, opening.newest_ts));
+    TRY(backup_source_open(ctx, scope, home, &out->all.data[0]));
+    TRY(check_sets(ctx, scope, &opening, table, out));
+    for (uint32_t i = 1; i < out->all.count; i++) {
+        SetSource *set = (SetSource *)out->all.data[i];
+
+        begin(set, CALL_CUT, out->all.data[0]->manifest.checkpoint.end_ts);
         TRY(run(ctx, set, set->call.node));
         set->call.reply.bad |=
             !backup_manifest_decode(scope, set->call.reply.rest, &set->source.manifest);
@@ -148,12 +213,14 @@ Status shard_refuse_standby(Ctx *ctx, Storage *home)
     return rows_each(ctx, home, &(KeyPlace){.relation = RELATION_SHARD_MAP}, refuse, NULL);
 }
 
-Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Storage *home,
-                         BackupSources *out)
+Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Node *home,
+                         bool may_be_partial, BackupSources *out)
 {
-    for (;;) { /* each repetition takes a new set, of which there is a limited number */
+    for (;;) { /* each repetition takes a change of the sets */
         Scope *attempt = scope_open(scope, "backup sources");
-        Status st = open_sources(ctx, attempt, service, home, out);
+        Status st = open_sources(
+            ctx, attempt,
+            (Opening){.service = service, .home = home, .may_be_partial = may_be_partial}, out);
         if (st != STATUS_RETRY)
             return st;
         scope_close(attempt);

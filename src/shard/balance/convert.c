@@ -3,12 +3,18 @@
 // Shards a table of the home group beside its writers: one that has sharding options, or has grown
 // beyond auto_shard_size. The steps are those of a move, but the keys are collected here, and the
 // switch gives the table new relations under ACCESS EXCLUSIVE. The keys themselves do not change.
+#include "catalog/external/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "session/own_session.h"
+#include "shard/balance/blocks.h"
 #include "shard/balance/move.h"
+#include "shard/health/events.h"
+#include "shard/health/health.h"
+#include "shard/health/notes.h"
 #include "txn/key_watch.h"
 #include "txn/lock.h"
+#include "txn/prepared.h"
 
 typedef struct ShardConversion {
     MoveStep step; /* first */
@@ -174,8 +180,27 @@ done:
 typedef struct Choice {
     Coordinator *coordinator;
     uint64_t bytes_max; /* 0: no limit */
-    const Table *table;
+    const Catalog *catalog;
+    const char *obstacle; /* to sharding any table that has not asked for it; NULL: none */
+    const Table *table, *deferred;
+    const char *deferred_for;
 } Choice;
+
+/* Some features do not work on sharded tables, and growth must not break them. */
+static Status find_obstacle(Ctx *ctx, Scope *scope, Choice *choice)
+{
+    Coordinator *coordinator = choice->coordinator;
+    bool found = false;
+    Str row;
+    Status st = rows_get(ctx, scope, coordinator->node->storage,
+                         &(KeyPlace){RELATION_SHARD_STATE, PREPARED_MARK_KEY}, &row, &found);
+
+    if (found)
+        choice->obstacle = "PREPARE TRANSACTION has been used";
+    else if (health_may_have_standby(health_assess(coordinator->service, scope)))
+        choice->obstacle = "a standby may follow the cluster";
+    return st;
+}
 
 static bool is_content(void *arg, const Object *object)
 {
@@ -191,6 +216,16 @@ static bool is_content(void *arg, const Object *object)
         storage_relation_size(choice->coordinator->node->storage, table->relation_id, &rows,
                               &bytes);
     if (!layout.is_sharded && bytes <= choice->bytes_max)
+        return true;
+    const char *obstacle = database_is_template(catalog_by_oid(choice->catalog, object->database))
+                               ? "its database is a template"
+                               : choice->obstacle;
+    if (!layout.is_sharded && obstacle) {
+        choice->deferred = table;
+        choice->deferred_for = obstacle;
+        return true;
+    }
+    if (blocks_has(choice->coordinator->blocks, table->relation_id, NULL))
         return true;
     table_shard_spec(table, NULL, &spec);
     choice->table =
@@ -217,28 +252,69 @@ done:
     return st;
 }
 
-Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator)
+static Status choose(Ctx *ctx, Scope *scope, Choice *choice)
 {
-    Choice choice = {coordinator,
-                     (uint64_t)coordinator_setting(coordinator, SETTING_AUTO_SHARD_SIZE), NULL};
+    Notes *notes = choice->coordinator->service->notes;
+    Status st = find_obstacle(ctx, scope, choice);
 
-    const Catalog *catalog = catalog_open(coordinator->node->catalogs, scope, 0, NULL);
-    catalog_each(catalog, OBJECT_TABLE, is_content, &choice);
-    if (!choice.table)
-        return OK;
-    if (!table_keys_suit_shards(choice.table))
-        return rewrite(ctx, coordinator->node, catalog, &choice.table->object);
-    ShardConversion self = {
-        .step = {.coordinator = coordinator, .scope = scope_open(scope, "step")},
-        .table = choice.table};
-    self.count = table_relations(scope, self.table, &self.from);
+    if (st == OK)
+        catalog_each(choice->catalog, OBJECT_TABLE, is_content, choice);
+    if (choice->deferred)
+        notes_put(notes,
+                  (Note){PROBLEM_SHARDING_DEFERRED, 0,
+                         scope_printf(
+                             scope,
+                             "a table has outgrown auto_shard_size and stays unsharded, because %s",
+                             choice->deferred_for),
+                         scope_printf(scope, "table %s",
+                                      table_full_name(choice->catalog, scope, choice->deferred))});
+    else if (!choice->table)
+        notes_clear(notes, PROBLEM_SHARDING_DEFERRED, 0);
+    return st;
+}
+
+static Status convert(Ctx *ctx, Scope *scope, Coordinator *coordinator, const Table *table)
+{
+    ShardConversion self = {.step = {.coordinator = coordinator,
+                                     .scope = scope_open(scope, "step"),
+                                     .subject = table->relation_id,
+                                     .began_ns = clock_mono_ns()},
+                            .table = table};
+
+    self.count = table_relations(scope, table, &self.from);
     self.to = scope_new_array(scope, RelationId, self.count);
-    shard_log(coordinator->service, "sharding table \"%s\"", self.table->object.name.ptr);
+    shard_log(coordinator->service, "sharding table \"%s\"", table->object.name.ptr);
     Status st = run_steps(ctx, &self);
     step_abort(&self.step);
     key_watch_set(coordinator->node->txns, NULL, 0);
     strbuf_free(&self.keys);
     return st;
+}
+
+Status convert_next(Ctx *ctx, Scope *scope, Coordinator *coordinator)
+{
+    Choice choice = {.coordinator = coordinator,
+                     .bytes_max =
+                         (uint64_t)coordinator_setting(coordinator, SETTING_AUTO_SHARD_SIZE),
+                     .catalog = catalog_open(coordinator->node->catalogs, scope, 0, NULL)};
+    Status st = choose(ctx, scope, &choice);
+    const Table *table = choice.table;
+
+    if (st != OK || !table)
+        return st;
+    st = table_keys_suit_shards(table)
+             ? convert(ctx, scope, coordinator, table)
+             : rewrite(ctx, coordinator->node, choice.catalog, &table->object);
+    if (st != OK && st != STATUS_RETRY && coordinator->is_leading) {
+        blocks_add_failure(coordinator->blocks, table->relation_id, &ctx->error);
+        return STATUS_RETRY;
+    }
+    if (st != OK)
+        return st;
+    blocks_remove(coordinator->blocks, table->relation_id);
+    events_add(coordinator->service->events, (ClusterEvent){.kind = EVENT_MOVE}, "sharded table %s",
+               table_full_name(choice.catalog, scope, table));
+    return OK;
 }
 
 Status convert_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator, RelationId relation)

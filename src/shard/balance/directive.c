@@ -12,30 +12,6 @@
 /* A replica that is further behind no longer holds back the node's eventual reads. */
 #define SAFE_LAG_TS ((Timestamp)5000000 << TIMESTAMP_COUNTER_BITS)
 
-bool node_set_has(const NodeSet *set, NodeId id)
-{
-    for (uint32_t i = 0; i < set->count; i++) {
-        if (set->ids[i] == id)
-            return true;
-    }
-    return false;
-}
-
-static void node_set_encode(StrBuf *out, const NodeSet *set)
-{
-    bytes_put_u8(out, (uint8_t)set->count);
-    strbuf_append(out, set->ids, set->count * sizeof *set->ids);
-}
-
-static void node_set_decode(ByteReader *reader, NodeSet *out)
-{
-    uint32_t count = bytes_take_u8(reader);
-
-    reader->bad |= count > MEMBERS_MAX;
-    for (out->count = 0; !reader->bad && out->count < count; out->count++)
-        out->ids[out->count] = bytes_take_u32(reader);
-}
-
 void directive_encode(StrBuf *out, const Directive *directive)
 {
     bytes_put_u64(out, directive->horizon);
@@ -210,6 +186,7 @@ Status directive_serve(Ctx *ctx, Served *call)
     bytes_put_u64(&answer, follows ? follow(self, directive) : TIMESTAMP_MAX);
     if (self)
         shard_return_coordinator(service);
+    shard_learn_incarnations(service, &directive->table);
     for (SetId id = 1; id <= directive->table.last; id++) {
         service->set_leaders[id] = directive->leaders[id];
         shard_raise(&service->set_durable_ts[id], directive->durable_ts[id]);

@@ -8,11 +8,6 @@
 
 #include "shard/coord/coordinator.h"
 
-typedef struct NodeSet {
-    uint32_t count;
-    NodeId ids[MEMBERS_MAX];
-} NodeSet;
-
 typedef struct Directive {
     Timestamp horizon;
     Timestamp tick_ts;  /* every set should log a record at or above it */
@@ -25,7 +20,6 @@ typedef struct Directive {
     Str sizes; /* see status_encode_sizes; may be empty */
 } Directive;
 
-bool node_set_has(const NodeSet *set, NodeId id);
 void directive_encode(StrBuf *out, const Directive *directive);
 void directive_decode(ByteReader *reader, Directive *out);
 /* Appends (node, answer) for each node that answers. An answer is the node's horizon, its load,

@@ -7,6 +7,7 @@
 #include "shard/balance/planner.h"
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
+#include "shard/health/health.h"
 
 #define ROUND_NS          (100 * SHARD_MS_NS)
 #define PROBE_NS          (2000 * SHARD_MS_NS)
@@ -35,27 +36,47 @@ typedef struct Director {
     Health health[MEMBERS_MAX];
     DataNodes nodes;
     bool is_reported[SETS_MAX];
-    Timestamp newest_ts; /* of all sets */
+    const Standing *standing; /* only in rounds */
+    Timestamp newest_ts;      /* of all sets */
 } Director;
 
-static void want_locked(Coordinator *self, const ShardPolicy *policy)
+static PolicyWish *find_wish_locked(Coordinator *self, const ShardPolicy *policy)
 {
-    for (uint32_t i = 0; i < self->policies_count; i++) {
-        if (shard_policy_equal(&self->policies[i], policy))
-            return;
+    for (uint32_t i = 0; i < self->wishes_count; i++) {
+        if (shard_policy_equal(&self->wishes[i].policy, policy))
+            return &self->wishes[i];
     }
-    if (self->policies_count < SETS_MAX)
-        self->policies[self->policies_count++] = *policy;
+    return NULL;
+}
+
+static void want_locked(Coordinator *self, const ShardPolicy *policy, int64_t asked_ns)
+{
+    PolicyWish *wish = find_wish_locked(self, policy);
+
+    if (wish)
+        wish->asked_ns = MAX(wish->asked_ns, asked_ns);
+    else if (self->wishes_count < SETS_MAX)
+        self->wishes[self->wishes_count++] = (PolicyWish){*policy, asked_ns};
 }
 
 static void install_locked(Coordinator *self, const SetTable *table)
 {
-    self->table = *table;
     for (SetId id = 1; id <= table->last; id++) {
-        self->founded_ts[id] = table->sets[id].founded_ts;
-        want_locked(self, &table->sets[id].policy);
+        const SetInfo *set = &table->sets[id];
+
+        if (set->incarnation != self->table.sets[id].incarnation || set->phase == SET_RETIRED) {
+            self->reports[id] = (SetReport){0};
+            self->leaders[id] = self->nearest[id] = 0;
+            self->wanted_splits[id] = 0;
+        }
+        self->founded_ts[id] = set->founded_ts;
+        if (set->phase != SET_RETIRED)
+            want_locked(self, &set->policy, 0);
         self->reports[id].is_settled = false;
     }
+    self->table = *table;
+    self->fence_version = table->fence_version;
+    self->table_version = table->version;
     self->may_need_moves = true;
     if (table->last)
         txn_manager_note_shards(self->node->txns);
@@ -63,6 +84,7 @@ static void install_locked(Coordinator *self, const SetTable *table)
 
 void coordinator_install_table(Coordinator *self, const SetTable *table)
 {
+    shard_learn_incarnations(self->service, table);
     mutex_lock(&self->mutex);
     if (table->version > self->table.version)
         install_locked(self, table);
@@ -96,6 +118,9 @@ static void take_reports(Director *director, NodeId node, ByteReader *reply)
         set_report_decode(reply, &report);
         if (reply->bad || id == 0 || id > director->table->last)
             return;
+        if (report.incarnation != director->table->sets[id].incarnation ||
+            director->table->sets[id].phase == SET_RETIRED)
+            continue; /* SHARD-12 */
         mutex_lock(&self->mutex);
         self->reports[id] = report;
         mutex_unlock(&self->mutex);
@@ -152,9 +177,11 @@ static void take_answers(Director *director, Str answers, bool takes_reports)
         bool stores = is_live ? bytes_take_u8(&answer) : has_replica(director->table, member->id);
         if (is_live && takes_reports)
             take_reports(director, member->id, &answer);
-        if (stores && placement_is_eligible(member) && director->health[i] != HEALTH_LOST)
-            director->nodes.nodes[director->nodes.count++] =
-                (DataNode){member->id, member->profile.region, member->profile.zone, is_live};
+        int64_t unfit_ms = takes_reports ? health_unfit_ms(director->standing, member->id) : 0;
+        if (stores && placement_is_eligible(member) && director->health[i] != HEALTH_LOST &&
+            unfit_ms <= settings_int(self->service->settings, SETTING_CLUSTER_REPLACE_AFTER))
+            director->nodes.nodes[director->nodes.count++] = (DataNode){
+                member->id, member->profile.region, member->profile.zone, is_live && !unfit_ms};
     }
     shard_raise(&self->horizon, horizon);
 }
@@ -198,7 +225,9 @@ static Str direct_nodes(Scope *scope, const Director *director, Timestamp reach_
     mutex_lock(&self->mutex);
     for (SetId id = 1; id <= director->table->last; id++) {
         directive->leaders[id] = self->leaders[id];
-        directive->durable_ts[id] = self->reports[id].durable_ts;
+        directive->durable_ts[id] = director->table->sets[id].phase == SET_RETIRED
+                                        ? directive->tick_ts
+                                        : self->reports[id].durable_ts;
     }
     for (uint32_t i = 0; i < director->members.count; i++) {
         const KnownNode *known = known_locked(director, i);
@@ -253,14 +282,16 @@ static bool update_set(const Director *director, SetId id)
         return false;
     set->founded_ts = set->founded_ts ? set->founded_ts : report->durable_ts;
     set->database_id = report->database_id;
-    set->is_ready |= report->is_settled;
+    set->is_founded = true;
+    if (set->phase == SET_FOUNDING && report->is_settled)
+        set->phase = SET_READY;
     for (uint32_t i = 0; i < set->members.count; i++) {
         if (members_find(&director->members, set->members.ids[i]))
             kept.ids[kept.count++] = set->members.ids[i];
     }
     set->splits = MAX(set->splits, director->coordinator->wanted_splits[id]);
     set->members = kept;
-    return !before.founded_ts || before.splits != set->splits || before.is_ready != set->is_ready ||
+    return !before.is_founded || before.splits != set->splits || before.phase != set->phase ||
            before.members.count != kept.count;
 }
 
@@ -270,7 +301,7 @@ static bool plan(Director *director)
     SetTable *table = director->table;
 
     mutex_lock(&self->mutex);
-    uint32_t wanted = self->policies_count;
+    uint32_t wanted = self->wishes_count;
     bool changed = table->moves_paused != self->wants_pause;
     table->moves_paused = self->wants_pause;
     mutex_unlock(&self->mutex);
@@ -278,28 +309,39 @@ static bool plan(Director *director)
     for (SetId id = 1; id <= table->last; id++) {
         changed |= update_set(director, id);
         is_quiet &= !director->is_reported[id] || self->reports[id].is_settled;
+        director->nodes.is_stuck[id] =
+            set_may_have_rows(&table->sets[id]) && !director->is_reported[id];
     }
     for (uint32_t i = 0; i < wanted; i++) {
-        while (planner_step(table, &self->policies[i], &director->nodes, is_quiet && !changed))
+        while (planner_step(table, &self->wishes[i].policy, &director->nodes, is_quiet && !changed))
             changed = true;
     }
     return changed;
 }
 
+/* REQUIRES(edit_mutex) */
+static Status log_table(Ctx *ctx, Coordinator *self, SetTable *table)
+{
+    table->version++;
+    Status st = rows_write_sets(ctx, self->node->storage, table);
+    if (st == OK)
+        coordinator_install_table(self, table);
+    return st;
+}
+
+/* The reports are of no use if the table has been edited since it was sent. */
 static Status run_round(Ctx *ctx, Director *director)
 {
     Status st = OK;
     Coordinator *self = director->coordinator;
-    Storage *storage = self->node->storage;
-
     Timestamp cluster_ts = txn_manager_cluster_ts(self->node->txns);
-    if (MAX(cluster_ts, director->newest_ts) > storage_installed_ts(storage))
+
+    if (MAX(cluster_ts, director->newest_ts) > storage_installed_ts(self->node->storage))
         TRY(coordinator_tick(ctx, self, director->newest_ts));
-    if (!plan(director))
-        goto done;
-    director->table->version++;
-    TRY(rows_write_sets(ctx, storage, director->table));
-    coordinator_install_table(self, director->table);
+    mutex_lock(&self->edit_mutex);
+    if (director->table->version == self->table_version && plan(director))
+        st = log_table(ctx, self, director->table);
+    mutex_unlock(&self->edit_mutex);
 done:
     return st;
 }
@@ -309,7 +351,8 @@ static bool has_work(Coordinator *self)
     ClusterView view = shard_home_view(self->service);
 
     mutex_lock(&self->mutex);
-    bool has = self->policies_count || self->wants_pause != self->table.moves_paused;
+    bool has =
+        self->wishes_count || self->table.last || self->wants_pause != self->table.moves_paused;
     mutex_unlock(&self->mutex);
     return has && view.role == CLUSTER_LEADING && coordinator_confirm(self);
 }
@@ -327,7 +370,9 @@ void director_main(void *coordinator)
         if (!has_work(self))
             continue;
         Director *director = director_new(scope, self);
+        director->standing = health_assess(self->service, scope);
         take_answers(director, direct_nodes(scope, director, 0, round % UPKEEP_ROUNDS == 1), true);
+
         if (run_round(&ctx, director) != OK || round++ % UPKEEP_ROUNDS != 0 ||
             outcomes_collect(&ctx, self, &collected) != OK)
             continue;
@@ -344,13 +389,13 @@ SetsState director_request_sets(Coordinator *self, const ShardPolicy *policy)
     uint32_t ready = 0, coming = 0;
 
     mutex_lock(&self->mutex);
-    want_locked(self, policy);
+    want_locked(self, policy, clock_mono_ns());
     for (SetId id = 1; id <= self->table.last; id++) {
         const SetInfo *set = &self->table.sets[id];
         if (!shard_policy_equal(&set->policy, policy))
             continue;
-        ready += set->is_ready;
-        coming += !set->is_ready && cluster_is_live(*self->service->home, set->founder);
+        ready += set_takes_shards(set);
+        coming += set->phase == SET_FOUNDING && cluster_is_live(*self->service->home, set->founder);
     }
     mutex_unlock(&self->mutex);
     return ready == 0 ? SETS_NONE_READY : coming ? SETS_SOME_READY : SETS_ALL_READY;
@@ -406,4 +451,38 @@ Status director_pause_moves(void *coordinator, Ctx *ctx, bool pauses)
     mutex_unlock(&self->mutex);
 done:
     return st;
+}
+
+Status director_edit(Ctx *ctx, Coordinator *self,
+                     Status (*edit)(Ctx *ctx, void *arg, SetTable *table), void *arg)
+{
+    Scope *scope = scope_open(NULL, "set table");
+
+    mutex_lock(&self->edit_mutex);
+    SetTable *table = coordinator_table(self, scope);
+    Status st = edit(ctx, arg, table);
+    if (st == OK)
+        st = log_table(ctx, self, table);
+    mutex_unlock(&self->edit_mutex);
+    scope_close(scope);
+    return st;
+}
+
+int64_t director_asked_ns(Coordinator *self, const ShardPolicy *policy)
+{
+    mutex_lock(&self->mutex);
+    const PolicyWish *wish = find_wish_locked(self, policy);
+    int64_t asked_ns = wish ? wish->asked_ns : 0;
+    mutex_unlock(&self->mutex);
+    return asked_ns;
+}
+
+/* REQUIRES(edit_mutex), under which the planner reads the wishes. */
+void director_forget_policy(Coordinator *self, const ShardPolicy *policy)
+{
+    mutex_lock(&self->mutex);
+    PolicyWish *wish = find_wish_locked(self, policy);
+    if (wish)
+        *wish = self->wishes[--self->wishes_count];
+    mutex_unlock(&self->mutex);
 }

@@ -182,7 +182,7 @@ static Status run_steps(Ctx *ctx, Move *move)
     TRY(step_reach(ctx, &move->step, "move-drained"));
     TRY(maps_put(ctx, move->step.remote, move->plan->relation, &move->next));
     TRY(txn_delete_unlocked(ctx, move->step.txn, move_place.relation, move_place.key));
-    remote_drop_pieces(move->step.remote, move->sources, move->plan->count);
+    TRY(remote_drop_pieces(ctx, move->step.remote, move->sources, move->plan->count));
     TRY(step_commit(ctx, &move->step));
     TRY(step_reach(ctx, &move->step, "move-switched"));
 done:
@@ -201,6 +201,8 @@ Status move_run(Ctx *ctx, Scope *scope, Coordinator *coordinator, const MovePlan
     const ShardMap *map = plan->map;
     uint32_t end = plan->first + plan->count;
     Move move = {.step.coordinator = coordinator,
+                 .step.subject = plan->relation,
+                 .step.began_ns = clock_mono_ns(),
                  .plan = plan,
                  .sources = &map->shards[plan->first],
                  .next = *map,
@@ -241,7 +243,7 @@ Status move_clean_up(Ctx *ctx, Scope *scope, Coordinator *coordinator)
         memcpy(&target, bytes_take(&row, sizeof target).ptr, sizeof target);
         if (format != FORMAT || !set_id_is_valid(target.set))
             FAIL(ctx, E_DATA_CORRUPTED, "the record of a shard move cannot be read");
-        remote_drop_pieces(move.step.remote, &target, 1);
+        TRY(remote_drop_pieces(ctx, move.step.remote, &target, 1));
     }
     TRY(txn_delete_unlocked(ctx, move.step.txn, move_place.relation, move_place.key));
     TRY(step_commit(ctx, &move.step));

@@ -2,9 +2,14 @@
 //
 // The thread that brings the shard maps to what the planner wants, one move at a time. It keeps no
 // queue: after a crash, the difference between the two is the work that is left. Low slots move
-// first in all relations, so colocated tables are apart for one shard at most.
+// first in all relations, so colocated tables are apart for one shard at most, unless one is
+// blocked.
+#include "catalog/table_shards.h"
+#include "shard/balance/blocks.h"
+#include "shard/balance/life_cycle.h"
 #include "shard/balance/move.h"
 #include "shard/balance/planner.h"
+#include "shard/health/events.h"
 
 #define ROUND_NS     (100 * SHARD_MS_NS)
 #define RETRY_NS     (1000 * SHARD_MS_NS)
@@ -38,6 +43,35 @@ static MovePlan plan_from(const ShardMap *map, uint32_t first, const ShardMap *w
     }
 }
 
+static bool is_possible(const ShardService *service, const MovePlan *plan)
+{
+    bool is_down = false;
+
+    for (uint32_t i = 0; i < plan->count; i++)
+        is_down |= service->is_down[plan->map->shards[plan->first + i].set];
+    for (uint32_t i = 0; i < plan->targets_count; i++)
+        is_down |= service->is_down[plan->targets[i].set];
+    return !is_down;
+}
+
+/* The first move that needs no set that is down; its count is 0 if there is none. */
+static MovePlan plan_next(const ShardService *service, const ShardMap *map, const ShardMap *wanted,
+                          bool *is_placed)
+{
+    *is_placed = wanted->count > 0;
+    for (uint32_t first = 0; wanted->count && first < map->count;) {
+        MovePlan plan = plan_from(map, first, wanted);
+
+        if (!shard_map_is_placed(map, first, wanted)) {
+            *is_placed = false;
+            if (is_possible(service, &plan))
+                return plan;
+        }
+        first += plan.count;
+    }
+    return (MovePlan){0};
+}
+
 /* The mean counts, since no split shrinks a shard that one large key fills. */
 static void check_size(const Search *search, const ShardMap *map)
 {
@@ -62,28 +96,53 @@ static Status examine(Ctx *ctx, void *arg, Str key, Str row)
     Search *search = arg;
     Scope *scope = search->trial;
     RelationId relation = bytes_take_u32(&(ByteReader){.rest = key});
-    uint32_t first = 0;
     ShardMap *map;
+    bool is_placed;
 
     scope_reset(scope);
     TRY(shard_map_decode(ctx, scope, row, &map));
     if (map->origin == MAP_FILLING)
         return convert_clean_up(ctx, scope, search->coordinator, relation);
     const ShardMap *wanted = shard_map_wanted(scope, search->table, &map->spec);
-    while (first < map->count && shard_map_is_placed(map, first, wanted))
-        first++;
-    if (first == map->count)
+    MovePlan plan = plan_next(search->coordinator->service, map, wanted, &is_placed);
+    if (is_placed)
         check_size(search, map);
-    if (wanted->count == 0 || first == map->count ||
+    if (plan.count == 0 || blocks_has(search->coordinator->blocks, relation, NULL) ||
         (search->best.map && shard_map_first_slot(search->best.map, search->best.first) <=
-                                 shard_map_first_slot(map, first)))
+                                 shard_map_first_slot(map, plan.first)))
         goto done;
-    search->best = plan_from(map, first, wanted);
+    search->best = plan;
     search->best.relation = relation;
     search->trial = search->kept;
     search->kept = scope;
 done:
     return st;
+}
+
+static Status move(Ctx *ctx, Scope *scope, Coordinator *self, const MovePlan *plan)
+{
+    const ShardMap *map = plan->map;
+    Status st = move_run(ctx, scope, self, plan);
+
+    if (st != OK && st != STATUS_RETRY && self->is_leading) {
+        blocks_add_failure(self->blocks, plan->relation, &ctx->error);
+        return STATUS_RETRY;
+    }
+    if (st != OK)
+        return st;
+    blocks_remove(self->blocks, plan->relation);
+    const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
+    const Table *table = table_of_relation(catalog, scope, plan->relation);
+    if (table)
+        events_add(self->service->events,
+                   (ClusterEvent){.kind = EVENT_MOVE, .set = plan->targets->set},
+                   "moved slots %u to %u of %stable %s from set %u to set %u",
+                   shard_map_first_slot(map, plan->first),
+                   map->shards[plan->first + plan->count - 1].end_slot - 1,
+                   table->relation_id == plan->relation ? "" : "an index of ",
+                   table_full_name(catalog, scope, table), map->shards[plan->first].set,
+                   plan->targets->set);
+    return OK;
 }
 
 static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
@@ -99,8 +158,7 @@ static Status move_next(Ctx *ctx, Scope *scope, Coordinator *self)
         goto done;
     TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP}, examine,
                   &search));
-    TRY(search.best.map ? move_run(ctx, scope, self, &search.best)
-                        : convert_next(ctx, scope, self));
+    TRY(search.best.map ? move(ctx, scope, self, &search.best) : convert_next(ctx, scope, self));
 done:
     return st;
 }
@@ -109,6 +167,7 @@ void mover_main(void *coordinator)
 {
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "mover");
+    LifeCycle life_cycle = {.coordinator = self};
     uint64_t idle_rounds = 0;
     Ctx ctx;
 
@@ -116,11 +175,14 @@ void mover_main(void *coordinator)
     ctx.cancel = &self->is_stopping;
     for (int64_t rest_ns = ROUND_NS; coordinator_rest(self, rest_ns); error_clear(&ctx)) {
         rest_ns = ROUND_NS;
+        if (blocks_expire(self->blocks))
+            self->may_need_moves = true;
         self->is_moving = self->may_need_moves;
         if ((!self->is_moving && ++idle_rounds % TABLE_ROUNDS) ||
             shard_home_view(self->service).role != CLUSTER_LEADING)
             continue;
         self->may_need_moves = false;
+        life_cycle_step(&life_cycle, scope);
         Status st = move_next(&ctx, scope, self);
         scope_reset(scope);
         if (st != OK)

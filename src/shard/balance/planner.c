@@ -42,11 +42,17 @@ static const DataNode *find_node(const Planner *planner, NodeId id)
     return NULL;
 }
 
+static bool is_looked_after(const Planner *planner, const SetInfo *set)
+{
+    return shard_policy_equal(&set->policy, planner->policy) &&
+           (set_may_have_rows(set) ||
+            (set->phase == SET_FOUNDING && find_node(planner, set->founder)));
+}
+
 /* A set whose founder went away before it was ready is abandoned (SHARD-5). */
 static bool counts(const Planner *planner, const SetInfo *set)
 {
-    return shard_policy_equal(&set->policy, planner->policy) &&
-           (set->is_ready || find_node(planner, set->founder));
+    return is_looked_after(planner, set) && set->phase != SET_RETIRING;
 }
 
 static uint32_t load_of(const Planner *planner, NodeId id, bool as_leader)
@@ -148,6 +154,26 @@ static bool even_out(const Planner *planner, SetInfo *set, NodeId idlest)
     return false;
 }
 
+/* In the place of a retired one, if there is any. */
+static bool add_set(SetTable *table, const ShardPolicy *policy, NodeId founder)
+{
+    SetId id = 1;
+
+    while (id <= table->last && table->sets[id].phase != SET_RETIRED)
+        id++;
+    if (id == SETS_MAX)
+        return false;
+    table->sets[id] = (SetInfo){.policy = *policy,
+                                .born = table->version + 1,
+                                .incarnation = table->sets[id].incarnation,
+                                .founder = founder,
+                                .members = {1, {founder}}};
+    if (id <= table->last)
+        set_table_refound(table, id, ORIGIN_NOTHING, founder);
+    table->last = MAX(table->last, id);
+    return true;
+}
+
 bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes,
                   bool evens_out)
 {
@@ -168,18 +194,26 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
         return false;
     for (SetId id = 1; id <= table->last; id++)
         count += counts(&planner, &table->sets[id]);
-    if (count < leaders && load_of(&planner, idlest->id, true) == 0 && table->last + 1 < SETS_MAX) {
-        table->sets[++table->last] =
-            (SetInfo){.policy = *policy, .founder = idlest->id, .members = {1, {idlest->id}}};
+    if (count < leaders && load_of(&planner, idlest->id, true) == 0 &&
+        add_set(table, policy, idlest->id))
         return true;
-    }
     for (SetId id = 1; id <= table->last; id++) {
-        if (counts(&planner, &table->sets[id]) && repair(&planner, &table->sets[id]))
+        SetInfo *set = &table->sets[id];
+
+        if (!is_looked_after(&planner, set))
+            continue;
+        if (!set->founder) {
+            set->founder = idlest->id;
+            set->members = (NodeList){1, {idlest->id}};
+            return true;
+        }
+        if (!nodes->is_stuck[id] && repair(&planner, set))
             return true;
     }
     for (SetId id = 1; id <= table->last; id++) {
         SetInfo *set = &table->sets[id];
-        if (counts(&planner, set) && (evens_out || !set->founded_ts) &&
+
+        if (counts(&planner, set) && !nodes->is_stuck[id] && (evens_out || !set->founded_ts) &&
             even_out(&planner, set, idlest->id))
             return true;
     }
@@ -207,7 +241,8 @@ uint8_t planner_splits(const SetTable *table, const ShardPolicy *policy)
     uint8_t splits = 0;
 
     for (SetId id = 1; id <= table->last; id++) {
-        if (shard_policy_equal(&table->sets[id].policy, policy))
+        if (shard_policy_equal(&table->sets[id].policy, policy) &&
+            table->sets[id].phase != SET_RETIRED)
             splits = MAX(splits, table->sets[id].splits);
     }
     return splits;
@@ -221,9 +256,12 @@ uint32_t planner_assign(const SetTable *table, const ShardSpec *spec, SetId out[
 
     for (SetId id = 1; id <= table->last; id++) {
         if (!shard_policy_equal(&table->sets[id].policy, &spec->policy) ||
-            !table->sets[id].is_ready)
+            !set_takes_shards(&table->sets[id]))
             continue;
-        ready[count++] = id;
+        uint32_t at = count++; /* by age, so that a new set comes last */
+        for (; at && table->sets[ready[at - 1]].born > table->sets[id].born; at--)
+            ready[at] = ready[at - 1];
+        ready[at] = id;
         while (!spec->shards && shards % count && shards < count * SHARDS_PER_SET_EVEN)
             shards *= 2;
     }

@@ -11,12 +11,13 @@
 typedef struct DataNode {
     NodeId id;
     const char *region, *zone;
-    bool is_live;
+    bool is_live; /* and able to write */
 } DataNode;
 
 typedef struct DataNodes {
     uint32_t count;
     DataNode nodes[MEMBERS_MAX];
+    bool is_stuck[SETS_MAX]; /* the set has no quorum, so its members cannot change */
 } DataNodes;
 
 /* Makes one change to the sets of the policy; false: none is needed. Repairs and new sets

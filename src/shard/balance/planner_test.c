@@ -17,7 +17,8 @@ static void settle(SetTable *table, const ShardPolicy *policy, const DataNodes *
         assert_true(steps < 1000);
     for (SetId id = 1; id <= table->last; id++) {
         table->sets[id].founded_ts = 1;
-        table->sets[id].is_ready = true;
+        if (table->sets[id].phase == SET_FOUNDING)
+            table->sets[id].phase = SET_READY;
     }
 }
 
@@ -45,7 +46,8 @@ static void replicas_spread_over_zones_and_leaders_over_nodes(void **state UNUSE
     static const ShardPolicy policy = {.replicas = 3};
 
     for (uint64_t seed = 1; seed <= 100; seed++) {
-        DataNodes nodes = {3, {{1, "", "a", true}, {2, "", "b", true}, {3, "", "c", true}}};
+        DataNodes nodes = {.count = 3,
+                           .nodes = {{1, "", "a", true}, {2, "", "b", true}, {3, "", "c", true}}};
         SetTable table = {0};
         for (NodeId id = 4; id < 20; id++) {
             uint64_t random = hash_u64(seed << 8 | id);
@@ -65,7 +67,8 @@ static void sets_keep_to_their_regions(void **state UNUSED)
 {
     static const ShardPolicy policy = {3, "eu us"};
     DataNodes nodes = {
-        4, {{1, "us", "", true}, {2, "e", "", true}, {3, "eu", "", true}, {4, "", "", true}}};
+        .count = 4,
+        .nodes = {{1, "us", "", true}, {2, "e", "", true}, {3, "eu", "", true}, {4, "", "", true}}};
     SetTable table = {0};
 
     settle(&table, &policy, &nodes);
@@ -83,7 +86,7 @@ static void a_new_set_takes_only_its_share(void **state UNUSED)
         SetTable table = {0};
         for (table.last = 1; table.last <= 12; table.last++) {
             uint32_t loads[SETS_MAX] = {0};
-            table.sets[table.last] = (SetInfo){.policy = spec.policy, .is_ready = true};
+            table.sets[table.last] = (SetInfo){.policy = spec.policy, .phase = SET_READY};
             assert_int_equal(planner_assign(&table, &spec, after), shards);
             for (uint32_t i = 0; i < shards; i++) {
                 assert_true(after[i] == before[i] || after[i] == table.last);
@@ -96,12 +99,47 @@ static void a_new_set_takes_only_its_share(void **state UNUSED)
     }
 }
 
+static void a_retired_id_is_used_again_as_the_youngest_set(void **state UNUSED)
+{
+    ShardSpec spec = {.shards = 12, .policy.replicas = 1};
+    DataNodes nodes = {.count = 3,
+                       .nodes = {{1, "", "", true}, {2, "", "", true}, {3, "", "", true}}};
+    SetId before[SHARDS_MAX], after[SHARDS_MAX];
+    SetTable table = {0};
+
+    settle(&table, &spec.policy, &nodes);
+    table.sets[1].phase = SET_RETIRED;
+    table.version++;
+    planner_assign(&table, &spec, before);
+    settle(&table, &spec.policy, &nodes);
+    assert_int_equal(table.last, 3);
+    assert_int_equal(table.sets[1].incarnation, 1);
+    planner_assign(&table, &spec, after);
+    for (uint32_t i = 0; i < spec.shards; i++)
+        assert_true(before[i] != 1 && (after[i] == before[i] || after[i] == 1));
+}
+
+static void a_set_without_a_quorum_keeps_its_members(void **state UNUSED)
+{
+    static const ShardPolicy policy = {.replicas = 1};
+    DataNodes nodes = {.count = 2, .nodes = {{1, "", "", true}, {2, "", "", true}}};
+    SetTable table = {0};
+
+    settle(&table, &policy, &nodes);
+    nodes.count = 1;
+    nodes.is_stuck[2] = true;
+    settle(&table, &policy, &nodes);
+    assert_int_equal(table.sets[2].members.ids[0], 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(replicas_spread_over_zones_and_leaders_over_nodes),
         cmocka_unit_test(sets_keep_to_their_regions),
         cmocka_unit_test(a_new_set_takes_only_its_share),
+        cmocka_unit_test(a_retired_id_is_used_again_as_the_youngest_set),
+        cmocka_unit_test(a_set_without_a_quorum_keeps_its_members),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,8 +4,9 @@
 // See set_table.h.
 #include "shard/balance/set_table.h"
 
-/* Format 1 has no `splits`. */
-#define FORMAT 2u
+/* Format 1 has no `splits`. Before format 3, a set is founding or ready, and has one incarnation.
+ */
+#define FORMAT 3u
 
 bool node_list_has(const NodeList *list, NodeId id)
 {
@@ -14,6 +15,42 @@ bool node_list_has(const NodeList *list, NodeId id)
             return true;
     }
     return false;
+}
+
+bool node_set_has(const NodeSet *set, NodeId id)
+{
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (set->ids[i] == id)
+            return true;
+    }
+    return false;
+}
+
+void node_set_encode(StrBuf *out, const NodeSet *set)
+{
+    bytes_put_u8(out, (uint8_t)set->count);
+    strbuf_append(out, set->ids, set->count * sizeof *set->ids);
+}
+
+void node_set_decode(ByteReader *reader, NodeSet *out)
+{
+    uint32_t count = bytes_take_u8(reader);
+
+    reader->bad |= count > MEMBERS_MAX;
+    for (out->count = 0; !reader->bad && out->count < count; out->count++)
+        out->ids[out->count] = bytes_take_u32(reader);
+}
+
+void set_table_refound(SetTable *table, SetId id, SetOrigin origin, NodeId founder)
+{
+    SetInfo *set = &table->sets[id];
+
+    set->incarnation++;
+    set->origin = origin;
+    set->founder = founder;
+    set->is_founded = false;
+    set->members = (NodeList){.count = founder != 0, .ids = {founder}};
+    table->fence_version = table->version + 1;
 }
 
 static void put_nodes(StrBuf *out, const NodeList *list)
@@ -45,10 +82,16 @@ void set_table_encode(StrBuf *out, const SetTable *table)
         bytes_put_u64(out, set->database_id);
         bytes_put_u32(out, set->founder);
         bytes_put_u64(out, set->founded_ts);
-        bytes_put_u8(out, set->is_ready);
+        bytes_put_u8(out, (uint8_t)set->phase);
         bytes_put_u8(out, set->splits);
         put_nodes(out, &set->members);
+        bytes_put_u64(out, set->born);
+        bytes_put_u32(out, set->incarnation);
+        bytes_put_u8(out, (uint8_t)set->origin);
+        bytes_put_u8(out, set->is_founded);
     }
+    bytes_put_u64(out, table->fence_version);
+    bytes_put_str(out, str_from(table->backup));
 }
 
 void set_table_decode(ByteReader *reader, SetTable *out)
@@ -65,15 +108,28 @@ void set_table_decode(ByteReader *reader, SetTable *out)
         set->database_id = bytes_take_u64(reader);
         set->founder = bytes_take_u32(reader);
         set->founded_ts = bytes_take_u64(reader);
-        set->is_ready = bytes_take_u8(reader);
+        set->phase = (SetPhase)bytes_take_u8(reader);
         set->splits = format > 1 ? bytes_take_u8(reader) : 0;
         set->members = take_nodes(reader);
-        reader->bad |= set->members.count > set->policy.replicas;
+        set->is_founded = set->founded_ts != 0;
+        if (format >= 3) {
+            set->born = bytes_take_u64(reader);
+            set->incarnation = bytes_take_u32(reader);
+            set->origin = (SetOrigin)bytes_take_u8(reader);
+            set->is_founded = bytes_take_u8(reader);
+        }
+        reader->bad |= set->members.count > set->policy.replicas || set->phase > SET_REPAIRING ||
+                       set->origin > ORIGIN_BACKUP;
+    }
+    if (format >= 3) {
+        out->fence_version = bytes_take_u64(reader);
+        bytes_take_text(reader, out->backup, sizeof out->backup);
     }
 }
 
 void set_report_encode(StrBuf *out, const SetReport *report)
 {
+    bytes_put_u32(out, report->incarnation);
     bytes_put_u64(out, report->durable_ts);
     bytes_put_u64(out, report->database_id);
     bytes_put_u8(out, report->is_settled);
@@ -82,6 +138,7 @@ void set_report_encode(StrBuf *out, const SetReport *report)
 
 void set_report_decode(ByteReader *reader, SetReport *out)
 {
+    out->incarnation = bytes_take_u32(reader);
     out->durable_ts = bytes_take_u64(reader);
     out->database_id = bytes_take_u64(reader);
     out->is_settled = bytes_take_u8(reader);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the coordinator knows about the shards: their sizes for the optimiser, the rows of
-// dbaspot.shards, and whether a node can be removed.
+// What the coordinator knows about the shards: their sizes for the optimiser, and the rows of
+// dbaspot.shards.
 #include "session/monitor/cluster_activity.h"
+#include "shard/balance/blocks.h"
+#include "shard/balance/life_cycle.h"
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
 
@@ -45,19 +47,23 @@ static void take_sizes(Coordinator *self, SetId set, ByteReader *reply)
 void status_measure(Coordinator *self)
 {
     Scope *scope = scope_open(NULL, "measuring");
-    SetId last = coordinator_table(self, scope)->last;
-    SetCall *calls[SETS_MAX];
+    const SetTable *table = coordinator_table(self, scope);
+    SetCall *calls[SETS_MAX] = {0};
     Ctx ctx;
 
     ctx_init(&ctx);
-    for (SetId id = 1; id <= last; id++) {
+    for (SetId id = 1; id <= table->last; id++) {
+        if (table->sets[id].phase == SET_RETIRED)
+            continue;
         calls[id] = set_call_new(scope, self, id);
         calls[id]->call.deadline_ns = clock_mono_ns() + ANSWER_NS;
         set_call_begin(calls[id], CALL_MEASURE, (SetHeader){0});
         set_call_send(calls[id]);
     }
-    for (SetId id = 1; id <= last; id++) {
-        if (call_receive(&ctx, &calls[id]->call) == CALL_OK)
+    for (SetId id = 1; id <= table->last; id++) {
+        if (!calls[id])
+            take_sizes(self, id, &(ByteReader){0});
+        else if (call_receive(&ctx, &calls[id]->call) == CALL_OK)
             take_sizes(self, id, &calls[id]->call.reply);
         else
             atomic_compare_exchange_strong(&self->leaders[id], &calls[id]->call.node, 0);
@@ -117,13 +123,18 @@ static ShardRow describe_shard(Coordinator *self, Scope *scope, RelationId relat
                     .replicas = replicas->ids,
                     .rows = size.store.rows + size.files.rows,
                     .bytes = size.store.bytes + size.files.bytes};
+    blocks_has(self->blocks, relation, &row.blocked_by);
     mutex_lock(&self->mutex);
+    row.is_measured = self->sizes[shard->set].scope &&
+                      u64map_get(self->sizes[shard->set].by_relation, shard->piece);
     const MoveProgress *move = &self->move;
     bool moves = move->relation == relation && move->first_slot <= row.first_slot &&
                  row.last_slot < move->end_slot;
     *replicas = replicas_locked(self, shard->set);
     row.replicas_count = replicas->count;
     row.copied_rows = moves ? move->copied_rows : 0;
+    if (self->service->is_down[shard->set])
+        row.leader = 0;
     if (row.leader == 0)
         row.state = "unavailable";
     else if (shard_map_is_placed(map, at, wanted))
@@ -193,33 +204,17 @@ static void ask_followers(void *arg, Str request, StrBuf *answers)
     ctx_free(&ctx);
 }
 
+static void describe_health(void *arg, Scope *scope, ClusterHealth *out)
+{
+    shard_health(((Coordinator *)arg)->service, scope, out);
+}
+
 ShardControl coordinator_control(Coordinator *self)
 {
     return (ShardControl){.arg = self,
                           .list = list_shards,
                           .ask_followers = ask_followers,
-                          .pause_moves = director_pause_moves};
-}
-
-const char *shard_vetoes_removal(ShardService *service, NodeId id)
-{
-    Coordinator *self = shard_borrow_coordinator(service);
-    bool is_needed = false;
-
-    if (!self)
-        return "this node is not the leader";
-    mutex_lock(&self->mutex);
-    for (SetId set = 1; set <= self->table.last; set++) {
-        NodeList voters = replicas_locked(self, set);
-        uint32_t others = 0;
-        for (uint32_t i = 0; i < voters.count; i++)
-            others += voters.ids[i] != id && cluster_is_live(*service->home, voters.ids[i]);
-        is_needed |= self->table.sets[set].is_ready && node_list_has(&voters, id) &&
-                     others <= voters.count / 2;
-    }
-    mutex_unlock(&self->mutex);
-    shard_return_coordinator(service);
-    return is_needed
-               ? "shards would lose their quorum; drain the node and wait until they have moved"
-               : NULL;
+                          .pause_moves = director_pause_moves,
+                          .health = describe_health,
+                          .repair = repair_start};
 }

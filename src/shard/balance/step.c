@@ -3,6 +3,7 @@
 // A step is an ordinary READ COMMITTED transaction without a session.
 // See step.h.
 #include "shard/balance/step.h"
+#include "shard/balance/blocks.h"
 
 Status step_begin(Ctx *ctx, MoveStep *step)
 {
@@ -67,11 +68,32 @@ Status step_throttle(Ctx *ctx, MoveStep *step)
     return coordinator_check(ctx, self);
 }
 
+/* A blocker holds the lock both before and after the rest. */
+static void rest_and_find_blocker(const MoveStep *step, const LockTag *tag, uint8_t mode)
+{
+    LockTable *locks = txn_manager_locks(step->coordinator->node->txns);
+    LockOwnerName before[BLOCKERS_MAX], after[BLOCKERS_MAX];
+    uint32_t before_count = lock_conflicting(locks, tag, mode, before, BLOCKERS_MAX);
+
+    coordinator_rest(step->coordinator, SWITCH_RETRY_NS);
+    for (uint32_t i = lock_conflicting(locks, tag, mode, after, BLOCKERS_MAX); i-- > 0;) {
+        for (uint32_t k = 0; k < before_count; k++) {
+            if (before[k].id == after[i].id && before[k].pid == after[i].pid) {
+                blocks_add(step->coordinator->blocks, step->subject,
+                           &(Blocker){*tag, mode, after[i]});
+                return;
+            }
+        }
+    }
+}
+
 Status step_lock_writers(Ctx *ctx, MoveStep *step, const struct LockTag *tag, uint8_t mode,
                          Status (*catch_up)(Ctx *ctx, MoveStep *step, bool is_switch,
                                             uint64_t *keys))
 {
     Status st = OK;
+    Blocks *blocks = step->coordinator->blocks;
+    int64_t give_up_ns = 2 * clock_mono_ns() - step->began_ns;
     bool is_granted;
 
     for (;;) {
@@ -83,13 +105,22 @@ Status step_lock_writers(Ctx *ctx, MoveStep *step, const struct LockTag *tag, ui
         TRY(step_throttle(ctx, step));
         if (keys > SWITCH_KEYS_MAX)
             continue;
+        if (blocks_expire(blocks))
+            step->coordinator->may_need_moves = true;
+        if (blocks_has(blocks, step->subject,
+                       NULL)) { /* asking for the lock would only stall the writers */
+            if (clock_mono_ns() > give_up_ns)
+                return STATUS_RETRY;
+            coordinator_rest(step->coordinator, SWITCH_LOCK_NS);
+            continue;
+        }
         TRY(step_begin(ctx, step));
         if (txn_lock_here(ctx, step->txn, tag, mode, clock_mono_ns() + SWITCH_LOCK_NS,
                           &is_granted) == OK)
             return OK;
         error_clear(ctx);
         step_abort(step);
-        coordinator_rest(step->coordinator, SWITCH_RETRY_NS);
+        rest_and_find_blocker(step, tag, mode);
     }
 done:
     return st;

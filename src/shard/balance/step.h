@@ -22,6 +22,9 @@ typedef struct MoveStep {
     RemoteTxn *remote;
     const Snapshot *snapshot;
     uint64_t rows, bytes; /* copied */
+    /* For step_lock_writers: the relation that is being moved, and since when. */
+    RelationId subject;
+    int64_t began_ns;
 } MoveStep;
 
 Status step_begin(Ctx *ctx, MoveStep *step);
@@ -31,7 +34,8 @@ void step_abort(MoveStep *step);
 Status step_throttle(Ctx *ctx, MoveStep *step);
 Status step_reach(Ctx *ctx, const MoveStep *step, const char *failpoint);
 /* Calls `catch_up` in steps of their own until it copies few keys and the lock is granted. Returns
-   with a step open that holds it. */
+   with a step open that holds it. If one transaction keeps the lock, the subject is blocked
+   (blocks.h), and after as long as the copying took the result is STATUS_RETRY. */
 Status step_lock_writers(Ctx *ctx, MoveStep *step, const struct LockTag *tag, uint8_t mode,
                          Status (*catch_up)(Ctx *ctx, MoveStep *step, bool is_switch,
                                             uint64_t *keys));

@@ -2,8 +2,10 @@
 //
 // The coordinator's life cycle and its clock.
 // See coordinator.h.
+#include "shard/balance/blocks.h"
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
+#include "shard/health/notes.h"
 
 /* Above the ceiling, for the records that sets log without asking. */
 #define TAKEOVER_MARGIN_TS ((Timestamp)1000 << TIMESTAMP_COUNTER_BITS)
@@ -17,6 +19,7 @@ static void coordinator_free(void *arg)
         scope_close(self->sizes[id].scope);
     condition_free(&self->changed);
     mutex_free(&self->mutex);
+    mutex_free(&self->edit_mutex);
 }
 
 Coordinator *coordinator_new(ShardService *service, Node *node)
@@ -26,12 +29,14 @@ Coordinator *coordinator_new(ShardService *service, Node *node)
     self->service = service;
     self->node = node;
     mutex_init(&self->mutex);
+    mutex_init(&self->edit_mutex);
     condition_init(&self->changed);
     scope_defer(node->scope, coordinator_free, self);
     self->is_active = true;
     self->attached_ts = storage_installed_ts(node->storage);
     self->grantor = grantor_new(self);
     self->holder = holder_new(self);
+    self->blocks = blocks_new(self);
     txn_manager_set_remote(node->txns, &remote_txn_ops, self);
     storage_set_sharded_size(node->storage, status_size, self);
     Ctx ctx;
@@ -59,6 +64,8 @@ Status coordinator_lead(Ctx *ctx, Coordinator *self)
                              storage_installed_ts(self->node->storage) + CEILING_TS +
                                  TAKEOVER_MARGIN_TS));
     self->is_leading = self->may_need_moves = true;
+    for (SetId id = 1; id <= self->table.last; id++)
+        self->may_have_orphans[id] = true;
     TRY(grantor_start(ctx, self->grantor, self->table.last != 0));
     TRY(thread_start(ctx, &self->director, "shard-director", director_main, self));
     TRY(thread_start(ctx, &self->mover, "shard-mover", mover_main, self));
@@ -75,6 +82,7 @@ void coordinator_stop(Coordinator *self)
     mutex_unlock(&self->mutex);
     thread_join(&self->director);
     thread_join(&self->mover);
+    notes_clear_leaders(self->service->notes);
     holder_stop(self->holder);
 }
 

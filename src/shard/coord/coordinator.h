@@ -37,6 +37,16 @@ typedef struct MoveProgress {
     uint64_t copied_rows;
 } MoveProgress;
 
+/* A policy that sets were asked for. */
+typedef struct PolicyWish {
+    ShardPolicy policy;
+    int64_t asked_ns;
+} PolicyWish;
+
+/* Whoever chooses sets for new shards holds it in the mode BULK_INTENT, and whoever retires a set
+   or sweeps its pieces in BULK_ESCALATED (SHARD-13). */
+#define PLACEMENT_LOCK ((LockTag){.kind = LOCK_BULK, .object = RELATION_SHARD_STATE})
+
 struct Coordinator {
     ShardService *service;
     Node *node;
@@ -55,14 +65,18 @@ struct Coordinator {
     _Atomic Timestamp founded_ts[SETS_MAX];
     _Atomic uint8_t wanted_splits[SETS_MAX]; /* from the mover to the director */
     _Atomic bool may_need_moves, is_moving;
+    _Atomic bool may_have_orphans[SETS_MAX]; /* pieces that no map names */
+    _Atomic uint64_t table_version, fence_version;
+    struct Blocks *blocks;
+    Mutex edit_mutex; /* held while the set table is changed */
     Thread director, mover;
 
     Mutex mutex; /* guards the rest */
     Condition changed;
     SetTable table; /* durable */
     SetReport reports[SETS_MAX];
-    uint32_t policies_count; /* that sets were asked for; the list only grows */
-    ShardPolicy policies[SETS_MAX];
+    uint32_t wishes_count;
+    PolicyWish wishes[SETS_MAX];
     bool wants_pause;
     uint64_t commits_count;
     OpenCommit *commits;
@@ -158,6 +172,8 @@ ShardControl coordinator_control(Coordinator *self);
 void status_measure(Coordinator *self);
 void status_encode_sizes(Coordinator *self, StrBuf *out);
 void status_decode_sizes(Coordinator *self, Str encoded);
+/* Of each piece in the reply to CALL_MEASURE. */
+#define MEASURED_PIECE_BYTES (2 * sizeof(RelationId) + 4 * sizeof(uint64_t))
 void status_size(void *coordinator, RelationId relation, StorageTiers *out);
 
 /* balance/director.c */
@@ -170,6 +186,13 @@ typedef enum SetsState { SETS_NONE_READY, SETS_SOME_READY, SETS_ALL_READY } Sets
 SetsState director_request_sets(Coordinator *self, const ShardPolicy *policy);
 Status director_provide_sets(Ctx *ctx, Coordinator *self, const ShardPolicy *policy);
 Status director_pause_moves(void *coordinator, Ctx *ctx, bool pauses);
+/* Logs the set table as `edit` leaves it, unless that fails. */
+Status director_edit(Ctx *ctx, Coordinator *self,
+                     Status (*edit)(Ctx *ctx, void *arg, SetTable *table), void *arg);
+/* When sets with the policy were last asked for. */
+int64_t director_asked_ns(Coordinator *self, const ShardPolicy *policy);
+/* No sets are founded for the policy until it is asked for again. Only inside an edit. */
+void director_forget_policy(Coordinator *self, const ShardPolicy *policy);
 
 /* balance/mover.c */
 void mover_main(void *coordinator);

@@ -4,6 +4,7 @@
 // statement's transaction: to the shard map here, and to the rows of the pieces in their sets.
 #include "node/piece.h"
 #include "shard/coord/remote_txn.h"
+#include "txn/lock.h"
 
 void remote_new_pieces(RemoteTxn *self, Shard *shards, uint32_t count)
 {
@@ -13,11 +14,51 @@ void remote_new_pieces(RemoteTxn *self, Shard *shards, uint32_t count)
         shards[i].piece = catalog_new_relation_id(catalog);
 }
 
-void remote_drop_pieces(RemoteTxn *self, const Shard *shards, uint32_t count)
+static Status lock_placement(Ctx *ctx, RemoteTxn *self)
 {
+    bool is_granted;
+
+    remote_block(self);
+    return txn_lock_here(ctx, self->txn, &PLACEMENT_LOCK, BULK_INTENT, INT64_MAX, &is_granted);
+}
+
+void remote_drop_piece(RemoteTxn *self, SetId set, RelationId piece)
+{
+    remote_put(self, set, RELATION_DROPS, relation_key(&piece), &STR(""));
+    remote_put(self, set, RELATION_SHARD_PIECES, relation_key(&piece), NULL);
+}
+
+Status remote_drop_pieces(Ctx *ctx, RemoteTxn *self, const Shard *shards, uint32_t count)
+{
+    Status st = OK;
+
     for (const Shard *shard = shards; shard < shards + count; shard++) {
-        remote_put(self, shard->set, RELATION_DROPS, relation_key(&shard->piece), &STR(""));
-        remote_put(self, shard->set, RELATION_SHARD_PIECES, relation_key(&shard->piece), NULL);
+        if (self->coordinator->service->is_down[shard->set]) {
+            TRY(lock_placement(ctx, self));
+            self->coordinator->may_have_orphans[shard->set] = true;
+        } else {
+            remote_drop_piece(self, shard->set, shard->piece);
+        }
+    }
+done:
+    return st;
+}
+
+/* The mover takes such shards to where they belong when their sets are back. */
+static void avoid_sets_that_are_down(const ShardService *service, const SetTable *table,
+                                     ShardMap *map)
+{
+    SetId others[SETS_MAX];
+    uint32_t count = 0;
+
+    for (SetId id = 1; id <= table->last; id++) {
+        if (set_takes_shards(&table->sets[id]) && !service->is_down[id] &&
+            shard_policy_equal(&table->sets[id].policy, &map->spec.policy))
+            others[count++] = id;
+    }
+    for (uint32_t i = 0; count && i < map->count; i++) {
+        if (service->is_down[map->shards[i].set])
+            map->shards[i].set = others[i % count];
     }
 }
 
@@ -28,7 +69,7 @@ static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, cons
     StrBuf row = {0};
     ShardMap map;
 
-    remote_block(self);
+    TRY(lock_placement(ctx, self));
     TRY(director_provide_sets(ctx, self->coordinator, &command->spec->policy));
     if (old) { /* from here on the transaction reads through the map that it writes */
         TRY(maps_at_snapshot(ctx, self, txn_profile(self->txn).snapshot, command->relation, &seen));
@@ -37,8 +78,11 @@ static Status place(Ctx *ctx, RemoteTxn *self, const ShardCommand *command, cons
             TRY(maps_moved(ctx, self));
         map = *old;
     } else {
-        map = *shard_map_wanted(self->scratch, coordinator_table(self->coordinator, self->scratch),
-                                command->spec);
+        const SetTable *table = coordinator_table(self->coordinator, self->scratch);
+
+        map = *shard_map_wanted(self->scratch, table, command->spec);
+        ASSERT(map.count > 0); /* SHARD-13 */
+        avoid_sets_that_are_down(self->coordinator->service, table, &map);
         remote_new_pieces(self, map.shards, map.count);
     }
     map.version++;
@@ -86,7 +130,7 @@ Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command)
         TRY(place(ctx, self, command, map));
     } else if (command->kind == SHARD_DROP && map) {
         TRY(maps_put(ctx, self, command->relation, NULL));
-        remote_drop_pieces(self, map->shards, map->count);
+        TRY(remote_drop_pieces(ctx, self, map->shards, map->count));
     } else if ((command->kind == SHARD_MARK_FILLING || command->kind == SHARD_MARK_FILLED) && map) {
         ShardMap marked = *map;
         marked.origin = command->kind == SHARD_MARK_FILLING ? MAP_FILLING : MAP_FILLED;

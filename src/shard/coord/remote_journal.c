@@ -57,7 +57,7 @@ static uint32_t list_sets(Coordinator *coordinator, RelationId relation, Shard o
 
     mutex_lock(&coordinator->mutex);
     for (SetId id = 1; id <= coordinator->table.last; id++) {
-        if (coordinator->table.sets[id].is_ready)
+        if (set_may_have_rows(&coordinator->table.sets[id]))
             out[count++] = (Shard){.set = id, .piece = relation};
     }
     mutex_unlock(&coordinator->mutex);

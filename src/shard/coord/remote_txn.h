@@ -156,6 +156,8 @@ void remote_abort(RemoteTxn *self);
 /* remote_ddl.c */
 Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command);
 void remote_new_pieces(RemoteTxn *self, Shard *shards, uint32_t count);
-void remote_drop_pieces(RemoteTxn *self, const Shard *shards, uint32_t count);
+void remote_drop_piece(RemoteTxn *self, SetId set, RelationId piece);
+/* Those in a set that is down stay, and are swept when it is back. */
+Status remote_drop_pieces(Ctx *ctx, RemoteTxn *self, const Shard *shards, uint32_t count);
 
 #endif

@@ -30,6 +30,7 @@ StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header)
     Timestamp founded_ts = self->coordinator->founded_ts[self->set];
 
     header.set = self->set;
+    header.incarnation = self->call.service->incarnations[self->set];
     header.home_term = header.home_term ? header.home_term : coordinator_term(self->coordinator);
     self->flags = header.flags;
     if (self->coordinator->is_leading && header.read_ts)
@@ -103,7 +104,7 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
         if (clock_mono_ns() > deadline_ns) {
             error_raise(ctx, E_CANNOT_CONNECT_NOW,
                         "the shards in set %u have no leader with a quorum", self->set);
-            error_hint(ctx, "dbaspot.shards shows the nodes that store them.");
+            error_hint(ctx, "\"dbaspot cluster status\" shows what is wrong and what to do.");
             return E_CANNOT_CONNECT_NOW;
         }
         call_send(&self->call, candidate(self, attempt));

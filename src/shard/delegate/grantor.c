@@ -136,13 +136,15 @@ Status grantor_serve_renew(Ctx *ctx, Served *call)
     Grantor *self = coordinator->grantor;
     NodeId node = bytes_take_u32(&call->body);
     Timestamp known_epoch = bytes_take_u64(&call->body);
+    bool knows_sets = bytes_take_u64(&call->body) >= coordinator->fence_version; /* SHARD-12 */
     uint64_t newest = bytes_take_u64(&call->body);
 
     if (call->body.bad || !coordinator_confirm(coordinator))
         return storage_leader_changed(ctx);
     mutex_lock(&self->mutex);
     proxies_confirm_locked(self, node, newest, call->body.rest);
-    Grantee *grantee = self->epoch && !self->is_recalled ? find_grantee_locked(self, node) : NULL;
+    Grantee *grantee =
+        knows_sets && self->epoch && !self->is_recalled ? find_grantee_locked(self, node) : NULL;
     if (grantee) {
         *grantee = (Grantee){node, clock_boot_ns() + DELEGATION_NS + DELEGATION_NS / 100,
                              storage_durable_ts(coordinator->node->storage) + CEILING_TS};

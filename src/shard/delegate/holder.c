@@ -73,6 +73,7 @@ static bool renew_locked(Holder *self)
 
     bytes_put_u32(request, view.self);
     bytes_put_u64(request, self->epoch);
+    bytes_put_u64(request, self->coordinator->table_version);
     bytes_put_u64(request, self->numbers_count);
     for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
         bytes_put_u64(request, txn->delegated.claim.number);

@@ -69,6 +69,8 @@ static Status dispatch(Ctx *ctx, Served *call)
         return serve_with_coordinator(ctx, call, kind);
     set_header_decode(&call->body, &call->header);
     TRY(call_check(ctx, &call->body));
+    if (!call->branch->participant && replicas_is_outdated(call->service->replicas, &call->header))
+        return storage_leader_changed(ctx);
     call->participant = call->branch->participant && call->branch->participant->is_reader
                             ? call->branch->participant
                             : replicas_participant(call->service->replicas, &call->header);

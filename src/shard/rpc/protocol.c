@@ -53,6 +53,7 @@ bool lock_item_decode(ByteReader *reader, LockTag *tag, uint8_t *mode)
 void set_header_encode(StrBuf *out, const SetHeader *header)
 {
     bytes_put_u32(out, header->set);
+    bytes_put_u32(out, header->incarnation);
     bytes_put_u64(out, header->home_term);
     bytes_put_u32(out, (uint32_t)header->pid);
     bytes_put_u64(out, header->owner);
@@ -67,6 +68,7 @@ void set_header_encode(StrBuf *out, const SetHeader *header)
 void set_header_decode(ByteReader *reader, SetHeader *out)
 {
     out->set = bytes_take_u32(reader);
+    out->incarnation = bytes_take_u32(reader);
     out->home_term = bytes_take_u64(reader);
     out->pid = (int32_t)bytes_take_u32(reader);
     out->owner = bytes_take_u64(reader);

@@ -11,7 +11,7 @@
 #include "txn/lock.h"
 #include "txn/remote.h"
 
-#define CALL_VERSION      4u
+#define CALL_VERSION      5u
 /* Replies and queued operations are cut at about this size. */
 #define CALL_BYTES_TARGET ((size_t)1 << 20)
 #define BLOCKERS_MAX      64u
@@ -37,6 +37,7 @@ typedef enum HeaderFlag {
 
 typedef struct SetHeader {
     SetId set;
+    uint32_t incarnation; /* replicas of an earlier one refuse the call */
     uint64_t home_term;
     int32_t pid;
     uint64_t owner; /* the number of a delegated transaction */

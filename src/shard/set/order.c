@@ -77,7 +77,7 @@ void order_learn(CommitOrder *order, TxnName name, Outcome outcome, Timestamp ts
 
     if (!entry || entry->outcome != OUTCOME_OPEN)
         return;
-    ASSERT(outcome != OUTCOME_COMMITTED || ts >= entry->ts); /* SHARD-1 */
+    ASSERT(outcome != OUTCOME_COMMITTED || ts >= entry->ts || order->is_refounded); /* SHARD-1 */
     entry->outcome = outcome;
     entry->ts = MAX(entry->ts, ts);
 }

@@ -56,6 +56,9 @@ typedef struct CommitOrder {
     Timestamp last_ts; /* of the log */
     Timestamp read_ts; /* the greatest that was read at */
     OrderEntry *entries;
+    /* The set may have been repaired. Its founding is then logged before the prepared transactions
+           that it inherited, which are installed later than they committed. */
+    bool is_refounded;
 } CommitOrder;
 
 /* What the coordinator allows a commit in one set. */

@@ -39,6 +39,7 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
         goto done;
     self->journal = (JournalMeter){0};
     self->term = cluster_view(group).term;
+    self->order.is_refounded = cluster_incarnation(self->term) > 0;
     self->outcomes_after_ts = self->order.last_ts;
     memset(self->outcomes, 0, sizeof self->outcomes);
     TRY(prepares_restore(ctx, self));
@@ -100,6 +101,8 @@ static Status install_locked(Ctx *ctx, Participant *self, Prepare *prepare)
 {
     WriteSet *writes = txn_branch_writes(prepare->txn);
 
+    if (self->order.is_refounded)
+        prepare->entry.ts = MAX(prepare->entry.ts, self->order.last_ts + 1);
     if (writeset_has_relation(writes, RELATION_SHARD_OUTCOMES))
         anchor_note_locked(self, NULL, prepare->entry.ts);
     /* Lazily: its prepare and its record are durable already. */

@@ -42,7 +42,8 @@ static bool ask_anchor(Push *push)
 
     if (leader && (leader != self->silent_node || clock_mono_ns() > self->silent_until_ns)) {
         set_header_encode(call_begin(&push->call, CALL_PUSH_ANCHOR),
-                          &(SetHeader){.set = push->anchor});
+                          &(SetHeader){.set = push->anchor,
+                                       .incarnation = self->service->incarnations[push->anchor]});
         if (send_names(push, leader))
             return true;
         self->silent_node = leader;

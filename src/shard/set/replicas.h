@@ -18,12 +18,17 @@ void replicas_stop(Replicas *self);
 void replicas_free(Replicas *self);
 /* Never NULL; it serves only while this node leads the set. Any thread. */
 struct Participant *replicas_participant(Replicas *self, const SetHeader *header);
+/* This node's replica is of an earlier incarnation than the caller or this node knows. */
+bool replicas_is_outdated(Replicas *self, const SetHeader *header);
+/* Notes whether the archive of a group fails. `leading` is its database if this node leads it. */
+void replicas_note_archive(ShardService *service, SetId set, Node *leading);
 /* Appends the reports of the sets that this node leads. */
 void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out);
 /* What all of this node's replicas have applied. */
 Timestamp replicas_applied_ts(Replicas *self);
 
-/* steer.c: at the set's leader, starts the next change towards `wanted`. */
-SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *unreachable);
+/* steer.c: at the set's leader, starts the next change towards `wanted`. The `avoided` nodes should
+ * not lead. */
+SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *avoided);
 
 #endif

@@ -14,15 +14,15 @@ static void request(Cluster *group, ClusterCommand command, NodeId member)
         error_clear(&ctx); /* not safe yet; the next round asks again */
 }
 
-SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *unreachable)
+SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *avoided)
 {
     ClusterView view = cluster_view(group);
     SetReport report = {0};
-    NodeId unwanted = 0, preferred = 0;
+    NodeId unwanted = 0, preferred = 0, substitute = 0;
     uint32_t ready = 0, voting = 0;
     Health health[MEMBERS_MAX];
     MemberTable table;
-    bool is_cut_off = false;
+    bool is_avoided = false;
 
     cluster_members(group, &table, health);
     for (uint32_t i = 0; i < table.count; i++) {
@@ -36,9 +36,11 @@ SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *u
         ready += is_wanted && health[i] == HEALTH_GOOD;
         voting += is_wanted && member->is_voter;
         unwanted = is_wanted ? unwanted : member->id;
-        is_cut_off |= member->id == view.self && node_set_has(unreachable, node);
-        if (node == wanted->members.ids[0] && !node_set_has(unreachable, node))
+        is_avoided |= member->id == view.self && node_set_has(avoided, node);
+        if (node == wanted->members.ids[0] && !node_set_has(avoided, node))
             preferred = member->id;
+        if (member->is_voter && health[i] == HEALTH_GOOD && !node_set_has(avoided, node))
+            substitute = member->id;
     }
     report.is_settled =
         voting == wanted->members.count && voting == table.count && preferred == view.self;
@@ -46,7 +48,9 @@ SetReport replicas_steer(Cluster *group, const SetInfo *wanted, const NodeSet *u
         return report;
     if (unwanted && ready == wanted->members.count)
         request(group, CLUSTER_REMOVE, unwanted);
-    else if (preferred ? preferred != view.self : is_cut_off)
+    else if (is_avoided && substitute)
+        request(group, CLUSTER_TRANSFER_LEADER, substitute);
+    else if (preferred && preferred != view.self)
         request(group, CLUSTER_TRANSFER_LEADER, preferred);
     return report;
 }

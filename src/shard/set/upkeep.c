@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls about a set's pieces as a whole: their sizes, and VACUUM.
+// Calls about a set's pieces as a whole: their sizes, VACUUM, and what they leave behind.
 // The calls are listed in rpc/calls.def.
 #include "node/piece.h"
 #include "retention/retention.h"
+#include "session/monitor/replication.h"
 #include "shard/set/participant.h"
 
 Status upkeep_serve_settle(Ctx *ctx, Served *call)
@@ -39,6 +40,36 @@ Status upkeep_serve_measure(Ctx *ctx, Served *call)
 {
     return rows_each(ctx, call->participant->node->storage,
                      &(KeyPlace){.relation = RELATION_SHARD_PIECES}, put_size, call);
+}
+
+static Status note_row(Ctx *ctx UNUSED, void *found, Str key UNUSED, Str row UNUSED)
+{
+    *(bool *)found = true;
+    return STATUS_ENOUGH;
+}
+
+Status upkeep_serve_leftovers(Ctx *ctx, Served *call)
+{
+    static const RelationId kept[] = {RELATION_JOURNAL, RELATION_AUDIT, RELATION_SHARD_OUTCOMES,
+                                      RELATION_SHARD_PREPARES};
+    Status st = OK;
+    Participant *self = call->participant;
+    ReplicationLink *archive = &node_replication(self->node)->archive;
+    Timestamp ts = bytes_take_u64(&call->body);
+
+    mutex_lock(&archive->mutex);
+    bool has_leftovers = archive->state && archive->commit_ts < ts;
+    mutex_unlock(&archive->mutex);
+    for (size_t i = 0; ts && !has_leftovers && i < ARRAY_COUNT(kept); i++)
+        TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = kept[i]}, note_row,
+                      &has_leftovers));
+    bytes_put_u8(call->reply, has_leftovers);
+    mutex_lock(&self->mutex);
+    for (const OrderEntry *entry = self->order.entries; entry; entry = entry->next)
+        bytes_put_u8(call->reply, (uint8_t)txn_name_anchor(entry->name));
+    mutex_unlock(&self->mutex);
+done:
+    return st;
 }
 
 static Status trim(Ctx *ctx, Served *call, bool is_of_audit)

@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "os/paged.h"
 #include "storage/export/retention.h"
+#include "storage/replica/replica.h"
 #include "storage/spot/spot_int.h"
 
 #define RETRY_NS             INT64_C(1000000000)
@@ -316,6 +317,17 @@ Status storage_await_flushed(Ctx *ctx, Storage *storage)
             condition_wait(&storage->changed, &storage->structure_mutex);
     }
 done:
+    mutex_unlock(&storage->structure_mutex);
+    return st;
+}
+
+Status storage_check_disk(Ctx *ctx, Storage *storage)
+{
+    Status st = OK;
+
+    mutex_lock(&storage->structure_mutex);
+    if (storage->flush_status == E_DISK_FULL || storage->flush_status == E_IO)
+        st = error_raise(ctx, storage->flush_status, "%s", storage->flush_message);
     mutex_unlock(&storage->structure_mutex);
     return st;
 }

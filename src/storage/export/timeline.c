@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "os/steady_clock.h"
 #include "storage/storage_core.h"
 #include "storage/table/table.h"
 
@@ -95,7 +96,7 @@ Status timeline_claim(Ctx *ctx, Storage *storage)
     if (history.count && !mark.id)
         goto done;
     Timeline *fork = &history.timelines[history.count++];
-    Timestamp now = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
+    Timestamp now = (Timestamp)clock_steady_us() << TIMESTAMP_COUNTER_BITS;
     *fork = (Timeline){.fork_ts = MAX(ts, mark.base_ts), .created_ts = MAX(now, ts + 1)};
     TRY(random_entropy(ctx, &fork->id, sizeof fork->id));
     timeline_encode(&row, &history);

@@ -22,6 +22,8 @@ Status storage_apply(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp commit
 Status storage_promote(Ctx *ctx, Storage *storage, Outbox *outbox);
 /* The newest commit that this directory has after a crash. Any thread. */
 Timestamp storage_synced_ts(const Storage *storage);
+/* The error of the last flush, if the disk was its cause. Any thread. */
+Status storage_check_disk(Ctx *ctx, Storage *storage);
 /* True if committing the set may wait for the network, so that no event loop should do it. */
 bool storage_commit_blocks(const Storage *storage, const WriteSet *set);
 

@@ -7,6 +7,7 @@
 #include "storage/storage_core.h"
 
 #include "os/clock.h"
+#include "os/steady_clock.h"
 #include "storage/sharded/shard_storage.h"
 #include "storage/write/load.h"
 #include "storage/write/pressure.h"
@@ -269,7 +270,7 @@ done:
 
 static Timestamp next_ts_locked(const Storage *storage)
 {
-    Timestamp now = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
+    Timestamp now = (Timestamp)clock_steady_us() << TIMESTAMP_COUNTER_BITS;
 
     Timestamp floor_ts = MAX(storage->last_ts, storage->clock_ts);
 

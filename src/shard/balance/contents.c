@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Walks the catalog and looks up each relation's shard map. See contents.h.
+#include "shard/balance/contents.h"
+
+#include "session/own_session.h"
+#include "shard/coord/shard_map.h"
+
+typedef struct TableSearch {
+    Ctx *ctx;
+    Scope *scope, *scratch;
+    Storage *home;
+    const bool *sets;
+    TableList *found;
+} TableSearch;
+
+static Status is_in_sets(TableSearch *search, RelationId relation, bool *out)
+{
+    Status st = OK;
+    ShardMap *map;
+    bool found;
+    Str row;
+
+    TRY(rows_get(search->ctx, search->scratch, search->home,
+                 &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)}, &row, &found));
+    if (found)
+        TRY(shard_map_decode(search->ctx, search->scratch, row, &map));
+    for (uint32_t i = 0; found && i < map->count; i++)
+        *out |= search->sets[map->shards[i].set];
+done:
+    return st;
+}
+
+static bool visit_table(void *arg, const Object *object)
+{
+    Status st = OK;
+    TableSearch *search = arg;
+    const Table *table = (const Table *)object;
+    bool is_affected = false;
+    RelationId *ids;
+
+    if (!relation_is_sharded(table->relation_id))
+        return true;
+    scope_reset(search->scratch);
+    for (uint32_t i = table_relations(search->scratch, table, &ids); i-- > 0;)
+        TRY(is_in_sets(search, ids[i], &is_affected));
+    if (is_affected)
+        array_push(search->scope, search->found, table);
+done:
+    return st == OK;
+}
+
+Status contents_find_tables(Ctx *ctx, Scope *scope, Storage *home, const Catalog *catalog,
+                            const bool sets[SETS_MAX], TableList *out)
+{
+    TableSearch search = {ctx, scope, scope_open(scope, "shard map"), home, sets, out};
+
+    *out = (TableList){0};
+    catalog_each(catalog, OBJECT_TABLE, visit_table, &search);
+    scope_close(search.scratch);
+    return ctx->error.status;
+}
+
+const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables)
+{
+    StrBuf *names = scope_new(scope, StrBuf);
+
+    strbuf_init_in(names, scope);
+    for (uint32_t i = 0; i < tables->count; i++)
+        strbuf_printf(names, "%s%s", i ? ", " : "",
+                      table_full_name(catalog, scope, tables->data[i]));
+    return str_to_c(scope, strbuf_str(names));
+}
+
+Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
+{
+    bool has_entries = false;
+    OwnSession own;
+
+    for (uint32_t i = 0; i < table->indexes_count; i++)
+        has_entries |= !table->indexes[i]->clustered;
+    if (!has_entries)
+        return OK;
+    Status st = own_session_open(ctx, node, own_session_role(catalog),
+                                 catalog_by_oid(catalog, table->object.database)->name,
+                                 STR("repair"), &(SessionSink){0}, &own);
+    if (st != OK)
+        return st;
+    own.caller_cancel = ctx->cancel;
+    TRY(session_parameter(ctx, own.session, STR("lock_timeout"), STR("5s")));
+    st = own_session_run(&own, "REINDEX (REPAIR) TABLE",
+                         catalog_by_oid(catalog, table->object.schema), &table->object);
+    error_adopt(ctx, session_ctx(own.session));
+done:
+    session_close(own.session);
+    return st;
+}

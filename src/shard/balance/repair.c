@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Repairs a set that has lost its quorum. The operator's command begins a new incarnation, whose
+// founder starts from a replica, a backup or nothing (set/refounding.h). What it then holds may be
+// older than the catalog and than the other sets, so its pieces and indexes are put right.
+#include "node/piece.h"
+#include "shard/balance/contents.h"
+#include "shard/balance/life_cycle.h"
+#include "shard/balance/move.h"
+#include "shard/health/events.h"
+#include "shard/health/health.h"
+#include "txn/lock.h"
+
+#define LOCK_NS (1000 * SHARD_MS_NS)
+
+// --- the command --------------------------------------------------------------------------------
+
+typedef struct Repair {
+    SetId set;
+    RepairSource source;
+    Str location;
+    const Standing *standing;
+} Repair;
+
+static Status check_lost(Ctx *ctx, const Repair *repair, const SetTable *table)
+{
+    const SetTable *seen = &repair->standing->facts.table;
+
+    if (repair->set == 0 || repair->set > table->last ||
+        !set_may_have_rows(&table->sets[repair->set]))
+        return error_raise(ctx, E_UNDEFINED_OBJECT, "set %d does not exist", (int32_t)repair->set);
+    const GroupStanding *group = &repair->standing->groups[repair->set];
+    if (repair->set > seen->last ||
+        seen->sets[repair->set].incarnation != table->sets[repair->set].incarnation)
+        return error_raise(ctx, E_OBJECT_IN_USE, "set %u is being repaired", repair->set);
+    if (health_is_majority_without(group, &group->up, 0))
+        return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                           "set %u has a majority of its replicas and needs no repair",
+                           repair->set);
+    return OK;
+}
+
+static Status begin_incarnation(Ctx *ctx, void *arg, SetTable *table)
+{
+    static const SetOrigin origins[] = {[REPAIR_FROM_REPLICA] = ORIGIN_REPLICA,
+                                        [REPAIR_FROM_BACKUP] = ORIGIN_BACKUP,
+                                        [REPAIR_FROM_NOTHING] = ORIGIN_NOTHING};
+    Status st = OK;
+    const Repair *repair = arg;
+    NodeId founder = 0;
+
+    TRY(check_lost(ctx, repair, table));
+    if (repair->source == REPAIR_FROM_REPLICA) {
+        founder = repair->standing->groups[repair->set].survivor;
+        if (!founder)
+            FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "no live node has a replica of set %u",
+                 repair->set);
+    } else if (repair->source == REPAIR_FROM_BACKUP) {
+        if (repair->location.len == 0)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE,
+                 "the cluster has no log archive, so the location of a backup is needed");
+        if (repair->location.len >= sizeof table->backup)
+            FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "the backup's location is longer than %zu bytes",
+                 sizeof table->backup - 1);
+        memset(table->backup, 0, sizeof table->backup);
+        memcpy(table->backup, repair->location.ptr, repair->location.len);
+    }
+    table->sets[repair->set].phase = SET_REPAIRING;
+    set_table_refound(table, repair->set, origins[repair->source], founder);
+done:
+    return st;
+}
+
+Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource source, Str location)
+{
+    static const char *const sources[] = {[REPAIR_FROM_REPLICA] = "a surviving replica",
+                                          [REPAIR_FROM_BACKUP] = "a backup",
+                                          [REPAIR_FROM_NOTHING] = "nothing; its rows are lost"};
+    Status st = OK;
+    Coordinator *self = coordinator;
+    Scope *scope = scope_open(NULL, "repair");
+    Repair repair = {set, source,
+                     location.len ? location
+                                  : settings_string(self->service->settings, SETTING_ARCHIVE),
+                     health_assess(self->service, scope)};
+
+    TRY(coordinator_check(ctx, self));
+    TRY(director_edit(ctx, self, begin_incarnation, &repair));
+    shard_log(self->service, "repairing set %u from %s", set, sources[source]);
+    events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
+               "began to repair set %u from %s", set, sources[source]);
+done:
+    scope_close(scope);
+    return st;
+}
+
+// --- afterwards ---------------------------------------------------------------------------------
+
+static Status put_pieces(Ctx *ctx, MoveStep *step, SetId set, const Table *table)
+{
+    Status st = OK;
+    StrBuf definition = {0}, row = {0};
+    RelationId *ids;
+    uint32_t count = table_relations(step->scope, table, &ids);
+
+    table_encode_storage(&definition, table);
+    for (uint32_t i = 0; i < count; i++) {
+        const ShardMap *map;
+
+        TRY(maps_lock(ctx, step->remote, ids[i], &map));
+        strbuf_clear(&row);
+        piece_row_encode(&row, ids[i], i == 0 ? strbuf_str(&definition) : STR(""));
+        for (uint32_t k = 0; map && k < map->count; k++) {
+            if (map->shards[k].set == set)
+                remote_put(step->remote, set, RELATION_SHARD_PIECES,
+                           relation_key(&map->shards[k].piece), &(Str){row.ptr, row.len});
+        }
+    }
+done:
+    strbuf_free(&definition);
+    strbuf_free(&row);
+    return st;
+}
+
+static Status restore_pieces(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, Oid oid)
+{
+    Status st = OK;
+    MoveStep step = {.coordinator = self, .scope = scope_open(scope, "step")};
+    bool is_granted;
+
+    TRY(step_begin(ctx, &step));
+    TRY(txn_lock_here(ctx, step.txn, &(LockTag){.kind = LOCK_TABLE, .object = oid},
+                      table_lock_bit(TABLE_ACCESS_SHARE), clock_mono_ns() + LOCK_NS, &is_granted));
+    const Object *table =
+        catalog_by_oid(catalog_open(self->node->catalogs, step.scope, 0, NULL), oid);
+    if (table)
+        TRY(put_pieces(ctx, &step, set, (const Table *)table));
+    TRY(step_commit(ctx, &step));
+done:
+    step_abort(&step);
+    scope_close(step.scope);
+    return st;
+}
+
+static Status mark_ready(Ctx *ctx UNUSED, void *set, SetTable *table)
+{
+    SetInfo *info = &table->sets[*(SetId *)set];
+
+    if (!info->is_founded)
+        return STATUS_RETRY;
+    info->phase = SET_READY;
+    return OK;
+}
+
+Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, Oid *repaired_through)
+{
+    Status st = OK;
+    const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
+    bool sets[SETS_MAX] = {0};
+    TableList tables;
+
+    sets[set] = true;
+    TRY(contents_find_tables(ctx, scope, self->node->storage, catalog, sets, &tables));
+    for (uint32_t i = 0; !*repaired_through && i < tables.count; i++)
+        TRY(restore_pieces(ctx, scope, self, set, tables.data[i]->object.oid));
+    for (uint32_t i = 0; i < tables.count; i++) {
+        if (tables.data[i]->object.oid <= *repaired_through)
+            continue;
+        TRY(contents_repair_indexes(ctx, self->node, catalog, tables.data[i]));
+        *repaired_through = tables.data[i]->object.oid;
+    }
+    self->may_have_orphans[set] = true;
+    TRY(director_edit(ctx, self, mark_ready, &set));
+    shard_log(self->service, "set %u is repaired", set);
+    events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
+               "repaired set %u%s%.2000s", set, tables.count ? ", which has shards of " : "",
+               contents_name_tables(scope, catalog, &tables));
+done:
+    return st;
+}
+
+typedef struct Sweep {
+    Scope *scratch;
+    U64Map *named; /* the pieces that the maps name */
+} Sweep;
+
+static Status note_pieces(Ctx *ctx, void *arg, Str key UNUSED, Str row)
+{
+    Sweep *sweep = arg;
+    ShardMap *map;
+
+    scope_reset(sweep->scratch);
+    Status st = shard_map_decode(ctx, sweep->scratch, row, &map);
+    for (uint32_t i = 0; st == OK && i < map->count; i++)
+        u64map_put(sweep->named, map->shards[i].piece, sweep);
+    return st;
+}
+
+/* A piece's row commits together with its map, and the pieces are listed before the maps are read.
+ */
+Status repair_sweep(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
+{
+    Status st = OK;
+    MoveStep step = {.coordinator = self, .scope = scope_open(scope, "step")};
+    Sweep sweep = {scope_open(scope, "shard map"), u64map_new(scope)};
+    SetCall *call = set_call_new(scope, self, set);
+    bool is_granted, has_orphans = false;
+
+    TRY(move_clean_up(ctx, scope, self));
+    set_call_begin(call, CALL_MEASURE, (SetHeader){0});
+    TRY(set_call_run(ctx, call));
+    TRY(step_begin(ctx, &step));
+    TRY(txn_lock_here(ctx, step.txn, &PLACEMENT_LOCK, BULK_ESCALATED, 0, &is_granted));
+    if (!is_granted)
+        TRY(STATUS_RETRY);
+    self->may_have_orphans[set] = false;
+    TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_MAP},
+                  note_pieces, &sweep));
+    while (call->call.reply.rest.len >= MEASURED_PIECE_BYTES) {
+        RelationId piece = bytes_take_u32(
+            &(ByteReader){.rest = bytes_take(&call->call.reply, MEASURED_PIECE_BYTES)});
+
+        if (!u64map_get(sweep.named, piece)) {
+            remote_drop_piece(step.remote, set, piece);
+            has_orphans = true;
+        }
+    }
+    if (has_orphans)
+        TRY(step_commit(ctx, &step));
+done:
+    if (st != OK)
+        self->may_have_orphans[set] = true;
+    step_abort(&step);
+    return st;
+}

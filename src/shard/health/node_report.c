@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The encoding of a node's report. See node_report.h.
+#include "shard/health/node_report.h"
+
+#include "base/bytes.h"
+
+#define GROUP_BYTES_MIN 50u
+#define NOTE_BYTES_MIN  13u
+
+static void put_group(StrBuf *out, const GroupState *group, bool with_figures)
+{
+    bytes_put_u32(out, group->set);
+    bytes_put_u64(out, group->term);
+    bytes_put_u64(out, group->members_version);
+    bytes_put_u32(out, group->leader);
+    bytes_put_u8(out, group->is_leading);
+    bytes_put_u8(out, group->has_caught_up);
+    if (with_figures) {
+        bytes_put_u64(out, group->applied_index);
+        log_point_encode(out, &group->last);
+    }
+    bytes_put_u8(out, (uint8_t)group->seats_count);
+    for (const SeatState *seat = group->seats; seat < group->seats + group->seats_count; seat++) {
+        bytes_put_u32(out, seat->node);
+        bytes_put_u8(out, seat->is_voter);
+        bytes_put_u8(out, (uint8_t)(group->is_leading ? seat->health : HEALTH_DOWN));
+        if (with_figures)
+            bytes_put_u64(out, group->is_leading ? seat->lag : 0);
+    }
+}
+
+static void take_group(ByteReader *reader, GroupState *out)
+{
+    out->set = bytes_take_u32(reader);
+    out->term = bytes_take_u64(reader);
+    out->members_version = bytes_take_u64(reader);
+    out->leader = bytes_take_u32(reader);
+    out->is_leading = bytes_take_u8(reader);
+    out->has_caught_up = bytes_take_u8(reader);
+    out->applied_index = bytes_take_u64(reader);
+    log_point_decode(reader, &out->last);
+    uint32_t count = bytes_take_u8(reader);
+    reader->bad |= count > MEMBERS_MAX || out->set >= SETS_MAX;
+    for (; !reader->bad && out->seats_count < count; out->seats_count++) {
+        SeatState *seat = &out->seats[out->seats_count];
+
+        seat->node = bytes_take_u32(reader);
+        seat->is_voter = bytes_take_u8(reader);
+        seat->health = (Health)bytes_take_u8(reader);
+        seat->lag = bytes_take_u64(reader);
+        reader->bad |= seat->health > HEALTH_GOOD;
+    }
+}
+
+void node_report_encode(StrBuf *out, const NodeReport *report, bool with_figures)
+{
+    if (with_figures) {
+        bytes_put_u64(out, report->disk.total_bytes);
+        bytes_put_u64(out, report->disk.available_bytes);
+        bytes_put_u64(out, (uint64_t)report->unfit_ms);
+    }
+    bytes_put_u8(out, report->has_standby);
+    node_set_encode(out, &report->cut_off);
+    bytes_put_u32(out, report->groups_count);
+    for (uint32_t i = 0; i < report->groups_count; i++)
+        put_group(out, &report->groups[i], with_figures);
+    bytes_put_u32(out, report->notes_count);
+    for (const Note *note = report->notes; note < report->notes + report->notes_count; note++) {
+        bytes_put_u8(out, (uint8_t)note->kind);
+        bytes_put_u32(out, note->subject);
+        bytes_put_str(out, str_from(note->message));
+        bytes_put_str(out, str_from(note->detail));
+    }
+}
+
+static const char *take_text(Scope *scope, ByteReader *reader)
+{
+    Str text = bytes_take_str(reader);
+    size_t bad_at;
+
+    reader->bad |= !str_utf8_valid(text, &bad_at);
+    return str_to_c(scope, text);
+}
+
+bool node_report_decode(Scope *scope, Str encoded, NodeReport *out)
+{
+    ByteReader reader = {.rest = encoded};
+
+    *out = (NodeReport){.disk.total_bytes = bytes_take_u64(&reader)};
+    out->disk.available_bytes = bytes_take_u64(&reader);
+    out->unfit_ms = (int64_t)(bytes_take_u64(&reader) & INT64_MAX);
+    out->has_standby = bytes_take_u8(&reader);
+    node_set_decode(&reader, &out->cut_off);
+    uint32_t groups_count = bytes_take_count(&reader, GROUP_BYTES_MIN);
+    reader.bad |= groups_count > SETS_MAX;
+    out->groups_count = reader.bad ? 0 : groups_count;
+    out->groups = scope_new_array(scope, GroupState, out->groups_count + 1);
+    for (uint32_t i = 0; i < out->groups_count; i++)
+        take_group(&reader, &out->groups[i]);
+    out->notes_count = bytes_take_count(&reader, NOTE_BYTES_MIN);
+    out->notes = scope_new_array(scope, Note, out->notes_count + 1);
+    for (Note *note = out->notes; note < out->notes + out->notes_count; note++) {
+        note->kind = (ProblemKind)bytes_take_u8(&reader);
+        note->subject = bytes_take_u32(&reader);
+        note->message = take_text(scope, &reader);
+        note->detail = take_text(scope, &reader);
+        reader.bad |= note->kind >= PROBLEM_KINDS_COUNT;
+    }
+    if (reader.bad)
+        *out = (NodeReport){0};
+    return !reader.bad;
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds what is wrong in a Standing; problems.def says what to do about it. Pure functions.
+#include "shard/health/health.h"
+
+#include <stdlib.h>
+
+/* Well above the delay of a report. */
+#define CLOCK_ERROR_US_MAX INT64_C(2000000)
+
+typedef struct Finder {
+    const Standing *standing;
+    Scope *scope;
+    Problems found;
+} Finder;
+
+static void add(Finder *finder, ProblemKind kind, NodeId node, uint32_t subject,
+                const char *message)
+{
+    array_push(finder->scope, &finder->found, ((Problem){{kind, subject, message, NULL}, node}));
+}
+
+const char *health_name_nodes(Scope *scope, const NodeSet *nodes)
+{
+    const char *text = nodes->count == 1 ? "node" : "nodes";
+
+    for (uint32_t i = 0; i < nodes->count; i++)
+        text = scope_printf(scope, "%s%s %u", text, i ? "," : "", nodes->ids[i]);
+    return text;
+}
+
+/* "; it lacks nodes 2, 3", or nothing. */
+static const char *name_missing(Scope *scope, const GroupStanding *group, const NodeSet *present)
+{
+    NodeSet missing = {0};
+
+    for (uint32_t i = 0; i < group->voters.count; i++) {
+        if (!node_set_has(present, group->voters.ids[i]))
+            missing.ids[missing.count++] = group->voters.ids[i];
+    }
+    return missing.count ? scope_printf(scope, "; it lacks %s", health_name_nodes(scope, &missing))
+                         : "";
+}
+
+static void check_links(Finder *finder, const NodeStanding *node)
+{
+    for (uint32_t i = 0; i < node->report.cut_off.count; i++) {
+        const NodeStanding *other = health_node(finder->standing, node->report.cut_off.ids[i]);
+
+        if (!other || other->received.health < HEALTH_BEHIND ||
+            (other->id < node->id && other->received.is_current &&
+             node_set_has(&other->report.cut_off, node->id)))
+            continue;
+        NodeId low = MIN(node->id, other->id), high = MAX(node->id, other->id);
+        add(finder, PROBLEM_LINK_CUT, low, high,
+            scope_printf(finder->scope, "nodes %u and %u cannot reach each other", low, high));
+    }
+}
+
+static void check_node(Finder *finder, const NodeStanding *node)
+{
+    Scope *scope = finder->scope;
+    const DiskSpace *disk = &node->report.disk;
+    int64_t error_us = node->received.clock_error_us;
+
+    if (node->received.health < HEALTH_BEHIND) {
+        add(finder, PROBLEM_NODE_DOWN, node->id, 0,
+            scope_printf(scope, "node %u is down%s", node->id,
+                         node->report.unfit_ms || disk_space_is_low(*disk)
+                             ? "; its disk was failing or nearly full"
+                             : ""));
+        return;
+    }
+    if (!node->received.is_current)
+        return;
+    check_links(finder, node);
+    if (disk_space_is_low(*disk))
+        add(finder, PROBLEM_DISK_LOW, node->id, 0,
+            scope_printf(scope, "node %u has %llu MB of its %llu MB of disk left", node->id,
+                         (unsigned long long)(disk->available_bytes >> 20),
+                         (unsigned long long)(disk->total_bytes >> 20)));
+    if (llabs(error_us) > CLOCK_ERROR_US_MAX)
+        add(finder, PROBLEM_CLOCK_WRONG, node->id, 0,
+            scope_printf(scope, "the clock of node %u is %lld s %s the cluster's", node->id,
+                         llabs(error_us) / 1000000, error_us > 0 ? "ahead of" : "behind"));
+    for (uint32_t i = 0; i < node->report.notes_count; i++)
+        array_push(scope, &finder->found, ((Problem){node->report.notes[i], node->id}));
+}
+
+static void check_set(Finder *finder, SetId id)
+{
+    Scope *scope = finder->scope;
+    const SetInfo *set = &finder->standing->facts.table.sets[id];
+    const GroupStanding *group = &finder->standing->groups[id];
+    bool is_refounding = set->phase == SET_REPAIRING && !set->is_founded;
+
+    if (set->phase == SET_REPAIRING)
+        add(finder, PROBLEM_SET_REPAIRING, 0, id,
+            scope_printf(scope, "set %u is being repaired", id));
+    if (group->condition == GROUP_UNAVAILABLE && group->is_used)
+        add(finder, PROBLEM_SET_UNAVAILABLE, 0, id,
+            scope_printf(scope, "the shards in set %u are unavailable%s", id,
+                         is_refounding ? " until it is repaired"
+                                       : name_missing(scope, group, &group->up)));
+    else if (group->condition == GROUP_UNAVAILABLE && !is_refounding)
+        add(finder, PROBLEM_SET_ABANDONED, 0, id,
+            scope_printf(scope, "set %u has no shards and no quorum", id));
+    else if (group->condition == GROUP_DEGRADED && group->is_used)
+        add(finder, PROBLEM_SET_DEGRADED, 0, id,
+            scope_printf(scope, "the shards in set %u have too few healthy replicas: %u%s", id,
+                         group->healthy.count, name_missing(scope, group, &group->healthy)));
+}
+
+static int compare_problems(const void *a, const void *b)
+{
+    const Problem *first = a, *second = b;
+
+    if (first->note.kind != second->note.kind)
+        return (int)first->note.kind - (int)second->note.kind;
+    if (first->node != second->node)
+        return first->node < second->node ? -1 : 1;
+    return (first->note.subject > second->note.subject) -
+           (first->note.subject < second->note.subject);
+}
+
+Problems health_find_problems(const Standing *standing, Scope *scope)
+{
+    Finder finder = {.standing = standing, .scope = scope};
+    const GroupStanding *home = standing->groups;
+
+    if (home->condition == GROUP_UNAVAILABLE)
+        add(&finder, PROBLEM_NO_QUORUM, 0, 0,
+            scope_printf(scope, "the cluster has no leader with a quorum%s",
+                         name_missing(scope, home, &home->up)));
+    for (uint32_t i = 0; i < standing->nodes_count; i++)
+        check_node(&finder, &standing->nodes[i]);
+    for (SetId id = 1; id <= standing->facts.table.last; id++) {
+        if (set_may_have_rows(&standing->facts.table.sets[id]))
+            check_set(&finder, id);
+    }
+    if (finder.found.count)
+        qsort(finder.found.data, finder.found.count, sizeof(Problem), compare_problems);
+    return finder.found;
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// This node's replica of one set, from founding or joining to deletion. It hosts the set's Raft
+// group. Only the supervisor's thread calls these functions.
+#ifndef DBASPOT_SHARD_SET_REPLICA_H
+#define DBASPOT_SHARD_SET_REPLICA_H
+
+#include "backup/archiver.h"
+#include "shard/set/participant.h"
+#include "shard/set/refounding.h"
+
+typedef struct Replica {
+    Participant participant;
+    Participant reader;
+    SetId id;
+    const char *sets_dir;
+    Settings *settings;
+    Cluster *group; /* NULL: not open */
+    Node *node;
+    Archiver *archiver;
+    _Atomic uint64_t database_id;
+    _Atomic uint32_t incarnation; /* of what is on disk; UINT32_MAX: it cannot be read */
+    bool is_on_disk;
+    _Atomic bool has_stopped;
+    int64_t opened_ns, reopen_ns;
+    Status failure; /* that stopped it, until it has worked again for a while */
+    Refounding *refounding;
+    uint32_t refounding_for, prepared_for; /* incarnations */
+    SetReport report; /* under the mutex of Replicas; no voters: this node does not lead */
+} Replica;
+
+typedef struct ReplicaOrders {
+    NodeId node;   /* this one */
+    bool is_known; /* otherwise no directive has named the set, and `set` is zeros */
+    SetInfo set;
+    const char *backup;
+    Scope *scratch;
+} ReplicaOrders;
+
+void replica_init(Replica *self, ShardService *service, SetId id, const char *sets_dir);
+Status replica_find_on_disk(Ctx *ctx, Replica *self, Scope *scratch);
+/* Takes the next step towards the orders. It logs its errors. */
+void replica_supervise(Ctx *ctx, Replica *self, const ReplicaOrders *orders);
+/* Waits until it has handed its leadership over, and closes it. */
+void replica_stop(Ctx *ctx, Replica *self);
+
+#endif
