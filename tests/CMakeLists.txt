@@ -118,11 +118,18 @@ endif()
 
 # Clusters of real processes: routing, administration, the SQL suite through a follower, and histories under faults.
 if(TARGET dbaspot)
-  add_library(clock_offset MODULE cluster/clock_offset.c)
-  target_compile_definitions(clock_offset PRIVATE _GNU_SOURCE)
-  target_compile_options(clock_offset PRIVATE -fno-sanitize=all)
-  target_link_options(clock_offset PRIVATE -fno-sanitize=all)
-  foreach(test faults membership routing suite)
+  foreach(library clock_offset slow_names)
+    add_library(${library} MODULE cluster/${library}.c)
+    target_compile_definitions(${library} PRIVATE _GNU_SOURCE)
+    target_compile_options(${library} PRIVATE -fno-sanitize=all)
+    target_link_options(${library} PRIVATE -fno-sanitize=all)
+  endforeach()
+  foreach(part RANGE 1 10) # 200 sequences
+    add_test(NAME "cluster/operations/${part}" COMMAND tests/cluster/operations_test.py $<TARGET_FILE:dbaspot> --sequences 20
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("cluster/operations/${part}" PROPERTIES LABELS soak)
+  endforeach()
+  foreach(test faults membership network operations routing suite)
     add_test(NAME "cluster/${test}" COMMAND tests/cluster/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -136,7 +143,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation model suite tables)
+  foreach(test backup balance crash delegation health model repair suite tables)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)

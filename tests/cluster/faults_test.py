@@ -11,16 +11,14 @@ fault; SOAK=1 goes on to 200 faults, at any node. The seed fixes the faults, not
 
 import argparse
 import os
-import pathlib
 import random
 import shutil
 import signal
-import struct
 import subprocess
 import sys
 import time
 
-from nodes import Cluster, Failed, expect, wait_for
+from nodes import Cluster, Failed, command, enter_namespaces, expect, wait_for
 from workloads import Workloads
 
 FLAGS = ("--cluster-election-timeout", "600ms", "--cluster-log-retention", "256kB", "--autovacuum=off",
@@ -28,15 +26,10 @@ FLAGS = ("--cluster-election-timeout", "600ms", "--cluster-log-retention", "256k
 SHARDED = ("--dbaspot-shard-new-tables=on", "--cluster-election-timeout", "1500ms")
 
 
-def command(*words):
-    subprocess.run(words, check=True)
-
-
 class Nemesis:
     """Each fault is a generator: it strikes, yields while it lasts, and heals."""
 
-    def __init__(self, cluster, seed, jumps):
-        self.jumps = jumps
+    def __init__(self, cluster, seed):
         self.cluster = cluster
         self.random = random.Random(seed)
 
@@ -92,12 +85,12 @@ class Nemesis:
         return self.dropping(self.outgoing(node) + self.incoming(node), self.random.choice((5, 20)))
 
     def clock_jump(self, node):
-        seconds = self.random.choice(self.jumps)
-        with open(node.environment["CLOCK_OFFSET_FILE"], "r+b") as file:
-            file.write(struct.pack("<q", seconds))
+        seconds = self.random.choice((-86400, -600, 600, 86400))
+        node.shift_clock(seconds)
         wait_for(lambda: any(abs(float(row[0]) - time.time() - seconds) < abs(seconds) / 2
                              for row in node.local("SELECT extract(epoch FROM now())") or []), "the jump")
         yield
+        node.shift_clock(0)
 
     def full_disk(self, node):
         """Until the node, which writes into files that it has prepared, needs a new one and stops."""
@@ -140,24 +133,16 @@ FAULTS = ("partition", "pause", "kill", "clock_jump", "one_way", "packet_loss", 
 
 def start_nodes(cluster):
     for flags in ((), (), (), ("--replica", "read-only")):
-        node = cluster.new(*flags)
+        node = cluster.new(*flags).with_own_clock()
         command("mount", "-t", "tmpfs", "-o", "size=400m", "disk", node.disk)
-        offset = node.log.with_suffix(".clock")
-        offset.write_bytes(bytes(8))
-        node.environment.update(
-            CLOCK_OFFSET_FILE=str(offset),
-            LD_PRELOAD=str(pathlib.Path(cluster.program).parent / "tests" / "libclock_offset.so"),
-            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
         node.start().ready()
     cluster.settle()
 
 
 def run(cluster, arguments):
     faults = arguments.only.split(",") if arguments.only else FAULTS
-    if arguments.sharded:  # followers coordinate nothing while timestamps are ahead of the leader's wall clock
-        faults = sorted(faults, key=lambda name: name == "clock_jump")
     start_nodes(cluster)
-    nemesis = Nemesis(cluster, arguments.seed, (-5, 5) if arguments.sharded else (-86400, -600, 600, 86400))
+    nemesis = Nemesis(cluster, arguments.seed)
     work = Workloads(cluster, arguments.seed)
     work.start()
     for number in range(arguments.faults):
@@ -200,12 +185,8 @@ def main():
     parser.add_argument("--faults", type=int, default=200 if soak else len(FAULTS))
     parser.add_argument("--only")
     parser.add_argument("--sharded", action="store_true")
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
+    enter_namespaces()
     arguments = parser.parse_args()
-    if not arguments.inside:
-        os.environ["PATH"] += ":/usr/sbin"
-        os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--mount", *sys.argv, "--inside"])
-    command("ip", "link", "set", "lo", "up")
     print(f"seed {arguments.seed}", flush=True)
     cluster = Cluster(arguments.program, size=0, flags=FLAGS + (SHARDED if arguments.sharded else ()))
     try:

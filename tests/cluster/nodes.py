@@ -2,12 +2,14 @@
 """A cluster of real server processes. Each node has a loopback address of its own, so it keeps its
 ports across restarts and a packet filter can tell the nodes apart."""
 
+import http.client
 import json
 import os
 import pathlib
 import random
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
@@ -21,18 +23,28 @@ from wire import Client, Failed, expect, wait_for
 
 __all__ = ["Cluster", "Failed", "expect", "wait_for", "wire"]
 
-CLIENT_PORT, CLUSTER_PORT = 25432, 27432
+CLIENT_PORT, CLUSTER_PORT, HTTP_PORT = 25432, 27432, 28080
 EVENTUAL = "-c dbaspot.consistency=eventual"
 UNREACHABLE = (OSError, EOFError, Failed)
+
+
+def command(*words):
+    subprocess.run(words, check=True)
+
+
+def enter_namespaces():
+    """Runs the script again in user, network and mount namespaces of its own."""
+    if not os.environ.get("IN_NAMESPACES"):
+        os.environ.update(IN_NAMESPACES="1", PATH=os.environ["PATH"] + ":/usr/sbin")
+        os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--mount", *sys.argv])
+    command("ip", "link", "set", "lo", "up")
 
 
 class Node:
     def __init__(self, cluster, number, flags):
         self.cluster = cluster
-        self.host = f"{cluster.network}.{number}"
-        self.address = (self.host, CLIENT_PORT)
-        self.cluster_address = f"{self.host}:{CLUSTER_PORT}"
-        self.url = f"postgresql://postgres@{self.host}:{CLIENT_PORT}/postgres"
+        self.move(f"{cluster.network}.{number}")
+        self.serves_http = False
         self.disk = cluster.directory / str(number)
         self.data = self.disk / "data"
         self.log = cluster.directory / f"{number}.log"
@@ -43,6 +55,28 @@ class Node:
 
     def __repr__(self):
         return f"node at {self.host}"
+
+    def move(self, host):
+        """From its next start on."""
+        self.host = host
+        self.address = (host, CLIENT_PORT)
+        self.cluster_address = f"{host}:{CLUSTER_PORT}"
+        self.url = f"postgresql://postgres@{host}:{CLIENT_PORT}/postgres"
+        self.http = f"{host}:{HTTP_PORT}"
+
+    def preload(self, library, **variables):
+        self.environment.update(
+            LD_PRELOAD=str(pathlib.Path(self.cluster.program).parent / "tests" / f"lib{library}.so"),
+            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0", **variables)
+        return self
+
+    def with_own_clock(self):
+        self.log.with_suffix(".clock").write_bytes(bytes(8))
+        return self.preload("clock_offset", CLOCK_OFFSET_FILE=str(self.log.with_suffix(".clock")))
+
+    def shift_clock(self, seconds):
+        with open(self.environment["CLOCK_OFFSET_FILE"], "r+b") as file:
+            file.write(struct.pack("<q", seconds))
 
     def launch(self, *flags):
         """Starts a server with just these flags."""
@@ -56,7 +90,8 @@ class Node:
     def start(self, join=True):
         seeds = ",".join(node.cluster_address for node in self.cluster.nodes if node is not self)
         return self.launch("--cluster-listen", self.cluster_address, *self.cluster.flags,
-                           *self.flags, *(("--join", seeds) if join and seeds else ()))
+                           *self.flags, *(("--http-listen", self.http) if self.serves_http else ()),
+                           *(("--join", seeds) if join and seeds else ()))
 
     def is_running(self):
         return self.process is not None and self.process.poll() is None
@@ -95,6 +130,23 @@ class Node:
         except UNREACHABLE:
             return None
 
+    def problems(self):
+        """The kind and message of each, apart from a warning about the machine's own disk."""
+        rows = self.local("SELECT kind, message FROM dbaspot.problems WHERE kind <> 'disk_low'")
+        return [["no_answer", ""]] if rows is None else rows
+
+    def get(self, path):
+        """The status and the body; 0 while it does not answer."""
+        connection = http.client.HTTPConnection(self.http, timeout=30)
+        try:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        except (OSError, http.client.HTTPException):
+            return 0, ""
+        finally:
+            connection.close()
+
     def ready(self):
         def answers():
             expect(self.is_running(), f"{self} has ended")
@@ -131,15 +183,16 @@ class Cluster:
         path.chmod(0o600)
         return str(path)
 
-    def new(self, *flags, member=True):
+    def new(self, *flags, member=True, http=False):
         """A node that is not started yet."""
         self.made.append(Node(self, len(self.made) + 1, flags))
+        self.made[-1].serves_http = http
         if member:
             self.nodes.append(self.made[-1])
         return self.made[-1]
 
-    def add(self, *flags):
-        return self.new(*flags).start().ready()
+    def add(self, *flags, http=False):
+        return self.new(*flags, http=http).start().ready()
 
     def run(self, *arguments):
         return subprocess.run([self.program, *arguments], capture_output=True, text=True,
@@ -169,6 +222,15 @@ class Cluster:
         wait_for(lambda: self.leader().local(
             "SELECT count(*), count(*) FILTER (WHERE role <> 'learner'), "
             f"bool_and(live AND lag <= {lag}) FROM dbaspot.nodes") == wanted, "a settled cluster")
+
+    def await_health(self):
+        """Waits until no node sees a problem, and every set has all its replicas."""
+        sets = "SELECT FROM dbaspot.sets WHERE state <> 'healthy'"
+        try:
+            wait_for(lambda: all(node.local(sets) == [] and not node.problems() for node in self.nodes), "health", 90)
+        except Failed:
+            print(self.run("cluster", "status", self.nodes[0].url).stdout)
+            raise
 
     def stop(self):
         """Followers first, so that nobody new leads and commits."""

@@ -143,8 +143,12 @@ class Workloads:
 
     def start(self):
         self.cluster.leader().rows(TABLES)
-        for number, node in enumerate(self.cluster.nodes):
+        for node in self.cluster.nodes:
             wire.wait_for(lambda n=node: n.local("SELECT 1 FROM pg_class WHERE relname = 'large'"), "the tables")
+        self.spawn_clients()
+
+    def spawn_clients(self):
+        for number, node in enumerate(self.cluster.nodes):
             self.spawn(Session(self, number).work)
             self.spawn(self.repeat, self.write, node, LEVELS[0])
             for level in LEVELS:

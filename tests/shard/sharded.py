@@ -22,8 +22,8 @@ class ShardedCluster(Cluster):
     def __init__(self, program, size=3, flags=()):
         super().__init__(program, size, (*SMALL, *flags))
 
-    def new(self, *flags, member=True):
-        node = super().new(*flags, member=member)
+    def new(self, *flags, **options):
+        node = super().new(*flags, **options)
         node.flags += ("--failpoint-directory", node.disk)
         return node
 

@@ -1,0 +1,184 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The life cycle of sets: retirement, the loss of a quorum, and repairs from each source.
+
+    tests/shard/repair_test.py PROGRAM [TEST...]"""
+
+import shutil
+
+from sharded import ShardedCluster, expect, expect_equal, wait_for, wire
+
+FLAGS = ("--cluster-election-timeout", "2s", "--cluster-replace-after", "2s", "--archive-timeout", "100ms",
+         "--autovacuum=off")
+# The unique index is sharded by its own column, so its entries are in other sets than their rows.
+TABLE = ("CREATE TABLE {0} (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', {1});"
+         "INSERT INTO {0} SELECT g, -g FROM generate_series(1, 300) g")
+
+
+def succeed(cluster, *arguments):
+    result = cluster.run(*arguments)
+    expect(result.returncode == 0, f"{arguments}: {result.stdout}{result.stderr}")
+    return result.stdout + result.stderr
+
+
+def fail(cluster, text, *arguments):
+    result = cluster.run(*arguments)
+    expect(result.returncode == 1 and text in result.stderr, f"{arguments}: {result.stdout}{result.stderr}")
+    return result.stderr
+
+
+def await_value(cluster, text, wanted):
+    wait_for(lambda: cluster.value(text) == wanted, f"{wanted} from {text}", 90)
+
+
+def sets_on_disk(node):
+    return sorted(path.name for path in (node.data / "sets").iterdir())
+
+
+def restored_count(cluster, archive, table, *options):
+    node = cluster.new(member=False)
+    said = succeed(cluster, "restore", "--from", archive, "--data", node.data, *options)
+    succeed(cluster, "check", node.data)  # which compares the indexes with the rows
+    return int(succeed(cluster, "shell", node.data, "-Atc", f"SELECT count(*) FROM {table}")), said
+
+
+def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
+    with ShardedCluster(program, size=0, flags=FLAGS) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        for flags in ((), (), (), ("--region", "far")):
+            cluster.add(*flags)
+        cluster.settle()
+        first, *_, far = cluster.nodes
+        first.rows(TABLE.format("kept", "shards = 4"))
+        first.rows(TABLE.format("remote", "regions = 'far'"))
+        succeed(cluster, "backup", first.url, "--to", archive)
+        before = first.rows("SELECT clock_timestamp()")[0][0]
+        fail(cluster, "would lose their quorum", "cluster", "remove", first.url, far.id())
+        first.rows("DROP TABLE remote")
+        first.admin("drain", far.id())
+        await_value(cluster, f"SELECT count(*) FROM dbaspot.sets WHERE has_shards AND {far.id()} = ANY (replicas)", "0")
+        first.admin("remove", far.id())
+        far.exit_code()
+        cluster.nodes.remove(far)
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "3")  # the fourth of `kept` is one too many
+        cluster.await_health()
+        for node in cluster.nodes:
+            wait_for(lambda n=node: len(sets_on_disk(n)) == 3, "the deletion of the replicas")
+
+        first.rows(TABLE.format("scratch", "replicas = 1"))
+        expect_equal(cluster.value("SELECT max(id) FROM dbaspot.sets"), "6")
+        expect_equal(first.rows("SELECT count(*) FROM kept JOIN scratch USING (k, u)"), [["300"]])
+        first.rows("DROP TABLE scratch")
+        cluster.nodes[2].kill()  # with the only replica of an empty set
+        succeed(cluster, "backup", first.url, "--to", archive)
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "3")
+        cluster.nodes[2].start().ready()
+        wait_for(lambda: len(sets_on_disk(cluster.nodes[2])) == 3, "the deletion of the retired replica")
+        expect_equal(restored_count(cluster, archive, "kept")[0], 300)
+        expect_equal(restored_count(cluster, archive, "remote", "--at", before)[0], 300)
+
+
+def test_a_set_is_repaired_from_its_survivor(program):
+    """The home group's voters are in one region and stay up; the set's replicas are in another."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1", "--cluster-timeout", "5s")) as cluster:
+        first = cluster.add()
+        data = [cluster.add("--region", "data") for _ in range(3)]
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data'") + "; CREATE TABLE plain (k int)")
+        cluster.await_shards()
+        fail(cluster, "has a quorum", "cluster", "repair", first.url, "1", "--force")
+        survivor, *lost = data
+        ids = [node.id() for node in lost]
+        # The survivor has prepared a transaction that commits without it.
+        with cluster.stopped_at(first, "decision-logged", lambda: first.connect().run(
+                "INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g; INSERT INTO plain VALUES (1)")):
+            await_value(cluster, "SELECT max(lag) FROM dbaspot.sets", "0")
+            for node in lost:
+                node.kill()
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "3")
+        fail(cluster, "cluster repair", "cluster", "remove", first.url, ids[0])
+        said = succeed(cluster, "cluster", "repair", first.url)
+        expect("postgres.public.t" in said and "t_u_key" in said and "Nothing was changed" in said, said)
+        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "3")
+
+        succeed(cluster, "cluster", "repair", first.url, "--force")
+        expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
+        first.rows("INSERT INTO t SELECT g, -g FROM generate_series(401, 500) g; REINDEX TABLE t")
+        for node in lost:  # a majority of the old incarnation
+            node.start()
+        for node in lost:
+            node.ready().rows(f"INSERT INTO t VALUES ({1000 + lost.index(node)}, {lost.index(node)})")
+        cluster.await_health()
+        survivor.kill()
+        expect_equal(cluster.value("SELECT count(*) FROM t"), "502")
+        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.events WHERE kind = 'repair'"), "6")
+
+
+def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--cluster-timeout", "5s")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        first, second, third = (cluster.add() for _ in range(3))
+        cluster.settle()
+        for table in ("t", "doomed"):
+            first.rows(TABLE.format(table, "replicas = 1"))
+        succeed(cluster, "backup", first.url, "--to", archive)
+        first.rows("INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g; CREATE TABLE plain (k int)")
+        wait_for(lambda: restored_count(cluster, archive, "t")[0] == 400, "the archive")
+
+        def lose(node):
+            lost = cluster.value(f"SELECT id FROM dbaspot.sets WHERE leader = {node.id()}")
+            node.kill()
+            shutil.rmtree(node.data)
+            await_value(cluster, "SELECT count(*) FROM dbaspot.events WHERE message LIKE "
+                        f"'the shards in set {lost} are unavailable%' AND kind = 'problem'", "1")
+            return lost
+
+        lost = lose(third)
+        first.rows("DROP TABLE doomed")
+        first.rows(TABLE.format("fresh", "replicas = 1") + "; INSERT INTO plain VALUES (1)")
+        said = fail(cluster, "partial", "backup", first.url, "--to", archive)
+        expect("postgres.public.t." in said and "fresh" not in said, said)
+        succeed(cluster, "backup", first.url, "--to", archive, "--allow-partial")
+        count, said = restored_count(cluster, archive, "plain")
+        expect(count == 0 and f"--stale-sets {lost}" in said, said)
+        count, said = restored_count(cluster, archive, "t, plain", "--stale-sets", lost)
+        expect(count == 400 and "postgres.public.t" in said, said)
+        fail(cluster, "no surviving replica", "cluster", "repair", first.url, "--force")
+        fail(cluster, "holds no backups", "cluster", "repair", first.url, "--force", "--backup", first.disk / "nowhere")
+        succeed(cluster, "cluster", "repair", first.url, "--force", "--from", "backup")
+        expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
+        third.start().ready()
+        cluster.await_health()
+        cluster.await_shards()
+
+        kept = int(cluster.value(f"SELECT sum(rows) FROM dbaspot.shards WHERE table_name = 't' AND leader <> {second.id()}"))
+        lose(second)
+        succeed(cluster, "cluster", "repair", first.url, "--force", "--from", "nothing")
+        expect(0 < kept < 400, f"{kept} rows were elsewhere")
+        expect_equal(cluster.value("SELECT count(*) FROM t"), str(kept))
+        first.rows("REINDEX TABLE t; INSERT INTO t SELECT g, -g FROM generate_series(1, 400) g ON CONFLICT (k) DO NOTHING")
+        succeed(cluster, "backup", first.url, "--to", archive)
+        expect_equal(restored_count(cluster, archive, "t")[0], 400)
+        succeed(cluster, "backup", "verify", archive)
+
+
+def test_a_damaged_replica_is_fetched_again(program):
+    with ShardedCluster(program, flags=FLAGS) as cluster:
+        leader, follower, other = cluster.roles()
+        leader.rows(TABLE.format("t", "shards = 3"))
+        cluster.await_health()
+        follower.stop()
+        state = follower.data / "sets" / "1" / "raft" / "state"
+        state.write_bytes(state.read_bytes()[:-1])
+        shutil.rmtree(follower.data / "sets" / "2")
+        follower.start().ready()
+        wait_for(lambda: "set 1: deleted this node's replica" in follower.text(), "the deletion")
+        cluster.await_health()
+        other.kill()
+        expect_equal(cluster.value("SELECT count(*) FROM t"), "300")
+
+
+if __name__ == "__main__":
+    wire.main()
