@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Prometheus rules. Each cluster is one job, whose name begins with "dbaspot".
+# docs/troubleshooting.md has an entry for each alert.
 groups:
   - name: dbaspot
     rules:
@@ -12,7 +13,37 @@ groups:
         expr: dbaspot_ready == 0
         for: 2m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} has no leader, or is still joining."}
+        annotations: {summary: "{{ $labels.instance }} is catching up, has no leader, or lacks some shards."}
+      - alert: DbaspotShardsUnavailable
+        expr: min by (job) (dbaspot_shard_sets_unavailable) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} sets of {{ $labels.job }} have no quorum; see dbaspot cluster status."}
+      - alert: DbaspotShardsDegraded
+        expr: max by (job) (dbaspot_shard_sets_degraded) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} sets of {{ $labels.job }} have too few healthy replicas."}
+      - alert: DbaspotMovesBlocked
+        expr: max by (job) (dbaspot_shard_moves_blocked) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "Shard moves of {{ $labels.job }} wait for a transaction, or keep failing."}
+      - alert: DbaspotCannotWrite
+        expr: dbaspot_cannot_write == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} cannot write; its disk is full or failing."}
+      - alert: DbaspotLinkCut
+        expr: dbaspot_cluster_links_cut > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot reach {{ $value }} live nodes."}
+      - alert: DbaspotClockWrong
+        expr: abs(dbaspot_clock_error_seconds) > 2
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of {{ $labels.instance }} is {{ $value }} s off."}
       - alert: DbaspotFrequentElections
         expr: max by (job) (changes(dbaspot_raft_term[15m])) > 5
         labels: {severity: warning}

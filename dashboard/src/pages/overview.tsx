@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Health and topology. The nodes are read from the connected node, which works without a quorum.
+// Health and topology. The nodes, sets and problems are read from the connected node, which works without a quorum.
 import { sql } from "dbaspot";
-import { Badge, Panel, Problem } from "../components/panel";
+import { Badge, Panel, Problem, Table } from "../components/panel";
 import { bytes, count, duration, optional, percent } from "../format";
 import { type History, HistoryChart, latest, nodeName, useHistory } from "../history";
 import { useRows } from "../session";
@@ -21,13 +21,32 @@ interface Node {
     draining?: boolean;
 }
 
+interface Fault {
+    severity: string;
+    message: string;
+    advice: string;
+}
+
+interface ShardSet {
+    id: number;
+    state: string;
+    leader?: number;
+    replicas: string;
+    healthy: string;
+    lag: number;
+}
+
 const SINGLE: Node = { id: 0, address: location.host, role: "single", live: true };
 
-function health(nodes: Node[]): [tone: string, label: string] {
+function health(nodes: Node[], faults: Fault[]): [tone: string, label: string] {
     const voters = nodes.filter(({ role }) => role !== "learner");
     if (voters.filter(({ live }) => live).length * 2 <= voters.length) return ["bad", "No quorum"];
-    if (!nodes.some((node) => node === SINGLE || (node.live && node.role === "leader"))) return ["bad", "No leader"];
-    return nodes.every(({ live }) => live) ? ["good", "Healthy"] : ["warning", "Degraded"];
+    if (!nodes.some((node) => node === SINGLE || (node.live && node.role === "leader")))
+        return ["bad", "No leader"];
+    if (faults.some(({ severity }) => severity === "critical")) return ["bad", "Critical"];
+    return nodes.every(({ live }) => live) && faults.length === 0
+        ? ["good", "Healthy"]
+        : ["warning", "Degraded"];
 }
 
 function NodeCard({ node, history }: { node: Node; history?: History }) {
@@ -77,9 +96,23 @@ export function Overview() {
       FROM dbaspot.nodes ORDER BY region, zone, id`,
         { consistency: "eventual" },
     );
+    const faults = useRows<Fault>(
+        sql`SELECT severity, concat_ws(': ', message, detail) AS message, advice FROM dbaspot.problems`,
+        { consistency: "eventual" },
+    );
+    const sets = useRows<ShardSet>(
+        sql`SELECT id::int, state, leader::int, array_to_string(replicas, ', ') AS replicas,
+                   array_to_string(healthy_replicas, ', ') AS healthy, lag::float8
+            FROM dbaspot.sets ORDER BY id`,
+        { consistency: "eventual" },
+    );
     const { current, all, error } = useHistory(SECONDS);
     const nodes = members.data?.length === 0 ? [SINGLE] : (members.data ?? []);
-    const [tone, label] = members.error ? ["bad", "Unreachable"] : members.data ? health(nodes) : ["", "–"];
+    const [tone, label] = members.error
+        ? ["bad", "Unreachable"]
+        : members.data
+          ? health(nodes, faults.data ?? [])
+          : ["", "–"];
     const chart = { nodes: all, seconds: SECONDS };
 
     function combined(metric: string, combine = (a: number, b: number) => a + b) {
@@ -100,9 +133,32 @@ export function Overview() {
                     }
                 />
                 <Tile title="Queries per second" value={optional(count, combined("queries"))} />
-                <Tile title="Highest p99 latency" value={optional(duration, combined("p99_seconds", Math.max))} />
+                <Tile
+                    title="Highest p99 latency"
+                    value={optional(duration, combined("p99_seconds", Math.max))}
+                />
             </div>
             <Problem error={members.error ? undefined : error} />
+            {!!faults.data?.length && (
+                <Table
+                    title="Problems"
+                    rows={faults}
+                    empty=""
+                    columns={[
+                        {
+                            key: "severity",
+                            title: "Severity",
+                            render: ({ severity }) => (
+                                <Badge tone={severity === "critical" ? "bad" : "warning"}>
+                                    {severity}
+                                </Badge>
+                            ),
+                        },
+                        { key: "message", title: "Problem" },
+                        { key: "advice", title: "What to do" },
+                    ]}
+                />
+            )}
             {[...new Set(nodes.map(({ region }) => region))].map((region) => (
                 <Panel title={region ? `Region ${region}` : "Nodes"}>
                     <div class="nodes">
@@ -111,15 +167,42 @@ export function Overview() {
                             .map((node) => (
                                 <NodeCard
                                     node={node}
-                                    history={current.find((history) => node.live && history.node === node.id)}
+                                    history={current.find(
+                                        (history) => node.live && history.node === node.id,
+                                    )}
                                 />
                             ))}
                     </div>
                 </Panel>
             ))}
+            {!!sets.data?.length && (
+                <Table
+                    title="Sets of shards"
+                    rows={sets}
+                    empty=""
+                    columns={[
+                        { key: "id", title: "Set" },
+                        { key: "state", title: "State" },
+                        { key: "leader", title: "Leader" },
+                        { key: "replicas", title: "Replicas" },
+                        { key: "healthy", title: "Live and caught up" },
+                        { key: "lag", title: "Lag, entries", format: count },
+                    ]}
+                />
+            )}
             <div class="charts">
-                <HistoryChart title="Queries per second" metric="queries" format={count} {...chart} />
-                <HistoryChart title="Latency, p99" metric="p99_seconds" format={duration} {...chart} />
+                <HistoryChart
+                    title="Queries per second"
+                    metric="queries"
+                    format={count}
+                    {...chart}
+                />
+                <HistoryChart
+                    title="Latency, p99"
+                    metric="p99_seconds"
+                    format={duration}
+                    {...chart}
+                />
             </div>
         </>
     );
