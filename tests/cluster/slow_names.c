@@ -4,10 +4,10 @@
 // NAMES_DIR/NAME holds a delay in milliseconds and an address; an empty address does not resolve.
 #include <dlfcn.h>
 #include <netdb.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 typedef int (*Lookup)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 
@@ -30,6 +30,6 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *host, const c
         return EAI_NONAME;
     line[fread(line, 1, sizeof line - 1, file)] = '\0';
     fclose(file);
-    usleep((useconds_t)strtoul(line, &address, 10) * 1000);
+    poll(NULL, 0, (int)strtol(line, &address, 10));
     return next(address + strspn(address, " "), port, &numeric, out);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `dbaspot cluster status` and `can-stop`. See cluster_command.h.
+// `dbaspot cluster status` and `can-stop`. They read only views that the contacted node answers
+// from its own memory, so they work without a quorum. cluster_command.c calls them.
 #include "cli/admin/admin.h"
 #include "cli/admin/cluster_command.h"
 #include "os/clock.h"

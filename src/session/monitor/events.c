@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Encoding events, and choosing what of a statement may be kept. See events.h.
+// Encoding events, and choosing what of a statement may be kept. Sessions and shard/health/events.c
+// write events; the view dbaspot.events reads them. See events.h.
 #include "session/monitor/events.h"
 
 #include "base/bytes.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Walks the catalog and looks up each relation's shard map. See contents.h.
+// Walks the catalog and looks up each relation's shard map. Repairs, partial backups and the view
+// dbaspot.set_contents use it to say which tables a set affects. See contents.h.
 #include "shard/balance/contents.h"
 
 #include "session/own_session.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The encoding of a node's report. See node_report.h.
+// The encoding of a node's report: its figures, then its groups, then its notes. The monitor
+// encodes its own node's, and health.c decodes all. See node_report.h.
 #include "shard/health/node_report.h"
 
 #include "base/bytes.h"

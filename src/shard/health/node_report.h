@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node tells all others about itself, several times a second (cluster/report.h). Plain data.
+// What a node tells all others about itself, several times a second (cluster/report.h). It lets
+// each node judge the cluster's health without a leader. Plain data.
 #ifndef DBASPOT_SHARD_HEALTH_NODE_REPORT_H
 #define DBASPOT_SHARD_HEALTH_NODE_REPORT_H
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A bounded array. See notes.h.
+// A bounded array under a mutex, with one entry for each kind and subject. Any part of a node that
+// meets a lasting fault puts it here, and the monitor reports it. See notes.h.
 #include "shard/health/notes.h"
 
 #include "base/memory.h"

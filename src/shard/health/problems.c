@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds what is wrong in a Standing; problems.def says what to do about it. Pure functions.
+// Finds what is wrong in a Standing; problems.def says what to do about it. The view
+// dbaspot.problems and the metrics show the result. Pure functions.
 #include "shard/health/health.h"
 
 #include <stdlib.h>

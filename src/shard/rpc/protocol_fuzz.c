@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The decoders of calls, directives and shard maps on arbitrary bytes; the first byte chooses one.
-// Whatever is accepted must be safe to use.
+// The decoders of calls, directives, shard maps, set tables, reports and events on arbitrary bytes;
+// the first byte chooses one. Whatever is accepted must be safe to use.
+#include "session/monitor/events.h"
 #include "shard/balance/directive.h"
 #include "shard/coord/shard_map.h"
+#include "shard/health/node_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 
@@ -63,10 +65,49 @@ static void decode_map(Ctx *ctx, Scope *scope, ByteReader *reader)
         ASSERT(set_id_is_valid(shard_map_at_key(scope, map, reader->rest)->set));
 }
 
+static void decode_sets(Ctx *ctx UNUSED, Scope *scope, ByteReader *reader)
+{
+    SetTable *table = scope_new(scope, SetTable);
+    StrBuf again = {0};
+
+    set_table_decode(reader, table);
+    if (!reader->bad) {
+        set_table_encode(&again, table);
+        *reader = (ByteReader){.rest = strbuf_str(&again)};
+        set_table_decode(reader, table);
+        ASSERT(!reader->bad && reader->rest.len == 0);
+    }
+    strbuf_free(&again);
+}
+
+static void decode_node_report(Ctx *ctx UNUSED, Scope *scope, ByteReader *reader)
+{
+    StrBuf again = {0};
+    NodeReport report;
+
+    if (!node_report_decode(scope, reader->rest, &report))
+        return;
+    for (uint32_t i = 0; i < report.notes_count; i++)
+        ASSERT(problem_infos[report.notes[i].kind].name[0]);
+    node_report_encode(&again, &report, true);
+    bool is_valid = node_report_decode(scope, strbuf_str(&again), &report);
+    ASSERT(is_valid);
+    strbuf_free(&again);
+}
+
+static void decode_event(Ctx *ctx UNUSED, Scope *scope, ByteReader *reader)
+{
+    Str key = bytes_take_str(reader);
+    ClusterEvent event;
+
+    cluster_event_decode(key, str_copy(scope, reader->rest), &event);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     static void (*const decoders[])(Ctx *, Scope *, ByteReader *) = {
-        decode_request, decode_replies, decode_claim, decode_directive, decode_map};
+        decode_request, decode_replies, decode_claim,       decode_directive,
+        decode_map,     decode_sets,    decode_node_report, decode_event};
     ByteReader reader = {.rest = str_make((const char *)bytes, count)};
     Scope *scope = scope_open(NULL, "fuzz");
     Ctx ctx;
