@@ -269,6 +269,8 @@ static Status analyze(Session *session, Run *run, const TableList *list)
     DdlEnv env;
 
     TRY(session_txn_ensure(session));
+    if (session->options.background)
+        TRY(table_locks_announce_analysis(session));
     do {
         error_clear(&session->ctx);
         TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
@@ -306,6 +308,8 @@ static Status visit_tables(Session *session, TableList *list, bool settles)
     bool is_locked;
 
     TRY(session_txn_ensure(session));
+    if (settles && !list->skips_locked)
+        TRY(table_locks_await_background(session));
     for (uint32_t i = 0; i < list->tables.count; i++) {
         TxnSavepoint before = txn_savepoint(session->txn);
         TRY(table_locks_maintain(session, &list->tables.data[i], &is_locked));

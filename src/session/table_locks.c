@@ -7,7 +7,12 @@
 #include "catalog/acl.h"
 #include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
+#include "os/clock.h"
+#include "txn/delegated.h"
 #include "txn/rows/row_lock.h"
+
+#define SNAPSHOT_GRACE_NS INT64_C(200000000)
+#define POLL_NS           INT64_C(2000000)
 
 /* LOCK TABLE asks for one of the privileges whose statements take such locks. */
 static Status check_privilege(Session *session, Oid role, const Object *relation, TableLock mode)
@@ -119,4 +124,33 @@ Status table_locks_maintain(Session *session, const MaintenanceLock *request, bo
         session_notice(session, NOTICE_WARNING, st == OK ? "42P01" : "55P03",
                        "skipping %s of \"%s\" --- %s", request->verb, request->name, obstacle);
     return OK;
+}
+
+/* pg_statistic, which PostgreSQL's ANALYZE locks in the same mode. */
+static const LockTag ANALYSIS_LOCK = {.kind = LOCK_TABLE, .object = 2619};
+
+Status table_locks_announce_analysis(Session *session)
+{
+    bool is_granted;
+
+    return txn_lock_here(&session->ctx, session->txn, &ANALYSIS_LOCK,
+                         table_lock_bit(TABLE_ROW_EXCLUSIVE), INT64_MAX, &is_granted);
+}
+
+Status table_locks_await_background(Session *session)
+{
+    Status st = OK;
+    Timestamp ts = storage_durable_ts(session->node->storage);
+    uint8_t mode = table_lock_bit(TABLE_SHARE);
+    bool is_granted;
+    Event never;
+
+    TRY(txn_lock_here(&session->ctx, session->txn, &ANALYSIS_LOCK, mode, INT64_MAX, &is_granted));
+    txn_unlock_last(session->txn, &ANALYSIS_LOCK, mode);
+    event_init(&never);
+    for (int64_t deadline_ns = clock_mono_ns() + SNAPSHOT_GRACE_NS;
+         txn_manager_horizon(session->node->txns) < ts && clock_mono_ns() < deadline_ns;)
+        event_wait_until(&never, clock_mono_ns() + POLL_NS);
+done:
+    return st;
 }

@@ -22,4 +22,10 @@ typedef struct MaintenanceLock {
 /* Takes SHARE UPDATE EXCLUSIVE, waiting in place. *is_locked false: the table is busy or gone. */
 Status table_locks_maintain(Session *session, const MaintenanceLock *request, bool *is_locked);
 
+/* An automatic ANALYZE calls this before it takes its snapshot. */
+Status table_locks_announce_analysis(Session *session);
+/* An older snapshot keeps VACUUM from moving newer rows. This waits for that of an automatic
+   ANALYZE, which has a low priority and may take long, and briefly for all others. */
+Status table_locks_await_background(Session *session);
+
 #endif

@@ -65,5 +65,20 @@ def test_what_is_locked_comes_later(server):
     other.close()
 
 
+def test_analysis_does_not_hinder_vacuum(server):
+    """It has a snapshot that is older than the rows which VACUUM must move."""
+    with Client(server) as client:
+        client.rows("CREATE TABLE moved (id int PRIMARY KEY) WITH (tier = columns)")
+        columns = ", ".join(f"md5((n + {i})::text) AS c{i}" for i in range(10))
+        client.rows(f"CREATE TABLE slow AS SELECT 1 AS v, {columns} FROM generate_series(1, 30000) n")
+        count = 0
+        while distinct(client, "slow") is None:
+            count += 1
+            client.rows(f"INSERT INTO moved VALUES (-{count})")
+            client.rows("VACUUM moved")
+            found = client.rows("SELECT rows FROM dbaspot.tiers WHERE table_name = 'moved' AND tier = 'files'")
+            expect(found and int(found[0][0]) == count, f"{found} of {count} rows are in files")
+
+
 if __name__ == "__main__":
     main(lambda program: Server(program, "--autovacuum-naptime", "20ms"))
