@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/class/class.h"
+#include "catalog/row_stamp.h"
 #include "catalog/statistics.h"
 #include "catalog/types/collation.h"
 #include "types/collation/key_collation.h"
@@ -723,6 +724,8 @@ Status catalog_decode(Ctx *ctx, Scope *scope, Str bytes, Object **out)
     if (coder.failed)
         return error_raise(ctx, E_DATA_CORRUPTED, "the catalog row of \"%.*s\" is cut short",
                            (int)head.name.len, head.name.ptr);
+    if (object->kind == OBJECT_TABLE)
+        table_ensure_stamps(scope, (Table *)object);
     *out = object;
     return OK;
 }

@@ -203,7 +203,7 @@ typedef struct Table {
     uint32_t columns_count;
     const Column *columns; /* live columns, in order; dropped ones are only in older schemas */
     uint32_t next_column_id;
-    Relation relation; /* schemas for storage; current schema = columns, same order */
+    Relation relation; /* schemas for storage; the current one: `columns`, then row_stamp.h */
     /* The clustering key: the primary key given at creation; none: a hidden bigint row id. Its key
        columns in order; key_columns_count 0 = hidden row id. */
     uint32_t key_columns_count;

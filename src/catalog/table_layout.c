@@ -3,6 +3,7 @@
 // Reading a table's options that say how its rows are kept: strictly when a statement gives them,
 // leniently when they come from the catalog. See table_layout.h. Any thread.
 #include "catalog/table_layout.h"
+#include "catalog/row_stamp.h"
 #include "storage/sharded/shard_key.h"
 
 #define GROUP_ROWS_MAX 1048576u
@@ -148,8 +149,8 @@ StorageTable table_in_columns(Scope *scope, const Table *table)
     Str *names = scope_new_array(scope, Str, table->columns_count + 1);
     TableLayout layout = table_layout(table->options);
 
-    for (uint32_t i = 0; i < table->columns_count; i++)
-        names[i] = table->columns[i].name;
+    for (uint32_t i = 0; i <= table->columns_count; i++)
+        names[i] = table_stored_column(table, i)->name;
     StorageTable out = {.relation = &table->relation,
                         .names = names,
                         .since = table->object.version,

@@ -4,6 +4,7 @@
 // the query begins. Storage passes over the row groups that lie outside; the filters are evaluated
 // on the rest all the same. Built once a query; any worker reads them. Joins above add the span of
 // the keys that they look for, and a sort with a limit what it has learnt, morsel by morsel.
+#include "catalog/row_stamp.h"
 #include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
@@ -79,7 +80,7 @@ static bool make_bound(const Worker *worker, const ScanSource *self, ScanZone *o
         columns[0] >= self->columns_count || !to->ops->bound(to, state, &bound))
         return false;
     uint32_t at = scan->column_at[columns[0]];
-    if (bound.keeps_null && !scan->table->columns[at].not_null)
+    if (bound.keeps_null && !table_stored_column(scan->table, at)->not_null)
         return false;
     *out = (ScanZone){.column_id = schema->columns[at].column_id,
                       .has_low = bound.descending,

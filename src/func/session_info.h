@@ -54,6 +54,7 @@ typedef struct SessionHooks {
     Status (*sequence_current)(void *session, Ctx *ctx, Oid sequence, int64_t *out);
     Status (*sequence_set)(void *session, Ctx *ctx, Oid sequence, int64_t value, bool is_called);
     Status (*last_value)(void *session, Ctx *ctx, int64_t *out);
+    uint64_t (*transaction_id)(void *session);
     Status (*setting_get)(void *session, Ctx *ctx, Scope *scope, Str name, bool missing_ok,
                           Str *out, bool *found);
     Status (*setting_set)(void *session, Ctx *ctx, Str name, Str value, bool local);

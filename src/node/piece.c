@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "catalog/codec.h"
+#include "catalog/row_stamp.h"
 #include "catalog/table_layout.h"
 #include "node/checksum.h"
 #include "storage/table/table.h"
@@ -77,7 +78,9 @@ static Status check_piece(Ctx *ctx, Storage *storage, const Snapshot *snapshot, 
     Batch batch;
 
     if (piece_describe(storage, scope, piece, &table)) {
-        uint32_t count = relation_schema(table.relation)->columns_count;
+        const RowSchema *schema = relation_schema(table.relation);
+        uint32_t count = schema->columns_count; /* equal values have equal checksums */
+        count -= count && schema->columns[count - 1].column_id == ROW_STAMP_COLUMN_ID;
         uint32_t *columns = scope_new_array(scope, uint32_t, count + 1);
         for (uint32_t i = 0; i < count; i++)
             columns[i] = i;

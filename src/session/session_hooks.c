@@ -187,6 +187,13 @@ static Status hook_last_value(void *arg, Ctx *ctx, int64_t *out)
     return hook_sequence_current(session, ctx, session->last_sequence, out);
 }
 
+static uint64_t hook_transaction_id(void *arg)
+{
+    const Session *session = arg;
+
+    return session->txn ? txn_id(session->txn) : 0;
+}
+
 static Status hook_setting_get(void *arg, Ctx *ctx, Scope *scope, Str name, bool missing_ok,
                                Str *out, bool *found)
 {
@@ -269,6 +276,7 @@ const SessionHooks session_hooks = {
     .sequence_current = hook_sequence_current,
     .sequence_set = hook_sequence_set,
     .last_value = hook_last_value,
+    .transaction_id = hook_transaction_id,
     .setting_get = hook_setting_get,
     .setting_set = hook_setting_set,
     .blocking_pids = hook_blocking_pids,

@@ -142,8 +142,8 @@ static bool collector_dropped(void *arg, RelationId relation)
 }
 
 /* A directory of another format is left alone, a new one is marked. Format 1 had no tier 5, format
-   2 no loads, format 3 no logged drops: they become one of today's, which a program from then must
-   not open. */
+   2 no loads, format 3 no logged drops, format 4 no stamps in rows: they become one of today's,
+   which a program from then must not open. */
 static Status check_format(Ctx *ctx, Scope *scope, Storage *storage)
 {
     Status st = OK;

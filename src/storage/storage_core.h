@@ -23,7 +23,7 @@
 #include "storage/write/change_times.h"
 
 #define LAYERS_MAX               128u
-#define FORMAT_VERSION           4u
+#define FORMAT_VERSION           5u
 #define VIEWS_MAX                4096u
 #define VIEW_PINS_BITS           52
 #define META_FLUSHED             STR("flushed")

@@ -3,6 +3,7 @@
 // The transaction manager: the state that all transactions of one storage share.
 // Thread-safe once it is open.
 #include "base/memory.h"
+#include "os/clock.h"
 #include "txn/txn_int.h"
 
 Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
@@ -17,7 +18,9 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     manager->serial = serial_ring_new(storage);
     manager->key_changes = key_change_log_new();
     mutex_init(&manager->escalations.mutex);
-    atomic_store(&manager->next_id, storage_installed_ts(storage) + 1);
+    /* Ids stamp rows, so the nodes of a cluster must not count from the same commit. */
+    Timestamp now = (Timestamp)clock_wall_us() << TIMESTAMP_COUNTER_BITS;
+    atomic_store(&manager->next_id, MAX(storage_installed_ts(storage), now) + 1);
     mutex_init(&manager->prepared_mutex);
     mutex_init(&manager->watch.mutex);
     manager->is_replica = storage_is_replica(storage);

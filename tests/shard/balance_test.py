@@ -69,10 +69,13 @@ def test_single_copies_leave_a_draining_node(program):
         cluster.rows(f"CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE) WITH (replicas = 1); {FILL};"
                      "CREATE TABLE pinned (name text UNIQUE) WITH (regions = 'eu', compression = 'none');"
                      "INSERT INTO pinned SELECT 'stays in the ' || 'union ' || g FROM generate_series(1, 99) g; ANALYZE")
+        stamps = "SELECT DISTINCT xmin::text FROM t WHERE k >= 200"  # rows that only move
+        before = cluster.rows(stamps)
         with nodes[0].connect() as client, writing(cluster):
             expect_error(client, "SELECT dbaspot_cluster_remove(3)", "55000")
             client.rows("SELECT dbaspot_cluster_drain(3)")
             cluster.await_shards("bool_and(replicas = '{2}')")
+        expect_equal(cluster.rows(stamps), before)
         wait_for(lambda: not any((nodes[2].data / "sets").iterdir()), "the deletion of the replica")
         expect(not (nodes[0].data / "sets").exists(), "a coordinator stores shards")
         cluster.stop()

@@ -34,6 +34,14 @@ def expect_same(found, wanted):
     expect(found == wanted, "\n".join(list(difference)[:20]))
 
 
+def expect_stamps(server):
+    """A release's rows have the frozen xmin until they are written, also after compaction and a restart."""
+    with Client(server) as client:
+        client.rows("VACUUM keyless")
+        found = client.rows("SELECT count(*) FILTER (WHERE xmin = '2') > 0, count(*) FILTER (WHERE xmin <> '2') FROM keyless")
+    expect(found == [["t", "1"]], f"old rows, and the one that change.sql adds: {found}")
+
+
 def directory_opens(build, release, variant, answers, directory):
     program, flags = str(build / "dbaspot"), key_flags(variant, directory)
     steps = list(zip(SCRIPTS, answers, strict=True))
@@ -41,6 +49,7 @@ def directory_opens(build, release, variant, answers, directory):
         with Server(program, *flags, directory=directory) as server:
             for script, wanted in part:
                 expect_same(psql(("127.0.0.1", server.port), release / script), wanted)
+            expect_stamps(server)
     # The first start has fixed the literals of indexes, so another default zone finds them intact.
     run([program, "check", *flags, "--timezone=Pacific/Honolulu", f"{directory}/data"])
 

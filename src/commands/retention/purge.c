@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
+#include "catalog/row_stamp.h"
 #include "catalog/sync/versions.h"
 #include "commands/ddl_int.h"
 #include "commands/table/rewrite.h"
@@ -20,6 +21,8 @@ bool table_keeps_dropped_columns(const Catalog *catalog, Scope *scope, const Tab
         const RowSchema *schema = relation->schemas[i];
         for (uint32_t k = 0; k < schema->columns_count; k++) {
             uint32_t id = schema->columns[k].column_id;
+            if (id == ROW_STAMP_COLUMN_ID)
+                continue;
             found |= id >= highest && ddl_column_by_id(table, id) == UINT32_MAX;
             highest = MAX(highest, id);
         }

@@ -4,6 +4,7 @@
 // constraints sorted out, CHECKs, keys, and the names of constraints and indexes. CREATE TABLE and
 // ALTER TABLE share these. One thread.
 #include "catalog/incremental/incremental.h"
+#include "catalog/row_stamp.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "commands/ddl_int.h"
@@ -50,31 +51,14 @@ void ddl_draft_new_relation(Ddl *d, TableDraft *draft)
 
 static Status add_row_schema(Ddl *d, TableDraft *draft)
 {
-    Relation *relation = &draft->table.relation;
-    uint32_t count = relation->schemas_count;
-    const RowSchema **schemas = scope_new_array(d->scope, const RowSchema *, count + 1);
-    RowSchema *schema = scope_new(d->scope, RowSchema);
-    RowColumn *columns = scope_new_array(d->scope, RowColumn, draft->columns.count + 1);
-
-    if (count >= ROW_SCHEMAS_MAX) {
+    if (draft->table.relation.schemas_count >= ROW_SCHEMAS_MAX) {
         Status st = error_raise(d->ctx, E_PROGRAM_LIMIT_EXCEEDED,
                                 "the columns of table \"%.*s\" have changed too often",
                                 STR_ARGS(draft->table.object.name));
         error_hint(d->ctx, "Copy it into a new table.");
         return st;
     }
-    if (count)
-        memcpy(schemas, relation->schemas, count * sizeof *schemas);
-    for (uint32_t i = 0; i < draft->columns.count; i++) {
-        const Column *column = &draft->columns.data[i];
-        columns[i] = (RowColumn){column->id, column->type, column->missing, false};
-    }
-    *schema = (RowSchema){.version = count ? (uint16_t)(schemas[count - 1]->version + 1) : 1,
-                          .columns_count = draft->columns.count,
-                          .columns = columns};
-    schemas[count] = schema;
-    relation->schemas = schemas;
-    relation->schemas_count = count + 1;
+    table_add_row_schema(d->scope, &draft->table);
     return OK;
 }
 

@@ -4,6 +4,7 @@
 // scan keeps them in one morsel (Stage.key_prefix). So a worker's groups are complete when its
 // morsel ends, or, if they have become many, where the sorted columns change; they are pushed on at
 // once, and nothing has to be merged or kept.
+#include "catalog/row_stamp.h"
 #include "catalog/statistics.h"
 #include "exec/agg/agg.h"
 #include "exec/scan.h"
@@ -125,7 +126,7 @@ static int32_t group_slot(const Plan *plan, uint32_t column_id)
         if (group->kind != EXPR_COLUMN || group->column.slot < 0)
             continue;
         uint32_t at = scan->column_at[group->column.slot];
-        if (scan->table->columns[at].id == column_id)
+        if (table_stored_column(scan->table, at)->id == column_id)
             return group->column.slot;
     }
     return -1;

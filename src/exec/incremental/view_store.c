@@ -2,6 +2,7 @@
 //
 // Writes the rows and index entries of a view, into a reader's overlay or a fold's transaction. No
 // row locks are needed: a view has one fold at a time and no other writer.
+#include "catalog/row_stamp.h"
 #include "exec/incremental/incremental_int.h"
 #include "types/cast.h"
 
@@ -54,6 +55,7 @@ Status view_store_encode(Maintenance *m, const Batch *batch, Str **out)
                             false, m->env.io, &rows.columns[i]));
     }
     strbuf_init_in(bytes, m->scratch);
+    rows = rows_with_stamp(m->scratch, view, &rows, 0, ROW_STAMP_FROZEN);
     TRY(row_encode_batch(m->ctx, &view->relation, &rows, 0, count, bytes, ends + 1));
     for (uint32_t i = 0; i < count; i++)
         (*out)[i] = str_make(bytes->ptr + ends[i], ends[i + 1] - ends[i]);

@@ -4,6 +4,7 @@
 // then it is left out, or that one is locked, read and updated. If the row in the way is newer
 // than the snapshot, READ COMMITTED takes the row's turn again at a newer one; other levels fail.
 #include "base/map.h"
+#include "catalog/row_stamp.h"
 #include "exec/modify/modify_int.h"
 #include "sql/plan/recheck.h"
 #include "txn/delegated.h"
@@ -15,7 +16,7 @@ struct Conflict {
     RowWriter *writer;
     const ConflictPlan *plan;
     Returning *returning;
-    RowCodec *codec; /* all columns */
+    RowCodec *codec; /* all columns, and the stamp */
     Eval *where;
     Eval **new_row;
     StrMap *seen; /* keys inserted or updated by this statement */
@@ -38,13 +39,15 @@ Status conflict_new(RowWriter *writer, Returning *returning, Conflict **out)
     *out = self;
     if (!plan->do_update)
         goto done;
-    for (uint32_t i = 0; i < table->columns_count; i++)
+    for (uint32_t i = 0; i <= table->columns_count; i++)
         all[i] = i;
     self->mode = table_assignment_lock(table, plan->updated);
-    self->codec = row_codec_new(worker->scope, &table->relation, all, table->columns_count);
+    self->codec = row_codec_new(worker->scope, &table->relation, all, table->columns_count + 1);
     self->seen = strmap_new(worker->scope);
-    Visible visible = {.first = row_writer_columns(writer, plan->existing),
-                       .first_count = table->columns_count,
+    PlanColumn *existing = row_writer_columns(writer, plan->existing);
+    existing[table->columns_count] = (PlanColumn){.id = plan->stamp, .type = row_stamp_column.type};
+    Visible visible = {.first = existing,
+                       .first_count = table->columns_count + 1,
                        .second = row_writer_columns(writer, plan->excluded),
                        .second_count = table->columns_count};
     if (plan->where)
@@ -194,13 +197,13 @@ static Status update_existing(Conflict *self, const Batch *existing, Str key, co
     Worker *worker = self->writer->worker;
     uint32_t columns = self->writer->table->columns_count;
     uint32_t width = MAX(2 * columns + 1, excluded->columns_count);
-    Vector *both = scope_new_array(worker->batch, Vector, 2 * columns);
+    Vector *both = scope_new_array(worker->batch, Vector, 2 * columns + 1);
     Vector *update = scope_new_array(worker->batch, Vector, width);
-    Batch in = {1, 2 * columns, both}, row = {1, 2 * columns + 1, update};
+    Batch in = {1, 2 * columns + 1, both}, row = {1, 2 * columns + 1, update};
     const Vector *v;
 
-    memcpy(both, existing->columns, columns * sizeof *both);
-    memcpy(both + columns, excluded->columns, columns * sizeof *both);
+    memcpy(both, existing->columns, (columns + 1) * sizeof *both);
+    memcpy(both + columns + 1, excluded->columns, columns * sizeof *both);
     /* Before the WHERE clause, which must not see a hidden row. */
     TRY(row_writer_check_policies(self->writer, POLICY_OLD_ROW, existing));
     if (self->where) {

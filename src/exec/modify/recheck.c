@@ -7,13 +7,14 @@
 #include "catalog/class/class.h"
 #include "sql/plan/partition.h"
 #include "types/compare.h"
+#include "catalog/row_stamp.h"
 
 typedef struct LockedTable {
     const Table *table;
     bool is_partitioned;
     RowState state; /* of the row at hand */
     KeyPlace place;
-    Batch newest; /* the table's columns and the key, if the row has changed */
+    Batch newest; /* the table's columns, the key and the stamp, if the row has changed */
 } LockedTable;
 
 struct Rechecker {
@@ -89,7 +90,7 @@ static const Table *find_leaf(const Worker *worker, const Table *table, Relation
 static void add_key(Worker *worker, LockedTable *locked)
 {
     uint32_t count = locked->table->columns_count;
-    Vector *columns = scope_new_array(worker->batch, Vector, count + 1);
+    Vector *columns = scope_new_array(worker->batch, Vector, count + 2);
     StrBuf key = {0};
 
     if (locked->is_partitioned)
@@ -100,7 +101,9 @@ static void add_key(Worker *worker, LockedTable *locked)
     for (uint32_t i = 0; i < count; i++)
         columns[i] = locked->newest.columns[i];
     datum_to_vector(&value, worker->batch, &columns[count]);
-    locked->newest = (Batch){1, count + 1, columns};
+    if (locked->newest.columns_count > count)
+        columns[count + 1] = locked->newest.columns[count];
+    locked->newest = (Batch){1, locked->newest.columns_count + 1, columns};
 }
 
 static Status read_newest(Worker *worker, LockedTable *locked)
@@ -117,8 +120,9 @@ static Status read_newest(Worker *worker, LockedTable *locked)
         while (!str_equal(leaf->columns[positions[i]].name, table->columns[i].name))
             positions[i]++;
     }
-    RowCodec *codec =
-        row_codec_new(worker->batch, &leaf->relation, positions, table->columns_count);
+    positions[table->columns_count] = leaf->columns_count;
+    RowCodec *codec = row_codec_new(worker->batch, &leaf->relation, positions,
+                                    table->columns_count + table_has_stamps(leaf));
     txn_newest_open(worker->query->env->txn, &snapshot);
     TRY(table_get(worker->ctx, worker->batch, &snapshot, leaf->relation_id, locked->place.key, &row,
                   &found));

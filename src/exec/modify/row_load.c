@@ -7,6 +7,7 @@
 // load last, so that one that must wait for a lock has left nothing there.
 #include "exec/modify/row_writer.h"
 
+#include "catalog/row_stamp.h"
 #include "catalog/table_layout.h"
 #include "exec/fast_paths.h"
 #include "storage/write/load.h"
@@ -83,6 +84,15 @@ static Status end_load(RowWriter *writer)
     return load ? table_load_finish(writer->worker->ctx, load) : OK;
 }
 
+/* The batch has the table's columns and the key. */
+static Status add_to_load(RowWriter *writer, const Batch *batch)
+{
+    Worker *worker = writer->worker;
+    Batch stored = rows_with_stamp(worker->batch, writer->table, batch, 1, txn_id(writer->txn));
+
+    return table_load_add(worker->ctx, writer->load.load, &stored);
+}
+
 /* Locks the batch's keys, which are its last column, and asks whether they fit into the load. */
 static Status try_fit(RowWriter *writer, const Batch *batch, const Str *end, LoadFit *out)
 {
@@ -143,7 +153,7 @@ Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded)
     if (writer->load.sort)
         TRY(load_sort_add(writer->load.sort, &batch));
     else
-        TRY(table_load_add(worker->ctx, writer->load.load, &batch));
+        TRY(add_to_load(writer, &batch));
 done:
     return st;
 }
@@ -169,7 +179,7 @@ static Status load_sorted(RowWriter *writer)
         if (self->load)
             TRY(try_fit(writer, &batch, NULL, &fit));
         if (fit == LOAD_FITS) {
-            TRY(table_load_add(ctx, self->load, &batch));
+            TRY(add_to_load(writer, &batch));
             continue;
         }
         breaks++;

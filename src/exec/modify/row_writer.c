@@ -15,6 +15,7 @@
 #include "storage/overflow/overflow.h"
 #include "txn/rows/row_lock.h"
 #include "txn/spot/append.h"
+#include "catalog/row_stamp.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -237,7 +238,7 @@ Status row_writer_encode_keys(RowWriter *writer, const Batch *rows)
 
 static Status encode_rows(RowWriter *writer, const Batch *rows, size_t overflow_bytes)
 {
-    Batch own = {rows->rows_count, writer->table->columns_count, rows->columns};
+    Batch own = rows_with_stamp(writer->worker->batch, writer->table, rows, 0, txn_id(writer->txn));
     OverflowRows source = {&writer->table->relation, &own, overflow_bytes, NULL};
 
     if (writer->plan && writer->plan->kind == MODIFY_UPDATE && !writer->plan->triggers &&

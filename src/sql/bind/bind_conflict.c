@@ -271,11 +271,12 @@ Status bind_conflict(Binder *b, const AstInsert *ast, const Table *table, const 
     plan->do_update = clause->update;
     plan->existing = new_ids(b, level, table->columns_count);
     plan->excluded = new_ids(b, level, table->columns_count);
-    bind_row_item(b, level, table, name, plan->existing);
+    plan->stamp = bind_new_column(b, level);
+    bind_row_item(b, level, table, name, plan->existing)->stamp = plan->stamp;
     if (view) {
         in.named = scope_new(b->scope, Level);
         level_init(in.named, NULL);
-        bind_row_item(b, in.named, table, name, plan->existing);
+        bind_row_item(b, in.named, table, name, plan->existing)->stamp = plan->stamp;
         TRY(bind_view_rows(b, view, in.named, ast->table, NULL));
     }
     TRY(find_arbiter(b, clause, &in, &plan->arbiter));

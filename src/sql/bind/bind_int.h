@@ -90,6 +90,7 @@ typedef struct RangeItem {
     Expr *tableoid;     /* of a system view or partitioned table, else NULL */
     Expr *xmax;         /* in RETURNING of an upsert, else NULL */
     ColumnId key;       /* the row's key column, 0 if the scan does not give it */
+    ColumnId stamp;     /* likewise its stamp (catalog/row_stamp.h), which precedes the key */
     struct InheritedLock *lock; /* of a subquery or view under a locking clause */
     Oid row_type;               /* of a view or a function that returns a composite type, else 0 */
     bool is_join;
@@ -143,7 +144,8 @@ struct Level {
     const char *no_sets_words;
     bool is_single_row; /* of an INSERT's VALUES, which may then call set-returning functions */
     bool has_grouping_sets;
-    bool want_keys; /* scans give their rows' keys too: rows will be locked */
+    bool want_keys;   /* scans give their rows' keys too: rows will be locked */
+    bool want_stamps; /* and their stamps, although the statement does not mention xmin */
     AstList locking;
     AstNode *where; /* with the items that it filters, for excluding partitions */
     AstList filtered;

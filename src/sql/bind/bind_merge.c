@@ -105,7 +105,7 @@ static Status bind_sources(Binder *b, Merge *m, Plan **out)
         goto done;
     }
     m->target->lateral_ok = true;
-    m->key = m->target->scan->columns[m->table->columns_count];
+    m->key = m->target->scan->columns[m->table->columns_count + (m->target->stamp != 0)];
     *out = bind_join_plan(b, level, has_unmatched(m) ? JOIN_LEFT : JOIN_INNER, source,
                           m->target->scan);
     TRY(bind_condition(b, level, CLAUSE_JOIN_ON, m->ast->condition, "JOIN/ON", &condition));
@@ -343,8 +343,10 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Pl
     uint32_t count = m->ast->when.count;
 
     add_column(b, m, &m->action, column_of(b, &m->action));
-    for (uint32_t i = 0; i < scan->columns_count; i++)
-        add_column(b, m, &scan->columns[i], column_of(b, &scan->columns[i]));
+    for (uint32_t i = 0; i < scan->columns_count; i++) {
+        if (scan->columns[i].id != m->target->stamp)
+            add_column(b, m, &scan->columns[i], column_of(b, &scan->columns[i]));
+    }
     modify->actions = scope_new_array(b->scope, MergeAction, count + 1);
     modify->actions_count = count;
     for (uint32_t i = 0; i < count; i++) {

@@ -7,6 +7,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
@@ -171,7 +172,9 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
 {
     uint32_t count = table->columns_count;
     bool with_key = level->want_keys || bind_may_use_ctid(b);
-    Plan *plan = plan_new(b->scope, PLAN_SCAN, count + with_key);
+    bool with_stamp =
+        (level->want_stamps || bind_may_use_xmin(b, table)) && table_has_stamps(table);
+    Plan *plan = plan_new(b->scope, PLAN_SCAN, count + with_stamp + with_key);
     RangeItem *item = bind_add_item(b, level, alias, count);
     uint32_t *column_at = scope_new_array(b->scope, uint32_t, count + 1);
     StrBuf name = {0}; /* as bind_qualified_name, but the alias is quoted only once */
@@ -199,9 +202,14 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
         item->columns[i].expr->column.declared = true;
     }
     strbuf_free(&name);
+    if (with_stamp) {
+        item->stamp = bind_new_column(b, level);
+        column_at[count] = count;
+        plan->columns[count] = (PlanColumn){item->stamp, row_stamp_column.type, "xmin"};
+    }
     if (with_key) {
         item->key = bind_new_column(b, level);
-        plan->columns[count] = (PlanColumn){item->key, sql_type(OID_BYTEA), "ctid"};
+        plan->columns[count + with_stamp] = (PlanColumn){item->key, sql_type(OID_BYTEA), "ctid"};
         plan->scan.with_key = true;
     }
     plan->scan.table = table;

@@ -23,6 +23,8 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     Str name = ref->alias ? ref->alias->name : table->object.name;
 
     level->want_keys = true;
+    for (const ViewTarget *at = target->view; at; at = at->inner)
+        level->want_stamps |= bind_view_may_use_xmin(at->view);
     level->filtered = (AstList){scope_new(b->scope, AstNode *), target->view ? 0 : 1};
     level->filtered.items[0] = (AstNode *)ref;
     if (table->object.kind == OBJECT_VIEW)
@@ -30,7 +32,7 @@ static Status bind_sources(Binder *b, Level *level, const AstTableRef *ref,
     else
         TRY(bind_partitions(b, level, bind_scan_table(b, level, table, name), ref));
     RangeItem *item = array_last(&level->items);
-    level->want_keys = false;
+    level->want_keys = level->want_stamps = false;
     *out = item->scan;
     if (target->view)
         TRY(bind_view_rows(b, target->view, level, ref, out));
@@ -49,7 +51,8 @@ done:
 typedef struct Extras {
     Binder *b;
     const Plan *child;
-    uint32_t skip; /* the target's own columns come first */
+    uint32_t skip;   /* the target's own columns come first */
+    uint32_t key_at; /* then its stamp, if the scan gives it, and its key */
     ColumnList ids;
 } Extras;
 
@@ -58,7 +61,7 @@ static void add_extra(Extras *extras, ColumnId id)
     bool given = false;
 
     for (uint32_t i = extras->skip; i < extras->child->columns_count; i++)
-        given |= extras->child->columns[i].id == id;
+        given |= i != extras->key_at && extras->child->columns[i].id == id;
     for (uint32_t i = 0; i < extras->ids.count; i++)
         given &= extras->ids.data[i] != id;
     if (given)
@@ -74,10 +77,18 @@ static bool find_extra(void *arg, Expr *expr)
     return true;
 }
 
-static void find_extras(Extras *extras, const ExprList *exprs)
+static Extras find_extras(Binder *b, const Level *level, const Plan *child,
+                          const ModifyPlan *modify)
 {
-    for (uint32_t i = 0; i < exprs->count; i++)
-        expr_walk(exprs->data[i], find_extra, extras);
+    uint32_t count = modify->table->columns_count;
+    Extras extras = {.b = b,
+                     .child = child,
+                     .skip = count,
+                     .key_at = count + (level->items.data[0]->stamp != 0)};
+
+    for (uint32_t i = 0; i < modify->returning.count; i++)
+        expr_walk(modify->returning.data[i], find_extra, &extras);
+    return extras;
 }
 
 static const PlanColumn *child_column(const Plan *child, ColumnId id)
@@ -112,8 +123,9 @@ static Plan *row_project(Binder *b, const Table *table, Expr *const *new_row, co
             (PlanColumn){ids[i], new_row[i]->type, bind_c(b, table->columns[i].name)};
         array_push(b->scope, &project->project.exprs, new_row[i]);
     }
-    for (uint32_t i = 0; i <= count; i++)
+    for (uint32_t i = 0; i < count; i++)
         push_column(b, project, &at, &extras->child->columns[i]);
+    push_column(b, project, &at, &extras->child->columns[extras->key_at]);
     for (uint32_t i = 0; i < extras->ids.count; i++)
         push_column(b, project, &at, child_column(extras->child, extras->ids.data[i]));
     return project;
@@ -189,8 +201,7 @@ static Status bind_update_plan(Binder *b, const AstUpdate *ast, Level *level,
     if (target->view)
         TRY(bind_view_checks(b, target->view, &plan->modify));
     TRY(bind_change_policies(b, target->view, level->items.data[0], &plan->modify));
-    Extras extras = {.b = b, .child = child, .skip = count + 1};
-    find_extras(&extras, &plan->modify.returning);
+    Extras extras = find_extras(b, level, child, &plan->modify);
     const ColumnId *inner = bind_generated_ids(b, level, table, ids);
     plan->children[0] = row_project(b, table, set.new_row, inner, &extras);
     bind_update_generated(&plan->modify);
@@ -259,9 +270,9 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     TRY(bind_row_checks(b, &plan->modify));
     TRY(bind_change_policies(b, target.view, level->items.data[0], &plan->modify));
     bind_view_privileges(b, target.view, NULL);
-    Extras extras = {.b = b, .child = child, .skip = table->columns_count + 1};
-    find_extras(&extras, &plan->modify.returning);
-    plan->children[0] = ast->from.count > 0 ? row_project(b, table, NULL, NULL, &extras) : child;
+    Extras extras = find_extras(b, level, child, &plan->modify);
+    bool is_in_order = ast->from.count == 0 && extras.key_at == table->columns_count;
+    plan->children[0] = is_in_order ? child : row_project(b, table, NULL, NULL, &extras);
     if (ast->with)
         out->plan = bind_with_wrap(b, level, ast->with, out->plan);
 done:

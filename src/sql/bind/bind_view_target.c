@@ -89,6 +89,7 @@ static Status bind_inner(Binder *b, const ViewTarget *t, Level *level, const Ran
                 (RangeColumn){.name = t->table->columns[i].name, .expr = base->columns[i].expr};
         item->table = t->table;
         item->key = base->key;
+        item->stamp = base->stamp;
         item->table_name = t->table->object.name;
     }
     bind_apply_source(b, &ref->name, t->inner ? t->inner->view->columns : t->table->columns, item);

@@ -3,6 +3,7 @@
 // The layout of index entries and the prefixes of patterns, on which the optimiser and the executor
 // must agree. Any thread.
 #include "sql/plan/key_bounds.h"
+#include "catalog/row_stamp.h"
 #include "types/equal_bytes.h"
 
 void key_bounds_each_expr(KeyBounds *bounds, void (*visit)(void *arg, Expr **expr), void *arg)
@@ -85,7 +86,7 @@ uint32_t key_part_position(const Table *table, const Index *index, uint32_t part
 
 uint32_t key_part_storing(const Table *table, const Index *index, uint32_t position)
 {
-    SqlType type = table->columns[position].type;
+    SqlType type = table_stored_column(table, position)->type;
 
     for (uint32_t part = 0; type_has_equal_bytes(type) && part < key_parts_count(table, index);
          part++) {

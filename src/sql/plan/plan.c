@@ -192,6 +192,7 @@ static void search_plan(OuterSearch *search, Plan *plan)
     if (plan->kind == PLAN_JOIN)
         mark_made(search, plan->join.mark);
     if (plan->kind == PLAN_MODIFY && plan->modify.conflict && plan->modify.conflict->do_update) {
+        mark_made(search, plan->modify.conflict->stamp);
         for (uint32_t i = 0; i < plan->modify.table->columns_count; i++) {
             mark_made(search, plan->modify.conflict->existing[i]);
             mark_made(search, plan->modify.conflict->excluded[i]);

@@ -25,7 +25,7 @@ struct ExecCounters;
 typedef struct ScanPlan {
     const Table *table;
     const char *alias;         /* as the query calls it, for EXPLAIN; NULL: the table's name */
-    const uint32_t *column_at; /* positions in table->columns of the output columns */
+    const uint32_t *column_at; /* of the output columns, for table_stored_column */
     bool with_key;             /* the last output column is the row's key (bytea) */
     ExprList filters;          /* conjuncts, evaluated in the scan, cheapest first */
     ScanMethod method;
@@ -75,9 +75,10 @@ typedef struct AggregatePlan {
 typedef struct ConflictPlan {
     bool do_update;       /* else DO NOTHING */
     const Index *arbiter; /* NULL: any unique index (DO NOTHING only) */
-    /* For DO UPDATE: expressions over [existing row's columns][excluded row's], ids below. */
+    /* For DO UPDATE: expressions over [existing row's columns][its stamp][excluded row's]. */
     ColumnId *existing, *excluded; /* one a table column */
-    ExprList new_row;              /* the whole new row */
+    ColumnId stamp;
+    ExprList new_row; /* the whole new row */
     Expr *where;
     const bool *updated;               /* by table column: SET names it */
     const struct AstInsert *statement; /* for binding it again for partitions */
@@ -288,7 +289,7 @@ void plan_each_bound(ScanPlan *scan, void (*visit)(void *arg, Expr **expr), void
    of subqueries, its id; returns their number in *nodes_count (may be NULL).
    - A join's conditions and residual see left columns then right ones, left_keys and right_keys one
      side's; a MODIFY's expressions see its child's columns, but an ON CONFLICT's new_row and where
-     the existing row's columns, then the excluded row's.
+     the existing row's columns and stamp, then the excluded row's columns.
    - Below a JOIN_INDEX, a scan's bounds see the left side's columns: slots in the left's batch.
    - Columns of an enclosing query keep slot -1: they are found by id in the current outer row.
    Fails (E_INTERNAL) if a column is made nowhere: a broken rewrite. */

@@ -4,6 +4,7 @@
 // get dense numbers. Every expression is copied first, because nodes may share them and one column
 // lies in different slots of different operators. Called by one thread.
 #include "base/map.h"
+#include "catalog/row_stamp.h"
 #include "sql/plan/plan.h"
 
 /* What an expression may see: up to two lists of columns one behind the other, and, by id only, the
@@ -138,7 +139,7 @@ static void resolve_scan(Resolver *r, Plan *plan, const Visible *index)
 
 static PlanColumn *conflict_columns(Resolver *r, const Table *table, const ColumnId *ids)
 {
-    PlanColumn *columns = scope_new_array(r->scope, PlanColumn, table->columns_count);
+    PlanColumn *columns = scope_new_array(r->scope, PlanColumn, table->columns_count + 1);
 
     for (uint32_t i = 0; i < table->columns_count; i++)
         columns[i].id = ids[i];
@@ -169,9 +170,11 @@ static void resolve_modify(Resolver *r, Plan *plan)
 
     if (conflict && conflict->do_update) {
         uint32_t count = modify->table->columns_count;
-        Visible view = {.first = conflict_columns(r, modify->table, conflict->existing),
+        PlanColumn *existing = conflict_columns(r, modify->table, conflict->existing);
+        existing[count] = (PlanColumn){.id = conflict->stamp, .type = row_stamp_column.type};
+        Visible view = {.first = existing,
                         .second = conflict_columns(r, modify->table, conflict->excluded),
-                        .first_count = count,
+                        .first_count = count + 1,
                         .second_count = count};
         resolve_list(r, &conflict->new_row, view);
         resolve_one(r, &conflict->where, view);

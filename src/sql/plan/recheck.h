@@ -22,7 +22,7 @@ typedef struct RecheckStep {
     RecheckKind kind;
     Expr *column, *value; /* over the node's input; NULL where the kind has none */
     uint32_t table;       /* LOAD: which of the node's tables */
-    uint32_t position;    /* LOAD: in that table's columns; their count stands for the key */
+    uint32_t position;    /* LOAD: in that table's columns, which the key and the stamp follow */
 } RecheckStep;
 
 typedef struct Recheck {

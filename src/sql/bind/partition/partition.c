@@ -3,6 +3,7 @@
 // Expands a partitioned table into its leaves. Privileges are those on the table that the statement
 // names. See sql/plan/partition.h.
 #include "sql/bind/partition/partition.h"
+#include "catalog/row_stamp.h"
 
 static Status bind_keys(Binder *b, const PartitionKey *key, const Table *layout, Expr ***out)
 {
@@ -82,6 +83,7 @@ static Status add_leaf_scan(Expansion *e, const Table *leaf, const ScanPartition
     Plan *arm = new_node(e, PLAN_PROJECT);
 
     own->want_keys = e->item->key != 0;
+    own->want_stamps = e->item->stamp != 0;
     const RangeItem *item = bind_scan_table(b, own, leaf, leaf->object.name);
     for (; path; path = path->above) {
         ScanPartition *step = scope_new(b->scope, ScanPartition);
@@ -92,6 +94,9 @@ static Status add_leaf_scan(Expansion *e, const Table *leaf, const ScanPartition
     }
     for (uint32_t i = 0; i < leaf->columns_count; i++)
         array_push(b->scope, &arm->project.exprs, item->columns[positions[i]].expr);
+    if (e->item->stamp)
+        array_push(b->scope, &arm->project.exprs,
+                   expr_column(b->scope, item->stamp, row_stamp_column.type, "xmin"));
     if (item->key) {
         Datum prefix = datum_string(
             OID_BYTEA, (Str){(const char *)&leaf->relation_id, sizeof leaf->relation_id});

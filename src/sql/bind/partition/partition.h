@@ -32,6 +32,9 @@ const bool *partitions_needed(Binder *b, const KnownRows *known, const Partition
 
 /* Whether the statement may name ctid, for which scans must give their keys. */
 bool bind_may_use_ctid(const Binder *b);
+/* Whether the statement, or a policy of the table, may read xmin; and the same for a view. */
+bool bind_may_use_xmin(const Binder *b, const Table *table);
+bool bind_view_may_use_xmin(const View *view);
 /* ctid, xmin or xmax of a table's row; NULL for other names. */
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name);
 /* Gives the rows of an INSERT the xmax and tableoid columns that the executor fills in for

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The system columns that applications use to identify rows and detect changes. Rows have no
-// physical address or transaction ids here: ctid is the row's key, and xmin a hash of its values.
+// physical address here: ctid is the row's key. xmin is its stamp (catalog/row_stamp.h).
 #include <ctype.h>
 
 #include "base/hash.h"
 #include "catalog/acl.h"
+#include "catalog/external/property.h"
+#include "catalog/row_stamp.h"
+#include "catalog/security/policy.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/plan/ctid.h"
 
-static bool mentions(const Binder *b, Str word)
+static bool text_mentions(Str text, Str word)
 {
-    Str text = b->view ? b->view->query_sql : b->env->text;
-
     for (size_t i = 0; i + word.len <= text.len; i++) {
         if ((text.ptr[i] | 0x20) == word.ptr[0] &&
             str_equal_nocase((Str){text.ptr + i, word.len}, word) &&
@@ -23,13 +24,42 @@ static bool mentions(const Binder *b, Str word)
     return false;
 }
 
-bool bind_may_use_ctid(const Binder *b)
+static bool mentions(const Binder *b, Str word)
+{
+    return text_mentions(b->view ? b->view->query_sql : b->env->text, word);
+}
+
+/* Faster than `mentions`, and false for most statements. */
+static bool has_x(const Binder *b)
 {
     Str text = b->view ? b->view->query_sql : b->env->text;
-    bool has_x = text.len && (memchr(text.ptr, 'x', text.len) || memchr(text.ptr, 'X', text.len));
 
+    return text.len && (memchr(text.ptr, 'x', text.len) || memchr(text.ptr, 'X', text.len));
+}
+
+bool bind_may_use_ctid(const Binder *b)
+{
     return mentions(b, STR("ctid")) ||
-           (has_x && (mentions(b, STR("xmin")) || mentions(b, STR("xmax"))));
+           (has_x(b) && (mentions(b, STR("xmin")) || mentions(b, STR("xmax"))));
+}
+
+bool bind_may_use_xmin(const Binder *b, const Table *table)
+{
+    bool found = has_x(b) && mentions(b, STR("xmin"));
+
+    if (found || table->object.properties.len == 0 ||
+        !property_is_true(&table->object, PROPERTY_ROW_SECURITY))
+        return found;
+    ClassObjects all =
+        catalog_parts(b->env->catalog, b->scope, OBJECT_ROW_POLICY, table->object.oid);
+    for (uint32_t i = 0; i < all.count; i++)
+        found |= text_mentions(((const Policy *)all.data[i])->visible.query_sql, STR("xmin"));
+    return found;
+}
+
+bool bind_view_may_use_xmin(const View *view)
+{
+    return text_mentions(view->query_sql, STR("xmin"));
 }
 
 static Expr *add_column(Binder *b, Level *level, Plan *insert, Oid type, const char *name)
@@ -68,7 +98,7 @@ Status bind_update_identity(Binder *b, RangeItem *item)
     return bind_leaf_of_row(b, item, &item->tableoid);
 }
 
-static Status row_version(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+static Status hash_row(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
 {
     for (uint32_t row = 0; row < rows; row++) {
         uint64_t hash = 0;
@@ -82,10 +112,11 @@ static Status row_version(FuncCall *call, const Vector *const *args, uint32_t ro
     return OK;
 }
 
-static Expr *bind_xmin(Binder *b, const RangeItem *item)
+/* A row of an incremental view has no stamp. It is written only if its values change. */
+static Expr *bind_row_hash(Binder *b, const RangeItem *item)
 {
     static const FuncInfo info = {
-        .name = "row_version", .result = OID_XID, .kernel = row_version, .cost = 10};
+        .name = "row_version", .result = OID_XID, .kernel = hash_row, .cost = 10};
     Expr *call = expr_new(b->scope, EXPR_FUNC, sql_type(OID_XID), item->columns_count);
 
     call->func.info = &info;
@@ -108,6 +139,47 @@ static Expr *if_matched(Binder *b, const RangeItem *item, Expr *value)
                : NULL;
 }
 
+static Status stamp_to_xid(FuncCall *call UNUSED, const Vector *const *args, uint32_t rows,
+                           Vector *out)
+{
+    for (uint32_t row = 0; row < rows; row++)
+        vector_flat(out, int64_t)[row] = (uint32_t)vector_at(args[0], int32_t, row);
+    return OK;
+}
+
+static Status own_xid(FuncCall *call, const Vector *const *args UNUSED, uint32_t rows, Vector *out)
+{
+    uint64_t id = call->session->hooks->transaction_id(call->session->session);
+
+    for (uint32_t row = 0; row < rows; row++)
+        vector_flat(out, int64_t)[row] = (uint32_t)id;
+    return OK;
+}
+
+static Expr *bind_xmin(Binder *b, const RangeItem *item)
+{
+    static const FuncInfo stored = {
+        .name = "xid", .result = OID_XID, .kernel = stamp_to_xid, .strict = true, .cost = 1};
+    static const FuncInfo own = {.name = "current_xid",
+                                 .result = OID_XID,
+                                 .kernel = own_xid,
+                                 .volatility = STABLE,
+                                 .placement = ON_REPLICA,
+                                 .cost = 1};
+
+    if (!table_has_stamps(item->table))
+        return if_matched(b, item, bind_row_hash(b, item));
+    if (item->scan && item->stamp == 0)
+        return NULL;
+    for (uint32_t i = 0; i < item->columns_count; i++) /* privileges and policies: as for the row */
+        bind_range_ref(b, &item->columns[i], 0);
+    Expr *call = expr_new(b->scope, EXPR_FUNC, sql_type(OID_XID), item->stamp != 0);
+    call->func.info = item->stamp ? &stored : &own; /* else the statement is writing the row */
+    if (item->stamp)
+        call->args[0] = expr_column(b->scope, item->stamp, row_stamp_column.type, "xmin");
+    return call;
+}
+
 Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
 {
     if (item->table == NULL || item->table->object.kind != OBJECT_TABLE || b->is_expression)
@@ -117,7 +189,7 @@ Expr *bind_row_identity(Binder *b, const RangeItem *item, Str name)
                    ? expr_copy(b->scope, item->xmax)
                    : if_matched(b, item, expr_const(b->scope, &(Datum){.type = sql_type(OID_XID)}));
     if (str_is(name, "xmin"))
-        return if_matched(b, item, bind_xmin(b, item));
+        return bind_xmin(b, item);
     if (!str_is(name, "ctid") || (item->key == 0 && b->view == NULL))
         return NULL;
     bool is_partitioned =

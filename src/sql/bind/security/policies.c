@@ -70,6 +70,7 @@ static Level *row_level(const Subject *s, const AstTableRef *ref)
     item->table = s->table;
     item->table_name = s->table->object.name;
     item->scan = s->item ? s->item->scan : NULL;
+    item->stamp = s->item ? s->item->stamp : 0;
     item->tableoid = s->item ? s->item->tableoid : NULL;
     bind_apply_source(b, &ref->name, s->table->columns, item);
     return level;

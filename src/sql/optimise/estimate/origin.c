@@ -4,6 +4,7 @@
 // statistics of that table's column. Tables that were never analysed have the size that storage
 // knows, and guesses made of keys and types: a column that is a key by itself has as many values
 // as the table rows, a boolean two, a short char(n) is a code with few.
+#include "catalog/row_stamp.h"
 #include "sql/optimise/optimise_int.h"
 #include "storage/parquet/set.h"
 
@@ -50,7 +51,7 @@ static bool is_key_alone(const Table *table, uint32_t position)
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
         if (index->unique && index->columns_count == 1 && index->predicate_sql.len == 0 &&
-            index->columns[0].column == table->columns[position].id)
+            index->columns[0].column == table_stored_column(table, position)->id)
             return true;
     }
     return false;
@@ -89,7 +90,7 @@ static double guess_distinct(const ColumnOrigin *origin)
         return rows;
     if (table->key_columns_count > 1 && table->key_column_at[0] == origin->position)
         return MAX(rows / 4, 1);
-    return guess_by_type(table->columns[origin->position].type, rows);
+    return guess_by_type(table_stored_column(table, origin->position)->type, rows);
 }
 
 /* What the footers of files say, as if ANALYZE had found it. */
@@ -135,7 +136,7 @@ static void note_scan(Optimiser *o, const Plan *plan)
         origin->position = plan->scan.column_at[i];
         origin->size = table_size(o, table);
         origin->statistics =
-            statistics_column(table->statistics, table->columns[origin->position].id);
+            statistics_column(table->statistics, table_stored_column(table, origin->position)->id);
         origin->unique = is_key_alone(table, origin->position);
         if (origin->statistics && !origin->unique)
             origin->distinct = MAX(origin->statistics->distinct, 1);

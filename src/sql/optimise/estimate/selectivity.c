@@ -5,6 +5,7 @@
 // type allows it. Conditions count as independent, but for two bounds on one column.
 #include "sql/optimise/optimise_int.h"
 
+#include "catalog/row_stamp.h"
 #include "types/compare.h"
 #include "types/numeric.h"
 
@@ -196,7 +197,7 @@ static double unique_range(const ColumnOrigin *origin, const Range *r, double sh
     if (origin == NULL || !origin->unique || r->low == NULL || r->high == NULL ||
         r->low->kind != EXPR_CONST || r->high->kind != EXPR_CONST)
         return share;
-    Oid type = origin->table->columns[origin->position].type.oid;
+    Oid type = table_stored_column(origin->table, origin->position)->type.oid;
     if ((type != OID_INT2 && type != OID_INT4 && type != OID_INT8) ||
         !datum_number(&r->low->constant, &low) || !datum_number(&r->high->constant, &high))
         return share;
@@ -347,7 +348,7 @@ static double null_share(Optimiser *o, const Expr *cond)
 
     if (origin && origin->statistics)
         share = origin->statistics->null_fraction;
-    else if (origin && origin->table->columns[origin->position].not_null)
+    else if (origin && table_stored_column(origin->table, origin->position)->not_null)
         share = SHARE_MIN;
     return cond->test.negated ? 1 - share : share;
 }

@@ -53,25 +53,31 @@ static bool is_affected(const Deriver *d, const Expr *expr)
 
 // --- the steps ----------------------------------------------------------------------------------
 
-/* A scan, or the partitions of a table, gives the table's columns and then the key. */
-static void load_table(Deriver *d, const Plan *source, uint32_t at)
-{
-    const Table *table = d->tables[at];
-
-    for (uint32_t i = 0; i <= table->columns_count; i++)
-        add_step(d, (RecheckStep){.kind = RECHECK_LOAD, .table = at, .position = i},
-                 &source->columns[i]);
-    d->found++;
-}
-
-static bool is_source(const Plan *plan, const Table *table, ColumnId key)
+/* A scan, or the partitions of a table, gives the table's columns, maybe the stamp, and the key.
+ * Returns the key's position, or UINT32_MAX if the plan is no such source. */
+static uint32_t source_key_at(const Plan *plan, const Table *table, ColumnId key)
 {
     uint32_t at = table->columns_count;
 
+    at += at < plan->columns_count && plan->columns[at].id != key;
     if (at >= plan->columns_count || plan->columns[at].id != key)
-        return false;
-    return plan->kind == PLAN_SCAN || (plan->kind == PLAN_SETOP && plan->setop.of_partitions) ||
-           (plan->kind == PLAN_PROJECT && plan->project.exprs.data[at]->kind != EXPR_COLUMN);
+        return UINT32_MAX;
+    bool is_source =
+        plan->kind == PLAN_SCAN || (plan->kind == PLAN_SETOP && plan->setop.of_partitions) ||
+        (plan->kind == PLAN_PROJECT && plan->project.exprs.data[at]->kind != EXPR_COLUMN);
+    return is_source ? at : UINT32_MAX;
+}
+
+static void load_table(Deriver *d, const Plan *source, uint32_t at, uint32_t key_at)
+{
+    uint32_t count = d->tables[at]->columns_count;
+
+    for (uint32_t i = 0; i <= key_at; i++) {
+        uint32_t position = i < count ? i : count + (i != key_at);
+        add_step(d, (RecheckStep){.kind = RECHECK_LOAD, .table = at, .position = position},
+                 &source->columns[i]);
+    }
+    d->found++;
 }
 
 static bool is_uncorrelated(const Expr *expr)
@@ -166,8 +172,10 @@ static void derive(Deriver *d, const Plan *plan, const Keys *keys)
     Keys below;
 
     for (uint32_t i = 0; i < keys->count; i++) {
-        if (keys->ids[i] && is_source(plan, d->tables[i], keys->ids[i])) {
-            load_table(d, plan, i);
+        uint32_t key_at =
+            keys->ids[i] ? source_key_at(plan, d->tables[i], keys->ids[i]) : UINT32_MAX;
+        if (key_at != UINT32_MAX) {
+            load_table(d, plan, i, key_at);
             return;
         }
     }
