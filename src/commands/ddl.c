@@ -17,6 +17,8 @@
 #include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
+#include "commands/table/online.h"
+#include "commands/table/rewrite.h"
 #include "commands/table/sharding.h"
 #include "commands/type_ddl.h"
 #include "commands/types/composite.h"
@@ -45,6 +47,20 @@ static Status check_index(Ddl *d, const Table *table, const Index *index)
     return st;
 }
 
+/* A check reads one snapshot, so CONCURRENTLY lets writers go on. As in PostgreSQL, it waits for
+   the transactions that use the table, and for those that came meanwhile. Their rows are checked
+   too. */
+static Status lock_for_check(Ddl *d, Oid table, bool concurrently)
+{
+    Status st = OK;
+
+    TRY(ddl_lock(d, table, concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE));
+    for (int round = 0; concurrently && round < 2; round++)
+        TRY(online_await_lockers(d, table));
+done:
+    return st;
+}
+
 typedef struct IndexWalk {
     Ddl *d;
     Oid schema; /* 0: all */
@@ -60,7 +76,7 @@ static bool add_index(void *arg, const Object *object)
     return true;
 }
 
-static Status check_indexes_in(Ddl *d, Oid schema)
+static Status check_indexes_in(Ddl *d, Oid schema, bool concurrently)
 {
     Status st = OK;
     IndexWalk walk = {.d = d, .schema = schema};
@@ -69,7 +85,7 @@ static Status check_indexes_in(Ddl *d, Oid schema)
     for (uint32_t i = 0; i < walk.indexes.count; i++) {
         const Index *index = (const Index *)catalog_by_oid(d->catalog, walk.indexes.data[i]);
         if (index)
-            TRY(ddl_lock(d, index->table, TABLE_SHARE));
+            TRY(lock_for_check(d, index->table, concurrently));
         index = (const Index *)catalog_by_oid(d->catalog, walk.indexes.data[i]);
         if (index)
             TRY(check_index(d, (const Table *)catalog_by_oid(d->catalog, index->table), index));
@@ -82,15 +98,18 @@ done:
 Status ddl_reindex(Ddl *d, const AstReindex *ast)
 {
     Status st = OK;
-    OpenSpec spec = {.lock = TABLE_SHARE};
     const Object *object;
     const Schema *schema;
 
     TRY(options_check(d->ctx, d->scope, &ast->options, OPTION_REINDEX));
     const AstOption *option = ast_option_find(&ast->options, "upgrade");
-    bool upgrade = false;
+    bool upgrade = false, concurrently = false;
     if (option)
         TRY(ast_option_bool(d->ctx, option, &upgrade));
+    option = ast_option_find(&ast->options, "concurrently");
+    if (option && d->env->txns)
+        TRY(ast_option_bool(d->ctx, option, &concurrently));
+    OpenSpec spec = {.lock = concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE};
     if (upgrade)
         return ast->kind == AST_REINDEX_INDEX
                    ? ddl_upgrade_index(d, &ast->relation->name)
@@ -99,6 +118,7 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
     case AST_REINDEX_TABLE:
         spec.kind = OBJECT_TABLE;
         TRY(ddl_open(d, &ast->relation->name, spec, &object));
+        TRY(lock_for_check(d, object->oid, concurrently));
         const Table *table = (const Table *)object;
         for (uint32_t i = 0; i < table->indexes_count; i++)
             TRY(check_index(d, table, table->indexes[i]));
@@ -107,20 +127,20 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
         spec.kind = OBJECT_INDEX;
         TRY(ddl_open(d, &ast->relation->name, spec, &object));
         const Index *index = (const Index *)object;
-        TRY(ddl_lock(d, index->table, TABLE_SHARE));
+        TRY(lock_for_check(d, index->table, concurrently));
         TRY(check_index(d, (const Table *)catalog_by_oid(d->catalog, index->table), index));
         break;
     case AST_REINDEX_SCHEMA:
         TRY(ddl_find_schema(d, ast->name, &schema));
         TRY(ddl_check_owner(d, &schema->object));
-        TRY(check_indexes_in(d, schema->object.oid));
+        TRY(check_indexes_in(d, schema->object.oid, concurrently));
         break;
     default:
         if (ast->name.ptr && !str_equal(ast->name, d->env->exec.session->database))
             FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "can only reindex the currently open database");
         TRY(ddl_check_owner(d, catalog_by_oid(d->catalog, d->bind->database)));
         if (ast->kind == AST_REINDEX_DATABASE) /* system catalogs have no indexes */
-            TRY(check_indexes_in(d, 0));
+            TRY(check_indexes_in(d, 0, concurrently));
     }
 done:
     return st;

@@ -28,6 +28,9 @@ typedef struct DdlEnv {
     Storage *storage;
     TxnManager *txns; /* set if the statement is a transaction by itself, and so may run online */
     int64_t lock_timeout_ms; /* 0: none */
+    bool may_commit;         /* the client has sent the statement as a transaction by itself */
+    bool goes_on;       /* out, only with may_commit: commit, and execute the statement again */
+    bool has_committed; /* this is that second execution */
     bool shards_new_tables;
     Str source; /* the whole text: AST locations point into it */
     /* "relation "t" already exists, skipping": level NOTICE. */

@@ -137,6 +137,7 @@ typedef struct TableDraft {
     uint32_t key_count; /* the clustering key, by column ids; 0: the hidden row id */
     uint32_t key_ids[KEY_COLUMNS_MAX];
     bool is_partitioned; /* a new table that will get a partition key */
+    AstList order;       /* AstSortKey: in which a rewrite stores rows with hidden ids */
 } TableDraft;
 
 void ddl_draft_from(Ddl *d, const Table *table, TableDraft *out);

@@ -307,8 +307,14 @@ static Status add_partitions(DropSet *set, Oid table, const Index *index)
     Status st = OK;
     const Catalog *catalog = set->d->catalog;
     OidList partitions = {0};
+    ClassObjects all = catalog_parts(catalog, set->d->scope, OBJECT_PARTITION, table);
 
     TRY(ddl_open_partitions(set->d, table, TABLE_ACCESS_EXCLUSIVE, &partitions));
+    for (uint32_t i = 0; i < all.count; i++) {
+        const Partition *partition = (const Partition *)all.data[i];
+        if (partition_is_pending(partition))
+            TRY(ddl_open_partition(set->d, partition->table, TABLE_ACCESS_EXCLUSIVE, &partitions));
+    }
     for (uint32_t i = 0; i < partitions.count; i++) {
         const Object *part = catalog_by_oid(catalog, partitions.data[i]);
         if (index)

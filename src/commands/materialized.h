@@ -20,10 +20,10 @@ Status ddl_empty_table(Ddl *d, const Table *table);
    only the clustered key is looked at. How many rows went in. */
 Status ddl_copy_sink(Ddl *d, const Table *table, ExecSink *out);
 uint64_t ddl_copied_rows(const ExecSink *sink);
-/* Gives whole rows of `from`, sorted by the columns at `order`, to `filter`, which passes rows on
+/* Gives whole rows of `from`, sorted by the AstSortKeys `order`, to `filter`, which passes rows on
    to `copy`, a sink of ddl_copy_sink. */
-Status ddl_copy_through(Ddl *d, const Table *from, const PositionList *order,
-                        const ExecSink *filter, const ExecSink *copy);
+Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const ExecSink *filter,
+                        const ExecSink *copy);
 
 Status ddl_refresh(Ddl *d, const AstRefresh *ast);
 /* As ddl_kind_words, of an object that may be a materialized view. */

@@ -71,7 +71,7 @@ static const OptionInfo known_options[] = {
     {"autovacuum_multixact_freeze_table_age", OPTION_TABLE, VALUE_NUMBER, 0, INT32_MAX},
     {"n_distinct", OPTION_COLUMN, VALUE_NUMBER, -1, INFINITY},
     {"n_distinct_inherited", OPTION_COLUMN, VALUE_NUMBER, -1, INFINITY},
-    {"verbose", OPTION_VACUUM | OPTION_ANALYZE | OPTION_REINDEX, VALUE_BOOL, 0, 0},
+    {"verbose", OPTION_VACUUM | OPTION_ANALYZE | OPTION_REINDEX | OPTION_CLUSTER, VALUE_BOOL, 0, 0},
     {"skip_locked", OPTION_VACUUM | OPTION_ANALYZE, VALUE_BOOL, 0, 0},
     {"analyze", OPTION_VACUUM, VALUE_BOOL, 0, 0},
     {"erase", OPTION_VACUUM, VALUE_BOOL, 0, 0},

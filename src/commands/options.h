@@ -15,6 +15,7 @@ typedef enum OptionUse {
     OPTION_VACUUM = 1 << 3,
     OPTION_ANALYZE = 1 << 4,
     OPTION_REINDEX = 1 << 5,
+    OPTION_CLUSTER = 1 << 6,
 } OptionUse;
 
 /* 22023 for a storage parameter, 42601 for a command's option. */

@@ -57,8 +57,9 @@ typedef struct Run {
     uint64_t rows_max;
     uint64_t rows;
     bool columns_sent, rows_sent;
-    bool is_done;      /* but for its commit */
-    bool want_columns; /* the simple protocol describes rows by itself */
+    bool is_done;       /* but for its commit */
+    bool has_committed; /* see DdlEnv */
+    bool want_columns;  /* the simple protocol describes rows by itself */
     struct CopyIn *copy_in;
     bool suspended; /* the row limit was reached */
     char tag[96];   /* empty: the command's own */
@@ -117,7 +118,7 @@ struct Session {
     uint64_t search_path_version;
     char schema_name[NAME_BYTES_MAX]; /* info.schema */
     bool search_path_stale;           /* or the role: names may mean other things */
-    bool avoided_index; /* see BindEnv: plans are made again in the next transaction */
+    bool suits_one_snapshot; /* see BindEnv: plans are made again in the next transaction */
     uint32_t plan_generation;
     uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
     uint64_t plan_epoch;      /* identifies the role, search path and planner settings */

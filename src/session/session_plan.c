@@ -144,7 +144,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .snapshot_ts = session->txn && txn_isolation(session->txn) != ISOLATION_READ_COMMITTED
                            ? txn_snapshot_ts(session->txn)
                            : 0,
-        .avoided_index = &session->avoided_index,
+        .suits_one_snapshot = &session->suits_one_snapshot,
         .parsed = &session->parsed,
         .is_referential = session->plans_referential || (session->options.expires_rows && !frame),
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,

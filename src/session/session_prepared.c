@@ -368,6 +368,24 @@ done:
 }
 
 /* PREPARE name AS …. */
+/* As in PostgreSQL, PREPARE in a transaction block locks the tables and fixes the snapshot. */
+static Status hold_tables(Session *session, const PlannedStatement *plan)
+{
+    Status st = OK;
+    const Snapshot *snapshot;
+
+    if (session->block != BLOCK_EXPLICIT || node_is_replica(session->node))
+        return OK;
+    TRY(session_txn_ensure(session));
+    TRY(session_lock_tables(session, plan));
+    if (txn_isolation(session->txn) == ISOLATION_READ_COMMITTED || session->nested.frame)
+        return OK;
+    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
+    txn_statement_end(session->txn);
+done:
+    return st;
+}
+
 Status session_prepare_statement(Session *session, Run *run)
 {
     Status st = OK;
@@ -387,7 +405,9 @@ Status session_prepare_statement(Session *session, Run *run)
         FAIL(&session->ctx, E_DUPLICATE_PREPARED, "prepared statement \"%.*s\" already exists",
              (int)ast->name.len, ast->name.ptr);
     TRY(session_prepare_inner(session, run, ast->name, types, ast->types.count, &prepared));
-    st = session_prepared_add(session, prepared);
+    st = hold_tables(session, &prepared->plan);
+    if (st == OK)
+        st = session_prepared_add(session, prepared);
     if (st != OK)
         session_prepared_unref(prepared);
 done:

@@ -70,8 +70,8 @@ Status session_txn_ensure(Session *session)
     session->deferred = deferred_keys_new(session->txn_scope);
     if (session->tenancy.use)
         tenancy_begin(session);
-    if (session->avoided_index) {
-        session->avoided_index = false;
+    if (session->suits_one_snapshot) {
+        session->suits_one_snapshot = false;
         session->plan_generation++;
         session->search_path_stale = true;
     }
@@ -240,14 +240,15 @@ done:
     return st;
 }
 
-/* Commits, or prepares under a name. */
+/* Commits, or prepares under a name. Without `waits`, it returns when that is durable. */
 static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
     Status st = OK;
     Timestamp durable_ts = 0;
     bool early = prepared == NULL && acknowledges_early(session);
 
-    *waits = false;
+    if (waits)
+        *waits = false;
     if (open_queries_complete(session) != OK || routine_fire_deferred(session, true) != OK ||
         session_check_deferred(session) != OK || (prepared && check_detachable(session) != OK) ||
         session_temp_before_commit(session) != OK ||
@@ -298,7 +299,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
     back_to_defaults(session);
     if (early)
         txn_acknowledge_early(atomic_load(&session->node->txns), durable_ts);
-    else if (session->nested.frame || notifies)
+    else if (waits == NULL || session->nested.frame || notifies)
         st = wait_durable_here(session, durable_ts);
     else
         await_durable(session, durable_ts, waits);

@@ -5,6 +5,7 @@
 #include "func/extension/extension.h"
 #include "session/session_constraints.h"
 #include "session/session_cursor.h"
+#include "session/session_replay.h"
 #include "session/session_temp.h"
 #include "session/session_text.h"
 
@@ -66,6 +67,21 @@ void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindE
     session_exec_env(session, snapshot, NULL, 0, &out->exec);
 }
 
+/* Ends the first transaction of a statement that has two. */
+static Status commit_first_part(Session *session, Run *run)
+{
+    Status st = OK;
+
+    replay_forbid(session);
+    TRY(session_txn_commit(session, NULL));
+    run->has_committed = true;
+    TRY(session_txn_ensure(session));
+    replay_forbid(session);
+    session->routing.has_led = session->routing.context.is_leader;
+done:
+    return st;
+}
+
 static Status run_ddl(Session *session, Run *run)
 {
     Status st = OK;
@@ -88,13 +104,17 @@ static Status run_ddl(Session *session, Run *run)
         scope_reset(run->scope);
         if (session->block == BLOCK_NONE && !txn_has_written(session->txn))
             env.txns = atomic_load(&session->node->txns);
+        env.may_commit = env.txns && session->nested.frame == NULL;
+        env.has_committed = run->has_committed;
         env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
         st = ddl_execute(&session->ctx, run->scope, &env, run->ast);
         if (st == OK)
             txn_statement_end(session->txn);
         else
             txn_statement_abort(session->txn);
-    } while (st == STATUS_RETRY);
+        if (st == OK && env.goes_on)
+            TRY(commit_first_part(session, run));
+    } while (st == STATUS_RETRY || (st == OK && env.goes_on));
     usage_prune(&session->usage.counters, session->catalog);
     if (st == OK && run->ast->kind == AST_CREATE_TABLE_AS &&
         !((const AstCreateTableAs *)run->ast)->with_no_data)

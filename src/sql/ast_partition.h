@@ -17,7 +17,7 @@ typedef struct AstPartitionBound {
     AstNode node;
     AstTableRef *table; /* of ATTACH and DETACH */
     char strategy;      /* as in pg_partitioned_table; 0 without FOR VALUES */
-    bool is_default, concurrently;
+    bool is_default, concurrently, finalizes;
     AstList values, upper; /* IN (values), or FROM (values) TO (upper) */
     int32_t modulus, remainder;
 } AstPartitionBound;

@@ -156,6 +156,13 @@ typedef struct AstReindex {
     AstList options;
 } AstReindex;
 
+typedef struct AstCluster {
+    AstNode node;
+    AstTableRef *table; /* NULL: all that have been clustered */
+    Str index;          /* absent: the one that the table was clustered on */
+    AstList options;
+} AstCluster;
+
 typedef struct AstCheckpoint {
     AstNode node;
 } AstCheckpoint;

@@ -54,7 +54,7 @@ typedef struct BindEnv {
     bool reads_rows;     /* with `defines`: the query will run, so partitions are expanded */
     /* The transaction's fixed snapshot, else 0. Newer indexes lack its rows' entries. */
     Timestamp snapshot_ts;
-    bool *avoided_index;       /* set when the optimiser passes over such an index */
+    bool *suits_one_snapshot;  /* set when the plan would differ for a newer snapshot */
     struct ParseCache *parsed; /* stored/parse_cache.h; may be NULL */
     const Datum *param_values; /* for a plan that runs once, with these; else NULL */
 } BindEnv;

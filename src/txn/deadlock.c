@@ -60,7 +60,7 @@ static bool visit_blockers(Search *search, LockOwner *owner)
     mutex_lock(&shard->mutex);
     for (uint32_t i = 0; i < entry->holders_count && !found; i++) {
         LockHolder *holder = &entry->holders[i];
-        if ((holder->modes & conflicts) && lock_collides(entry, holder->owner, owner))
+        if (lock_holder_blocks(entry, holder, owner, conflicts))
             found = visit(search, owner, holder->owner);
     }
     for (LockOwner *at = entry->queue_head; at != owner && !found; at = at->queue_next) {

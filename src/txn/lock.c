@@ -214,11 +214,19 @@ static LockHolder *holder_of(const LockEntry *entry, const LockOwner *owner)
     return NULL;
 }
 
-bool lock_collides(const LockEntry *entry, const LockOwner *holder, const LockOwner *owner)
+/* Whether the modes of two owners may collide at all. */
+static bool may_collide(const LockEntry *entry, const LockOwner *holder, const LockOwner *owner)
 {
     return holder != owner &&
            ((entry->kind != LOCK_ADVISORY && !holder->lasting && !owner->lasting) ||
             owner->pid == 0 || holder->pid != owner->pid);
+}
+
+bool lock_holder_blocks(const LockEntry *entry, const LockHolder *holder, const LockOwner *owner,
+                        uint8_t conflicts)
+{
+    return (holder->modes & conflicts) && may_collide(entry, holder->owner, owner) &&
+           (!owner->only_awaits || holder->is_awaited);
 }
 
 static bool others_collide(const LockEntry *entry, const LockOwner *owner, uint8_t mode)
@@ -226,8 +234,7 @@ static bool others_collide(const LockEntry *entry, const LockOwner *owner, uint8
     uint8_t conflicts = lock_conflicts_of(entry->kind, mode);
 
     for (uint32_t i = 0; i < entry->holders_count; i++) {
-        if ((entry->holders[i].modes & conflicts) &&
-            lock_collides(entry, entry->holders[i].owner, owner))
+        if (lock_holder_blocks(entry, &entry->holders[i], owner, conflicts))
             return true;
     }
     return false;
@@ -269,7 +276,7 @@ static uint8_t own_modes(const LockEntry *entry, const LockOwner *owner)
     uint8_t modes = 0;
 
     for (uint32_t i = 0; i < entry->holders_count; i++) {
-        if (!lock_collides(entry, entry->holders[i].owner, owner))
+        if (!may_collide(entry, entry->holders[i].owner, owner))
             modes |= entry->holders[i].modes;
     }
     return modes;
@@ -277,7 +284,8 @@ static uint8_t own_modes(const LockEntry *entry, const LockOwner *owner)
 
 bool lock_queues_behind(const LockEntry *entry, const LockOwner *waiter, const LockOwner *ahead)
 {
-    if (!(lock_conflicts_of(entry->kind, waiter->wait_mode) & (1u << ahead->wait_mode)))
+    if (waiter->only_awaits || ahead->only_awaits ||
+        !(lock_conflicts_of(entry->kind, waiter->wait_mode) & (1u << ahead->wait_mode)))
         return false;
     return entry->kind != LOCK_ROW ||
            (own_modes(entry, waiter) == 0 && own_modes(entry, ahead) == 0);
@@ -348,8 +356,10 @@ static void grant_queue_locked(LockTable *table, LockEntry *entry, LockOwner **w
         if (must_go_on_waiting(entry, owner))
             continue;
         dequeue_locked(table, entry, owner);
-        add_holder_locked(entry, owner, owner->wait_mode);
-        remember(owner, entry, owner->wait_mode);
+        if (!owner->only_awaits) {
+            add_holder_locked(entry, owner, owner->wait_mode);
+            remember(owner, entry, owner->wait_mode);
+        }
         owner->granted = true;
         owner->queue_next = *woken;
         *woken = owner;
@@ -375,7 +385,8 @@ static LockOwner *place_in_queue(const LockEntry *entry, const LockOwner *owner)
     uint8_t held = own_modes(entry, owner);
     LockOwner *at = held ? entry->queue_head : NULL;
 
-    while (at && entry->kind != LOCK_ROW && !(lock_conflicts_of(entry->kind, at->wait_mode) & held))
+    while (at && entry->kind != LOCK_ROW &&
+           (at->only_awaits || !(lock_conflicts_of(entry->kind, at->wait_mode) & held)))
         at = at->queue_next;
     return at;
 }
@@ -387,10 +398,17 @@ static bool must_yield(const LockEntry *entry, const LockOwner *owner, uint8_t m
         return false;
     const LockOwner *place = place_in_queue(entry, owner);
     for (const LockOwner *at = entry->queue_head; at != place; at = at->queue_next) {
-        if (lock_conflicts_of(entry->kind, mode) & (1u << at->wait_mode))
+        if (!at->only_awaits && (lock_conflicts_of(entry->kind, mode) & (1u << at->wait_mode)))
             return true;
     }
     return false;
+}
+
+static LockAnswer await_holders_locked(LockEntry *entry, const LockOwner *owner, uint8_t mode)
+{
+    for (uint32_t i = 0; entry && i < entry->holders_count; i++)
+        entry->holders[i].is_awaited = true;
+    return entry && others_collide(entry, owner, mode) ? LOCK_BUSY : LOCK_GRANTED;
 }
 
 /* Takes the lock if it can be had at once. */
@@ -399,6 +417,8 @@ static LockAnswer try_locked(LockShard *shard, LockOwner *owner, const LockTag *
 {
     LockEntry *entry = find_locked(shard, hash, tag);
 
+    if (UNLIKELY(owner->only_awaits))
+        return await_holders_locked(entry, owner, mode);
     if (entry == NULL)
         entry = create_locked(shard, hash, tag);
     LockHolder *holder = holder_of(entry, owner);

@@ -50,6 +50,8 @@ typedef struct LockOwner {
     bool lasting;       /* what a session keeps beside its local transactions */
     bool is_recallable; /* `wake` is called when somebody starts to wait for it */
     bool skips_queues;  /* it takes over locks that another owner has held on its behalf */
+    /* Its request takes no lock and delays nobody. It ends when the present holders have gone. */
+    bool only_awaits;
     void (*wake)(void *arg);
     void *wake_arg;
     struct LockHeld *held; /* newest last, held_count of them */

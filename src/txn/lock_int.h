@@ -13,7 +13,8 @@
 
 typedef struct LockHolder {
     LockOwner *owner;
-    uint8_t modes; /* bits */
+    uint8_t modes;   /* bits */
+    bool is_awaited; /* it was here when a request with LockOwner.only_awaits came */
 } LockHolder;
 
 struct LockEntry {
@@ -58,8 +59,9 @@ static_assert(SHARDS_COUNT == 1 << 6, "lock_shard_of takes the top six bits");
 
 /* Modes, as bits, that collide with this one. */
 uint8_t lock_conflicts_of(LockKind kind, uint8_t mode);
-/* Whether the modes of two owners may collide at all. */
-bool lock_collides(const LockEntry *entry, const LockOwner *holder, const LockOwner *owner);
+/* Whether the holder stands in the way of a request that collides with the modes `conflicts`. */
+bool lock_holder_blocks(const LockEntry *entry, const LockHolder *holder, const LockOwner *owner,
+                        uint8_t conflicts);
 /* REQUIRES(the entry's shard). Whether `waiter` stays behind `ahead`, which is before it in its
    queue. */
 bool lock_queues_behind(const LockEntry *entry, const LockOwner *waiter, const LockOwner *ahead);

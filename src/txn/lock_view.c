@@ -98,8 +98,8 @@ uint32_t lock_blockers(LockTable *table, int32_t pid, int32_t *out, uint32_t max
         mutex_lock(&shard->mutex);
         for (uint32_t i = 0; i < entry->holders_count; i++) {
             LockHolder *holder = &entry->holders[i];
-            if ((holder->modes & conflicts) && !holder->owner->is_recallable &&
-                lock_collides(entry, holder->owner, owner))
+            if (!holder->owner->is_recallable &&
+                lock_holder_blocks(entry, holder, owner, conflicts))
                 add_pid(holder->owner->pid, out, max, &count);
         }
         for (LockOwner *at = entry->queue_head; at != owner; at = at->queue_next) {

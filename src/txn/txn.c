@@ -376,6 +376,17 @@ Status txn_lock_here(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, int64
     return answer == LOCK_QUEUED ? txn_wait_here(ctx, txn, deadline_ns) : OK;
 }
 
+Status txn_await_lockers(Ctx *ctx, Txn *txn, uint32_t object, int64_t deadline_ns)
+{
+    bool granted;
+
+    txn->owner.only_awaits = true;
+    Status st = txn_lock_here(ctx, txn, &(LockTag){.kind = LOCK_TABLE, .object = object},
+                              TABLE_ACCESS_EXCLUSIVE - TABLE_ACCESS_SHARE, deadline_ns, &granted);
+    txn->owner.only_awaits = false;
+    return st;
+}
+
 void txn_unlock_last(Txn *txn, const LockTag *tag, uint8_t mode)
 {
     lock_release_one(txn->manager->locks, &txn->owner, tag, mode);

@@ -154,6 +154,9 @@ Status txn_lock_table(Ctx *ctx, Txn *txn, uint32_t object, TableLock mode, bool 
 /* Any lock, waited for in place until the deadline; 0: not at all, *granted false then. */
 Status txn_lock_here(Ctx *ctx, Txn *txn, const struct LockTag *tag, uint8_t mode,
                      int64_t deadline_ns, bool *granted);
+/* Waits in place until those who now hold any lock on the table have given it back. Later requests
+   are neither delayed nor waited for. */
+Status txn_await_lockers(Ctx *ctx, Txn *txn, uint32_t object, int64_t deadline_ns);
 /* Gives back the lock that txn_lock_here has just taken. */
 void txn_unlock_last(Txn *txn, const struct LockTag *tag, uint8_t mode);
 

@@ -6,7 +6,7 @@ import random
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from wire import Client, Server, error_of, expect, main, query, wait_for
+from wire import Client, Server, cancel, error_of, expect, main, query, wait_for
 
 CHANGES = ("CREATE UNIQUE INDEX CONCURRENTLY ON t (u)",
            "CREATE INDEX CONCURRENTLY ON t ((n % 7)) WHERE n > 3",
@@ -113,6 +113,40 @@ def test_validation_and_old_snapshots(program):
         expect(c.value("SELECT count(*) FROM t WHERE u = 7") == "1", "an old snapshot used the new index")
         ddl.rows("ALTER TABLE model ALTER n TYPE bigint")
         expect(error_of(c.run("TABLE model")) == "40001", "an old snapshot read a rewritten table")
+
+
+def test_an_interrupted_detach_is_finalized(program):
+    with tempfile.TemporaryDirectory() as directory:
+        with Server(program, directory=directory) as server, Client(server) as ddl, Client(server) as holder, Client(server) as c:
+            c.rows("CREATE TABLE t (k int) PARTITION BY LIST (k); CREATE TABLE one PARTITION OF t FOR VALUES IN (1);"
+                   "CREATE TABLE two PARTITION OF t FOR VALUES IN (2); INSERT INTO t VALUES (1), (2)")
+            old = Client(server)
+            old.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; PREPARE rows AS TABLE t ORDER BY k; EXECUTE rows")
+            start_blocked(ddl, holder, c, "ALTER TABLE t DETACH PARTITION two CONCURRENTLY")
+            cancel(server, ddl)
+            expect(error_of(ddl.until_ready()) == "57014", "the statement was not cancelled")
+            expect(old.rows("EXECUTE rows") == [["1"], ["2"]], "an old snapshot lost the partition")
+            expect(old.rows("COMMIT; EXECUTE rows") == [["1"]], "a new snapshot used the plan of an old one")
+            old.close()
+        with Server(program, directory=directory) as server, Client(server) as c:
+            expect(c.rows("TABLE t") == [["1"]], "the pending partition is read")
+            for statement, state in (("INSERT INTO t VALUES (2)", "23514"), ("INSERT INTO two VALUES (3)", "23514"),
+                                     ("ALTER TABLE two ALTER k SET NOT NULL", "55000"),
+                                     ("ALTER TABLE t DETACH PARTITION one CONCURRENTLY", "55000"),
+                                     ("ALTER TABLE t DETACH PARTITION one FINALIZE", "55000")):
+                expect(error_of(c.run(statement)) == state, statement)
+            c.rows("BEGIN; DROP TABLE t")
+            expect(c.value("SELECT to_regclass('two') IS NULL") == "t", "the pending partition outlives its parent")
+            c.rows("ROLLBACK; TRUNCATE t; ALTER TABLE t DETACH PARTITION two FINALIZE; INSERT INTO two VALUES (3)")
+            expect(c.rows("TABLE two") == [["2"], ["3"]], "the detached table lacks rows")
+
+
+def test_cluster_orders_rows_without_a_key(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows("CREATE TABLE t AS SELECT i * 7919 % 50000 AS n FROM generate_series(1, 50000) i;"
+               "CREATE INDEX i ON t ((n + 1) DESC); CLUSTER t USING i; REINDEX TABLE t")
+        expect(c.value("SELECT array_agg(n ORDER BY ctid) = array_agg(n ORDER BY n DESC) AND count(*) = 50000 FROM t") == "t",
+               "the rows are not in the order of the index")
 
 
 if __name__ == "__main__":

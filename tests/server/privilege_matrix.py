@@ -205,6 +205,7 @@ STATEMENTS = {
     "VACUUM": [("VACUUM s.t",), "ANALYZE s.t"],
     "REINDEX": ["REINDEX TABLE s.t", "REINDEX INDEX s.i", ("REINDEX SCHEMA s",),
                 ("REINDEX DATABASE matrix",)],
+    "CLUSTER": ["CLUSTER s.t USING i", ("CLUSTER",)],
     "CHECKPOINT": ["CHECKPOINT"],
     "LOAD": ["LOAD 'auto_explain'"],
     "DISCARD": [("DISCARD ALL",), "DISCARD TEMP"],
@@ -316,6 +317,6 @@ DIFFERENCES = {
     "CREATE TABLE open.new AS TABLE s.t WITH NO DATA": ("42501", ["stranger"]),
     "DEALLOCATE ALL; PREPARE p AS DELETE FROM s.t": ("42501", NON_WRITERS),
     # Maintenance commands count as writes.
-    **dict.fromkeys(["ANALYZE s.t", "REINDEX TABLE s.t", "REINDEX INDEX s.i"],
+    **dict.fromkeys(["ANALYZE s.t", "REINDEX TABLE s.t", "REINDEX INDEX s.i", "CLUSTER s.t USING i"],
                     ("25006", ["read-only"])),
 }

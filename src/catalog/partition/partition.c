@@ -3,6 +3,7 @@
 // Stores partition keys and bounds, orders bounds by memcmp-comparable keys, and writes them as SQL
 // conditions. See partition.h.
 #include "catalog/partition/partition.h"
+#include "catalog/external/property.h"
 #include "types/collation/key_collation.h"
 #include "types/numeric.h"
 
@@ -146,7 +147,14 @@ void partition_sort_spans(PartitionSpans *spans)
         qsort(spans->data, spans->count, sizeof *spans->data, compare_spans);
 }
 
-ClassObjects catalog_partitions(const Catalog *catalog, Scope *scope, Oid table)
+bool partition_is_pending(const Partition *partition)
+{
+    const Object *object = &partition->head.object;
+
+    return object->properties.len && property_is_true(object, PROPERTY_DETACH_PENDING);
+}
+
+ClassObjects catalog_all_partitions(const Catalog *catalog, Scope *scope, Oid table)
 {
     const PartitionKey *key = catalog_partition_key(catalog, scope, table);
     ClassObjects all = catalog_parts(catalog, scope, OBJECT_PARTITION, table);
@@ -163,6 +171,19 @@ ClassObjects catalog_partitions(const Catalog *catalog, Scope *scope, Oid table)
     partition_sort_spans(&spans);
     for (uint32_t i = 0; i < spans.count; i++)
         all.data[i] = &spans.data[i].partition->head;
+    return all;
+}
+
+ClassObjects catalog_partitions(const Catalog *catalog, Scope *scope, Oid table)
+{
+    ClassObjects all = catalog_all_partitions(catalog, scope, table);
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (!partition_is_pending((const Partition *)all.data[i]))
+            all.data[kept++] = all.data[i];
+    }
+    all.count = kept;
     return all;
 }
 

@@ -64,8 +64,12 @@ const PartitionKey *catalog_partition_key(const Catalog *catalog, Scope *scope, 
 const Partition *catalog_partition(const Catalog *catalog, Scope *scope, Oid table);
 /* NULL unless the table is a partition. */
 const Table *catalog_partition_parent(const Catalog *catalog, Scope *scope, Oid table);
-/* In the order of their bounds, with the default last. */
+/* In the order of their bounds, with the default last, and without a pending one. */
 ClassObjects catalog_partitions(const Catalog *catalog, Scope *scope, Oid table);
+/* The same with a pending one. */
+ClassObjects catalog_all_partitions(const Catalog *catalog, Scope *scope, Oid table);
+/* Whether a concurrent DETACH of it has begun. */
+bool partition_is_pending(const Partition *partition);
 Str partition_object_name(Scope *scope, Oid table);
 
 Datum partition_bound_datum(const PartitionKey *key, const Partition *partition, uint32_t at);

@@ -70,8 +70,10 @@ static bool write_inherits(void *w, const Object *relation)
         return true;
     writer_int(w, relation->oid);
     writer_int(w, parent->oid);
+    const Partition *partition =
+        catalog_partition(writer_catalog(w), writer_scope(w), relation->oid);
     writer_int(w, 1);
-    writer_bool(w, false);
+    writer_bool(w, partition && partition_is_pending(partition));
     writer_end(w);
     return true;
 }

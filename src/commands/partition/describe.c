@@ -131,7 +131,10 @@ Datum *partition_tree_rows(const Catalog *catalog, Scope *scope, Oid root, bool 
         array_push(scope, &members, (TreeMember){first, 0});
     for (uint32_t i = 0; i < members.count; i++) {
         TreeMember member = members.data[i];
-        const Object *parent = parent_of(catalog, scope, member.relation);
+        const Partition *link =
+            catalog_partition(catalog, scope, table_of(catalog, member.relation)->object.oid);
+        const Object *parent =
+            link && partition_is_pending(link) ? NULL : parent_of(catalog, scope, member.relation);
         ClassObjects below =
             catalog_partitions(catalog, scope, table_of(catalog, member.relation)->object.oid);
 

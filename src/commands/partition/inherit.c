@@ -9,17 +9,24 @@
 #include "commands/table/foreign_key.h"
 #include "sql/parse/parse.h"
 
+Status ddl_open_partition(Ddl *d, Oid partition, TableLock lock, OidList *out)
+{
+    Status st = OK;
+
+    TRY(ddl_lock(d, partition, lock));
+    ddl_permit(d, partition);
+    array_push(d->scope, out, partition);
+done:
+    return st;
+}
+
 Status ddl_open_partitions(Ddl *d, Oid table, TableLock lock, OidList *out)
 {
     Status st = OK;
     ClassObjects all = catalog_partitions(d->catalog, d->scope, table);
 
-    for (uint32_t i = 0; i < all.count; i++) {
-        Oid partition = ((const Partition *)all.data[i])->table;
-        TRY(ddl_lock(d, partition, lock));
-        ddl_permit(d, partition);
-        array_push(d->scope, out, partition);
-    }
+    for (uint32_t i = 0; i < all.count; i++)
+        TRY(ddl_open_partition(d, ((const Partition *)all.data[i])->table, lock, out));
 done:
     return st;
 }

@@ -16,8 +16,11 @@ Status ddl_create_partitioning(Ddl *d, Oid table, const AstCreateTable *ast);
 /* ATTACH and DETACH PARTITION, of a table or an index. */
 Status ddl_attach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast);
 Status ddl_detach_partition(Ddl *d, Oid parent, const AstPartitionBound *ast);
+/* 55000 for a partition whose concurrent DETACH has not finished. */
+Status ddl_check_not_pending(Ddl *d, const Object *table);
 /* Appends the table's partitions, locked, and permits the statement to change them. */
 Status ddl_open_partitions(Ddl *d, Oid table, TableLock lock, OidList *out);
+Status ddl_open_partition(Ddl *d, Oid partition, TableLock lock, OidList *out);
 /* Checks the table's unique keys and, unless `only`, gives its partitions the indexes and
  * constraints that they lack. */
 Status ddl_propagate(Ddl *d, Oid table, OidList older, bool only);

@@ -403,8 +403,14 @@ static TableLock lock_of(const AstAlterCommand *command)
     case AST_ALTER_SET_STATISTICS:
     case AST_ALTER_SET_COLUMN_OPTIONS:
     case AST_ALTER_RESET_COLUMN_OPTIONS:
+    case AST_ALTER_ATTACH:
     case AST_ALTER_CLUSTER_ON:
     case AST_ALTER_SET_WITHOUT_CLUSTER: return TABLE_SHARE_UPDATE_EXCLUSIVE;
+    case AST_ALTER_DETACH: {
+        const AstPartitionBound *detach = (const AstPartitionBound *)command->expr;
+        return detach->concurrently || detach->finalizes ? TABLE_SHARE_UPDATE_EXCLUSIVE
+                                                         : TABLE_ACCESS_EXCLUSIVE;
+    }
     case AST_ALTER_TRIGGER_MODE:
     case AST_ALTER_ALL_TRIGGERS: return TABLE_SHARE_ROW_EXCLUSIVE;
     case AST_ALTER_ADD_CONSTRAINT:
@@ -450,12 +456,16 @@ Status ddl_alter_table(Ddl *d, const AstAlterTable *ast)
     if (ddl_is_system_view(d, &ast->table->name))
         FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied: \"%.*s\" is a system catalog",
              STR_ARGS(ast->table->name.name));
+    const Object *found = ddl_find(d, &ast->table->name);
+    if (found && d->env->has_committed) /* DETACH CONCURRENTLY holds no lock while it waits */
+        TRY(online_await_lockers(d, found->oid));
     TRY(choose_lock(d, ast, ddl_find(d, &ast->table->name), &spec.lock));
     TRY(ddl_open(d, &ast->table->name, spec, &object));
     if (object == NULL)
         return OK;
     TRY(choose_lock(d, ast, object, &spec.lock)); /* it may have changed before it was locked */
     TRY(ddl_lock(d, object->oid, spec.lock));
+    TRY(ddl_check_not_pending(d, object));
     for (uint32_t i = 0; i < ast->commands.count; i++)
         TRY(check_action(d, object, (const AstAlterCommand *)ast->commands.items[i]));
     TRY(run_passes(d, object, ast));

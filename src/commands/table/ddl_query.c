@@ -345,23 +345,24 @@ done:
     return st;
 }
 
-/* The functions in index expressions must not gain the privileges of whoever maintains the table.
- */
-Status ddl_run_index_build(Ddl *d, const IndexBuild *build, const Snapshot *snapshot)
+Status ddl_run_as_owner(Ddl *d, const Object *object, Status (*fn)(void *arg), void *arg)
 {
-    IndexJob job = {d, *build, snapshot};
-    const Table *table = build->table;
-
-    if (table->object.owner == d->bind->role)
-        return run_index_job(&job);
+    if (object->owner == d->bind->role)
+        return fn(arg);
     Oid caller = d->bind->role;
 
-    d->bind->role = table->object.owner;
-    Status st =
-        d->env->hooks->run_as(d->bind->session->session, table->object.owner, run_index_job, &job);
+    d->bind->role = object->owner;
+    Status st = d->env->hooks->run_as(d->bind->session->session, object->owner, fn, arg);
 
     d->bind->role = caller;
     return st;
+}
+
+Status ddl_run_index_build(Ddl *d, const IndexBuild *build, const Snapshot *snapshot)
+{
+    IndexJob job = {d, *build, snapshot};
+
+    return ddl_run_as_owner(d, &build->table->object, run_index_job, &job);
 }
 
 Status ddl_build_index(Ddl *d, const Table *table, const Index *index)
@@ -471,23 +472,17 @@ done:
     return st;
 }
 
-Status ddl_copy_through(Ddl *d, const Table *from, const PositionList *order,
-                        const ExecSink *filter, const ExecSink *copy)
+Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const ExecSink *filter,
+                        const ExecSink *copy)
 {
     Status st = OK;
     AstNode **columns = scope_new_array(d->scope, AstNode *, from->columns_count + 1);
-    AstNode **keys = scope_new_array(d->scope, AstNode *, order->count + 1);
     PlannedStatement query;
 
     for (uint32_t i = 0; i < from->columns_count; i++)
         columns[i] = ddl_ast_column(d, from->columns[i].name);
-    for (uint32_t i = 0; i < order->count; i++) {
-        AstSortKey *key = ast_new(d->scope, AST_SORT_KEY, AstSortKey, -1);
-        key->expr = ast_int(d, (int32_t)order->data[i] + 1);
-        keys[i] = &key->node;
-    }
     AstSelect *select = ast_select(d, &from->object, columns, from->columns_count);
-    select->order = (AstList){keys, order->count};
+    select->order = *order;
     TRY(bind_stored_query(d, &select->node, &query));
     TRY(run_insert(d, &query, ddl_fresh_snapshot(d), filter, copy->arg));
 done:

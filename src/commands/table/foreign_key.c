@@ -438,8 +438,10 @@ done:
 Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *key)
 {
     Status st = OK;
+    Timestamp snapshot_ts = d->bind->snapshot_ts;
     AstList parsed;
 
+    d->bind->snapshot_ts = 0; /* the query reads a new snapshot */
     TRY(ddl_lock(d, key->references, TABLE_ROW_SHARE));
     TRY(open_referenced_partitions(d, key->references));
     KeyDraft k = {
@@ -451,6 +453,7 @@ Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *ke
     TRY(ddl_run_query(d, ((const AstStatement *)parsed.items[0])->body, ddl_fresh_snapshot(d),
                       &(ExecSink){raise_orphan, &k}));
 done:
+    d->bind->snapshot_ts = snapshot_ts;
     return st;
 }
 

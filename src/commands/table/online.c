@@ -41,6 +41,17 @@ bool online_is_possible(Ddl *d, const Object *table)
            !catalog_partition_key(d->catalog, d->scope, table->oid);
 }
 
+Status online_await_lockers(Ddl *d, Oid table)
+{
+    int64_t timeout_ms = d->env->lock_timeout_ms;
+
+    exec_pool_wait_begin(d->env->exec.pool);
+    Status st = txn_await_lockers(
+        d->ctx, d->txn, table, timeout_ms ? clock_mono_ns() + timeout_ms * NS_PER_MS : INT64_MAX);
+    exec_pool_wait_end(d->env->exec.pool);
+    return st;
+}
+
 /* The rounds are not reads of the transaction: SERIALIZABLE must not validate them. */
 static const Snapshot *round_snapshot(Ddl *d)
 {

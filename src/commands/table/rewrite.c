@@ -95,21 +95,24 @@ done:
 
 /* The old columns to sort by, so that rows arrive in the order of the new key. There are none if
    the key stays or is computed. */
-static PositionList choose_order(const RowConverter *converter, const Table *from)
+static AstList choose_order(const RowConverter *converter, const Table *from)
 {
     const Table *to = converter->to;
-    PositionList order = {0};
+    Ddl *d = converter->d;
+    AstList order = {scope_new_array(d->scope, AstNode *, to->key_columns_count + 1), 0};
     bool is_same_key = from->key_columns_count == to->key_columns_count;
 
     for (uint32_t i = 0; i < to->key_columns_count; i++) {
         uint32_t at = to->key_column_at[i];
 
         if (converter->values[at])
-            return (PositionList){0};
-        array_push(converter->d->scope, &order, converter->sources[at]);
+            return (AstList){0};
+        AstSortKey *key = ast_new(d->scope, AST_SORT_KEY, AstSortKey, -1);
+        key->expr = ddl_ast_column(d, from->columns[converter->sources[at]].name);
+        order.items[order.count++] = &key->node;
         is_same_key = is_same_key && from->key_column_at[i] == converter->sources[at];
     }
-    return is_same_key ? (PositionList){0} : order;
+    return is_same_key ? (AstList){0} : order;
 }
 
 /* What the inserter says of one row becomes what ALTER TABLE says of the table. */
@@ -177,7 +180,7 @@ Status rewrite_copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const 
     renew_indexes(d, &to->table);
     if (d->defers_copy)
         return OK;
-    PositionList order = choose_order(&converter, from);
+    AstList order = to->order.count ? to->order : choose_order(&converter, from);
 
     converter.scratch = scope_open(d->scope, "converted rows");
     TRY(ddl_copy_sink(d, &to->table, &converter.copy));

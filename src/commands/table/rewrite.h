@@ -17,4 +17,6 @@ Status rewrite_publish(Ddl *d, const Table *to);
 /* Both steps; then builds the indexes and drops the old relations. */
 Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, Expr *const *values);
 
+Status ddl_cluster_table(Ddl *d, const AstCluster *ast);
+
 #endif

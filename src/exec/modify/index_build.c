@@ -388,6 +388,17 @@ done:
     return st;
 }
 
+/* A predicate without columns is evaluated even if there are no rows, as in PostgreSQL. */
+static Status evaluate_constant_predicate(Build *build)
+{
+    const Vector *value;
+
+    if (build->spec->predicate == NULL || !expr_is_constant(build->spec->predicate))
+        return OK;
+    return eval_run(build->writer.worker, build->index.predicate, &(Batch){.rows_count = 1},
+                    &value);
+}
+
 Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild *spec)
 {
     Status st = OK;
@@ -403,6 +414,7 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
     build->spec = spec;
     build->writer = (RowWriter){.worker = query->caller, .table = spec->table, .txn = env->txn};
     TRY(index_writer_init(&build->writer, &source, &build->index));
+    TRY(evaluate_constant_predicate(build));
     choose_columns(build, own);
     build->row = scope_new_array(own, Vector, spec->table->columns_count + 1);
     build->keys = scope_new_array(own, StrView, BATCH_ROWS_MAX);

@@ -5,9 +5,9 @@
 #include "exec/modify/recheck.h"
 
 #include "catalog/class/class.h"
+#include "catalog/row_stamp.h"
 #include "sql/plan/partition.h"
 #include "types/compare.h"
-#include "catalog/row_stamp.h"
 
 typedef struct LockedTable {
     const Table *table;
@@ -78,7 +78,7 @@ static const Table *find_leaf(const Worker *worker, const Table *table, Relation
 
     if (table->relation_id == relation)
         return table;
-    ClassObjects all = catalog_partitions(catalog, worker->batch, table->object.oid);
+    ClassObjects all = catalog_parts(catalog, worker->batch, OBJECT_PARTITION, table->object.oid);
     const Table *found = NULL;
     for (uint32_t i = 0; i < all.count && found == NULL; i++) {
         const Object *part = catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);

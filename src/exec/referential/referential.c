@@ -118,7 +118,7 @@ static void add_indexes(Worker *worker, Reference *reference, const Table *table
         const Table *part =
             (const Table *)catalog_by_oid(catalog, ((const Partition *)all.data[i])->table);
         const Index *own = partition_matching_index(table, index, part);
-        if (own)
+        if (own && !partition_is_pending((const Partition *)all.data[i]))
             add_indexes(worker, reference, part, own);
     }
 }
@@ -679,6 +679,7 @@ Status referential_queue_run(Ctx *ctx, const ExecEnv *env, ReferentialQueue *que
     own.referential = queue;
     own.counters = NULL;
     own.written = NULL;
+    own.own_mark = 0; /* actions see what the statement has written */
     own.has_parts = false;
     for (uint32_t i = 0; i < queue->events.count; i++) {
         ReferentialEvent event = queue->events.data[i]; /* the list may grow meanwhile */

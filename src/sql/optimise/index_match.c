@@ -164,7 +164,7 @@ bool index_is_readable(Optimiser *o, const Index *index)
         o->env->snapshot_ts ? catalog_by_oid(o->env->catalog, index->object.oid) : NULL;
 
     if (own && own->version > o->env->snapshot_ts && own->version != UINT64_MAX) {
-        *o->env->avoided_index = true;
+        *o->env->suits_one_snapshot = true;
         return false;
     }
     return index_order_is_current(index);

@@ -236,7 +236,7 @@ static const struct {
     {AT_GenericOptions, AST_ALTER_UNSUPPORTED, "OPTIONS"},
     {AT_AttachPartition, AST_ALTER_ATTACH, "ATTACH PARTITION"},
     {AT_DetachPartition, AST_ALTER_DETACH, "DETACH PARTITION"},
-    {AT_DetachPartitionFinalize, AST_ALTER_UNSUPPORTED, "DETACH PARTITION"},
+    {AT_DetachPartitionFinalize, AST_ALTER_DETACH, "DETACH PARTITION"},
 };
 
 static void convert_alter_kind(Parse *p, const AlterTableCmd *command, AstAlterCommand *out)
@@ -302,6 +302,8 @@ static AstNode *convert_alter_command(Parse *p, const Node *node)
     if (out->kind == AST_ALTER_SET_STATISTICS && command->name == NULL)
         parse_unsupported(p, -1, "ALTER COLUMN by number");
     convert_alter_def(p, command->def, out);
+    if (command->subtype == AT_DetachPartitionFinalize)
+        ((AstPartitionBound *)out->expr)->finalizes = true;
     out->role = parse_role(p, command->newowner);
     out->if_exists = command->missing_ok;
     out->cascade = command->behavior == DROP_CASCADE;

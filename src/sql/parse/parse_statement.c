@@ -112,7 +112,6 @@ static const struct {
     {T_RuleStmt, "CREATE RULE"},
     {T_CreateRangeStmt, "CREATE TYPE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
-    {T_ClusterStmt, "CLUSTER"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
     {T_DropOwnedStmt, "DROP OWNED"},

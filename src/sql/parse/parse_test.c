@@ -190,7 +190,7 @@ static const struct {
     {"create statistics s on a, b from t", AST_UNSUPPORTED, "CREATE STATISTICS"},
     {"drop cast (int as text)", AST_DROP, "DROP CAST"},
     {"refresh materialized view m", AST_REFRESH, "REFRESH MATERIALIZED VIEW"},
-    {"cluster t", AST_UNSUPPORTED, "CLUSTER"},
+    {"cluster t", AST_CLUSTER, "CLUSTER"},
     {"alter system set a = 1", AST_UNSUPPORTED, "ALTER SYSTEM"},
 };
 

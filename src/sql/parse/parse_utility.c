@@ -233,7 +233,7 @@ static AstNode *convert_close(Parse *p, const ClosePortalStmt *close)
     return &out->node;
 }
 
-// --- LOCK, VACUUM, REINDEX, DISCARD ------------------------------------------------------------
+// --- LOCK, VACUUM, REINDEX, CLUSTER, DISCARD ---------------------------------------------------
 
 static AstNode *convert_lock(Parse *p, const LockStmt *lock)
 {
@@ -280,6 +280,16 @@ static AstNode *convert_reindex(Parse *p, const ReindexStmt *reindex)
     out->relation = parse_table_ref(p, reindex->relation);
     out->name = parse_str(p, reindex->name);
     out->options = parse_options(p, reindex->params);
+    return &out->node;
+}
+
+static AstNode *convert_cluster(Parse *p, const ClusterStmt *cluster)
+{
+    AstCluster *out = PARSE_NEW(p, AST_CLUSTER, AstCluster, -1);
+
+    out->table = parse_table_ref(p, cluster->relation);
+    out->index = parse_str(p, cluster->indexname);
+    out->options = parse_options(p, cluster->params);
     return &out->node;
 }
 
@@ -389,6 +399,7 @@ AstNode *parse_utility_statement(Parse *p, const Node *node)
     case T_ClosePortalStmt: return convert_close(p, (const ClosePortalStmt *)node);
     case T_LockStmt: return convert_lock(p, (const LockStmt *)node);
     case T_VacuumStmt: return convert_vacuum(p, (const VacuumStmt *)node);
+    case T_ClusterStmt: return convert_cluster(p, (const ClusterStmt *)node);
     case T_ReindexStmt: return convert_reindex(p, (const ReindexStmt *)node);
     default: return convert_session_statement(p, node);
     }

@@ -5,6 +5,21 @@
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
 
+/* A partition that is being detached stays for older snapshots, but not for foreign keys. */
+static bool is_visible(const Binder *b, const Partition *partition)
+{
+    const BindEnv *env = b->env;
+    Timestamp since = partition->head.object.version;
+
+    if (!partition_is_pending(partition))
+        return true;
+    if (env->is_referential || env->snapshot_ts == 0 || env->snapshot_ts >= since ||
+        since == UINT64_MAX)
+        return false;
+    *env->suits_one_snapshot = true;
+    return true;
+}
+
 static Status bind_keys(Binder *b, const PartitionKey *key, const Table *layout, Expr ***out)
 {
     Status st = OK;
@@ -124,11 +139,11 @@ static Status add_scans(Expansion *e, Oid table, const ScanPartition *above)
     if (step.key == NULL)
         return add_leaf_scan(e, (const Table *)catalog_by_oid(b->env->catalog, table), above);
     bind_use_table(b, table, TABLE_ACCESS_SHARE);
-    step.siblings = catalog_partitions(b->env->catalog, b->scope, table);
+    step.siblings = catalog_all_partitions(b->env->catalog, b->scope, table);
     const bool *needed = partitions_needed(b, &e->known, step.key, step.siblings);
     for (uint32_t i = 0; i < step.siblings.count; i++) {
         step.partition = (const Partition *)step.siblings.data[i];
-        if (!needed || needed[i])
+        if ((!needed || needed[i]) && is_visible(b, step.partition))
             TRY(add_scans(e, step.partition->table, &step));
     }
 done:
@@ -192,7 +207,7 @@ done:
 
 static void append_leaf_choice(Binder *b, Oid table, StrBuf *out)
 {
-    ClassObjects all = catalog_partitions(b->env->catalog, b->scope, table);
+    ClassObjects all = catalog_all_partitions(b->env->catalog, b->scope, table);
 
     if (all.count == 0) {
         strbuf_printf(out, "'%u'::pg_catalog.oid", table);
@@ -277,7 +292,8 @@ static Status add_node(Routing *r, Oid table, RoutingNode **out)
     for (uint32_t i = 0; i < all.count; i++) {
         const Partition *partition = (const Partition *)all.data[i];
         uint32_t first = node->spans.count;
-        if ((needed && !needed[i]) || (r->only_scanned && !is_scanned(b, partition->table)))
+        if ((needed && !needed[i]) || (r->only_scanned && !is_scanned(b, partition->table)) ||
+            !is_visible(b, partition))
             continue;
         TRY(add_node(r, partition->table, &child));
         if (partition->is_default)
