@@ -226,7 +226,8 @@ static Status add_domain_check(Ddl *d, const AstConstraint *ast, UserType *type)
 {
     Status st = OK;
     CheckConstraint *checks = scope_new_array(d->scope, CheckConstraint, type->checks_count + 1);
-    CheckConstraint check = {.oid = catalog_new_oid(d->catalog), .name = ast->name};
+    CheckConstraint check = {
+        .oid = catalog_new_oid(d->catalog), .name = ast->name, .not_valid = ast->not_valid};
 
     if (check.name.ptr && has_check(type, check.name))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "constraint \"%.*s\" for domain \"%.*s\" already exists",
@@ -317,6 +318,22 @@ static Status drop_domain_check(Ddl *d, const AstAlterDomain *ast, UserType *typ
     type->checks_count = kept;
 done:
     return st;
+}
+
+static Status mark_check_valid(Ddl *d, Str name, UserType *type)
+{
+    CheckConstraint *checks = scope_new_array(d->scope, CheckConstraint, type->checks_count + 1);
+
+    if (!has_check(type, name))
+        return error_raise(d->ctx, E_UNDEFINED_OBJECT,
+                           "constraint \"%.*s\" of domain \"%.*s\" does not exist", STR_ARGS(name),
+                           STR_ARGS(type->object.name));
+    for (uint32_t i = 0; i < type->checks_count; i++) {
+        checks[i] = type->checks[i];
+        checks[i].not_valid &= !str_equal(checks[i].name, name);
+    }
+    type->checks = checks;
+    return OK;
 }
 
 Status ddl_edit_domain_check(Ddl *d, const AstObject *ast, const Str *name, const Str *comment)
@@ -439,7 +456,10 @@ Status ddl_alter_domain(Ddl *d, const AstAlterDomain *ast)
         TRY(add_domain_constraint(d, ast->constraint, &type));
         break;
     case AST_DOMAIN_DROP_CONSTRAINT: TRY(drop_domain_check(d, ast, &type)); break;
-    case AST_DOMAIN_VALIDATE_CONSTRAINT: stricter = true; break;
+    case AST_DOMAIN_VALIDATE_CONSTRAINT:
+        stricter = true;
+        TRY(mark_check_valid(d, ast->constraint_name, &type));
+        break;
     }
     TRY(catalog_put(d->ctx, d->catalog, &type.object));
     if (stricter)

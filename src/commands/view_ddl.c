@@ -301,7 +301,7 @@ static bool reads_temporary(Ddl *d, const SourceList *sources)
 }
 
 /* WITH CHECK OPTION needs rows that can be written, so an INSERT is bound on trial. */
-static Status check_updatable(Ddl *d, const AstCreateView *ast)
+static Status check_updatable(Ddl *d, const AstCreateView *ast, const PlannedStatement *query)
 {
     AstInsert insertion = {.node = {.kind = AST_INSERT, .location = -1}, .table = ast->view};
     BindEnv env = *d->bind;
@@ -312,8 +312,12 @@ static Status check_updatable(Ddl *d, const AstCreateView *ast)
         sql_bind(d->ctx, d->scope, &env, &insertion.node, &unused) == OK)
         return OK;
     const char *why = d->ctx->error.detail, *refused = d->ctx->error.table_name;
+    bool has_plain_column = false;
 
-    if (refused && !str_is(ast->view->name.name, refused)) { /* a view below it may change yet */
+    for (uint32_t i = 0; i < query->result_columns_count; i++)
+        has_plain_column |= query->result_tables[i] != 0;
+    /* A view below it may change yet. */
+    if (refused && !str_is(ast->view->name.name, refused) && has_plain_column) {
         error_clear(d->ctx);
         return OK;
     }
@@ -415,7 +419,7 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     }
     TRY(ddl_resolve_view(d, d->bind, &view));
     TRY(catalog_put(d->ctx, d->catalog, &view.object));
-    TRY(check_updatable(d, ast));
+    TRY(check_updatable(d, ast, &query));
 done:
     return st;
 }

@@ -640,16 +640,39 @@ static void describe_member(Describe *call, MemberClass class, Oid oid)
     }
 }
 
+static void describe_constraint_object(Describe *call, Ddl *d, Oid oid)
+{
+    ConstraintSearch search = {.oid = oid};
+
+    catalog_each(call->catalog, OBJECT_TABLE, find_constraint, &search);
+    call->found = search.check || search.key || search.index;
+    if (!call->found)
+        return;
+    Str name = search.check ? search.check->name
+               : search.key ? search.key->name
+                            : search.index->object.name;
+    strbuf_printf(&call->out, "constraint %.*s on %s", STR_ARGS(name),
+                  ddl_describe(d, &search.table->object));
+}
+
 static Status describe_any(Describe *call)
 {
     const Object *object = catalog_by_oid(call->catalog, (Oid)arg_number(call, 1));
+    BindEnv env = *call->env;
+    Ddl d = {.scope = call->scope, .bind = &env, .catalog = (Catalog *)call->catalog};
 
     if (object) {
+        RowType row = catalog_row_type(call->catalog, catalog_object_type(object));
         call->found = true;
-        strbuf_printf(&call->out, "%s ", ddl_kind_words(object->kind));
-        ddl_append_name(&call->out, call->env, object);
+        for (uint32_t i = 0; i < row.count; i++) {
+            if (row.columns[i].id + 1 == arg_number(call, 2))
+                strbuf_printf(&call->out, "column %s of ", row.columns[i].name.ptr);
+        }
+        strbuf_append_c(&call->out, ddl_describe(&d, object));
     } else if (arg_number(call, 1) != OID_INVALID) {
         describe_member(call, (MemberClass)arg_number(call, 0), (Oid)arg_number(call, 1));
+        if (!call->found && call->out.len == 0)
+            describe_constraint_object(call, &d, (Oid)arg_number(call, 1));
     }
     return OK;
 }

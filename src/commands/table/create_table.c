@@ -8,6 +8,7 @@
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"
+#include "commands/type_ddl.h"
 #include "sql/parse/parse.h"
 
 typedef struct KeyItem {
@@ -144,12 +145,29 @@ done:
     return st;
 }
 
+/* The composite type that the name means, if no relation has it. */
+static const UserType *find_composite(Ddl *d, const AstName *name)
+{
+    const UserType *type = NULL;
+
+    if (ddl_find(d, name) == NULL && ddl_find_type(d, name, false, &type) != OK) {
+        error_clear(d->ctx);
+        return NULL;
+    }
+    return type && type_is_composite(type->object.oid) ? type : NULL;
+}
+
 static Status add_like(CreateTable *t, const AstTableLike *ast)
 {
     Status st = OK;
     Ddl *d = t->d;
+    const UserType *composite = find_composite(d, &ast->table->name);
     const Object *object;
 
+    for (uint32_t i = 0; composite && i < composite->columns_count; i++)
+        TRY(like_column(t, &composite->columns[i], ast->options & AST_LIKE_COMMENTS));
+    if (composite)
+        return OK;
     TRY(ddl_open(d, &ast->table->name,
                  (OpenSpec){.lock = TABLE_ACCESS_SHARE, .privileges = ACL_SELECT}, &object));
     if (object->kind == OBJECT_VIEW) {

@@ -198,6 +198,9 @@ static Status raise_policy(const RowWriter *writer, const CheckExpr *check)
 {
     bool is_old = check->policy == POLICY_OLD_ROW;
 
+    if (check->of_view)
+        return error_raise(writer->worker->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                           "conflicting row is not visible through view \"%s\"", check->name);
     return error_raise(writer->worker->ctx, E_INSUFFICIENT_PRIVILEGE,
                        "%s row violates row-level security policy%s%s%s%s for table \"%s\"",
                        is_old && !writer->plan->conflict ? "target" : "new",
@@ -253,7 +256,7 @@ Status row_writer_check_views(RowWriter *writer, const Batch *rows)
     const Vector *v;
 
     for (uint32_t i = 0; i < plan->checks_count; i++) {
-        if (!plan->checks[i].of_view)
+        if (!plan->checks[i].of_view || plan->checks[i].policy)
             continue;
         Batch own = {rows->rows_count, named->table->columns_count, rows->columns};
 

@@ -4,6 +4,7 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
+#include "catalog/row_stamp.h"
 #include "exec/incremental/incremental.h"
 #include "exec/index/exclusion.h"
 #include "exec/modify/capture.h"
@@ -15,7 +16,6 @@
 #include "storage/overflow/overflow.h"
 #include "txn/rows/row_lock.h"
 #include "txn/spot/append.h"
-#include "catalog/row_stamp.h"
 
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
@@ -187,8 +187,12 @@ Status row_writer_finish(RowWriter *writer)
 
     TRY(row_route_finish(writer));
     TRY(row_load_finish(writer));
-    for (uint32_t i = 0; i < writer->indexes_count; i++)
-        TRY(exclusion_finish(writer, &writer->indexes[i]));
+    for (int deferrable = 0; deferrable < 2; deferrable++) { /* in PostgreSQL's order */
+        for (uint32_t i = 0; i < writer->indexes_count; i++) {
+            if (writer->indexes[i].index->deferrable == deferrable)
+                TRY(exclusion_finish(writer, &writer->indexes[i]));
+        }
+    }
     if (writer->referential)
         TRY(referential_finish(writer->referential));
     writer->inserted = 0; /* a prepared INSERT goes on with the same writer */

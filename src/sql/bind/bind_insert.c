@@ -197,6 +197,71 @@ static void project_over_sets(Binder *b, const Level *level, Plan *values)
     values->children[0] = bind_sets_plan(b, level, bind_one_row(b));
 }
 
+/* The table's columns in the order in which PostgreSQL computes them for a list of several rows:
+   those of the list as written, then the defaults that it leaves to the table. */
+static uint32_t *order_of_values(Binder *b, const Insert *insert, uint32_t width)
+{
+    uint32_t count = insert->table->columns_count, placed = 0;
+    uint32_t *order = scope_new_array(b->scope, uint32_t, count + 1);
+    bool *is_placed = scope_new_array(b->scope, bool, count + 1);
+
+    for (uint32_t i = 0; i < width + count; i++) {
+        uint32_t at = i < width ? insert->targets[i] : i - width;
+        const Column *column = &insert->table->columns[at];
+        AstOverriding overriding = insert->ast->overriding;
+        bool is_drawn =
+            column_is_identity(column) &&
+            (overriding == AST_OVERRIDING_USER || (column->generated == GENERATED_ALWAYS_IDENTITY &&
+                                                   overriding != AST_OVERRIDING_SYSTEM));
+        if (!is_placed[at] && (i >= width || !is_drawn)) {
+            is_placed[at] = true;
+            order[placed++] = at;
+        }
+    }
+    return order;
+}
+
+/* Whether two columns with volatile values would change places. */
+static bool order_matters(const Plan *values, const uint32_t *order)
+{
+    uint32_t last = 0;
+
+    for (uint32_t i = 0; i < values->columns_count; i++) {
+        bool is_volatile = false;
+        for (uint32_t row = 0; row < values->values.rows_count && !is_volatile; row++)
+            is_volatile = expr_is_volatile(values->values.rows[row].data[order[i]]);
+        if (is_volatile && order[i] < last)
+            return true;
+        last = is_volatile ? order[i] : last;
+    }
+    return false;
+}
+
+/* Computes the values in that order, and projects them back to the table's. */
+static Plan *reorder_values(Binder *b, const Insert *insert, Plan *values, const uint32_t *order)
+{
+    uint32_t count = values->columns_count;
+    Plan *project = plan_new(b->scope, PLAN_PROJECT, count);
+    Expr **exprs = scope_new_array(b->scope, Expr *, count);
+
+    memcpy(project->columns, values->columns, count * sizeof *values->columns);
+    for (uint32_t i = 0; i < count; i++) {
+        PlanColumn *column = &values->columns[i];
+        *column = project->columns[order[i]];
+        column->id = bind_new_column(b, insert->level);
+        exprs[order[i]] = expr_column(b->scope, column->id, column->type, column->name);
+    }
+    for (uint32_t row = 0; row < values->values.rows_count; row++) {
+        Expr **from = values->values.rows[row].data;
+        values->values.rows[row].data = scope_new_array(b->scope, Expr *, count);
+        for (uint32_t i = 0; i < count; i++)
+            values->values.rows[row].data[i] = from[order[i]];
+    }
+    project->project.exprs = (ExprList){.data = exprs, .count = count, .cap = count};
+    project->children[0] = values;
+    return project;
+}
+
 static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *source, Plan **out)
 {
     Status st = OK;
@@ -215,6 +280,11 @@ static Status bind_values_rows(Binder *b, Insert *insert, const AstSelect *sourc
     *out = rows_plan(b, insert, rows, count);
     if (insert->level->sets.count)
         project_over_sets(b, insert->level, *out);
+    if (count > 1) {
+        const uint32_t *order = order_of_values(b, insert, width);
+        if (order_matters(*out, order))
+            *out = reorder_values(b, insert, *out, order);
+    }
 done:
     return st;
 }

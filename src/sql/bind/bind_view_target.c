@@ -404,6 +404,13 @@ Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify)
                            .expr = where.data[i].expr};
         if (is_checked(t, where.data[i].view))
             array_push(b->scope, &checks, check);
+        if (modify->conflict == NULL || !modify->conflict->do_update)
+            continue;
+        /* An upsert must not reach the rows that the view hides. */
+        check.policy = POLICY_OLD_ROW;
+        check.expr = expr_copy(b->scope, check.expr);
+        array_push(b->scope, &checks, check);
+        modify->has_policies = true;
     }
     modify->checks = checks.data;
     modify->checks_count = checks.count;
