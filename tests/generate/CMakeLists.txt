@@ -18,7 +18,7 @@ foreach(list ${lists})
   add_subdirectory("${folder}")
 endforeach()
 
-# make soak searches with fresh seeds, for an hour in all.
+# make soak searches with fresh seeds, for 15 minutes each.
 function(dbaspot_add_search name script)
   add_test(NAME "generate/fresh/${name}"
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:dbaspot> --seconds 900 ${ARGN}
@@ -28,4 +28,5 @@ endfunction()
 dbaspot_add_search(queries queries/run.py)
 dbaspot_add_search(schemas schemas/schemas.py)
 dbaspot_add_search(schemas_sharded schemas/schemas.py --sharded)
+dbaspot_add_search(objects objects/run.py)
 dbaspot_add_search(interleavings interleavings/run.py)

@@ -30,6 +30,9 @@ INTENDED = {
     "inherited-by-name": Intended(
         "A partition's constraint is linked to its parent's by its name.",
         "partitioning.md", "Renaming a foreign key renames the partitions' copies"),
+    "trigger-copies": Intended(
+        "Programs for the released versions rename each copy themselves.",
+        "partitioning.md", "renaming its trigger does not rename the partitions' copies"),
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),
@@ -78,6 +81,22 @@ INTENDED = {
     "serializable-validation": Intended(
         "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
         "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),
+    # Objects
+    "unlogged-is-logged": Intended(
+        "No rows can get lost, so any foreign key is safe.",
+        "compatibility.md", "the table is logged, replicated and recovered like any other"),
+    "idle-statements": Intended(
+        "The released versions accept these statements, and they change nothing.",
+        "compatibility.md", "A statement that has no effect is not always refused"),
+    "shared-type-names": Intended(
+        "The released versions accept it, so their dumps must restore.",
+        "sql.md", "A table or view can have the name of an enum or domain"),
+    "subqueries-as-in-views": Intended(
+        "Stored queries have one printer.",
+        "compatibility.md", "A subquery in a `RETURN` body is laid out as in a view"),
+    "quoted-integers": Intended(
+        "In ORDER BY and GROUP BY a bare number would mean a column.",
+        "compatibility.md", "`'4'::integer` keeps its quotes and its cast"),
     # Queries
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",

@@ -195,6 +195,7 @@ def definitions(c):
         f"COMMENT ON TABLE {table} IS 'text'",
         "CREATE OR REPLACE VIEW parent_view AS SELECT id, code, v FROM parent WHERE v < 30",
         "TRUNCATE child",
+        "CLUSTER child USING child_pkey",
     ])
 
 

@@ -17,7 +17,7 @@ class Changes(Definitions):
             self.alter_table: 30, self.rename: 8, self.drop: 6, self.alter_enum: 2, self.alter_domain: 3,
             self.alter_composite: 3, self.alter_sequence: 1, self.truncate: 2, self.detach: 2, self.attach: 1,
             self.refresh: 2, self.set_owner: 2, self.set_schema: 1, self.revoke: 1, self.alter_policy: 1,
-            self.replace_view: 1, self.comment: 1, self.key_from_index: 1, self.reshard: 3})
+            self.replace_view: 1, self.comment: 1, self.key_from_index: 1, self.cluster: 1, self.reshard: 3})
 
     def cascade(self):
         return self.maybe(50, " CASCADE")
@@ -107,6 +107,10 @@ class Changes(Definitions):
         table = self.one_of(each for each in self.catalog.tables if not each.parent and each.name.startswith("p"))
         return [Step(f"ALTER TABLE {parent.name} ATTACH PARTITION {table.name} {self.bound_of(parent)}")]
 
+    def cluster(self):
+        table = self.one_of(self.catalog.of_kind("r"))
+        return [Step(f"CLUSTER {table.name} USING {self.one_of(self.catalog.parts('indexes', table.name))}")]
+
     def reshard(self):
         table = self.one_of(self.catalog.of_kind("r") if self.options.sharded else [])
         return [Step(f"ALTER TABLE {table.name} SET (shard_key = 'id')",
@@ -175,6 +179,9 @@ class Changes(Definitions):
             constraint = self.one_of(self.catalog.constraints(relation.name, "cpu" if is_inherited else "cfpux")).name
             return [Step(f"ALTER TABLE {relation.name} RENAME CONSTRAINT {constraint} TO {self.name('k')}")]
         kind, name = self.any_name()
+        table = self.catalog.relations.get(name.rpartition(" ON ")[2])
+        if kind == "TRIGGER" and (table.parent or table.kind == "p") and intended("trigger-copies"):
+            raise NothingToPick
         prefix = name[:len(name) - len(name.lstrip("abcdefghijklmnopqrstuvwxyz"))]
         return [Step(f"ALTER {kind} {name} RENAME TO {self.name(prefix)}")]
 

@@ -65,11 +65,12 @@ def compare(step, ours, theirs):
     return None
 
 
-def keeps_types(ours, theirs):
-    """Whether the columns that both have are of the same types."""
-    own, other = ({(row[0], row[2]): row[3] for row in plain("columns", side.catalog.get("columns", [])) if len(row) > 3}
-                  for side in (ours, theirs))
-    return all(own[column] == other[column] for column in own.keys() & other.keys())
+def keeps_type(ours, theirs):
+    """Whether the column that PostgreSQL's error names has its old type, in all tables that have it."""
+    name = re.search(r'column "(\w+)"|$', theirs.outcome.detail)[1]
+    own, other = ({row[0]: row[3] for row in plain("columns", side.catalog.get("columns", []))
+                   if len(row) > 3 and row[2] == name} for side in (ours, theirs))
+    return all(own[table] == other[table] for table in own.keys() & other.keys())
 
 
 def is_excused(ours, theirs):
@@ -77,10 +78,15 @@ def is_excused(ours, theirs):
     message = theirs.outcome.message
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
-    if "used by a view" in message and keeps_types(ours, theirs):
+    if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
+        return intended("evaluation-order")  # a constant that no row needs
+    if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
     if theirs.outcome.error == "restore" or "of type record has wrong type" in message:
+        return True
+    # Another: the partitions get one ALTER TABLE's actions in another order than their parent.
+    if re.search(r'column "\w+" of relation "p\d+" does not exist', message) and ours.outcome.tag == "ALTER TABLE":
         return True
     return (any(re.search(pattern, message) for pattern in ONLY_THEY_REFUSE)
             or any(re.search(pattern, ours.outcome.message) for pattern in ONLY_WE_REFUSE))

@@ -20,6 +20,7 @@ class Outcome:
     tag: str | None = None
     rows: list = dataclasses.field(default_factory=list)
     message: str = dataclasses.field(default="", compare=False)
+    detail: str = dataclasses.field(default="", compare=False, repr=False)
 
 
 @dataclasses.dataclass
@@ -32,7 +33,7 @@ class Observation:
 def outcome_of(answer):
     for message in answer:
         if message.kind == "E":
-            return Outcome(message.fields()["C"], message=message.fields()["M"])
+            return Outcome(message.fields()["C"], message=message.fields()["M"], detail=message.fields().get("D", ""))
     rows = [[value and value.decode() if value != b"" else "" for value in message.columns()]
             for message in answer if message.kind == "D"]
     tags = [message.body[:-1].decode() for message in answer if message.kind == "C"]

@@ -120,9 +120,8 @@ class Definitions(Expressions):
                  *(f"bigint DEFAULT nextval('{each.name}')" for each in self.catalog.of_kind("S")
                    if each.name.startswith("seq")),
                  "bigint DEFAULT nextval('kept.clock')",
-                 "bigint DEFAULT nextval('kept.clock') * 1000 + currval('kept.clock') % 1000"]
-        if self.options.unfinished:  # how often a rewrite or a moved row evaluates a check has not been compared
-            forms.append("bigint DEFAULT nextval('kept.clock') CHECK (nextval('kept.clock') > 0)")
+                 "bigint DEFAULT nextval('kept.clock') * 1000 + currval('kept.clock') % 1000",
+                 "bigint DEFAULT nextval('kept.clock') CHECK (nextval('kept.clock') > 0)"]
         column = Column(self.name("n"), "int")
         return column, f"{column.name} {self.pick(forms)}"
 

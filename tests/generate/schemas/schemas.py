@@ -29,7 +29,6 @@ class Schemas:
     @staticmethod
     def add_arguments(parser):
         parser.add_argument("--sharded", action="store_true", help="shard every table over three nodes")
-        parser.add_argument("--unfinished", action="store_true", help="also use features with known faults")
         parser.add_argument("--pool", type=int, help="with --cases: let the seed choose among the seeds below this")
         parser.add_argument("--steps", type=int, default=50, help="the length of a history after its schema is filled")
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The servers that histories run on: PostgreSQL, one dbaspot server, or a sharded cluster."""
 
+import contextlib
 import shutil
 import tempfile
 
@@ -79,7 +80,9 @@ class Single(Server):
         self.server.process.wait()
 
     def close(self):
-        self.kill()
+        """A server that ends by itself writes its coverage counters."""
+        with contextlib.suppress(wire.Failed):
+            self.server.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
 
 

@@ -12,7 +12,8 @@ from step import Effect, Step
 class Writes(Changes):
     def any_write(self):
         return self.weighted({self.insert: 22, self.upsert: 9, self.insert_query: 4, self.copy: 7, self.update: 22,
-                              self.delete: 8, self.merge: 9, self.move: 2, self.caught: 2, self.select: 10})
+                              self.delete: 8, self.merge: 9, self.move: 2, self.caught: 2,
+                              self.stamped: 2, self.select: 10})
 
     def target(self, kinds="rpv"):
         return self.one_of(each for each in self.catalog.of_kind(kinds)
@@ -51,9 +52,7 @@ class Writes(Changes):
         return "abcde" if self.family(column.type) == "text" and self.chance(5) else self.input(relation, column)
 
     def row(self, relation, columns):
-        # In a list of several rows, PostgreSQL evaluates DEFAULT before the defaults of columns that are left out.
-        values = ("DEFAULT" if self.chance(6) and (not column.counts or self.options.unfinished)
-                  else quote(self.input(relation, column)) for column in columns)
+        values = ("DEFAULT" if self.chance(6) else quote(self.input(relation, column)) for column in columns)
         return f"({', '.join(values)})"
 
     def insert(self, relation=None, conflict=""):
@@ -115,8 +114,8 @@ class Writes(Changes):
         rows = ", ".join(f"({key}, {self.typed(column.type, 10)})" for key in self.some(range(8), most))
         return f"(VALUES {rows}) s (key, value)", [Column("s.key", "int"), Column("s.value", column.type)]
 
-    def update(self):
-        relation = self.target()
+    def update(self, relation=None):
+        relation = relation or self.target()
         sources, tail = qualified(relation.columns, "x"), self.where(relation)
         if relation.column("id") and self.chance(15):
             source, columns = self.source(relation, 4)
@@ -160,6 +159,14 @@ class Writes(Changes):
         step, = self.pick((self.update, self.delete))()
         sql = step.sql.partition(" RETURNING ")[0]
         return self.write(f"DO $$ BEGIN {sql}; RAISE 'undo'; EXCEPTION WHEN OTHERS THEN NULL; END $$")
+
+    def stamped(self):
+        """The rows that a write has given its xmin."""
+        table = self.target("rp")
+        step, = self.pick((self.update, self.insert))(table)
+        written = f"SELECT x::text FROM {table.name} x WHERE xmin = pg_current_xact_id()::xid"
+        # In a savepoint, PostgreSQL's xmin is that of the subtransaction.
+        return self.write(f"{step.sql}; {written}" if self.database.status == "I" else step.sql)
 
     def select(self):
         """Conditions on single columns, which indexes and partitions serve."""

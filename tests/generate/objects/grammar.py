@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The statements about objects, as templates. Names come from small pools, so that statements meet.
+
+`{a|b}` stands for one of its alternatives, and `@rule` for a line of that rule.
+
+Two faults of PostgreSQL are avoided. It caches a table's publications until the commit, unless the table is altered
+(`@forget`). Its DROP OWNED leaves the privileges that the current role could not revoke.
+"""
+
+SETUP = """
+CREATE ROLE ann; CREATE ROLE bob; CREATE ROLE team; CREATE SCHEMA other; SET search_path = public, other;
+GRANT ALL ON SCHEMA public, other TO team;
+CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE TYPE pair AS (a int, b text); CREATE DOMAIN dom AS int CHECK (VALUE > 0);
+CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 1, s text UNIQUE, m mood, p pair, d dom);
+CREATE TABLE u (id int REFERENCES t, k numeric(6,2) CHECK (k > 0), tags text[], at timestamptz, j jsonb);
+CREATE INDEX i ON u (id); CREATE SEQUENCE seq; CREATE VIEW v AS SELECT id, n, s FROM t WHERE n > 0;
+CREATE MATERIALIZED VIEW mv AS SELECT id, n FROM t;
+INSERT INTO t VALUES (1, 1, 'a', 'ok', (1, 'x'), 1), (2, 2, 'b', 'sad', NULL, 2), (3, NULL, NULL, NULL, (3, NULL), NULL);
+INSERT INTO u VALUES (1, 1.5, '{a,b}', '2020-01-01', '{"a": 1}'), (2, 2, '{}', NULL, '[1]');
+CREATE FUNCTION f(x int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT x + 1';
+CREATE FUNCTION plus(a int, b int) RETURNS int IMMUTABLE STRICT RETURN a + b;
+CREATE FUNCTION minus(a int, b int) RETURNS int IMMUTABLE STRICT RETURN a - b;
+CREATE FUNCTION tg() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE PROCEDURE pr(INOUT x int) LANGUAGE sql AS 'SELECT x * 2';
+CREATE AGGREGATE agg(int) (SFUNC = plus, STYPE = int);
+CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION tg();
+CREATE POLICY y ON t USING (n > 1); CREATE PUBLICATION pub; CREATE COLLATION coll (provider = icu, locale = 'de');
+CREATE EXTENSION file_fdw; CREATE SERVER srv FOREIGN DATA WRAPPER file_fdw;
+CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null', format 'csv');
+"""
+
+OWN = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('public', 'other', 'extra'))"
+
+TEXT = r"""
+role:
+    {ann|bob|team}
+grantee:
+    {ann|bob|team|PUBLIC}
+cascade:
+    {| CASCADE}
+table:
+    {t|t|u|w}
+relation:
+    {t|u|v|mv|w}
+function:
+    {f(int)|f(int)|h(int)|plus(int, int)}
+object:
+    {TABLE @table|VIEW v|MATERIALIZED VIEW mv|SEQUENCE seq|TYPE mood|TYPE pair|DOMAIN dom|FUNCTION @function}
+    {PROCEDURE pr|AGGREGATE agg(int)|ROUTINE f(int)|FOREIGN TABLE ft|COLLATION coll}
+type:
+    {int|bigint|text|varchar(5)|numeric(6,2)|mood|pair|dom|int[]|timestamptz|jsonb|bool}
+
+routine:
+    CREATE {|OR REPLACE }FUNCTION {f|h}(x int) RETURNS int @options @body
+    CREATE {|OR REPLACE }FUNCTION h(x int, y int {DEFAULT 2|= 3|DEFAULT f(1)}) RETURNS int @options RETURN x * y
+    CREATE {|OR REPLACE }FUNCTION h(x text) RETURNS {text|varchar(3)|name} LANGUAGE sql AS 'SELECT upper(x)'
+    CREATE {|OR REPLACE }FUNCTION many(VARIADIC xs {int[]|anyarray|numeric[]}) RETURNS int LANGUAGE sql AS 'SELECT cardinality(xs)'
+    CREATE {|OR REPLACE }FUNCTION split(x int, OUT a int, OUT {b|c} text) {|RETURNS record|RETURNS SETOF record} LANGUAGE sql AS 'SELECT x, x::text'
+    CREATE {|OR REPLACE }FUNCTION split(x int) RETURNS {TABLE (a int, b text)|pair|SETOF pair|record|SETOF record} {LANGUAGE sql AS 'SELECT id, s FROM t WHERE id = x'|BEGIN ATOMIC SELECT id, s FROM t WHERE id >= x ORDER BY id; END}
+    CREATE {|OR REPLACE }FUNCTION same(x {anyelement|anynonarray}, y anyelement) RETURNS {anyelement LANGUAGE sql AS 'SELECT coalesce(x, y)'|anyarray LANGUAGE sql AS 'SELECT ARRAY[x, y]'}
+    CREATE {|OR REPLACE }FUNCTION same(x anycompatible, y anycompatible) RETURNS anycompatible LANGUAGE plpgsql AS 'BEGIN RETURN greatest(x, y); END'
+    CREATE {|OR REPLACE }FUNCTION cell(x t.id%TYPE) RETURNS {t.s%TYPE LANGUAGE sql AS 'SELECT s FROM t WHERE id = x'|t LANGUAGE sql AS 'SELECT * FROM t WHERE id = x'|void LANGUAGE sql AS 'UPDATE t SET n = 9 WHERE id = x'}
+    CREATE {|OR REPLACE }PROCEDURE pr({INOUT x int|x int, OUT y int}) {LANGUAGE sql AS 'UPDATE t SET n = x WHERE id = 1 RETURNING n'|BEGIN ATOMIC DELETE FROM u WHERE id = x; INSERT INTO u (id) VALUES (x) RETURNING id; END|LANGUAGE plpgsql AS 'BEGIN NULL; END'}
+    ALTER {FUNCTION|ROUTINE} @function {@option|RESET ALL|RESET search_path|SET search_path FROM CURRENT|ROWS 5}
+    CREATE {|OR REPLACE }AGGREGATE {agg|total}(int) (SFUNC = plus, STYPE = int{|, INITCOND = '5'|, FINALFUNC = f|, MSFUNC = plus, MINVFUNC = minus, MSTYPE = int}{|, COMBINEFUNC = plus}{|, PARALLEL = SAFE})
+    CREATE {|OR REPLACE }AGGREGATE total({text|anycompatible}) (SFUNC = {textcat, STYPE = text|array_append, STYPE = anycompatiblearray})
+    CREATE OPERATOR {###|<+>} (FUNCTION = {plus, LEFTARG = int|minus, LEFTARG = int|f}, RIGHTARG = int)
+    CREATE FUNCTION rank_of(mood) RETURNS int RETURN length($1::text); CREATE CAST (mood AS int) WITH FUNCTION rank_of(mood){| AS ASSIGNMENT| AS IMPLICIT}
+    CREATE CAST (pair AS {json|int}) WITH INOUT
+    DROP {OPERATOR {|IF EXISTS }### (int, int)|OPERATOR <+> (NONE, int)|CAST {|IF EXISTS }(mood AS int)|AGGREGATE total(int)|FUNCTION {|IF EXISTS }{h|split|same|many|cell|f}|PROCEDURE pr}@cascade
+    CREATE {|OR REPLACE }TRIGGER {g|g2} {BEFORE|AFTER} {INSERT|UPDATE OF n, s|INSERT OR UPDATE} ON t FOR EACH ROW {|WHEN (NEW.n > f(1)) }EXECUTE FUNCTION tg({|'a', 1})
+    ALTER TABLE t {ENABLE ALWAYS|ENABLE REPLICA|DISABLE} TRIGGER g
+options:
+    {|@option|IMMUTABLE STRICT|STABLE PARALLEL SAFE COST 7}
+option:
+    {STABLE|VOLATILE|STRICT|CALLED ON NULL INPUT|SECURITY DEFINER|SECURITY INVOKER|LEAKPROOF|COST 3|PARALLEL RESTRICTED|SET work_mem = '8MB'|SET search_path = other, public}
+body:
+    {RETURN x * 2|LANGUAGE sql AS 'SELECT $1 % 2'|RETURN (SELECT n FROM t WHERE id = x)|LANGUAGE sql AS 'SELECT ''x''::text'}
+    {BEGIN ATOMIC SELECT max(id) + x FROM t; END|LANGUAGE plpgsql AS 'BEGIN RETURN x - 1; END'}
+call:
+    SELECT {f|h}({1|NULL|x => 2|1, y => 5|'3'|1.5|n|s}) FROM t
+    SELECT many({1|1, 2|VARIADIC ARRAY[1, 2, 3]|1, 2.5}), same({1, 2|NULL, 'a'::text|1, 2.5})
+    SELECT same({n, id|s, s|m, m|n, 2.5}) FROM t
+    SELECT {* FROM split(2)|split(1)|* FROM split(2) AS (a int, b text)|cell(1)|(cell(2)).s|* FROM t, LATERAL split(id)}
+    CALL pr({3|x => 1|2, NULL})
+    SELECT {agg|total}({n|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
+    SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
+    SELECT {n ### id|n <+> 2|<+> n|m::int|n OPERATOR(public.###) 1} FROM t
+    SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13
+    SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND prolang <> 13
+    SELECT pg_get_triggerdef(oid{|, true}), tgenabled FROM pg_trigger WHERE NOT tgisinternal
+    SELECT aggtransfn, aggfinalfn, agginitval FROM pg_aggregate WHERE aggfnoid::oid > 16383
+
+privilege:
+    GRANT @privileges TO @grantee{|| WITH GRANT OPTION}
+    GRANT @privileges TO @grantee
+    REVOKE {||GRANT OPTION FOR }@privileges FROM @grantee@cascade
+    {GRANT @role TO @role{| WITH ADMIN OPTION}|REVOKE {|ADMIN OPTION FOR }@role FROM @role|GRANT pg_{read|write}_all_data TO @role}
+    ALTER DEFAULT PRIVILEGES {|FOR ROLE @role }{|IN SCHEMA public }{GRANT @defaults TO|REVOKE @defaults FROM} @grantee
+    ALTER ROLE @role {NOINHERIT|INHERIT|CREATEROLE|BYPASSRLS|LOGIN CONNECTION LIMIT 3|PASSWORD 'secret' VALID UNTIL '2099-01-01'|SET work_mem = '8MB'|RESET ALL|IN DATABASE postgres SET search_path = other}
+    {CREATE {ROLE|USER} eve{| IN ROLE team| ROLE ann ADMIN bob| CREATEDB}|DROP ROLE {eve|IF EXISTS eve|bob}|ALTER ROLE eve RENAME TO ida}
+    {REASSIGN OWNED BY @role TO @role|RESET ROLE; DROP OWNED BY @role@cascade}
+    ALTER {@object|SCHEMA other} OWNER TO @role
+    {SET ROLE @role|RESET ROLE|RESET ROLE}
+    {CREATE TABLE w (id serial)|CREATE FUNCTION h(int) RETURNS int RETURN 1|CREATE SCHEMA extra{| AUTHORIZATION @role}}
+    ALTER TABLE t {ENABLE|FORCE} ROW LEVEL SECURITY
+privileges:
+    {SELECT|INSERT, UPDATE|ALL|SELECT (id), UPDATE (id)|DELETE, TRUNCATE|REFERENCES, TRIGGER} ON @relation
+    {{USAGE|SELECT, UPDATE|ALL} ON SEQUENCE seq|EXECUTE ON {FUNCTION @function|PROCEDURE pr}|{USAGE|CREATE} ON SCHEMA other}
+    {SELECT ON ALL TABLES|USAGE ON ALL SEQUENCES|EXECUTE ON ALL PROCEDURES} IN SCHEMA public
+    {{CONNECT|TEMP|CREATE} ON DATABASE postgres|USAGE ON FOREIGN SERVER srv}
+defaults:
+    {SELECT ON TABLES|ALL ON SEQUENCES|EXECUTE ON FUNCTIONS|USAGE ON SCHEMAS}
+access:
+    {SELECT {id|*} FROM @relation|UPDATE {t|v} SET n = 5 WHERE id = 2|DELETE FROM u|SELECT f(1)|CALL pr(1)|LOCK u|SELECT FROM t FOR UPDATE}
+    SELECT has_table_privilege('@role', '@relation', '{SELECT|UPDATE, DELETE|SELECT WITH GRANT OPTION}'), has_any_column_privilege('@role', 't', 'UPDATE'), has_column_privilege('@role', 'u', {'id'|1::int2}, 'SELECT')
+    SELECT has_sequence_privilege('@role', 'seq', 'USAGE'), has_function_privilege('@role', 'f(int)', 'EXECUTE'), has_schema_privilege('@role', 'other', '{USAGE|CREATE}')
+    SELECT has_database_privilege('@role', 'postgres', '{CREATE|TEMP}'), has_server_privilege('@role', 'srv', 'USAGE'), pg_has_role('@role', '@role', '{MEMBER|USAGE}'), row_security_active('t')
+    SELECT relname, relowner::regrole, grantor::regrole, grantee::regrole, privilege_type, is_grantable FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner))) WHERE relnamespace OWN AND relkind IN ('r', 'v')
+    SELECT defaclrole::regrole, defaclobjtype, unnest(defaclacl)::text FROM pg_default_acl
+    SELECT rolname, rolinherit, rolcreaterole, rolcanlogin, rolconnlimit, rolvaliduntil, rolconfig FROM pg_roles WHERE oid > 16383
+    SELECT roleid::regrole, member::regrole, admin_option FROM pg_auth_members WHERE member > 16383
+
+definition:
+    CREATE {||UNLOGGED }TABLE {|IF NOT EXISTS }w (id {int|serial|int GENERATED {ALWAYS|BY DEFAULT} AS IDENTITY (START 5)}{| PRIMARY KEY}, c @type{| NOT NULL}, e {text COLLATE coll|int DEFAULT @default|int CHECK (@check)|int REFERENCES t MATCH FULL ON DELETE SET NULL|int GENERATED ALWAYS AS (id * 2) STORED}){| WITH (fillfactor = 70)}
+    CREATE TABLE w {(LIKE {t|u|v|pair} INCLUDING {ALL|DEFAULTS|COMMENTS|INDEXES})|{|(id, c) }AS SELECT id, s FROM t{| WITH NO DATA}}
+    SELECT id, n INTO w FROM t
+    CREATE {|UNIQUE }INDEX {|IF NOT EXISTS i2 }ON {t (s {COLLATE "C"|text_pattern_ops|DESC NULLS LAST})|t (lower(s), n) INCLUDE (m)|t (n) WITH (fillfactor = 50) WHERE @check|u USING gin ({tags|j|j jsonb_path_ops})|u USING {hash|brin} (k)|mv (id)}
+    ALTER TABLE @table {ADD CHECK (@check){| NOT VALID}|ALTER id SET DEFAULT @default|SET (fillfactor = 60)|RESET (fillfactor)|SET {UN|}LOGGED|REPLICA IDENTITY {FULL|NOTHING|USING INDEX t_pkey}|CLUSTER ON {i|t_pkey}|SET WITHOUT CLUSTER}
+    ALTER TABLE t ALTER s SET {STORAGE EXTERNAL|STATISTICS 5|COMPRESSION pglz}
+    ALTER INDEX i {SET (fillfactor = 80)|RESET (fillfactor)|RENAME TO i2}
+    CREATE {|OR REPLACE }VIEW v{| WITH (security_barrier)} AS SELECT id, n, s{|, m} FROM t WHERE @check{| WITH LOCAL CHECK OPTION}
+    ALTER VIEW v {SET (check_option = cascaded)|SET (security_invoker = on)|RESET (check_option)|RENAME COLUMN s TO s2}
+    REFRESH MATERIALIZED VIEW {mv|mv WITH NO DATA|CONCURRENTLY mv}
+    {CREATE SEQUENCE {|IF NOT EXISTS }seq2|ALTER SEQUENCE seq} {AS smallint|INCREMENT -2 MINVALUE -5 MAXVALUE 5|START 3 CYCLE MAXVALUE 4|NO MAXVALUE NO CYCLE|OWNED BY t.n|MINVALUE 7}
+    ALTER DOMAIN dom {SET DEFAULT @default|ADD CONSTRAINT small CHECK (VALUE < {2|9}){| NOT VALID}|VALIDATE CONSTRAINT small|RENAME CONSTRAINT small TO tiny|DROP CONSTRAINT IF EXISTS small}
+    ALTER TYPE mood {ADD VALUE IF NOT EXISTS '{ok|glad}' AFTER 'sad'|RENAME VALUE 'ok' TO 'fine'}
+    CREATE COLLATION {|IF NOT EXISTS }coll2 {FROM "C"|FROM coll|(provider = icu, locale = 'sv')}
+    CREATE SCHEMA {IF NOT EXISTS extra|extra CREATE TABLE w (id int) CREATE VIEW v AS TABLE w CREATE INDEX ON w (id)}
+    ALTER @object {RENAME TO renamed|SET SCHEMA {other|extra}}
+    DROP {@object|SCHEMA {other|extra}|INDEX i|TABLE IF EXISTS w, missing|POLICY y ON t|TRIGGER g ON t}@cascade
+    COMMENT ON {@object|COLUMN {t.n|v.id|pair.a}|INDEX i|CONSTRAINT u_k_check ON u|TRIGGER g ON t|POLICY y ON t|SCHEMA other|ROLE ann|SERVER srv|PUBLICATION pub} IS {'text'|'text'|NULL}
+    {CREATE POLICY y2 ON t {|AS RESTRICTIVE }FOR {SELECT|UPDATE} TO @grantee|ALTER POLICY y ON t} USING ({@check|id IN (SELECT id FROM u)})
+    {CLUSTER {u USING i|t USING t_pkey|u}|REINDEX {INDEX i|TABLE t}|ANALYZE {t|u (k)}|TRUNCATE {u|t CASCADE}}
+default:
+    {1|-1|f(2)|1 + 2 * 3|length('abc')|CASE WHEN true THEN 1 END|'4'::int|coalesce(NULL, 2)}
+check:
+    {id > 0|id BETWEEN 0 AND 9|id IN (1, 2, 3)|id IS NOT NULL OR id < f(5)|id::text LIKE '_'|NOT id = ANY (ARRAY[7, 8])|id IS DISTINCT FROM 9}
+description:
+    SELECT relname, relnamespace::regnamespace, relkind, relpersistence, relreplident, reloptions, obj_description(oid, 'pg_class') FROM pg_class WHERE relnamespace OWN
+    SELECT attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attidentity, pg_get_expr(adbin, adrelid), col_description(attrelid, attnum) FROM pg_attribute JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum) WHERE relnamespace OWN AND relkind IN ('r', 'v', 'f') AND attnum > 0 AND NOT attisdropped
+    SELECT conname, pg_get_constraintdef(oid{|, true}), obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE connamespace OWN
+    SELECT pg_get_indexdef(indexrelid{|, 1, true}), indisclustered, pg_get_expr(indpred, indrelid) FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE relnamespace OWN
+    SELECT pg_get_viewdef('{v|mv}'::regclass{|, true})
+    SELECT sequencename, data_type, start_value, min_value, max_value, increment_by, cycle FROM pg_sequences
+    SELECT pg_get_serial_sequence('{w', 'id|t', 'n}'), to_regclass('@relation'), to_regtype('@type'), to_regprocedure('@function')
+    SELECT policyname, permissive, roles, cmd, qual FROM pg_policies
+    SELECT pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid > 16383 AND description = 'text'
+    SELECT table_name, column_name, data_type, is_nullable, column_default, is_updatable FROM information_schema.columns WHERE table_schema = 'public' AND table_name IN ('t', 'u', 'v', 'w')
+    SELECT table_name, check_option, is_updatable FROM information_schema.views WHERE table_schema = 'public'
+    {TABLE @relation|INSERT INTO w DEFAULT VALUES RETURNING *|UPDATE v SET n = n - 1 RETURNING *}
+
+external:
+    CREATE PUBLICATION pub2 {|FOR ALL TABLES|FOR TABLE @published|FOR TABLES IN SCHEMA {public|other}}{| WITH (publish = '{insert|update, delete}')| WITH (publish_via_partition_root)}; @forget
+    ALTER PUBLICATION {pub|pub2} {{ADD|SET} TABLE @published|DROP TABLE {t|u}|{ADD|DROP} TABLES IN SCHEMA other|SET (publish = 'insert, truncate')|RENAME TO pub3|OWNER TO ann}
+    DROP {PUBLICATION {pub|IF EXISTS pub2}|SERVER {srv|IF EXISTS far}|EXTENSION {file_fdw|postgres_fdw}|USER MAPPING {|IF EXISTS }FOR {ann|PUBLIC} SERVER far|FOREIGN TABLE {ft|remote}}@cascade
+    CREATE EXTENSION IF NOT EXISTS postgres_fdw; CREATE SERVER {|IF NOT EXISTS }far {|TYPE 'x' VERSION '1' }FOREIGN DATA WRAPPER postgres_fdw{| OPTIONS (dbname 'd')| OPTIONS (wrong 'x')}
+    ALTER SERVER far {OPTIONS ({ADD|SET} dbname 'e')|OPTIONS (DROP dbname)|VERSION '2'|OWNER TO ann|RENAME TO near}
+    {CREATE USER MAPPING {|IF NOT EXISTS }|ALTER USER MAPPING }FOR {ann|PUBLIC|CURRENT_USER} SERVER far OPTIONS (user 'u')
+    CREATE FOREIGN TABLE {|IF NOT EXISTS }remote (a int {|NOT NULL}) SERVER far{| OPTIONS (table_name 'x')}
+    ALTER FOREIGN TABLE ft {OPTIONS ({ADD|SET} header 'true')|OPTIONS (DROP header)|RENAME a TO c|OWNER TO bob}
+    {ALTER TABLE t DROP n@cascade|ALTER TABLE u REPLICA IDENTITY FULL|UPDATE {t|u} SET id = id|DELETE FROM u WHERE id = 2}
+    SELECT pubname, tablename, attnames, rowfilter FROM pg_publication_tables
+    SELECT pubname, pubowner::regrole, puballtables, pubinsert, pubupdate, pubtruncate, pubviaroot FROM pg_publication
+    SELECT {srvname, srvtype, srvversion, srvoptions FROM pg_foreign_server|srvname, usename, umoptions FROM pg_user_mappings|ftrelid::regclass, ftoptions FROM pg_foreign_table}
+forget:
+    ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor)
+published:
+    {t|u|t, u|t (id, n)|t WHERE (id > 1)|t (s) WHERE (n > 1)|v}
+""".replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
+
+TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
+          "definitions": ("definition", "description"), "external": ("external",)}
+
+
+def read_rules(text):
+    rules = {}
+    for line in filter(None, text.splitlines()):
+        if line.startswith(" "):
+            rules[next(reversed(rules))].append(line.strip())
+        else:
+            rules[line.removesuffix(":")] = []
+    return rules
+
+
+RULES = read_rules(TEXT)

@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Routines, types, roles, privileges and other objects, and their descriptions, beside PostgreSQL. See README.md."""
+
+import collections
+import contextlib
+import pathlib
+import re
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+sys.dont_write_bytecode = True
+
+import harness
+
+# isort: split
+import wire
+from differences import intended
+from grammar import RULES, SETUP, TOPICS
+from postgres import Postgres
+
+STEPS = 60
+ONLY_THEY_REFUSE = {
+    "could not change table .* to (un)?logged": intended("unlogged-is-logged"),
+    "permission denied to drop role|grant options can only|permission denied for column": intended("idle-statements"),
+    'collation "coll" for encoding': intended("idle-statements"),
+    'type "renamed" already exists': intended("shared-type-names"),
+    "has pending trigger events": intended("pending-events"),
+    "unsafe use of new value": intended("new-enum-label"),
+}
+Outcome = collections.namedtuple("Outcome", "error message tag rows")
+
+
+def expand(text, choices):
+    """Replaces each `{a|b}` with one of its alternatives, and each `@rule` with one of the rule's."""
+    while found := re.search(r"\{([^{}]*)\}", text):
+        text = text[:found.start()] + choices.pick(found[1].split("|")) + text[found.end():]
+    return re.sub(r"@([a-z_]+)", lambda rule: expand(choices.pick(RULES[rule[1]]), choices), text)
+
+
+def plain(value):
+    if value and b"RETURN (" in value and intended("subqueries-as-in-views"):
+        return re.sub(rb"RETURN \(\s*SELECT.*", b"RETURN (SELECT", value, flags=re.DOTALL)
+    return b"4" if value == b"'4'::integer" and intended("quoted-integers") else value
+
+
+def run_step(client, statement):
+    """A step that fails is undone."""
+    client.send(wire.query("SAVEPOINT step"), wire.query(statement))
+    started, answer = client.until_ready(), client.until_ready()
+    if wire.error_of(started):
+        return Outcome(wire.error_of(started), "SAVEPOINT", None, None)
+    for message in answer:
+        if message.kind == "E":
+            client.rows("ROLLBACK TO step")
+            return Outcome(message.fields()["C"], message.fields()["M"], None, None)
+    tag = [message.body[:-1] for message in answer if message.kind == "C"][-1]
+    rows = [[plain(value) for value in message.columns()] for message in answer if message.kind == "D"]
+    return Outcome(None, None, tag, sorted(rows, key=repr))
+
+
+def only_in(outcome, other):
+    return outcome._replace(rows=outcome.rows and [row for row in outcome.rows if row not in (other.rows or ())])
+
+
+def differs(ours, theirs):
+    if ours.error and theirs.error and intended("first-error"):
+        return ours.error == "XX000"
+    return ours != theirs
+
+
+def is_excused(ours, theirs):
+    """XX000 is a fault of PostgreSQL."""
+    return theirs.error == "XX000" or (
+        not ours.error and bool(theirs.error) and any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE))
+
+
+class Objects:
+    name = "objects"
+
+    @staticmethod
+    def add_arguments(parser):
+        parser.add_argument("--topics", help="only these topics of grammar.py, separated by commas")
+
+    def __init__(self, options):
+        self.topics = options.topics.split(",") if options.topics else list(TOPICS)
+        with contextlib.ExitStack() as stack:
+            servers = stack.enter_context(wire.Server(options.program)), stack.enter_context(Postgres("-c jit=off"))
+            self.clients = [stack.enter_context(wire.Client(server, TimeZone="UTC")) for server in servers]
+            self.stack = stack.pop_all()
+
+    def make(self, choices):
+        """A case has few topics, so that its statements meet."""
+        rules = [rule for _ in range(2) for rule in TOPICS[choices.pick(self.topics)]]
+        return [expand(f"@{choices.pick(rules)}", choices) for _ in range(STEPS)]
+
+    def check(self, steps):
+        """A case is one transaction, which is rolled back."""
+        try:
+            for client in self.clients:
+                client.rows(f"BEGIN; {SETUP}")
+            for at, statement in enumerate(steps, 1):
+                ours, theirs = (run_step(client, statement) for client in self.clients)
+                if is_excused(ours, theirs):
+                    break  # the two databases have parted
+                if differs(ours, theirs):
+                    del steps[at:]
+                    return harness.Difference(f"{statement[:30]}: {ours.error} in place of {theirs.error}",
+                                              only_in(ours, theirs), only_in(theirs, ours))
+            return None
+        finally:
+            for client in self.clients:
+                client.rows("ROLLBACK")
+
+    def close(self):
+        self.stack.close()
+
+
+if __name__ == "__main__":
+    harness.main(Objects, __doc__)
