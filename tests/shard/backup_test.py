@@ -37,7 +37,7 @@ def test_restores_are_consistent(program):
             succeed("restore", "--from", archive, "--data", node.data, *key, *flags)
             succeed("check", node.data, *key)
             expect_equal(node.launch(*key).ready().rows(STATE), [["100", "0", "0", str(marks)]])
-            expect_equal(node.rows("SELECT xmin = writer FROM stamped UNION ALL SELECT xmin = writer FROM home"), [["t"]] * 2)
+            expect_equal(node.rows("SELECT bool_and(xmin = writer) FROM marks"), [["t"]])
             node.stop()
             return node
 
@@ -45,9 +45,8 @@ def test_restores_are_consistent(program):
         cluster.settle()
         leader.rows("CREATE TABLE bank (k int PRIMARY KEY, balance int, changes int) WITH (shards = 6);"
                     "INSERT INTO bank SELECT g, 0, 0 FROM generate_series(1, 100) g; CREATE TABLE journal ();"
-                    "CREATE TABLE marks (k int PRIMARY KEY, v int) WITH (shard_key = 'v', shards = 2)")
-        leader.rows("CREATE TABLE stamped (k int PRIMARY KEY, writer xid) WITH (shards = 2); CREATE TABLE home (LIKE stamped);"
-                    "INSERT INTO stamped VALUES (1, pg_current_xact_id()::xid); INSERT INTO home TABLE stamped")
+                    "CREATE TABLE marks (k int PRIMARY KEY, v int, writer xid DEFAULT pg_current_xact_id()::xid) "
+                    "WITH (shard_key = 'v', shards = 2)")
         stop = threading.Event()
         worker = BACKGROUND.submit(transfer, leader, stop)
         try:
