@@ -6,6 +6,7 @@
 #include "catalog/catalog.h"
 
 #include "catalog/codec.h"
+#include "catalog/row_stamp.h"
 #include "catalog/sequence.h"
 #include "catalog/statistics.h"
 #include "os/file.h"
@@ -570,6 +571,8 @@ static void test_objects_survive_as_bytes(void **state)
     for (uint32_t i = 0; i < count; i++) {
         strbuf_clear(&once);
         strbuf_clear(&twice);
+        if (objects[i]->kind == OBJECT_TABLE) /* else decoding would add this */
+            table_ensure_stamps(f->scope, (Table *)objects[i]);
         catalog_encode(&once, objects[i]);
         assert_int_equal(catalog_decode(&f->ctx, f->scope, strbuf_str(&once), &back), OK);
         catalog_encode(&twice, back);
@@ -598,7 +601,10 @@ static void test_a_table_comes_back_with_all_its_parts(void **state)
     assert_true(str_is(t->columns[1].default_sql, "'a'::text"));
     assert_true(str_equal(strview_str(&t->columns[1].missing.string), STR("short")));
     assert_int_equal(t->columns[0].generated, GENERATED_ALWAYS_IDENTITY);
-    assert_int_equal(relation_schema(&t->relation)->version, 3);
+    assert_int_equal(t->relation.schemas[0]->version, 3);
+    /* It was stored without stamps, as by an earlier release. */
+    assert_int_equal(relation_schema(&t->relation)->version, 4);
+    assert_int_equal(relation_schema(&t->relation)->columns[2].column_id, ROW_STAMP_COLUMN_ID);
     assert_true(t->key_columns[0].descending);
     assert_true(str_is(t->checks[0].expr_sql, "(id > 0)"));
     assert_true(str_is(t->indexes[0]->columns[1].expr_sql, "lower(x)"));

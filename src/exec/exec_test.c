@@ -4,6 +4,7 @@
 // as text. Expected rows follow from SQL's rules; nothing here is our own output.
 #include "exec/exec.h"
 
+#include "catalog/row_stamp.h"
 #include "exec/insert.h"
 #include "os/file.h"
 
@@ -550,9 +551,6 @@ static void make_table(Fixture *f)
     static const uint32_t key_at[1] = {0};
     Table *t = &f->table;
     Column *columns = scope_new_array(f->scope, Column, 3);
-    RowColumn *row = scope_new_array(f->scope, RowColumn, 3);
-    RowSchema *schema = scope_new(f->scope, RowSchema);
-    const RowSchema **schemas = scope_new(f->scope, const RowSchema *);
     Index *indexes = scope_new_array(f->scope, Index, 2);
     const Index **list = scope_new_array(f->scope, const Index *, 2);
     IndexColumn *keys = scope_new_array(f->scope, IndexColumn, 2);
@@ -562,12 +560,10 @@ static void make_table(Fixture *f)
     for (uint32_t i = 0; i < 3; i++) {
         SqlType type = i < 2 ? int4 : text;
         columns[i] = (Column){.id = i, .name = str_from(names[i]), .type = type, .not_null = i < 2};
-        row[i] = (RowColumn){.column_id = i, .type = type, .missing = datum_null(type)};
+        columns[i].missing = datum_null(type);
         if (i < 2)
             keys[i] = (IndexColumn){.column = i, .key = {.type = int4}};
     }
-    *schema = (RowSchema){.version = 1, .columns_count = 3, .columns = row};
-    *schemas = schema;
     *key = (KeyColumn){.type = int4};
     indexes[0] = (Index){.object = {.name = STR("t_pkey")},
                          .relation_id = 1000,
@@ -593,7 +589,8 @@ static void make_table(Fixture *f)
                  .indexes_count = 2,
                  .indexes = list,
                  .rows_estimate = -1};
-    t->relation = (Relation){.id = 1000, .schemas = schemas, .schemas_count = 1};
+    t->relation = (Relation){.id = 1000};
+    table_add_row_schema(f->scope, t);
 }
 
 static Plan *table_rows(Fixture *f, const int32_t *numbers, uint32_t rows)

@@ -104,6 +104,9 @@ INTENDED = {
     "folded-modifiers": Intended(
         "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
         "values.md", "`CASE`, `COALESCE` and `UNION ALL` report a length or precision only if all their branches have it"),
+    "numeric-elements": Intended(
+        "A precision would make it a scaled integer, which cannot hold every element.",
+        "values.md", "An element of a `numeric` array is reported without the array's precision"),
     "scaled-numeric-nan": Intended(
         "numeric(p,s) is stored as an integer.", "values.md", "The scaled integer types cannot hold `NaN`"),
     "domains-as-base-types": Intended(

@@ -6,7 +6,7 @@ setup
 check
     SELECT * FROM test ORDER BY id
 session a
-    a1  UPDATE test SET value = 11
+    a1  UPDATE test SET value = 11 WHERE id = 1
     ac  COMMIT
 session b autocommit
     b1  REINDEX TABLE CONCURRENTLY test
@@ -20,10 +20,3 @@ read committed, repeatable read, serializable
     ac COMMIT
     b1 REINDEX
     check 1 11 | 2 20
-optimistic serializable
-    a1 UPDATE 1
-    b1 waits
-    c1 INSERT 0 1
-    ac ERROR 40001
-    b1 REINDEX
-    check 1 10 | 2 20

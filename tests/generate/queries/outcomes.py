@@ -21,6 +21,7 @@ FLOATS = {700: "!f", 701: "!d"}
 RESOURCES = ("57014", "53", "54")
 # Errors that only evaluating an expression raises.
 EVALUATION = ("22", "21000", "23514", "42P22")
+NUMERIC = 1700
 FOLDED = re.compile(r"\b(case|coalesce|union all)\b")
 DOMAIN = re.compile(r"\b(small|price|label)\b")
 
@@ -162,6 +163,11 @@ def differ_by_folding(ours, theirs, step):
             all(a in (b, (*b[:2], -1)) for a, b in zip(ours, theirs, strict=True)) and intended("folded-modifiers"))
 
 
+def differ_by_elements(ours, theirs, step):
+    return (")[" in str(step) and len(ours) == len(theirs) and intended("numeric-elements") and
+            all(a == b or a == (b[0], NUMERIC, -1) == (*b[:2], -1) for a, b in zip(ours, theirs, strict=True)))
+
+
 def compare(ours, theirs, step):
     """The kind of difference and what differs on each side, or None."""
     if isinstance(ours, Error) or isinstance(theirs, Error):
@@ -169,7 +175,8 @@ def compare(ours, theirs, step):
         return kind and (kind, ours, theirs)
     if ours.tag == "EXPLAIN":
         return None
-    if ours.columns != theirs.columns and not differ_by_folding(ours.columns, theirs.columns, step):
+    if ours.columns != theirs.columns and not any(
+            is_intended(ours.columns, theirs.columns, step) for is_intended in (differ_by_folding, differ_by_elements)):
         return "columns", ours.columns, theirs.columns
     counts = [collections.Counter(map(tuple, outcome.rows)) for outcome in (ours, theirs)]
     if counts[0] != counts[1]:

@@ -34,11 +34,11 @@ static Status precedes(Binder *b, const AstFuncCall *ast, const char *on_tie, co
         uint32_t value = 2 * i, key = value + 1;
         OrderKey order = {0};
         TRY(bind_sort_options(b, (const AstSortKey *)ast->order.items[i - 1], &order));
-        *out = scope_printf(
-            b->scope,
-            "CASE WHEN $%u IS DISTINCT FROM $%u THEN coalesce($%u %c $%u, $%u IS %s) ELSE %s END",
-            key, value, key, order.descending ? '>' : '<', value, key,
-            order.nulls_first ? "NULL" : "NOT NULL", *out);
+        *out = scope_printf(b->scope,
+                            "CASE WHEN $%u IS DISTINCT FROM $%u "
+                            "THEN coalesce($%u %c $%u, pg_catalog.num_nulls($%u) = %d) ELSE %s END",
+                            key, value, key, order.descending ? '>' : '<', value, key,
+                            order.nulls_first, *out);
     }
 done:
     return st;

@@ -64,18 +64,17 @@ Status bind_array(Binder *b, Level *level, const AstArray *ast, Oid target, Expr
     }
     TRY(bind_elements(b, level, ast, target, expr));
     TRY(element_type(b, expr, target, &element));
+    int32_t typmod = bind_reported_typmod(expr->args[0]);
     for (uint32_t i = 0; i < expr->args_count; i++) {
+        if (expr->args[i]->type.oid != element || bind_reported_typmod(expr->args[i]) != typmod)
+            typmod = -1;
         TRY(bind_coerce(b, expr->args[i], sql_type(element), context, expr->args[i]->location,
                         &expr->args[i]));
         TRY(bind_plain_numeric(b, &expr->args[i]));
     }
     const TypeInfo *info = type_info(element);
     expr->type = sql_type(info->array || !info->element ? info->array : element);
-    expr->type.typmod = expr->args[0]->type.typmod;
-    for (uint32_t i = 0; i < expr->args_count; i++) {
-        if (bind_reported_typmod(expr->args[i]) != expr->type.typmod)
-            expr->type.typmod = -1;
-    }
+    expr->type.typmod = typmod;
     expr->typmod_use = TYPMOD_REPORTED;
     if (expr->type.oid == OID_INVALID)
         BIND_FAIL(b, location, E_UNDEFINED_OBJECT, "could not find array type for data type %s",
