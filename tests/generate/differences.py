@@ -21,6 +21,9 @@ INTENDED = {
     "same-type-under-view": Intended(
         "It changes nothing, and the released versions accept it.",
         "sql.md", "can be altered to the type that it has"),
+    "exclusion-predicate": Intended(
+        "The constraint goes with its column, as a partial index does. The released versions accept it.",
+        "sql.md", "needs no `CASCADE` for an exclusion constraint that has the column only in its `WHERE`"),
     "pending-events": Intended(
         "A key that has its match is checked at once, so nothing is left to do for it.",
         "sql.md", "only while a deferred check could still fail"),
@@ -72,6 +75,9 @@ INTENDED = {
     "alter-with-cursor": Intended(
         "The cursor keeps the definition with which it was opened.",
         "sql.md", "An open cursor of the same session does not block `ALTER TABLE`"),
+    "concurrent-creation": Intended(
+        "PostgreSQL reports a violation of a key of its catalog, which the words were meant to prevent.",
+        "transactions.md", "waits for a concurrent creator of the name, and then skips"),
     "exclusion-claim": Intended(
         "A writer claims its values before it looks for conflicts. PostgreSQL's ON CONFLICT looks once before it writes.",
         "transactions.md", "keeps its claim under an exclusion constraint while it waits"),

@@ -657,10 +657,15 @@ static void describe_constraint_object(Describe *call, Ddl *d, Oid oid)
 
 static Status describe_any(Describe *call)
 {
-    const Object *object = catalog_by_oid(call->catalog, (Oid)arg_number(call, 1));
+    Oid oid = (Oid)arg_number(call, 1);
+    const Object *object = catalog_by_oid(call->catalog, oid);
+    const Object *composite = /* its row in pg_class has an oid of its own */
+        !object && oid >= OID_USER_MIN ? catalog_type_object(call->catalog, type_of_relation(oid))
+                                       : NULL;
     BindEnv env = *call->env;
     Ddl d = {.scope = call->scope, .bind = &env, .catalog = (Catalog *)call->catalog};
 
+    object = object ? object : composite;
     if (object) {
         RowType row = catalog_row_type(call->catalog, catalog_object_type(object));
         call->found = true;
@@ -668,7 +673,7 @@ static Status describe_any(Describe *call)
             if (row.columns[i].id + 1 == arg_number(call, 2))
                 strbuf_printf(&call->out, "column %s of ", row.columns[i].name.ptr);
         }
-        strbuf_append_c(&call->out, ddl_describe(&d, object));
+        strbuf_printf(&call->out, "%s%s", composite ? "composite " : "", ddl_describe(&d, object));
     } else if (arg_number(call, 1) != OID_INVALID) {
         describe_member(call, (MemberClass)arg_number(call, 0), (Oid)arg_number(call, 1));
         if (!call->found && call->out.len == 0)

@@ -112,6 +112,8 @@ class Comparison:
         is_held_up = own == WAITS or "ERROR 40P01" in f"{ours}{theirs}"
         if is_held_up and len(bookings) > 1 and any("ON CONFLICT" in text for text in bookings):
             return intended("exclusion-claim")
+        if any(theirs[name] == "ERROR 23505" and "IF NOT EXISTS" in self.last[name] for name in theirs):
+            return intended("concurrent-creation")
         if other == "ERROR 55006" and step.name in self.has_cursor:
             return intended("alter-with-cursor")
         if own != other and step.name in self.reuses_key & self.keeps_snapshot:

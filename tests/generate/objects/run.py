@@ -20,10 +20,10 @@ from grammar import RULES, SETUP, TOPICS
 from postgres import Postgres
 
 STEPS = 60
+SKIPPED = "skipped"
 ONLY_THEY_REFUSE = {
     "could not change table .* to (un)?logged": intended("unlogged-is-logged"),
     "permission denied to drop role|grant options can only|permission denied for column": intended("idle-statements"),
-    'collation "coll" for encoding': intended("idle-statements"),
     'type "renamed" already exists': intended("shared-type-names"),
     "has pending trigger events": intended("pending-events"),
     "unsafe use of new value": intended("new-enum-label"),
@@ -56,7 +56,8 @@ def run_step(client, statement):
             return Outcome(message.fields()["C"], message.fields()["M"], None, None)
     tag = [message.body[:-1] for message in answer if message.kind == "C"][-1]
     rows = [[plain(value) for value in message.columns()] for message in answer if message.kind == "D"]
-    return Outcome(None, None, tag, sorted(rows, key=repr))
+    skips = any(message.kind == "N" and b"already exists, skipping" in message.body for message in answer)
+    return Outcome(None, SKIPPED if skips else None, tag, sorted(rows, key=repr))
 
 
 def only_in(outcome, other):
@@ -66,11 +67,13 @@ def only_in(outcome, other):
 def differs(ours, theirs):
     if ours.error and theirs.error and intended("first-error"):
         return ours.error == "XX000"
-    return ours != theirs
+    return ours._replace(message=None) != theirs._replace(message=None)
 
 
 def is_excused(ours, theirs):
     """XX000 is a fault of PostgreSQL."""
+    if theirs.error and ours.message == SKIPPED:
+        return intended("idle-statements")
     return theirs.error == "XX000" or (
         not ours.error and bool(theirs.error) and any(re.search(pattern, theirs.message) for pattern in ONLY_THEY_REFUSE))
 

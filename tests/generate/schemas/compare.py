@@ -80,6 +80,11 @@ def is_excused(ours, theirs):
         return intended("domain-after-trigger")
     if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
         return intended("evaluation-order")  # a constant that no row needs
+    if theirs.outcome.error == "2BP01" and re.fullmatch(r"(constraint \w+ on table (\w+) depends on column \w+ of table \2\n?)+",
+                                                        theirs.outcome.detail):
+        kinds = {row[1]: row[2] for row in theirs.catalog.get("constraints", [])}
+        return all(kinds.get(name) == "x" for name in re.findall(r"constraint (\w+)", theirs.outcome.detail)
+                   ) and intended("exclusion-predicate")
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
