@@ -6,7 +6,6 @@
 
 #include "base/map.h"
 #include "foreign/text_input.h"
-#include "types/array.h"
 
 typedef struct JsonFile {
     TextInput *input;
@@ -248,46 +247,6 @@ static bool is_json(Oid type)
     return type == OID_JSON || type == OID_JSONB;
 }
 
-/* Appends a JSON array as the text of an SQL array. `scratch` holds one element at a time. */
-static Status print_array(Ctx *ctx, StrBuf *out, StrBuf *scratch, JsonValue array, Oid element,
-                          uint32_t depth)
-{
-    Status st = OK;
-    JsonValue value;
-    JsonWalk walk;
-    bool more;
-
-    json_walk(&walk, array);
-    strbuf_append_char(out, '{');
-    for (const char *separator = "";; separator = ",") {
-        TRY(json_next(ctx, &walk, NULL, &value, &more));
-        if (!more)
-            break;
-        strbuf_append_c(out, separator);
-        if (json_kind(value) == JSON_NULL) {
-            strbuf_append_c(out, "NULL");
-        } else if (json_kind(value) == JSON_ARRAY && depth < ARRAY_DIMENSIONS_MAX) {
-            TRY(print_array(ctx, out, scratch, value, element, depth + 1));
-        } else {
-            strbuf_clear(scratch);
-            if (is_json(element))
-                json_print(scratch, value);
-            else
-                TRY(json_print_plain(ctx, scratch, value));
-            strbuf_append_char(out, '"');
-            for (size_t i = 0; i < scratch->len; i++) {
-                if (scratch->ptr[i] == '"' || scratch->ptr[i] == '\\')
-                    strbuf_append_char(out, '\\');
-                strbuf_append_char(out, scratch->ptr[i]);
-            }
-            strbuf_append_char(out, '"');
-        }
-    }
-    strbuf_append_char(out, '}');
-done:
-    return st;
-}
-
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
 {
     Status st = OK;
@@ -316,7 +275,7 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
             const TypeInfo *info = type_info(type);
             strbuf_clear(&f->text);
             TRY(info->category == 'A' && json_kind(value) == JSON_ARRAY
-                    ? print_array(ctx, &f->text, &f->key, value, info->element, 1)
+                    ? json_print_sql_array(ctx, &f->text, value, is_json(info->element))
                     : json_print_plain(ctx, &f->text, value));
             text = str_from(strbuf_c(&f->text));
         }

@@ -57,5 +57,7 @@ Status json_next(Ctx *ctx, JsonWalk *walk, StrBuf *key, JsonValue *out, bool *mo
 /* Appends the value as JSON; or as text: a string without its quotes. */
 void json_print(StrBuf *out, JsonValue value);
 Status json_print_plain(Ctx *ctx, StrBuf *out, JsonValue value);
+/* Appends a JSON array as the text of an SQL array. Its elements are text, or JSON if `as_json`. */
+Status json_print_sql_array(Ctx *ctx, StrBuf *out, JsonValue array, bool as_json);
 
 #endif

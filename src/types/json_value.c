@@ -4,6 +4,8 @@
 // so that they are only skipped over here. See json.h.
 #include "types/jsonb.h"
 
+#include "types/array.h"
+
 static bool is_blank(char c)
 {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
@@ -307,4 +309,57 @@ Status json_print_plain(Ctx *ctx, StrBuf *out, JsonValue value)
         return json_append_unquoted(ctx, out, value.bytes);
     strbuf_append_str(out, jsonb_string(value.bytes));
     return OK;
+}
+
+static Status print_sql_element(Ctx *ctx, StrBuf *out, JsonValue value, bool as_json)
+{
+    Status st = OK;
+    StrBuf text = {0};
+
+    if (as_json)
+        json_print(&text, value);
+    else
+        TRY(json_print_plain(ctx, &text, value));
+    strbuf_append_char(out, '"');
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] == '"' || text.ptr[i] == '\\')
+            strbuf_append_char(out, '\\');
+        strbuf_append_char(out, text.ptr[i]);
+    }
+    strbuf_append_char(out, '"');
+done:
+    strbuf_free(&text);
+    return st;
+}
+
+/* An array below the last dimension becomes an element. */
+static Status print_dimension(Ctx *ctx, StrBuf *out, JsonValue array, bool as_json, uint32_t depth)
+{
+    Status st = OK;
+    JsonValue value;
+    JsonWalk walk;
+    bool more;
+
+    json_walk(&walk, array);
+    strbuf_append_char(out, '{');
+    for (const char *separator = "";; separator = ",") {
+        TRY(json_next(ctx, &walk, NULL, &value, &more));
+        if (!more)
+            break;
+        strbuf_append_c(out, separator);
+        if (json_kind(value) == JSON_NULL)
+            strbuf_append_c(out, "NULL");
+        else if (json_kind(value) == JSON_ARRAY && depth < ARRAY_DIMENSIONS_MAX)
+            TRY(print_dimension(ctx, out, value, as_json, depth + 1));
+        else
+            TRY(print_sql_element(ctx, out, value, as_json));
+    }
+    strbuf_append_char(out, '}');
+done:
+    return st;
+}
+
+Status json_print_sql_array(Ctx *ctx, StrBuf *out, JsonValue array, bool as_json)
+{
+    return print_dimension(ctx, out, array, as_json, 1);
 }

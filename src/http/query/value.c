@@ -93,46 +93,8 @@ void value_put_csv(StrBuf *out, const TypeInfo *type, Str text, bool for_spreads
     strbuf_append_char(out, '"');
 }
 
-static Status put_quoted_element(Ctx *ctx, StrBuf *out, JsonValue value)
-{
-    StrBuf text = {0};
-    Status st = json_print_plain(ctx, &text, value);
-
-    strbuf_append_char(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] == '"' || text.ptr[i] == '\\')
-            strbuf_append_char(out, '\\');
-        strbuf_append_char(out, text.ptr[i]);
-    }
-    strbuf_append_char(out, '"');
-    strbuf_free(&text);
-    return st;
-}
-
 Status value_put_parameter(Ctx *ctx, StrBuf *out, JsonValue value)
 {
-    Status st = OK;
-    JsonValue element;
-    JsonWalk walk;
-    bool more;
-
-    if (json_kind(value) != JSON_ARRAY)
-        return json_print_plain(ctx, out, value);
-    json_walk(&walk, value);
-    strbuf_append_char(out, '{');
-    for (const char *separator = "";; separator = ",") {
-        TRY(json_next(ctx, &walk, NULL, &element, &more));
-        if (!more)
-            break;
-        strbuf_append_c(out, separator);
-        if (json_kind(element) == JSON_NULL)
-            strbuf_append_c(out, "NULL");
-        else if (json_kind(element) == JSON_ARRAY)
-            TRY(value_put_parameter(ctx, out, element));
-        else
-            TRY(put_quoted_element(ctx, out, element));
-    }
-    strbuf_append_char(out, '}');
-done:
-    return st;
+    return json_kind(value) == JSON_ARRAY ? json_print_sql_array(ctx, out, value, false)
+                                          : json_print_plain(ctx, out, value);
 }
