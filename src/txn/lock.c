@@ -130,6 +130,7 @@ void lock_owner_init(LockOwner *owner, uint64_t id, void (*wake)(void *), void *
 void lock_owner_free(LockOwner *owner)
 {
     ASSERT(owner->held_count == 0 && owner->waits_for == NULL);
+    ASSERT(owner->queue_next == NULL); /* TXN-1: it is in no list of owners to wake */
     mem_free(owner->held);
     mem_free(owner->deadlock);
     owner->held = NULL;
@@ -362,6 +363,7 @@ static void wake_all(LockOwner *woken)
 {
     while (woken) {
         LockOwner *next = woken->queue_next;
+        ASSERT(woken->granted && woken->waits_for == NULL); /* TXN-1: it has not gone on yet */
         woken->queue_next = NULL;
         woken->wake(woken->wake_arg);
         woken = next;

@@ -300,6 +300,7 @@ Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *dura
     strbuf_init(&row);
     TRY(check_kept(ctx, txn));
     TRY(promise(ctx, txn));
+    ASSERT(txn->late_count == 0 || !txn_has_written(txn)); /* TXN-6 */
     make_row(&row, txn, info);
     TRY(store(ctx, txn->manager, info->name, &row, info->audit_entry, durable_ts));
     leave_session(txn);
@@ -325,6 +326,7 @@ Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const Prepar
         TRY(txn_delete_unlocked(ctx, prepared->txn, RELATION_PREPARED, name));
         TRY(store_audit(ctx, prepared->txn, end->audit_entry));
         TRY(end->before_commit(end->arg, ctx, prepared->txn, prepared->txn->writes));
+        ASSERT(writeset_has_relation(prepared->txn->writes, RELATION_PREPARED)); /* TXN-5 */
         st = txn_commit(ctx, prepared->txn, durable_ts);
     } else {
         TRY(store(ctx, manager, name, NULL, end->audit_entry, durable_ts));

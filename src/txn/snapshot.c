@@ -120,6 +120,11 @@ void snapshot_advance(SnapshotSlot *slot, Timestamp ts)
     atomic_store(&slot->read_ts, ts);
 }
 
+bool snapshot_protects(const SnapshotSlot *slot, Timestamp ts)
+{
+    return atomic_load_explicit(&slot->read_ts, memory_order_relaxed) <= ts;
+}
+
 void snapshot_withdraw(SnapshotSlot *slot)
 {
     /* Who still sees the old one keeps more than he must. */

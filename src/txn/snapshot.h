@@ -28,6 +28,8 @@ bool snapshot_publish_past(SnapshotSlot *slot, Storage *storage, Timestamp ts);
 /* To a newer timestamp: what the slot has kept so far covers it. */
 void snapshot_advance(SnapshotSlot *slot, Timestamp ts);
 void snapshot_withdraw(SnapshotSlot *slot);
+/* Whether the slot keeps the versions that a reader at `ts` sees. Its owner's thread. */
+bool snapshot_protects(const SnapshotSlot *slot, Timestamp ts);
 
 /* Moves gc_ts up to durable_ts and returns the oldest timestamp anyone reads at. */
 Timestamp snapshot_horizon(SnapshotRegistry *registry, Timestamp durable_ts);

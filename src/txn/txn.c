@@ -177,6 +177,8 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     if (UNLIKELY(txn->is_parked_on_row) && txn_settle_row_wait(ctx, txn) != OK)
         return ctx->error.status;
     txn_drop_view(txn);
+    ASSERT(!was_stale ||
+           txn->serial); /* TXN-7, TXN-9: only a SERIALIZABLE statement is refreshed */
     txn->is_stale = txn->runs_again = false;
     Timestamp published_ts = was_stale ? txn_published_ts(manager) : 0;
     if (was_stale && (txn->frames || txn->remote.txn || txn->kept_snapshots ||
@@ -188,6 +190,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     }
     if (!txn->has_snapshot || !(txn_has_one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
+    ASSERT(snapshot_protects(txn->slot, txn->snapshot.read_ts)); /* TXN-2 */
     txn->snapshot.view = storage_view_pin(manager->storage);
     txn->snapshot.own = txn->writes;
     snapshot_add_loads(&txn->snapshot);

@@ -81,9 +81,11 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
         ASSERT(txn->late_count == 0); /* TXN-6 */
         if (txn->serial)
             TRY(serial_prepare(ctx, txn->serial, txn->writes));
+        Timestamp published_ts = txn_manager_published_ts(txn->manager);
         TRY(storage_commit(ctx, txn->manager->storage, txn->writes, txn->id, run_commit_hooks, txn,
                            &commit_ts));
         ASSERT(storage_installed_ts(txn->manager->storage) >= commit_ts); /* TXN-3 */
+        ASSERT(commit_ts > published_ts);                                 /* TXN-8 */
         *durable_ts = commit_ts;
         if (txn->remote.txn)
             TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));

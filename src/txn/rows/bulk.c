@@ -79,6 +79,7 @@ static void grow(Escalation *self)
 
 static void add_key(Escalation *self, Str key, uint8_t mode)
 {
+    ASSERT(!self->is_frozen); /* TXN-10 */
     self->modes |= (uint8_t)(1u << mode);
     if (!self->has_all_keys && self->keys_count >= self->slots_count / 4 * 3)
         grow(self);
@@ -225,6 +226,7 @@ bool txn_lock_loaded(Txn *txn, RelationId relation, Str low, Str high)
     if (state == NULL || !state->is_loading || !open_own(state))
         return false;
     Escalation *self = state->own;
+    ASSERT(!self->is_frozen); /* TXN-10 */
     if (!self->has_range || str_compare(low, strbuf_str(&self->low)) < 0)
         set_key(&self->low, low);
     if (!self->has_range || str_compare(high, strbuf_str(&self->high)) > 0)
