@@ -35,6 +35,8 @@ void exec_pool_wait_end(WorkerPool *pool);
 typedef struct StatementPlanner {
     Status (*plan)(void *arg, Ctx *ctx, Str text, const SqlType *params, uint32_t params_count,
                    const PlannedStatement **out);
+    /* Lists a plan's tables in the audit entry of the session's statement. */
+    void (*audit)(void *arg, const PlannedStatement *plan);
     void *arg;
 } StatementPlanner;
 
@@ -89,8 +91,9 @@ typedef struct ExecSink {
     void *arg;
 } ExecSink;
 
-/* Runs to the end. *rows_affected: rows modified (MODIFY) or returned. STATUS_LOCK_WAIT and
-   STATUS_RETRY pass up from the transaction: the caller undoes the statement and runs it again. */
+/* Runs a client's statement to the end; see internal.h for any other. *rows_affected: rows modified
+   (MODIFY) or returned. STATUS_LOCK_WAIT and STATUS_RETRY pass up from the transaction: the caller
+   undoes the statement and runs it again. */
 Status exec_run(Ctx *ctx, Scope *scope, const PlannedStatement *statement, const ExecEnv *env,
                 const ExecSink *sink, uint64_t *rows_affected);
 /* One expression without columns (or over `input`, one row a result). */

@@ -3,10 +3,9 @@
 // EXPLAIN (FORMAT html): a page that stands alone, without scripts. A row a node, indented as the
 // plan is; bars show what the node itself took (without ANALYZE: its share of the cost), and its
 // rows on a logarithmic scale. An estimate that is off ten times or more is marked.
-#include "explain/explain_tree.h"
+#include "explain/explain.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 #define ESTIMATE_OFF 10.0
 
@@ -45,25 +44,20 @@ static void append_escaped(StrBuf *out, Str text)
     }
 }
 
-static double number(Str text)
-{
-    return text.len ? strtod(text.ptr, NULL) : 0;
-}
-
 /* Milliseconds, or cost, of the node without those below. */
 static double own_work(const Page *page, const ExplainNode *node)
 {
     if (page->ran)
         return explain_own_ms(node);
-    double cost = number(node->total_cost);
+    double cost = node->cost;
     for (uint32_t i = 0; i < node->children.count; i++)
-        cost -= number(node->children.data[i]->total_cost);
+        cost -= node->children.data[i]->cost;
     return MAX(cost, 0);
 }
 
 static double all_rows(const Page *page, const ExplainNode *node)
 {
-    return page->ran ? number(node->rows) * number(node->loops) : number(node->plan_rows);
+    return page->ran ? node->rows * (double)node->loops : node->plan_rows;
 }
 
 static void survey(Page *page, const ExplainNode *node)
@@ -77,25 +71,25 @@ static void survey(Page *page, const ExplainNode *node)
 static void write_step(StrBuf *out, const ExplainNode *node, int depth)
 {
     strbuf_printf(out, "<tr><td class=\"step\" style=\"--depth:%d\">", depth);
-    if (node->name.len) {
+    if (node->name) {
         strbuf_append_c(out, "<small>");
-        append_escaped(out, node->name);
+        append_escaped(out, str_from(node->name));
         strbuf_append_c(out, "</small>");
     }
     strbuf_append_c(out, "<b>");
-    append_escaped(out, node->type);
+    strbuf_append_c(out, node->type);
     strbuf_append_c(out, "</b>");
     if (node->relation.len) {
         strbuf_append_c(out, " on ");
         append_escaped(out, node->relation);
     }
-    if (node->index.len) {
-        strbuf_append_c(out, " using ");
-        append_escaped(out, node->index);
+    for (uint32_t i = 0; i < node->indexes.count; i++) {
+        strbuf_append_c(out, i ? ", " : " using ");
+        append_escaped(out, node->indexes.data[i]);
     }
     for (uint32_t i = 0; i < node->properties.count; i++) {
         strbuf_append_c(out, "<small>");
-        append_escaped(out, node->properties.data[i].key);
+        strbuf_append_c(out, node->properties.data[i].key);
         strbuf_append_c(out, ": ");
         append_escaped(out, node->properties.data[i].value);
         strbuf_append_c(out, "</small>");
@@ -111,7 +105,7 @@ static void write_bar(StrBuf *out, const char *kind, double part)
 
 static void write_rows(const Page *page, const ExplainNode *node)
 {
-    double rows = number(node->rows), estimate = number(node->plan_rows);
+    double rows = node->rows, estimate = node->plan_rows;
     double off = MAX(rows, 1) / MAX(estimate, 1);
 
     write_bar(page->out, "rows", log1p(all_rows(page, node)) / log1p(MAX(page->rows_max, 1)));
@@ -120,9 +114,9 @@ static void write_rows(const Page *page, const ExplainNode *node)
         return;
     }
     strbuf_printf(page->out, "%.0f", rows);
-    if (number(node->loops) > 1)
-        strbuf_printf(page->out, " × %.0f", number(node->loops));
-    if (node->plan_rows.len)
+    if (node->loops > 1)
+        strbuf_printf(page->out, " × %.0f", (double)node->loops);
+    if (node->has_estimates)
         strbuf_printf(page->out, " · <span%s>estimated %.0f</span>",
                       off >= ESTIMATE_OFF || off <= 1 / ESTIMATE_OFF ? " class=\"off\"" : "",
                       estimate);
@@ -144,16 +138,13 @@ static void write_node(const Page *page, const ExplainNode *node, int depth)
 
 void explain_html(StrBuf *out, const ExplainTree *tree)
 {
-    Page page = {.out = out, .ran = tree->root->rows.len > 0};
+    Page page = {.out = out, .ran = tree->root->run == EXPLAIN_RAN};
 
     strbuf_append_c(out, page_head);
-    for (uint32_t i = 0; i < tree->totals.count; i++) {
-        strbuf_append_c(out, i ? " · " : "<p>");
-        append_escaped(out, tree->totals.data[i].key);
-        strbuf_append_c(out, ": ");
-        append_escaped(out, tree->totals.data[i].value);
-    }
-    if (tree->totals.count)
+    for (uint32_t i = 0; i < tree->times.count; i++)
+        strbuf_printf(out, "%s%s: %.3f ms", i ? " · " : "<p>", tree->times.data[i].key,
+                      tree->times.data[i].ms);
+    if (tree->times.count)
         strbuf_append_c(out, "</p>\n");
     survey(&page, tree->root);
     strbuf_printf(out, "<table><tr><th>Step</th><th>%s</th><th>Rows</th></tr>\n",

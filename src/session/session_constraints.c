@@ -4,6 +4,7 @@
 // while the catalog stays as it is, checks what was deferred before a commit, and runs SET
 // CONSTRAINTS. One thread at a time.
 #include "session/session_constraints.h"
+#include "session/audit/audit.h"
 
 #include "catalog/partition/partition.h"
 #include "exec/referential/referential.h"
@@ -108,6 +109,11 @@ done:
     return st;
 }
 
+static void audit_internal(void *plans, const PlannedStatement *plan)
+{
+    session_audit_plan(((InternalPlans *)plans)->session, plan);
+}
+
 const StatementPlanner *session_planner(Session *session)
 {
     InternalPlans *plans = session->internal_plans;
@@ -116,7 +122,7 @@ const StatementPlanner *session_planner(Session *session)
         plans = session->internal_plans = scope_new(session->scope, InternalPlans);
         plans->session = session;
         plans->scope = scope_open(session->scope, "internal plans");
-        plans->planner = (StatementPlanner){plan_internal, plans};
+        plans->planner = (StatementPlanner){plan_internal, audit_internal, plans};
     }
     return &plans->planner;
 }

@@ -6,6 +6,7 @@
 #define DBASPOT_API_SESSION_INT_H
 
 #include "commands/ddl.h"
+#include "exec/internal.h"
 #include "session/feature/registry.h"
 #include "session/functions/functions.h"
 #include "session/monitor/session_usage.h"
@@ -201,6 +202,9 @@ const Object *session_find_relation(Session *session, const AstName *name);
 
 /* session_run.c */
 Status session_lock_tables(Session *session, const PlannedStatement *plan); /* STATUS_LOCK_WAIT */
+/* exec_run_internal with the session's resources, for a statement that takes its own snapshot. */
+Status session_run_internal(Session *session, Scope *scope, const InternalStatement *statement,
+                            uint64_t *rows_affected);
 /* Whether the transaction has the locks that its last run of the statement took. */
 static inline bool session_has_locks(const Prepared *prepared, const Txn *txn)
 {

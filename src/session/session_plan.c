@@ -225,6 +225,16 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
     };
 }
 
+Status session_run_internal(Session *session, Scope *scope, const InternalStatement *statement,
+                            uint64_t *rows_affected)
+{
+    ExecEnv env;
+
+    session_use_spot(session, session->txn);
+    session_exec_env(session, NULL, NULL, 0, &env);
+    return exec_run_internal(&session->ctx, scope, &env, statement, rows_affected);
+}
+
 const Object *session_find_relation(Session *session, const AstName *name)
 {
     const Object *object = NULL;

@@ -191,7 +191,6 @@ Status session_lock_tables(Session *session, const PlannedStatement *plan)
     Status st = OK;
     TxnVerdict verdict = TXN_GRANTED;
 
-    session_audit_plan(session, plan);
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
                            false, &verdict));
@@ -207,10 +206,9 @@ static Status lock_tables(Session *session, const Run *run)
     Status st = OK;
     Prepared *prepared = run->has_plan ? NULL : run->prepared; /* a custom plan may lock less */
 
-    if (prepared && session_has_locks(prepared, session->txn)) {
-        session_audit_plan(session, &prepared->plan);
+    session_audit_plan(session, run_plan(run));
+    if (prepared && session_has_locks(prepared, session->txn))
         return OK;
-    }
     TRY(session_lock_tables(session, run_plan(run)));
     if (prepared)
         session_note_locks(prepared, session->txn);

@@ -4,10 +4,9 @@
 // a time.
 #include "session/session_text.h"
 #include "exec/offload/offload.h"
-#include "explain/explain_tree.h"
+#include "explain/explain.h"
 
 #include "os/clock.h"
-#include "session/audit/audit.h"
 #include <stdlib.h>
 
 #include <stdio.h>
@@ -200,12 +199,12 @@ Status session_send_text(Session *session, const char *column, const Str *lines,
 
 typedef struct ExplainFormat {
     const char *name;
-    void (*write)(StrBuf *out, const ExplainTree *tree); /* NULL: the text itself */
+    void (*write)(StrBuf *out, const ExplainTree *tree);
 } ExplainFormat;
 
 static const ExplainFormat explain_formats[] = {
-    {"text", NULL},       {"json", explain_json}, {"yaml", explain_yaml},
-    {"xml", explain_xml}, {"dot", explain_dot},   {"html", explain_html},
+    {"text", explain_text}, {"json", explain_json}, {"yaml", explain_yaml},
+    {"xml", explain_xml},   {"dot", explain_dot},   {"html", explain_html},
 };
 
 typedef struct ExplainOptions {
@@ -312,8 +311,11 @@ void session_keep_plan(Session *session, const PlannedStatement *statement,
 {
     if (clock_mono_ns() - session->run_started_ns < session->slow_ns)
         return;
+    Scope *scope = scope_open(NULL, "slow plan");
     strbuf_clear(&session->slow_plan);
-    plan_print(&session->slow_plan, statement->plan, true, counters);
+    explain_text(&session->slow_plan,
+                 &(ExplainTree){.root = plan_explain(scope, statement->plan, true, counters)});
+    scope_close(scope);
 }
 
 /* `what` has the parameters' values. */
@@ -321,31 +323,18 @@ static Status run_counted(Session *session, Run *run, const Run *what, const Pla
                           ExecCounters *counters)
 {
     Status st = OK;
-    const Snapshot *snapshot = NULL;
-    ExecSink sink = {.batch = discard_batch};
-    ExecEnv env;
-    TxnVerdict verdict = TXN_GRANTED;
+    InternalStatement statement = {.plan = plan,
+                                   .role = INTERNAL_CURRENT_ROLE,
+                                   .snapshot = INTERNAL_OWN_STATEMENT_RETRIED,
+                                   .audit = INTERNAL_AUDITED,
+                                   .params = what->params,
+                                   .params_count = what->params_count,
+                                   .sink = &(ExecSink){.batch = discard_batch},
+                                   .counters = counters};
 
     TRY(session_check_writes(session, plan, what->ast));
-    session_audit_plan(session, plan);
-    for (uint32_t i = 0; i < plan->tables_count; i++) {
-        TRY(txn_lock_table(&session->ctx, session->txn, plan->tables[i], plan->table_modes[i],
-                           false, &verdict));
-        if (verdict != TXN_GRANTED)
-            return STATUS_LOCK_WAIT;
-    }
-    do {
-        error_clear(&session->ctx);
-        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-        session_exec_env(session, snapshot, what->params, what->params_count, &env);
-        memset(counters->nodes, 0, sizeof(ExecCounter) * counters->count);
-        env.counters = counters;
-        st = exec_run(&session->ctx, run->scope, plan, &env, &sink, &run->rows);
-        if (st == OK)
-            txn_statement_end(session->txn);
-        else
-            txn_statement_abort(session->txn);
-    } while (st == STATUS_RETRY);
+    TRY(session_lock_tables(session, plan));
+    TRY(session_run_internal(session, run->scope, &statement, &run->rows));
 done:
     return st;
 }
@@ -365,18 +354,17 @@ static Status send_lines(Session *session, Str text)
     return session_send_text(session, EXPLAIN_COLUMN, lines.data, lines.count);
 }
 
-/* One value, with its newlines. */
-static Status send_document(Session *session, const ExplainFormat *format, Str text)
+/* Text is sent as a row for each line, and any other format as one value. */
+static Status send_tree(Session *session, const ExplainFormat *format, const ExplainTree *tree)
 {
-    StrBuf document;
-    ExplainTree tree;
+    StrBuf text = {0};
 
-    strbuf_init(&document);
-    explain_tree_read(session->request.scope, text, &tree);
-    format->write(&document, &tree);
-    Str value = strbuf_str(&document);
-    Status st = send_values(session, EXPLAIN_COLUMN, format_type(format), &value, 1);
-    strbuf_free(&document);
+    format->write(&text, tree);
+    Str value = strbuf_str(&text);
+    Status st = format->write == explain_text
+                    ? send_lines(session, value)
+                    : send_values(session, EXPLAIN_COLUMN, format_type(format), &value, 1);
+    strbuf_free(&text);
     return st;
 }
 
@@ -423,9 +411,7 @@ Status session_explain(Session *session, Run *run)
     ExplainOptions options;
     ExecCounters counters = {0};
     Run what = {0};
-    StrBuf text;
 
-    strbuf_init(&text);
     TRY(read_options(session, (const AstExplain *)run->ast, &options));
     TRY(session_txn_ensure(session));
     TRY(explained(session, run, &what));
@@ -443,16 +429,16 @@ Status session_explain(Session *session, Run *run)
     TRY(options.analyze ? run_counted(session, run, &what, &plan, &counters)
                         : forecast_devices(session, &what, &plan, &counters));
     running_ns = clock_mono_ns() - running_ns;
-    plan_print(&text, plan.plan, options.costs, &counters);
+    ExplainTree tree = {.root = plan_explain(run->scope, plan.plan, options.costs, &counters)};
     if (options.summary)
-        strbuf_printf(&text, "Planning Time: %.3f ms\n", (double)planning_ns / 1e6);
+        array_push(run->scope, &tree.times,
+                   (ExplainTime){"Planning Time", (double)planning_ns / 1e6});
     if (options.summary && options.analyze)
-        strbuf_printf(&text, "Execution Time: %.3f ms\n", (double)running_ns / 1e6);
-    TRY(options.format->write ? send_document(session, options.format, strbuf_str(&text))
-                              : send_lines(session, strbuf_str(&text)));
+        array_push(run->scope, &tree.times,
+                   (ExplainTime){"Execution Time", (double)running_ns / 1e6});
+    TRY(send_tree(session, options.format, &tree));
     snprintf(run->tag, sizeof run->tag, "EXPLAIN");
 done:
-    strbuf_free(&text);
     session_plan_free(&plan);
     session_prepared_unref(what.held);
     return st;

@@ -25,6 +25,21 @@ def refusal(server, **parameters):
 
 
 @case
+def test_internal_statements_list_their_tables(site):
+    server = start(site)
+    sql(server, "create role ann", "create table p (id int primary key)", "insert into p values (1), (2)",
+        "create table c (id int references p on delete cascade)", "alter table c owner to ann", "insert into c values (1)",
+        "create table copied as table p", "create materialized view m as table p", "refresh materialized view m",
+        "copy p to stdout", "delete from p where id = 1", "alter table copied alter id type int8")
+    server.stop()
+    found = entries(site)
+    for piece in ("table copied as", "view m as", "refresh", "copy p"):
+        same((piece, accesses(one(found, piece))), (piece, [("allowed", "postgres", "read", "public.p")]))
+    expect(("allowed", "ann", "write", "public.c") in accesses(one(found, "delete from p")), one(found, "delete from p"))
+    same(accesses(one(found, "alter id type")), [])
+
+
+@case
 def test_transactions(site):
     server = start(site)
     sql(server, "create table t (id int primary key, n int)", "create role ann login", "grant select on t to ann",

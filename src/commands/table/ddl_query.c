@@ -13,6 +13,7 @@
 #include "commands/table/online.h"
 #include "commands/template/template.h"
 #include "exec/insert.h"
+#include "exec/internal.h"
 #include "exec/row_store.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -84,19 +85,26 @@ static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *
     return st;
 }
 
-static Status run_planned(Ddl *d, const PlannedStatement *query, const Snapshot *snapshot,
-                          const ExecSink *sink, bool parallel)
+typedef struct DdlQuery {
+    PlannedStatement *plan;
+    const Snapshot *snapshot; /* NULL: the statement's */
+    InternalAudit audit; /* a query that the user wrote is audited; checks and copies are not */
+} DdlQuery;
+
+static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, bool parallel)
 {
     ExecEnv exec = d->env->exec;
-    uint64_t rows;
+    InternalStatement statement = {.plan = query->plan,
+                                   .role = INTERNAL_CURRENT_ROLE,
+                                   .snapshot = INTERNAL_SEES_GIVEN,
+                                   .audit = query->audit,
+                                   .sink = sink};
 
-    if (snapshot)
-        exec.snapshot = snapshot;
+    if (query->snapshot)
+        exec.snapshot = query->snapshot;
     if (!parallel)
         exec.pool = NULL;
-    exec.params_count = 0;
-    exec.counters = NULL;
-    return exec_run(d->ctx, d->scope, query, &exec, sink, &rows);
+    return exec_run_internal(d->ctx, d->scope, &exec, &statement, NULL);
 }
 
 Status ddl_run_query(Ddl *d, const AstNode *query, const Snapshot *snapshot, const ExecSink *sink)
@@ -106,7 +114,7 @@ Status ddl_run_query(Ddl *d, const AstNode *query, const Snapshot *snapshot, con
 
     TRY(bind_stored_query(d, query, &statement));
     TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, &statement));
-    TRY(run_planned(d, &statement, snapshot, sink, true));
+    TRY(run_planned(d, &(DdlQuery){&statement, snapshot, INTERNAL_NOT_AUDITED}, sink, true));
 done:
     return st;
 }
@@ -117,19 +125,19 @@ static Status keep_rows(void *arg, Ctx *ctx, const Batch *batch)
 }
 
 /* Few rows are kept first, so that workers may make them. */
-static Status run_buffered(Ddl *d, const PlannedStatement *query, const Snapshot *snapshot,
-                           const ExecSink *sink)
+static Status run_buffered(Ddl *d, const DdlQuery *query, const ExecSink *sink)
 {
     Status st = OK;
     RowStore rows;
-    uint32_t count = query->plan->columns_count;
+    const Plan *plan = query->plan->plan;
+    uint32_t count = plan->columns_count;
     SqlType *types = scope_new_array(d->scope, SqlType, count + 1);
     ExecSink keep = {keep_rows, &rows};
 
     for (uint32_t i = 0; i < count; i++)
-        types[i] = query->plan->columns[i].type;
+        types[i] = plan->columns[i].type;
     row_store_init(&rows, d->scope, types, count);
-    TRY(run_planned(d, query, snapshot, &keep, true));
+    TRY(run_planned(d, query, &keep, true));
     for (uint32_t i = 0; i < rows.batches.count; i++)
         TRY(sink->batch(sink->arg, d->ctx, &rows.batches.data[i]));
 done:
@@ -144,16 +152,16 @@ typedef struct Copying {
     Inserter *inserter;
 } Copying;
 
-static Status run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
-                         const ExecSink *sink, const Copying *copying)
+static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink,
+                         const Copying *copying)
 {
     Status st = OK;
 
-    TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query));
-    if (query->plan->rows_estimate <= BUFFERED_ROWS_MAX)
-        TRY(run_buffered(d, query, snapshot, sink));
+    TRY(sql_optimise(d->ctx, d->scope, d->bind, d->env->storage, query->plan));
+    if (query->plan->plan->rows_estimate <= BUFFERED_ROWS_MAX)
+        TRY(run_buffered(d, query, sink));
     else
-        TRY(run_planned(d, query, snapshot, sink, false));
+        TRY(run_planned(d, query, sink, false));
     TRY(inserter_end_load(d->ctx, copying->inserter));
 done:
     return st;
@@ -162,7 +170,7 @@ done:
 Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
                       const ExecSink *sink)
 {
-    return run_insert(d, query, snapshot, sink, sink->arg);
+    return run_insert(d, &(DdlQuery){query, snapshot, INTERNAL_AUDITED}, sink, sink->arg);
 }
 
 AstNode *ddl_ast_column(Ddl *d, Str name)
@@ -489,7 +497,8 @@ Status ddl_copy_through(Ddl *d, const Table *from, const PositionList *order,
     AstSelect *select = ast_select(d, &from->object, columns, from->columns_count);
     select->order = (AstList){keys, order->count};
     TRY(bind_stored_query(d, &select->node, &query));
-    TRY(run_insert(d, &query, ddl_fresh_snapshot(d), filter, copy->arg));
+    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED}, filter,
+                   copy->arg));
 done:
     return st;
 }
@@ -505,7 +514,8 @@ Status ddl_copy_rows(Ddl *d, const Table *from, const Table *to, AstNode **value
                           &query));
     catalog_look_at(d->catalog, 0);
     TRY(ddl_copy_sink(d, to, &sink));
-    TRY(ddl_run_insert(d, &query, ddl_fresh_snapshot(d), &sink));
+    TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED}, &sink,
+                   sink.arg));
 done:
     return st;
 }

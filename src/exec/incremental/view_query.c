@@ -5,6 +5,7 @@
 // changes.
 #include "catalog/security/policy.h"
 #include "exec/incremental/incremental_int.h"
+#include "exec/internal.h"
 #include "sql/parse/parse.h"
 
 static void find_scans(ViewQuery *query, Plan *plan)
@@ -123,7 +124,13 @@ static Status run(Maintenance *m, ViewQuery *query, Plan *plan, ExprList outputs
     statement->result_columns_count = outputs.count;
     TRY(sql_optimise(m->ctx, query->scope, &query->bind, catalog_storage(m->env.catalog),
                      statement));
-    TRY(exec_run(m->ctx, query->scope, statement, &m->env, sink, NULL));
+    /* The statement that reads or refreshes the view is the one that is audited. */
+    InternalStatement internal = {.plan = statement,
+                                  .role = INTERNAL_CURRENT_ROLE,
+                                  .snapshot = INTERNAL_SEES_GIVEN,
+                                  .audit = INTERNAL_NOT_AUDITED,
+                                  .sink = sink};
+    TRY(exec_run_internal(m->ctx, query->scope, &m->env, &internal, NULL));
 done:
     return st;
 }

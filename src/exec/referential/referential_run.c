@@ -5,9 +5,9 @@
 // rows that it sees may be gone; a second look at the newest state finds out, and the transaction
 // fails as in PostgreSQL.
 #include "catalog/acl.h"
+#include "exec/internal.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "exec/referential/referential.h"
-#include "sql/plan/routine_call.h"
 #include "types/array.h"
 #include "types/cast.h"
 
@@ -113,27 +113,28 @@ static Status raise_violation(void *arg, Ctx *ctx, const Batch *batch)
 
 // --- statements ---------------------------------------------------------------------------------
 
+static bool is_check(ForeignKeyStatement kind)
+{
+    return kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS;
+}
+
+/* An action evaluates the defaults, checks and BEFORE triggers that the table's owner wrote. */
 static Status run_statement(Run *run, ForeignKeyStatement kind)
 {
-    Status st = OK;
     const ReferentialEvent *event = run->event;
     ForeignKeyTables tables = {run->env->catalog, event->table, run->referenced};
     bool follows = kind == FOREIGN_KEY_FOLLOW;
-    Str text = foreign_key_sql(run->scope, &tables, event->key, kind, event->deleted);
-    ExecSink sink = {raise_violation, run};
-    const PlannedStatement *statement;
-    ExecEnv env = *run->env;
-    Snapshot outer;
+    InternalStatement statement = {
+        .text = foreign_key_sql(run->scope, &tables, event->key, kind, event->deleted),
+        .role = is_check(kind) ? INTERNAL_CURRENT_ROLE : event->table->object.owner,
+        .snapshot = run->newest ? INTERNAL_SEES_NEWEST : INTERNAL_SEES_WRITES,
+        .audit = INTERNAL_AUDITED,
+        .params = run->params,
+        .param_types = run->types,
+        .params_count = follows ? run->params_count : event->key->columns_count,
+        .sink = &(ExecSink){raise_violation, run}};
 
-    env.params = run->params;
-    env.params_count = follows ? run->params_count : event->key->columns_count;
-    TRY(env.planner->plan(env.planner->arg, run->ctx, text, run->types, env.params_count,
-                          &statement));
-    env.snapshot = txn_consequence_begin(env.txn, run->newest, &outer);
-    st = exec_run(run->ctx, run->scope, statement, &env, &sink, NULL);
-    txn_consequence_end(env.txn, &outer);
-done:
-    return st;
+    return exec_run_internal(run->ctx, run->scope, run->env, &statement, NULL);
 }
 
 static ForeignKeyStatement statement_of(const ReferentialEvent *event)
@@ -153,28 +154,16 @@ static ForeignKeyStatement statement_of(const ReferentialEvent *event)
     return FOREIGN_KEY_ORPHANS;
 }
 
-static Status run_action(void *arg)
-{
-    Run *run = arg;
-
-    return run_statement(run, statement_of(run->event));
-}
-
 static Status run_statements(Run *run)
 {
     Status st = OK;
     const ExecEnv *env = run->env;
     ForeignKeyStatement kind = statement_of(run->event);
     bool has_one_snapshot = txn_isolation(env->txn) != ISOLATION_READ_COMMITTED;
-    bool is_check = kind == FOREIGN_KEY_ORPHANS || kind == FOREIGN_KEY_USERS;
 
     run->is_crosscheck = false;
-    run->newest = has_one_snapshot && is_check && !run->event->added;
-    if (is_check)
-        TRY(run_statement(run, kind));
-    else /* it evaluates the defaults, checks and BEFORE triggers that the owner wrote */
-        TRY(env->session->routines->as_role(env->session->session, run->event->table->object.owner,
-                                            run_action, run));
+    run->newest = has_one_snapshot && is_check(kind) && !run->event->added;
+    TRY(run_statement(run, kind));
     if (kind == FOREIGN_KEY_DEFAULT) /* the default may be the key that went */
         TRY(run_statement(run, FOREIGN_KEY_ORPHANS));
     if (has_one_snapshot && !run->newest) {

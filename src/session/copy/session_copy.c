@@ -602,20 +602,14 @@ static Status run_locked(Session *session, Run *run, const PlannedStatement *pla
                          const ExecSink *sink)
 {
     Status st = OK;
-    const Snapshot *snapshot;
-    ExecEnv env;
+    InternalStatement statement = {.plan = plan,
+                                   .role = INTERNAL_CURRENT_ROLE,
+                                   .snapshot = INTERNAL_OWN_STATEMENT_RETRIED,
+                                   .audit = INTERNAL_AUDITED,
+                                   .sink = sink};
 
     TRY(session_lock_tables(session, plan));
-    do {
-        error_clear(&session->ctx);
-        TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-        session_exec_env(session, snapshot, NULL, 0, &env);
-        st = exec_run(&session->ctx, run->scope, plan, &env, sink, &run->rows);
-        if (st == OK)
-            txn_statement_end(session->txn);
-        else
-            txn_statement_abort(session->txn);
-    } while (st == STATUS_RETRY);
+    TRY(session_run_internal(session, run->scope, &statement, &run->rows));
 done:
     return st;
 }
@@ -881,10 +875,11 @@ static Status run_copy_to(Session *session, Run *run, CopyOut *out, const Planne
 {
     Status st = OK;
     const SessionSink *sink = &session->options.sink;
-    ExecSink exec_sink = {.batch = copy_out_batch, .arg = out};
-    const Snapshot *snapshot;
-    uint64_t rows;
-    ExecEnv env;
+    InternalStatement statement = {.plan = plan,
+                                   .role = INTERNAL_CURRENT_ROLE,
+                                   .snapshot = INTERNAL_OWN_STATEMENT,
+                                   .audit = INTERNAL_AUDITED,
+                                   .sink = &(ExecSink){copy_out_batch, out}};
 
     TRY(session_lock_tables(session, plan));
     TRY(open_target(session, run->ast ? (const AstCopy *)run->ast : NULL, out));
@@ -898,14 +893,7 @@ static Status run_copy_to(Session *session, Run *run, CopyOut *out, const Planne
         TRY(copy_encode(&session->ctx, &out->buffer, 0, &out->options, NULL));
         TRY(send_out(out, &session->ctx));
     }
-    TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    session_exec_env(session, snapshot, NULL, 0, &env);
-    st = exec_run(&session->ctx, run->scope, plan, &env, &exec_sink, &rows);
-    if (st != OK) {
-        txn_statement_abort(session->txn);
-        goto done;
-    }
-    txn_statement_end(session->txn);
+    TRY(session_run_internal(session, run->scope, &statement, NULL));
     if (out->parquet)
         return parquet_writer_finish(&session->ctx, out->parquet, &out->offset);
     if (out->options.format == COPY_BINARY)

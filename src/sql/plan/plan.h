@@ -293,7 +293,5 @@ void plan_each_bound(ScanPlan *scan, void (*visit)(void *arg, Expr **expr), void
    - Columns of an enclosing query keep slot -1: they are found by id in the current outer row.
    Fails (E_INTERNAL) if a column is made nowhere: a broken rewrite. */
 Status plan_resolve(Ctx *ctx, Scope *scope, Plan *plan, uint32_t *nodes_count);
-/* EXPLAIN's text, one line a node as PostgreSQL words it. `counters` may be NULL. */
-void plan_print(StrBuf *out, const Plan *plan, bool costs, const struct ExecCounters *counters);
 
 #endif

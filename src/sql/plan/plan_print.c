@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EXPLAIN's text, in PostgreSQL's words and indentation. Our filters, projections and top-N sorts
-// are nodes of their own; PostgreSQL shows them as lines of the node below, and so do we: a node's
-// numbers are those of the topmost of our nodes that it stands for. Any thread.
-#include "sql/plan/counters.h"
+// Builds the tree that EXPLAIN prints, in PostgreSQL's words. Our filters, projections and top-N
+// sorts are nodes of their own; PostgreSQL shows them as lines of the node below, and so do we: a
+// node's numbers are those of the topmost of our nodes that it stands for. Any thread.
+#include "sql/plan/explain_tree.h"
 #include "sql/plan/print_int.h"
 
 #include "sql/deparse.h"
@@ -12,7 +12,7 @@
 #define Q_ERROR_SHOWN 2.0
 
 typedef struct PlanPrinter {
-    StrBuf *out;
+    StrBuf *out; /* the value of the property that is being made */
     Scope *scope;
     bool costs;
     bool qualified;
@@ -28,35 +28,75 @@ typedef struct Above {
     ARRAY(const Plan *) ctes; /* PLAN_CTE nodes */
 } Above;
 
-static void print_node(PlanPrinter *p, const Plan *plan, int indent, Above above);
+/* Adds the plan's node to the children of `parent`. */
+static void print_node(PlanPrinter *p, const Plan *plan, ExplainNode *parent, Above above);
 
-// --- lines -------------------------------------------------------------------------------------
+// --- properties --------------------------------------------------------------------------------
 
-static void append_indent(PlanPrinter *p, int indent)
+static void add_text(PlanPrinter *p, ExplainNode *node, const char *key, Str text)
 {
-    for (int i = 0; i < indent; i++)
-        strbuf_append_c(p->out, "  ");
+    array_push(p->scope, &node->properties,
+               (ExplainProperty){.key = key, .kind = EXPLAIN_TEXT, .value = text});
 }
 
-/* "->  " before every node but the first; returns the indentation of what belongs to the node. */
-static int begin_node(PlanPrinter *p, int indent)
+static void add_number(PlanPrinter *p, ExplainNode *node, const char *key, double value,
+                       int decimals)
 {
-    if (indent == 0)
-        return 1;
-    append_indent(p, indent);
-    strbuf_append_c(p->out, "->  ");
-    return indent + 3;
+    Str text = str_from(scope_printf(p->scope, "%.*f", decimals, value));
+
+    array_push(p->scope, &node->properties,
+               (ExplainProperty){.key = key, .kind = EXPLAIN_NUMBER, .value = text});
 }
 
-static ExprPrinter begin_line(PlanPrinter *p, int indent, const char *label)
+/* Empties `p->out`. */
+static Str take_value(PlanPrinter *p)
 {
-    append_indent(p, indent);
-    strbuf_append_c(p->out, label);
+    Str value = str_copy(p->scope, strbuf_str(p->out));
+
+    strbuf_clear(p->out);
+    return value;
+}
+
+static Str join_items(PlanPrinter *p, const ExplainTexts *items)
+{
+    for (uint32_t i = 0; i < items->count; i++) {
+        strbuf_append_c(p->out, i ? ", " : "");
+        strbuf_append_str(p->out, items->data[i]);
+    }
+    return take_value(p);
+}
+
+static void add_list(PlanPrinter *p, ExplainNode *node, const char *key, ExplainTexts items)
+{
+    Str value = join_items(p, &items);
+
+    array_push(p->scope, &node->properties, (ExplainProperty){key, EXPLAIN_LIST, value, items});
+}
+
+static void add_list_of_one(PlanPrinter *p, ExplainNode *node, const char *key, Str item)
+{
+    ExplainTexts items = {0};
+
+    array_push(p->scope, &items, item);
+    add_list(p, node, key, items);
+}
+
+static ExprPrinter begin_line(PlanPrinter *p)
+{
+    ASSERT(p->out->len == 0);
     return (ExprPrinter){
         .out = p->out, .qualified = p->qualified, .scope = p->scope, .named = p->subplans_count};
 }
 
-static void print_subplans(PlanPrinter *p, const ExprPrinter *found, int indent)
+static void add_subplan(PlanPrinter *p, ExplainNode *node, const Plan *plan, ExplainRole role,
+                        const char *name)
+{
+    print_node(p, plan, node, (Above){0});
+    array_last(&node->children)->role = role;
+    array_last(&node->children)->name = name;
+}
+
+static void print_subplans(PlanPrinter *p, const ExprPrinter *found, ExplainNode *node)
 {
     uint32_t first = found->named;
 
@@ -64,52 +104,61 @@ static void print_subplans(PlanPrinter *p, const ExprPrinter *found, int indent)
     for (uint32_t i = 0; i < found->subqueries.count; i++) {
         const Expr *expr = found->subqueries.data[i];
         bool tests = expr->subquery.kind == SUBQUERY_ANY || expr->subquery.kind == SUBQUERY_ALL;
-        append_indent(p, indent);
         if (expr->subquery.outer_count == 0 && !tests)
-            strbuf_printf(p->out, "InitPlan %u (returns $%u)\n", first + i + 1, first + i);
+            add_subplan(
+                p, node, expr->subquery.plan, EXPLAIN_INIT_PLAN,
+                scope_printf(p->scope, "InitPlan %u (returns $%u)", first + i + 1, first + i));
         else
-            strbuf_printf(p->out, "SubPlan %u\n", first + i + 1);
-        print_node(p, expr->subquery.plan, indent + 1, (Above){0});
+            add_subplan(p, node, expr->subquery.plan, EXPLAIN_SUB_PLAN,
+                        scope_printf(p->scope, "SubPlan %u", first + i + 1));
     }
 }
 
-static void print_condition(PlanPrinter *p, int indent, const char *label, const ExprList *list)
+static void print_condition(PlanPrinter *p, ExplainNode *node, const char *key,
+                            const ExprList *list)
 {
     if (list->count == 0)
         return;
-    ExprPrinter line = begin_line(p, indent, label);
+    ExprPrinter line = begin_line(p);
     expr_print_list(&line, list);
-    strbuf_append_char(p->out, '\n');
-    print_subplans(p, &line, indent);
+    add_text(p, node, key, take_value(p));
+    print_subplans(p, &line, node);
 }
 
-static void print_exprs(PlanPrinter *p, int indent, const char *label, const ExprList *list)
+static ExplainTexts expr_texts(PlanPrinter *p, const ExprList *list)
 {
-    if (list->count == 0)
-        return;
-    ExprPrinter line = begin_line(p, indent, label);
+    ExprPrinter line = begin_line(p);
+    ExplainTexts items = {0};
+
     for (uint32_t i = 0; i < list->count; i++) {
-        if (i > 0)
-            strbuf_append_c(p->out, ", ");
         expr_print_in(&line, list->data[i]);
+        array_push(p->scope, &items, take_value(p));
     }
-    strbuf_append_char(p->out, '\n');
+    return items;
 }
 
-static void print_sort_keys(PlanPrinter *p, int indent, const SortKey *keys, uint32_t count)
+static void print_exprs(PlanPrinter *p, ExplainNode *node, const char *key, const ExprList *list)
 {
-    ExprPrinter line = begin_line(p, indent, "Sort Key: ");
+    ExplainTexts items = expr_texts(p, list);
+
+    if (items.count)
+        add_text(p, node, key, join_items(p, &items));
+}
+
+static void print_sort_keys(PlanPrinter *p, ExplainNode *node, const SortKey *keys, uint32_t count)
+{
+    ExprPrinter line = begin_line(p);
+    ExplainTexts items = {0};
 
     for (uint32_t i = 0; i < count; i++) {
-        if (i > 0)
-            strbuf_append_c(p->out, ", ");
         expr_print_in(&line, keys[i].expr);
         if (keys[i].descending)
             strbuf_append_c(p->out, " DESC");
         if (keys[i].nulls_first != keys[i].descending)
             strbuf_append_c(p->out, keys[i].nulls_first ? " NULLS FIRST" : " NULLS LAST");
+        array_push(p->scope, &items, take_value(p));
     }
-    strbuf_append_char(p->out, '\n');
+    add_list(p, node, "Sort Key", items);
 }
 
 // --- numbers -----------------------------------------------------------------------------------
@@ -131,46 +180,42 @@ static DeviceUse device_use(const PlanPrinter *p, const Plan *plan)
                                                        : DEVICE_UNUSED;
 }
 
-static void print_numbers(PlanPrinter *p, const Plan *plan)
+static void set_numbers(const PlanPrinter *p, const Plan *plan, ExplainNode *node)
 {
-    int width = 0;
-
-    for (uint32_t i = 0; i < plan->columns_count; i++)
-        width += column_width(plan->columns[i].type);
-    if (p->costs)
-        strbuf_printf(p->out, "  (cost=%.2f..%.2f rows=%.0f width=%d)", 0.0, plan->cost,
-                      MAX(plan->rows_estimate, 1.0), width);
-    if (p->counters && plan->node_id < p->counters->count) {
-        const ExecCounter *counter = &p->counters->nodes[plan->node_id];
-        uint64_t loops = counter->loops;
-        if (loops == 0) /* rows are not counted inside a kernel */
-            strbuf_append_c(p->out, counter->device == DEVICE_USED ? "" : " (never executed)");
-        else
-            strbuf_printf(p->out, " (actual time=%.3f..%.3f rows=%.0f loops=%llu)", 0.0,
-                          (double)counter->ns / 1e6 / (double)loops,
-                          (double)counter->rows / (double)loops, (unsigned long long)loops);
+    if (p->costs) {
+        node->has_estimates = true;
+        node->cost = plan->cost;
+        node->plan_rows = MAX(plan->rows_estimate, 1.0);
+        for (uint32_t i = 0; i < plan->columns_count; i++)
+            node->plan_width += column_width(plan->columns[i].type);
     }
-    strbuf_append_char(p->out, '\n');
+    if (p->counters == NULL || plan->node_id >= p->counters->count)
+        return;
+    const ExecCounter *counter = &p->counters->nodes[plan->node_id];
+    node->loops = counter->loops;
+    if (node->loops) {
+        node->run = EXPLAIN_RAN;
+        node->ms = (double)counter->ns / 1e6 / (double)node->loops;
+        node->rows = (double)counter->rows / (double)node->loops;
+    } else if (counter->device != DEVICE_USED) { /* rows are not counted inside a kernel */
+        node->run = EXPLAIN_NEVER_RAN;
+    }
 }
 
 /* By how many times the estimate was wrong, whichever way, where that is much: it is what makes bad
    plans. None counts as one row. */
-static void print_error(PlanPrinter *p, const Plan *plan, int indent)
+static void print_error(PlanPrinter *p, ExplainNode *node)
 {
-    if (!p->costs || p->counters == NULL || plan->node_id >= p->counters->count)
+    if (!node->has_estimates || node->run != EXPLAIN_RAN)
         return;
-    const ExecCounter *counter = &p->counters->nodes[plan->node_id];
-    double expected = MAX(plan->rows_estimate, 1);
-    double actual = MAX((double)counter->rows / (double)MAX(counter->loops, 1), 1);
-    double error = MAX(expected / actual, actual / expected);
-    if (counter->loops == 0 || error < Q_ERROR_SHOWN)
-        return;
-    append_indent(p, indent);
-    strbuf_printf(p->out, "Q-Error: %.1f\n", error);
+    double actual = MAX(node->rows, 1);
+    double error = MAX(node->plan_rows / actual, actual / node->plan_rows);
+    if (error >= Q_ERROR_SHOWN)
+        add_number(p, node, "Q-Error", error, 1);
 }
 
 /* Where a scan found the rows that it read, before its filters. */
-static void print_tiers(PlanPrinter *p, const Plan *plan, int indent)
+static void print_tiers(PlanPrinter *p, const Plan *plan, ExplainNode *node)
 {
     static const char *const labels[TIER_COUNTS] = {
         [COUNT_MEMORY] = "Rows from Memory",   [COUNT_CACHE] = "Rows from Cache",
@@ -182,29 +227,30 @@ static void print_tiers(PlanPrinter *p, const Plan *plan, int indent)
         return;
     for (int i = 0; i < TIER_COUNTS; i++) {
         uint64_t count = p->counters->nodes[plan->node_id].tiers[i];
-        if (count == 0)
-            continue;
-        append_indent(p, indent);
-        strbuf_printf(p->out, "%s: %llu\n", labels[i], (unsigned long long)count);
+        if (count)
+            add_number(p, node, labels[i], (double)count, 0);
     }
 }
 
-/* The node's first line; returns the indentation of its details. */
-static int print_head(PlanPrinter *p, const Plan *plan, int indent, const char *title,
-                      const Above *above)
+/* Adds a node with its numbers to the children of `parent`. */
+static ExplainNode *print_head(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                               const char *type, const Above *above)
 {
-    int inner = begin_node(p, indent);
+    ExplainNode *node = scope_new(p->scope, ExplainNode);
     DeviceUse use = above ? device_use(p, plan) : DEVICE_UNUSED;
 
-    strbuf_append_c(p->out, use == DEVICE_USED ? "GPU " : "");
-    strbuf_append_c(p->out, title);
-    print_numbers(p, above && above->numbers ? above->numbers : plan);
-    if (use == DEVICE_FAILED) {
-        append_indent(p, inner);
-        strbuf_append_c(p->out, "GPU Fallback: CPU\n");
-    }
-    print_error(p, above && above->numbers ? above->numbers : plan, inner);
-    return inner;
+    array_push(p->scope, &parent->children, node);
+    node->type = use == DEVICE_USED ? scope_printf(p->scope, "GPU %s", type) : type;
+    set_numbers(p, above && above->numbers ? above->numbers : plan, node);
+    if (use == DEVICE_FAILED)
+        add_text(p, node, "GPU Fallback", STR("CPU"));
+    print_error(p, node);
+    return node;
+}
+
+static void set_relation(ExplainNode *node, Str name)
+{
+    node->relation = node->alias = name;
 }
 
 // --- scans -------------------------------------------------------------------------------------
@@ -220,43 +266,44 @@ static const char *quoted(PlanPrinter *p, Str name)
     return text;
 }
 
-/* `names` with those of the plan's indexes that it lacks. */
-static const char *term_indexes(PlanPrinter *p, const TermPlan *plan, const char *names)
+/* Adds those of the plan's indexes that the node lacks. */
+static void add_term_indexes(PlanPrinter *p, const TermPlan *plan, ExplainNode *node)
 {
-    const char *name =
-        plan->index ? scope_printf(p->scope, " %s,", quoted(p, plan->index->object.name)) : "";
-
     for (uint32_t i = 0; i < plan->parts.count; i++)
-        names = term_indexes(p, plan->parts.data[i], names);
-    return strstr(names, name) ? names : scope_printf(p->scope, "%s%s", names, name);
+        add_term_indexes(p, plan->parts.data[i], node);
+    if (plan->index == NULL)
+        return;
+    for (uint32_t i = 0; i < node->indexes.count; i++) {
+        if (str_equal(node->indexes.data[i], plan->index->object.name))
+            return;
+    }
+    array_push(p->scope, &node->indexes, plan->index->object.name);
 }
 
-static const char *scan_title(PlanPrinter *p, const ScanPlan *scan)
+/* The one index in whose order the scan reads, or NULL. */
+static const Index *scan_index(const ScanPlan *scan)
 {
-    const char *table = quoted(p, scan->table->object.name);
-    const Index *index = scan->index;
+    if (scan->terms || scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE)
+        return NULL;
+    if (scan->index || scan->method != SCAN_KEY_RANGE)
+        return scan->index;
+    for (uint32_t i = 0; i < scan->table->indexes_count; i++) {
+        if (scan->table->indexes[i]->clustered)
+            return scan->table->indexes[i];
+    }
+    return NULL;
+}
 
-    if (scan->alias && !str_is(scan->table->object.name, scan->alias))
-        table = scope_printf(p->scope, "%s %s", table, quoted(p, str_from(scan->alias)));
-    if (scan->terms) {
-        const char *names = term_indexes(p, scan->terms, "");
-        return scope_printf(p->scope, "Index Scan using%.*s on %s", (int)strlen(names) - 1, names,
-                            table);
-    }
+static const char *scan_type(PlanPrinter *p, const ScanPlan *scan)
+{
+    if (scan->terms)
+        return "Index Scan";
+    if (scan_index(scan))
+        return scope_printf(p->scope, "Index %sScan%s", scan->index_only ? "Only " : "",
+                            scan->descending ? " Backward" : "");
     if (scan->method == SCAN_FULL && scan->branches.count)
-        return scope_printf(p->scope, "Adaptive Index Scan on %s", table);
-    if (scan->method == SCAN_KEY_RANGE) {
-        for (uint32_t i = 0; index == NULL && i < scan->table->indexes_count; i++) {
-            if (scan->table->indexes[i]->clustered)
-                index = scan->table->indexes[i];
-        }
-        if (index == NULL)
-            return scope_printf(p->scope, "Tid Scan on %s", table);
-    }
-    if (index == NULL || scan->method == SCAN_FULL || scan->method == SCAN_METHOD_NONE)
-        return scope_printf(p->scope, "Seq Scan on %s", table);
-    return scope_printf(p->scope, "Index %sScan %susing %s on %s", scan->index_only ? "Only " : "",
-                        scan->descending ? "Backward " : "", quoted(p, index->object.name), table);
+        return "Adaptive Index Scan";
+    return scan->method == SCAN_KEY_RANGE ? "Tid Scan" : "Seq Scan";
 }
 
 /* The name of the column the bounds' position `at` is about. */
@@ -313,7 +360,7 @@ static void print_in_bound(ExprPrinter *line, PlanPrinter *p, const ScanPlan *sc
     strbuf_free(&name);
 }
 
-static void print_bounds(PlanPrinter *p, const ScanPlan *scan, int indent, const char *label)
+static void print_bounds(PlanPrinter *p, const ScanPlan *scan, ExplainNode *node, const char *key)
 {
     static const char *const prefix_operators[] = {" ^@ ", " ~~ ", " ~ "};
     const KeyBounds *bounds = &scan->bounds;
@@ -333,7 +380,7 @@ static void print_bounds(PlanPrinter *p, const ScanPlan *scan, int indent, const
         count += ends[i].is_set;
     if (count == 0)
         return;
-    ExprPrinter line = begin_line(p, indent, label);
+    ExprPrinter line = begin_line(p);
     strbuf_append_c(p->out, count > 1 ? "(" : "");
     for (uint32_t i = 0; i < next; i++, before = " AND ") {
         strbuf_append_c(p->out, before);
@@ -353,11 +400,12 @@ static void print_bounds(PlanPrinter *p, const ScanPlan *scan, int indent, const
         print_bound(&line, p, scan, next, ends[i].op, ends[i].value);
         before = " AND ";
     }
-    strbuf_append_c(p->out, count > 1 ? ")\n" : "\n");
-    print_subplans(p, &line, indent);
+    strbuf_append_c(p->out, count > 1 ? ")" : "");
+    add_text(p, node, key, take_value(p));
+    print_subplans(p, &line, node);
 }
 
-static void print_branches(PlanPrinter *p, const ScanPlan *scan, int indent)
+static void print_branches(PlanPrinter *p, const ScanPlan *scan, ExplainNode *node)
 {
     for (uint32_t i = 0; i < scan->branches.count; i++) {
         const ScanBranch *branch = &scan->branches.data[i];
@@ -365,11 +413,11 @@ static void print_branches(PlanPrinter *p, const ScanPlan *scan, int indent)
         alone.method = branch->index ? SCAN_INDEX : SCAN_KEY_RANGE;
         alone.index = branch->index;
         alone.bounds = branch->bounds;
-        print_bounds(p, &alone, indent, scope_printf(p->scope, "Index Cond %u: ", i + 1));
+        print_bounds(p, &alone, node, scope_printf(p->scope, "Index Cond %u", i + 1));
     }
 }
 
-static void print_computed(PlanPrinter *p, int indent, const ExprList *exprs)
+static void print_computed(PlanPrinter *p, ExplainNode *node, const ExprList *exprs)
 {
     StrBuf text;
     ExprPrinter found = {.out = &text, .scope = p->scope, .named = p->subplans_count};
@@ -378,11 +426,11 @@ static void print_computed(PlanPrinter *p, int indent, const ExprList *exprs)
     for (uint32_t i = 0; i < exprs->count; i++)
         expr_print_in(&found, exprs->data[i]);
     strbuf_free(&text);
-    print_subplans(p, &found, indent);
+    print_subplans(p, &found, node);
 }
 
 /* The node's own conditions and those from above, then the plans from above. */
-static void print_filter(PlanPrinter *p, int indent, const ExprList *own, const Above *above)
+static void print_filter(PlanPrinter *p, ExplainNode *node, const ExprList *own, const Above *above)
 {
     ExprList all = {0};
 
@@ -390,25 +438,33 @@ static void print_filter(PlanPrinter *p, int indent, const ExprList *own, const 
         array_push(p->scope, &all, own->data[i]);
     for (uint32_t i = 0; i < above->filter.count; i++)
         array_push(p->scope, &all, above->filter.data[i]);
-    print_condition(p, indent, "Filter: ", &all);
-    print_condition(p, indent, "GPU Filter: ", &above->gpu_filter);
-    print_computed(p, indent, &above->exprs);
+    print_condition(p, node, "Filter", &all);
+    print_condition(p, node, "GPU Filter", &above->gpu_filter);
+    print_computed(p, node, &above->exprs);
     for (uint32_t i = 0; i < above->ctes.count; i++) {
         const Plan *cte = above->ctes.data[i];
-        append_indent(p, indent);
-        strbuf_printf(p->out, "CTE %s\n", cte->cte.name ? cte->cte.name : "?");
-        print_node(p, cte->children[0], indent + 1, (Above){0});
+        add_subplan(p, node, cte->children[0], EXPLAIN_INIT_PLAN,
+                    scope_printf(p->scope, "CTE %s", cte->cte.name ? cte->cte.name : "?"));
     }
 }
 
-static void print_scan(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_scan(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
-    int inner = print_head(p, plan, indent, scan_title(p, &plan->scan), above);
+    const ScanPlan *scan = &plan->scan;
+    const Index *index = scan_index(scan);
+    ExplainNode *node = print_head(p, plan, parent, scan_type(p, scan), above);
 
-    print_bounds(p, &plan->scan, inner, "Index Cond: ");
-    print_branches(p, &plan->scan, inner);
-    print_tiers(p, plan, inner);
-    print_filter(p, inner, &plan->scan.filters, above);
+    set_relation(node, scan->table->object.name);
+    if (scan->alias)
+        node->alias = str_from(scan->alias);
+    if (scan->terms)
+        add_term_indexes(p, scan->terms, node);
+    if (index)
+        array_push(p->scope, &node->indexes, index->object.name);
+    print_bounds(p, scan, node, "Index Cond");
+    print_branches(p, scan, node);
+    print_tiers(p, plan, node);
+    print_filter(p, node, &scan->filters, above);
 }
 
 // --- joins -------------------------------------------------------------------------------------
@@ -431,14 +487,14 @@ static const char *join_words(const JoinPlan *join)
     return "";
 }
 
-static void print_hash_cond(PlanPrinter *p, const JoinPlan *join, int indent)
+static void print_hash_cond(PlanPrinter *p, const JoinPlan *join, ExplainNode *node)
 {
     const ExprList *outer = join->build_left ? &join->right_keys : &join->left_keys;
     const ExprList *inner = join->build_left ? &join->left_keys : &join->right_keys;
 
     if (outer->count == 0)
         return;
-    ExprPrinter line = begin_line(p, indent, "Hash Cond: ");
+    ExprPrinter line = begin_line(p);
     strbuf_append_c(p->out, outer->count > 1 ? "(" : "");
     for (uint32_t i = 0; i < outer->count; i++) {
         bool null_safe = join->null_safe && join->null_safe[i];
@@ -448,10 +504,11 @@ static void print_hash_cond(PlanPrinter *p, const JoinPlan *join, int indent)
         expr_print_in(&line, inner->data[i]);
         strbuf_append_char(p->out, ')');
     }
-    strbuf_append_c(p->out, outer->count > 1 ? ")\n" : "\n");
+    strbuf_append_c(p->out, outer->count > 1 ? ")" : "");
+    add_text(p, node, "Hash Cond", take_value(p));
 }
 
-static void print_join(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_join(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
     const JoinPlan *join = &plan->join;
     bool hash = join->method == JOIN_HASH;
@@ -459,66 +516,64 @@ static void print_join(PlanPrinter *p, const Plan *plan, int indent, const Above
     const char *title =
         hash ? (*words ? scope_printf(p->scope, "Hash%s Join", words) : "Hash Join")
              : (*words ? scope_printf(p->scope, "Nested Loop%s Join", words) : "Nested Loop");
-    int inner = print_head(p, plan, indent, title, above);
+    ExplainNode *node = print_head(p, plan, parent, title, above);
 
     if (hash) {
         bool left = join->build_left;
-        print_hash_cond(p, join, inner);
-        print_condition(p, inner, "Join Filter: ", &join->residual);
-        print_filter(p, inner, NULL, above);
-        print_node(p, plan->children[left ? 1 : 0], inner, (Above){0});
-        int build = print_head(p, plan->children[left ? 0 : 1], inner, "Hash", NULL);
+        print_hash_cond(p, join, node);
+        print_condition(p, node, "Join Filter", &join->residual);
+        print_filter(p, node, NULL, above);
+        print_node(p, plan->children[left ? 1 : 0], node, (Above){0});
+        ExplainNode *build = print_head(p, plan->children[left ? 0 : 1], node, "Hash", NULL);
         print_node(p, plan->children[left ? 0 : 1], build, (Above){0});
         return;
     }
     bool resolved = join->method == JOIN_INDEX;
-    print_condition(p, inner, "Join Filter: ", resolved ? &join->residual : &join->conditions);
-    print_filter(p, inner, NULL, above);
-    print_node(p, plan->children[0], inner, (Above){0});
-    print_node(p, plan->children[1], inner, (Above){0});
+    print_condition(p, node, "Join Filter", resolved ? &join->residual : &join->conditions);
+    print_filter(p, node, NULL, above);
+    print_node(p, plan->children[0], node, (Above){0});
+    print_node(p, plan->children[1], node, (Above){0});
 }
 
 // --- the others --------------------------------------------------------------------------------
 
-static void print_children(PlanPrinter *p, const Plan *plan, int indent)
+static void print_children(PlanPrinter *p, const Plan *plan, ExplainNode *node)
 {
     for (int i = 0; i < 2; i++) {
         if (plan->children[i])
-            print_node(p, plan->children[i], indent, (Above){0});
+            print_node(p, plan->children[i], node, (Above){0});
     }
 }
 
-static void print_simple(PlanPrinter *p, const Plan *plan, int indent, const char *title,
+static void print_simple(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const char *title,
                          const Above *above)
 {
-    int inner = print_head(p, plan, indent, title, above);
+    ExplainNode *node = print_head(p, plan, parent, title, above);
 
-    print_filter(p, inner, NULL, above);
-    print_children(p, plan, inner);
+    print_filter(p, node, NULL, above);
+    print_children(p, plan, node);
 }
 
-static void print_exchange(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_exchange(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                           const Above *above)
 {
     static const char *const titles[] = {"Gather Shards", "Broadcast", "Shuffle"};
     const ExecCounter *counter = p->counters ? &p->counters->nodes[plan->node_id] : NULL;
-    int inner = print_head(p, plan, indent, titles[plan->exchange.kind], above);
+    ExplainNode *node = print_head(p, plan, parent, titles[plan->exchange.kind], above);
 
-    if (plan->exchange.keys.count)
-        print_exprs(p, inner, "Shard Key: ", &plan->exchange.keys);
+    print_exprs(p, node, "Shard Key", &plan->exchange.keys);
     if (counter && plan->exchange.kind == EXCHANGE_GATHER) {
         const char *labels[] = {"Nodes", "Shards", "Bytes Sent", "Bytes Received"};
         uint64_t values[] = {counter->nodes, counter->shards, counter->sent_bytes,
                              counter->received_bytes};
-        for (size_t i = 0; i < ARRAY_COUNT(labels); i++) {
-            append_indent(p, inner);
-            strbuf_printf(p->out, "%s: %llu\n", labels[i], (unsigned long long)values[i]);
-        }
+        for (size_t i = 0; i < ARRAY_COUNT(labels); i++)
+            add_number(p, node, labels[i], (double)values[i], 0);
     }
-    print_filter(p, inner, NULL, above);
-    print_children(p, plan, inner);
+    print_filter(p, node, NULL, above);
+    print_children(p, plan, node);
 }
 
-static void print_groups(PlanPrinter *p, const AggregatePlan *aggregate, int indent)
+static void print_groups(PlanPrinter *p, const AggregatePlan *aggregate, ExplainNode *node)
 {
     for (uint32_t i = 0; i < aggregate->sets_count; i++) {
         ExprList set = {0};
@@ -526,71 +581,70 @@ static void print_groups(PlanPrinter *p, const AggregatePlan *aggregate, int ind
             if (aggregate->sets[i] >> k & 1)
                 array_push(p->scope, &set, aggregate->groups.data[k]);
         }
-        if (set.count > 0) {
-            print_exprs(p, indent, "Hash Key: ", &set);
-            continue;
-        }
-        append_indent(p, indent);
-        strbuf_append_c(p->out, "Group Key: ()\n");
+        if (set.count > 0)
+            print_exprs(p, node, "Hash Key", &set);
+        else
+            add_list_of_one(p, node, "Group Key", STR("()"));
     }
-    if (aggregate->sets_count == 0)
-        print_exprs(p, indent, "Group Key: ", &aggregate->groups);
+    if (aggregate->sets_count == 0 && aggregate->groups.count)
+        add_list(p, node, "Group Key", expr_texts(p, &aggregate->groups));
 }
 
-static void print_aggregate(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_aggregate(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                            const Above *above)
 {
     bool hash = plan->aggregate.groups.count > 0;
     const char *title = plan->aggregate.sets_count ? "MixedAggregate" : "HashAggregate";
     title = scope_printf(p->scope, "%s%s", plan->aggregate.is_partial ? "Partial " : "",
                          hash ? title : "Aggregate");
-    int inner = print_head(p, plan, indent, title, above);
+    ExplainNode *node = print_head(p, plan, parent, title, above);
 
-    print_groups(p, &plan->aggregate, inner);
-    print_filter(p, inner, NULL, above);
-    print_children(p, plan, inner);
+    print_groups(p, &plan->aggregate, node);
+    print_filter(p, node, NULL, above);
+    print_children(p, plan, node);
 }
 
-static void print_distinct(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_distinct(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                           const Above *above)
 {
     bool hash = plan->distinct.on.count == 0;
-    int inner = print_head(p, plan, indent, hash ? "HashAggregate" : "Unique", above);
+    ExplainNode *node = print_head(p, plan, parent, hash ? "HashAggregate" : "Unique", above);
 
     if (hash) {
-        append_indent(p, inner);
-        strbuf_append_c(p->out, "Group Key: ");
+        ExplainTexts names = {0};
         for (uint32_t i = 0; i < plan->columns_count; i++)
-            strbuf_printf(p->out, "%s%s", i > 0 ? ", " : "",
-                          plan->columns[i].name ? plan->columns[i].name : "?column?");
-        strbuf_append_char(p->out, '\n');
+            array_push(p->scope, &names,
+                       str_from(plan->columns[i].name ? plan->columns[i].name : "?column?"));
+        add_list(p, node, "Group Key", names);
     }
-    print_filter(p, inner, NULL, above);
-    print_children(p, plan, inner);
+    print_filter(p, node, NULL, above);
+    print_children(p, plan, node);
 }
 
-static void print_sort(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_sort(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
     if (plan->sort.limit || plan->sort.offset)
-        indent = print_head(p, plan, indent, "Limit", above);
-    int inner = print_head(p, plan, indent, "Sort", above);
-    print_sort_keys(p, inner, plan->sort.keys, plan->sort.keys_count);
-    print_filter(p, inner, NULL, above);
-    print_children(p, plan, inner);
+        parent = print_head(p, plan, parent, "Limit", above);
+    ExplainNode *node = print_head(p, plan, parent, "Sort", above);
+    print_sort_keys(p, node, plan->sort.keys, plan->sort.keys_count);
+    print_filter(p, node, NULL, above);
+    print_children(p, plan, node);
 }
 
 /* Rows are sorted by the node itself; PostgreSQL shows a node below. */
-static void print_window(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_window(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
-    int inner = print_head(p, plan, indent, "WindowAgg", above);
+    ExplainNode *node = print_head(p, plan, parent, "WindowAgg", above);
 
-    print_filter(p, inner, NULL, above);
+    print_filter(p, node, NULL, above);
     if (plan->window.keys_count) {
-        inner = print_head(p, plan->children[0], inner, "Sort", NULL);
-        print_sort_keys(p, inner, plan->window.keys, plan->window.keys_count);
+        node = print_head(p, plan->children[0], node, "Sort", NULL);
+        print_sort_keys(p, node, plan->window.keys, plan->window.keys_count);
     }
-    print_children(p, plan, inner);
+    print_children(p, plan, node);
 }
 
-static void print_setop(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_setop(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
     static const char *const titles[] = {
         [SETOP_UNION_ALL] = "Append",
@@ -600,56 +654,62 @@ static void print_setop(PlanPrinter *p, const Plan *plan, int indent, const Abov
         [SETOP_EXCEPT] = "HashSetOp Except",
         [SETOP_EXCEPT_ALL] = "HashSetOp Except All",
     };
-    int inner = print_head(p, plan, indent, titles[plan->setop.op], above);
+    ExplainNode *node = print_head(p, plan, parent, titles[plan->setop.op], above);
 
-    print_filter(p, inner, NULL, above);
+    print_filter(p, node, NULL, above);
     if (plan->setop.op != SETOP_UNION_ALL)
-        inner = print_head(p, plan, inner, "Append", NULL);
-    print_children(p, plan, inner);
+        node = print_head(p, plan, node, "Append", NULL);
+    print_children(p, plan, node);
 }
 
-static void print_modify(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_modify(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
     static const char *const verbs[] = {[MODIFY_INSERT] = "Insert",
                                         [MODIFY_UPDATE] = "Update",
                                         [MODIFY_DELETE] = "Delete",
                                         [MODIFY_MERGE] = "Merge"};
     const ModifyPlan *modify = &plan->modify;
-    const char *title = scope_printf(p->scope, "%s on %s", verbs[modify->kind],
-                                     quoted(p, modify->table->object.name));
-    int inner = print_head(p, plan, indent, title, above);
+    ExplainNode *node = print_head(p, plan, parent, verbs[modify->kind], above);
 
+    set_relation(node, modify->table->object.name);
     if (modify->conflict) {
-        append_indent(p, inner);
-        strbuf_printf(p->out, "Conflict Resolution: %s\n",
-                      modify->conflict->do_update ? "UPDATE" : "NOTHING");
-        if (modify->conflict->arbiter) {
-            append_indent(p, inner);
-            strbuf_printf(p->out, "Conflict Arbiter Indexes: %s\n",
-                          quoted(p, modify->conflict->arbiter->object.name));
-        }
+        add_text(p, node, "Conflict Resolution",
+                 str_from(modify->conflict->do_update ? "UPDATE" : "NOTHING"));
+        if (modify->conflict->arbiter)
+            add_list_of_one(p, node, "Conflict Arbiter Indexes",
+                            str_from(quoted(p, modify->conflict->arbiter->object.name)));
     }
-    print_filter(p, inner, NULL, above);
-    print_children(p, plan, inner);
+    print_filter(p, node, NULL, above);
+    print_children(p, plan, node);
 }
 
-static void print_function(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+/* A scan of something other than a table. */
+static void print_source(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const char *type,
+                         const char *name, const Above *above)
+{
+    print_simple(p, plan, parent, type, above);
+    set_relation(array_last(&parent->children), str_from(name ? name : "?"));
+}
+
+static void print_function(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                           const Above *above)
 {
     const Expr *call = plan->function.call;
     const char *name = call->kind == EXPR_FUNC ? call->func.info->name : "function";
 
-    print_simple(p, plan, indent, scope_printf(p->scope, "Function Scan on %s", name), above);
+    print_source(p, plan, parent, "Function Scan", name, above);
 }
 
-static void print_values(PlanPrinter *p, const Plan *plan, int indent, const Above *above)
+static void print_values(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
-    bool single = plan->values.rows_count <= 1;
-
-    print_simple(p, plan, indent, single ? "Result" : "Values Scan on \"*VALUES*\"", above);
+    if (plan->kind == PLAN_VALUES && plan->values.rows_count <= 1)
+        print_simple(p, plan, parent, "Result", above);
+    else
+        print_source(p, plan, parent, "Values Scan", "*VALUES*", above);
 }
 
 /* PROJECT and FILTER are shown by the node below them. */
-static void print_through(PlanPrinter *p, const Plan *plan, int indent, Above above)
+static void print_through(PlanPrinter *p, const Plan *plan, ExplainNode *parent, Above above)
 {
     if (above.numbers == NULL)
         above.numbers = plan;
@@ -657,17 +717,12 @@ static void print_through(PlanPrinter *p, const Plan *plan, int indent, Above ab
         ExprList *list = device_use(p, plan) == DEVICE_USED ? &above.gpu_filter : &above.filter;
         for (uint32_t i = 0; i < plan->filter.conditions.count; i++)
             array_push(p->scope, list, plan->filter.conditions.data[i]);
-        print_node(p, plan->children[0], indent, above);
+        print_node(p, plan->children[0], parent, above);
         return;
     }
     for (uint32_t i = 0; i < plan->project.exprs.count; i++)
         array_push(p->scope, &above.exprs, plan->project.exprs.data[i]);
-    print_node(p, plan->children[0], indent, above);
-}
-
-static const char *ref_title(PlanPrinter *p, const Plan *plan)
-{
-    return scope_printf(p->scope, "CTE Scan on %s", plan->cte.name ? plan->cte.name : "?");
+    print_node(p, plan->children[0], parent, above);
 }
 
 static bool reads_hidden_rows(const Plan *plan)
@@ -677,54 +732,52 @@ static bool reads_hidden_rows(const Plan *plan)
 }
 
 /* Without the counters of nodes that may count hidden rows. */
-static void print_uncounted(PlanPrinter *p, const Plan *plan, int indent, Above above)
+static void print_uncounted(PlanPrinter *p, const Plan *plan, ExplainNode *parent, Above above)
 {
     const ExecCounters *counters = p->counters;
 
     p->counters = NULL;
     if (plan->kind == PLAN_LIMIT)
-        print_simple(p, plan, indent, "Security Barrier", &above);
+        print_simple(p, plan, parent, "Security Barrier", &above);
     else
-        print_exchange(p, plan, indent, &above);
+        print_exchange(p, plan, parent, &above);
     p->counters = counters;
 }
 
-static void print_node(PlanPrinter *p, const Plan *plan, int indent, Above above)
+static void print_node(PlanPrinter *p, const Plan *plan, ExplainNode *parent, Above above)
 {
     if ((plan->kind == PLAN_LIMIT && plan->limit.is_barrier) ||
         (plan->kind == PLAN_EXCHANGE && reads_hidden_rows(plan))) {
-        print_uncounted(p, plan, indent, above);
+        print_uncounted(p, plan, parent, above);
         return;
     }
     switch (plan->kind) {
-    case PLAN_SCAN: print_scan(p, plan, indent, &above); break;
-    case PLAN_VIRTUAL: {
-        const char *name = plan->virtual_table.name ? plan->virtual_table.name : "?";
-        print_simple(p, plan, indent, scope_printf(p->scope, "Seq Scan on %s", name), &above);
+    case PLAN_SCAN: print_scan(p, plan, parent, &above); break;
+    case PLAN_VIRTUAL:
+        print_source(p, plan, parent, "Seq Scan", plan->virtual_table.name, &above);
         break;
-    }
-    case PLAN_FUNCTION: print_function(p, plan, indent, &above); break;
-    case PLAN_VALUES: print_values(p, plan, indent, &above); break;
-    case PLAN_ROWS: print_simple(p, plan, indent, "Values Scan on \"*VALUES*\"", &above); break;
+    case PLAN_FUNCTION: print_function(p, plan, parent, &above); break;
+    case PLAN_VALUES:
+    case PLAN_ROWS: print_values(p, plan, parent, &above); break;
     case PLAN_FILTER:
-    case PLAN_PROJECT: print_through(p, plan, indent, above); break;
-    case PLAN_JOIN: print_join(p, plan, indent, &above); break;
-    case PLAN_AGGREGATE: print_aggregate(p, plan, indent, &above); break;
-    case PLAN_DISTINCT: print_distinct(p, plan, indent, &above); break;
-    case PLAN_SORT: print_sort(p, plan, indent, &above); break;
-    case PLAN_LIMIT: print_simple(p, plan, indent, "Limit", &above); break;
-    case PLAN_SETOP: print_setop(p, plan, indent, &above); break;
+    case PLAN_PROJECT: print_through(p, plan, parent, above); break;
+    case PLAN_JOIN: print_join(p, plan, parent, &above); break;
+    case PLAN_AGGREGATE: print_aggregate(p, plan, parent, &above); break;
+    case PLAN_DISTINCT: print_distinct(p, plan, parent, &above); break;
+    case PLAN_SORT: print_sort(p, plan, parent, &above); break;
+    case PLAN_LIMIT: print_simple(p, plan, parent, "Limit", &above); break;
+    case PLAN_SETOP: print_setop(p, plan, parent, &above); break;
     case PLAN_CTE:
         array_push(p->scope, &above.ctes, plan);
-        print_node(p, plan->children[1], indent, above);
+        print_node(p, plan->children[1], parent, above);
         break;
-    case PLAN_CTE_REF: print_simple(p, plan, indent, ref_title(p, plan), &above); break;
-    case PLAN_RECURSIVE: print_simple(p, plan, indent, "Recursive Union", &above); break;
-    case PLAN_EXCHANGE: print_exchange(p, plan, indent, &above); break;
-    case PLAN_WINDOW: print_window(p, plan, indent, &above); break;
-    case PLAN_PROJECT_SET: print_simple(p, plan, indent, "ProjectSet", &above); break;
-    case PLAN_MODIFY: print_modify(p, plan, indent, &above); break;
-    case PLAN_LOCK_ROWS: print_simple(p, plan, indent, "LockRows", &above); break;
+    case PLAN_CTE_REF: print_source(p, plan, parent, "CTE Scan", plan->cte.name, &above); break;
+    case PLAN_RECURSIVE: print_simple(p, plan, parent, "Recursive Union", &above); break;
+    case PLAN_EXCHANGE: print_exchange(p, plan, parent, &above); break;
+    case PLAN_WINDOW: print_window(p, plan, parent, &above); break;
+    case PLAN_PROJECT_SET: print_simple(p, plan, parent, "ProjectSet", &above); break;
+    case PLAN_MODIFY: print_modify(p, plan, parent, &above); break;
+    case PLAN_LOCK_ROWS: print_simple(p, plan, parent, "LockRows", &above); break;
     }
 }
 
@@ -741,15 +794,19 @@ static uint32_t count_relations(const Plan *plan)
     return count;
 }
 
-void plan_print(StrBuf *out, const Plan *plan, bool costs, const ExecCounters *counters)
+ExplainNode *plan_explain(Scope *scope, const Plan *plan, bool costs, const ExecCounters *counters)
 {
-    PlanPrinter printer = {.out = out,
-                           .scope = scope_open(NULL, "explain"),
+    StrBuf value = {0};
+    ExplainNode holder = {0};
+    PlanPrinter printer = {.out = &value,
+                           .scope = scope,
                            .costs = costs,
                            .qualified = count_relations(plan) > 1,
                            .counters = counters && !counters->is_forecast ? counters : NULL,
                            .marks = counters};
 
-    print_node(&printer, plan, 0, (Above){0});
-    scope_close(printer.scope);
+    print_node(&printer, plan, &holder, (Above){0});
+    strbuf_free(&value);
+    ASSERT(holder.children.count == 1);
+    return holder.children.data[0];
 }

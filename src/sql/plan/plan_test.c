@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Plans: slots and node numbers, columns from outside, and EXPLAIN's shape. Trees are made by hand.
-#include "sql/plan/plan.h"
+#include "sql/plan/explain_tree.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -175,18 +175,19 @@ static void explain_folds_filters_into_the_node_below(void **state)
     Plan *filter = over(f, PLAN_FILTER, values(f, 1, 1));
     Plan *sort = over(f, PLAN_SORT, filter);
     SortKey key = {.expr = column(f, 1), .descending = true, .nulls_first = true};
-    StrBuf buf;
 
     array_push(f->scope, &filter->filter.conditions, equal(f, column(f, 1), column(f, 1)));
     sort->sort.keys = &key;
     sort->sort.keys_count = 1;
-    strbuf_init(&buf);
-    plan_print(&buf, sort, false, NULL);
-    assert_string_equal(strbuf_c(&buf), "Sort\n"
-                                        "  Sort Key: c1 DESC\n"
-                                        "  ->  Values Scan on \"*VALUES*\"\n"
-                                        "        Filter: (c1 = c1)\n");
-    strbuf_free(&buf);
+    const ExplainNode *top = plan_explain(f->scope, sort, false, NULL);
+    assert_string_equal(top->type, "Sort");
+    assert_true(str_is(top->properties.data[0].value, "c1 DESC"));
+    assert_int_equal(top->children.count, 1);
+    const ExplainNode *scan = top->children.data[0];
+    assert_string_equal(scan->type, "Values Scan");
+    assert_string_equal(scan->properties.data[0].key, "Filter");
+    assert_true(str_is(scan->properties.data[0].value, "(c1 = c1)"));
+    assert_int_equal(scan->children.count, 0);
 }
 
 int main(void)

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the role first, since planning checks its privileges. The snapshot comes last, after the
+// tables are locked. See internal.h.
+#include "exec/internal.h"
+
+#include "sql/plan/routine_call.h"
+
+typedef struct InternalRun {
+    Ctx *ctx;
+    Scope *scope;
+    const InternalStatement *statement;
+    const PlannedStatement *plan;
+    ExecEnv env;
+    uint64_t *rows_affected;
+} InternalRun;
+
+static Status execute(const InternalRun *run)
+{
+    ExecCounters *counters = run->env.counters;
+
+    if (counters)
+        memset(counters->nodes, 0, counters->count * sizeof *counters->nodes);
+    return exec_run(run->ctx, run->scope, run->plan, &run->env, run->statement->sink,
+                    run->rows_affected);
+}
+
+static Status execute_after_writes(InternalRun *run, bool sees_newest)
+{
+    Snapshot outer;
+
+    run->env.snapshot = txn_consequence_begin(run->env.txn, sees_newest, &outer);
+    Status st = execute(run);
+    txn_consequence_end(run->env.txn, &outer);
+    return st;
+}
+
+static Status execute_as_statement(InternalRun *run, bool retries)
+{
+    Status st = OK;
+
+    do {
+        error_clear(run->ctx);
+        TRY(txn_statement_begin(run->ctx, run->env.txn, false, &run->env.snapshot));
+        st = execute(run);
+        if (st == OK)
+            txn_statement_end(run->env.txn);
+        else
+            txn_statement_abort(run->env.txn);
+    } while (st == STATUS_RETRY && retries);
+done:
+    return st;
+}
+
+static Status run_in_role(void *arg)
+{
+    Status st = OK;
+    InternalRun *run = arg;
+    const InternalStatement *statement = run->statement;
+    const StatementPlanner *planner = run->env.planner;
+
+    if (run->plan == NULL)
+        TRY(planner->plan(planner->arg, run->ctx, statement->text, statement->param_types,
+                          statement->params_count, &run->plan));
+    if (statement->audit == INTERNAL_AUDITED)
+        planner->audit(planner->arg, run->plan);
+    switch (statement->snapshot) {
+    case INTERNAL_SEES_GIVEN: return execute(run);
+    case INTERNAL_SEES_WRITES: return execute_after_writes(run, false);
+    case INTERNAL_SEES_NEWEST: return execute_after_writes(run, true);
+    case INTERNAL_OWN_STATEMENT: return execute_as_statement(run, false);
+    case INTERNAL_OWN_STATEMENT_RETRIED: return execute_as_statement(run, true);
+    }
+    ASSERT(false);
+done:
+    return st;
+}
+
+Status exec_run_internal(Ctx *ctx, Scope *scope, const ExecEnv *env,
+                         const InternalStatement *statement, uint64_t *rows_affected)
+{
+    InternalRun run = {ctx, scope, statement, statement->plan, *env, NULL};
+
+    ASSERT(statement->role != OID_INVALID && statement->snapshot && statement->audit);
+    ASSERT(statement->snapshot != INTERNAL_SEES_GIVEN || env->snapshot);
+    run.rows_affected = rows_affected;
+    run.env.params = statement->params;
+    run.env.params_count = statement->params_count;
+    run.env.counters = statement->counters;
+    run.env.progress = NULL;
+    if (statement->role == INTERNAL_CURRENT_ROLE)
+        return run_in_role(&run);
+    return env->session->routines->as_role(env->session->session, statement->role, run_in_role,
+                                           &run);
+}
