@@ -6,6 +6,8 @@ BUILD_JOBS ?= $(shell nproc)
 TEST_JOBS  ?= 2
 PREFIX     ?= /usr/local
 export TEST_JOBS
+# Otherwise ccache runs the preprocessor once more for each file that it does not have.
+export CCACHE_DEPEND ?= 1
 
 build_preset = cmake --preset $(1) -Wno-dev >build/$(1).configure.log 2>&1 || \
 	{ cat build/$(1).configure.log; exit 1; }; cmake --build --preset $(1) -j $(BUILD_JOBS) $(2)
@@ -33,10 +35,12 @@ release: | build  ## build/release/dbaspot, with everything it needs installed
 	@$(call build_preset,release,--target product)
 
 .PHONY: test
-test: | build  ## the whole suite under AddressSanitizer and UndefinedBehaviorSanitizer
+test: | build  ## the whole suite: most under ASan and UBSan, some optimized or under ThreadSanitizer
 	@tools/setup test
 	@$(call build_preset,asan)
-	@tools/run_tests.py build/asan
+	@$(call build_preset,optimized,--target dbaspot slt)
+	@$(call build_preset,tsan,--target dbaspot)
+	@tools/run_tests.py build/asan --take optimized=build/optimized --take threads=build/tsan
 
 .PHONY: check
 check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev build: about two minutes

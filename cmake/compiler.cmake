@@ -16,6 +16,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # ASSERT is on in every build; NDEBUG turns off ASSERT_SLOW. No -ffast-math: results are PostgreSQL's to the bit.
 foreach(language C CXX)
   set(CMAKE_${language}_FLAGS_DEBUG "-O1 -g")
+  set(CMAKE_${language}_FLAGS_OPTIMIZED "-O1")
   set(CMAKE_${language}_FLAGS_RELEASE "-O3 -g -DNDEBUG")
 endforeach()
 

@@ -285,3 +285,22 @@ add_test(NAME "embedded/installed"
   COMMAND tests/embedded/check.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
   WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 set_tests_properties("embedded/installed" PROPERTIES LABELS client TIMEOUT 300)
+
+# Short runs of the server and of a cluster, which make test takes from the build with ThreadSanitizer.
+if(TARGET dbaspot)
+  add_test(NAME "threads/server" COMMAND tests/chaos/chaos_test.py $<TARGET_FILE:dbaspot> --seconds 10
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "threads/cluster" COMMAND tests/cluster/routing_test.py $<TARGET_FILE:dbaspot>
+    test_every_node_serves test_sessions_survive_leader_changes WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "threads/shards" COMMAND tests/shard/tables_test.py $<TARGET_FILE:dbaspot>
+    test_lock_waits_span_the_sets test_columns_change_together WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(threads/server threads/cluster threads/shards PROPERTIES LABELS threads TIMEOUT 300)
+endif()
+
+# make test runs the SQL suite under the sanitizers once, as sql/wire/extended. These repeat it, and are taken from the
+# optimized build. make soak runs them under the sanitizers too.
+list(TRANSFORM configs PREPEND "sql/config/" OUTPUT_VARIABLE repeats)
+get_directory_property(embedded TESTS)
+list(FILTER embedded INCLUDE REGEX "^sql/embedded/")
+set_property(TEST ${repeats} ${embedded} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
+  APPEND PROPERTY LABELS optimized)

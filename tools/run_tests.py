@@ -2,14 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the tests that ctest knows, two at a time, and counts their cases.
 
-    tools/run_tests.py BUILD_DIR [--label L]... [--name REGEX] [--jobs N] [--verbose] [--no-total]
+    tools/run_tests.py BUILD_DIR [--label L]... [--name REGEX] [--take L=DIR]... [--jobs N]
+                       [--verbose] [--no-total]
 
 Each test is a process with a time limit; when it runs over, it and its children are killed. Cases
 are counted from its output: cmocka's summary, or lines `N passed, N failed`; a test that prints
 neither counts as one case. A test that exits with its SKIP_RETURN_CODE is skipped, and said to be.
 With CI set, such a test fails, as does one that prints `skipped: REASON` for a part of itself.
-Output is shown for tests that fail. The last line printed is `N passed, N failed` over all cases,
-and the exit status is 1 when anything failed or nothing ran.
+Output is shown for tests that fail, and their most telling lines are repeated at the end. The last
+line printed is `N passed, N failed` over all cases, and the exit status is 1 when anything failed
+or nothing ran.
 """
 
 import argparse
@@ -26,11 +28,23 @@ from concurrent.futures import ThreadPoolExecutor
 
 DEFAULT_TIMEOUT_S = 300
 SHOWN_BYTES_MAX = 60_000
+SUMMARY_LINES_MAX = 26  # CI shows the last 30 lines
+SUMMARY_WIDTH_MAX = 240
 
 CMOCKA_PASSED = re.compile(r"^\[  PASSED  \] (\d+) test\(s\)", re.M)
 CMOCKA_FAILED = re.compile(r"^\[  FAILED  \] (?:\w+: )?(\d+) test\(s\)", re.M)
 PLAIN = re.compile(r"^(\d+) passed, (\d+) failed$", re.M)
 SKIPPED_PART = re.compile(r"^ *skipped: ", re.M)
+# What ended a program, and what a test says of a case that failed.
+FATAL_LINE = re.compile(r"SUMMARY: \w+Sanitizer|: runtime error: |broken invariant|panicked at")
+CASE_LINE = re.compile(
+    r"^(FAIL\b|\[ +(ERROR|LINE) +\] |\[  FAILED  \] (?!.*test\(s\))|--- (?!seed \d+, /)"
+    r"|\S+\.(slt|spec):(\d+:)? |\S+:\d+:(\d+:)? error"
+    r"|[\w.]*(Error|Exception|Failed|Refused|Expired)(: |$)| *skipped: )")
+# The line after one of these has the details.
+INTRODUCTION = re.compile(r"^\S+\.slt:\d+: |:$")
+NOISE_LINE = re.compile(
+    r"^\s*$|^ok\b|^\[ +(RUN|OK|PASSED|=+) *\]|^\d{4}-\d\d-\d\d[ T]\d\d:|^\d+ passed, ")
 
 SANITIZER_OPTIONS = {
     # A quarter of the default quarantine: fresh pages cost the test servers much time.
@@ -89,6 +103,17 @@ def count_cases(output, status):
     return passed, failed
 
 
+def telling_lines(output: str, count: int) -> list[str]:
+    """At most `count` lines on why a test failed, or else the last ones that are not a log's."""
+    lines = [line.rstrip() for line in output.splitlines() if not NOISE_LINE.search(line)]
+    chosen = [line for line in output.splitlines() if FATAL_LINE.search(line)][:2]
+    for at, line in enumerate(lines):
+        if CASE_LINE.search(line):
+            chosen += lines[at : at + (2 if INTRODUCTION.search(line) else 1)]
+    chosen = list(dict.fromkeys(chosen))[:count] or lines[max(0, len(lines) - count) :]
+    return [line[:SUMMARY_WIDTH_MAX] for line in chosen]
+
+
 def kill_group(process):
     try:
         os.killpg(process.pid, signal.SIGKILL)
@@ -144,7 +169,7 @@ class Report:
         self.passed = 0
         self.failed = 0
         self.skipped = []
-        self.failures = []
+        self.failures = {}
         self.seconds = {}
 
     def add(self, test, result):
@@ -154,7 +179,7 @@ class Report:
             self.seconds[test.name] = round(result.seconds, 2)
             if result.failed:
                 word = "FAIL"
-                self.failures.append(test.name)
+                self.failures[test.name] = result
             elif result.note == "skipped":
                 word = "skip"
                 self.skipped.append(test.name)
@@ -163,10 +188,23 @@ class Report:
             cases = result.passed + result.failed
             note = f"  ({result.note})" if result.note else ""
             print(f"{word:4}  {test.name:40} {cases:6} cases {result.seconds:7.1f} s{note}")
+            for line in telling_lines(result.output, 4) if result.failed else []:
+                print(f"      > {line}")
             if (result.failed or self.verbose or word == "skip") and result.output:
                 shown = result.output[-SHOWN_BYTES_MAX:]
                 print("".join(f"      | {line}\n" for line in shown.splitlines()), end="")
             sys.stdout.flush()
+
+    def print_failures(self) -> None:
+        """Shares the lines that CI shows among the failed tests."""
+        if not self.failures:
+            return
+        share = max(1, SUMMARY_LINES_MAX // len(self.failures) - 1)
+        for name, result in sorted(self.failures.items()):
+            print(f"---- {name} ({result.note})")
+            for line in telling_lines(result.output, share):
+                print(f"      > {line}")
+        print(f"failed: {', '.join(sorted(self.failures))}")
 
 
 def read_times(path):
@@ -175,6 +213,14 @@ def read_times(path):
             return json.load(file)
     except (OSError, ValueError):
         return {}
+
+
+def take(tests: list[Test], label: str, build_dir: str) -> list[Test]:
+    """Replaces the tests that have the label with those of another build."""
+    taken = [test for test in list_tests(build_dir) if label in test.labels]
+    if not taken:
+        sys.exit(f"{build_dir} has no test with the label {label}")
+    return [test for test in tests if label not in test.labels] + taken
 
 
 def select(tests, arguments):
@@ -194,12 +240,17 @@ def main():
     parser.add_argument("build_dir")
     parser.add_argument("--label", action="append", default=[], help="only tests with this label")
     parser.add_argument("--name", help="only tests whose name matches this regular expression")
+    parser.add_argument("--take", action="append", default=[], metavar="LABEL=DIR",
+                        help="run the tests with this label from another build")
     parser.add_argument("--jobs", type=int, default=int(os.environ.get("TEST_JOBS", "2")))
     parser.add_argument("--verbose", action="store_true", help="show the output of every test")
     parser.add_argument("--no-total", action="store_true", help="leave out the last line")
     arguments = parser.parse_args()
 
-    tests = select(list_tests(arguments.build_dir), arguments)
+    tests = list_tests(arguments.build_dir)
+    for option in arguments.take:
+        tests = take(tests, *option.split("=", 1))
+    tests = select(tests, arguments)
     times_path = os.path.join(arguments.build_dir, "test_times.json")
     times = read_times(times_path)
     tests.sort(key=lambda t: (-times.get(t.name, 0.0), -t.timeout_s))  # the longest first
@@ -214,8 +265,7 @@ def main():
         json.dump({**times, **report.seconds}, file, indent=1, sort_keys=True)
     if report.skipped:
         print(f"skipped: {', '.join(sorted(report.skipped))}")
-    if report.failures:
-        print(f"failed: {', '.join(sorted(report.failures))}")
+    report.print_failures()
     if not tests:
         print("no test matches")
     if not arguments.no_total:

@@ -34,19 +34,53 @@ CASES = {
 }
 
 
+LOG = "2030-01-01T00:00:00.000Z info checkpoint\n" * 100
+
+# A failed test's output, and the lines that the summary repeats.
+SUMMARIES = {
+    f"ok   test_a\nFAIL test_b\nTraceback:\n  File x\nwire.Failed: 1 is not 2\n{LOG}":
+        ["FAIL test_b", "wire.Failed: 1 is not 2"],
+    f"sql/a.slt:7: wrong result\n  | SELECT 1\n  expected\n{LOG}": ["sql/a.slt:7: wrong result", "  | SELECT 1"],
+    f"FAIL it died\n{LOG}SUMMARY: AddressSanitizer: overflow\n{LOG}": ["SUMMARY: AddressSanitizer: overflow", "FAIL it died"],
+    f"an unknown form\n{LOG}": ["an unknown form"],
+}
+
+
+def add_test(directory, name, script, properties):
+    command = "/nonexistent/program"
+    if script is not None:
+        command = os.path.join(directory, name)
+        with open(command, "w", encoding="utf-8") as file:
+            file.write(f"#!/bin/sh\n{script}\n")
+        os.chmod(command, 0o755)
+    with open(os.path.join(directory, "CTestTestfile.cmake"), "a", encoding="utf-8") as file:
+        file.write(f'add_test([=[{name}]=] "{command}")\n')
+        if properties:
+            file.write(f"set_tests_properties([=[{name}]=] PROPERTIES {properties})\n")
+
+
 def run_case(script, properties):
     with tempfile.TemporaryDirectory(prefix="run-tests-test.") as directory:
-        command = "/nonexistent/program"
-        if script is not None:
-            command = os.path.join(directory, "script")
-            with open(command, "w", encoding="utf-8") as file:
-                file.write(f"#!/bin/sh\n{script}\n")
-            os.chmod(command, 0o755)
-        with open(os.path.join(directory, "CTestTestfile.cmake"), "w", encoding="utf-8") as file:
-            file.write(f'add_test([=[it]=] "{command}")\n')
-            if properties:
-                file.write(f"set_tests_properties([=[it]=] PROPERTIES {properties})\n")
+        add_test(directory, "it", script, properties)
         return run_runner(directory)
+
+
+def summary_is_complete():
+    with tempfile.TemporaryDirectory(prefix="run-tests-test.") as directory:
+        expected = []
+        for number, (output, lines) in enumerate(SUMMARIES.items()):
+            add_test(directory, f"t{number}", f"printf '{output}'; exit 1", "")
+            expected += [f"---- t{number} (exit status 1)", *(f"      > {line}" for line in lines)]
+        done = subprocess.run([sys.executable, RUNNER, directory], stdout=subprocess.PIPE, text=True, check=False)
+    return done.stdout.splitlines()[-len(expected) - 2:-2] == expected
+
+
+def labels_choose_the_build():
+    with tempfile.TemporaryDirectory(prefix="run-tests-test.") as first, tempfile.TemporaryDirectory() as second:
+        for directory, stays, moves in (first, "true", "false"), (second, "false", "true"):
+            add_test(directory, "stays", stays, "")
+            add_test(directory, "moves", moves, "LABELS other")
+        return run_runner(first, "--take", f"other={second}") == ("2 passed, 0 failed", 0)
 
 
 def run_runner(directory, *options):
@@ -66,9 +100,10 @@ def main():
             pass
         if run_runner(directory) != ("0 passed, 0 failed", 1):
             wrong.append("a run of no tests is good")
+    wrong += [check.__name__ for check in (summary_is_complete, labels_choose_the_build) if not check()]
     for line in wrong:
         print(line)
-    print(f"{len(CASES) + 1 - len(wrong)} passed, {len(wrong)} failed")
+    print(f"{len(CASES) + 3 - len(wrong)} passed, {len(wrong)} failed")
     return 1 if wrong else 0
 
 

@@ -5,7 +5,7 @@ if(TARGET dbaspot)
     add_test(NAME "paths/${mode}"
       COMMAND tests/tools/slt-wire $<TARGET_FILE:slt> $<TARGET_FILE:dbaspot> simple tests/sql
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("paths/${mode}" PROPERTIES LABELS sql TIMEOUT 600
+    set_tests_properties("paths/${mode}" PROPERTIES LABELS "sql;optimized" TIMEOUT 600
       ENVIRONMENT "CONFIG=tests/paths/${mode}")
   endforeach()
   set_property(TEST "paths/off" APPEND PROPERTY ENVIRONMENT "QUARTER=0" "ALSO=^(select|subquery)/")
