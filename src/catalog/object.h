@@ -46,7 +46,7 @@ typedef struct Object {
     Oid owner;
     Str name;
     Str comment;    /* empty: none */
-    Str properties; /* catalog/external/property.h */
+    Str properties; /* catalog/property/property.h */
     uint32_t acl_count;
     const AclItem *acl; /* NULL: what objects of the kind have at first (acl_items) */
     uint64_t

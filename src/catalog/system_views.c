@@ -7,7 +7,7 @@
 #include "base/array.h"
 #include "base/map.h"
 #include "catalog/acl.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"

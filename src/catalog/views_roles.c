@@ -2,7 +2,7 @@
 //
 // pg_catalog's views of roles and their memberships. Columns in the order of system_views.def. See
 // PostgreSQL 15, chapters 53 and 54. Any thread.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/view_int.h"
 
 static const char hidden[] = "********";

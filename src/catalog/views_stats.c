@@ -3,7 +3,7 @@
 // What ANALYZE knows, as pg_stats shows it: values are printed as arrays of their type. Called for
 // system_views.c; any thread that may read the catalog handle.
 #include "catalog/acl.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/security/policy.h"
 #include "catalog/statistics.h"
 #include "catalog/view_int.h"

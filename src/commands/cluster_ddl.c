@@ -2,9 +2,9 @@
 //
 // Schemas and databases: what CREATE, ALTER and DROP of them do. A database is a name that objects
 // carry; dropping one drops its objects. One thread.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
-#include "commands/external/large_ddl.h"
+#include "commands/large/large_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/template/template.h"
 #include "commands/types/database_locale.h"

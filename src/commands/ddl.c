@@ -6,11 +6,11 @@
 
 #include "commands/acl/privilege.h"
 #include "commands/external/external_ddl.h"
-#include "commands/external/properties.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/property/properties.h"
 #include "commands/retention/purge.h"
 #include "commands/retention/retention_ddl.h"
 #include "commands/routine/routine_ddl.h"

@@ -5,7 +5,7 @@
 // themselves are not transactional (catalog/sequence.h). One thread.
 #include "catalog/sequence.h"
 #include "commands/ddl_int.h"
-#include "commands/external/properties.h"
+#include "commands/property/properties.h"
 
 typedef struct SequenceOptions {
     const AstOption *as, *increment, *minvalue, *maxvalue, *start, *restart, *cache, *cycle;

@@ -6,8 +6,8 @@
 #include "base/map.h"
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
-#include "commands/external/properties.h"
 #include "commands/materialized.h"
+#include "commands/property/properties.h"
 #include "commands/stored/stored.h"
 
 #define VIEWS_DEPTH_MAX 64

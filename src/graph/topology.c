@@ -6,7 +6,7 @@
 // that has cost a fraction of loading it whole.
 #include "graph/graph_int.h"
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/security/policy.h"
 #include "exec/graph/cache.h"
 #include "session/audit/audit.h"

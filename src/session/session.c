@@ -11,7 +11,7 @@
 
 #include "base/memory.h"
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "os/crash.h"

@@ -7,7 +7,7 @@
 #include "session/session_types.h"
 
 #include "catalog/acl.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/external/members.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"

@@ -5,7 +5,7 @@
 // One thread a session.
 #include "session/session_past.h"
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/statistics.h"
 #include "os/clock.h"
 #include <stdlib.h>

@@ -5,8 +5,8 @@
 #include "session/table_locks.h"
 
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/property.h"
 #include "txn/rows/row_lock.h"
 
 /* LOCK TABLE asks for one of the privileges whose statements take such locks. */

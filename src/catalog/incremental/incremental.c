@@ -4,7 +4,7 @@
 // Objects without these properties keep their stored form.
 #include "catalog/incremental/incremental.h"
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 
 #include <stdlib.h>
 

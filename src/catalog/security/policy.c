@@ -5,7 +5,7 @@
 #include "catalog/security/policy.h"
 
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/view_int.h"
 
 static const ClassField column_id_element[] = {{FIELD_PLAIN, 0, sizeof(uint32_t), 0, NULL}, {0}};

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_CATALOG_SECURITY_TENANT_H
 #define DBASPOT_CATALOG_SECURITY_TENANT_H
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 
 #define PROPERTY_TENANT    "tenant"     /* the oid of the role's tenant */
 #define PROPERTY_LIMIT     "limit."     /* of a tenant: a name of tenant_limits.def follows */

@@ -4,8 +4,8 @@
 // bound. See publication.h.
 #include "catalog/stream/publication.h"
 
-#include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/property.h"
 
 static const ClassField publication_fields[] = {
     CLASS_FIELD(Publication, kinds),

@@ -5,7 +5,7 @@
 #include "catalog/sync/versions.h"
 
 #include "base/network_bytes.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "os/clock.h"
 #include "txn/journal/sync.h"

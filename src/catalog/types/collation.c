@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/map.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/view_int.h"
 #include "catalog/view_keys.h"
 #include "os/thread.h"

@@ -3,7 +3,7 @@
 // GRANT and REVOKE on tables, views, sequences, schemas and databases: edits an object's list of
 // privileges as PostgreSQL 15 does. An entry belongs to a grantor; what he can no longer give on
 // is revoked from those he gave it to, with CASCADE, or refused. One thread.
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/routine/shape.h"
 #include "catalog/system_views.h"
 #include "commands/acl/owned.h"

@@ -6,7 +6,7 @@
 #include "catalog/password.h"
 #include "catalog/security/policy.h"
 #include "commands/acl/privilege.h"
-#include "commands/external/large_ddl.h"
+#include "commands/large/large_ddl.h"
 #include "commands/security/security_ddl.h"
 
 // --- memberships --------------------------------------------------------------------------------

@@ -4,7 +4,7 @@
 // objects and columns are names or numbers; see describe.h. PostgreSQL 15, table 9.72. Any thread
 // that may read the catalog handle.
 #include "catalog/acl.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/external/external.h"
 #include "catalog/routine/routine.h"
 #include "commands/ddl_int.h"

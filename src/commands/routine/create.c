@@ -2,7 +2,7 @@
 //
 // Builds a routine from its declaration, checks that a replacement is compatible, and validates the
 // body. One thread.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/temporary.h"
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"

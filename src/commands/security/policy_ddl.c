@@ -4,7 +4,7 @@
 // generic ones, and any change invalidates the plans that use the table.
 #include "commands/security/security_ddl.h"
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/routine/shape.h"
 #include "catalog/security/policy.h"
 #include "commands/acl/privilege.h"

@@ -2,8 +2,8 @@
 //
 // Schema changes of multi-writer tables. A table's rows get their first versions when it has both
 // the option and a primary key; a dump adds the key last. See stream_ddl.h.
-#include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/property.h"
 #include "catalog/sync/versions.h"
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"

@@ -2,7 +2,7 @@
 //
 // TRUNCATE and column changes of published tables.
 // See stream_ddl.h.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/stream/change_entry.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"

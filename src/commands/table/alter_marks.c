@@ -2,7 +2,7 @@
 //
 // Steps of ALTER TABLE that change only the catalog: a column's generation and tuning, a foreign
 // key's timing, CLUSTER ON and REPLICA IDENTITY.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "commands/options.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"

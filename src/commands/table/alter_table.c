@@ -5,9 +5,9 @@
 // thread.
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
-#include "commands/external/properties.h"
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/property/properties.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stream/stream_ddl.h"

@@ -3,8 +3,8 @@
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "commands/acl/privilege.h"
-#include "commands/external/properties.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/property/properties.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/temporary.h"

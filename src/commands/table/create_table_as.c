@@ -2,9 +2,9 @@
 //
 // CREATE TABLE AS and SELECT INTO: the query's columns become the table's, its rows are inserted
 // batch by batch as they come. One thread; the query may use workers.
-#include "commands/external/properties.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
+#include "commands/property/properties.h"
 #include "commands/table/temporary.h"
 
 static Status check_supported(Ddl *d, const AstCreateTableAs *ast)

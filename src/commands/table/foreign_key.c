@@ -5,7 +5,7 @@
 // references; the referenced one lists that table among its referrers. What keeps them when rows
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"

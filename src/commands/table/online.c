@@ -5,9 +5,9 @@
 // temporary, or their shards as being filled, so that they are dropped after a crash.
 #include "commands/table/online.h"
 
-#include "catalog/external/property.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/property.h"
 #include "catalog/table_shards.h"
 #include "catalog/temporary.h"
 #include "exec/modify/backfill.h"

@@ -3,7 +3,7 @@
 // Copies a database in one transaction: all definitions, then the rows, then the index entries,
 // whose expressions may need both.
 #include "catalog/codec.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/sequence.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/sharding.h"

@@ -4,7 +4,7 @@
 // See database_locale.h.
 #include "commands/types/database_locale.h"
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/types/collation.h"
 #include "types/collation/key_collation.h"
 

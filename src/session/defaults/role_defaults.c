@@ -2,7 +2,7 @@
 //
 // Applies the settings of ALTER DATABASE ... SET and ALTER ROLE ... SET when a session opens. The
 // client's startup parameters override them.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "session/session_int.h"
 
 /* A value that has become invalid is skipped, or the role could not connect to correct it. */

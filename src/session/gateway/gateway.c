@@ -5,7 +5,7 @@
 #include "session/gateway/gateway.h"
 
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "session/session_int.h"
 #include "txn/delegated.h"
 

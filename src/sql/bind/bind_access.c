@@ -6,7 +6,7 @@
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/routine/shape.h"
 #include "sql/bind/access.h"
 #include "sql/stored/trace.h"

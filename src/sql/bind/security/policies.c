@@ -5,7 +5,7 @@
 // Either way only leakproof conditions come near hidden rows (BIND-4). See policies.h.
 #include "sql/bind/security/policies.h"
 
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/security/policy.h"
 #include "sql/plan/leakproof.h"
 #include "sql/stored/parse_cache.h"

@@ -2,7 +2,7 @@
 //
 // Validates and stores view options, persistence and default settings.
 // See properties.h.
-#include "commands/external/properties.h"
+#include "commands/property/properties.h"
 
 #include "base/settings.h"
 #include "catalog/external/external.h"

@@ -2,8 +2,8 @@
 //
 // Privileges on single columns. Each column's list is a part of its table, named by the attribute
 // number and owned by the table's owner. Any thread.
-#ifndef DBASPOT_CATALOG_EXTERNAL_COLUMN_ACL_H
-#define DBASPOT_CATALOG_EXTERNAL_COLUMN_ACL_H
+#ifndef DBASPOT_CATALOG_ACL_COLUMN_ACL_H
+#define DBASPOT_CATALOG_ACL_COLUMN_ACL_H
 
 #include "catalog/acl.h"
 #include "catalog/class/class.h"

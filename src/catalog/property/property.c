@@ -2,7 +2,7 @@
 //
 // Reads and edits property lists, and writes pg_db_role_setting from them.
 // See property.h.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 
 #include "base/array.h"
 #include "catalog/view_int.h"

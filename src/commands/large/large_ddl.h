@@ -2,8 +2,8 @@
 //
 // Large objects in DROP ROLE and DROP DATABASE. OWNER TO, GRANT and COMMENT reach them as an object
 // class. One thread.
-#ifndef DBASPOT_COMMANDS_EXTERNAL_LARGE_DDL_H
-#define DBASPOT_COMMANDS_EXTERNAL_LARGE_DDL_H
+#ifndef DBASPOT_COMMANDS_LARGE_LARGE_DDL_H
+#define DBASPOT_COMMANDS_LARGE_LARGE_DDL_H
 
 #include "commands/ddl_int.h"
 

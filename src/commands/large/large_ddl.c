@@ -2,7 +2,7 @@
 //
 // DDL on large objects, which are stored outside the catalog.
 // See large_ddl.h.
-#include "commands/external/large_ddl.h"
+#include "commands/large/large_ddl.h"
 
 #include "catalog/large/large_object.h"
 #include "commands/class/class_ddl.h"

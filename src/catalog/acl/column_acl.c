@@ -2,7 +2,7 @@
 //
 // Looks up the privileges on columns.
 // See column_acl.h.
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 
 static const ClassField no_fields[] = {{0}};
 const ObjectClass column_acl_class = {.noun = "column",

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Statements that edit the properties of objects (catalog/external/property.h): view options,
+// Statements that edit the properties of objects (catalog/property/property.h): view options,
 // UNLOGGED, and the default settings of roles and databases. One thread.
-#ifndef DBASPOT_COMMANDS_EXTERNAL_PROPERTIES_H
-#define DBASPOT_COMMANDS_EXTERNAL_PROPERTIES_H
+#ifndef DBASPOT_COMMANDS_PROPERTY_PROPERTIES_H
+#define DBASPOT_COMMANDS_PROPERTY_PROPERTIES_H
 
 #include "commands/ddl_int.h"
 

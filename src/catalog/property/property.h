@@ -2,8 +2,8 @@
 //
 // Optional named values of any catalog object, stored as terminated names and values in turn. A
 // name's prefix says which list it belongs to. Any thread.
-#ifndef DBASPOT_CATALOG_EXTERNAL_PROPERTY_H
-#define DBASPOT_CATALOG_EXTERNAL_PROPERTY_H
+#ifndef DBASPOT_CATALOG_PROPERTY_PROPERTY_H
+#define DBASPOT_CATALOG_PROPERTY_PROPERTY_H
 
 #include "catalog/system_views.h"
 
