@@ -72,7 +72,7 @@ Status storage_open_key(Ctx *ctx, Storage *storage)
         goto done;
     }
     TRY(encrypted ? keyring_open(ctx, &place, &storage->keyring)
-                  : keyring_create(ctx, &place, (Str){0}, &storage->keyring));
+                  : keyring_create(ctx, &place, &storage->keyring));
     prefer_wrapping_key(storage->keyring);
     storage->files = sealed_files_with_keys(storage->raw_files, keyring_keys(storage->keyring));
     storage->ros.files = storage->files;

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The state file says whether the log is encrypted. It used to hold the wrapped key itself, which
-// is moved to a keyring when such a log is opened. A plain log is encrypted by copying its records
-// to a new one; writing the state file decides which of the two counts. See log_keys.h.
+// The state file says whether the log is encrypted; the keys are in a keyring beside it. A plain
+// log is encrypted by copying its records to a new one; writing the state file decides which of the
+// two counts. See log_keys.h.
 #include "cluster/log/log_keys.h"
 
 #include "base/memory.h"
 
 #define IN_KEYRING STR("keyring")
 
-static Status open_keyring(Ctx *ctx, const RaftLogOptions *options, Str wrapped, Keyring **out)
+static Status open_keyring(Ctx *ctx, const RaftLogOptions *options, bool is_new, Keyring **out)
 {
     char *dir = mem_printf("%s/" NODE_RAFT_DIR, options->dir);
     KeyringPlace place = {options->files, dir, KEYRING_NAME, options->keys};
-    Status st = str_equal(wrapped, IN_KEYRING) ? keyring_open(ctx, &place, out)
-                                               : keyring_create(ctx, &place, wrapped, out);
+    Status st = is_new ? keyring_create(ctx, &place, out) : keyring_open(ctx, &place, out);
 
     mem_free(dir);
     return st;
@@ -23,7 +22,7 @@ static Status open_keyring(Ctx *ctx, const RaftLogOptions *options, Str wrapped,
 Status log_keys_create(Ctx *ctx, const RaftLogOptions *options, NodeState *state, Keyring **out)
 {
     state->wrapped_key = IN_KEYRING;
-    return open_keyring(ctx, options, (Str){0}, out);
+    return open_keyring(ctx, options, true, out);
 }
 
 Status log_keys_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, Keyring **out)
@@ -35,13 +34,8 @@ Status log_keys_open(Ctx *ctx, const RaftLogOptions *options, NodeState *state, 
         FAIL(ctx, E_CONFIG_FILE, "data directory \"%s\" is %s", options->dir,
              has_key ? "not encrypted, and a key was given"
                      : "encrypted, and neither encryption_key nor encryption_key_file is set");
-    if (!has_key)
-        goto done;
-    TRY(open_keyring(ctx, options, state->wrapped_key, out));
-    if (!str_equal(state->wrapped_key, IN_KEYRING)) {
-        state->wrapped_key = IN_KEYRING;
-        TRY(state_file_write(ctx, options->files, options->dir, state));
-    }
+    if (has_key)
+        TRY(open_keyring(ctx, options, false, out));
 done:
     return st;
 }

@@ -20,7 +20,7 @@ Status convert_begin(Ctx *ctx, Storage *storage, KeyProvider provider)
     LogPosition end = wal_end(storage->wal);
     ASSERT(log_offset(end) == sizeof(SegmentHeader));
     TRY(storage_set_flushed(ctx, storage, end, storage->last_ts)); /* KEYS-3 */
-    TRY(keyring_create(ctx, &place, (Str){0}, &ring));
+    TRY(keyring_create(ctx, &place, &ring));
 done:
     keyring_close(ring);
     return st;

@@ -355,13 +355,9 @@ Status keyring_retire(Ctx *ctx, Keyring *ring)
     return commit(ctx, ring, contents, NULL);
 }
 
-Status keyring_create(Ctx *ctx, const KeyringPlace *place, Str wrapped, Keyring **out)
+Status keyring_create(Ctx *ctx, const KeyringPlace *place, Keyring **out)
 {
     Keyring *ring = ring_new(place);
 
-    if (wrapped.len == 0)
-        return publish(keyring_add(ctx, ring), ring, out);
-    ring->contents->entries[ring->contents->count++].wrapped = wrapped;
-    Status st = unwrap_keys(ctx, ring);
-    return publish(st == OK ? keyring_rewrap(ctx, ring) : st, ring, out);
+    return publish(keyring_add(ctx, ring), ring, out);
 }

@@ -22,8 +22,8 @@ typedef struct KeyringPlace {
     KeyProvider provider;
 } KeyringPlace;
 
-/* Writes a keyring with a new key or, unless `wrapped` is empty, with that one. */
-Status keyring_create(Ctx *ctx, const KeyringPlace *place, Str wrapped, Keyring **out);
+/* Writes a keyring with a new key. */
+Status keyring_create(Ctx *ctx, const KeyringPlace *place, Keyring **out);
 Status keyring_open(Ctx *ctx, const KeyringPlace *place, Keyring **out);
 /* From a copy of the file; the place is only for messages. Such a keyring cannot be changed. */
 Status keyring_parse(Ctx *ctx, const KeyringPlace *place, Str bytes, Keyring **out);
