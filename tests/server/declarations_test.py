@@ -12,11 +12,30 @@ sys.dont_write_bytecode = True
 from wire import Client, Server, expect, main, wait_for  # noqa: E402
 
 
+# Releases have stored these, so they stay shared. Descriptions are looked up by catalog too.
+SHARED_OIDS = {4450, 4451, *range(9310, 9324)}
+# Their rows are numbered as they are listed, and nothing stores the numbers.
+UNSTORED_CATALOGS = {"pg_amop", "pg_amproc", "pg_cast"}
+
+
 def test_no_two_built_ins_share_an_oid(server):
     with Client(server) as c:
-        for catalog in "pg_proc", "pg_operator", "pg_class":
-            shared = c.rows(f"SELECT oid FROM {catalog} GROUP BY 1 HAVING count(*) > 1")
-            expect(shared == [], f"{catalog}: {shared}")
+        c.rows("BEGIN")
+        for (name,) in c.rows("SELECT name FROM pg_available_extensions"):
+            c.rows(f'CREATE EXTENSION IF NOT EXISTS "{name}" CASCADE')
+        catalogs = {name for (name,) in c.rows(
+            "SELECT relname FROM pg_class c JOIN pg_attribute ON attrelid = c.oid AND attname = 'oid' "
+            "WHERE relnamespace = 'pg_catalog'::regnamespace AND relname NOT IN ('pg_roles', 'pg_shadow')")}
+        homes = {}
+        for catalog in sorted(catalogs - UNSTORED_CATALOGS):
+            for (oid,) in c.rows(f"SELECT oid FROM {catalog}"):
+                homes.setdefault(int(oid), []).append(catalog)
+        shared = {oid: names for oid, names in homes.items()
+                  if len(names) > (len(set(names)) if oid in SHARED_OIDS else 1)}
+        expect({"pg_proc", "pg_type"} < catalogs and not shared, shared)
+        described = c.value("SELECT obj_description('dbaspot_rotate_data_key'::regproc, 'pg_proc')")
+        expect("data key" in described, described)
+        c.rows("ROLLBACK")
 
 
 def test_jobs_show_their_runs_to_monitors(server):
