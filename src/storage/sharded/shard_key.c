@@ -136,6 +136,7 @@ void shard_spec_decode(ByteReader *reader, ShardSpec *out)
         key->columns[i].type.typmod = (int32_t)bytes_take_u32(reader);
         key->columns[i].descending = bytes_take_u8(reader);
         key->columns[i].nulls_first = bytes_take_u8(reader);
+        reader->bad |= type_info(key->columns[i].type.oid) == NULL;
     }
     for (uint32_t i = 0; i < key->hashed_count && !reader->bad; i++) {
         key->hashed[i] = bytes_take_u8(reader);
