@@ -28,7 +28,7 @@ if(EXISTS "${CMAKE_SOURCE_DIR}/include/dbaspot.h" AND EXISTS "${SLT_EMBEDDED_SOU
       add_test(NAME "sql/embedded/${area}"
         COMMAND tests/tools/slt-embedded $<TARGET_FILE:slt> tests/sql/${area}
         WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-      set_tests_properties("sql/embedded/${area}" PROPERTIES LABELS sql TIMEOUT 300)
+      set_tests_properties("sql/embedded/${area}" PROPERTIES LABELS "sql;optimized" TIMEOUT 300)
     endif()
   endforeach()
 endif()
@@ -40,7 +40,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("sql/wire/${protocol}" PROPERTIES LABELS sql TIMEOUT 300)
   endforeach()
-  # sql/config/* send the other three quarters in this protocol.
+  # Unless the build is optimized, sql/config/* send the other three quarters in this protocol.
   set_tests_properties("sql/wire/simple" PROPERTIES ENVIRONMENT QUARTER=1)
 endif()
 
@@ -57,9 +57,8 @@ if(TARGET dbaspot)
   endforeach()
 endif()
 
-# The wire suite again, under each of tests/configs. These and sql/restart take a quarter of the files each
-# (tools/slt-files), and the files that were written for them. A few large files take half a minute each and are left
-# to make soak.
+# The wire suite again, under each of tests/configs. Unless the build is optimized, these and sql/restart take a
+# quarter of the files each (tools/slt-files), and the files that were written for them, but not a few large ones.
 set(share_flush "QUARTER=0;ALSO=^storage/")
 set(share_memory "QUARTER=2;ALSO=^(join/large|select/order_limit);EXCEPT=^dml/load")
 set(share_columns "QUARTER=3;ALSO=^storage/;EXCEPT=^(select/first_rows|join/dense_keys|window/large)")
@@ -297,10 +296,13 @@ if(TARGET dbaspot)
   set_tests_properties(threads/server threads/cluster threads/shards PROPERTIES LABELS threads TIMEOUT 300)
 endif()
 
-# make test runs the SQL suite under the sanitizers once, as sql/wire/extended. These repeat it, and are taken from the
-# optimized build. make soak runs them under the sanitizers too.
-list(TRANSFORM configs PREPEND "sql/config/" OUTPUT_VARIABLE repeats)
-get_directory_property(embedded TESTS)
-list(FILTER embedded INCLUDE REGEX "^sql/embedded/")
-set_property(TEST ${repeats} ${embedded} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
+# make test runs the SQL suite under the sanitizers once, as sql/wire/extended, and the isolation schedules likewise. These
+# tests repeat them, and are taken from the optimized build. make soak runs them under the sanitizers too.
+list(TRANSFORM configs PREPEND "sql/config/" OUTPUT_VARIABLE sql_configs)
+list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_configs)
+set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
   APPEND PROPERTY LABELS optimized)
+if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
+  set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
+  set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)
+endif()

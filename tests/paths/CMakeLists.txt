@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A part of the SQL suite (all with SOAK=1) with fast paths off and with them forced, and random queries that aim at them.
+# The SQL suite with fast paths off and with them forced (a part of it, unless the build is optimized), and random
+# queries that aim at them.
 if(TARGET dbaspot)
   foreach(mode off force)
     add_test(NAME "paths/${mode}"
@@ -10,6 +11,9 @@ if(TARGET dbaspot)
   endforeach()
   set_property(TEST "paths/off" APPEND PROPERTY ENVIRONMENT "QUARTER=0" "ALSO=^(select|subquery)/")
   set_property(TEST "paths/force" APPEND PROPERTY ENVIRONMENT "QUARTER=1")
+  if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
+    set_property(TEST "paths/off" "paths/force" APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
+  endif()
   add_test(NAME "paths/concurrent" COMMAND tests/paths/concurrent_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("paths/concurrent" PROPERTIES LABELS crash TIMEOUT 600)

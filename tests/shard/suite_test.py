@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The SQL suite with every table sharded over three nodes. Without SOAK=1, an eighth of the files runs, which
-rotates with the commit.
+"""The SQL suite with every table sharded over three nodes. Without ALL_FILES=1 or SOAK=1, an eighth of the files
+runs, which rotates with the commit.
 Fragments are off, since some expected results rely on the order of a scan; shard/random covers them.
 
     tests/shard/suite_test.py PROGRAM"""
@@ -22,9 +22,10 @@ def main():
     program = pathlib.Path(sys.argv[1]).resolve()
     commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=TESTS, capture_output=True, text=True, check=False).stdout
     turn = int(commit[:7] or "0", 16) % 8
+    is_whole = os.environ.get("ALL_FILES") or os.environ.get("SOAK")
     files = [path for path in sorted(TESTS.glob("sql/*/*.slt"))
              if f"{path.parent.name}/{path.name}" not in ABOUT_LOCAL_FILES
-             and (os.environ.get("SOAK") or path.name == "large_values.slt" or zlib.crc32(path.name.encode()) % 8 == turn)]
+             and (is_whole or path.name == "large_values.slt" or zlib.crc32(path.name.encode()) % 8 == turn)]
     with ShardedServer(str(program), "--dbaspot-fragment-rows=-1") as server:
         return subprocess.run([program.parent / "tests" / "slt", "--url", server.url,
                                *files], check=False).returncode
