@@ -48,6 +48,18 @@ function(dbaspot_add_cmocka_test name)
   set_tests_properties("${name}" PROPERTIES LABELS unit TIMEOUT 180)
 endfunction()
 
+# tests/FOLDER/planted_test.py, whose bugs make soak plants in `count` parts; see tests/tools/planted.py.
+function(dbaspot_add_planted_test folder count)
+  add_test(NAME "${folder}/planted" COMMAND tests/${folder}/planted_test.py --places
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("${folder}/planted" PROPERTIES LABELS tidy TIMEOUT 60)
+  foreach(part RANGE ${count})
+    add_test(NAME "${folder}/planted/${part}" COMMAND tests/${folder}/planted_test.py --part ${part}/${count}
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("${folder}/planted/${part}" PROPERTIES LABELS "soak;search" TIMEOUT 1200)
+  endforeach()
+endfunction()
+
 # Target headers_alone: each header of ours compiles with nothing included before it.
 function(dbaspot_add_header_checks)
   file(GLOB_RECURSE headers RELATIVE "${CMAKE_SOURCE_DIR}" CONFIGURE_DEPENDS src/*.h include/*.h)

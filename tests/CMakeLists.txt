@@ -131,6 +131,14 @@ if(TARGET dbaspot)
   add_test(NAME "shard/faults" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("shard/faults" PROPERTIES LABELS soak)
+  # With SOAK=1 each run has a fresh seed and 50 faults.
+  foreach(part RANGE 2 4)
+    add_test(NAME "cluster/faults/${part}" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    add_test(NAME "shard/faults/${part}" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("cluster/faults/${part}" "shard/faults/${part}" PROPERTIES LABELS "soak;search")
+  endforeach()
 endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
@@ -220,12 +228,9 @@ if(TARGET dbaspot)
     set_tests_properties("crash/${work}" PROPERTIES LABELS crash TIMEOUT 300)
   endforeach()
 
-  # Bugs planted in a copy of the sources; without SOAK=1 only whether their places are there.
-  foreach(folder cluster crash fuzz)
-    add_test(NAME "${folder}/planted" COMMAND tests/${folder}/planted_test.py --soak
-      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("${folder}/planted" PROPERTIES LABELS ${folder} TIMEOUT 3600)
-  endforeach()
+  dbaspot_add_planted_test(cluster 6)
+  dbaspot_add_planted_test(crash 4)
+  dbaspot_add_planted_test(fuzz 3)
 
   add_test(NAME "tpch/answers" COMMAND tests/tpch/check $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

@@ -6,7 +6,7 @@
 
 It runs in user, network and mount namespaces of its own: partitions are packet filter rules on a
 private loopback, and each disk is a small tmpfs. The first round strikes the leader with every
-fault; SOAK=1 goes on to 200 faults, at any node. The seed fixes the faults, not their timing.
+fault; SOAK=1 goes on to 50 faults, at any node. The seed fixes the faults, not their timing.
 --sharded shards every table, and starts moving the shards of one before each fault."""
 
 import argparse
@@ -197,7 +197,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30) if soak else 1)
-    parser.add_argument("--faults", type=int, default=200 if soak else len(FAULTS))
+    parser.add_argument("--faults", type=int, default=50 if soak else len(FAULTS))
     parser.add_argument("--only")
     parser.add_argument("--sharded", action="store_true")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)

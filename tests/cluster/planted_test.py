@@ -3,7 +3,7 @@
 """Checks that the cluster tests find bugs planted in the protocol, each by its expected symptom.
 
     tests/cluster/planted_test.py [BUG...]    the names below; none: all
-    tests/cluster/planted_test.py --soak      all with SOAK=1; otherwise only that each still applies
+    tests/cluster/planted_test.py --places    only whether each has its place in the sources
 """
 
 import os

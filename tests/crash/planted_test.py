@@ -3,7 +3,7 @@
 """Does the model test of storage find what it is there for?
 
     tests/crash/planted_test.py [BUG...]        the names below; none: all
-    tests/crash/planted_test.py --soak          all with SOAK=1; else only whether each has its place
+    tests/crash/planted_test.py --places        only whether each has its place in the sources
 """
 
 import os

@@ -3,7 +3,7 @@
 """Does each fuzz target find a bug in what it feeds?
 
     tests/fuzz/planted_test.py [TARGET...]      the names below; none: all
-    tests/fuzz/planted_test.py --soak           all with SOAK=1; else only whether each has its place
+    tests/fuzz/planted_test.py --places         only whether each has its place in the sources
 """
 
 import os

@@ -23,7 +23,7 @@ function(dbaspot_add_search name script)
   add_test(NAME "generate/fresh/${name}"
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:dbaspot> --seconds 900 ${ARGN}
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("generate/fresh/${name}" PROPERTIES LABELS soak)
+  set_tests_properties("generate/fresh/${name}" PROPERTIES LABELS "soak;search")
 endfunction()
 dbaspot_add_search(queries queries/run.py)
 dbaspot_add_search(schemas schemas/schemas.py)

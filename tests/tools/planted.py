@@ -3,9 +3,9 @@
 expects the test to fail each time.
 
 A bug is a piece of source and what takes its place; a piece that is no longer there, or there twice, is
-an error, so the lists stay true. The copy is build/planted, with builds of its own. Minutes: part of
-`make soak`, where a test that calls run() is registered with --soak; without SOAK=1 that looks for the
-pieces alone.
+an error, so the lists stay true. The copy is build/planted, with builds of its own. `make test` only
+looks for the pieces, with --places. `make soak` runs --part K/N for each K from 0 to N: part 0 builds the
+copy and tests it without a bug, and the others share the bugs.
 """
 
 import os
@@ -100,17 +100,21 @@ class Planter:
 
     def run(self, names, bugs):
         """Without a bug the test passes; with each it fails. The exit status."""
-        if names == ["--soak"]:
-            if not os.environ.get("SOAK"):
-                return check_places(bugs)
-            names = []
+        if names == ["--places"]:
+            return check_places(bugs)
+        part = None
+        if names[:1] == ["--part"]:
+            part, count = map(int, names[1].split("/"))
+            names = list(bugs)[part - 1::count] if part else []
+        elif not names:
+            names = list(bugs)
         copy_sources()
         code, output = execute(["cmake", "--preset", self.preset, "-Wno-dev"], cwd=COPY)
         if code != 0:
             sys.exit("planted: the copy is not configured:\n" + output[-3000:])
         self.build(None)
-        if self.find(self.build_dir, None):
+        if not part and self.find(self.build_dir, None):
             sys.exit("planted: the test fails without any bug")
-        found = [self.plant(name, *bugs[name]) for name in names or bugs]
+        found = [True] if part == 0 else [self.plant(name, *bugs[name]) for name in names]
         print(f"{sum(found)} passed, {len(found) - sum(found)} failed")
         return 0 if all(found) else 1

@@ -3,7 +3,7 @@
 """Do random statements find bugs of the optimiser?
 
     tests/generate/queries/planted_test.py [BUG...]       the names below; none: all
-    tests/generate/queries/planted_test.py --soak         all with SOAK=1; else only whether each has its place
+    tests/generate/queries/planted_test.py --places       only whether each has its place in the sources
 """
 
 import os
