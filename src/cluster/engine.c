@@ -261,6 +261,8 @@ static Status reopen_locked(Ctx *ctx, Engine *engine)
     Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log, &node);
     if (st == OK && node)
         st = cluster->host.attach(cluster->host.arg, ctx, node);
+    if (st == OK && node)
+        st = node_start_jobs(ctx, node);
     mutex_lock(&engine->mutex);
     engine->node = node;
     if (st != OK || --engine->reopenings > 0 || !node)

@@ -130,6 +130,22 @@ static void close_features(Node *node)
     }
 }
 
+static Status start_jobs(Ctx *ctx, Node *node, bool is_writable)
+{
+    Status st = OK;
+
+    if (is_writable)
+        TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_WRITABLE));
+    TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_OPEN));
+done:
+    return st;
+}
+
+Status node_start_jobs(Ctx *ctx, Node *node)
+{
+    return start_jobs(ctx, node, node->has_writers && !storage_is_replica(node->storage));
+}
+
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
 {
     Status st = OK;
@@ -180,9 +196,8 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
         TRY(audit_upkeep_prepare(ctx, node));
     if (!options->read_only && !options->replica && !options->clustered)
         node_upgrade_indexes(node);
-    if (!options->read_only && !options->replica)
-        TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_WRITABLE));
-    TRY(jobs_start(ctx, node_upkeep(node)->jobs, WHEN_OPEN));
+    if (!options->served && !options->clustered)
+        TRY(start_jobs(ctx, node, !options->read_only && !options->replica));
     *out = node;
 done:
     if (st != OK)

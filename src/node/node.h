@@ -19,6 +19,9 @@ typedef struct NodeOptions {
 } NodeOptions;
 
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);
+/* The background jobs of a served or clustered node wait for this call, since they read what its
+   host attaches. REQUIRES: it has not been promoted. After an error, close the node. */
+Status node_start_jobs(Ctx *ctx, Node *node);
 /* Makes the last commits before node_close, so that standbys can still get them. May be repeated.
    REQUIRES: no session runs statements any more. */
 Status node_quiesce(Ctx *ctx, Node *node);

@@ -540,7 +540,8 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
     if (cluster.arg) /* they may have been reloaded */
         node_set_settings(node, server->config->settings);
     mutex_unlock(&server->config_mutex);
-    return replication_start(ctx, server);
+    Status st = cluster.arg ? OK : node_start_jobs(ctx, node); /* a cluster starts them itself */
+    return st == OK ? replication_start(ctx, server) : st;
 }
 
 void server_detach_node(Server *server)

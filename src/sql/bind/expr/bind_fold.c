@@ -10,7 +10,8 @@
 /* Planning may run on an event loop: anything more expensive is left to the executor. */
 #define EVALUATION_WORK_MAX (UINT64_C(1) << 21)
 
-static ExprEvaluator evaluator;
+/* Every node that opens sets it, beside the sessions of others. */
+static _Atomic ExprEvaluator evaluator;
 
 void sql_set_evaluator(ExprEvaluator given)
 {
@@ -20,13 +21,14 @@ void sql_set_evaluator(ExprEvaluator given)
 bool sql_evaluate(Scope *scope, const BindEnv *env, const Expr *expr, const Batch *input,
                   Vector *out)
 {
+    ExprEvaluator evaluate = atomic_load_explicit(&evaluator, memory_order_relaxed);
     Ctx ctx;
 
-    if (evaluator == NULL)
+    if (evaluate == NULL)
         return false;
     ctx_init(&ctx);
     ctx.work_left = EVALUATION_WORK_MAX;
-    bool evaluated = evaluator(&ctx, scope, expr, env, input, out) == OK;
+    bool evaluated = evaluate(&ctx, scope, expr, env, input, out) == OK;
     ctx_free(&ctx);
     return evaluated;
 }
