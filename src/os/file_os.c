@@ -291,12 +291,19 @@ static int os_sync_dir(Files *files, const char *path)
 static int os_list(Files *files, const char *path, void (*each)(void *arg, const char *name),
                    void *arg)
 {
-    DIR *dir = opendir(path);
+    /* ThreadSanitizer misses opendir's descriptor, and would take it for its number's last user. */
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct dirent *entry;
 
     (void)files;
-    if (!dir)
+    if (fd < 0)
         return errno;
+    DIR *dir = fdopendir(fd);
+    if (!dir) {
+        int failure = errno;
+        close(fd);
+        return failure;
+    }
     errno = 0;
     while ((entry = readdir(dir)) != NULL) {
         each(arg, entry->d_name);
