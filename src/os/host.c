@@ -99,3 +99,16 @@ void host_keep_signals(void (*start)(void *arg), void *arg)
     }
     (void)sigaltstack(&stack, NULL);
 }
+
+void host_call_without_signals(void (*start)(void *arg), void *arg)
+{
+    static const int faults[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
+    sigset_t blocked, before;
+
+    sigfillset(&blocked);
+    for (size_t i = 0; i < ARRAY_COUNT(faults); i++)
+        sigdelset(&blocked, faults[i]);
+    pthread_sigmask(SIG_BLOCK, &blocked, &before);
+    start(arg);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}

@@ -19,6 +19,8 @@ const char *host_load_error(void);
 /* Runs a library's start-up, then undoes what it did to the process's signal handlers and this
  * thread's signal stack. LLVM replaces both. */
 void host_keep_signals(void (*start)(void *arg), void *arg);
+/* Runs a library's start-up so that the threads it creates leave signals to the host program. */
+void host_call_without_signals(void (*start)(void *arg), void *arg);
 /* Waits until the socket has input or has failed, or for `timeout_ms`. False: it has not. */
 bool host_wait_readable(int fd, int timeout_ms);
 bool host_wait_writable(int fd, int timeout_ms);

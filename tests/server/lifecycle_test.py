@@ -6,6 +6,7 @@
 """
 
 import os
+import pathlib
 import signal
 import socket
 import subprocess
@@ -24,6 +25,19 @@ def fails(program, *flags):
                             timeout=60, check=False)
     expect(result.returncode == 1, f"code {result.returncode}: {result.stderr}")
     return result.stderr
+
+
+def test_only_the_main_thread_takes_signals(program):
+    with Server(program) as server:
+        pid, takers = server.process.pid, []
+        for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+            try:
+                status = dict(line.split(":", 1) for line in (task / "status").read_text().splitlines())
+            except OSError:  # it has ended
+                continue
+            if task.name != str(pid) and not int(status["SigBlk"], 16) >> (signal.SIGTERM - 1) & 1:
+                takers.append(status["Name"].strip())
+        expect(takers == [], takers)
 
 
 def test_data_survives(program):

@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/host.h"
 
 enum { LEVELS = 7, FILTER_BITS = 10 };
 enum { REOPEN_TRIES = 20 };
@@ -270,21 +271,35 @@ done:
     return st;
 }
 
-static Status open_db(Ctx *ctx, Wos *wos, bool read_only)
+typedef struct Opening {
+    Wos *wos;
+    bool read_only;
+    char *error;
+} Opening;
+
+static void open_families(void *arg)
 {
+    Opening *opening = arg;
+    Wos *wos = opening->wos;
     static const char *const names[FAMILIES] = {"default", "rows", "meta"};
     const rocksdb_options_t *options[FAMILIES] = {wos->meta_options, wos->rows_options,
                                                   wos->meta_options};
-    char *error = NULL;
 
-    if (read_only)
-        wos->db = rocksdb_open_for_read_only_column_families(wos->db_options, wos->dir, FAMILIES,
-                                                             names, options, wos->families,
-                                                             0 /* its log may exist */, &error);
+    if (opening->read_only)
+        wos->db = rocksdb_open_for_read_only_column_families(
+            wos->db_options, wos->dir, FAMILIES, names, options, wos->families,
+            0 /* its log may exist */, &opening->error);
     else
         wos->db = rocksdb_open_column_families(wos->db_options, wos->dir, FAMILIES, names, options,
-                                               wos->families, &error);
-    return rocks_check(ctx, error);
+                                               wos->families, &opening->error);
+}
+
+static Status open_db(Ctx *ctx, Wos *wos, bool read_only)
+{
+    Opening opening = {wos, read_only, NULL};
+
+    host_call_without_signals(open_families, &opening); /* RocksDB starts its threads here */
+    return rocks_check(ctx, opening.error);
 }
 
 static void close_db(Wos *wos)
