@@ -5,8 +5,8 @@
 #include "session/table_locks.h"
 
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/property.h"
 #include "os/clock.h"
 #include "txn/delegated.h"
 #include "txn/rows/row_lock.h"
