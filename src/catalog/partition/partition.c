@@ -3,7 +3,7 @@
 // Stores partition keys and bounds, orders bounds by memcmp-comparable keys, and writes them as SQL
 // conditions. See partition.h.
 #include "catalog/partition/partition.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "types/collation/key_collation.h"
 #include "types/numeric.h"
 

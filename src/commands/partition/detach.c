@@ -3,7 +3,7 @@
 // DETACH PARTITION. The concurrent form has two transactions, as in PostgreSQL. The first marks the
 // partition as pending, which hides it from later snapshots. The second waits for the transactions
 // that may still use it through its parent, and removes the link. FINALIZE is the second alone.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/foreign_key.h"

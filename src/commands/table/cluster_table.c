@@ -3,8 +3,8 @@
 // CLUSTER rewrites a table without a primary key in the order of an index. Other tables are always
 // stored in the order of their primary key. One thread.
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/property/property.h"
 #include "catalog/sync/versions.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"

@@ -3,7 +3,7 @@
 // Shards a table of the home group beside its writers: one that has sharding options, or has grown
 // beyond auto_shard_size. The steps are those of a move, but the keys are collected here, and the
 // switch gives the table new relations under ACCESS EXCLUSIVE. The keys themselves do not change.
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "session/own_session.h"

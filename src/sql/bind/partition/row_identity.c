@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "catalog/acl.h"
-#include "catalog/external/property.h"
+#include "catalog/property/property.h"
 #include "catalog/row_stamp.h"
 #include "catalog/security/policy.h"
 #include "sql/bind/derived/derived.h"
