@@ -125,11 +125,13 @@ def test_chart(program):
 def test_chart_defaults(_):
     equal(manifests("plaintext=true")["StatefulSet"]["persistentVolumeClaimRetentionPolicy"],
           {"whenDeleted": "Retain", "whenScaled": "Retain"})
+    for given, seconds in (("null", "300"), ("0", "0")):
+        equal(render(3, f"plaintext=true,stopWaitSeconds={given}")["StatefulSet"]["lifecycle"]["preStop"]["exec"]["command"][-1], seconds)
     for resources, threads in (("requests.cpu=3", "3"), ("requests.cpu=2500m", "3"), ("limits.cpu=4", None), ("requests=null", None)):
         equal(variables_of(render(3, f"plaintext=true,resources.{resources}")["StatefulSet"]).get("DBASPOT_THREADS"), threads)
 
 
-def test_chart_with_encryption_and_mutual_tls(program):
+def test_chart_with_encryption_mutual_tls_and_a_rolling_update(program):
     values = ("tlsSecret=tls,settings.encryption_key=file:/keys/master,settings.ssl_mutual=true,settings.ssl_ca_file=/tls/ca.crt,"
               "volumes[0].name=keys,volumes[0].secret.secretName=keys,volumeMounts[0].name=keys,volumeMounts[0].mountPath=/keys,"
               "serviceAccountName=db,env[0].name=AWS_REGION,env[0].value=eu-west-1")
@@ -152,6 +154,16 @@ def test_chart_with_encryption_and_mutual_tls(program):
             wait_for(lambda node=node: passes(node, "readinessProbe") and passes(node, "livenessProbe"), "the probes")
             web.expect((node.data / "key").exists(), "the directory is not encrypted")
         machines.run_job(job)
+
+        hook = pod["lifecycle"]["preStop"]["exec"]["command"]
+        output(*hook, env=pods[0].environment)
+        pods[0].stop()
+        wait_for(lambda: "is not safe" in subprocess.run([*hook[:-1], "0"], env=pods[1].environment, capture_output=True, text=True,
+                                                         check=False).stderr, "the refusal")
+        with subprocess.Popen(hook, env=pods[1].environment) as waiting:
+            machines.start(pods[0], pod["command"], variables_of(pod, 0))
+            equal(waiting.wait(), 0)
+        web.expect("listening" in pods[0].text().split("listening", 1)[1], "the hook has not waited for the restart")
 
 
 def test_a_lone_container_is_created_with_its_settings(program):

@@ -11,6 +11,8 @@ plaintext: false
 
 # From 3 to 32. Change it with "helm upgrade", which drains the surplus nodes first. Their volumes are kept.
 replicas: 3
+# How long a pod that is to stop waits until the other nodes can do without it.
+stopWaitSeconds: 300
 storage: {size: 20Gi, className: ""}
 # Without a CPU limit, the setting threads defaults to the CPU request.
 resources:

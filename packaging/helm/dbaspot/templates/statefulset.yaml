@@ -2,6 +2,8 @@
 {{- $labels := include "dbaspot.labels" . }}
 {{- $domain := include "dbaspot.domain" . }}
 {{- $scheme := empty .Values.tlsSecret | ternary "HTTP" "HTTPS" }}
+{{- /* --reuse-values lacks the defaults that an earlier chart did not have. */}}
+{{- $stopWait := hasKey .Values "stopWaitSeconds" | ternary .Values.stopWaitSeconds 300 | int }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,7 +31,7 @@ spec:
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      terminationGracePeriodSeconds: 300
+      terminationGracePeriodSeconds: {{ add 300 $stopWait }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - topologyKey: {{ . }}
@@ -70,6 +72,8 @@ spec:
           startupProbe: { {{- include "dbaspot.probe" (list . "/healthz") }}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           livenessProbe: { {{- include "dbaspot.probe" (list . "/healthz") }}, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: { {{- include "dbaspot.probe" (list . "/readyz?scope=node") }}, periodSeconds: 3, timeoutSeconds: 3}
+          # Runs before an update or an eviction stops the pod. If it fails, Kubernetes records an event and goes on.
+          lifecycle: {preStop: {exec: {command: [dbaspot, await-stop, "{{ $stopWait }}"]}}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/dbaspot}
