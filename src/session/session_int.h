@@ -6,6 +6,7 @@
 #define DBASPOT_API_SESSION_INT_H
 
 #include "commands/ddl.h"
+#include "exec/internal.h"
 #include "session/feature/registry.h"
 #include "session/functions/functions.h"
 #include "session/monitor/session_usage.h"
@@ -57,8 +58,9 @@ typedef struct Run {
     uint64_t rows_max;
     uint64_t rows;
     bool columns_sent, rows_sent;
-    bool is_done;      /* but for its commit */
-    bool want_columns; /* the simple protocol describes rows by itself */
+    bool is_done;       /* but for its commit */
+    bool has_committed; /* see DdlEnv */
+    bool want_columns;  /* the simple protocol describes rows by itself */
     struct CopyIn *copy_in;
     bool suspended; /* the row limit was reached */
     char tag[96];   /* empty: the command's own */
@@ -117,7 +119,7 @@ struct Session {
     uint64_t search_path_version;
     char schema_name[NAME_BYTES_MAX]; /* info.schema */
     bool search_path_stale;           /* or the role: names may mean other things */
-    bool avoided_index; /* see BindEnv: plans are made again in the next transaction */
+    bool suits_one_snapshot; /* see BindEnv: plans are made again in the next transaction */
     uint32_t plan_generation;
     uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
     uint64_t plan_epoch;      /* identifies the role, search path and planner settings */
@@ -201,6 +203,9 @@ const Object *session_find_relation(Session *session, const AstName *name);
 
 /* session_run.c */
 Status session_lock_tables(Session *session, const PlannedStatement *plan); /* STATUS_LOCK_WAIT */
+/* exec_run_internal with the session's resources, for a statement that takes its own snapshot. */
+Status session_run_internal(Session *session, Scope *scope, const InternalStatement *statement,
+                            uint64_t *rows_affected);
 /* Whether the transaction has the locks that its last run of the statement took. */
 static inline bool session_has_locks(const Prepared *prepared, const Txn *txn)
 {

@@ -21,6 +21,9 @@ INTENDED = {
     "same-type-under-view": Intended(
         "It changes nothing, and the released versions accept it.",
         "sql.md", "can be altered to the type that it has"),
+    "exclusion-predicate": Intended(
+        "The constraint goes with its column, as a partial index does. The released versions accept it.",
+        "sql.md", "needs no `CASCADE` for an exclusion constraint that has the column only in its `WHERE`"),
     "pending-events": Intended(
         "A key that has its match is checked at once, so nothing is left to do for it.",
         "sql.md", "only while a deferred check could still fail"),
@@ -30,6 +33,9 @@ INTENDED = {
     "inherited-by-name": Intended(
         "A partition's constraint is linked to its parent's by its name.",
         "partitioning.md", "Renaming a foreign key renames the partitions' copies"),
+    "trigger-copies": Intended(
+        "Programs for the released versions rename each copy themselves.",
+        "partitioning.md", "renaming its trigger does not rename the partitions' copies"),
     "copied-index-names": Intended(
         "An index has no column names of its own.",
         "sql.md", "is named after the columns as they are called now"),
@@ -69,6 +75,9 @@ INTENDED = {
     "alter-with-cursor": Intended(
         "The cursor keeps the definition with which it was opened.",
         "sql.md", "An open cursor of the same session does not block `ALTER TABLE`"),
+    "concurrent-creation": Intended(
+        "PostgreSQL reports a violation of a key of its catalog, which the words were meant to prevent.",
+        "transactions.md", "waits for a concurrent creator of the name, and then skips"),
     "exclusion-claim": Intended(
         "A writer claims its values before it looks for conflicts. PostgreSQL's ON CONFLICT looks once before it writes.",
         "transactions.md", "keeps its claim under an exclusion constraint while it waits"),
@@ -78,6 +87,22 @@ INTENDED = {
     "serializable-validation": Intended(
         "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
         "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),
+    # Objects
+    "unlogged-is-logged": Intended(
+        "No rows can get lost, so any foreign key is safe.",
+        "compatibility.md", "the table is logged, replicated and recovered like any other"),
+    "idle-statements": Intended(
+        "The released versions accept these statements, and they change nothing.",
+        "compatibility.md", "A statement that has no effect is not always refused"),
+    "shared-type-names": Intended(
+        "The released versions accept it, so their dumps must restore.",
+        "sql.md", "A table or view can have the name of an enum or domain"),
+    "subqueries-as-in-views": Intended(
+        "Stored queries have one printer.",
+        "compatibility.md", "A subquery in a `RETURN` body is laid out as in a view"),
+    "quoted-integers": Intended(
+        "In ORDER BY and GROUP BY a bare number would mean a column.",
+        "compatibility.md", "`'4'::integer` keeps its quotes and its cast"),
     # Queries
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",
@@ -85,6 +110,9 @@ INTENDED = {
     "folded-modifiers": Intended(
         "A result's types do not depend on its plan. PostgreSQL describes what remains after it has folded constants.",
         "values.md", "`CASE`, `COALESCE` and `UNION ALL` report a length or precision only if all their branches have it"),
+    "numeric-elements": Intended(
+        "A precision would make it a scaled integer, which cannot hold every element.",
+        "values.md", "An element of a `numeric` array is reported without the array's precision"),
     "scaled-numeric-nan": Intended(
         "numeric(p,s) is stored as an integer.", "values.md", "The scaled integer types cannot hold `NaN`"),
     "domains-as-base-types": Intended(

@@ -5,7 +5,7 @@
 // references; the referenced one lists that table among its referrers. What keeps them when rows
 // change is exec/referential/. One thread.
 #include "commands/table/foreign_key.h"
-#include "catalog/external/column_acl.h"
+#include "catalog/acl/column_acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
@@ -438,8 +438,10 @@ done:
 Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *key)
 {
     Status st = OK;
+    Timestamp snapshot_ts = d->bind->snapshot_ts;
     AstList parsed;
 
+    d->bind->snapshot_ts = 0; /* the query reads a new snapshot */
     TRY(ddl_lock(d, key->references, TABLE_ROW_SHARE));
     TRY(open_referenced_partitions(d, key->references));
     KeyDraft k = {
@@ -451,6 +453,7 @@ Status ddl_validate_foreign_key(Ddl *d, const Table *table, const ForeignKey *ke
     TRY(ddl_run_query(d, ((const AstStatement *)parsed.items[0])->body, ddl_fresh_snapshot(d),
                       &(ExecSink){raise_orphan, &k}));
 done:
+    d->bind->snapshot_ts = snapshot_ts;
     return st;
 }
 

@@ -5,9 +5,9 @@
 // temporary, or their shards as being filled, so that they are dropped after a crash.
 #include "commands/table/online.h"
 
-#include "catalog/external/property.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/property.h"
 #include "catalog/table_shards.h"
 #include "catalog/temporary.h"
 #include "exec/modify/backfill.h"
@@ -39,6 +39,17 @@ bool online_is_possible(Ddl *d, const Object *table)
     return d->env->txns && table && table->kind == OBJECT_TABLE &&
            !incremental_state_relation(table) && !catalog_is_temp(d->catalog, table) &&
            !catalog_partition_key(d->catalog, d->scope, table->oid);
+}
+
+Status online_await_lockers(Ddl *d, Oid table)
+{
+    int64_t timeout_ms = d->env->lock_timeout_ms;
+
+    exec_pool_wait_begin(d->env->exec.pool);
+    Status st = txn_await_lockers(
+        d->ctx, d->txn, table, timeout_ms ? clock_mono_ns() + timeout_ms * NS_PER_MS : INT64_MAX);
+    exec_pool_wait_end(d->env->exec.pool);
+    return st;
 }
 
 /* The rounds are not reads of the transaction: SERIALIZABLE must not validate them. */
