@@ -184,7 +184,8 @@ Status admin_repair_set(Session *session, FuncCall *call, const Datum *arg, Datu
 {
     static const char *const sources[] = {[REPAIR_FROM_REPLICA] = "replica",
                                           [REPAIR_FROM_BACKUP] = "backup",
-                                          [REPAIR_FROM_NOTHING] = "nothing"};
+                                          [REPAIR_FROM_NOTHING] = "nothing",
+                                          [REPAIR_FROM_NEWEST] = "newest"};
     const ClusterControl *cluster;
     Status st = find_cluster(session, call->ctx, &cluster);
 
@@ -196,6 +197,6 @@ Status admin_repair_set(Session *session, FuncCall *call, const Datum *arg, Datu
     }
     if (st == OK)
         st = error_raise(call->ctx, E_INVALID_PARAMETER_VALUE,
-                         "the source of a repair must be replica, backup or nothing");
+                         "the source of a repair must be newest, replica, backup or nothing");
     return st;
 }

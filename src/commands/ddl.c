@@ -4,6 +4,7 @@
 // One thread.
 #include "commands/ddl.h"
 
+#include "catalog/property/stale_index.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/external_ddl.h"
 #include "commands/incremental/incremental_ddl.h"
@@ -66,8 +67,10 @@ static Status check_index(Ddl *d, const Table *table, const Index *index)
     st = ddl_check_index(d, table, index);
     if (st == E_INDEX_CORRUPTED && repairs) {
         error_clear(d->ctx);
-        return rebuild_index(d, index);
+        st = rebuild_index(d, index);
     }
+    if (st == OK)
+        return index_set_stale(d->ctx, d->scope, d->catalog, index->object.oid, false);
     if (st == E_INDEX_CORRUPTED)
         error_hint(d->ctx, "REINDEX (REPAIR) builds it again.");
 done:

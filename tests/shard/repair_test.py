@@ -164,6 +164,61 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         succeed(cluster, "backup", "verify", archive)
 
 
+def test_a_survivor_that_is_behind(program):
+    """By default the archive is preferred to it. If it is used, indexes are not trusted until they are rebuilt."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1", "--cluster-replace-after", "1h")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        first = cluster.add()
+        survivor, *lost = (cluster.add("--region", "data") for _ in range(3))
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data'"))
+        cluster.await_shards()
+        succeed(cluster, "backup", first.url, "--to", archive)
+        await_value(cluster, "SELECT max(lag) FROM dbaspot.sets", "0")
+        survivor.stop()
+        first.rows("UPDATE t SET u = k WHERE k <= 100; INSERT INTO t SELECT 1000 + g, -g FROM generate_series(1, 100) g")
+        wait_for(lambda: restored_count(cluster, archive, "t")[0] == 400, "the archive")
+        for node in lost:
+            node.kill()
+        survivor.start().ready()
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "3")
+        first.rows("SELECT dbaspot_cluster_repair(1, 'replica', ''), dbaspot_cluster_repair(2, 'newest', '')")
+        first.rows("SELECT dbaspot_cluster_repair(3, 'newest', '')")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.events WHERE message LIKE 'began to repair % from a backup'", "2")
+        await_value(cluster, "SELECT count(*) > 0 FROM dbaspot.problems WHERE detail LIKE '%t_u_key%'", "t")
+
+        rows = cluster.rows("SELECT k, u FROM t ORDER BY k")
+        for u in range(-100, 101, 7):
+            expect_equal(first.rows(f"SELECT k, u FROM t WHERE u = {u} ORDER BY k"), [row for row in rows if row[1] == str(u)])
+        with first.connect() as client:
+            expect_equal(wire.error_of(client.run("INSERT INTO t VALUES (5000, 5000)")), "57P03")
+        first.rows("DELETE FROM t WHERE k IN (SELECT min(k) FROM t GROUP BY u HAVING count(*) > 1)")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'repairing'", "0")
+        first.rows("INSERT INTO t VALUES (5000, 5000); REINDEX TABLE t")
+        expect_equal(cluster.value("SELECT bool_and(indisvalid) FROM pg_index"), "t")
+
+
+def test_a_backup_that_is_older_than_the_shards(program):
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        first, data = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        for table in ("still", "altered"):
+            first.rows(TABLE.format(table, "regions = 'data', replicas = 1"))
+        backups = cluster.directory / "backups"
+        succeed(cluster, "backup", first.url, "--to", backups)
+        first.rows("ALTER TABLE altered ALTER u TYPE numeric; CREATE ROLE app LOGIN")
+        data.kill()
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        fail(cluster, "pg_monitor", "cluster", "repair", first.url.replace("postgres@", "app@"))
+        fail(cluster, "waits for a live node", "cluster", "repair", first.url, "--backup", backups, "--force")
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'healthy'", "1")
+        expect_equal(cluster.rows("SELECT split_part(message, ' were ', 1) FROM dbaspot.events WHERE message LIKE '%may lack%'"),
+                     [["the shards of postgres.public.altered"]])
+        expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
+
+
 def test_a_damaged_replica_is_fetched_again(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         leader, follower, other = cluster.roles()

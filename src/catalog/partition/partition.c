@@ -4,6 +4,7 @@
 // conditions. See partition.h.
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
+#include "catalog/property/stale_index.h"
 #include "types/collation/key_collation.h"
 #include "types/numeric.h"
 
@@ -371,5 +372,5 @@ bool partition_index_is_valid(const Catalog *catalog, Scope *scope, const Index 
         if (!own || !partition_index_is_valid(catalog, scope, own))
             return false;
     }
-    return true;
+    return !index_is_stale(index);
 }

@@ -25,6 +25,10 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
 {
     Status st = OK;
 
+    TRY(pg_client_execute(ctx, client, "SELECT WHERE pg_has_role('pg_monitor', 'USAGE')"));
+    if (pg_client_rows_count(client) == 0)
+        FAIL(ctx, E_INSUFFICIENT_PRIVILEGE,
+             "only superusers and members of pg_monitor can see what is at stake");
     TRY(pg_client_execute(ctx, client, "SELECT FROM dbaspot.problems WHERE kind = 'no_quorum'"));
     if (pg_client_rows_count(client))
         FAIL(ctx, E_CANNOT_CONNECT_NOW,
@@ -44,7 +48,7 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
                        scope_strdup(scope, pg_client_value(client, row, 3)), arguments->from};
 
         if (!set.source && (arguments->backup || set.survivor[0]))
-            set.source = arguments->backup ? "backup" : "replica";
+            set.source = "newest";
         array_push(scope, out, set);
     }
     if (arguments->id && out->count == 0)
@@ -62,7 +66,10 @@ static void print_stake(const LostSet *set)
                set->survivor, set->survivor_commit);
     else
         puts("No live node has a replica.");
-    puts("A repair --from backup loses the commits that are in no backup or log archive.\n"
+    puts("A repair --from backup loses the commits that are in no backup or log archive, and the "
+         "rows of shards that such commits moved here. It brings back rows that they deleted or "
+         "erased.\n"
+         "By default, the one of these two that has the later commits is used.\n"
          "A repair --from nothing loses all rows of these shards.\n");
 }
 
@@ -127,6 +134,20 @@ done:
     return st;
 }
 
+/* Which source each set came from, and what it lacks. */
+static Status print_events(Ctx *ctx, Scope *scope, PgClient *client, const char *since)
+{
+    Status st = pg_client_execute(ctx, client,
+                                  scope_printf(scope,
+                                               "SELECT message FROM dbaspot.events WHERE kind = "
+                                               "'repair' AND time > '%s' ORDER BY time",
+                                               since));
+
+    for (int row = 0; st == OK && row < pg_client_rows_count(client); row++)
+        printf("- %s\n", pg_client_value(client, row, 0));
+    return st;
+}
+
 Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
                           const ClusterArguments *arguments)
 {
@@ -150,6 +171,10 @@ Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
                 "set %s has no surviving replica: give its id, and --from backup or --from nothing",
                 sets.data[i].id);
     }
+    TRY(pg_client_execute(
+        ctx, client,
+        "SELECT coalesce(max(time), '-infinity') FROM dbaspot.events WHERE kind = 'repair'"));
+    const char *since = scope_strdup(scope, pg_client_value(client, 0, 0));
     TRY(pg_client_prepare(ctx, client, "repair", "SELECT dbaspot_cluster_repair($1, $2, $3)"));
     for (uint32_t i = 0; i < sets.count; i++) {
         const char *values[] = {sets.data[i].id, sets.data[i].source,
@@ -158,9 +183,11 @@ Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
         TRY(pg_client_run(ctx, client, "repair", values, ARRAY_COUNT(values)));
     }
     TRY(await_repairs(ctx, scope, client, &sets));
-    if (!arguments->json)
-        puts("Repaired. Remove the lost nodes, check the foreign keys of these tables, and take a "
-             "backup.");
+    if (arguments->json)
+        goto done;
+    TRY(print_events(ctx, scope, client, since));
+    puts("Repaired. Remove the lost nodes, check the constraints of these tables, and take a "
+         "backup.");
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
+#include "catalog/property/stale_index.h"
 #include "catalog/row_stamp.h"
 #include "exec/incremental/incremental.h"
 #include "exec/index/exclusion.h"
@@ -88,6 +89,8 @@ static Status init_indexes(RowWriter *writer)
             writer->clustered = index;
             continue;
         }
+        if (plan->kind != MODIFY_DELETE && (index_is_unique(index) || index->exclusion))
+            TRY(index_check_fresh(writer->worker->ctx, index));
         to = &writer->indexes[writer->indexes_count];
         IndexExprs source = {.index = index,
                              .exprs = plan->index_exprs ? plan->index_exprs[i] : NULL,

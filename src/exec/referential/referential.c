@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
+#include "catalog/property/stale_index.h"
 #include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "txn/delegated.h"
@@ -136,6 +137,7 @@ static Status add_reference(Referential *self, const ForeignKey *key, const bool
     const Table *referenced = (const Table *)catalog_by_oid(catalog, key->references);
     ASSERT(referenced != NULL);
     reference.index = find_index(referenced, key->index);
+    TRY(index_check_fresh(worker->ctx, reference.index));
     reference.index_at = scope_new_array(worker->scope, uint32_t, count);
     SqlType *targets = scope_new_array(worker->scope, SqlType, count);
     for (uint32_t i = 0; i < count; i++) {

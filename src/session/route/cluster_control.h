@@ -67,7 +67,8 @@ typedef struct ClusterHealth {
 typedef enum RepairSource {
     REPAIR_FROM_REPLICA,
     REPAIR_FROM_BACKUP,
-    REPAIR_FROM_NOTHING
+    REPAIR_FROM_NOTHING,
+    REPAIR_FROM_NEWEST /* the replica or the backup, whichever has the later commits */
 } RepairSource;
 
 typedef enum ClusterCommand {

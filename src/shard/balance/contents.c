@@ -62,6 +62,25 @@ Status contents_find_tables(Ctx *ctx, Scope *scope, Storage *home, const Catalog
     return ctx->error.status;
 }
 
+Status contents_keep_reshaped(Ctx *ctx, Storage *home, Timestamp ts, TableList *tables)
+{
+    Status st = OK;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < tables->count; i++) {
+        Timestamp mapped_ts;
+        bool is_live;
+
+        TRY(storage_newest(ctx, home, RELATION_SHARD_MAP,
+                           relation_key(&tables->data[i]->relation_id), &mapped_ts, &is_live));
+        if (mapped_ts > ts)
+            tables->data[kept++] = tables->data[i];
+    }
+    tables->count = kept;
+done:
+    return st;
+}
+
 const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables)
 {
     StrBuf *names = scope_new(scope, StrBuf);

@@ -13,6 +13,8 @@ typedef ARRAY(const Table *) TableList;
 /* In oid order, by the newest shard maps. The catalog is one of all databases. */
 Status contents_find_tables(Ctx *ctx, Scope *scope, Storage *home, const Catalog *catalog,
                             const bool sets[SETS_MAX], TableList *out);
+/* Keeps those whose rows were given other shards, or another definition, after `ts`. */
+Status contents_keep_reshaped(Ctx *ctx, Storage *home, Timestamp ts, TableList *tables);
 /* Their full names, separated by commas. */
 const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables);
 /* An index's entries can be in other sets than their rows. */

@@ -258,7 +258,7 @@ static void update_times(const Survey *survey, SetId id)
 static void finish_repair(Ctx *ctx, Scope *scope, Survey *survey, SetId id)
 {
     Coordinator *self = survey->coordinator;
-    Status st = repair_finish(ctx, scope, self, id, &survey->life_cycle->sets[id].repaired_through);
+    Status st = repair_finish(ctx, scope, self, id, &survey->life_cycle->sets[id].has_pieces);
 
     if (st == OK)
         notes_clear(self->service->notes, PROBLEM_REPAIR_UNFINISHED, id);

@@ -11,8 +11,8 @@
 typedef struct SetMemory {
     uint32_t incarnation;
     int64_t unused_ns, surplus_ns;
-    Timestamp unused_ts;  /* no map has named it since */
-    Oid repaired_through; /* the tables up to this one are done */
+    Timestamp unused_ts; /* no map has named it since */
+    bool has_pieces;     /* its repair has restored them */
 } SetMemory;
 
 /* The mover's. Set the first field. */
@@ -28,7 +28,7 @@ void life_cycle_step(LifeCycle *self, Scope *scope);
 /* repair.c. The first function is ShardControl.repair. */
 Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource source, Str location);
 /* For a set that has been founded anew: gives it the pieces that the catalog names. */
-Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, Oid *repaired_through);
+Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, bool *has_pieces);
 /* Drops the set's pieces that no shard map names. STATUS_RETRY: not now. */
 Status repair_sweep(Ctx *ctx, Scope *scope, Coordinator *self, SetId set);
 

@@ -3,6 +3,8 @@
 // Repairs a set that has lost its quorum. The operator's command begins a new incarnation, whose
 // founder starts from a replica, a backup or nothing (set/refounding.h). What it then holds may be
 // older than the catalog and than the other sets, so its pieces and indexes are put right.
+#include "backup/parts.h"
+#include "catalog/property/stale_index.h"
 #include "node/piece.h"
 #include "shard/balance/contents.h"
 #include "shard/balance/life_cycle.h"
@@ -20,6 +22,7 @@ typedef struct Repair {
     RepairSource source;
     Str location;
     const Standing *standing;
+    const char *reshaped; /* the tables whose shards are newer than the backup; NULL: none */
 } Repair;
 
 static Status check_lost(Ctx *ctx, const Repair *repair, const SetTable *table)
@@ -37,6 +40,20 @@ static Status check_lost(Ctx *ctx, const Repair *repair, const SetTable *table)
         return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                            "set %u has a majority of its replicas and needs no repair",
                            repair->set);
+    return OK;
+}
+
+/* The set table has room for one location. */
+static Status check_location_free(Ctx *ctx, const Repair *repair, const SetTable *table)
+{
+    for (SetId id = 1; id <= table->last; id++) {
+        const SetInfo *set = &table->sets[id];
+
+        if (id != repair->set && set->phase == SET_REPAIRING && set->origin == ORIGIN_BACKUP &&
+            !set->is_founded && !str_is(repair->location, table->backup))
+            return error_raise(ctx, E_OBJECT_IN_USE,
+                               "set %u is being restored from another location; wait for that", id);
+    }
     return OK;
 }
 
@@ -62,11 +79,88 @@ static Status begin_incarnation(Ctx *ctx, void *arg, SetTable *table)
         if (repair->location.len >= sizeof table->backup)
             FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "the backup's location is longer than %zu bytes",
                  sizeof table->backup - 1);
+        TRY(check_location_free(ctx, repair, table));
         memset(table->backup, 0, sizeof table->backup);
         memcpy(table->backup, repair->location.ptr, repair->location.len);
     }
     table->sets[repair->set].phase = SET_REPAIRING;
     set_table_refound(table, repair->set, origins[repair->source], founder);
+done:
+    return st;
+}
+
+/* Even an index whose entries lie with their rows may be newer than the repair's source. */
+static Status mark_indexes(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
+{
+    Status st = OK;
+    MoveStep step = {.coordinator = self, .scope = scope_open(scope, "step")};
+    bool sets[SETS_MAX] = {0};
+    TableList tables;
+
+    sets[set] = true;
+    TRY(step_begin(ctx, &step));
+    Catalog *catalog = catalog_open(self->node->catalogs, step.scope, 0, step.txn);
+    TRY(contents_find_tables(ctx, step.scope, self->node->storage, catalog, sets, &tables));
+    for (const Table *const *table = tables.data; table < tables.data + tables.count; table++) {
+        for (uint32_t i = 0; i < (*table)->indexes_count; i++) {
+            const Index *index = (*table)->indexes[i];
+
+            if (!index->clustered)
+                TRY(index_set_stale(ctx, step.scope, catalog, index->object.oid, true));
+        }
+    }
+    TRY(step_commit(ctx, &step));
+done:
+    step_abort(&step);
+    return st;
+}
+
+/* 0 if the location has no backup of the set. */
+static Status find_reach(Ctx *ctx, Scope *scope, const Repair *repair, Timestamp *out)
+{
+    Status st = OK;
+    Repository *outer, *part;
+
+    *out = 0;
+    if (repair->location.len == 0)
+        return OK;
+    TRY(repository_open(ctx, scope, str_to_c(scope, repair->location), &outer));
+    TRY(parts_open(ctx, outer, repair->standing->facts.table.sets[repair->set].database_id, &part));
+    TRY(backup_reach(ctx, part, out));
+done:
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    error_clear(ctx);
+    return OK;
+}
+
+/* A replica that was down before the others can be far behind the log archive. A backup has a
+   table's rows where they were at its time, so the set's part of it lacks those that came later. */
+static Status weigh_sources(Ctx *ctx, Scope *scope, Coordinator *self, Repair *repair)
+{
+    Status st = OK;
+    const GroupStanding *group = &repair->standing->groups[repair->set];
+    const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
+    bool sets[SETS_MAX] = {0};
+    Timestamp reach_ts;
+    TableList tables;
+
+    TRY(find_reach(ctx, scope, repair, &reach_ts));
+    bool is_replica_newer = group->survivor && group->survivor_last.commit_ts >= reach_ts;
+    if (repair->source == REPAIR_FROM_NEWEST)
+        repair->source = is_replica_newer ? REPAIR_FROM_REPLICA : REPAIR_FROM_BACKUP;
+    if (repair->source != REPAIR_FROM_BACKUP || reach_ts == 0)
+        goto done;
+    sets[repair->set] = true;
+    TRY(contents_find_tables(ctx, scope, self->node->storage, catalog, sets, &tables));
+    TRY(contents_keep_reshaped(ctx, self->node->storage, reach_ts, &tables));
+    if (tables.count)
+        repair->reshaped = contents_name_tables(scope, catalog, &tables);
+    if (tables.count && is_replica_newer)
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
+             "the backup is older than the shards of %.2000s, and node %u has a newer replica of "
+             "set %u; repair it from that",
+             repair->reshaped, group->survivor, repair->set);
 done:
     return st;
 }
@@ -82,13 +176,27 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     Repair repair = {set, source,
                      location.len ? location
                                   : settings_string(self->service->settings, SETTING_ARCHIVE),
-                     health_assess(self->service, scope)};
+                     health_assess(self->service, scope), NULL};
 
     TRY(coordinator_check(ctx, self));
+    TRY(check_lost(ctx, &repair, &repair.standing->facts.table));
+    if (source == REPAIR_FROM_NEWEST || source == REPAIR_FROM_BACKUP)
+        TRY(weigh_sources(ctx, scope, self, &repair));
+    do
+        st = mark_indexes(ctx, scope, self, set);
+    while (st == STATUS_RETRY);
+    TRY(st);
     TRY(director_edit(ctx, self, begin_incarnation, &repair));
-    shard_log(self->service, "repairing set %u from %s", set, sources[source]);
+    shard_log(self->service, "repairing set %u from %s", set, sources[repair.source]);
     events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
-               "began to repair set %u from %s", set, sources[source]);
+               "began to repair set %u from %s", set, sources[repair.source]);
+    if (repair.reshaped)
+        events_add(
+            self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
+            "the shards of %.2000s were created, moved or altered after the backup, so set %u may "
+            "lack even their older rows; "
+            "restore the whole backup into another directory, and copy the missing rows from there",
+            repair.reshaped, set);
 done:
     scope_close(scope);
     return st;
@@ -152,7 +260,27 @@ static Status mark_ready(Ctx *ctx UNUSED, void *set, SetTable *table)
     return OK;
 }
 
-Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, Oid *repaired_through)
+/* One table's duplicate keys must not hold up the others. */
+static Status rebuild_indexes(Ctx *ctx, Coordinator *self, const Catalog *catalog,
+                              const TableList *tables)
+{
+    Ctx attempt = {.cancel = ctx->cancel};
+
+    for (const Table *const *table = tables->data; table < tables->data + tables->count; table++) {
+        bool is_stale = false;
+
+        for (uint32_t i = 0; i < (*table)->indexes_count; i++)
+            is_stale |= index_is_stale((*table)->indexes[i]);
+        if (is_stale && contents_repair_indexes(&attempt, self->node, catalog, *table) != OK &&
+            ctx->error.status == OK)
+            error_adopt(ctx, &attempt);
+        error_clear(&attempt);
+    }
+    ctx_free(&attempt);
+    return ctx->error.status;
+}
+
+Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, bool *has_pieces)
 {
     Status st = OK;
     const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
@@ -161,14 +289,10 @@ Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, Oid *
 
     sets[set] = true;
     TRY(contents_find_tables(ctx, scope, self->node->storage, catalog, sets, &tables));
-    for (uint32_t i = 0; !*repaired_through && i < tables.count; i++)
+    for (uint32_t i = 0; !*has_pieces && i < tables.count; i++)
         TRY(restore_pieces(ctx, scope, self, set, tables.data[i]->object.oid));
-    for (uint32_t i = 0; i < tables.count; i++) {
-        if (tables.data[i]->object.oid <= *repaired_through)
-            continue;
-        TRY(contents_repair_indexes(ctx, self->node, catalog, tables.data[i]));
-        *repaired_through = tables.data[i]->object.oid;
-    }
+    *has_pieces = true;
+    TRY(rebuild_indexes(ctx, self, catalog, &tables));
     self->may_have_orphans[set] = true;
     TRY(director_edit(ctx, self, mark_ready, &set));
     shard_log(self->service, "set %u is repaired", set);

@@ -95,7 +95,11 @@ static void check_set(Finder *finder, SetId id)
     const GroupStanding *group = &finder->standing->groups[id];
     bool is_refounding = set->phase == SET_REPAIRING && !set->is_founded;
 
-    if (set->phase == SET_REPAIRING)
+    if (is_refounding && !set->founder)
+        add(finder, PROBLEM_REPAIR_FAILING, 0, id,
+            scope_printf(scope, "the repair of set %u waits for a live node that its regions allow",
+                         id));
+    else if (set->phase == SET_REPAIRING)
         add(finder, PROBLEM_SET_REPAIRING, 0, id,
             scope_printf(scope, "set %u is being repaired", id));
     if (group->condition == GROUP_UNAVAILABLE && group->is_used)

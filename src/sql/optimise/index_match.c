@@ -4,6 +4,7 @@
 // conjuncts; see index_match.h.
 #include "sql/optimise/index_match.h"
 
+#include "catalog/property/stale_index.h"
 #include "catalog/types/collation.h"
 #include "sql/parse/parse.h"
 #include "types/compare.h"
@@ -167,7 +168,7 @@ bool index_is_readable(Optimiser *o, const Index *index)
         *o->env->suits_one_snapshot = true;
         return false;
     }
-    return index_order_is_current(index);
+    return index_order_is_current(index) && !index_is_stale(index);
 }
 
 ExprList index_predicate(Optimiser *o, const Plan *scan, const Index *index)

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The mark is a property of the index, so replicas and backups have it too.
+// shard/balance/contents.c sets it, and commands/ddl.c clears it. See stale_index.h.
+#include "catalog/property/stale_index.h"
+
+#define PROPERTY_STALE "stale"
+
+bool index_is_stale(const Index *index)
+{
+    return property_is_true(&index->object, PROPERTY_STALE);
+}
+
+Status index_set_stale(Ctx *ctx, Scope *scope, Catalog *catalog, Oid index, bool is_stale)
+{
+    const Index *before = (const Index *)catalog_by_oid(catalog, index);
+
+    if (!before || index_is_stale(before) == is_stale)
+        return OK;
+    Index after = *before;
+    property_set(scope, &after.object, "", (Property){PROPERTY_STALE, is_stale ? "true" : NULL});
+    return catalog_put(ctx, catalog, &after.object);
+}
+
+Status index_check_fresh(Ctx *ctx, const Index *index)
+{
+    if (!index_is_stale(index))
+        return OK;
+    error_raise(ctx, E_CANNOT_CONNECT_NOW,
+                "index \"%.*s\" has not been rebuilt since its shards were lost",
+                (int)index->object.name.len, index->object.name.ptr);
+    error_hint(ctx, "\"dbaspot cluster status\" shows what the repair waits for. REINDEX (REPAIR) "
+                    "rebuilds the index.");
+    return E_CANNOT_CONNECT_NOW;
+}
