@@ -30,7 +30,7 @@ def test_health_covers_every_set(program):
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--cluster-timeout", "5s", "--log-min-duration-statement", "0")) as cluster:
         first, second, third = (cluster.add(http=True) for _ in range(3))
         cluster.settle()
-        first.rows("CREATE ROLE app LOGIN PASSWORD 'role-secret';" + TABLE.format("t", ""))
+        first.rows("CREATE ROLE app LOGIN PASSWORD 'role-secret'; ALTER ROLE app SET app.token TO bare_secret;" + TABLE.format("t", ""))
         cluster.await_health()
         ids = {node: node.id() for node in cluster.nodes}
 
@@ -73,7 +73,7 @@ def test_health_covers_every_set(program):
                    "cluster recover" in result.stdout, f"{command}: {result.stdout}{result.stderr}")
         text = cluster.run("debug", "bundle", first.url, "--to", "-").stdout
         bundle = json.loads(text)
-        for secret in ("role-secret", "row-text", str(cluster.directory / "secret")):
+        for secret in ("role-secret", "bare_secret", "row-text", str(cluster.directory / "secret")):
             expect(secret not in text, f"the bundle has {secret}")
         own = bundle["nodes"][0]
         expect(not [name for name, rows in own.items() if isinstance(rows, dict)], f"sections have failed: {own}")

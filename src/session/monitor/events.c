@@ -101,6 +101,7 @@ static Str skip_comments(Str text)
 Str cluster_event_statement_head(Str text)
 {
     size_t at = 0;
+    bool has_set = false;
 
     text = skip_comments(text);
     while (at < text.len) {
@@ -110,6 +111,10 @@ Str cluster_event_statement_head(Str text)
 
         if (end == at || end > HEAD_BYTES_MAX)
             break;
+        Str word = str_make(text.ptr + at, end - at);
+        if (has_set && str_equal_nocase(word, STR("to"))) /* a setting's value needs no quotes */
+            break;
+        has_set |= str_equal_nocase(word, STR("set"));
         at = end;
     }
     return str_trim(str_make(text.ptr, at));
