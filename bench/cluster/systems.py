@@ -7,9 +7,10 @@ import http.client
 import json
 import os
 import pathlib
+import random
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import peers
@@ -61,6 +62,14 @@ class RaftCluster(abc.ABC):
     @abc.abstractmethod
     def write(self, node: int) -> bool:
         """One attempt on a new connection; True if it was acknowledged."""
+
+    @contextlib.contextmanager
+    def writer(self, node: int) -> Iterator[Callable[[], bool]]:
+        """A client of the node that writes once for each call."""
+        yield lambda: self.write(node)
+
+    def await_stoppable(self, node: int) -> None:
+        wait_for(self.is_settled)
 
     def version(self) -> str:
         return subprocess.check_output([self.program, "--version"], text=True).splitlines()[0]
@@ -128,6 +137,16 @@ class Dbaspot(RaftCluster):
     def write(self, node: int) -> bool:
         self.value(node, "CREATE TABLE IF NOT EXISTS probe (v int); INSERT INTO probe VALUES (1)")
         return True
+
+    @contextlib.contextmanager
+    def writer(self, node: int) -> Iterator[Callable[[], bool]]:
+        text = "INSERT INTO probe VALUES (%s)"
+        with psycopg.connect(self.node_url(node), autocommit=True) as connection:
+            yield lambda: connection.execute(text, [random.randrange(1 << 30)]).rowcount == 1
+
+    def await_stoppable(self, node: int) -> None:
+        command = [self.program, "cluster", "can-stop", self.node_url(node), "--wait", "600"]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
 
 
 class Etcd(RaftCluster):

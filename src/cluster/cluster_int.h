@@ -229,6 +229,8 @@ void peers_forget(Peer *peer);
 void peers_dial(Cluster *cluster);
 /* Where frames for the peer go; NULL: they would be lost. */
 StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel);
+/* It is connected and not stopping. NULL allowed. */
+bool peers_can_lead(const Peer *peer);
 /* Begins a FRAME_RAFT or FRAME_GOSSIP. */
 size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind);
 void peers_flush(Cluster *cluster);

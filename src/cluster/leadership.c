@@ -19,11 +19,12 @@ void leadership_transfer(Cluster *cluster, NodeId to)
 
     if (!leadership->term || leadership->successor || to == cluster->id)
         return;
-    leadership->successor =
-        to ? to
-           : placement_successor(&cluster->shared.members, cluster->shared.health, cluster->id);
-    if (!leadership->successor)
+    membership_refresh(cluster);
+    if (!to)
+        to = placement_successor(&cluster->shared.members, cluster->shared.health, cluster->id);
+    if (!to || !peers_can_lead(peers_find(cluster, to)))
         return;
+    leadership->successor = to;
     cluster_log(cluster, "handing leadership over to node %u",
                 peers_node(cluster, leadership->successor));
     leadership->drain_ns = clock_boot_ns() + DRAIN_NS;
@@ -60,6 +61,10 @@ static void advance_transfer(Cluster *cluster, int64_t now_ns)
     cluster_wake_at(cluster, now_ns + POLL_NS);
     if (!leadership->term || (leadership->is_released && !cluster->status.is_transferring)) {
         end_transfer(cluster);
+    } else if (!peers_can_lead(peers_find(cluster, leadership->successor))) {
+        if (leadership->is_released)
+            consensus_transfer(cluster->consensus, cluster->id); /* cancels it */
+        end_transfer(cluster);
     } else if (!leadership->is_released &&
                (now_ns >= leadership->drain_ns || is_drained(cluster))) {
         leadership->is_released = true;
@@ -80,6 +85,8 @@ static void advance_retirement(Cluster *cluster, int64_t now_ns)
                                     ? leadership->drain_ns + ELECTION_TICKS * cluster->tick_ns
                                     : now_ns;
     }
+    if (now_ns < leadership->retire_ns) /* the successor may have failed, or have handed it back */
+        leadership_transfer(cluster, 0);
     if (now_ns < leadership->retire_ns && (leadership->successor || !cluster->status.leader))
         return;
     cluster->is_retired = true;

@@ -34,7 +34,7 @@ static Health health_of(Cluster *cluster, Peer *peer, int64_t now_ns)
     if (peer->is_absent || !(is_heard || gossip_is_live(cluster->gossip, peer->id)))
         return now_ns - peer->live_ns > patience_ns ? HEALTH_LOST : HEALTH_DOWN;
     peer->live_ns = now_ns;
-    return is_heard && !peer->is_unfit &&
+    return is_heard && !peer->is_unfit && (!cluster->status.is_leader || peers_can_lead(peer)) &&
                    peer->status.applied_index >= MAX(cluster->leadership.past_commits[0], 1)
                ? HEALTH_GOOD
                : HEALTH_BEHIND;

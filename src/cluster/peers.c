@@ -209,14 +209,22 @@ StrBuf *peers_output(Cluster *cluster, NodeId id, LinkPurpose channel)
     return NULL;
 }
 
+bool peers_can_lead(const Peer *peer)
+{
+    return peer && peer->is_welcome[LINK_CONTROL] && !peer->status.is_retiring;
+}
+
 size_t peers_begin_frame(Cluster *cluster, StrBuf *out, FrameKind kind)
 {
     size_t start = frame_open(out, kind);
 
-    peer_status_encode(out, &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
-                                          .commit_index = cluster->status.commit,
-                                          .compact_index = cluster->compact_index,
-                                          .lease_epoch = cluster->lease.epoch});
+    peer_status_encode(out,
+                       &(PeerStatus){.applied_index = engine_applied_index(cluster->engine),
+                                     .commit_index = cluster->status.commit,
+                                     .compact_index = cluster->compact_index,
+                                     .lease_epoch = cluster->lease.epoch,
+                                     .is_retiring = cluster->retiring ||
+                                                    (cluster->home && cluster->home->retiring)});
     return start;
 }
 

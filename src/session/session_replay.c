@@ -10,14 +10,19 @@
 #include "base/hash.h"
 #include "exec/referential/referential.h"
 #include "session/open_query.h"
+#include "txn/delegated.h"
+#include "txn/remote.h"
+#include "txn/replica.h"
 #include "types/compare.h"
 
 /* Of a transaction. */
-#define STATEMENTS_MAX 1000u
-#define ROWS_MAX       10000u
-#define BYTES_MAX      ((size_t)1 << 20)
+#define STATEMENTS_MAX      1000u
+#define ROWS_MAX            10000u
+#define BYTES_MAX           ((size_t)1 << 20)
 /* Each time another row or another reader may be in the way. */
-#define ATTEMPTS_MAX   20u
+#define ATTEMPTS_MAX        20u
+/* Few, since it may be the statement that makes the leaders fail. */
+#define LEADER_ATTEMPTS_MAX 3u
 
 /* A statement, and what the client knows of it. */
 typedef struct Told {
@@ -62,7 +67,8 @@ bool replay_is_wanted(const Session *session)
     return (txn_isolation(session->txn) != ISOLATION_READ_COMMITTED &&
             settings_bool(session->settings, SETTING_RETRY)) ||
            (session->block == BLOCK_NONE &&
-            (txn_is_optimist(session->txn) || replay_is_repeating(session)));
+            (txn_is_optimist(session->txn) || replay_is_repeating(session) ||
+             (txn_is_distributed(session->txn) && txn_has_written(session->txn))));
 }
 
 void replay_note_rows(Session *session, const Batch *batch, uint32_t columns_count)
@@ -188,18 +194,35 @@ void replay_end(Session *session)
 
 // --- running again -----------------------------------------------------------------------------
 
+/* A statement on its own whose branch has ended with the leadership of a set, or whose snapshot
+   the set's new leader does not have. */
+static bool has_lost_set_leader(const Session *session)
+{
+    const Txn *txn = session->txn;
+    Status st = session->ctx.error.status;
+
+    return (st == E_LEADER_CHANGED ||
+            (st == E_SERIALIZATION_FAILURE && session->isolation == ISOLATION_READ_COMMITTED)) &&
+           session->block == BLOCK_NONE && txn && txn_is_distributed(txn) &&
+           (!txn_is_pinned(txn) || txn_is_delegated(txn)) && !session->replay->is_hopeless &&
+           session->replay->attempts < LEADER_ATTEMPTS_MAX && session->request.running &&
+           may_repeat(&session->request.run);
+}
+
 bool replay_is_possible(Session *session, bool at_commit)
 {
     Replay *replay = session->replay;
     const Error *error = &session->ctx.error;
+    bool has_lost_conflict = error->status == E_SERIALIZATION_FAILURE && replay_is_wanted(session);
 
-    if (error->status != E_SERIALIZATION_FAILURE || !replay_is_wanted(session) ||
+    if (!(has_lost_conflict || (!at_commit && has_lost_set_leader(session))) ||
         session->savepoints || replay->attempts >= ATTEMPTS_MAX || atomic_load(&session->cancel))
         return false;
     replay->at_commit = at_commit;
     replay->message = str_copy(session->txn_scope, str_from(error->message));
     error_clear(&session->ctx);
-    concurrency_note_lost(session);
+    if (has_lost_conflict)
+        concurrency_note_lost(session);
     return true;
 }
 

@@ -3,7 +3,8 @@
 // Transactions that lost to another one, run again on a new snapshot: what a REPEATABLE READ or
 // SERIALIZABLE transaction has done so far (dbaspot.retry), or a statement on its own that has
 // written without locks, is kept with a hash of what the client was told. If all of it comes out
-// the same, the client need not know. Private to this room; the session's thread.
+// the same, the client need not know. A statement on its own is also run again after a set's leader
+// has changed. Private to this room; the session's thread.
 #ifndef DBASPOT_API_SESSION_REPLAY_H
 #define DBASPOT_API_SESSION_REPLAY_H
 

@@ -62,6 +62,16 @@ static void finish(Txn *txn)
     atomic_fetch_sub_explicit(&manager->open_count, 1, memory_order_relaxed);
 }
 
+/* To a statement on its own, a lost branch is a conflict like any other: it may be run again. */
+static Status prepare_remote(Ctx *ctx, Txn *txn)
+{
+    Status st = txn->manager->remote.ops->prepare(ctx, txn->remote.txn);
+
+    if (st == E_LEADER_CHANGED && txn->options.autocommit)
+        st = ctx->error.status = E_SERIALIZATION_FAILURE;
+    return st;
+}
+
 Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
 {
     Status st = OK;
@@ -75,7 +85,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
     if (txn_changes_definitions(txn))
         TRY(txn_recall_delegations(ctx, txn));
     if (txn->remote.txn)
-        TRY(txn->manager->remote.ops->prepare(ctx, txn->remote.txn));
+        TRY(prepare_remote(ctx, txn));
     if (txn_has_local_writes(txn)) {
         TRY(txn_lock_writes(ctx, txn));
         ASSERT(txn->late_count == 0); /* TXN-6 */

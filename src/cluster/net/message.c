@@ -39,6 +39,7 @@ void peer_status_encode(StrBuf *out, const PeerStatus *status)
     bytes_put_u64(out, status->commit_index);
     bytes_put_u64(out, status->compact_index);
     bytes_put_u64(out, status->lease_epoch);
+    bytes_put_u8(out, status->is_retiring);
 }
 
 void peer_status_decode(ByteReader *reader, PeerStatus *out)
@@ -47,6 +48,7 @@ void peer_status_decode(ByteReader *reader, PeerStatus *out)
     out->commit_index = bytes_take_u64(reader);
     out->compact_index = bytes_take_u64(reader);
     out->lease_epoch = bytes_take_u64(reader);
+    out->is_retiring = bytes_take_u8(reader);
 }
 
 void log_point_encode(StrBuf *out, const LogPoint *point)
