@@ -126,7 +126,7 @@ if(TARGET dbaspot)
   foreach(part RANGE 1 10) # 200 sequences
     add_test(NAME "cluster/operations/${part}" COMMAND tests/cluster/operations_test.py $<TARGET_FILE:dbaspot> --sequences 20
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("cluster/operations/${part}" PROPERTIES LABELS soak)
+    set_tests_properties("cluster/operations/${part}" PROPERTIES LABELS "soak;search")
   endforeach()
   foreach(test faults membership network operations routing suite)
     add_test(NAME "cluster/${test}" COMMAND tests/cluster/${test}_test.py $<TARGET_FILE:dbaspot>
