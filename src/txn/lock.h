@@ -45,8 +45,9 @@ typedef enum LockAnswer {
 /* Who locks. Embedded in a transaction; the fields are the lock table's. */
 typedef struct LockOwner {
     uint64_t id; /* for messages */
-    /* The session's backend_pid, 0: none. Advisory locks of one session never collide. */
-    int32_t pid;
+    /* The session's backend_pid, 0: none. Advisory locks of one session never collide. PREPARE
+       TRANSACTION clears it while others may be reading it. */
+    _Atomic int32_t pid;
     bool lasting;       /* what a session keeps beside its local transactions */
     bool is_recallable; /* `wake` is called when somebody starts to wait for it */
     bool skips_queues;  /* it takes over locks that another owner has held on its behalf */
