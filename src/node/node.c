@@ -157,6 +157,7 @@ Status node_open(Ctx *ctx, const NodeOptions *options, Node **out)
     rwlock_init(&node->catalogs_lock);
     node->scope = scope_open(NULL, "node");
     mutex_init(&node->settings_mutex);
+    node->replaced_settings = scope_open(NULL, "replaced settings");
     node->settings = options->settings ? settings_copy(options->settings) : settings_new();
     threads = settings_int(node->settings, SETTING_THREADS);
     node->threads = threads ? (uint32_t)threads : sysinfo_cores();
@@ -280,6 +281,7 @@ static void close_node(Node *node, bool flushes)
     activity_list_free(node->activity);
     statement_stats_free(node->statements);
     settings_free(node->settings);
+    scope_close(node->replaced_settings);
     rwlock_free(&node->catalogs_lock);
     mutex_free(&node->settings_mutex);
     scope_close(node->scope);

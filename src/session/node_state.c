@@ -36,16 +36,42 @@ const Settings *node_settings(const Node *node)
     return node->settings;
 }
 
+static void free_settings(void *settings)
+{
+    settings_free(settings);
+}
+
+static bool has_changes(const Settings *settings, const Settings *before)
+{
+    Scope *scope = scope_open(NULL, "settings");
+    bool differs = false;
+    Str name, value;
+
+    for (SettingId id = 0; id < SETTINGS_COUNT && !differs; id++) {
+        if (setting_info(id)->kind == SETTING_STRING)
+            differs = !str_equal(settings_string(settings, id), settings_string(before, id));
+        else
+            differs =
+                !str_equal(settings_plain(settings, scope, id), settings_plain(before, scope, id));
+    }
+    for (uint32_t i = 0; !differs && settings_custom_at(settings, i, &name, &value); i++)
+        differs =
+            !settings_custom(before, name).ptr || !str_equal(settings_custom(before, name), value);
+    for (uint32_t i = 0; !differs && settings_custom_at(before, i, &name, &value); i++)
+        differs = !settings_custom(settings, name).ptr;
+    scope_close(scope);
+    return differs;
+}
+
 void node_set_settings(Node *node, const Settings *settings)
 {
-    Settings *copy = settings_copy(settings);
-
     mutex_lock(&node->settings_mutex);
-    Settings *old = node->settings;
-    node->settings = copy;
+    if (has_changes(settings, node->settings)) {
+        scope_defer(node->replaced_settings, free_settings, node->settings);
+        node->settings = settings_copy(settings);
+    }
     node->configured_us = clock_wall_us() - EPOCH_2000_US;
     mutex_unlock(&node->settings_mutex);
-    settings_free(old);
 }
 
 void node_set_control(Node *node, const NodeControl *control)

@@ -14,7 +14,9 @@
 struct Node {
     Scope *scope;
     Mutex settings_mutex;
-    Settings *settings;         /* what sessions start with; under the mutex once there are any */
+    /* What sessions start with. A reload replaces them under the mutex; readers need no lock. */
+    _Atomic(Settings *) settings;
+    Scope *replaced_settings; /* keeps the earlier ones, which may still be read; under the mutex */
     uint64_t passwords_version; /* the catalog's, when `has_password` was found out */
     bool passwords_looked;
     bool has_password;
