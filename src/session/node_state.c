@@ -52,7 +52,7 @@ static bool has_changes(const Settings *settings, const Settings *before)
             differs = !str_equal(settings_string(settings, id), settings_string(before, id));
         else
             differs =
-                !str_equal(settings_plain(settings, scope, id), settings_plain(before, scope, id));
+                !str_equal(settings_show(settings, scope, id), settings_show(before, scope, id));
     }
     for (uint32_t i = 0; !differs && settings_custom_at(settings, i, &name, &value); i++)
         differs =
