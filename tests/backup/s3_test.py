@@ -117,6 +117,7 @@ def exercise(site, filer_port, paths):
     server = site.start("a", "--archive", site.dest)
     work = Workload(server)
     work.load(server, 50000)
+    sql(server, "vacuum analyze")  # or background work could replace files between the two backups
     first = site.backup(server)
     for i in range(1001):  # these sort before the chunks, and fill the first page of a listing
         request(filer_port, "PUT", f"{folder}/data/-{i}", b"x")
