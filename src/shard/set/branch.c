@@ -304,6 +304,9 @@ static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
         call->participant->transactions++;
         branch->number = ++call->participant->branches_count;
         mutex_unlock(&call->participant->mutex);
+        /* It is counted before the role is read, so a transfer cannot miss it. */
+        if (cluster_view(call->participant->group).role != CLUSTER_LEADING)
+            TRY(storage_leader_changed(ctx));
     }
     txn_lock_late(branch->txn, call->header.late_max);
     result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
