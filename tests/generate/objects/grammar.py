@@ -154,6 +154,8 @@ description:
     SELECT pg_get_viewdef('{v|mv}'::regclass{|, true})
     SELECT sequencename, data_type, start_value, min_value, max_value, increment_by, cycle FROM pg_sequences
     SELECT pg_get_serial_sequence('{w', 'id|t', 'n}'), to_regclass('@relation'), to_regtype('@type'), to_regprocedure('@function')
+    SELECT {pg_table_is_visible('@relation'::regclass)|pg_type_is_visible('@type'::regtype)|pg_function_is_visible('@function'::regprocedure)|pg_relation_is_updatable('@relation', true)|pg_column_is_updatable('@relation', 2::int2, false)}
+    SELECT pg_index_has_property('i', '{clusterable|index_scan|backward_scan}'), pg_index_column_has_property('i', 1, '{asc|desc|nulls_first|orderable}')
     SELECT policyname, permissive, roles, cmd, qual FROM pg_policies
     SELECT pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid > 16383 AND description = 'text'
     SELECT table_name, column_name, data_type, is_nullable, column_default, is_updatable FROM information_schema.columns WHERE table_schema = 'public' AND table_name IN ('t', 'u', 'v', 'w')
@@ -177,10 +179,41 @@ forget:
     ALTER TABLE IF EXISTS t RESET (fillfactor); ALTER TABLE IF EXISTS u RESET (fillfactor)
 published:
     {t|u|t, u|t (id, n)|t WHERE (id > 1)|t (s) WHERE (n > 1)|v}
+
+parts:
+    UPDATE t SET {p.a = @default|p.b = s|p.a = 1, p.b = 'z'|p = ROW(n, s)} WHERE @check RETURNING p
+    UPDATE u SET {tags[{1|3|0|-1}] = '{c|a}'|tags[{1:2|2:|:1|4:5}] = ARRAY['x', 'y']|tags[1] = 'a', tags[2] = NULL|j['{a|b}'] = '{2|[3]}'|j[{0|2}] = 'null'|j['c']['d'] = to_jsonb(id)} WHERE id = {1|2} RETURNING tags, j
+    INSERT INTO {t (id, p.a, p.b) VALUES ({4|5}, 7, 'q')|u (id, tags[2], tags[3]) VALUES (3, 'm', 'n')} RETURNING *
+    {UPDATE u SET k = k + 1|DELETE FROM u} WHERE ctid {= (SELECT ctid FROM u WHERE id = 2 ORDER BY k LIMIT 1)|IN (SELECT ctid FROM u WHERE id > 1)|= ANY (ARRAY(SELECT ctid FROM u WHERE id = 1))}
+    SELECT a.id FROM t a JOIN t b ON a.ctid = b.ctid WHERE b.n > {0|1}
+    CREATE TRIGGER idle BEFORE UPDATE ON u FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()
+    UPDATE u SET k = {k|1.5}
+    ALTER TYPE pair {ADD ATTRIBUTE c int|RENAME ATTRIBUTE b TO c|DROP ATTRIBUTE IF EXISTS c}
+    CREATE VIEW fields AS SELECT (p).a, {(p).*|p} FROM t
+    TABLE {t|u|fields}
+
+search:
+    CREATE TABLE doc AS SELECT i AS id, ARRAY[i % 7, i % 11] AS numbers, jsonb_build_object('k' || i % 5, i % 3) AS j, to_tsvector('simple', 'w' || i % 13 || ' v' || i % 4) AS words, int4range(i, i + i % 4) AS span FROM generate_series(1, 400) i; ANALYZE doc
+    CREATE INDEX ON doc USING {gin ({numbers|j|j jsonb_path_ops|words})|gist ({span|words})}
+    SELECT count(*), sum(id) FROM doc WHERE @match{|| AND @match| OR @match}
+    SELECT count(*), sum(id) FROM doc WHERE @match
+    {UPDATE doc SET {numbers = numbers[2:]|j = j - 'k1'|span = 'empty'|words = 'w1 x'}|DELETE FROM doc} WHERE @match AND id % 4 = 0
+match:
+    numbers {@>|&&|<@|=} ARRAY[{1|3, 4|0, 0|12}]
+    {j @> jsonb_build_object('k{1|2}', {0|1})|j ? 'k{3|9}'|j ?& ARRAY['k1']}
+    words @@ '{w1|w2 & v1|w1:*|!v1 & w3|w5 <-> v2}'
+    span {&& '[{5,9|100,101})'|@> {7|250}|<@ '[20,40]'}
+
+load:
+    CREATE TABLE big (id int{| PRIMARY KEY| PRIMARY KEY}, n int{| REFERENCES t}, s text); INSERT INTO big SELECT {i|-i|i * 7919 % 40009}, 1 + i % 3, 'v' || i % 5000 FROM generate_series(1, 36000) i
+    SET work_mem = '{64kB|4MB}'
+    SELECT count(*), sum(c) FROM (SELECT {s|id / 2|n, s}, count({*|DISTINCT n}) AS c FROM big GROUP BY {1|1, n, s}) g
+    {SELECT sum(id) FROM big WHERE id BETWEEN {100 AND 200|35000 AND 50000}|UPDATE big SET s = 'new' WHERE id % 5000 = 1|INSERT INTO big VALUES ({7|50000})}
 """.replace(" OWN ", f" {OWN} ").replace(" OWN\n", f" {OWN}\n")
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
-          "definitions": ("definition", "description"), "external": ("external",)}
+          "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
+          "loads": ("load", "parts", "search", "call")}
 
 
 def read_rules(text):
