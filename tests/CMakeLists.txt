@@ -28,7 +28,7 @@ if(EXISTS "${CMAKE_SOURCE_DIR}/include/dbaspot.h" AND EXISTS "${SLT_EMBEDDED_SOU
       add_test(NAME "sql/embedded/${area}"
         COMMAND tests/tools/slt-embedded $<TARGET_FILE:slt> tests/sql/${area}
         WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-      set_tests_properties("sql/embedded/${area}" PROPERTIES LABELS sql TIMEOUT 300)
+      set_tests_properties("sql/embedded/${area}" PROPERTIES LABELS "sql;optimized" TIMEOUT 300)
     endif()
   endforeach()
 endif()
@@ -40,7 +40,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("sql/wire/${protocol}" PROPERTIES LABELS sql TIMEOUT 300)
   endforeach()
-  # sql/config/* send the other three quarters in this protocol.
+  # Unless the build is optimized, sql/config/* send the other three quarters in this protocol.
   set_tests_properties("sql/wire/simple" PROPERTIES ENVIRONMENT QUARTER=1)
 endif()
 
@@ -57,9 +57,8 @@ if(TARGET dbaspot)
   endforeach()
 endif()
 
-# The wire suite again, under each of tests/configs. These and sql/restart take a quarter of the files each
-# (tools/slt-files), and the files that were written for them. A few large files take half a minute each and are left
-# to make soak.
+# The wire suite again, under each of tests/configs. Unless the build is optimized, these and sql/restart take a
+# quarter of the files each (tools/slt-files), and the files that were written for them, but not a few large ones.
 set(share_flush "QUARTER=0;ALSO=^storage/")
 set(share_memory "QUARTER=2;ALSO=^(join/large|select/order_limit);EXCEPT=^dml/load")
 set(share_columns "QUARTER=3;ALSO=^storage/;EXCEPT=^(select/first_rows|join/dense_keys|window/large)")
@@ -118,11 +117,18 @@ endif()
 
 # Clusters of real processes: routing, administration, the SQL suite through a follower, and histories under faults.
 if(TARGET dbaspot)
-  add_library(clock_offset MODULE cluster/clock_offset.c)
-  target_compile_definitions(clock_offset PRIVATE _GNU_SOURCE)
-  target_compile_options(clock_offset PRIVATE -fno-sanitize=all)
-  target_link_options(clock_offset PRIVATE -fno-sanitize=all)
-  foreach(test faults membership routing suite)
+  foreach(library clock_offset slow_names)
+    add_library(${library} MODULE cluster/${library}.c)
+    target_compile_definitions(${library} PRIVATE _GNU_SOURCE)
+    target_compile_options(${library} PRIVATE -fno-sanitize=all)
+    target_link_options(${library} PRIVATE -fno-sanitize=all)
+  endforeach()
+  foreach(part RANGE 1 10) # 200 sequences
+    add_test(NAME "cluster/operations/${part}" COMMAND tests/cluster/operations_test.py $<TARGET_FILE:dbaspot> --sequences 20
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("cluster/operations/${part}" PROPERTIES LABELS soak)
+  endforeach()
+  foreach(test faults membership network operations routing suite)
     add_test(NAME "cluster/${test}" COMMAND tests/cluster/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -132,11 +138,19 @@ if(TARGET dbaspot)
   add_test(NAME "shard/faults" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("shard/faults" PROPERTIES LABELS soak)
+  # With SOAK=1 each run has a fresh seed and 50 faults.
+  foreach(part RANGE 2 4)
+    add_test(NAME "cluster/faults/${part}" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot>
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    add_test(NAME "shard/faults/${part}" COMMAND tests/cluster/faults_test.py $<TARGET_FILE:dbaspot> --sharded
+      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+    set_tests_properties("cluster/faults/${part}" "shard/faults/${part}" PROPERTIES LABELS "soak;search")
+  endforeach()
 endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation model suite tables)
+  foreach(test backup balance crash delegation health model repair suite tables)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -160,7 +174,7 @@ endif()
 
 # Logical replication, beside PostgreSQL.
 if(TARGET dbaspot)
-  foreach(test decode slots statements chain edge)
+  foreach(test decode slots statements publisher chain edge)
     add_test(NAME "stream/${test}" COMMAND tests/stream/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("stream/${test}" PROPERTIES LABELS client TIMEOUT 600)
@@ -176,7 +190,7 @@ endif()
 
 # Backups, the log archive and standbys. The label integration runs only when it is asked for.
 if(TARGET dbaspot)
-  foreach(test backup archive standby cluster objects suite)
+  foreach(test backup archive standby cloud cluster objects suite)
     add_test(NAME "backup/${test}" COMMAND tests/backup/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)
@@ -184,6 +198,9 @@ if(TARGET dbaspot)
   add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)
+  add_test(NAME "integration/postgresql18" COMMAND tests/stream/publisher_test.py $<TARGET_FILE:dbaspot> --version-18
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/postgresql18" PROPERTIES LABELS integration TIMEOUT 300)
   foreach(test kafka spark)
     add_test(NAME "integration/${test}" COMMAND env build/spark/venv/bin/python tests/stream/${test}_test.py
       $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
@@ -221,12 +238,9 @@ if(TARGET dbaspot)
     set_tests_properties("crash/${work}" PROPERTIES LABELS crash TIMEOUT 300)
   endforeach()
 
-  # Bugs planted in a copy of the sources; without SOAK=1 only whether their places are there.
-  foreach(folder cluster crash fuzz)
-    add_test(NAME "${folder}/planted" COMMAND tests/${folder}/planted_test.py --soak
-      WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    set_tests_properties("${folder}/planted" PROPERTIES LABELS ${folder} TIMEOUT 3600)
-  endforeach()
+  dbaspot_add_planted_test(cluster 6)
+  dbaspot_add_planted_test(crash 4)
+  dbaspot_add_planted_test(fuzz 3)
 
   add_test(NAME "tpch/answers" COMMAND tests/tpch/check $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
@@ -285,3 +299,25 @@ add_test(NAME "embedded/installed"
   COMMAND tests/embedded/check.py "${CMAKE_BINARY_DIR}" --sanitize=${DBASPOT_SANITIZE}
   WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 set_tests_properties("embedded/installed" PROPERTIES LABELS client TIMEOUT 300)
+
+# Short runs of the server and of a cluster, which make test takes from the build with ThreadSanitizer.
+if(TARGET dbaspot)
+  add_test(NAME "threads/server" COMMAND tests/chaos/chaos_test.py $<TARGET_FILE:dbaspot> --seconds 10
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "threads/cluster" COMMAND tests/cluster/routing_test.py $<TARGET_FILE:dbaspot>
+    test_every_node_serves test_sessions_survive_leader_changes WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  add_test(NAME "threads/shards" COMMAND tests/shard/tables_test.py $<TARGET_FILE:dbaspot>
+    test_lock_waits_span_the_sets test_columns_change_together WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(threads/server threads/cluster threads/shards PROPERTIES LABELS threads TIMEOUT 300)
+endif()
+
+# make test runs the SQL suite under the sanitizers once, as sql/wire/extended, and the isolation schedules likewise. These
+# tests repeat them, and are taken from the optimized build. make soak runs them under the sanitizers too.
+list(TRANSFORM configs PREPEND "sql/config/" OUTPUT_VARIABLE sql_configs)
+list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_configs)
+set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite
+  APPEND PROPERTY LABELS optimized)
+if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
+  set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
+  set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)
+endif()

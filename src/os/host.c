@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #define CANCEL_CHECK_NS INT64_C(50000000)
 
@@ -56,6 +57,11 @@ bool host_wait_writable(int fd, int timeout_ms)
     return poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, timeout_ms) > 0;
 }
 
+void host_abort_connecting(int fd)
+{
+    (void)shutdown(fd, SHUT_RDWR);
+}
+
 Status host_sleep_until(Ctx *ctx, int64_t deadline_ns)
 {
     Event never;
@@ -98,4 +104,17 @@ void host_keep_signals(void (*start)(void *arg), void *arg)
             (void)sigaction(i, &before[i], NULL);
     }
     (void)sigaltstack(&stack, NULL);
+}
+
+void host_call_without_signals(void (*start)(void *arg), void *arg)
+{
+    static const int faults[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
+    sigset_t blocked, before;
+
+    sigfillset(&blocked);
+    for (size_t i = 0; i < ARRAY_COUNT(faults); i++)
+        sigdelset(&blocked, faults[i]);
+    pthread_sigmask(SIG_BLOCK, &blocked, &before);
+    start(arg);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

@@ -130,6 +130,7 @@ void lock_owner_init(LockOwner *owner, uint64_t id, void (*wake)(void *), void *
 void lock_owner_free(LockOwner *owner)
 {
     ASSERT(owner->held_count == 0 && owner->waits_for == NULL);
+    ASSERT(owner->queue_next == NULL); /* TXN-1: it is in no list of owners to wake */
     mem_free(owner->held);
     mem_free(owner->deadlock);
     owner->held = NULL;
@@ -372,6 +373,7 @@ static void wake_all(LockOwner *woken)
 {
     while (woken) {
         LockOwner *next = woken->queue_next;
+        ASSERT(woken->granted && woken->waits_for == NULL); /* TXN-1: it has not gone on yet */
         woken->queue_next = NULL;
         woken->wake(woken->wake_arg);
         woken = next;
@@ -524,6 +526,25 @@ bool lock_has_others(LockTable *table, const LockOwner *owner, const LockTag *ta
     bool found = entry && entry->holders_count > (holder_of(entry, owner) ? 1u : 0u);
     mutex_unlock(&shard->mutex);
     return found;
+}
+
+uint32_t lock_conflicting(LockTable *table, const LockTag *tag, uint8_t mode, LockOwnerName *out,
+                          uint32_t max)
+{
+    uint64_t hash = tag_hash(tag);
+    LockShard *shard = lock_shard_of(table, hash);
+    uint32_t count = 0;
+
+    mutex_lock(&shard->mutex);
+    const LockEntry *entry = find_locked(shard, hash, tag);
+    for (uint32_t i = 0; entry && i < entry->holders_count && count < max; i++) {
+        const LockOwner *owner = entry->holders[i].owner;
+
+        if ((entry->holders[i].modes & lock_conflicts_of(tag->kind, mode)) && !owner->is_recallable)
+            out[count++] = (LockOwnerName){owner->id, owner->pid};
+    }
+    mutex_unlock(&shard->mutex);
+    return count;
 }
 
 static bool is_claimed_by_other(const LockEntry *entry, const LockOwner *owner)
