@@ -33,6 +33,9 @@ INTENDED = {
     "inherited-by-name": Intended(
         "A partition's constraint is linked to its parent's by its name.",
         "partitioning.md", "Renaming a foreign key renames the partitions' copies"),
+    "partition-index-names": Intended(
+        "The indexes are rebuilt, not dropped and created.",
+        "partitioning.md", "Changing a column's type keeps the names of the partitions' indexes"),
     "trigger-copies": Intended(
         "Programs for the released versions rename each copy themselves.",
         "partitioning.md", "renaming its trigger does not rename the partitions' copies"),

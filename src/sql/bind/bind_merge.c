@@ -357,8 +357,9 @@ static Status bind_rows(Binder *b, Merge *m, Plan *child, ModifyPlan *modify, Pl
     for (uint32_t i = 0; i < count; i++) {
         if (modify->actions[i].modify == NULL)
             continue;
-        TRY(bind_row_checks(b, modify->actions[i].modify));
+        /* In PostgreSQL's MERGE, every generated column counts for UPDATE OF. */
         bind_update_generated(modify->actions[i].modify);
+        TRY(bind_row_checks(b, modify->actions[i].modify));
     }
     Plan *project = plan_new(b->scope, PLAN_PROJECT, m->columns.count);
     project->children[0] = child;

@@ -73,12 +73,23 @@ def keeps_type(ours, theirs):
     return all(own[table] == other[table] for table in own.keys() & other.keys())
 
 
-def is_excused(ours, theirs):
+def differ_in_index_names(ours, theirs):
+    """Whether the catalogs differ, but only in the names of partitions' indexes and keys."""
+    def unnamed(side):
+        partitions = {row[0] for row in side.catalog.get("relations", []) if row[5]}
+        return [sorted(([row[0], *row[2:]] if row[0] in partitions else row for row in side.catalog.get(what, [])), key=repr)
+                for what in ("indexes", "constraints")]
+    return ours.catalog.get("indexes") != theirs.catalog.get("indexes") and unnamed(ours) == unnamed(theirs)
+
+
+def is_excused(step, ours, theirs):
     """Whether two observations differ as the manual says."""
     message = theirs.outcome.message
+    if re.search(r"ALTER \w+ TYPE", str(step)) and ours.outcome == theirs.outcome and differ_in_index_names(ours, theirs):
+        return intended("partition-index-names")
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
-    if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
+    if message.startswith("value for domain") and ((ours.outcome.tag or "").endswith(" 0") or "DEFAULT '{" in str(step)):
         return intended("evaluation-order")  # a constant that no row needs
     if theirs.outcome.error == "2BP01" and re.fullmatch(r"(constraint \w+ on table (\w+) depends on column \w+ of table \2\n?)+",
                                                         theirs.outcome.detail):
