@@ -20,17 +20,18 @@ TARGET = 0.8
 # Each run has a share of the time.
 RUNS = [(3, "queries/run.py"), (1, "queries/run.py", "--mode", "plans"), (1, "queries/run.py", "--mode", "tiers"),
         (1, "queries/run.py", "--mode", "sharded"), (4, "schemas/schemas.py"), (1, "schemas/schemas.py", "--sharded"),
-        (1, "interleavings/run.py"), (1, "objects/run.py")]
+        (1, "interleavings/run.py"), (2, "objects/run.py")]
 
 
 def generate(build, seconds):
-    subprocess.run(["cmake", "--preset", "dev", "-B", build, "-DCMAKE_C_FLAGS=--coverage"], cwd=ROOT, check=True)
+    flags = ["-DCMAKE_C_FLAGS=--coverage", "-DCMAKE_EXE_LINKER_FLAGS=--coverage"]
+    subprocess.run(["cmake", "--preset", "dev", "-B", build, *flags], cwd=ROOT, check=True)
     subprocess.run(["cmake", "--build", build, "--target", "dbaspot"], check=True)
     for counters in build.rglob("*.gcda"):
         counters.unlink()
     for share, script, *options in RUNS:
         own = seconds * share / sum(run[0] for run in RUNS)
-        subprocess.run([HERE / script, build / "dbaspot", "--seconds", str(own), *options], check=False)
+        subprocess.run([HERE / script, build / "dbaspot", "--seconds", str(own), "--kinds", "100", *options], check=False)
 
 
 def read_lines(build):

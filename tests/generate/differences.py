@@ -106,6 +106,14 @@ INTENDED = {
     "quoted-integers": Intended(
         "In ORDER BY and GROUP BY a bare number would mean a column.",
         "compatibility.md", "`'4'::integer` keeps its quotes and its cast"),
+    "late-body-check": Intended(
+        "The settings may change what its names mean.",
+        "sql.md", "The body of a SQL function with a `SET` clause is checked only when it is called"),
+    "mixed-publications": Intended(
+        "The released versions accept them.", "sql.md", "A publication can have both schemas and column lists"),
+    "aliases-after-renaming": Intended(
+        "The stored query keeps its words, and only its tables are looked up anew.",
+        "compatibility.md", "A table that was renamed after a view was created has its old name as an alias"),
     # Queries
     "evaluation-order": Intended(
         "SQL does not say which rows an expression is evaluated for, so an error may depend on the plan.",

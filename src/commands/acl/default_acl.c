@@ -84,20 +84,31 @@ static bool same_acl(const Object *a, const Object *b)
     return matches == a->acl_count && matches == b->acl_count;
 }
 
+Status ddl_prune_default_acl(Ddl *d, Oid oid)
+{
+    static const ObjectKind kinds[] = {OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA, OBJECT_ROUTINE};
+    const Object *entry = catalog_by_oid(d->catalog, oid);
+
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        Object like = {.kind = kinds[i], .owner = entry->owner};
+        ClassObject built_in = find_entry(d, &like, entry->schema, false);
+        if (str_equal(built_in.object.name, entry->name) && same_acl(entry, &built_in.object))
+            return ddl_remove(d, entry);
+    }
+    return OK;
+}
+
 static Status edit_entry(Ddl *d, const AstGrant *grant, const Object *like)
 {
     Status st = OK;
-    ClassObject entry = find_entry(d, like, like->schema, true),
-                built_in = find_entry(d, like, like->schema, false);
+    ClassObject entry = find_entry(d, like, like->schema, true);
     Dependency schema = {.oid = like->schema, .automatic = true};
 
     entry.object.oid = entry.object.oid ? entry.object.oid : catalog_new_oid(d->catalog);
     entry.depends = &schema;
     entry.depends_count = like->schema != 0;
     TRY(ddl_grant_on(d, grant, &entry.object));
-    const Object *edited = catalog_by_oid(d->catalog, entry.object.oid);
-    if (same_acl(edited, &built_in.object))
-        TRY(ddl_remove(d, edited));
+    TRY(ddl_prune_default_acl(d, entry.object.oid));
 done:
     return st;
 }

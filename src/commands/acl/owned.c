@@ -54,6 +54,8 @@ static Status change(Owned *owned, const Object *object)
     } else if (object->owner != owned->role) {
         if (!owned->heir && is_grantee(object, owned->role))
             TRY(ddl_revoke_role(d, object, owned->role));
+        if (!owned->heir && object->kind == OBJECT_DEFAULT_ACL)
+            TRY(ddl_prune_default_acl(d, object->oid));
     } else if (!owned->heir) {
         if (object->kind != OBJECT_DATABASE && !is_part(object))
             ddl_drop_add(owned->drops, object);

@@ -35,6 +35,8 @@ Status ddl_grant_on(Ddl *d, const AstGrant *ast, const Object *object);
 Status ddl_alter_default_privileges(Ddl *d, const AstDefaultPrivileges *ast);
 /* Gives a new object the default privileges of its owner and schema. */
 void ddl_apply_default_acl(Ddl *d, Object *object);
+/* Removes an entry of pg_default_acl that says no more than the built-in default. */
+Status ddl_prune_default_acl(Ddl *d, Oid oid);
 
 /* Deny by default: a command changes, drops or scans only objects that its role owns, unless it
    has applied another rule (TRUNCATE privilege, grant option, CREATEROLE) and called this. */

@@ -215,6 +215,14 @@ done:
     return st;
 }
 
+/* Whether the statement leaves the column as it is, which a NOT VALID check may not accept. */
+static bool keeps_column(const ModifyPlan *modify, uint32_t at)
+{
+    return modify->kind == MODIFY_UPDATE && modify->updated && !modify->updated[at] &&
+           modify->table->columns[at].generated != GENERATED_STORED && !modify->is_leaf &&
+           !(modify->triggers && modify->triggers->before_row);
+}
+
 Status bind_row_checks(Binder *b, ModifyPlan *modify)
 {
     Status st = OK;
@@ -227,19 +235,21 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     bind_row_item(b, level, table, table->object.name, modify->new_columns);
     for (uint32_t i = 0; i < table->indexes_count; i++)
         TRY(bind_index_exprs(b, level, modify, i));
+    TRY(bind_published(b, level, modify));
+    TRY(bind_triggers(b, modify));
     CheckList checks = {0};
     /* An outer join can put NULL into a materialized view's column of a NOT NULL domain. */
-    for (uint32_t i = 0; checked && !table->definition && i < table->columns_count; i++)
-        TRY(bind_domain_checks(b, table->columns[i].domain, level->items.data[0]->columns[i].expr,
-                               &checks));
+    for (uint32_t i = 0; checked && !table->definition && i < table->columns_count; i++) {
+        if (!keeps_column(modify, i))
+            TRY(bind_domain_checks(b, table->columns[i].domain,
+                                   level->items.data[0]->columns[i].expr, &checks));
+    }
     for (uint32_t i = 0; checked && i < table->checks_count; i++) {
         CheckExpr check = {.name = bind_c(b, table->checks[i].name)};
         TRY(bind_stored_expr(b, level, CLAUSE_CHECK, table->checks[i].expr_sql, &check.expr));
         TRY(bind_coerce_bool(b, check.expr, "CHECK", &check.expr));
         array_push(b->scope, &checks, check);
     }
-    TRY(bind_published(b, level, modify));
-    TRY(bind_triggers(b, modify));
     /* Routing has checked the bound, unless the row can change afterwards. */
     if (checked && (!modify->is_leaf || modify->triggers || modify->conflict))
         TRY(bind_partition_check(b, level, table, &checks));

@@ -83,7 +83,7 @@ call:
     SELECT same({n, id|s, s|m, m|n, 2.5}) FROM t
     SELECT {* FROM split(2)|split(1)|* FROM split(2) AS (a int, b text)|cell(1)|(cell(2)).s|* FROM t, LATERAL split(id)}
     CALL pr({3|x => 1|2, NULL})
-    SELECT {agg|total}({n|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
+    SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
     SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
     SELECT {n ### id|n <+> 2|<+> n|m::int|n OPERATOR(public.###) 1} FROM t
     SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13

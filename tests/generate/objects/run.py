@@ -24,6 +24,7 @@ SKIPPED = "skipped"
 ONLY_THEY_REFUSE = {
     "could not change table .* to (un)?logged": intended("unlogged-is-logged"),
     "permission denied to drop role|grant options can only|permission denied for column": intended("idle-statements"),
+    "cannot use column list for relation|cannot add schema to publication": intended("mixed-publications"),
     'type "renamed" already exists': intended("shared-type-names"),
     "has pending trigger events": intended("pending-events"),
     "unsafe use of new value": intended("new-enum-label"),
@@ -70,8 +71,16 @@ def differs(ours, theirs):
     return ours._replace(message=None) != theirs._replace(message=None)
 
 
-def is_excused(ours, theirs):
+def is_excused(statement, ours, theirs):
     """XX000 is a fault of PostgreSQL."""
+    if statement.startswith("UPDATE") and (ours.message or "").startswith("value for domain") and not theirs.error:
+        return intended("domain-after-trigger")
+    if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?renamed \w", str(ours.rows)):
+        return intended("aliases-after-renaming")
+    if not ours.error and theirs.error == "42P13" and " SET " in statement and "return type" in theirs.message:
+        return intended("late-body-check")
+    if not ours.error and theirs.error == "42704" and re.match(r"REVOKE .*\(id\)", statement):
+        return intended("idle-statements")
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
     return theirs.error == "XX000" or (
@@ -104,7 +113,7 @@ class Objects:
                 client.rows(f"BEGIN; {SETUP}")
             for at, statement in enumerate(steps, 1):
                 ours, theirs = (run_step(client, statement) for client in self.clients)
-                if is_excused(ours, theirs):
+                if is_excused(statement, ours, theirs):
                     break  # the two databases have parted
                 if differs(ours, theirs):
                     del steps[at:]
