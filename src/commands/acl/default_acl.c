@@ -86,7 +86,8 @@ static bool same_acl(const Object *a, const Object *b)
 
 Status ddl_prune_default_acl(Ddl *d, Oid oid)
 {
-    static const ObjectKind kinds[] = {OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA, OBJECT_ROUTINE};
+    static const ObjectKind kinds[] = {OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_SCHEMA,
+                                       OBJECT_ROUTINE};
     const Object *entry = catalog_by_oid(d->catalog, oid);
 
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {

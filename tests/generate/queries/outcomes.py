@@ -124,6 +124,8 @@ class Connection:
             (length,), at = struct.unpack_from("!i", value, at), at + 4
             parts += [self.type_name(oid), self.portable(value[at:at + length] if length >= 0 else None, self.type_name(oid))]
             at += max(length, 0)
+        if kind in self.array_types:  # PostgreSQL keeps the flag in a slice that has no NULL
+            parts[0] = parts[0] and None in parts[3:]
         return tuple(parts)
 
 

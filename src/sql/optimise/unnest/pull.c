@@ -273,7 +273,9 @@ static Plan *pull_from(Pull *p, Plan *plan, ExprList *out)
     case PLAN_PROJECT: project_needs(p, plan, out); break;
     case PLAN_JOIN:
         if (plan->join.type == JOIN_INNER) {
-            plan->children[1] = pull_from(p, plan->children[1], out);
+            ExprList right = {0}; /* a grouping there must not meet the left side's conditions */
+            plan->children[1] = pull_from(p, plan->children[1], &right);
+            list_append(p->o->scope, out, &right);
             take_conditions(p, &plan->join.conditions, out);
         }
         join_set_columns(p->o, plan);
