@@ -144,6 +144,8 @@ static bool find_column(void *arg, AstNode **node)
                                   : NULL;
     const AstNames *joined = ast_is(*node, AST_JOIN) ? &((AstJoin *)*node)->using_columns : NULL;
 
+    if (ref == NULL && ast_is(*node, AST_COLUMN_REF)) /* it was written with its qualifier */
+        ref = (const AstColumnRef *)*node;
     if (ref && ref->path.count == 2)
         search->found |= str_equal(ref->path.items[0], search->item) &&
                          str_equal(ref->path.items[1], search->column);
