@@ -150,11 +150,14 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation health model repair restart suite tables)
+  foreach(test backup balance crash delegation health model repair suite tables)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
   endforeach()
+  add_test(NAME "shard/restart" COMMAND tests/shard/restart_test.py $<TARGET_FILE:dbaspot> 10
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("shard/restart" PROPERTIES LABELS "soak;search")
   add_test(NAME "shard/isolation" COMMAND tests/isolation/run $<TARGET_FILE:dbaspot> --sharded
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("shard/isolation" PROPERTIES LABELS isolation TIMEOUT 600 SKIP_RETURN_CODE 77)

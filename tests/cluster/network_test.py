@@ -37,7 +37,7 @@ def test_all_nodes_change_their_addresses(program):
             node.kill()
         hosts = [node.host for node in cluster.nodes]
         # The second node gets the first one's address, and the others new ones.
-        for node, host in zip(cluster.nodes, (f"{cluster.network}.101", hosts[0], f"{cluster.network}.103")):
+        for node, host in zip(cluster.nodes, (f"{cluster.network}.101", hosts[0], f"{cluster.network}.103"), strict=True):
             node.move(host)
         for node in cluster.nodes:
             node.start()

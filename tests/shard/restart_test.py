@@ -61,7 +61,7 @@ def run(cluster, rounds):
     for node in cluster.nodes * rounds:
         restart(cluster, node, numbers, done)
     cluster.await_health()
-    for table, statement in zip(("plain", "one", "many"), STATEMENTS):
+    for table, statement in zip(("plain", "one", "many"), STATEMENTS, strict=False):
         count = int(cluster.leader().rows(f"SELECT count(*) FROM {table}")[0][0])
         expect(count == done.count(statement), f"{table} has {count} rows, not {done.count(statement)}")
 
