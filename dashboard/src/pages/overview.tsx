@@ -41,12 +41,9 @@ const SINGLE: Node = { id: 0, address: location.host, role: "single", live: true
 function health(nodes: Node[], faults: Fault[]): [tone: string, label: string] {
     const voters = nodes.filter(({ role }) => role !== "learner");
     if (voters.filter(({ live }) => live).length * 2 <= voters.length) return ["bad", "No quorum"];
-    if (!nodes.some((node) => node === SINGLE || (node.live && node.role === "leader")))
-        return ["bad", "No leader"];
+    if (!nodes.some((node) => node === SINGLE || (node.live && node.role === "leader"))) return ["bad", "No leader"];
     if (faults.some(({ severity }) => severity === "critical")) return ["bad", "Critical"];
-    return nodes.every(({ live }) => live) && faults.length === 0
-        ? ["good", "Healthy"]
-        : ["warning", "Degraded"];
+    return nodes.every(({ live }) => live) && faults.length === 0 ? ["good", "Healthy"] : ["warning", "Degraded"];
 }
 
 function NodeCard({ node, history }: { node: Node; history?: History }) {
@@ -133,10 +130,7 @@ export function Overview() {
                     }
                 />
                 <Tile title="Queries per second" value={optional(count, combined("queries"))} />
-                <Tile
-                    title="Highest p99 latency"
-                    value={optional(duration, combined("p99_seconds", Math.max))}
-                />
+                <Tile title="Highest p99 latency" value={optional(duration, combined("p99_seconds", Math.max))} />
             </div>
             <Problem error={members.error ? undefined : error} />
             {!!faults.data?.length && (
@@ -149,9 +143,7 @@ export function Overview() {
                             key: "severity",
                             title: "Severity",
                             render: ({ severity }) => (
-                                <Badge tone={severity === "critical" ? "bad" : "warning"}>
-                                    {severity}
-                                </Badge>
+                                <Badge tone={severity === "critical" ? "bad" : "warning"}>{severity}</Badge>
                             ),
                         },
                         { key: "message", title: "Problem" },
@@ -167,9 +159,7 @@ export function Overview() {
                             .map((node) => (
                                 <NodeCard
                                     node={node}
-                                    history={current.find(
-                                        (history) => node.live && history.node === node.id,
-                                    )}
+                                    history={current.find((history) => node.live && history.node === node.id)}
                                 />
                             ))}
                     </div>
@@ -191,18 +181,8 @@ export function Overview() {
                 />
             )}
             <div class="charts">
-                <HistoryChart
-                    title="Queries per second"
-                    metric="queries"
-                    format={count}
-                    {...chart}
-                />
-                <HistoryChart
-                    title="Latency, p99"
-                    metric="p99_seconds"
-                    format={duration}
-                    {...chart}
-                />
+                <HistoryChart title="Queries per second" metric="queries" format={count} {...chart} />
+                <HistoryChart title="Latency, p99" metric="p99_seconds" format={duration} {...chart} />
             </div>
         </>
     );
