@@ -51,7 +51,7 @@ static void add_number(PlanPrinter *p, ExplainNode *node, const char *key, doubl
 /* Empties `p->out`. */
 static Str take_value(PlanPrinter *p)
 {
-    Str value = str_copy(p->scope, strbuf_str(p->out));
+    Str value = str_copy(p->scope, str_from(strbuf_c(p->out)));
 
     strbuf_clear(p->out);
     return value;
