@@ -174,7 +174,9 @@ def test_a_survivor_that_is_behind(program):
         cluster.settle(voters=1)
         first.rows(TABLE.format("t", "regions = 'data'"))
         cluster.await_shards()
-        succeed(cluster, "backup", first.url, "--to", archive)
+        older = cluster.directory / "older"
+        for location in (older, archive):
+            succeed(cluster, "backup", first.url, "--to", location)
         await_value(cluster, "SELECT max(lag) FROM dbaspot.sets", "0")
         survivor.stop()
         first.rows("UPDATE t SET u = k WHERE k <= 100; INSERT INTO t SELECT 1000 + g, -g FROM generate_series(1, 100) g")
@@ -184,7 +186,7 @@ def test_a_survivor_that_is_behind(program):
         survivor.start().ready()
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "3")
         first.rows("SELECT dbaspot_cluster_repair(1, 'replica', ''), dbaspot_cluster_repair(2, 'newest', '')")
-        first.rows("SELECT dbaspot_cluster_repair(3, 'newest', '')")
+        first.rows(f"SELECT dbaspot_cluster_repair(3, 'newest', '{older}')")
         await_value(cluster, "SELECT count(*) FROM dbaspot.events WHERE message LIKE 'began to repair % from a backup'", "2")
         await_value(cluster, "SELECT count(*) > 0 FROM dbaspot.problems WHERE detail LIKE '%t_u_key%'", "t")
 

@@ -68,7 +68,7 @@ typedef enum RepairSource {
     REPAIR_FROM_REPLICA,
     REPAIR_FROM_BACKUP,
     REPAIR_FROM_NOTHING,
-    REPAIR_FROM_NEWEST /* the replica or the backup, whichever has the later commits */
+    REPAIR_FROM_NEWEST /* of the replica, the backup and the log archive */
 } RepairSource;
 
 typedef enum ClusterCommand {

@@ -146,6 +146,17 @@ static Status weigh_sources(Ctx *ctx, Scope *scope, Coordinator *self, Repair *r
     TableList tables;
 
     TRY(find_reach(ctx, scope, repair, &reach_ts));
+    if (repair->source == REPAIR_FROM_NEWEST) {
+        Repair archived = *repair;
+        Timestamp archived_ts;
+
+        archived.location = settings_string(self->service->settings, SETTING_ARCHIVE);
+        TRY(find_reach(ctx, scope, &archived, &archived_ts));
+        if (archived_ts > reach_ts) {
+            repair->location = archived.location;
+            reach_ts = archived_ts;
+        }
+    }
     bool is_replica_newer = group->survivor && group->survivor_last.commit_ts >= reach_ts;
     if (repair->source == REPAIR_FROM_NEWEST)
         repair->source = is_replica_newer ? REPAIR_FROM_REPLICA : REPAIR_FROM_BACKUP;
