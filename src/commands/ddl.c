@@ -4,7 +4,7 @@
 // One thread.
 #include "commands/ddl.h"
 
-#include "catalog/property/stale_index.h"
+#include "catalog/property/stale.h"
 #include "commands/acl/privilege.h"
 #include "commands/external/external_ddl.h"
 #include "commands/incremental/incremental_ddl.h"
@@ -16,6 +16,7 @@
 #include "commands/retention/retention_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
+#include "commands/stored/revalidate.h"
 #include "commands/stored/stored.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/online.h"
@@ -65,7 +66,9 @@ static Status check_index(Ddl *d, const Table *table, const Index *index)
     if (option)
         TRY(ast_option_bool(d->ctx, option, &repairs));
     st = ddl_check_index(d, table, index);
-    if (st == E_INDEX_CORRUPTED && repairs) {
+    /* Only building it looks for rows that exclude each other. */
+    if ((st == E_INDEX_CORRUPTED && repairs) ||
+        (st == OK && index->exclusion && index_is_stale(index))) {
         error_clear(d->ctx);
         st = rebuild_index(d, index);
     }
@@ -153,6 +156,7 @@ Status ddl_reindex(Ddl *d, const AstReindex *ast)
         const Table *table = (const Table *)object;
         for (uint32_t i = 0; i < table->indexes_count; i++)
             TRY(check_index(d, table, table->indexes[i]));
+        TRY(ddl_revalidate(d, object->oid));
         break;
     case AST_REINDEX_INDEX:
         spec.kind = OBJECT_INDEX;

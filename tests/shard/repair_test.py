@@ -221,6 +221,36 @@ def test_a_backup_that_is_older_than_the_shards(program):
         expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
 
 
+def test_rows_that_are_older_than_their_constraints(program):
+    """Each is a table, a constraint that is added after the backup, and the rows that violate it."""
+    cases = (("a", "ALTER TABLE a ALTER v SET NOT NULL", "v IS NULL"),
+             ("b", "ALTER TABLE b ADD CHECK (v < 50)", "v >= 50"),
+             ("c", "ALTER TABLE whole ATTACH PARTITION c FOR VALUES FROM (0) TO (50)", "k >= 50"),
+             ("d", "ALTER TABLE d ADD EXCLUDE (v WITH =)", "k > 100"))
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        first, data = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        first.rows("CREATE TABLE whole (k int PRIMARY KEY, v int) PARTITION BY RANGE (k)")
+        for table, _, _ in cases:
+            first.rows(f"CREATE TABLE {table} (k int PRIMARY KEY, v int) WITH (shard_key = 'k', regions = 'data', replicas = 1);"
+                       f"INSERT INTO {table} SELECT g, nullif(g % 100, 0) FROM generate_series(1, 110) g")
+        backups = cluster.directory / "backups"
+        succeed(cluster, "backup", first.url, "--to", backups)
+        for table, constraint, violation in cases:
+            first.rows(f"DELETE FROM {table} WHERE {violation}")
+            first.rows(constraint)
+        data.kill()
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        first.rows(f"SELECT dbaspot_cluster_repair(1, 'backup', '{backups}')")
+        for table, _, violation in cases:
+            await_value(cluster, f"""SELECT count(*) FROM dbaspot.problems WHERE detail ~ '"{table}("|_v_excl)'""", "1")
+            if table == "a":
+                expect_equal(cluster.value("SELECT count(*) FROM a WHERE k NOT IN (SELECT v FROM a)"), "0")
+            first.rows(f"DELETE FROM {table} WHERE {violation}")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'healthy'", "1")
+
+
 def test_a_damaged_replica_is_fetched_again(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         leader, follower, other = cluster.roles()

@@ -4,7 +4,7 @@
 // conditions. See partition.h.
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
-#include "catalog/property/stale_index.h"
+#include "catalog/property/stale.h"
 #include "types/collation/key_collation.h"
 #include "types/numeric.h"
 

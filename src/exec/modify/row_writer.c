@@ -4,7 +4,7 @@
 // index, the entries. Within an index rows go in order, each row's old entry before its new one, so
 // that a conflict is found exactly where PostgreSQL, which goes row by row, finds it.
 #include "exec/modify/row_writer.h"
-#include "catalog/property/stale_index.h"
+#include "catalog/property/stale.h"
 #include "catalog/row_stamp.h"
 #include "exec/incremental/incremental.h"
 #include "exec/index/exclusion.h"

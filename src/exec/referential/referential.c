@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "catalog/class/class.h"
 #include "catalog/partition/partition.h"
-#include "catalog/property/stale_index.h"
+#include "catalog/property/stale.h"
 #include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
 #include "txn/delegated.h"

@@ -4,6 +4,7 @@
 // dbaspot.set_contents use it to say which tables a set affects. See contents.h.
 #include "shard/balance/contents.h"
 
+#include "catalog/property/stale.h"
 #include "session/own_session.h"
 #include "shard/coord/shard_map.h"
 
@@ -94,12 +95,12 @@ const char *contents_name_tables(Scope *scope, const Catalog *catalog, const Tab
 
 Status contents_repair_indexes(Ctx *ctx, Node *node, const Catalog *catalog, const Table *table)
 {
-    bool has_entries = false;
+    bool has_work = table_is_stale(table);
     OwnSession own;
 
     for (uint32_t i = 0; i < table->indexes_count; i++)
-        has_entries |= !table->indexes[i]->clustered;
-    if (!has_entries)
+        has_work |= !table->indexes[i]->clustered;
+    if (!has_work)
         return OK;
     Status st = own_session_open(ctx, node, own_session_role(catalog),
                                  catalog_by_oid(catalog, table->object.database)->name,

@@ -266,8 +266,9 @@ static void finish_repair(Ctx *ctx, Scope *scope, Survey *survey, SetId id)
         notes_put(
             self->service->notes,
             (Note){PROBLEM_REPAIR_UNFINISHED, id,
-                   scope_printf(scope,
-                                "the indexes with entries in set %u could not be rebuilt yet", id),
+                   scope_printf(
+                       scope,
+                       "the tables and indexes in set %u could not be checked and rebuilt yet", id),
                    ctx->error.message});
 }
 

@@ -4,7 +4,7 @@
 // founder starts from a replica, a backup or nothing (set/refounding.h). What it then holds may be
 // older than the catalog and than the other sets, so its pieces and indexes are put right.
 #include "backup/parts.h"
-#include "catalog/property/stale_index.h"
+#include "catalog/property/stale.h"
 #include "node/piece.h"
 #include "shard/balance/contents.h"
 #include "shard/balance/life_cycle.h"
@@ -90,7 +90,7 @@ done:
 }
 
 /* Even an index whose entries lie with their rows may be newer than the repair's source. */
-static Status mark_indexes(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
+static Status mark_stale(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
 {
     Status st = OK;
     MoveStep step = {.coordinator = self, .scope = scope_open(scope, "step")};
@@ -108,6 +108,7 @@ static Status mark_indexes(Ctx *ctx, Scope *scope, Coordinator *self, SetId set)
             if (!index->clustered)
                 TRY(index_set_stale(ctx, step.scope, catalog, index->object.oid, true));
         }
+        TRY(table_set_stale(ctx, step.scope, catalog, (*table)->object.oid, true));
     }
     TRY(step_commit(ctx, &step));
 done:
@@ -194,7 +195,7 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     if (source == REPAIR_FROM_NEWEST || source == REPAIR_FROM_BACKUP)
         TRY(weigh_sources(ctx, scope, self, &repair));
     do
-        st = mark_indexes(ctx, scope, self, set);
+        st = mark_stale(ctx, scope, self, set);
     while (st == STATUS_RETRY);
     TRY(st);
     TRY(director_edit(ctx, self, begin_incarnation, &repair));
@@ -278,7 +279,7 @@ static Status rebuild_indexes(Ctx *ctx, Coordinator *self, const Catalog *catalo
     Ctx attempt = {.cancel = ctx->cancel};
 
     for (const Table *const *table = tables->data; table < tables->data + tables->count; table++) {
-        bool is_stale = false;
+        bool is_stale = table_is_stale(*table);
 
         for (uint32_t i = 0; i < (*table)->indexes_count; i++)
             is_stale |= index_is_stale((*table)->indexes[i]);

@@ -4,7 +4,7 @@
 // conjuncts; see index_match.h.
 #include "sql/optimise/index_match.h"
 
-#include "catalog/property/stale_index.h"
+#include "catalog/property/stale.h"
 #include "catalog/types/collation.h"
 #include "sql/parse/parse.h"
 #include "types/compare.h"

@@ -2,6 +2,7 @@
 //
 // What can be proven of a plan's rows: keys, columns without NULLs; and of conditions: that they
 // fail on NULLs, that they separate into two sides. Always on the safe side.
+#include "catalog/property/stale.h"
 #include "catalog/row_stamp.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/optimise_int.h"
@@ -216,7 +217,7 @@ static bool scan_column_is_not_null(const Plan *plan, uint32_t at)
         if (table->key_column_at[i] == position)
             return true;
     }
-    return table_stored_column(table, position)->not_null;
+    return table_stored_column(table, position)->not_null && !table_is_stale(table);
 }
 
 static bool join_column_is_not_null(const Plan *plan, ColumnId id)

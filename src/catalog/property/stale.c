@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The mark is a property of the index, so replicas and backups have it too.
-// shard/balance/contents.c sets it, and commands/ddl.c clears it. See stale_index.h.
-#include "catalog/property/stale_index.h"
+// The mark is a property of the object, so replicas and backups have it too.
+// shard/balance/repair.c sets it, and REINDEX clears it. See stale.h.
+#include "catalog/property/stale.h"
 
 #define PROPERTY_STALE "stale"
 
@@ -32,4 +32,20 @@ Status index_check_fresh(Ctx *ctx, const Index *index)
     error_hint(ctx, "\"dbaspot cluster status\" shows what the repair waits for. REINDEX (REPAIR) "
                     "rebuilds the index.");
     return E_CANNOT_CONNECT_NOW;
+}
+
+bool table_is_stale(const Table *table)
+{
+    return property_is_true(&table->object, PROPERTY_STALE);
+}
+
+Status table_set_stale(Ctx *ctx, Scope *scope, Catalog *catalog, Oid table, bool is_stale)
+{
+    const Table *before = (const Table *)catalog_by_oid(catalog, table);
+
+    if (!before || table_is_stale(before) == is_stale)
+        return OK;
+    Table after = *before;
+    property_set(scope, &after.object, "", (Property){PROPERTY_STALE, is_stale ? "true" : NULL});
+    return catalog_put(ctx, catalog, &after.object);
 }

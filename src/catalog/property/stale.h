@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tables and indexes of which a set may have lost commits. A stale table's rows may violate its
+// constraints, and a stale index may differ from the rows. No plan relies on either, and the index
+// enforces nothing, until REINDEX has checked them. Any thread.
+#ifndef DBASPOT_CATALOG_PROPERTY_STALE_H
+#define DBASPOT_CATALOG_PROPERTY_STALE_H
+
+#include "catalog/property/property.h"
+
+bool index_is_stale(const Index *index);
+Status index_set_stale(Ctx *ctx, Scope *scope, Catalog *catalog, Oid index, bool is_stale);
+/* Fails if it is stale. */
+Status index_check_fresh(Ctx *ctx, const Index *index);
+
+bool table_is_stale(const Table *table);
+Status table_set_stale(Ctx *ctx, Scope *scope, Catalog *catalog, Oid table, bool is_stale);
+
+#endif
