@@ -67,6 +67,7 @@ def test_health_covers_every_set(program):
 
         second.kill()
         wait_for(lambda: "no_quorum" in {row[0] for row in first.problems()}, "the loss of the quorum")
+        wait_for(lambda: first.local("SELECT pg_is_in_recovery()") == [["t"]], "the end of its leadership, which cancels queries")
         for command in (("cluster", "status"), ("top",)):
             result = cluster.run(*command, first.url)
             expect(result.returncode == 0 and "no leader with a quorum; it lacks nodes 2, 3" in result.stdout and
@@ -121,6 +122,7 @@ def test_a_wrong_clock_does_not_reach_the_timestamps(program):
         leader, follower, _ = cluster.roles()
         leader.rows(TABLE.format("t", ""))
         expect_equal(cluster.run("backup", leader.url, "--to", archive).returncode, 0)
+        wait_for(lambda: cluster.value("SELECT count(*) FROM dbaspot.events WHERE kind = 'backup'") == "1", "its event")
         leader.shift_clock(86400)
         await_problems(follower, "clock_wrong")
         leader.rows("INSERT INTO t VALUES (101)")
@@ -135,7 +137,6 @@ def test_a_wrong_clock_does_not_reach_the_timestamps(program):
         copy = cluster.new(member=False).data
         wait_for(lambda: cluster.run("restore", "--from", archive, "--data", copy, "--at", moment).returncode == 0, "it")
         expect_equal(cluster.run("shell", copy, "-Atc", "SELECT count(*) FROM t").stdout, "102\n")
-        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.events WHERE kind = 'backup'"), "1")
 
 
 def test_growth_breaks_no_standby_and_no_prepared_transaction(program):

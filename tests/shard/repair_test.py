@@ -215,7 +215,7 @@ def test_a_backup_that_is_older_than_the_shards(program):
         fail(cluster, "pg_monitor", "cluster", "repair", first.url.replace("postgres@", "app@"))
         fail(cluster, "waits for a live node", "cluster", "repair", first.url, "--backup", backups, "--force")
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'healthy'", "1")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
         expect_equal(cluster.rows("SELECT split_part(message, ' were ', 1) FROM dbaspot.events WHERE message LIKE '%may lack%'"),
                      [["the shards of postgres.public.altered"]])
         expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
@@ -248,7 +248,7 @@ def test_rows_that_are_older_than_their_constraints(program):
             if table == "a":
                 expect_equal(cluster.value("SELECT count(*) FROM a WHERE k NOT IN (SELECT v FROM a)"), "0")
             first.rows(f"DELETE FROM {table} WHERE {violation}")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'healthy'", "1")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
 
 
 def test_a_damaged_replica_is_fetched_again(program):

@@ -104,7 +104,8 @@ static Status add_problems(Ctx *ctx, Screen *screen, PgClient *client, bool *has
     strbuf_init_in(text, screen->scope);
     TRY(pg_client_execute(ctx, client,
                           "SET /* top */ dbaspot.consistency = eventual; " OWN_SELECT
-                          "bool_or(role = 'leader' AND live) FROM dbaspot.nodes"));
+                          "bool_or(role = 'leader' AND live) AND NOT EXISTS (SELECT FROM "
+                          "dbaspot.problems WHERE kind = 'no_quorum') FROM dbaspot.nodes"));
     *has_leader = strcmp(pg_client_value(client, 0, 0), "f") != 0;
     if (cluster_describe_problems(screen->scope, client, text)) {
         for (const char *line = strbuf_c(text); *line; line += strcspn(line, "\n") + 1)
