@@ -75,8 +75,8 @@ def holding(directory, needle):
 
 
 class AuditedCluster(ShardedCluster):
-    def new(self, *flags, member=True):
-        node = super().new(*flags, member=member)
+    def new(self, *flags, **options):
+        node = super().new(*flags, **options)
         node.flags += ("--audit-dir", node.disk / "audit")
         return node
 

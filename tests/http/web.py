@@ -41,8 +41,8 @@ class Server(wire.Server):
 
 
 class Cluster(nodes.Cluster):
-    def new(self, *flags, member=True):
-        node = super().new(*flags, member=member)
+    def new(self, *flags, **options):
+        node = super().new(*flags, **options)
         node.http = (node.host, HTTP_PORT)
         node.flags += ("--http-listen", f"{node.host}:{HTTP_PORT}", "--auth", "trust")
         return node
