@@ -152,6 +152,8 @@ static Status weigh_sources(Ctx *ctx, Scope *scope, Coordinator *self, Repair *r
         Timestamp archived_ts;
 
         archived.location = settings_string(self->service->settings, SETTING_ARCHIVE);
+        if (reach_ts == 0 && !str_equal(repair->location, archived.location))
+            FAIL(ctx, E_UNDEFINED_FILE, "that location has no backup of set %u", repair->set);
         TRY(find_reach(ctx, scope, &archived, &archived_ts));
         if (archived_ts > reach_ts) {
             repair->location = archived.location;
