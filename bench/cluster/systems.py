@@ -74,11 +74,14 @@ class RaftCluster(abc.ABC):
     def version(self) -> str:
         return subprocess.check_output([self.program, "--version"], text=True).splitlines()[0]
 
-    def start(self) -> None:
+    def launch(self) -> None:
         """Starts the nodes that are not running."""
         for node in set(NODES) - set(self.processes):
             with open(self.directory / f"{node}.log", "ab") as log:
                 self.processes[node] = subprocess.Popen(self.command(node), stdout=log, stderr=log)
+
+    def start(self) -> None:
+        self.launch()
         wait_for(self.is_settled)
 
     def kill(self, node: int) -> None:
@@ -146,7 +149,7 @@ class Dbaspot(RaftCluster):
 
     def await_stoppable(self, node: int) -> None:
         command = [self.program, "cluster", "can-stop", self.node_url(node), "--wait", "600"]
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        wait_for(lambda: subprocess.run(command, check=False, capture_output=True).returncode == 0)
 
 
 class Etcd(RaftCluster):
