@@ -117,8 +117,9 @@ endif()
 
 # Clusters of real processes: routing, administration, the SQL suite through a follower, and histories under faults.
 if(TARGET dbaspot)
-  foreach(library clock_offset slow_names)
-    add_library(${library} MODULE cluster/${library}.c)
+  foreach(source cluster/clock_offset cluster/slow_names cli/late_interrupt)
+    get_filename_component(library ${source} NAME)
+    add_library(${library} MODULE ${source}.c)
     target_compile_definitions(${library} PRIVATE _GNU_SOURCE)
     target_compile_options(${library} PRIVATE -fno-sanitize=all)
     target_link_options(${library} PRIVATE -fno-sanitize=all)

@@ -193,6 +193,19 @@ def test_interrupt(program):
                 t.run("\\echo still here", "still here\n")
 
 
+def test_interrupt_before_a_read(program):
+    """Ctrl-C takes away the input that the shell was about to read."""
+    for flags in ((), ("-n",)):
+        with Terminal(program, *flags, ":memory:",
+                      LD_PRELOAD=os.path.join(os.path.dirname(program), "tests",
+                                              "liblate_interrupt.so"),
+                      ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "")
+                      + ":verify_asan_link_order=0") as t:
+            t.type("\n")
+            t.see("=# ")
+            t.run("select 'alive';", "alive", "(1 row)")
+
+
 def test_progress(program):
     """A statement that takes long says how far it is, in process and on a server."""
     with Server(program) as server:

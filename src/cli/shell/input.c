@@ -70,10 +70,10 @@ static bool read_more(Input *input)
         input->at = 0;
     }
     char *room = strbuf_reserve(&input->buffer, READ_BYTES);
-    while (!interrupt_wait_input(input->fd))
+    ssize_t count;
+    while ((count = interrupt_read(input->fd, room, READ_BYTES)) < 0 && errno == EINTR)
         if (interrupt_is_set())
             return false;
-    ssize_t count = read(input->fd, room, READ_BYTES);
     if (count < 0)
         input->error = errno;
     input->buffer.len += (size_t)MAX(count, 0);

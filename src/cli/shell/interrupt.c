@@ -8,8 +8,11 @@
 #include "os/clock.h"
 #include "os/thread.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <unistd.h>
 
 #define CANCEL_AGAIN_NS 200000000
 
@@ -87,7 +90,7 @@ void interrupt_clear(void)
 }
 
 /* The signal is let in only while the thread waits: none can slip in between look and wait. */
-bool interrupt_wait_input(int fd)
+static bool wait_input(int fd)
 {
     struct pollfd input = {.fd = fd, .events = POLLIN};
     sigset_t only, old;
@@ -100,6 +103,24 @@ bool interrupt_wait_input(int fd)
         ready = ppoll(&input, 1, NULL, &old);
     (void)sigprocmask(SIG_SETMASK, &old, NULL);
     return ready > 0;
+}
+
+/* Ctrl-C and Ctrl-Z empty a terminal's queue, so the input that ended the wait may be gone. */
+ssize_t interrupt_read(int fd, void *buffer, size_t size)
+{
+    if (!wait_input(fd)) {
+        errno = EINTR;
+        return -1;
+    }
+    int flags = isatty(fd) ? fcntl(fd, F_GETFL) : -1;
+    if (flags < 0)
+        return read(fd, buffer, size);
+    (void)fcntl(fd, F_SETFL, flags | O_NONBLOCK);
+    ssize_t count = read(fd, buffer, size);
+    int error = errno;
+    (void)fcntl(fd, F_SETFL, flags);
+    errno = error == EAGAIN ? EINTR : error;
+    return count;
 }
 
 void interrupt_wait_until(int64_t deadline_ns)

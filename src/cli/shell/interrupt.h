@@ -8,6 +8,8 @@
 
 #include "cli/shell/target/target.h"
 
+#include <sys/types.h>
+
 /* Takes over SIGINT for the process. */
 Status interrupt_open(Ctx *ctx);
 void interrupt_close(void);
@@ -15,8 +17,9 @@ void interrupt_close(void);
 void interrupt_guard(Target *target);
 bool interrupt_is_set(void);
 void interrupt_clear(void);
-/* Waits until a read from `fd` will not block; false: a signal came first. */
-bool interrupt_wait_input(int fd);
+/* As read(2), but it never waits once an interrupt has come. It fails with EINTR then, and after
+   other signals. */
+ssize_t interrupt_read(int fd, void *buffer, size_t size);
 /* Returns at that clock_mono_ns time, or as soon as an interrupt comes. */
 void interrupt_wait_until(int64_t deadline_ns);
 

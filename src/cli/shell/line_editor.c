@@ -10,6 +10,7 @@
 #include "cli/shell/interrupt.h"
 #include "cli/shell/print/output.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <histedit.h>
 #include <limits.h>
@@ -91,13 +92,14 @@ static int read_character(EditLine *edit, wchar_t *out)
     while (length < sizeof bytes) {
         mbstate_t state = {0};
         follow_size(editor_of(edit));
-        if (!interrupt_wait_input(STDIN_FILENO)) {
+        ssize_t count = interrupt_read(STDIN_FILENO, bytes + length, 1);
+        if (count < 0 && errno == EINTR) {
             if (interrupt_is_set())
                 return 0;
             take_terminal_back(edit);
             continue;
         }
-        if (read(STDIN_FILENO, bytes + length, 1) != 1)
+        if (count != 1)
             return 0;
         length++;
         size_t taken = mbrtowc(out, bytes, length, &state);
