@@ -200,3 +200,18 @@ Status admin_repair_set(Session *session, FuncCall *call, const Datum *arg, Datu
                          "the source of a repair must be newest, replica, backup or nothing");
     return st;
 }
+
+Status admin_find_reach(Session *session, FuncCall *call, const Datum *arg, Datum *out)
+{
+    Status st = OK;
+    const ClusterControl *cluster;
+    Timestamp ts;
+
+    TRY(find_cluster(session, call->ctx, &cluster));
+    TRY(cluster->shards.find_reach(cluster->shards.arg, call->ctx, (uint32_t)arg[0].int32,
+                                   datum_str(&arg[1]), &ts));
+    out->int64 = (int64_t)(ts >> TIMESTAMP_COUNTER_BITS) - EPOCH_2000_US;
+    out->is_null = ts == 0;
+done:
+    return st;
+}

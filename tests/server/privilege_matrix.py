@@ -287,6 +287,7 @@ OWN_STATEMENTS = {
     **dict.fromkeys(each("SELECT count(*) FROM dbaspot.{}", "sets", "problems"), {*ROLES, "read-only"}),
     **dict.fromkeys(each("SELECT count(*) FROM dbaspot.{}", "events", "set_contents", "server_log"), {"analyst"}),
     "SELECT dbaspot_cluster_repair(1, 'declare-lost', '')": set(),
+    "SELECT dbaspot_cluster_backup_reach(1, '')": set(),
     "REINDEX (REPAIR) TABLE s.t; SELECT": OWNERS,
     INCREMENTAL.format("open.new") + "; TABLE open.new": OWNERS | {"grantee"},
     "INSERT INTO s.t VALUES (2, 2); SELECT FROM s.live WHERE n = 2": OWNERS | {"grantee"},

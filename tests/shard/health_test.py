@@ -61,6 +61,10 @@ def test_health_covers_every_set(program):
             for text in ("TABLE dbaspot.events", "TABLE dbaspot.server_log", "TABLE dbaspot.set_contents",
                          "SELECT dbaspot_cluster_repair(1, 'nothing', '')"):
                 expect_error(client, text, "42501")
+        first.rows("SELECT dbaspot.create_tenant('acme'); ALTER ROLE acme LOGIN")
+        first.rows("CREATE DATABASE acme OWNER acme")
+        said = cluster.run("cluster", "status", first.url.replace("postgres@", "acme@").replace("/postgres", "/acme"))
+        expect("A tenant does not see" in said.stdout, str(said))
         wait_for(lambda: cluster.rows(f"SELECT 1 FROM dbaspot.events WHERE kind = 'problem' AND node = {ids[third]}"),
                  "the event")
         first.connect().run("INSERT INTO t VALUES (1, 'row-text'::int)")

@@ -145,10 +145,11 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         expect(count == 0 and f"--stale-sets {lost}" in said, said)
         count, said = restored_count(cluster, archive, "t, plain", "--stale-sets", lost)
         expect(count == 400 and "postgres.public.t" in said, said)
-        fail(cluster, "no surviving replica", "cluster", "repair", first.url, "--force")
+        said = succeed(cluster, "cluster", "repair", first.url, "--backup", first.disk / "nowhere")
+        expect("The log archive restores these shards to 2" in said and "The backup has no copy" in said, said)
         fail(cluster, "has no backup of set", "cluster", "repair", first.url, "--force", "--backup", first.disk / "nowhere")
         fail(cluster, "holds no backups", "cluster", "repair", first.url, "--force", "--from", "backup", "--backup", first.disk / "nowhere")
-        succeed(cluster, "cluster", "repair", first.url, "--force", "--from", "backup")
+        succeed(cluster, "cluster", "repair", first.url, "--force")
         expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
         third.start().ready()
         cluster.await_health()
@@ -214,12 +215,49 @@ def test_a_backup_that_is_older_than_the_shards(program):
         data.kill()
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
         fail(cluster, "pg_monitor", "cluster", "repair", first.url.replace("postgres@", "app@"))
+        fail(cluster, "no surviving replica", "cluster", "repair", first.url, "--force")
+        fail(cluster, "no live node has a replica", "cluster", "repair", first.url, "--force", "--from", "replica")
+        expect_equal(cluster.value("SELECT bool_and(indisvalid) FROM pg_index"), "t")
         fail(cluster, "waits for a live node", "cluster", "repair", first.url, "--backup", backups, "--force")
         cluster.add("--region", "data")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
         expect_equal(cluster.rows("SELECT split_part(message, ' were ', 1) FROM dbaspot.events WHERE message LIKE '%may lack%'"),
-                     [["the shards of postgres.public.altered"]])
+                     [["the rows of postgres.public.altered"]])
         expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
+
+
+def test_shards_that_came_after_the_backup(program):
+    """Their rows were in the home group, in other shards of the set, or in other sets. Some sets are younger than the backup."""
+    flags = (*FLAGS, "--replication-factor", "1", "--cluster-replace-after", "1h", "--auto-shard-size", "1MB")
+    with ShardedCluster(program, size=0, flags=flags) as cluster:
+        first, older = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        for table in ("moved", "widened", "emptied"):
+            first.rows(TABLE.format(table, "regions = 'data', replicas = 1"))
+        first.rows("CREATE TABLE grown (k int PRIMARY KEY, u int UNIQUE, note text); INSERT INTO grown SELECT * FROM moved")
+        backups = cluster.directory / "backups"
+        succeed(cluster, "backup", first.url, "--to", backups)
+        first.rows("INSERT INTO grown SELECT g, -g, (SELECT string_agg(md5(g || '-' || h), '') FROM generate_series(1, 30) h) "
+                   "FROM generate_series(1001, 4000) g")
+        first.rows("ALTER TABLE widened ADD note text DEFAULT 'x'; TRUNCATE emptied")
+        younger = cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(DISTINCT (table_name, leader)) FROM dbaspot.shards WHERE rows > 0 "
+                    "AND table_name IN ('moved', 'grown', 'widened')", "7")
+        cluster.await_shards()
+        lost = cluster.value("SELECT count(*) FROM dbaspot.sets")
+        for node in (older, younger):
+            node.kill()
+            cluster.nodes.remove(node)
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", lost)
+        succeed(cluster, "cluster", "repair", first.url, "--from", "backup", "--backup", backups, "--force")
+        for table in ("moved", "grown", "widened"):
+            expect_equal(first.rows(f"SELECT count(*), sum(k + u), (SELECT k FROM {table} WHERE u = -7) FROM {table} WHERE k <= 300"),
+                         [["300", "0", "7"]])
+        expect_equal(first.rows("SELECT min(note), (SELECT count(*) FROM emptied) FROM widened"), [["x", "0"]])
+        first.rows("INSERT INTO moved VALUES (301, -301)")
+        succeed(cluster, "backup", first.url, "--to", backups)
+        expect_equal(restored_count(cluster, backups, "moved")[0], 301)
 
 
 def test_rows_that_are_older_than_their_constraints(program):

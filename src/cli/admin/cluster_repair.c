@@ -15,10 +15,44 @@
 
 typedef struct LostSet {
     const char *id, *replicas, *survivor, *survivor_commit;
-    const char *source; /* NULL: the operator must choose */
+    const char *archive_reach, *backup_reach; /* empty: it has no backup; NULL: not known */
+    const char *source;                       /* NULL: the operator must choose */
 } LostSet;
 
 typedef ARRAY(LostSet) LostSets;
+
+static Status find_reach(Ctx *ctx, Scope *scope, PgClient *client, const char *set,
+                         const char *location, const char **out)
+{
+    Status st = pg_client_run(ctx, client, "reach", (const char *[]){set, location}, 2);
+
+    if (st == OK)
+        *out = scope_strdup(scope, pg_client_value(client, 0, 0));
+    return st;
+}
+
+/* Only superusers may have the server read backups. An archive that cannot be read is no obstacle
+   to a repair from elsewhere. */
+static Status find_reaches(Ctx *ctx, Scope *scope, PgClient *client,
+                           const ClusterArguments *arguments, LostSets *sets)
+{
+    Status st = OK;
+
+    TRY(pg_client_execute(ctx, client, "SELECT WHERE current_setting('is_superuser')::bool"));
+    if (pg_client_rows_count(client) == 0)
+        return OK;
+    TRY(pg_client_prepare(ctx, client, "reach", "SELECT dbaspot_cluster_backup_reach($1, $2)"));
+    for (LostSet *set = sets->data; set < sets->data + sets->count; set++) {
+        if (find_reach(ctx, scope, client, set->id, "", &set->archive_reach) != OK) {
+            fprintf(stderr, "The log archive cannot be read: %s\n", ctx->error.message);
+            error_clear(ctx);
+        }
+        if (arguments->backup)
+            TRY(find_reach(ctx, scope, client, set->id, arguments->backup, &set->backup_reach));
+    }
+done:
+    return st;
+}
 
 static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
                              const ClusterArguments *arguments, LostSets *out)
@@ -45,17 +79,33 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
         LostSet set = {scope_strdup(scope, pg_client_value(client, row, 0)),
                        scope_strdup(scope, pg_client_value(client, row, 1)),
                        scope_strdup(scope, pg_client_value(client, row, 2)),
-                       scope_strdup(scope, pg_client_value(client, row, 3)), arguments->from};
+                       scope_strdup(scope, pg_client_value(client, row, 3)),
+                       NULL,
+                       NULL,
+                       arguments->from};
 
-        if (!set.source && (arguments->backup || set.survivor[0]))
-            set.source = "newest";
         array_push(scope, out, set);
+    }
+    TRY(find_reaches(ctx, scope, client, arguments, out));
+    for (LostSet *set = out->data; set < out->data + out->count; set++) {
+        bool has_archive = set->archive_reach && set->archive_reach[0];
+
+        if (!set->source && (arguments->backup || set->survivor[0] || has_archive))
+            set->source = "newest";
     }
     if (arguments->id && out->count == 0)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "set %s has a quorum, or does not exist",
              arguments->id);
 done:
     return st;
+}
+
+static void print_reach(const char *source, const char *reach)
+{
+    if (reach && reach[0])
+        printf("%s restores these shards to %s.\n", source, reach);
+    else if (reach)
+        printf("%s has no copy of these shards.\n", source);
 }
 
 static void print_stake(const LostSet *set)
@@ -66,9 +116,11 @@ static void print_stake(const LostSet *set)
                set->survivor, set->survivor_commit);
     else
         puts("No live node has a replica.");
-    puts("A repair --from backup loses the commits that are in no backup or log archive, and the "
-         "rows of shards that such commits moved here. It brings back rows that they deleted or "
-         "erased.\n"
+    print_reach("The log archive", set->archive_reach);
+    print_reach("The backup", set->backup_reach);
+    puts("A repair --from backup loses the commits that are in no backup or log archive, and "
+         "brings back rows that they deleted or erased. If they rewrote a table, its older rows "
+         "must be copied from the backup by hand.\n"
          "By default, the one of these two that has the later commits is used.\n"
          "A repair --from nothing loses all rows of these shards.\n");
 }

@@ -92,6 +92,10 @@ Status cluster_print_status(Ctx *ctx, Scope *scope, PgClient *client, bool json)
     strbuf_init_in(problems, scope);
     if (cluster_describe_problems(scope, client, problems))
         printf("\n%s", strbuf_c(problems));
+    else if (try_query(
+                 client,
+                 "SELECT FROM dbaspot.tenant_objects WHERE kind = 'role' AND name = current_user"))
+        puts("\nA tenant does not see the cluster's sets and problems.");
 done:
     return st;
 }

@@ -99,6 +99,8 @@ typedef struct ShardControl {
     void (*health)(void *arg, Scope *scope, ClusterHealth *out);
     /* Starts to found a set without a quorum anew. An empty `location` means the log archive. */
     Status (*repair)(void *arg, Ctx *ctx, uint32_t set, RepairSource source, Str location);
+    /* The time to which a repair from that location would restore the set; 0: it has no backup. */
+    Status (*find_reach)(void *arg, Ctx *ctx, uint32_t set, Str location, Timestamp *out);
     /* On the leader: appends what cluster_activity_serve answers on each live follower. */
     void (*ask_followers)(void *arg, Str request, StrBuf *answers);
 } ShardControl;

@@ -8,6 +8,11 @@
 #include "session/own_session.h"
 #include "shard/coord/shard_map.h"
 
+#include <stdlib.h>
+
+/* The relations before and after, in decimal, with a blank between. */
+#define PROPERTY_SHARDED_FROM "sharded_from"
+
 typedef struct TableSearch {
     Ctx *ctx;
     Scope *scope, *scratch;
@@ -80,6 +85,24 @@ Status contents_keep_reshaped(Ctx *ctx, Storage *home, Timestamp ts, TableList *
     tables->count = kept;
 done:
     return st;
+}
+
+void contents_note_sharding(Scope *scope, Table *table, RelationId to)
+{
+    property_set(
+        scope, &table->object, "",
+        (Property){PROPERTY_SHARDED_FROM, scope_printf(scope, "%u %u", table->relation_id, to)});
+}
+
+RelationId contents_former_relation(const Table *table)
+{
+    const char *value = property_get(&table->object, PROPERTY_SHARDED_FROM);
+    char *rest;
+
+    if (!value)
+        return 0;
+    RelationId former = (RelationId)strtoul(value, &rest, 10);
+    return strtoul(rest, NULL, 10) == table->relation_id ? former : 0;
 }
 
 const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables)

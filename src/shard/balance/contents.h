@@ -15,6 +15,10 @@ Status contents_find_tables(Ctx *ctx, Scope *scope, Storage *home, const Catalog
                             const bool sets[SETS_MAX], TableList *out);
 /* Keeps those whose rows were given other shards, or another definition, after `ts`. */
 Status contents_keep_reshaped(Ctx *ctx, Storage *home, Timestamp ts, TableList *tables);
+/* For a table that is sharded with its keys and rows unchanged, into the relation `to`. */
+void contents_note_sharding(Scope *scope, Table *table, RelationId to);
+/* The relation that its rows were in before that; 0 if they have been rewritten since. */
+RelationId contents_former_relation(const Table *table);
 /* Their full names, separated by commas. */
 const char *contents_name_tables(Scope *scope, const Catalog *catalog, const TableList *tables);
 /* An index's entries can be in other sets than their rows. */

@@ -8,6 +8,7 @@
 #include "catalog/table_shards.h"
 #include "session/own_session.h"
 #include "shard/balance/blocks.h"
+#include "shard/balance/contents.h"
 #include "shard/balance/move.h"
 #include "shard/health/events.h"
 #include "shard/health/health.h"
@@ -165,8 +166,9 @@ static Status run_steps(Ctx *ctx, ShardConversion *self)
     TRY(step_lock_writers(ctx, step, &tag, TABLE_ACCESS_EXCLUSIVE - TABLE_ACCESS_SHARE, catch_up));
     TRY(catch_up(ctx, step, true, &keys));
     TRY(refresh(ctx, self, &catalog));
-    TRY(table_put_relocated(ctx, catalog, (const Table *)catalog_by_oid(catalog, tag.object),
-                            self->to));
+    Table table = *(const Table *)catalog_by_oid(catalog, tag.object);
+    contents_note_sharding(step->scope, &table, self->to[0]);
+    TRY(table_put_relocated(ctx, catalog, &table, self->to));
     TRY(mark(ctx, self, SHARD_MARK_FILLED));
     for (uint32_t i = 0; i < self->count; i++)
         TRY(txn_drop_relation(ctx, step->txn, self->from[i]));

@@ -25,8 +25,9 @@ typedef struct LifeCycle {
 /* Between two moves, on the mover's thread. It logs its errors. */
 void life_cycle_step(LifeCycle *self, Scope *scope);
 
-/* repair.c. The first function is ShardControl.repair. */
+/* repair.c. The first two are ShardControl.repair and ShardControl.find_reach. */
 Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource source, Str location);
+Status repair_find_reach(void *coordinator, Ctx *ctx, uint32_t set, Str location, Timestamp *out);
 /* For a set that has been founded anew: gives it the pieces that the catalog names. */
 Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, bool *has_pieces);
 /* Drops the set's pieces that no shard map names. STATUS_RETRY: not now. */

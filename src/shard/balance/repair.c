@@ -3,9 +3,10 @@
 // Repairs a set that has lost its quorum. The operator's command begins a new incarnation, whose
 // founder starts from a replica, a backup or nothing (set/refounding.h). What it then holds may be
 // older than the catalog and than the other sets, so its pieces and indexes are put right.
-#include "backup/parts.h"
+
 #include "catalog/property/stale.h"
 #include "node/piece.h"
+#include "shard/backup/refill.h"
 #include "shard/balance/contents.h"
 #include "shard/balance/life_cycle.h"
 #include "shard/balance/move.h"
@@ -22,16 +23,22 @@ typedef struct Repair {
     RepairSource source;
     Str location;
     const Standing *standing;
-    const char *reshaped; /* the tables whose shards are newer than the backup; NULL: none */
+
 } Repair;
+
+static Status check_exists(Ctx *ctx, SetId set, const SetTable *table)
+{
+    if (set == 0 || set > table->last || !set_may_have_rows(&table->sets[set]))
+        return error_raise(ctx, E_UNDEFINED_OBJECT, "set %d does not exist", (int32_t)set);
+    return OK;
+}
 
 static Status check_lost(Ctx *ctx, const Repair *repair, const SetTable *table)
 {
     const SetTable *seen = &repair->standing->facts.table;
 
-    if (repair->set == 0 || repair->set > table->last ||
-        !set_may_have_rows(&table->sets[repair->set]))
-        return error_raise(ctx, E_UNDEFINED_OBJECT, "set %d does not exist", (int32_t)repair->set);
+    if (check_exists(ctx, repair->set, table) != OK)
+        return ctx->error.status;
     const GroupStanding *group = &repair->standing->groups[repair->set];
     if (repair->set > seen->last ||
         seen->sets[repair->set].incarnation != table->sets[repair->set].incarnation)
@@ -119,63 +126,74 @@ done:
 /* 0 if the location has no backup of the set. */
 static Status find_reach(Ctx *ctx, Scope *scope, const Repair *repair, Timestamp *out)
 {
-    Status st = OK;
-    Repository *outer, *part;
+    Repository *repository;
 
     *out = 0;
     if (repair->location.len == 0)
         return OK;
-    TRY(repository_open(ctx, scope, str_to_c(scope, repair->location), &outer));
-    TRY(parts_open(ctx, outer, repair->standing->facts.table.sets[repair->set].database_id, &part));
-    TRY(backup_reach(ctx, part, out));
-done:
+    Status st = repository_open(ctx, scope, str_to_c(scope, repair->location), &repository);
+    if (st == OK)
+        st = refill_reach(ctx, repository, &repair->standing->facts.table.sets[repair->set], out);
     if (st != E_UNDEFINED_FILE)
         return st;
     error_clear(ctx);
     return OK;
 }
 
-/* A replica that was down before the others can be far behind the log archive. A backup has a
-   table's rows where they were at its time, so the set's part of it lacks those that came later. */
-static Status weigh_sources(Ctx *ctx, Scope *scope, Coordinator *self, Repair *repair)
+/* Changes the location to the log archive if that has later commits. */
+static Status find_newest_backup(Ctx *ctx, Scope *scope, Coordinator *self, Repair *repair,
+                                 Timestamp *reach_ts)
 {
     Status st = OK;
-    const GroupStanding *group = &repair->standing->groups[repair->set];
-    const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
-    bool sets[SETS_MAX] = {0};
-    Timestamp reach_ts;
-    TableList tables;
+    Repair archived = *repair;
+    Timestamp archived_ts;
 
-    TRY(find_reach(ctx, scope, repair, &reach_ts));
-    if (repair->source == REPAIR_FROM_NEWEST) {
-        Repair archived = *repair;
-        Timestamp archived_ts;
-
-        archived.location = settings_string(self->service->settings, SETTING_ARCHIVE);
-        if (reach_ts == 0 && !str_equal(repair->location, archived.location))
-            FAIL(ctx, E_UNDEFINED_FILE, "that location has no backup of set %u", repair->set);
-        TRY(find_reach(ctx, scope, &archived, &archived_ts));
-        if (archived_ts > reach_ts) {
-            repair->location = archived.location;
-            reach_ts = archived_ts;
-        }
+    archived.location = settings_string(self->service->settings, SETTING_ARCHIVE);
+    TRY(find_reach(ctx, scope, repair, reach_ts));
+    if (str_equal(repair->location, archived.location))
+        return OK;
+    if (*reach_ts == 0)
+        FAIL(ctx, E_UNDEFINED_FILE, "that location has no backup of set %u", repair->set);
+    TRY(find_reach(ctx, scope, &archived, &archived_ts));
+    if (archived_ts > *reach_ts) {
+        repair->location = archived.location;
+        *reach_ts = archived_ts;
     }
-    bool is_replica_newer = group->survivor && group->survivor_last.commit_ts >= reach_ts;
-    if (repair->source == REPAIR_FROM_NEWEST)
-        repair->source = is_replica_newer ? REPAIR_FROM_REPLICA : REPAIR_FROM_BACKUP;
-    if (repair->source != REPAIR_FROM_BACKUP || reach_ts == 0)
-        goto done;
-    sets[repair->set] = true;
-    TRY(contents_find_tables(ctx, scope, self->node->storage, catalog, sets, &tables));
-    TRY(contents_keep_reshaped(ctx, self->node->storage, reach_ts, &tables));
-    if (tables.count)
-        repair->reshaped = contents_name_tables(scope, catalog, &tables);
-    if (tables.count && is_replica_newer)
-        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE,
-             "the backup is older than the shards of %.2000s, and node %u has a newer replica of "
-             "set %u; repair it from that",
-             repair->reshaped, group->survivor, repair->set);
 done:
+    return st;
+}
+
+/* A replica that was down before the others can be far behind the log archive. */
+static Status choose_newest(Ctx *ctx, Scope *scope, Coordinator *self, Repair *repair)
+{
+    const GroupStanding *group = &repair->standing->groups[repair->set];
+    Timestamp reach_ts;
+    Status st = find_newest_backup(ctx, scope, self, repair, &reach_ts);
+
+    repair->source = st == OK && group->survivor && group->survivor_last.commit_ts >= reach_ts
+                         ? REPAIR_FROM_REPLICA
+                         : REPAIR_FROM_BACKUP;
+    return st;
+}
+
+static Repair describe_repair(Scope *scope, Coordinator *self, SetId set, Str location)
+{
+    return (Repair){.set = set,
+                    .location = location.len
+                                    ? location
+                                    : settings_string(self->service->settings, SETTING_ARCHIVE),
+                    .standing = health_assess(self->service, scope)};
+}
+
+Status repair_find_reach(void *coordinator, Ctx *ctx, uint32_t set, Str location, Timestamp *out)
+{
+    Scope *scope = scope_open(NULL, "repair");
+    Repair repair = describe_repair(scope, coordinator, set, location);
+    Status st = check_exists(ctx, set, &repair.standing->facts.table);
+
+    if (st == OK)
+        st = find_reach(ctx, scope, &repair, out);
+    scope_close(scope);
     return st;
 }
 
@@ -187,15 +205,16 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     Status st = OK;
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "repair");
-    Repair repair = {set, source,
-                     location.len ? location
-                                  : settings_string(self->service->settings, SETTING_ARCHIVE),
-                     health_assess(self->service, scope), NULL};
+    Repair repair = describe_repair(scope, self, set, location);
+
+    repair.source = source;
 
     TRY(coordinator_check(ctx, self));
     TRY(check_lost(ctx, &repair, &repair.standing->facts.table));
-    if (source == REPAIR_FROM_NEWEST || source == REPAIR_FROM_BACKUP)
-        TRY(weigh_sources(ctx, scope, self, &repair));
+    if (source == REPAIR_FROM_NEWEST)
+        TRY(choose_newest(ctx, scope, self, &repair));
+    /* On a copy first: only the repair's end clears the marks. */
+    TRY(begin_incarnation(ctx, &repair, coordinator_table(self, scope)));
     do
         st = mark_stale(ctx, scope, self, set);
     while (st == STATUS_RETRY);
@@ -204,13 +223,7 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     shard_log(self->service, "repairing set %u from %s", set, sources[repair.source]);
     events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
                "began to repair set %u from %s", set, sources[repair.source]);
-    if (repair.reshaped)
-        events_add(
-            self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
-            "the shards of %.2000s were created, moved or altered after the backup, so set %u may "
-            "lack even their older rows; "
-            "restore the whole backup into another directory, and copy the missing rows from there",
-            repair.reshaped, set);
+
 done:
     scope_close(scope);
     return st;
@@ -294,6 +307,14 @@ static Status rebuild_indexes(Ctx *ctx, Coordinator *self, const Catalog *catalo
     return ctx->error.status;
 }
 
+static Timestamp find_durable_ts(Coordinator *self, SetId set)
+{
+    mutex_lock(&self->mutex);
+    Timestamp ts = self->reports[set].durable_ts;
+    mutex_unlock(&self->mutex);
+    return ts;
+}
+
 Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, bool *has_pieces)
 {
     Status st = OK;
@@ -305,6 +326,8 @@ Status repair_finish(Ctx *ctx, Scope *scope, Coordinator *self, SetId set, bool 
     TRY(contents_find_tables(ctx, scope, self->node->storage, catalog, sets, &tables));
     for (uint32_t i = 0; !*has_pieces && i < tables.count; i++)
         TRY(restore_pieces(ctx, scope, self, set, tables.data[i]->object.oid));
+    if (!*has_pieces) /* the rows that a refill has added may be ahead of this node's clock */
+        TRY(coordinator_tick(ctx, self, find_durable_ts(self, set)));
     *has_pieces = true;
     TRY(rebuild_indexes(ctx, self, catalog, &tables));
     self->may_have_orphans[set] = true;

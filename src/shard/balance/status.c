@@ -216,5 +216,6 @@ ShardControl coordinator_control(Coordinator *self)
                           .ask_followers = ask_followers,
                           .pause_moves = director_pause_moves,
                           .health = describe_health,
-                          .repair = repair_start};
+                          .repair = repair_start,
+                          .find_reach = repair_find_reach};
 }

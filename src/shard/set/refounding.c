@@ -4,10 +4,13 @@
 // See refounding.h.
 #include "shard/set/refounding.h"
 
-#include "backup/parts.h"
+#include "shard/backup/refill.h"
+#include "shard/health/events.h"
 
 struct Refounding {
+    ShardService *service;
     Settings *settings;
+    SetId id;
     SetInfo set;
     char *backup, *restored_dir;
     Thread thread;
@@ -36,15 +39,19 @@ done:
 static Status restore_backup(Ctx *ctx, Scope *scope, const Refounding *self)
 {
     Status st = OK;
-    Repository *outer, *part;
-    RestoreResult result;
+    Refill refill = {self->service, self->id, &self->set, NULL, self->settings, self->restored_dir};
+    const char *lacking;
 
     TRY(files_remove_tree(ctx, files_os(), self->restored_dir));
-    TRY(repository_open(ctx, scope, self->backup, &outer));
-    TRY(parts_open(ctx, outer, self->set.database_id, &part));
-    TRY(backup_restore(ctx, part,
-                       &(RestoreOptions){.dir = self->restored_dir, .settings = self->settings},
-                       &(Meter){0}, &result));
+    TRY(repository_open(ctx, scope, self->backup, &refill.repository));
+    TRY(refill_restore(ctx, &refill, &lacking));
+    if (lacking)
+        events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = self->id},
+                   "the rows of %.2000s were rewritten or truncated after the backup, or are not "
+                   "in it, so set %u may "
+                   "lack even their older rows; restore the whole backup into another directory, "
+                   "and copy the missing rows from there",
+                   lacking, self->id);
 done:
     return st;
 }
@@ -61,13 +68,15 @@ static void refounding_main(void *arg)
     self->is_done = true;
 }
 
-Refounding *refounding_start(Settings *settings, const SetInfo *set, const char *backup,
-                             const char *restored_dir)
+Refounding *refounding_start(ShardService *service, Settings *settings, SetId id,
+                             const SetInfo *set, const char *backup, const char *restored_dir)
 {
     Refounding *self = mem_alloc(sizeof *self);
 
     ASSERT(set->origin != ORIGIN_NOTHING);
-    *self = (Refounding){.settings = settings,
+    *self = (Refounding){.service = service,
+                         .settings = settings,
+                         .id = id,
                          .set = *set,
                          .backup = mem_strdup(backup),
                          .restored_dir = mem_strdup(restored_dir),

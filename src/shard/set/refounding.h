@@ -12,8 +12,8 @@ typedef struct Refounding Refounding;
 
 /* Takes the settings over; they name the replica's directory. For ORIGIN_REPLICA the replica must
    be closed, and is changed in place. For ORIGIN_BACKUP the result is in `restored_dir`. */
-Refounding *refounding_start(Settings *settings, const SetInfo *set, const char *backup,
-                             const char *restored_dir);
+Refounding *refounding_start(ShardService *service, Settings *settings, SetId id,
+                             const SetInfo *set, const char *backup, const char *restored_dir);
 bool refounding_is_done(const Refounding *self);
 /* Cancels it if it is not done, frees it, and returns its result. */
 Status refounding_end(Ctx *ctx, Refounding *self);

@@ -243,8 +243,8 @@ static Status start_refounding(Ctx *ctx, Replica *self, const ReplicaOrders *ord
     if (self->refounding_for != orders->set.incarnation)
         notes_clear(self->participant.service->notes, PROBLEM_REPAIR_FAILING, self->id);
     self->refounding_for = orders->set.incarnation;
-    self->refounding = refounding_start(settings, &orders->set, orders->backup,
-                                        restored_dir_of(self, orders->scratch));
+    self->refounding = refounding_start(self->participant.service, settings, self->id, &orders->set,
+                                        orders->backup, restored_dir_of(self, orders->scratch));
     return OK;
 }
 
