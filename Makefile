@@ -38,9 +38,13 @@ release: | build  ## build/release/dbaspot, with everything it needs installed
 test: | build  ## the whole suite: most under ASan and UBSan, some optimized or under ThreadSanitizer
 	@tools/setup test
 	@$(call build_preset,asan)
+	@tools/run_tests.py build/asan --take optimized=build/optimized --take threads=build/tsan \
+		--meanwhile 'make test-builds BUILD_JOBS=$(BUILD_JOBS)'
+
+.PHONY: test-builds
+test-builds: | build
 	@$(call build_preset,optimized,--target dbaspot slt)
 	@$(call build_preset,tsan,--target dbaspot)
-	@tools/run_tests.py build/asan --take optimized=build/optimized --take threads=build/tsan
 
 .PHONY: check
 check: | build  ## format, tidy, headers alone, unit and SQL tests on the dev build: about two minutes

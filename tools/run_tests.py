@@ -3,7 +3,7 @@
 """Runs the tests that ctest knows, two at a time, and counts their cases.
 
     tools/run_tests.py BUILD_DIR [--label L]... [--name REGEX] [--take L=DIR]... [--jobs N]
-                       [--verbose] [--no-total]
+                       [--meanwhile COMMAND] [--verbose] [--no-total]
 
 Each test is a process with a time limit; when it runs over, it and its children are killed. Cases
 are counted from its output: cmocka's summary, or lines `N passed, N failed`; a test that prints
@@ -27,6 +27,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 DEFAULT_TIMEOUT_S = 300
+BUILD_TIMEOUT_S = 3600
+# Linux shares the CPU among sessions first, so the session needs the low priority too.
+IN_IDLE_TIME = '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 sh -c "$0"'
 SHOWN_BYTES_MAX = 60_000
 SUMMARY_LINES_MAX = 26  # CI shows the last 30 lines
 SUMMARY_WIDTH_MAX = 240
@@ -216,12 +219,22 @@ def read_times(path):
         return {}
 
 
-def take(tests: list[Test], label: str, build_dir: str) -> list[Test]:
-    """Replaces the tests that have the label with those of another build."""
+def take(label: str, build_dir: str) -> list[Test]:
+    """The tests of another build that have the label."""
     taken = [test for test in list_tests(build_dir) if label in test.labels]
     if not taken:
         sys.exit(f"{build_dir} has no test with the label {label}")
-    return [test for test in tests if label not in test.labels] + taken
+    return taken
+
+
+def build_in_idle_time(command: str, report: Report) -> bool:
+    """Many tests wait more than they compute. A build that fails counts as a failed test."""
+    build = Test({"name": "build", "command": ["sh", "-c", IN_IDLE_TIME, command],
+                  "properties": [{"name": "TIMEOUT", "value": BUILD_TIMEOUT_S}]})
+    result = run_test(build)
+    result.passed = 0
+    report.add(build, result)
+    return not result.failed
 
 
 def select(tests, arguments):
@@ -243,21 +256,35 @@ def main():
     parser.add_argument("--name", help="only tests whose name matches this regular expression")
     parser.add_argument("--take", action="append", default=[], metavar="LABEL=DIR",
                         help="run the tests with this label from another build")
+    parser.add_argument("--meanwhile", metavar="COMMAND",
+                        help="makes the builds that --take names, while the other tests run")
     parser.add_argument("--jobs", type=int, default=int(os.environ.get("TEST_JOBS", "2")))
     parser.add_argument("--verbose", action="store_true", help="show the output of every test")
     parser.add_argument("--no-total", action="store_true", help="leave out the last line")
     arguments = parser.parse_args()
 
-    tests = list_tests(arguments.build_dir)
-    for option in arguments.take:
-        tests = take(tests, *option.split("=", 1))
-    tests = select(tests, arguments)
+    others = dict(option.split("=", 1) for option in arguments.take)
     times_path = os.path.join(arguments.build_dir, "test_times.json")
     times = read_times(times_path)
-    tests.sort(key=lambda t: (-times.get(t.name, 0.0), -t.timeout_s))  # the longest first
     report = Report(arguments.verbose)
+    tests, runs = [], []
     with ThreadPoolExecutor(max(1, arguments.jobs)) as pool:
-        list(pool.map(lambda t: report.add(t, run_test(t)), [t for t in tests if not t.serial]))
+
+        def start(more):
+            more = select(more, arguments)
+            more.sort(key=lambda t: (-times.get(t.name, 0.0), -t.timeout_s))  # the longest first
+            tests.extend(more)
+            runs.extend(pool.submit(lambda t=t: report.add(t, run_test(t)))
+                        for t in more if not t.serial)
+
+        try:
+            start([t for t in list_tests(arguments.build_dir) if not set(t.labels) & set(others)])
+            if not arguments.meanwhile or build_in_idle_time(arguments.meanwhile, report):
+                start([t for label, build_dir in others.items() for t in take(label, build_dir)])
+            for run in runs:
+                run.result()
+        finally:
+            pool.shutdown(cancel_futures=True)
     for test in tests:
         if test.serial:
             report.add(test, run_test(test))

@@ -80,7 +80,13 @@ def labels_choose_the_build():
         for directory, stays, moves in (first, "true", "false"), (second, "false", "true"):
             add_test(directory, "stays", stays, "")
             add_test(directory, "moves", moves, "LABELS other")
-        return run_runner(first, "--take", f"other={second}") == ("2 passed, 0 failed", 0)
+        taking = (first, "--take", f"other={second}")
+        hidden = f"{second}/CTestTestfile.cmake"
+        is_taken = run_runner(*taking) == ("2 passed, 0 failed", 0)
+        os.rename(hidden, hidden + ".later")
+        return (is_taken and run_runner(*taking, "--meanwhile", "false") == ("1 passed, 1 failed", 1)
+                and run_runner(*taking, "--meanwhile", f"mv {hidden}.later {hidden}")
+                == ("2 passed, 0 failed", 0))
 
 
 def run_runner(directory, *options):
