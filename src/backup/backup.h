@@ -36,8 +36,10 @@ typedef struct RestoreResult {
 Status backup_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
                       RestoreResult *out);
 
-/* The newest timestamp that can be restored. */
-Status backup_reach(Ctx *ctx, Repository *repository, Timestamp *out);
+/* The newest timestamp up to `limit_ts` that can be restored. `timeline` is as in RestoreOptions.
+ */
+Status backup_reach(Ctx *ctx, Repository *repository, uint64_t timeline, Timestamp limit_ts,
+                    Timestamp *out);
 
 typedef struct BackupCounts {
     uint32_t backups, chunks, segments;
@@ -47,7 +49,8 @@ typedef struct BackupCounts {
    key. An error means that the verification itself could not be done. */
 Status backup_verify(Ctx *ctx, Repository *repository, const StorageReport *report, Meter *meter,
                      BackupCounts *checked);
-/* Removes all but the newest `keep` backups, and the chunks and log that those do not need. */
+/* Removes all but the newest `keep` backups, and the chunks and log that those do not need. The
+   newest backup that is not partial stays in any case. */
 Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_run,
                     BackupCounts *removed);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A marker is an empty object named parts/DATABASE-END; the set's repository is set-DATABASE.
-// See parts.h.
+// The marker of a partial backup has the database 0. See parts.h.
 #include "backup/parts.h"
 
 #include <inttypes.h>
@@ -9,6 +9,7 @@
 
 #define PARTS_FOLDER "parts"
 #define MARKER_NAME  PARTS_FOLDER "/%016" PRIx64 "-%016" PRIx64
+#define NO_DATABASE  UINT64_C(0)
 #define ID_DIGITS    16u
 
 typedef ARRAY(PartMarker) PartMarkers;
@@ -29,6 +30,11 @@ Status parts_mark(Ctx *ctx, Repository *outer, PartMarker marker)
 {
     frames_begin(outer->objects, MARKER_NAME, marker.database_id, marker.end_ts);
     return frames_write(ctx, outer->objects, STR(""), FRAME_LAST);
+}
+
+Status parts_mark_partial(Ctx *ctx, Repository *outer, Timestamp end_ts)
+{
+    return parts_mark(ctx, outer, (PartMarker){NO_DATABASE, end_ts});
 }
 
 Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full, Meter *meter)
@@ -94,6 +100,17 @@ static Status list_markers(Ctx *ctx, Repository *outer, PartMarkers *out)
     return st;
 }
 
+Status parts_is_partial(Ctx *ctx, Repository *outer, Timestamp end_ts, bool *out)
+{
+    PartMarkers markers = {0};
+    Status st = list_markers(ctx, outer, &markers);
+
+    *out = false;
+    for (uint32_t i = 0; i < markers.count; i++)
+        *out |= markers.data[i].database_id == NO_DATABASE && markers.data[i].end_ts == end_ts;
+    return st;
+}
+
 /* The newest backup that ends at or before `ts`: its end, or 0, and how many there are from it on.
  */
 static Status find_backup(Ctx *ctx, Repository *part, Timestamp ts, Timestamp *end_ts,
@@ -132,6 +149,8 @@ Status parts_verify(Ctx *ctx, Repository *outer, const StorageReport *report, Me
         BackupCounts counts = {0};
         Timestamp end_ts = 0;
         uint32_t newer;
+        if (markers.data[i].database_id == NO_DATABASE)
+            continue;
         if (is_first_of_set(&markers, i)) {
             TRY(parts_open(ctx, outer, markers.data[i].database_id, &part));
             st = backup_verify(ctx, part, report, meter, &counts);
@@ -174,7 +193,7 @@ Status parts_prune(Ctx *ctx, Repository *outer, Timestamp oldest_ts, bool dry_ru
         BackupCounts counts;
         Timestamp end_ts;
         uint32_t keep = 0;
-        if (!is_first_of_set(&markers, i))
+        if (!is_first_of_set(&markers, i) || markers.data[i].database_id == NO_DATABASE)
             continue;
         TRY(parts_open(ctx, outer, markers.data[i].database_id, &part));
         TRY(find_backup(ctx, part, oldest_ts, &end_ts, &keep));

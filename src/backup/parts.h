@@ -15,6 +15,9 @@ typedef struct PartMarker {
 
 Status parts_open(Ctx *ctx, const Repository *outer, uint64_t database_id, Repository **out);
 Status parts_mark(Ctx *ctx, Repository *outer, PartMarker marker);
+/* The cluster's backup that ends at `end_ts` lacks a set that has shards. */
+Status parts_mark_partial(Ctx *ctx, Repository *outer, Timestamp end_ts);
+Status parts_is_partial(Ctx *ctx, Repository *outer, Timestamp end_ts, bool *out);
 /* Backs a set up, before the home group. */
 Status parts_create(Ctx *ctx, Repository *outer, BackupSource *source, bool full, Meter *meter);
 /* For a set's archiver: makes sure that its log has a backup to be applied to. */

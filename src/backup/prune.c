@@ -18,15 +18,18 @@ typedef struct Prune {
     Timestamp oldest_ts; /* the least end of those backups */
 } Prune;
 
-/* The newest timeline, which a plain restore follows, keeps a backup even if it is not `wanted`. */
+/* The newest timeline, which a plain restore follows, keeps a whole backup even if it is not
+ * `wanted`. */
 static Status mark_backup(Ctx *ctx, Prune *prune, const char *id, bool wanted, bool *stays)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "manifest");
     BackupManifest manifest;
+    bool is_partial;
 
     TRY(repository_get_manifest(ctx, scope, prune->repository, id, &manifest));
-    if (archive_includes_backup(prune->newest, &manifest))
+    TRY(parts_is_partial(ctx, prune->repository, manifest.checkpoint.end_ts, &is_partial));
+    if (!is_partial && archive_includes_backup(prune->newest, &manifest))
         prune->newest_has_backup = true;
     else if (!wanted)
         goto done;

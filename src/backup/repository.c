@@ -101,26 +101,31 @@ Status repository_identify(Ctx *ctx, Repository *repository, uint64_t *database_
     return st == OK && version != LAYOUT_VERSION ? fail_format(ctx, repository) : st;
 }
 
-Status repository_claim(Ctx *ctx, Repository *repository, const TimelineHistory *history)
+Status repository_check_owner(Ctx *ctx, Repository *repository, const TimelineHistory *history)
 {
     uint64_t own = timeline_database_id(history), found = 0;
     Status st = repository_identify(ctx, repository, &found);
+
+    if (st != OK || found == own)
+        return st;
+    st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "\"%s\" belongs to another database",
+                     repository->store->location);
+    error_detail(ctx, "It holds database %016" PRIx64 ", and this is %016" PRIx64 ".", found, own);
+    return st;
+}
+
+Status repository_claim(Ctx *ctx, Repository *repository, const TimelineHistory *history)
+{
+    Status st = repository_check_owner(ctx, repository, history);
     StrBuf encoded = {0};
 
     if (st == E_UNDEFINED_FILE) {
         error_clear(ctx);
         frames_begin(repository->objects, IDENTITY_NAME);
-        TRY(put_pair(ctx, repository, LAYOUT_VERSION, own));
-        st = repository_identify(ctx, repository, &found);
+        TRY(put_pair(ctx, repository, LAYOUT_VERSION, timeline_database_id(history)));
+        st = repository_check_owner(ctx, repository, history);
     }
     TRY(st);
-    if (found != own) {
-        st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "\"%s\" belongs to another database",
-                         repository->store->location);
-        error_detail(ctx, "It holds database %016" PRIx64 ", and this is %016" PRIx64 ".", found,
-                     own);
-        goto done;
-    }
     timeline_encode(&encoded, history);
     frames_begin(repository->objects, TIMELINES_FOLDER "/%016" PRIx64,
                  timeline_current(history)->id);

@@ -40,6 +40,8 @@ typedef struct ObjectName {
 Status repository_open(Ctx *ctx, Scope *scope, const char *location, Repository **out);
 /* E_UNDEFINED_FILE with a clear message if the location holds no repository. */
 Status repository_identify(Ctx *ctx, Repository *repository, uint64_t *database_id);
+/* Fails unless it holds the database with that history. */
+Status repository_check_owner(Ctx *ctx, Repository *repository, const TimelineHistory *history);
 /* Before writing: creates the repository, or checks that it is this database's, and records the
    current timeline. */
 Status repository_claim(Ctx *ctx, Repository *repository, const TimelineHistory *history);

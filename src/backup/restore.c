@@ -220,19 +220,21 @@ done:
     return st;
 }
 
-Status backup_reach(Ctx *ctx, Repository *repository, Timestamp *out)
+Status backup_reach(Ctx *ctx, Repository *repository, uint64_t timeline, Timestamp limit_ts,
+                    Timestamp *out)
 {
     Status st = OK;
     Restore restore = {.repository = repository,
-                       .options = &(RestoreOptions){0},
+                       .options = &(RestoreOptions){.timeline = timeline},
                        .result = &(RestoreResult){0},
-                       .target_ts = TIMESTAMP_MAX};
+                       .target_ts = limit_ts};
 
     TRY(archive_list(ctx, repository, &restore.archive));
     TRY(choose_backup(ctx, &restore));
     TRY(choose_segments(ctx, &restore));
     *out = restore.chain.count ? archive_segment_end(restore.history, &array_last(&restore.chain))
                                : restore.manifest.checkpoint.end_ts;
+    *out = MIN(*out, limit_ts);
 done:
     return st;
 }

@@ -141,6 +141,8 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         said = fail(cluster, "partial", "backup", first.url, "--to", archive)
         expect("postgres.public.t." in said and "fresh" not in said, said)
         succeed(cluster, "backup", first.url, "--to", archive, "--allow-partial")
+        outage = first.rows("SELECT clock_timestamp()")[0][0]
+        expect("removed 0 backups" in succeed(cluster, "backup", "prune", archive, "--keep", "2"), "the only whole backup")
         count, said = restored_count(cluster, archive, "plain")
         expect(count == 0 and f"--stale-sets {lost}" in said, said)
         count, said = restored_count(cluster, archive, "t, plain", "--stale-sets", lost)
@@ -148,12 +150,13 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         said = succeed(cluster, "cluster", "repair", first.url, "--backup", first.disk / "nowhere")
         expect("The log archive restores these shards to 2" in said and "The backup has no copy" in said, said)
         fail(cluster, "has no backup of set", "cluster", "repair", first.url, "--force", "--backup", first.disk / "nowhere")
-        fail(cluster, "holds no backups", "cluster", "repair", first.url, "--force", "--from", "backup", "--backup", first.disk / "nowhere")
+        fail(cluster, "has no backup of set", "cluster", "repair", first.url, "--force", "--from", "backup", "--backup", first.disk / "nowhere")
         succeed(cluster, "cluster", "repair", first.url, "--force")
         expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
         third.start().ready()
         cluster.await_health()
         cluster.await_shards()
+        expect_equal(restored_count(cluster, archive, "t, plain", "--at", outage, "--stale-sets", lost)[0], 400)
 
         kept = int(cluster.value(f"SELECT sum(rows) FROM dbaspot.shards WHERE table_name = 't' AND leader <> {second.id()}"))
         lose(second)
@@ -221,8 +224,8 @@ def test_a_backup_that_is_older_than_the_shards(program):
         fail(cluster, "waits for a live node", "cluster", "repair", first.url, "--backup", backups, "--force")
         cluster.add("--region", "data")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
-        expect_equal(cluster.rows("SELECT split_part(message, ' were ', 1) FROM dbaspot.events WHERE message LIKE '%may lack%'"),
-                     [["the rows of postgres.public.altered"]])
+        expect_equal(cluster.rows("SELECT split_part(message, ',', 1) FROM dbaspot.events WHERE message LIKE '% lacks its rows%'"),
+                     [["set 1 lacks its rows of postgres.public.altered"]])
         expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
 
 
@@ -237,6 +240,12 @@ def test_shards_that_came_after_the_backup(program):
         first.rows("CREATE TABLE grown (k int PRIMARY KEY, u int UNIQUE, note text); INSERT INTO grown SELECT * FROM moved")
         backups = cluster.directory / "backups"
         succeed(cluster, "backup", first.url, "--to", backups)
+        stranger, copy = cluster.new(member=False), cluster.new(member=False)
+        others = {"another database": stranger, "has no backup of set": copy}
+        succeed(cluster, "restore", "--from", backups, "--data", copy.data)
+        for other in others.values():
+            succeed(cluster, "backup", other.launch().ready().url, "--to", other.disk / "backups")
+            other.stop()
         first.rows("INSERT INTO grown SELECT g, -g, (SELECT string_agg(md5(g || '-' || h), '') FROM generate_series(1, 30) h) "
                    "FROM generate_series(1001, 4000) g")
         first.rows("ALTER TABLE widened ADD note text DEFAULT 'x'; TRUNCATE emptied")
@@ -250,6 +259,8 @@ def test_shards_that_came_after_the_backup(program):
             cluster.nodes.remove(node)
         cluster.add("--region", "data")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", lost)
+        for reason, other in others.items():
+            fail(cluster, reason, "cluster", "repair", first.url, "--backup", other.disk / "backups", "--force")
         succeed(cluster, "cluster", "repair", first.url, "--from", "backup", "--backup", backups, "--force")
         for table in ("moved", "grown", "widened"):
             expect_equal(first.rows(f"SELECT count(*), sum(k + u), (SELECT k FROM {table} WHERE u = -7) FROM {table} WHERE k <= 300"),
@@ -265,13 +276,15 @@ def test_rows_that_are_older_than_their_constraints(program):
     cases = (("a", "ALTER TABLE a ALTER v SET NOT NULL", "v IS NULL"),
              ("b", "ALTER TABLE b ADD CHECK (v < 50)", "v >= 50"),
              ("c", "ALTER TABLE whole ATTACH PARTITION c FOR VALUES FROM (0) TO (50)", "k >= 50"),
-             ("d", "ALTER TABLE d ADD EXCLUDE (v WITH =)", "k > 100"))
+             ("d", "ALTER TABLE d ADD EXCLUDE (v WITH =)", "k > 100"),
+             ("e", "ALTER DOMAIN small ADD CONSTRAINT e CHECK (VALUE < 50)", "v >= 50"))
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
         first, data = cluster.add(), cluster.add("--region", "data")
         cluster.settle(voters=1)
-        first.rows("CREATE TABLE whole (k int PRIMARY KEY, v int) PARTITION BY RANGE (k)")
+        first.rows("CREATE TABLE whole (k int PRIMARY KEY, v int) PARTITION BY RANGE (k); CREATE DOMAIN small AS int")
         for table, _, _ in cases:
-            first.rows(f"CREATE TABLE {table} (k int PRIMARY KEY, v int) WITH (shard_key = 'k', regions = 'data', replicas = 1);"
+            first.rows(f"CREATE TABLE {table} (k int PRIMARY KEY, v {'small' if table == 'e' else 'int'}) "
+                       "WITH (shard_key = 'k', regions = 'data', replicas = 1);"
                        f"INSERT INTO {table} SELECT g, nullif(g % 100, 0) FROM generate_series(1, 110) g")
         backups = cluster.directory / "backups"
         succeed(cluster, "backup", first.url, "--to", backups)

@@ -3,8 +3,10 @@
 // `dbaspot cluster repair`: says what data is at stake in the sets that have no quorum, and with
 // --force founds them anew and waits for that. See cluster_command.h.
 #include "base/array.h"
+#include "cli/admin/admin.h"
 #include "cli/admin/cluster_command.h"
 #include "os/clock.h"
+#include "os/file.h"
 #include "os/host.h"
 
 #include <stdio.h>
@@ -12,6 +14,7 @@
 #define POLL_NS           INT64_C(200000000)
 /* The cluster keeps trying, but a problem that has lasted this long needs the operator. */
 #define PROBLEM_POLLS_MAX 50
+#define EVENT_POLLS_MAX   10
 
 typedef struct LostSet {
     const char *id, *replicas, *survivor, *survivor_commit;
@@ -127,7 +130,8 @@ static void print_stake(const LostSet *set)
 
 static Status describe(Ctx *ctx, Scope *scope, PgClient *client, const LostSet *set, bool json)
 {
-    static const char *const headings[] = {"table", "index", "shards", "rows", "size", NULL};
+    static const char *const headings[] = {"table",          "index", "shards",
+                                           "last seen rows", "size",  NULL};
     Status st = OK;
 
     if (json) {
@@ -186,25 +190,43 @@ done:
     return st;
 }
 
-/* Which source each set came from, and what it lacks. */
-static Status print_events(Ctx *ctx, Scope *scope, PgClient *client, const char *since)
+/* Which source each set came from, and what it lacks; also if the repair has not finished. Events
+   are logged with a delay, so it waits a while for those of the `repaired` sets. */
+static void print_events(Scope *scope, PgClient *client, const char *since, uint32_t repaired)
 {
-    Status st = pg_client_execute(ctx, client,
-                                  scope_printf(scope,
-                                               "SELECT message FROM dbaspot.events WHERE kind = "
-                                               "'repair' AND time > '%s' ORDER BY time",
-                                               since));
+    Ctx ctx = {0};
+    Status st = OK;
+    const char *sql = scope_printf(
+        scope,
+        "SELECT message, count(*) FILTER (WHERE message LIKE 'repaired %%') OVER () >= %u "
+        "FROM dbaspot.events WHERE kind = 'repair' AND time > '%s' ORDER BY time",
+        repaired, since);
 
-    for (int row = 0; st == OK && row < pg_client_rows_count(client); row++)
-        printf("- %s\n", pg_client_value(client, row, 0));
-    return st;
+    for (int polls = 1;; polls++) {
+        TRY(pg_client_execute(&ctx, client, sql));
+        if (polls == EVENT_POLLS_MAX ||
+            (pg_client_rows_count(client) && pg_client_value(client, 0, 1)[0] == 't'))
+            break;
+        TRY(host_sleep_until(&ctx, clock_mono_ns() + POLL_NS));
+    }
+    for (int row = 0; row < pg_client_rows_count(client); row++)
+        printf("- %s\n", admin_printable(scope, pg_client_value(client, row, 0)));
+done:
+    if (st != OK)
+        puts("See dbaspot.events for the tables that lack rows.");
+    (void)fflush(stdout);
+    ctx_free(&ctx);
 }
 
-Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
-                          const ClusterArguments *arguments)
+Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client, const ClusterArguments *given)
 {
     Status st = OK;
+    ClusterArguments *arguments = scope_new(scope, ClusterArguments);
     LostSets sets = {0};
+
+    *arguments = *given;
+    if (given->backup && given->backup[0] && !strstr(given->backup, "://")) /* the nodes read it */
+        arguments->backup = files_absolute(scope, given->backup);
 
     TRY(find_lost_sets(ctx, scope, client, arguments, &sets));
     for (uint32_t i = 0; i < sets.count; i++)
@@ -234,10 +256,11 @@ Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
 
         TRY(pg_client_run(ctx, client, "repair", values, ARRAY_COUNT(values)));
     }
-    TRY(await_repairs(ctx, scope, client, &sets));
+    st = await_repairs(ctx, scope, client, &sets);
     if (arguments->json)
         goto done;
-    TRY(print_events(ctx, scope, client, since));
+    print_events(scope, client, since, st == OK ? sets.count : 0);
+    TRY(st);
     puts("Repaired. Remove the lost nodes, check the constraints of these tables, and take a "
          "backup.");
 done:

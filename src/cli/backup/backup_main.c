@@ -88,6 +88,8 @@ static Status create(Ctx *ctx, BackupCommand *command)
     TRY(open_source(ctx, command, &upstream, &source, &missing));
     BackupManifest sets = {0};
     TRY(create_parts(ctx, command, upstream, source, &sets));
+    if (missing)
+        TRY(parts_mark_partial(ctx, command->repository, source->manifest.checkpoint.end_ts));
     TRY(backup_create(ctx, command->repository, source, command->full, &command->meter, &id));
     if (upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP) != OK)
         error_clear(ctx); /* only the event log misses it */

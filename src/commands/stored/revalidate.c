@@ -1,17 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A repair can bring back rows that are older than a NOT NULL, a CHECK or a partition's bound. Each
-// is looked for with a query, as ALTER TABLE does. See revalidate.h.
+// A repair can bring back rows that are older than a NOT NULL, a CHECK, a domain's condition or a
+// partition's bound. Each is looked for with a query, as ALTER TABLE does. See revalidate.h.
 #include "commands/stored/revalidate.h"
 
 #include "catalog/partition/partition.h"
 #include "catalog/property/stale.h"
+#include "catalog/types/domain.h"
 #include "commands/table/online.h"
 
 typedef struct Validation {
     Ddl *d;
     const Table *table;
 } Validation;
+
+/* Rows may violate a constraint that was added as NOT VALID. */
+static bool is_domain_valid(const Catalog *catalog, Oid domain)
+{
+    while (domain) {
+        const UserType *type =
+            (const UserType *)catalog_by_oid(catalog, domain_without_array(domain));
+
+        for (uint32_t i = 0; type && i < type->checks_count; i++) {
+            if (type->checks[i].not_valid)
+                return false;
+        }
+        domain = type ? type->base_domain : OID_INVALID;
+    }
+    return true;
+}
 
 static Status validate(void *arg)
 {
@@ -23,6 +40,8 @@ static Status validate(void *arg)
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (table->columns[i].not_null)
             TRY(ddl_validate_not_null(d, table, &table->columns[i]));
+        if (is_domain_valid(d->catalog, table->columns[i].domain))
+            TRY(ddl_validate_domain(d, table, table->columns[i].domain));
     }
     for (uint32_t i = 0; i < table->checks_count; i++) {
         if (!table->checks[i].not_valid)

@@ -38,6 +38,7 @@ typedef struct Source {
 typedef struct Filling {
     const Refill *refill;
     Scope *scope, *scratch;
+    TimelineHistory history; /* the home group's */
     Timestamp ts;
     bool has_own_backup;
     const char *source_dir;
@@ -50,37 +51,40 @@ typedef struct Filling {
     uint64_t database_id; /* that is being read */
 } Filling;
 
-/* 0 if there is no backup. */
-static Status find_reach(Ctx *ctx, Repository *repository, Timestamp *out)
+static Status unless_missing(Ctx *ctx, Status st, Timestamp *reach_ts)
 {
-    Status st = backup_reach(ctx, repository, out);
-
     if (st != E_UNDEFINED_FILE)
         return st;
     error_clear(ctx);
-    *out = 0;
+    *reach_ts = 0;
     return OK;
 }
 
-static Status find_part_reach(Ctx *ctx, Repository *repository, uint64_t database_id,
-                              Repository **part, Timestamp *out)
+static Status find_own_reach(Ctx *ctx, Repository *repository, const SetInfo *set,
+                             Repository **part, Timestamp *out)
 {
-    Status st = parts_open(ctx, repository, database_id, part);
+    Status st = parts_open(ctx, repository, set->database_id, part);
 
-    return st == OK ? find_reach(ctx, *part, out) : st;
+    return st == OK ? unless_missing(ctx, backup_reach(ctx, *part, 0, TIMESTAMP_MAX, out), out)
+                    : st;
 }
 
-Status refill_reach(Ctx *ctx, Repository *repository, const SetInfo *set, Timestamp *out)
+/* A copy of this database has another timeline, and its backups must not supply rows. */
+Status refill_reach(Ctx *ctx, Repository *repository, const TimelineHistory *home,
+                    const SetInfo *set, Timestamp *out)
 {
+    Status st = OK;
     Repository *part;
-    Status st = find_part_reach(ctx, repository, set->database_id, &part, out);
 
-    if (st != OK || *out)
-        return st;
-    st = find_reach(ctx, repository, out);
+    TRY(find_own_reach(ctx, repository, set, &part, out));
+    if (*out)
+        return OK;
+    TRY(repository_check_owner(ctx, repository, home));
+    TRY(backup_reach(ctx, repository, timeline_current(home)->id, TIMESTAMP_MAX, out));
     if (*out >= set->founded_ts)
         *out = 0;
-    return st;
+done:
+    return unless_missing(ctx, st, out);
 }
 
 // --- the present --------------------------------------------------------------------------------
@@ -122,16 +126,22 @@ static Status add_target(Ctx *ctx, Filling *self, Storage *home, const Catalog *
 }
 
 /* STATUS_RETRY while this node's copy is older than the repair. */
+static Status read_history(Ctx *ctx, Filling *self, Node *home)
+{
+    SetTable *table = scope_new(self->scratch, SetTable);
+    Status st = rows_read_sets(ctx, home->storage, table);
+
+    if (st == OK && table->sets[self->refill->id].incarnation < self->refill->set->incarnation)
+        return STATUS_RETRY;
+    return st == OK ? timeline_read(ctx, self->scope, home->storage, &self->history) : st;
+}
+
 static Status find_targets(Ctx *ctx, Filling *self, Node *home)
 {
     Status st = OK;
-    SetTable *table = scope_new(self->scratch, SetTable);
     bool sets[SETS_MAX] = {0};
     TableList tables;
 
-    TRY(rows_read_sets(ctx, home->storage, table));
-    if (table->sets[self->refill->id].incarnation < self->refill->set->incarnation)
-        return STATUS_RETRY;
     const Catalog *catalog = catalog_open(home->catalogs, self->scratch, 0, NULL);
     sets[self->refill->id] = true;
     TRY(contents_find_tables(ctx, self->scratch, home->storage, catalog, sets, &tables));
@@ -143,11 +153,12 @@ done:
     return st;
 }
 
-static Status await_targets(Ctx *ctx, Filling *self)
+static Status read_home(Ctx *ctx, Filling *self,
+                        Status (*read)(Ctx *ctx, Filling *self, Node *home))
 {
     for (;;) {
         Coordinator *coordinator = shard_borrow_node(self->refill->service);
-        Status st = coordinator ? find_targets(ctx, self, coordinator->node) : STATUS_RETRY;
+        Status st = coordinator ? read(ctx, self, coordinator->node) : STATUS_RETRY;
 
         scope_reset(self->scratch);
         if (coordinator)
@@ -285,6 +296,8 @@ static Status trace_targets(Ctx *ctx, void *arg, Node *home, Timestamp ts UNUSED
         if (old && old->kind == OBJECT_TABLE)
             TRY(trace_target(ctx, self, home->storage, sets, &self->targets.data[i],
                              ((const Table *)old)->relation_id));
+        else
+            self->targets.data[i].is_lacking = true;
     }
 done:
     scope_close(scope);
@@ -322,8 +335,9 @@ static Status visit_backup(Ctx *ctx, Filling *self, Repository *repository,
                               .finish_arg = self};
 
     *is_visited = false;
-    TRY(backup_reach(ctx, repository, &options.at_ts));
-    options.at_ts = MIN(options.at_ts, self->ts);
+    if (repository == self->refill->repository)
+        options.timeline = timeline_current(&self->history)->id;
+    TRY(backup_reach(ctx, repository, options.timeline, self->ts, &options.at_ts));
     TRY(files_remove_tree(ctx, files_os(), self->source_dir));
     TRY(backup_restore(ctx, repository, &options, &(Meter){0}, &(RestoreResult){0}));
     *is_visited = true;
@@ -406,15 +420,16 @@ Status refill_restore(Ctx *ctx, const Refill *refill, const char **lacking)
                     .rows = writeset_new()};
     Repository *part;
 
-    TRY(find_part_reach(ctx, refill->repository, refill->set->database_id, &part, &self.ts));
+    TRY(read_home(ctx, &self, read_history));
+    TRY(find_own_reach(ctx, refill->repository, refill->set, &part, &self.ts));
     self.has_own_backup = self.ts != 0;
     if (!self.has_own_backup)
-        TRY(refill_reach(ctx, refill->repository, refill->set, &self.ts));
+        TRY(refill_reach(ctx, refill->repository, &self.history, refill->set, &self.ts));
     if (self.has_own_backup || self.ts == 0) /* which then says what is missing */
         TRY(backup_restore(ctx, part,
                            &(RestoreOptions){.dir = refill->dir, .settings = refill->settings},
                            &(Meter){0}, &(RestoreResult){0}));
-    TRY(await_targets(ctx, &self));
+    TRY(read_home(ctx, &self, find_targets));
     if (self.targets.count || !self.has_own_backup)
         TRY(fill_targets(ctx, &self));
 done:

@@ -19,8 +19,9 @@ typedef struct Refill {
 } Refill;
 
 /* The time to which the set can be restored: that of its own backup, or of the cluster's if the set
-   is younger than that. 0: there is no such backup. */
-Status refill_reach(Ctx *ctx, Repository *repository, const SetInfo *set, Timestamp *out);
+   is younger than that. 0: there is no such backup. `home` is the home group's history. */
+Status refill_reach(Ctx *ctx, Repository *repository, const TimelineHistory *home,
+                    const SetInfo *set, Timestamp *out);
 
 /* *lacking names the tables whose older rows it could not bring back; NULL: none. It lives in the
    repository's scope. */

@@ -23,7 +23,7 @@ typedef struct Repair {
     RepairSource source;
     Str location;
     const Standing *standing;
-
+    Storage *home;
 } Repair;
 
 static Status check_exists(Ctx *ctx, SetId set, const SetTable *table)
@@ -126,18 +126,33 @@ done:
 /* 0 if the location has no backup of the set. */
 static Status find_reach(Ctx *ctx, Scope *scope, const Repair *repair, Timestamp *out)
 {
+    Status st = OK;
+    TimelineHistory history;
     Repository *repository;
 
     *out = 0;
     if (repair->location.len == 0)
         return OK;
-    Status st = repository_open(ctx, scope, str_to_c(scope, repair->location), &repository);
-    if (st == OK)
-        st = refill_reach(ctx, repository, &repair->standing->facts.table.sets[repair->set], out);
+    TRY(timeline_read(ctx, scope, repair->home, &history));
+    TRY(repository_open(ctx, scope, str_to_c(scope, repair->location), &repository));
+    TRY(refill_reach(ctx, repository, &history, &repair->standing->facts.table.sets[repair->set],
+                     out));
+done:
     if (st != E_UNDEFINED_FILE)
         return st;
     error_clear(ctx);
     return OK;
+}
+
+/* Once an incarnation has begun, the set's old replicas no longer form it when they return. */
+static Status require_backup(Ctx *ctx, Scope *scope, const Repair *repair, Timestamp *reach_ts)
+{
+    Status st = find_reach(ctx, scope, repair, reach_ts);
+
+    if (st == OK && *reach_ts == 0 && repair->location.len)
+        return error_raise(ctx, E_UNDEFINED_FILE, "that location has no backup of set %u",
+                           repair->set);
+    return st;
 }
 
 /* Changes the location to the log archive if that has later commits. */
@@ -149,11 +164,9 @@ static Status find_newest_backup(Ctx *ctx, Scope *scope, Coordinator *self, Repa
     Timestamp archived_ts;
 
     archived.location = settings_string(self->service->settings, SETTING_ARCHIVE);
-    TRY(find_reach(ctx, scope, repair, reach_ts));
     if (str_equal(repair->location, archived.location))
-        return OK;
-    if (*reach_ts == 0)
-        FAIL(ctx, E_UNDEFINED_FILE, "that location has no backup of set %u", repair->set);
+        return find_reach(ctx, scope, repair, reach_ts);
+    TRY(require_backup(ctx, scope, repair, reach_ts));
     TRY(find_reach(ctx, scope, &archived, &archived_ts));
     if (archived_ts > *reach_ts) {
         repair->location = archived.location;
@@ -182,7 +195,8 @@ static Repair describe_repair(Scope *scope, Coordinator *self, SetId set, Str lo
                     .location = location.len
                                     ? location
                                     : settings_string(self->service->settings, SETTING_ARCHIVE),
-                    .standing = health_assess(self->service, scope)};
+                    .standing = health_assess(self->service, scope),
+                    .home = self->node->storage};
 }
 
 Status repair_find_reach(void *coordinator, Ctx *ctx, uint32_t set, Str location, Timestamp *out)
@@ -206,6 +220,7 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "repair");
     Repair repair = describe_repair(scope, self, set, location);
+    Timestamp reach_ts;
 
     repair.source = source;
 
@@ -213,6 +228,8 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     TRY(check_lost(ctx, &repair, &repair.standing->facts.table));
     if (source == REPAIR_FROM_NEWEST)
         TRY(choose_newest(ctx, scope, self, &repair));
+    if (repair.source == REPAIR_FROM_BACKUP)
+        TRY(require_backup(ctx, scope, &repair, &reach_ts));
     /* On a copy first: only the repair's end clears the marks. */
     TRY(begin_incarnation(ctx, &repair, coordinator_table(self, scope)));
     do

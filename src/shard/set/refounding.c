@@ -46,12 +46,12 @@ static Status restore_backup(Ctx *ctx, Scope *scope, const Refounding *self)
     TRY(repository_open(ctx, scope, self->backup, &refill.repository));
     TRY(refill_restore(ctx, &refill, &lacking));
     if (lacking)
-        events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = self->id},
-                   "the rows of %.2000s were rewritten or truncated after the backup, or are not "
-                   "in it, so set %u may "
-                   "lack even their older rows; restore the whole backup into another directory, "
-                   "and copy the missing rows from there",
-                   lacking, self->id);
+        events_add(
+            self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = self->id},
+            "set %u lacks its rows of %.2000s, which were created, rewritten or truncated after "
+            "the backup, or are not in it; for older rows, restore the whole backup into "
+            "another directory and copy them from there",
+            self->id, lacking);
 done:
     return st;
 }
