@@ -112,7 +112,7 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
     type_output_datum(&text, value, io);
     Str shown = strbuf_str(&text);
     bool number = info->category == 'N' && shown.len && !strchr("NI", shown.ptr[0]) &&
-                  !strchr("NI", shown.ptr[shown.len > 1]) && strncmp(info->name, "reg", 3) != 0 &&
+                  !strchr("NI", shown.ptr[shown.len > 1]) && !info->is_oid_alias &&
                   info->oid != OID_OID && info->oid != OID_MONEY;
     if (value->type.oid == OID_BOOL)
         strbuf_append_c(buf, value->boolean ? "true" : "false");

@@ -156,6 +156,7 @@ typedef struct TypeInfo {
     const struct TypeOps *ops; /* types/ops.h; NULL: a basic type, or an array */
     Oid subtype;           /* of a range: the type of its bounds; of a multirange: its range type */
     const char *extension; /* the extension that provides it, NULL for a core type */
+    bool is_oid_alias;     /* regclass and its relatives: an oid that is shown as a name */
 } TypeInfo;
 
 /* The oid of a user-defined type encodes its class, so that storage can handle values without the

@@ -44,7 +44,10 @@ static void renumber(const Renumbering *r, const void *field)
 
 static bool casts_to_reg_type(Lexer rest)
 {
-    return token_is(lexer_next(&rest), "::") && strncmp(lexer_next(&rest).text.ptr, "reg", 3) == 0;
+    const TypeInfo *type =
+        token_is(lexer_next(&rest), "::") ? type_by_name(lexer_next(&rest).text) : NULL;
+
+    return type && type->is_oid_alias;
 }
 
 /* See sql/stored/stored.h for the places of oids. */

@@ -40,7 +40,7 @@ bool opclass_accepts(const OpClass *opclass, Oid type)
     case OID_RECORD: return type_is_row(type);
     case OID_TEXT: return type == OID_TEXT || type == OID_VARCHAR || type == OID_CITEXT;
     case OID_INET: return info->ops == &inet_ops;
-    case OID_OID: return type == OID_OID || strncmp(info->name, "reg", 3) == 0;
+    case OID_OID: return type == OID_OID || info->is_oid_alias;
     default: return type == opclass->type;
     }
 }

@@ -13,7 +13,7 @@ static bool is_named_type(Oid oid)
 {
     const TypeInfo *info = type_info(oid);
 
-    return info && (strncmp(info->name, "reg", 3) == 0 || oid == OID_RECORD || type_is_user(oid));
+    return info && (info->is_oid_alias || oid == OID_RECORD || type_is_user(oid));
 }
 
 static void add_function(PlanTraits *traits, const FuncInfo *info)
