@@ -410,3 +410,21 @@ uint32_t vector_select_equal(const Vector *a, const Vector *b, RowPairs pairs, u
     }
     return kept;
 }
+
+bool datum_is_identical(const Datum *a, const Datum *b)
+{
+    if (a->is_null || b->is_null)
+        return a->is_null == b->is_null;
+    if (type_phys(a->type) == PHYS_NUMERIC && a->numeric.kind != NUMERIC_LONG) /* it has padding */
+        return datum_equal(a, b) &&
+               (numeric_is_special(&a->numeric) || a->numeric.scale == b->numeric.scale);
+    return str_equal(datum_flat_bytes(a), datum_flat_bytes(b));
+}
+
+bool type_has_one_form(SqlType type)
+{
+    PhysType phys = type_phys(type);
+
+    return phys <= PHYS_INT128 || phys == PHYS_UUID || type.oid == OID_TEXT ||
+           type.oid == OID_VARCHAR;
+}

@@ -24,6 +24,11 @@ int datum_compare(const Datum *a, const Datum *b);
 /* NULLs are equal to each other (IS NOT DISTINCT FROM); cheaper than comparing. */
 bool vector_equal(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_row);
 bool datum_equal(const Datum *a, const Datum *b);
+/* Equal, and of the same form: 1.0 differs from 1.00. REQUIRES: they have one type. */
+bool datum_is_identical(const Datum *a, const Datum *b);
+/* Whether equal values are known to be identical. The stored state of incremental views depends on
+   the answer. */
+bool type_has_one_form(SqlType type);
 
 /* hashes[row] of rows [0, rows); `combine`: mixed into what is there (several columns). */
 void vector_hash(const Vector *v, uint32_t rows, uint64_t *hashes, bool combine);

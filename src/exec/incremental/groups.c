@@ -9,6 +9,7 @@
 #include "exec/incremental/incremental_int.h"
 #include "os/crypto.h"
 #include "sql/plan/effects.h"
+#include "types/compare.h"
 
 /* Longer group keys are stored as their SHA-256. */
 #define PLAIN_KEY_BYTES_MAX 512
@@ -33,15 +34,6 @@ typedef struct Groups {
     GroupList all;
     Group **writing; /* the groups that tags count from */
 } Groups;
-
-/* Whether equal values are identical. If not, a group shows the least form that its rows have. */
-static bool has_one_form(SqlType type)
-{
-    PhysType phys = type_phys(type);
-
-    return phys <= PHYS_INT128 || phys == PHYS_UUID || type.oid == OID_TEXT ||
-           type.oid == OID_VARCHAR;
-}
 
 static Status encode_key(Maintenance *m, const Batch *batch, uint32_t row)
 {
@@ -126,7 +118,8 @@ Status groups_open(Maintenance *m)
         *spec = (AccumulatorSpec){.ctx = m->ctx, .scope = m->scope, .buffer = &m->value};
         if (i < groups->keys_count) {
             spec->input = plan->groups.data[i]->type;
-            spec->kind = has_one_form(spec->input) ? ACCUMULATE_NONE : ACCUMULATE_MIN;
+            /* A group shows the least form that its rows have. */
+            spec->kind = type_has_one_form(spec->input) ? ACCUMULATE_NONE : ACCUMULATE_MIN;
         } else {
             const Expr *agg = plan->aggs.data[i - groups->keys_count];
             spec->input = agg->args_count ? agg->args[0]->type : sql_type(OID_BOOL);
@@ -198,7 +191,7 @@ done:
 /* "key IN (the groups' values)"; NULL if that would not be safe or would miss a group. */
 static Expr *key_condition(Scope *scope, Expr *key, uint32_t column, const GroupList *stale)
 {
-    if (stale->count > LISTED_GROUPS_MAX || expr_is_partial(key) || !has_one_form(key->type))
+    if (stale->count > LISTED_GROUPS_MAX || expr_is_partial(key) || !type_has_one_form(key->type))
         return NULL;
     Expr *in = expr_new(scope, EXPR_IN, sql_type(OID_BOOL), stale->count + 1);
     in->args[0] = key;

@@ -4,20 +4,15 @@
 // and tsvector_update_trigger_column. The session's thread.
 #include "exec/trigger/trigger.h"
 #include "func/search/search.h"
+#include "types/compare.h"
 
 enum { SUPPRESS_REDUNDANT_OID = 1291, TSVECTOR_UPDATE_OID = 3752 };
-
-/* Identical, not only equal: 1.0 differs from 1.00. */
-static bool is_identical(const Datum *a, const Datum *b)
-{
-    return a->is_null == b->is_null &&
-           (a->is_null || str_equal(datum_flat_bytes(a), datum_flat_bytes(b)));
-}
 
 static bool is_redundant(const TriggerFiring *firing)
 {
     for (uint32_t i = 0; i < firing->shape->count; i++) {
-        if (!is_identical(&firing->rows[TRIGGER_NEW_ROW][i], &firing->rows[TRIGGER_OLD_ROW][i]))
+        if (!datum_is_identical(&firing->rows[TRIGGER_NEW_ROW][i],
+                                &firing->rows[TRIGGER_OLD_ROW][i]))
             return false;
     }
     return true;
@@ -70,11 +65,11 @@ static Status update_tsvector(FuncCall *call, TriggerFiring *firing)
     TRY(ts_analyzer(call, &(const Datum *){&config}, &analyzer));
     for (uint32_t i = 2; i < trigger->args_count; i++) {
         TRY(find_column(call->ctx, firing, i, OID_TEXT, &at));
-        changed = changed || !is_identical(&row[at], &old[at]);
+        changed = changed || !datum_is_identical(&row[at], &old[at]);
         if (!row[at].is_null)
             TRY(ts_analyze(call, analyzer, datum_str(&row[at]), &position, &words));
     }
-    if (!changed && !is_identical(&row[target], &old[target]))
+    if (!changed && !datum_is_identical(&row[target], &old[target]))
         return OK; /* set by the statement */
     row[target].is_null = false;
     TRY(tsvector_make(call->ctx, call->scope, &words, &row[target]));
