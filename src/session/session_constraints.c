@@ -11,6 +11,9 @@
 
 typedef struct InternalPlan {
     Scope *scope; /* the text's tree */
+    SqlType *params;
+    uint32_t params_count;
+    struct InternalPlan *next; /* of the same text, with other types of parameters */
     PlannedStatement plan;
 } InternalPlan;
 
@@ -18,7 +21,7 @@ struct InternalPlans {
     Session *session;
     Scope *scope;
     uint64_t catalog_version;
-    StrMap *by_text; /* InternalPlan */
+    StrMap *by_text; /* InternalPlan, the last one made for each text */
     StatementPlanner planner;
 };
 
@@ -72,6 +75,10 @@ static Status make_plan(InternalPlans *plans, Str text, const SqlType *params, u
     session->plans_referential = true;
     TRY(session_plan(session, body, text, &types, &count, &made->plan));
     scope_defer(plans->scope, free_plan, &made->plan);
+    made->params = scope_new_array(plans->scope, SqlType, count + 1);
+    memcpy(made->params, params, count * sizeof *params);
+    made->params_count = count;
+    made->next = strmap_get(plans->by_text, text);
     strmap_put(plans->by_text, text, made);
     *out = made;
 done:
@@ -79,6 +86,20 @@ done:
     session->role = role;
     session->search_path_stale = true; /* it may have been resolved for the superuser */
     return st;
+}
+
+/* A foreign key runs one text with the keys of either table, whose types may differ. */
+static InternalPlan *find_plan(const InternalPlans *plans, Str text, const SqlType *params,
+                               uint32_t count)
+{
+    for (InternalPlan *plan = strmap_get(plans->by_text, text); plan; plan = plan->next) {
+        bool fits = plan->params_count == count;
+        for (uint32_t i = 0; fits && i < count; i++)
+            fits = type_equal(plan->params[i], params[i]);
+        if (fits)
+            return plan;
+    }
+    return NULL;
 }
 
 static Status plan_internal(void *arg, Ctx *ctx, Str text, const SqlType *params,
@@ -92,7 +113,7 @@ static Status plan_internal(void *arg, Ctx *ctx, Str text, const SqlType *params
     ASSERT(ctx == &plans->session->ctx);
     forget_stale(plans);
     for (;;) {
-        plan = strmap_get(plans->by_text, text);
+        plan = find_plan(plans, text, params, params_count);
         if (plan == NULL)
             TRY(make_plan(plans, text, params, params_count, &plan));
         TRY(session_lock_tables(plans->session, &plan->plan));

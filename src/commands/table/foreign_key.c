@@ -372,32 +372,14 @@ static Status raise_orphan(void *arg, Ctx *ctx, const Batch *batch)
     return st;
 }
 
-/* Types of one B-tree operator family, which compare without a cast. */
-static int operator_family(Oid type)
-{
-    static const Oid families[][3] = {{OID_INT2, OID_INT4, OID_INT8},
-                                      {OID_FLOAT4, OID_FLOAT8},
-                                      {OID_DATE, OID_TIMESTAMP, OID_TIMESTAMPTZ},
-                                      {OID_TEXT, OID_VARCHAR, OID_NAME},
-                                      {OID_INET, OID_CIDR}};
-
-    for (int i = 0; i < (int)ARRAY_COUNT(families); i++) {
-        if (type == families[i][0] || type == families[i][1] || type == families[i][2])
-            return i;
-    }
-    return -1;
-}
-
 /* A referencing value is compared by the equality of the referenced column's index. Unlike in
    PostgreSQL, any number may also refer to a narrower one. */
 static bool can_reference(Oid own, Oid referenced)
 {
-    if (own == referenced ||
-        (operator_family(own) >= 0 && operator_family(own) == operator_family(referenced)))
+    if (foreign_key_compares_directly(own, referenced) || foreign_key_converts(own, referenced))
         return true;
-    if (type_info(own)->category == 'N' && cast_find(referenced, own, CAST_IMPLICIT) != CAST_NONE)
-        return true;
-    return !type_info(own)->element && cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE;
+    return type_info(own)->category == 'N' &&
+           cast_find(referenced, own, CAST_IMPLICIT) != CAST_NONE;
 }
 
 Status ddl_check_foreign_key_types(Ddl *d, const Table *table, const ForeignKey *key)

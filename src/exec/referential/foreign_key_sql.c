@@ -5,6 +5,10 @@
 #include "exec/referential/foreign_key_sql.h"
 
 #include "sql/deparse.h"
+#include "types/cast.h"
+
+/* Every name is qualified: the session's search path may have functions and operators of anyone. */
+#define EQUALS " OPERATOR(pg_catalog.=) "
 
 typedef struct Writer {
     StrBuf out;
@@ -33,6 +37,34 @@ void foreign_key_names(StrBuf *out, const Table *table, const uint32_t *columns,
     strbuf_append_char(out, ')');
 }
 
+/* Types of one B-tree operator family, which compare without a cast. */
+static int operator_family(Oid type)
+{
+    static const Oid families[][3] = {{OID_INT2, OID_INT4, OID_INT8},
+                                      {OID_FLOAT4, OID_FLOAT8},
+                                      {OID_DATE, OID_TIMESTAMP, OID_TIMESTAMPTZ},
+                                      {OID_TEXT, OID_VARCHAR, OID_NAME},
+                                      {OID_INET, OID_CIDR}};
+
+    for (int i = 0; i < (int)ARRAY_COUNT(families); i++) {
+        if (type == families[i][0] || type == families[i][1] || type == families[i][2])
+            return i;
+    }
+    return -1;
+}
+
+bool foreign_key_compares_directly(Oid own, Oid referenced)
+{
+    return own == referenced ||
+           (operator_family(own) >= 0 && operator_family(own) == operator_family(referenced));
+}
+
+bool foreign_key_converts(Oid own, Oid referenced)
+{
+    return !foreign_key_compares_directly(own, referenced) && !type_info(own)->element &&
+           cast_find(own, referenced, CAST_IMPLICIT) != CAST_NONE;
+}
+
 static void add_table(Writer *w, const Table *table, const char *alias)
 {
     const Object *schema = catalog_by_oid(w->tables->catalog, table->object.schema);
@@ -50,6 +82,22 @@ static void add_column(Writer *w, const char *alias, const Table *table, uint32_
 static void add_own(Writer *w, uint32_t at)
 {
     add_column(w, "fk", w->tables->table, w->key->columns[at]);
+}
+
+/* Left to itself, `=` would compare a real with a numeric as double precision, for example. */
+static void add_conversion(Writer *w, uint32_t at)
+{
+    Oid own = foreign_key_column(w->tables->table, w->key->columns[at])->type.oid;
+    Oid other = foreign_key_column(w->tables->referenced, w->key->referenced_columns[at])->type.oid;
+
+    if (foreign_key_converts(own, other))
+        strbuf_printf(&w->out, "::pg_catalog.\"%s\"", type_info(other)->name);
+}
+
+static void add_converted(Writer *w, uint32_t at)
+{
+    add_own(w, at);
+    add_conversion(w, at);
 }
 
 static void add_referenced(Writer *w, uint32_t at)
@@ -70,7 +118,7 @@ bool foreign_key_has_array(const Table *table, const ForeignKey *key)
 static void add_keys(Writer *w, bool new_keys)
 {
     uint32_t count = w->key->columns_count;
-    const char *expand = foreign_key_has_array(w->tables->table, w->key) ? "" : "unnest";
+    const char *expand = foreign_key_has_array(w->tables->table, w->key) ? "" : "pg_catalog.unnest";
 
     strbuf_append_c(&w->out, "(SELECT ");
     for (uint32_t i = 0; i < count * (new_keys ? 2 : 1); i++)
@@ -85,7 +133,8 @@ static void add_match(Writer *w, void (*side)(Writer *w, uint32_t at))
     for (uint32_t i = 0; i < w->key->columns_count; i++) {
         strbuf_append_c(&w->out, i ? " AND " : "");
         side(w, i);
-        strbuf_printf(&w->out, " = k.k%u", i + 1);
+        strbuf_printf(&w->out, EQUALS "k.k%u", i + 1);
+        add_conversion(w, i);
     }
 }
 
@@ -106,8 +155,8 @@ static void add_validate(Writer *w)
     for (uint32_t i = 0; i < count; i++) {
         strbuf_append_c(&w->out, i ? " AND " : " ON ");
         add_referenced(w, i);
-        strbuf_append_c(&w->out, " = ");
-        add_own(w, i);
+        strbuf_append_c(&w->out, EQUALS);
+        add_converted(w, i);
     }
     strbuf_append_c(&w->out, " WHERE ");
     add_referenced(w, 0);
@@ -128,7 +177,7 @@ static void add_search(Writer *w, bool orphans)
     strbuf_append_c(&w->out, " JOIN ");
     add_table(w, w->tables->table, "fk");
     strbuf_append_c(&w->out, " ON ");
-    add_match(w, add_own);
+    add_match(w, add_converted);
     if (orphans) {
         strbuf_append_c(&w->out, " WHERE NOT EXISTS (SELECT 1 FROM ");
         add_table(w, w->tables->referenced, "pk");
@@ -159,7 +208,7 @@ static void add_update(Writer *w, ForeignKeyStatement kind, bool deleted)
     strbuf_append_c(&w->out, " FROM ");
     add_keys(w, kind == FOREIGN_KEY_FOLLOW);
     strbuf_append_c(&w->out, " WHERE ");
-    add_match(w, add_own);
+    add_match(w, add_converted);
 }
 
 static void add_delete(Writer *w)
@@ -169,7 +218,7 @@ static void add_delete(Writer *w)
     strbuf_append_c(&w->out, " USING ");
     add_keys(w, false);
     strbuf_append_c(&w->out, " WHERE ");
-    add_match(w, add_own);
+    add_match(w, add_converted);
 }
 
 Str foreign_key_sql(Scope *scope, const ForeignKeyTables *tables, const ForeignKey *key,

@@ -7,7 +7,8 @@
 
 #include "catalog/catalog.h"
 
-/* `keys`: the parameters $1 … $n, an array for each referenced column, of that column's type. */
+/* `keys`: the parameters $1 … $n, an array for each column of the key. Its type is the
+   referenced column's, except that new references have that of the referencing column. */
 typedef enum ForeignKeyStatement {
     FOREIGN_KEY_VALIDATE, /* a row's referencing columns that have no match; no parameters */
     FOREIGN_KEY_ORPHANS,  /* one of the keys that is referenced but does not exist */
@@ -31,6 +32,10 @@ Str foreign_key_sql(Scope *scope, const ForeignKeyTables *tables, const ForeignK
 const Column *foreign_key_column(const Table *table, uint32_t column_id);
 /* "(a, b)": names of columns. */
 void foreign_key_names(StrBuf *out, const Table *table, const uint32_t *columns, uint32_t count);
+/* The types are equal or of one B-tree operator family. */
+bool foreign_key_compares_directly(Oid own, Oid referenced);
+/* A referencing value is cast to the referenced type before it is compared. */
+bool foreign_key_converts(Oid own, Oid referenced);
 /* There are no arrays of arrays, so the statements of such a key take a single key, not arrays. */
 bool foreign_key_has_array(const Table *table, const ForeignKey *key);
 

@@ -259,12 +259,19 @@ static Status entry_values(Referential *self, const Reference *reference, const 
     for (uint32_t i = 0; i < reference->key->columns_count && *possible; i++) {
         const Vector *own = &row->columns[reference->column_at[reference->index_at[i]]];
         SqlType target = reference->targets[i];
-        Vector back;
+        Vector converted, back;
+        Status st = OK;
         if (type_equal(own->type, target)) {
             out[i] = *own;
             continue;
         }
-        Status st = cast_vector(worker->ctx, worker->batch, own, 1, target, true, io, &out[i]);
+        if (foreign_key_converts(own->type.oid, target.oid)) {
+            st = cast_vector(worker->ctx, worker->batch, own, 1, sql_type(target.oid), true, io,
+                             &converted);
+            own = &converted;
+        }
+        if (st == OK)
+            st = cast_vector(worker->ctx, worker->batch, own, 1, target, true, io, &out[i]);
         if (st == OK)
             st = cast_vector(worker->ctx, worker->batch, &out[i], 1, own->type, true, io, &back);
         if (st == E_QUERY_CANCELED || st == E_OUT_OF_MEMORY)
@@ -530,16 +537,12 @@ done:
 
 // --- rows that are referenced -------------------------------------------------------------------
 
-/* CASCADE also passes on a value that is equal but looks different, such as a citext's case. */
-static bool is_unchanged(const Referrer *referrer, const Vector *old, const Vector *now,
-                         uint32_t row)
+/* A value that is equal but looks different, such as a citext in another case, has changed. */
+static bool is_unchanged(const Vector *old, const Vector *now, uint32_t row)
 {
-    if (vector_compare(old, row, now, row) != 0)
-        return false;
-    if (referrer->key->on_update != FOREIGN_KEY_CASCADE)
-        return true;
     Datum a = datum_from_vector(old, row), b = datum_from_vector(now, row);
-    return str_equal(datum_flat_bytes(&a), datum_flat_bytes(&b));
+
+    return datum_is_identical(&a, &b);
 }
 
 /* The rows whose key went: it is not NULL, and not the same now. */
@@ -554,7 +557,7 @@ static uint32_t gone_rows(const Referrer *referrer, const Batch *old, const Batc
             uint32_t at = referrer->column_at[i];
             null = null || vector_is_null(&old->columns[at], row);
             same = same && !null && !vector_is_null(&now->columns[at], row) &&
-                   is_unchanged(referrer, &old->columns[at], &now->columns[at], row);
+                   is_unchanged(&old->columns[at], &now->columns[at], row);
         }
         if (!null && !same)
             rows[count++] = row;
