@@ -237,11 +237,15 @@ Status ddl_any_row(Ddl *d, const Table *table, AstNode *condition, bool *out)
     AstNode *one = ast_int(d, 1);
     AstSelect *select = ast_select(d, &table->object, &one, 1);
     ExecSink sink = {note_row, out};
+    bool was_stored = d->bind->stored;
 
     *out = false;
     select->where = condition;
     select->limit = one;
-    return ddl_run_query(d, &select->node, ddl_fresh_snapshot(d), &sink);
+    d->bind->stored = true;
+    Status st = ddl_run_query(d, &select->node, ddl_fresh_snapshot(d), &sink);
+    d->bind->stored = was_stored;
+    return st;
 }
 
 Status ddl_validate_check(Ddl *d, const Table *table, const CheckConstraint *check)
@@ -266,7 +270,8 @@ done:
     return st;
 }
 
-/* A cast to the domain fails for the value that it does not allow. */
+/* A cast to the domain fails for the value that it does not allow. The condition around it holds
+   for no row, and needs no operator of the type. */
 Status ddl_validate_domain(Ddl *d, const Table *table, Oid domain)
 {
     Status st = OK;
@@ -280,10 +285,10 @@ Status ddl_validate_domain(Ddl *d, const Table *table, Oid domain)
         if (table->columns[i].domain != domain)
             continue;
         strbuf_clear(&text);
+        strbuf_append_c(&text, "pg_catalog.num_nulls(");
         sql_quote_identifier(&text, table->columns[i].name);
-        strbuf_printf(&text, "::%.*s%s IS DISTINCT FROM ", STR_ARGS(ddl_qualified_name(d, object)),
+        strbuf_printf(&text, "::%.*s%s) < 0", STR_ARGS(ddl_qualified_name(d, object)),
                       domain_is_array(domain) ? "[]" : "");
-        sql_quote_identifier(&text, table->columns[i].name);
         TRY(sql_parse_expr(d->ctx, d->scope, str_copy(d->scope, strbuf_str(&text)), &expr));
         TRY(ddl_any_row(d, table, expr, &found));
     }
