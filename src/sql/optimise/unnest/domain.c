@@ -5,6 +5,7 @@
 // whatever they are, and the aggregate is grouped by those values. The outer side is then needed
 // twice: a copy is read again where it is one table, else it is materialised as a common table.
 #include "sql/optimise/unnest/unnest_int.h"
+#include "types/compare.h"
 
 /* Outer columns that the aggregate's arguments or its input use. */
 static ColumnList used_columns(Pull *p, const Plan *aggregate)
@@ -61,22 +62,47 @@ static Plan *reference(Optimiser *o, const Plan *child, uint32_t cte, U64Map *id
     return ref;
 }
 
-/* The distinct values of the columns; `map` gets for each the column that holds it. */
+/* What tells two outer rows apart: the columns, then the text of those whose equal values can
+   differ, like 1.0 and 1.00. `ids` maps them to the columns of a copy, or is NULL. */
+static ExprList domain_keys(Optimiser *o, const Plan *source, const U64Map *ids,
+                            const ColumnList *columns)
+{
+    ExprList keys = {0};
+
+    for (uint32_t i = 0; i < columns->count; i++) {
+        ColumnId id =
+            ids ? (ColumnId)(uintptr_t)u64map_get(ids, columns->data[i]) : columns->data[i];
+        const PlanColumn *column = plan_column(source, id);
+        if (!optimiser_expect(o, column != NULL, "the outer side lacks a correlated column"))
+            return keys;
+        array_push(o->scope, &keys, plan_column_expr(o->scope, column));
+    }
+    for (uint32_t i = 0; i < columns->count; i++) {
+        if (type_has_one_form(keys.data[i]->type))
+            continue;
+        Expr *form = expr_new(o->scope, EXPR_CAST, sql_type(OID_TEXT), 1);
+        form->args[0] = expr_copy(o->scope, keys.data[i]);
+        array_push(o->scope, &keys, form);
+    }
+    return keys;
+}
+
+/* The distinct values of the keys; `map` gets for each column the one that holds it. */
 static Plan *make_domain(Optimiser *o, Plan *source, const U64Map *ids, const ColumnList *columns,
                          U64Map *map)
 {
-    Plan *project = plan_new(o->scope, PLAN_PROJECT, columns->count);
+    ExprList keys = domain_keys(o, source, ids, columns);
+    Plan *project = plan_new(o->scope, PLAN_PROJECT, keys.count);
 
     project->children[0] = source;
-    for (uint32_t i = 0; i < columns->count; i++) {
-        ColumnId id = (ColumnId)(uintptr_t)u64map_get(ids, columns->data[i]);
-        const PlanColumn *column = plan_column(source, id);
-        if (!optimiser_expect(o, column != NULL, "the outer side lacks a correlated column"))
-            return source;
-        project->columns[i] = *column;
+    project->project.exprs = keys;
+    for (uint32_t i = 0; i < keys.count; i++) {
+        const Expr *key = keys.data[i];
+        project->columns[i] = i < columns->count ? *plan_column(source, key->column.id)
+                                                 : (PlanColumn){.type = key->type, .name = "form"};
         project->columns[i].id = column_new(o);
-        array_push(o->scope, &project->project.exprs, plan_column_expr(o->scope, column));
-        u64map_put(map, columns->data[i], plan_column_expr(o->scope, &project->columns[i]));
+        if (i < columns->count)
+            u64map_put(map, columns->data[i], plan_column_expr(o->scope, &project->columns[i]));
     }
     return plan_over(o->scope, PLAN_DISTINCT, project);
 }
@@ -130,10 +156,10 @@ Plan *domain_join(Pull *p, Plan *child, Plan *aggregate)
     join->join.type = JOIN_LEFT;
     join->children[0] = cheap ? child : reference(o, child, cte, NULL);
     join->children[1] = aggregate;
-    for (uint32_t i = 0; i < columns.count; i++) {
-        Expr *outer = plan_column_expr(o->scope, plan_column(child, columns.data[i]));
-        Expr *value = u64map_get(map, columns.data[i]);
-        array_push(o->scope, &join->join.conditions, same_value(o, outer, value));
+    ExprList keys = domain_keys(o, child, NULL, &columns);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        Expr *value = plan_column_expr(o->scope, &domain->columns[i]);
+        array_push(o->scope, &join->join.conditions, same_value(o, keys.data[i], value));
     }
     join_set_columns(o, join);
     if (cheap)
