@@ -314,13 +314,19 @@ bool type_is_settings_bound(Oid oid)
 
 static bool cast_is_immutable(Oid from, Oid to)
 {
-    bool zoned = from == OID_TIMESTAMPTZ || to == OID_TIMESTAMPTZ;
+    const TypeInfo *source = type_info(from), *target = type_info(to);
 
     if (from == to)
         return true;
+    if (source && target && source->element && target->element)
+        return cast_is_immutable(source->element, target->element);
     if (!type_is_settings_bound(from) && !type_is_settings_bound(to))
         return true;
-    return !zoned && type_is_settings_bound(from) && type_is_settings_bound(to);
+    if ((from == OID_TIME || from == OID_TIMETZ) && target && target->category == 'S')
+        return true; /* times have one format */
+    bool is_zoned = from == OID_TIMESTAMPTZ || to == OID_TIMESTAMPTZ || to == OID_TIMETZ;
+
+    return !is_zoned && type_is_settings_bound(from) && type_is_settings_bound(to);
 }
 
 static bool find_variable(void *arg, Expr *expr)
