@@ -196,6 +196,7 @@ Status bind_collate_call(Binder *b, Expr **call)
         *call = collation_call(b->scope, function->maps_case, expr->args[0], order);
         return OK;
     }
+    bool reports_typmod = bind_reported_typmod(expr) >= 0;
     for (uint32_t i = 0; i < (chooses ? expr->args_count : 2); i++)
         expr->args[i] = collation_key_new(b->scope, expr->args[i], order);
     if (chooses) {
@@ -203,6 +204,7 @@ Status bind_collate_call(Binder *b, Expr **call)
         expr->type = expr->args[0]->type;
         *call = collation_key_value(b->scope, expr, order);
         (*call)->type = type;
+        (*call)->typmod_use = reports_typmod ? TYPMOD_REPORTED : TYPMOD_HIDDEN;
     }
 done:
     return st;
