@@ -510,7 +510,7 @@ Status ddl_set_owner(Ddl *d, const AstSetOwner *ast)
 
     TRY(ddl_find_role(d, ast->owner, &role));
     if (ddl_class_kind(ast->type)) {
-        TRY(ddl_class_open(d, ast->type, ast->object, &object));
+        TRY(ddl_class_find(d, ast->type, ast->object, false, &object));
     } else if (ast->type == AST_OBJ_SCHEMA) {
         const Schema *schema;
         TRY(ddl_find_schema(d, name, &schema));
@@ -530,6 +530,10 @@ Status ddl_set_owner(Ddl *d, const AstSetOwner *ast)
             d, -1, scope_printf(d->scope, "ALTER %s ... OWNER TO is", ast_object_words(ast->type)),
             NULL);
     }
+    if (object->owner == role->object.oid) /* as in PostgreSQL, anyone may change nothing */
+        goto done;
+    if (ddl_class_kind(ast->type))
+        TRY(ddl_class_open(d, ast->type, ast->object, &object));
     TRY(ddl_check_new_owner(d, object, role));
     TRY(ddl_put_owner(d, object, role->object.oid));
 done:

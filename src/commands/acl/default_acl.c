@@ -130,9 +130,7 @@ Status ddl_alter_default_privileges(Ddl *d, const AstDefaultPrivileges *ast)
         if (ast->roles.count)
             TRY(ddl_find_role(d, (const AstRole *)ast->roles.items[i], &role));
         like.owner = role->object.oid;
-        if (!acl_has_role(d->catalog, d->bind->role, like.owner))
-            FAIL(d->ctx, E_INSUFFICIENT_PRIVILEGE, "must be member of role \"%s\"",
-                 role->object.name.ptr);
+        TRY(ddl_check_member(d, role));
         for (uint32_t k = 0; k < MAX(ast->schemas.count, 1); k++) {
             if (ast->schemas.count)
                 TRY(ddl_find_schema(d, ast->schemas.items[k], &schema));

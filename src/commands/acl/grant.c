@@ -184,7 +184,9 @@ static Status choose_grantor(Edit *edit, uint32_t *privileges)
     uint32_t wanted = *privileges;
 
     edit->grantor = edit->object->owner;
-    if (acl_has_role(d->catalog, role, edit->object->owner))
+    if (acl_has_role(d->catalog, role, edit->object->owner) ||
+        (edit->object->kind == OBJECT_DEFAULT_ACL &&
+         acl_is_member(d->catalog, role, edit->object->owner)))
         return OK;
     edit->grantor = role;
     *privileges &= still_grantable(edit, role);
