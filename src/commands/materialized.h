@@ -12,8 +12,6 @@
 Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query);
 /* The same without the restrictions of materialized views. */
 Status ddl_define_query(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query);
-/* Makes `user` depend on the table columns that a bound query reads. */
-void ddl_depend_on_columns(Ddl *d, ClassObject *user, const PlannedStatement *query);
 /* Gives the table and its indexes new, empty relations (drop.c). */
 Status ddl_empty_table(Ddl *d, const Table *table);
 /* A sink that casts what it gets, as assignments do, and inserts it into the table, which is new:

@@ -3,7 +3,6 @@
 // CREATE [OR REPLACE] VIEW. The query is kept as text, together with what each relation's name in
 // it meant and which columns it then had (ViewSource), so that renames, additions and another
 // search path change nothing. One thread.
-#include "base/map.h"
 #include "catalog/external/external.h"
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
@@ -11,80 +10,6 @@
 #include "commands/stored/stored.h"
 
 #define VIEWS_DEPTH_MAX 64
-
-// --- which columns the query reads --------------------------------------------------------------
-
-/* Column ids of the plan -> their use; the scans they come from. */
-typedef struct Usage {
-    Ddl *d;
-    U64Map *used;
-    ARRAY(const Plan *) scans;
-} Usage;
-
-static void visit_plan(Usage *usage, Plan *plan);
-
-static void note_column(Usage *usage, ColumnId id)
-{
-    u64map_put(usage->used, id, usage);
-}
-
-static bool visit_expr(void *arg, Expr *expr)
-{
-    Usage *usage = arg;
-
-    if (ddl_is_whole_row(expr))
-        return false;
-    if (expr->kind == EXPR_COLUMN)
-        note_column(usage, expr->column.id);
-    if (expr->kind == EXPR_SUBQUERY) {
-        for (uint32_t i = 0; i < expr->subquery.outputs_count; i++)
-            note_column(usage, expr->subquery.outputs[i]);
-        visit_plan(usage, expr->subquery.plan);
-    }
-    return true;
-}
-
-static void visit_plan_expr(void *arg, Expr **expr)
-{
-    if (*expr)
-        expr_walk(*expr, visit_expr, arg);
-}
-
-/* Operators whose rows matter as a whole: what they read is all used. */
-static bool reads_all(PlanKind kind)
-{
-    return kind == PLAN_SETOP || kind == PLAN_DISTINCT || kind == PLAN_CTE ||
-           kind == PLAN_RECURSIVE;
-}
-
-static void visit_plan(Usage *usage, Plan *plan)
-{
-    if (plan == NULL)
-        return;
-    if (plan->kind == PLAN_SCAN)
-        array_push(usage->d->scope, &usage->scans, plan);
-    plan_each_expr(plan, visit_plan_expr, usage);
-    for (int i = 0; i < 2; i++) {
-        const Plan *child = plan->children[i];
-        for (uint32_t k = 0; child && reads_all(plan->kind) && k < child->columns_count; k++)
-            note_column(usage, child->columns[k].id);
-        visit_plan(usage, plan->children[i]);
-    }
-}
-
-static void mark_used(const Usage *usage, const Table *table, uint32_t count, bool *used)
-{
-    for (uint32_t i = 0; i < usage->scans.count; i++) {
-        const Plan *scan = usage->scans.data[i];
-        if (scan->scan.table->object.oid != table->object.oid)
-            continue;
-        uint32_t columns = scan->columns_count - (scan->scan.with_key ? 1 : 0);
-        for (uint32_t k = 0; k < columns; k++) {
-            if (scan->scan.column_at[k] < count && u64map_get(usage->used, scan->columns[k].id))
-                used[scan->scan.column_at[k]] = true;
-        }
-    }
-}
 
 // --- sources ------------------------------------------------------------------------------------
 
@@ -138,44 +63,15 @@ static void note_source(void *arg, const AstName *name, const Object *object)
         array_push(list->d->scope, &list->depends, object->oid);
 }
 
-static Usage find_usage(Ddl *d, const PlannedStatement *query)
+static void note_column(void *arg, Oid relation, uint32_t column_id)
 {
-    Usage usage = {.d = d, .used = u64map_new(d->scope)};
+    SourceList *list = arg;
+    const Object *object = catalog_by_oid(list->d->catalog, relation);
 
-    visit_plan(&usage, query->plan);
-    for (uint32_t i = 0; i < query->result_columns_count; i++)
-        note_column(&usage, query->result_columns[i].id);
-    return usage;
-}
-
-static void mark_sources(Ddl *d, const PlannedStatement *query, SourceList *list)
-{
-    Usage usage = find_usage(d, query);
-
-    for (uint32_t i = 0; i < list->sources.count; i++) {
+    for (uint32_t i = 0; object && object->kind == OBJECT_TABLE && i < list->sources.count; i++) {
         const ViewSource *source = &list->sources.data[i];
-        const Object *object = catalog_by_oid(d->catalog, source->oid);
-        if (object && object->kind == OBJECT_TABLE)
-            mark_used(&usage, (const Table *)object, source->columns_count,
-                      (bool *)source->column_used);
-    }
-}
-
-void ddl_depend_on_columns(Ddl *d, ClassObject *user, const PlannedStatement *query)
-{
-    Usage usage = find_usage(d, query);
-
-    for (uint32_t i = 0; i < usage.scans.count; i++) {
-        const Table *table = usage.scans.data[i]->scan.table;
-        bool *used = scope_new_array(d->scope, bool, table->columns_count + 1);
-
-        mark_used(&usage, table, table->columns_count, used);
-        for (uint32_t k = 0; k < table->columns_count; k++) {
-            if (used[k])
-                class_depend(
-                    d->scope, user,
-                    (Dependency){.oid = table->object.oid, .attnum = table->columns[k].id + 1});
-        }
+        for (uint32_t k = 0; source->oid == relation && k < source->columns_count; k++)
+            ((bool *)source->column_used)[k] |= source->column_ids[k] == column_id;
     }
 }
 
@@ -284,6 +180,7 @@ static Status bind_view(Ddl *d, const AstNode *query, SourceList *sources, Plann
 
     env->defines = true;
     env->named = note_source;
+    env->named_column = note_column;
     env->named_arg = sources;
     Status st = ddl_bind_query(d, query, out);
     *env = saved;
@@ -335,10 +232,8 @@ static bool modifies_data(const Plan *plan)
                     modifies_data(plan->children[1]));
 }
 
-static Status keep_query(Ddl *d, const AstNode *ast, const PlannedStatement *query,
-                         SourceList *sources, View *out)
+static Status keep_query(Ddl *d, const AstNode *ast, const SourceList *sources, View *out)
 {
-    mark_sources(d, query, sources);
     *out = (View){.query_sql = stored_text(d->scope, ast),
                   .materialized = true,
                   .depends = sources->depends.data,
@@ -354,7 +249,7 @@ Status ddl_define_query(Ddl *d, const AstNode *ast, View *out, PlannedStatement 
     SourceList sources = {.d = d};
     Status st = bind_view(d, ast, &sources, query);
 
-    return st == OK ? keep_query(d, ast, query, &sources, out) : st;
+    return st == OK ? keep_query(d, ast, &sources, out) : st;
 }
 
 Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *query)
@@ -369,7 +264,7 @@ Status ddl_define_view(Ddl *d, const AstNode *ast, View *out, PlannedStatement *
     if (reads_temporary(d, &sources))
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED,
              "materialized views must not use temporary tables or views");
-    TRY(keep_query(d, ast, query, &sources, out));
+    TRY(keep_query(d, ast, &sources, out));
 done:
     return st;
 }
@@ -402,7 +297,6 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     }
     TRY(ddl_creation_schema(d, &ast->view->name, persistence, &schema));
     TRY(find_old(d, ast, schema, &old));
-    mark_sources(d, &query, &sources);
     View view = {.query_sql = stored_text(d->scope, ast->query),
                  .check_option = (uint8_t)ast->check};
     view.object = old ? old->object : ddl_new_object(d, OBJECT_VIEW, schema, ast->view->name.name);

@@ -38,8 +38,10 @@ typedef struct BindEnv {
     bool params_fixed; /* a $n beyond params_count is 42P02: a simple query has none */
     bool defines;      /* a definition is bound, without privilege checks: the plan cannot be run */
     /* Hears of each table, view or sequence that the statement itself names (those inside views are
-       the views' affair): what CREATE VIEW keeps. May be NULL. */
+       the views' affair), and of each of their columns that it reads by name or `*`, or assigns:
+       what a definition depends on. Both are set, or neither. */
     void (*named)(void *arg, const AstName *name, const Object *object);
+    void (*named_column)(void *arg, Oid relation, uint32_t column_id);
     void *named_arg;
     struct BindTrace *trace; /* NULL unless a definition is being resolved (stored/trace.h) */
     bool stored;             /* the tree comes from the catalog */

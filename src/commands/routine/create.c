@@ -261,6 +261,28 @@ static bool is_query(const AstNode *statement)
            kind == AST_MERGE;
 }
 
+typedef struct BodyUses {
+    Ddl *d;
+    Routine *routine;
+} BodyUses;
+
+static void depend_on_object(void *arg, const AstName *name UNUSED, const Object *object)
+{
+    BodyUses *uses = arg;
+
+    class_depend(uses->d->scope, &uses->routine->head, (Dependency){.oid = object->oid});
+}
+
+static void depend_on_column(void *arg, Oid relation, uint32_t column_id)
+{
+    BodyUses *uses = arg;
+    const Object *object = catalog_by_oid(uses->d->catalog, relation);
+
+    if (object && object->kind == OBJECT_TABLE)
+        class_depend(uses->d->scope, &uses->routine->head,
+                     (Dependency){.oid = relation, .attnum = column_id + 1});
+}
+
 /* Binds the body. What a standard body names becomes a dependency. */
 static Status validate_sql(Ddl *d, Routine *routine)
 {
@@ -270,6 +292,7 @@ static Status validate_sql(Ddl *d, Routine *routine)
     BindEnv env = *d->bind;
     VariableRefs refs = {0};
     RowShape result = {0};
+    BodyUses uses = {d, routine};
     PlannedStatement bound;
     AstList body;
 
@@ -278,6 +301,11 @@ static Status validate_sql(Ddl *d, Routine *routine)
     if (families(routine, true) || (routine->settings_count && !routine->body_path_count))
         return OK;
     env.defines = true;
+    if (routine->body_path_count) {
+        env.named = depend_on_object;
+        env.named_column = depend_on_column;
+        env.named_arg = &uses;
+    }
     routine_use_variables(&env, &args.variables, &refs);
     for (uint32_t i = 0; i < body.count; i++) {
         result.count = 0;
@@ -289,10 +317,6 @@ static Status validate_sql(Ddl *d, Routine *routine)
             continue;
         TRY(sql_bind(d->ctx, d->scope, &env, body.items[i], &bound));
         result = routine_result_shape(d->scope, &bound);
-        for (uint32_t k = 0; routine->body_path_count && k < bound.tables_count; k++)
-            class_depend(d->scope, &routine->head, (Dependency){.oid = bound.tables[k]});
-        if (routine->body_path_count && body.items[i]->kind == AST_SELECT)
-            ddl_depend_on_columns(d, &routine->head, &bound);
     }
     TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
     if (routine->body_path_count == 0)

@@ -16,6 +16,10 @@ void bind_need_index(Binder *b, const Index *index);
 void bind_need_column(Binder *b, const RangeColumn *column, bool is_written);
 /* Sets ColumnInfo.is_named, which decides whether a data change gets the SELECT policies. */
 void bind_note_named(Binder *b, Expr *reference);
+/* Tells BindEnv.named_column of a column, unless it is named by another object's definition. */
+void bind_note_dependency(Binder *b, Oid relation, uint32_t column_id);
+/* bind_range_ref for a column that the text names, alone or with `*`, but not as a whole row. */
+Expr *bind_named_ref(Binder *b, const RangeColumn *column, int32_t location);
 /* For the assigned columns; without a list, for all. */
 void bind_need_targets(Binder *b, const Object *relation, const AstList *targets,
                        uint32_t privilege);

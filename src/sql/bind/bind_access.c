@@ -73,6 +73,22 @@ void bind_note_named(Binder *b, Expr *reference)
         expr_walk(reference, mark_named, b);
 }
 
+void bind_note_dependency(Binder *b, Oid relation, uint32_t column_id)
+{
+    if (b->env->named_column && b->view == NULL && b->stored_depth == 0)
+        b->env->named_column(b->env->named_arg, relation, column_id);
+}
+
+Expr *bind_named_ref(Binder *b, const RangeColumn *column, int32_t location)
+{
+    if (b->env->named_column && column->expr->kind == EXPR_COLUMN && !column->view) {
+        const ColumnInfo *info = bind_column_info(b, column->expr->column.id);
+        if (info->table && info->attnum > 0)
+            bind_note_dependency(b, info->table, (uint32_t)info->attnum - 1);
+    }
+    return bind_range_ref(b, column, location);
+}
+
 void bind_need_column(Binder *b, const RangeColumn *column, bool is_written)
 {
     const ColumnInfo *info =

@@ -3,6 +3,7 @@
 // INSERT: each row is made whole (values cast to their columns, defaults for the others) and given
 // to PLAN_MODIFY. VALUES lists become PLAN_VALUES at once, a query is projected.
 #include "catalog/partition/partition.h"
+#include "sql/bind/access.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/security/policies.h"
@@ -75,6 +76,8 @@ static Status check_count(Binder *b, const Insert *insert, uint32_t given, int32
     if (given < insert->targets_count && columns->count > 0)
         BIND_FAIL(b, columns->items[given]->location, E_SYNTAX,
                   "INSERT has more target columns than expressions");
+    for (uint32_t i = 0; !insert->view && columns->count == 0 && i < given; i++)
+        bind_note_dependency(b, insert->table->object.oid, insert->table->columns[i].id);
     for (uint32_t i = 0; insert->view && i < given; i++) {
         uint32_t at = insert->targets[i];
         if (at == UINT32_MAX) /* computed by the view: it says so */

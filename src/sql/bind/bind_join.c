@@ -3,6 +3,7 @@
 // JOIN in FROM: ON sees the join's two sides only; USING and NATURAL merge columns. The join has an
 // item of its own: unqualified names are looked up there, qualified ones still in its sides unless
 // the join has an alias.
+#include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 
@@ -195,12 +196,12 @@ static Status bind_using(Binder *b, JoinSides *sides)
         }
         TRY(find_common(b, sides->left, name, "left", location, &left));
         TRY(find_common(b, sides->right, name, "right", location, &right));
-        TRY(bind_apply_op(b, STR("="), bind_range_ref(b, left, location),
-                          bind_range_ref(b, right, location), location, &equal));
+        TRY(bind_apply_op(b, STR("="), bind_named_ref(b, left, location),
+                          bind_named_ref(b, right, location), location, &equal));
         expr_conjuncts(b->scope, equal, &sides->plan->join.conditions);
         sides->merged_columns[i].name = name;
-        TRY(merge_columns(b, sides, bind_range_ref(b, left, location),
-                          bind_range_ref(b, right, location), &sides->merged_columns[i].expr));
+        TRY(merge_columns(b, sides, bind_named_ref(b, left, location),
+                          bind_named_ref(b, right, location), &sides->merged_columns[i].expr));
     }
 done:
     return st;

@@ -81,6 +81,7 @@ Status bind_table_column(Binder *b, const Table *table, Str name, int32_t locati
     for (uint32_t i = 0; i < table->columns_count; i++) {
         if (str_equal(table->columns[i].name, name)) {
             *out = i;
+            bind_note_dependency(b, table->object.oid, table->columns[i].id);
             return OK;
         }
     }

@@ -181,7 +181,7 @@ Status bind_find_column_here(Binder *b, Level *level, Str name, int32_t location
     TRY(check_lateral(b, level, found_in, location));
     note_lateral(level);
     bind_trace_column(b, level, found_in, found, location);
-    *out = bind_range_ref(b, found, location);
+    *out = bind_named_ref(b, found, location);
 done:
     return st;
 }
@@ -435,7 +435,7 @@ static Status ref_by_table(Binder *b, Level *level, const AstColumnRef *ref, Exp
         TRY(bind_missing_item(b, level, table, location));
     TRY(find_in_item(b, item, name, location, &column));
     if (column != NULL)
-        *out = bind_range_ref(b, column, location);
+        *out = bind_named_ref(b, column, location);
     else
         *out = system_column(b, item, name, location);
     if (*out == NULL)

@@ -2,6 +2,7 @@
 //
 // Target lists: what stands behind SELECT and RETURNING, with * spelled out, and their projection.
 // Names are PostgreSQL's (ast_target_name). One thread.
+#include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -20,7 +21,7 @@ static void push_item(Binder *b, const RangeItem *item, int32_t location, Target
 {
     for (uint32_t i = 0; i < item->columns_count; i++) {
         if (!item->columns[i].skips_star)
-            push_target(b, out, bind_range_ref(b, &item->columns[i], location),
+            push_target(b, out, bind_named_ref(b, &item->columns[i], location),
                         item->columns[i].name);
     }
 }

@@ -28,6 +28,7 @@ void stored_trace_init(Scope *scope, BindTrace *trace, BindEnv *env)
     env->text = (Str){0};
     env->defines = true;
     env->named = NULL;
+    env->named_column = NULL;
 }
 
 static void resolver_init(Resolver *r, Ctx *ctx, Scope *scope, const BindEnv *env)
