@@ -12,6 +12,9 @@ INTENDED = {
     "first-error": Intended(
         "Rows are checked in batches and the clauses of a statement in another order.",
         "sql.md", "If several rows or clauses of a statement fail, the error can be that of any of them"),
+    "keys-before-exclusion": Intended(
+        "PostgreSQL checks a row's indexes in the order of their oids, which it does not document.",
+        "sql.md", "Unique keys are checked before exclusion constraints"),
     "row-order": Intended(
         "Rows are stored in key order, and PostgreSQL's in the order of their writing.",
         "sql.md", "A statement visits rows in another order than PostgreSQL"),
@@ -48,6 +51,9 @@ INTENDED = {
     "copy-checks-domains": Intended(
         "PostgreSQL would store a NULL that the domain forbids.",
         "sql.md", "`COPY` checks the domain of a column that it leaves out"),
+    "copy-filters-first": Intended(
+        "A row that is not stored cannot violate anything.",
+        "sql.md", "checks no domain in the rows that its `WHERE` rejects"),
     "view-default": Intended(
         "Views have no defaults of their own, and NULL is never what was meant.",
         "sql.md", "`SET column = DEFAULT` through a view takes the table's default"),
@@ -87,6 +93,9 @@ INTENDED = {
     "row-queue": Intended(
         "PostgreSQL also queues it if the row's header still names a stronger lock of a transaction that has ended.",
         "transactions.md", "A request that conflicts with no holder of the row is granted at once"),
+    "early-deadlock": Intended(
+        "PostgreSQL waits for the holders of a shared row lock one by one, and finds the same cycle later.",
+        "transactions.md", "A request waits for all holders of a row at once"),
     "serializable-validation": Intended(
         "The serial order is the commit order, so that any snapshot is safe for a reader, also on a replica.",
         "transactions.md", "`SERIALIZABLE` uses optimistic validation, where PostgreSQL uses SSI"),
@@ -111,6 +120,9 @@ INTENDED = {
         "sql.md", "The body of a SQL function with a `SET` clause is checked only when it is called"),
     "mixed-publications": Intended(
         "The released versions accept them.", "sql.md", "A publication can have both schemas and column lists"),
+    "check-option-last": Intended(
+        "It is a part of the view's definition, and the order of options means nothing.",
+        "compatibility.md", "A view's `check_option` is the last of its `reloptions`"),
     "aliases-after-renaming": Intended(
         "The stored query keeps its words, and only its tables are looked up anew.",
         "compatibility.md", "A table that was renamed after a view was created has its old name as an alias"),
@@ -149,6 +161,15 @@ INTENDED = {
     "domain-after-trigger": Intended(
         "Programs rely on triggers that fill in such a column.",
         "sql.md", "The domain of a column is checked after the `BEFORE` triggers"),
+    "immutable-text-casts": Intended(
+        "The result depends on no setting, and the released versions accept it.",
+        "sql.md", "can cast between text and an array or range whose elements' text depends on no setting"),
+    "keys-after-dropped-attribute": Intended(
+        "PostgreSQL leaves the index with duplicates, and its dump cannot be restored.",
+        "types.md", "`DROP ATTRIBUTE` fails if two rows would then have the same key"),
+    "literal-domains": Intended(
+        "A domain's conditions are expressions of the plan, not a part of the type's input function.",
+        "sql.md", "The domains inside a literal of an array or row type are checked when its value is used"),
     "moved-generated": Intended(
         "The trigger may still change what the column is computed from.",
         "partitioning.md", "Generated columns are NULL in the `BEFORE INSERT` triggers of a row that moves"),

@@ -94,6 +94,11 @@ class Comparison:
         if write[1] != "INSERT INTO":
             self.freed_keys.add((step.name, write[2]))
 
+    def _deadlocks_later(self):
+        """Whether PostgreSQL reports a deadlock once the connections that do not wait have rolled back."""
+        others = [name for name in sorted(self.last) if name not in self.theirs.pending]
+        return any("ERROR 40P01" in str(self.theirs.step(name, "ROLLBACK")) for name in others)
+
     def _is_intended(self, step, ours, theirs):
         own, other = ours[step.name], theirs[step.name]
         is_attempt = any(word in step.text for word in ("NOWAIT", "SKIP LOCKED", "pg_try"))
@@ -118,7 +123,7 @@ class Comparison:
             return intended("alter-with-cursor")
         if own != other and step.name in self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
-        return False
+        return own == "ERROR 40P01" and other == WAITS and self._deadlocks_later() and intended("early-deadlock")
 
     def step(self, step):
         """Returns a Difference or None. A connection that waits skips its turn."""

@@ -42,6 +42,8 @@ def expand(text, choices):
 def plain(value):
     if value and b"RETURN (" in value and intended("subqueries-as-in-views"):
         return re.sub(rb"RETURN \(\s*SELECT.*", b"RETURN (SELECT", value, flags=re.DOTALL)
+    if value and value.startswith(b"{") and b"check_option=" in value and intended("check-option-last"):
+        return sorted(value[1:-1].split(b","))
     return b"4" if value == b"'4'::integer" and intended("quoted-integers") else value
 
 
@@ -71,8 +73,11 @@ def differs(ours, theirs):
     return ours._replace(message=None) != theirs._replace(message=None)
 
 
-def is_excused(statement, ours, theirs):
-    """XX000 is a fault of PostgreSQL."""
+def is_excused(steps, ours, theirs):
+    """For the last of the steps. XX000 is a fault of PostgreSQL."""
+    statement = steps[-1]
+    if not ours.error and theirs.error == "42P07" and "ALTER TYPE pair RENAME TO renamed" in steps:
+        return "renamed" in theirs.message and intended("shared-type-names")
     if statement.startswith("UPDATE") and (ours.message or "").startswith("value for domain") and not theirs.error:
         return intended("domain-after-trigger")
     if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?renamed \w", str(ours.rows)):
@@ -113,7 +118,7 @@ class Objects:
                 client.rows(f"BEGIN; {SETUP}")
             for at, statement in enumerate(steps, 1):
                 ours, theirs = (run_step(client, statement) for client in self.clients)
-                if is_excused(statement, ours, theirs):
+                if is_excused(steps[:at], ours, theirs):
                     break  # the two databases have parted
                 if differs(ours, theirs):
                     del steps[at:]

@@ -6,10 +6,11 @@ The random grammar seldom hits them, because they need several clauses to agree 
 from expressions import COMPARISONS, DIRECTIONS, Scope
 from selects import Selects, can_sort
 from tree import optional, some, sql
-from values import WITHOUT_ORDER
+from values import INEXACT, WITHOUT_ORDER
 
 # A and B are tables with the aliases a and b. {x} is a column of a, {y} one of b that has the same type, and {z} another
 # of a. {p} and {q} are conditions on a and b, {on} is one on both, and {n} is a small number.
+# {w} is a column of a whose equal values may print differently.
 SHAPES = [
     "select {x}, a.id from A where {p} order by {x}{dir}, a.id limit {n}",
     "select {z} from A where {p} order by a.id{dir} limit {n} offset {n}",
@@ -42,6 +43,7 @@ SHAPES = [
     "select a.id from A where (a.id, {x}) {not}in (select b.int4_0, {y} from B)",
     "select a.id, (select count(*) from B where {on}), (select sum(b.id) + 1 from B where {on}) from A where a.id < 20",
     "select a.id from A where a.id {op} (select count(b.id) from B where {on} and {q}) and a.id < 20",
+    "select a.id, (select max(({w})::text || b.id) from B where b.id < {n}) from A where a.id < 40",
     "select a.id, (select {y} from B where b.id = a.int4_0 and {q}) from A",
     "select a.id, case when {p} then (select 10 / b.id from B where b.id = a.id and b.id > 0) end from A",
     "select a.id from A where (a.id, {x}) {op} (select b.id, {y} from B order by b.id limit 1)",
@@ -79,6 +81,7 @@ class Idioms(Selects):
         z = self.pick([column for column in a if can_sort(column)])
         makers = {
             "x": lambda: x, "y": lambda: y, "z": lambda: z, "v": lambda: self.exact_constant(x.kind),
+            "w": lambda: self.pick([column for column in a if column.kind in INEXACT] or a),
             "n": lambda: self.constant("int4", ["0", "1", "2", "3", "5"]),
             "p": lambda: self.keyed_condition(a, self.constant), "q": lambda: self.keyed_condition(b, self.constant),
             "on": lambda: sql("§ = §", x, y) if self.chance(70) else

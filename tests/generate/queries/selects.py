@@ -148,6 +148,9 @@ class Selects(Sources):
             if exact and self.chance(15):
                 right = right._replace(node=sql("§ order by § limit 2", right.node, self.order_by(right.fields)))
             node = sql(f"(§) {operator} (§)", node, right.node, kind="query")
+        if exact and "numeric" in kinds:  # each side has its own scale, and either may stand for equal values
+            targets = (f"trim_scale({f.name}) as {f.name}" if f.kind == "numeric" else f.name for f in left.fields)
+            node = sql(f"select {', '.join(targets)} from (§) as merged", node, kind="query")
         return Query(node, [field._replace(exact=exact) for field in left.fields])
 
     def recursive(self, name):

@@ -9,6 +9,8 @@ from step import Event
 
 # The errors that a row can cause: data exceptions, constraints, check options and RAISE.
 ROW_ERRORS = ("21", "22", "23", "27", "44", "P0")
+# An index that cast an array now casts text.
+RETYPE_TO_TEXT = r"ALTER \w+ TYPE (text|varchar\(\d\)|char\(\d\)|dom\d+)(?![\w\[])"
 ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
     "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
@@ -30,6 +32,8 @@ def has_several_faults(step, ours, theirs):
         return False
     if ours.error.startswith("XX") or "not supported" in ours.message:
         return False
+    if (ours.error, theirs.error) == ("23505", "23P01"):
+        return intended("keys-before-exclusion")
     is_about_a_row = all(outcome.error.startswith(ROW_ERRORS) or "row-level" in outcome.message
                          for outcome in (ours, theirs))
     return (step.many_rows or not is_about_a_row) and intended("first-error")
@@ -82,6 +86,11 @@ def differ_in_index_names(ours, theirs):
     return ours.catalog.get("indexes") != theirs.catalog.get("indexes") and unnamed(ours) == unnamed(theirs)
 
 
+def may_leave_literal_unused(step):
+    """A plain INSERT or COPY uses all its values."""
+    return not str(step).startswith(("INSERT", "COPY")) or bool(re.search("ON CONFLICT|SELECT|OVERRIDING", str(step)))
+
+
 def is_excused(step, ours, theirs):
     """Whether two observations differ as the manual says."""
     message = theirs.outcome.message
@@ -89,13 +98,21 @@ def is_excused(step, ours, theirs):
         return intended("partition-index-names")
     if re.search(r"domain dom\d", message) and theirs.catalog.get("triggers"):
         return intended("domain-after-trigger")
-    if message.startswith("value for domain") and ((ours.outcome.tag or "").endswith(" 0") or "DEFAULT '{" in str(step)):
+    if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
         return intended("evaluation-order")  # a constant that no row needs
+    if re.search(r"domain dom\d", message) and theirs.outcome.is_located and may_leave_literal_unused(step):
+        return intended("literal-domains")
+    if re.search(r"domain dom\d", message) and re.match(r"(SET ROLE \w+; )?COPY .* WHERE ", str(step)):
+        return intended("copy-filters-first")
+    if "must be marked IMMUTABLE" in message and not ours.outcome.error and re.search(RETYPE_TO_TEXT, str(step)):
+        return intended("immutable-text-casts")
     if theirs.outcome.error == "2BP01" and re.fullmatch(r"(constraint \w+ on table (\w+) depends on column \w+ of table \2\n?)+",
                                                         theirs.outcome.detail):
         kinds = {row[1]: row[2] for row in theirs.catalog.get("constraints", [])}
         return all(kinds.get(name) == "x" for name in re.findall(r"constraint (\w+)", theirs.outcome.detail)
                    ) and intended("exclusion-predicate")
+    if "DROP ATTRIBUTE" in str(step) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
+        return intended("keys-after-dropped-attribute")
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.

@@ -21,6 +21,7 @@ class Outcome:
     rows: list = dataclasses.field(default_factory=list)
     message: str = dataclasses.field(default="", compare=False)
     detail: str = dataclasses.field(default="", compare=False, repr=False)
+    is_located: bool = dataclasses.field(default=False, compare=False, repr=False)  # the error is in the text
 
 
 @dataclasses.dataclass
@@ -33,7 +34,8 @@ class Observation:
 def outcome_of(answer):
     for message in answer:
         if message.kind == "E":
-            return Outcome(message.fields()["C"], message=message.fields()["M"], detail=message.fields().get("D", ""))
+            fields = message.fields()
+            return Outcome(fields["C"], message=fields["M"], detail=fields.get("D", ""), is_located="P" in fields)
     rows = [[value and value.decode() if value != b"" else "" for value in message.columns()]
             for message in answer if message.kind == "D"]
     tags = [message.body[:-1].decode() for message in answer if message.kind == "C"]

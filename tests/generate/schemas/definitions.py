@@ -9,6 +9,8 @@ from step import Effect, Step
 ROLES = ("alice", "bob")
 ACTIONS = ("NO ACTION", "CASCADE", "CASCADE", "SET NULL", "SET DEFAULT", "RESTRICT")
 EVENTS = ("INSERT", "UPDATE", "DELETE")
+# The other families that a foreign key can have.
+REFERENCED_BY = {"numeric": ("integer",), "float": ("integer", "numeric"), "date": ("timestamp",), "timestamp": ("date",)}
 TRIGGER_FUNCTION = "CREATE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {} END $$"
 # Every database starts with these. The log has no key, so it does not show in which order rows were visited.
 PRELUDE = """
@@ -142,7 +144,7 @@ class Definitions(Expressions):
         for name in key.columns:
             family = self.family(target.column(name).type)
             own.append(self.one_of(column.name for column in columns if column.name not in own and not column.counts
-                                   and self.family(column.type) == family))
+                                   and self.family(column.type) in (family, *REFERENCED_BY.get(family, ()))))
         on_delete = self.pick(ACTIONS)
         on_delete += self.maybe(20 if on_delete.startswith("SET") else 0, f" ({own[-1]})")
         return (f"FOREIGN KEY ({', '.join(own)}) REFERENCES {target.name} ({', '.join(key.columns)})"
