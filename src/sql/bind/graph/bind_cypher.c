@@ -173,8 +173,11 @@ static void depend_on(Binder *b, const Object *relation)
 {
     if (b->env->trace) /* a view */
         stored_add_reference(b->scope, &b->env->trace->keys, relation->oid);
-    else if (b->env->defines && b->env->variables) /* a routine's body */
-        bind_use_table(b, relation->oid, TABLE_ACCESS_SHARE);
+    else if (b->env->named && b->env->variables) /* a routine's body */
+        b->env->named(b->env->named_arg,
+                      &(AstName){.schema = catalog_by_oid(b->env->catalog, relation->schema)->name,
+                                 .name = relation->name},
+                      relation);
 }
 
 /* Definitions depend on the relations that make a schema a graph, so dumps restore those first. */
