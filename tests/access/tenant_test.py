@@ -106,6 +106,30 @@ def test_a_tenant_administers_only_itself(program):
         equal(admin.rows("TABLE dbaspot.tenants"), [])
 
 
+def test_outsiders_cannot_manage_a_tenant(program):
+    with Server(program) as server, Client(server) as admin:
+        add_tenant(admin, "acme")
+        admin.rows("CREATE ROLE helpdesk LOGIN CREATEROLE CREATEDB; CREATE ROLE plain")
+        with Client(server, user="acme", database="acme") as acme:
+            acme.rows("CREATE ROLE acme_app; CREATE ROLE acme_team ROLE acme_app; GRANT pg_read_all_data TO acme_app, acme")
+        state = "SELECT a::text, shobj_description(oid, 'pg_authid') FROM pg_authid a UNION ALL SELECT m::text, '' FROM pg_auth_members m " \
+                "UNION ALL SELECT s::text, '' FROM pg_db_role_setting s UNION ALL SELECT l::text, '' FROM pg_shseclabel l ORDER BY 1"
+        before = admin.rows(state)
+        with Client(server, user="helpdesk") as helpdesk:
+            for role in ("acme", "acme_app"):
+                for template in ("ALTER ROLE {} PASSWORD 'mine'", "ALTER ROLE {} NOLOGIN", "ALTER ROLE {} RENAME TO acme_x", "DROP OWNED BY {}",
+                                 "ALTER ROLE {} SET search_path = x", "ALTER ROLE {} IN DATABASE acme SET search_path = x",
+                                 "COMMENT ON ROLE {} IS 'x'", "SECURITY LABEL FOR dbaspot ON ROLE {} IS NULL",
+                                 "GRANT {} TO helpdesk", "GRANT plain TO {}", "GRANT pg_write_all_data TO {}", "CREATE ROLE x IN ROLE {}",
+                                 "REVOKE pg_read_all_data FROM {}", "CREATE DATABASE x OWNER {}", "REASSIGN OWNED BY {} TO helpdesk",
+                                 "SELECT dbaspot.set_user_attribute('{}', 'a', 'b')", "SELECT dbaspot.set_role_tenant('{}', NULL)"):
+                    fails(helpdesk, template.format(role), "42501")
+            for sql in ("DROP ROLE acme_app", "DROP ROLE acme_team", "GRANT acme_team TO acme", "ALTER GROUP acme_team DROP USER acme_app"):
+                fails(helpdesk, sql, "42501")
+            equal(admin.rows(state), before)
+            helpdesk.rows("ALTER ROLE plain PASSWORD 'new'; DROP ROLE plain")
+
+
 def test_quotas_hold_and_survive_a_backup(program):
     with Server(program) as server, Client(server) as admin:
         for name in ("acme", "zebra"):

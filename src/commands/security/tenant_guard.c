@@ -104,6 +104,20 @@ done:
     return st;
 }
 
+/* CREATEROLE and ADMIN OPTION end at the tenant's boundary. */
+static Status check_manager(Ddl *d, const Object *role)
+{
+    Oid tenant = role_tenant(role);
+    const Role *manager = ddl_current_role(d);
+
+    if (tenant == 0 || manager->superuser || role_tenant(&manager->object) == tenant)
+        return OK;
+    error_raise(d->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for role \"%s\"",
+                role->name.ptr);
+    error_detail(d->ctx, "Only its tenant and superusers can manage it.");
+    return E_INSUFFICIENT_PRIVILEGE;
+}
+
 Status ddl_guard_tenants(Ddl *d, const Object *before, const Object *after)
 {
     Status st = OK;
@@ -116,6 +130,8 @@ Status ddl_guard_tenants(Ddl *d, const Object *before, const Object *after)
         return OK;
     if (own && after && (before == NULL || !str_equal(before->name, after->name)))
         TRY(check_name(d, own, after));
+    if (before && before->kind == OBJECT_ROLE)
+        TRY(check_manager(d, before));
     if (any->kind == OBJECT_ROLE)
         TRY(check_role(d, (const Role *)before, (const Role *)after));
 done:
