@@ -467,8 +467,11 @@ Status eval_compile(Worker *worker, const Expr *expr, const Visible *visible, Ev
         eval->args = scope_new_array(worker->scope, Eval *, expr->args_count);
         eval->vectors = scope_new_array(worker->scope, const Vector *, expr->args_count);
     }
-    for (uint32_t i = 0; i < expr->args_count; i++)
+    for (uint32_t i = 0; i < expr->args_count; i++) {
+        if (i % BATCH_ROWS_MAX == BATCH_ROWS_MAX - 1)
+            TRY(ctx_check_cancel(worker->ctx));
         TRY(eval_compile(worker, expr->args[i], visible, &eval->args[i]));
+    }
     TRY(init_kind(worker, eval, visible));
     *out = eval;
 done:

@@ -188,7 +188,7 @@ static Status any_prepare(Worker *worker, Eval *eval)
         values[i] = array_get(&view, i);
     bool same = eval->call.func->args[0] == eval->call.func->args[1];
     if (view.count && same && is_operator(eval->expr, all ? "<>" : "=")) {
-        any->set = value_set_new(worker->scope, view.element, values, view.count);
+        TRY(value_set_new(worker->ctx, worker->scope, view.element, values, view.count, &any->set));
         goto done;
     }
     any->count = view.count;

@@ -190,11 +190,14 @@ static Status init_in(Worker *worker, Eval *eval)
         bool simple = arg->kind == EXPR_CONST || arg->kind == EXPR_PARAM;
         if (!simple || arg->type.typmod != eval->expr->args[1]->type.typmod)
             goto done;
+        TRY(ctx_check_cancel(worker->ctx));
         TRY(eval_datum(worker, eval->args[i + 1], &values[i]));
     }
     if (count == 0)
         goto done;
-    eval->special = value_set_new(worker->scope, eval->expr->args[1]->type, values, count);
+    ValueSet *set;
+    TRY(value_set_new(worker->ctx, worker->scope, eval->expr->args[1]->type, values, count, &set));
+    eval->special = set;
     eval->fn = run_in_set;
 done:
     return st;

@@ -7,7 +7,9 @@
 #include "base/scratch.h"
 #include "types/compare.h"
 
-#define SCAN_VALUES_MAX 8
+#define SCAN_VALUES_MAX     8
+/* Few, because each value may touch another page of a table that is paged out. */
+#define CANCEL_CHECK_VALUES 64
 
 struct ValueSet {
     Vector values; /* flat */
@@ -19,8 +21,10 @@ struct ValueSet {
     uint64_t *probe_hashes; /* of a batch */
 };
 
-ValueSet *value_set_new(Scope *scope, SqlType type, const Datum *values, uint32_t count)
+Status value_set_new(Ctx *ctx, Scope *scope, SqlType type, const Datum *values, uint32_t count,
+                     ValueSet **out)
 {
+    Status st = OK;
     ValueSet *set = scope_new(scope, ValueSet);
     uint32_t slots = 8;
 
@@ -41,6 +45,8 @@ ValueSet *value_set_new(Scope *scope, SqlType type, const Datum *values, uint32_
     vector_hash(&set->values, set->count, set->hashes, false);
     for (uint32_t i = 0; i < set->count; i++) {
         uint32_t at = (uint32_t)set->hashes[i] & set->mask;
+        if (i % CANCEL_CHECK_VALUES == 0)
+            TRY(ctx_check_cancel(ctx));
         for (; set->slots[at]; at = (at + 1) & set->mask) {
             uint32_t other = set->slots[at] - 1; /* duplicates share a slot */
             if (set->hashes[other] == set->hashes[i] &&
@@ -49,7 +55,9 @@ ValueSet *value_set_new(Scope *scope, SqlType type, const Datum *values, uint32_
         }
         set->slots[at] = i + 1;
     }
-    return set;
+    *out = set;
+done:
+    return st;
 }
 
 static uint8_t probe_one(const ValueSet *set, const Vector *v, uint32_t row, uint64_t hash)

@@ -339,6 +339,7 @@ static Status verify_step(Optimiser *o, const char *step)
 
     if (o->broken)
         return plan_broken(o->ctx, step, o->broken);
+    TRY(ctx_check_cancel(o->ctx));
     if (!VERIFIES_ALWAYS && !o->env->planner.verifies)
         return OK;
     TRY(plan_verify(o->ctx, o->scope, o->statement->plan, step));

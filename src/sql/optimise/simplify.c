@@ -157,14 +157,16 @@ static Expr *merge_from(Optimiser *o, const ExprList *branches, uint32_t at)
     return in;
 }
 
-/* x = 1 OR x = 2 becomes x IN (1, 2). */
+/* x = 1 OR x = 2 becomes x IN (1, 2). A cancelled statement leaves the rest as it is. */
 static void merge_equalities(Optimiser *o, ExprList *branches)
 {
     ExprList out = {0};
 
     for (uint32_t i = 0; i < branches->count; i++) {
         if (branches->data[i])
-            array_push(o->scope, &out, merge_from(o, branches, i));
+            array_push(o->scope, &out,
+                       ctx_check_cancel(o->ctx) == OK ? merge_from(o, branches, i)
+                                                      : branches->data[i]);
     }
     *branches = out;
 }
@@ -179,6 +181,8 @@ static Expr *extract_common(Optimiser *o, const ExprList *branches)
         branch_conjuncts(o, branches->data[i], &parts[i]);
     for (uint32_t i = 0; i < parts[0].count; i++) {
         bool everywhere = true;
+        if (ctx_check_cancel(o->ctx) != OK)
+            return NULL;
         for (uint32_t j = 1; j < branches->count && everywhere; j++)
             everywhere = list_has(&parts[j], parts[0].data[i]);
         if (everywhere)
@@ -188,6 +192,8 @@ static Expr *extract_common(Optimiser *o, const ExprList *branches)
         return NULL;
     for (uint32_t i = 0; i < branches->count; i++) {
         ExprList left = {0};
+        if (ctx_check_cancel(o->ctx) != OK)
+            return NULL;
         for (uint32_t j = 0; j < parts[i].count; j++) {
             if (!list_has(&common, parts[i].data[j]))
                 array_push(o->scope, &left, parts[i].data[j]);
