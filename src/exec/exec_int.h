@@ -276,6 +276,7 @@ typedef struct NestedRun {
     const OuterFrame *row;
     Scope *scope;
     uint64_t rows_max;
+    const ExecEnv *env; /* NULL: the worker's */
 } NestedRun;
 Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out);
 /* Closes what uncorrelated subqueries keep: when the query ends. */

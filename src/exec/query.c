@@ -201,8 +201,8 @@ Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out)
         FAIL(worker->ctx, E_STATEMENT_TOO_COMPLEX, "subqueries are nested too deeply");
     TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP));
     Scope *scope = scope_open(run->scope, "nested query");
-    Query *query =
-        query_new(worker->ctx, scope, parent->env, parent, run->row ? run->row : parent->outer);
+    Query *query = query_new(worker->ctx, scope, run->env ? run->env : parent->env, parent,
+                             run->row ? run->row : parent->outer);
     if (run->row)
         query->workers_max = 1;
     if (parent->env->counters)

@@ -75,12 +75,33 @@ static Status check_offset(const Call *c, int128_t offset)
 
 // --- by oid -------------------------------------------------------------------------------------
 
+/* Present privileges govern the past. What is gone now is left to its owner. */
+static Status find_present(const Call *c, const Object **object)
+{
+    Snapshot past;
+    LargeStore store = c->store;
+    LargeObject *present;
+
+    store.snapshot = txn_consequence_begin(store.txn, true, &past);
+    Status st = large_find(&store, (*object)->oid, &present);
+    txn_consequence_end(store.txn, &past);
+    if (st == OK)
+        *object = &present->head.object;
+    if (st != E_UNDEFINED_OBJECT ||
+        !acl_has_role(session_catalog(c->session), session_role(c->session), (*object)->owner))
+        return st;
+    error_clear(store.ctx);
+    return OK;
+}
+
 static Status find(const Call *c, uint32_t privileges, LargeObject **out)
 {
     Status st = OK;
 
     TRY(large_find(&c->store, (Oid)number(c, 0), out));
     const Object *object = &(*out)->head.object;
+    if (txn_past(c->store.txn))
+        TRY(find_present(c, &object));
     if (privileges & ~acl_privileges(session_catalog(c->session), session_role(c->session), object))
         FAIL(c->store.ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for large object %u",
              object->oid);

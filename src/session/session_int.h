@@ -122,6 +122,7 @@ struct Session {
     bool suits_one_snapshot; /* see BindEnv: plans are made again in the next transaction */
     uint32_t plan_generation;
     uint64_t prepared_cypher; /* a hash of what cypher(NULL, NULL) means in that generation */
+    bool plans_past;          /* PlannerSettings.reads_past, as of plan_epoch */
     uint64_t plan_epoch;      /* identifies the role, search path and planner settings */
     Activity *activity;
     ExecProgress progress;

@@ -59,6 +59,7 @@ Status session_past_begin(Session *session)
     /* With all commits of that microsecond. */
     Timestamp next = (Timestamp)(us + 1 + EPOCH_2000_US) << TIMESTAMP_COUNTER_BITS;
     TRY(txn_read_past(&session->ctx, session->txn, next - 1));
+    session->search_path_stale |= !session->plans_past;
 done:
     return st;
 }

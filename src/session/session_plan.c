@@ -84,6 +84,7 @@ static PlannerSettings planner_settings(const Session *session)
         .fragment_rows = (int32_t)settings_int(settings, SETTING_FRAGMENT_ROWS),
         .fast_paths = (FastPaths)settings_int(settings, SETTING_FAST_PATHS),
         .refuses_policies = !settings_bool(settings, SETTING_ROW_SECURITY),
+        .reads_past = session->plans_past,
         .verifies = settings_bool(settings, SETTING_VERIFY_PLANS),
         .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
@@ -100,10 +101,14 @@ static void check_prepared_cypher(Session *session)
 
 void session_check_names(Session *session)
 {
+    /* The transaction stays in the past when the setting is reset. */
+    session->plans_past = settings_string(session->settings, SETTING_READ_TIMESTAMP).len ||
+                          (session->txn && txn_past(session->txn));
     PlannerSettings settings = planner_settings(session);
     uint32_t words[4 + SEARCH_PATH_MAX] = {session->role, settings.join_collapse_limit,
                                            settings.as_written | settings.refuses_policies << 1 |
-                                               settings.verifies << 2 | settings.fast_paths << 3,
+                                               settings.verifies << 2 | settings.reads_past << 3 |
+                                               settings.fast_paths << 4,
                                            (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 

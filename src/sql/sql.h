@@ -17,6 +17,7 @@ typedef struct PlannerSettings {
     bool as_written;              /* not optimised */
     bool verifies;                /* the plan is checked after every rewrite */
     bool refuses_policies;        /* row_security is off */
+    bool reads_past;              /* dbaspot.read_timestamp is in force */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
 } PlannerSettings;
 

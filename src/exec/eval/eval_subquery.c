@@ -91,6 +91,25 @@ static uint64_t rows_needed(const Expr *expr)
     }
 }
 
+/* The transaction's snapshot moves too, for the functions that the subquery calls. */
+static Status run_subquery(Worker *worker, const Eval *eval, NestedRun *run, RowStore *out)
+{
+    const ExecEnv *env = worker->query->env;
+    Snapshot past;
+
+    if (!eval->expr->subquery.reads_present || !txn_past(env->txn))
+        return query_run_nested(worker, run, out);
+    ExecEnv *present = scope_new(run->scope, ExecEnv);
+    Snapshot *snapshot = scope_new(run->scope, Snapshot);
+    *present = *env;
+    *snapshot = *txn_consequence_begin(env->txn, true, &past);
+    present->snapshot = snapshot;
+    run->env = present;
+    Status st = query_run_nested(worker, run, out);
+    txn_consequence_end(env->txn, &past);
+    return st;
+}
+
 static Status shared_run(Worker *worker, Eval *eval, const RowStore **out)
 {
     Status st = OK;
@@ -106,7 +125,7 @@ static Status shared_run(Worker *worker, Eval *eval, const RowStore **out)
             .plan = plan, .scope = state->run_scope, .rows_max = rows_needed(eval->expr)};
         row_store_init(&shared->rows, shared->scope, plan_types(shared->scope, plan),
                        plan->columns_count);
-        TRY(query_run_nested(worker, &run, &shared->rows));
+        TRY(run_subquery(worker, eval, &run, &shared->rows));
         shared->done = true;
     }
     *out = &shared->rows;
@@ -319,7 +338,7 @@ static Status build_set(Worker *worker, Eval *eval, const RowStore *rows)
         for (uint32_t row = 0; row < batch->rows_count; row++)
             values[count++] = datum_from_vector(&keys, row);
     }
-    state->set = value_set_new(worker->scope, keys.type, values, count);
+    TRY(value_set_new(worker->ctx, worker->scope, keys.type, values, count, &state->set));
 done:
     return st;
 }
@@ -378,7 +397,7 @@ static Status run_correlated(Worker *worker, Eval *eval, const Batch *in, const 
     for (uint32_t row = 0; row < in->rows_count; row++) {
         frame.row = row;
         row_store_init(&rows, run.scope, state->types, plan->columns_count);
-        TRY(query_run_nested(worker, &run, &rows));
+        TRY(run_subquery(worker, eval, &run, &rows));
         TRY(one_result(worker, eval, &rows, row, &datum));
         set_row(worker, eval, row, &datum);
         scope_reset(state->scope);

@@ -54,7 +54,8 @@ Status nested_enter(Session *session, NestedFrame *frame)
         TRY(session_txn_ensure(session));
     txn_frame_push(session->txn, &frame->txn);
     frame->outer = state->frame;
-    bool outer_inherits = frame->outer && frame->outer->inherits;
+    /* In the past all frames have one snapshot, except those of a policy, which see the present. */
+    bool outer_inherits = frame->outer && frame->outer->inherits && !txn_past(session->txn);
     frame->inherits = frame->read_only && (outer_inherits || frame->txn.suspends);
     if (frame->inherits)
         frame->inherited =

@@ -228,6 +228,10 @@ static Status bind_incremental_sources(Binder *b, const Table *view)
 {
     Status st = OK;
 
+    if (b->policies && b->env->planner.reads_past) /* its changes are applied once a statement */
+        FAIL(b->ctx, E_FEATURE_NOT_SUPPORTED,
+             "cannot read the past under a policy that reads incremental view \"%s\"",
+             view->object.name.ptr);
     for (uint32_t i = 0; i < view->definition->sources_count; i++)
         TRY(row_security_refuse(b->ctx, b->env->catalog, view->object.owner,
                                 catalog_by_oid(b->env->catalog, view->definition->sources[i].oid),

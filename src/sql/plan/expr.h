@@ -92,6 +92,9 @@ struct Expr {
         } test;
         struct { /* SUBQUERY; ANY/ALL: args = the left row, `compare` one operator a column */
             SubqueryKind kind;
+            /* Part of a policy while the past is read: it sees the present, so it is never joined.
+             */
+            bool reads_present;
             Plan *plan;
             ColumnId *outputs; /* the subquery's columns: 1 for SCALAR and ARRAY */
             uint32_t outputs_count;

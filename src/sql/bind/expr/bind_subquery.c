@@ -35,6 +35,7 @@ static Expr *make_subquery(Binder *b, SubqueryKind kind, const BoundQuery *query
     ColumnList outer = {0};
 
     expr->subquery.kind = kind;
+    expr->subquery.reads_present = b->policies && b->env->planner.reads_past;
     expr->subquery.plan = query->plan;
     expr->subquery.outputs_count = query->columns_count;
     if (query->columns_count > 0)

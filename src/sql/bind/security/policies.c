@@ -87,6 +87,40 @@ static Status check_recursion(const Subject *s)
     return OK;
 }
 
+/* (SELECT condition) */
+static AstNode *as_subquery(Scope *scope, AstNode *condition)
+{
+    AstTarget *target = ast_new(scope, AST_TARGET, AstTarget, -1);
+    AstSelect *select = ast_new(scope, AST_SELECT, AstSelect, -1);
+    AstSublink *link = ast_new(scope, AST_SUBLINK, AstSublink, -1);
+
+    target->value = condition;
+    select->targets = ast_list(scope, (AstNode *[]){&target->node}, 1);
+    link->kind = AST_SUBLINK_SCALAR;
+    link->query = &select->node;
+    return &link->node;
+}
+
+/* While the past is read, the subqueries of a policy see the present. So must its functions, which
+   therefore run within a subquery. */
+static Status bind_where(const Subject *s, const AstSelect *select, Expr **out)
+{
+    Status st = OK;
+    Binder *b = s->b;
+    const AstTableRef *ref = (const AstTableRef *)select->from.items[0];
+    bool runs_routines = b->runs_routines;
+
+    b->runs_routines = false;
+    TRY(bind_condition(b, row_level(s, ref), CLAUSE_WHERE, select->where, "POLICY", out));
+    if (b->env->planner.reads_past && b->runs_routines)
+        TRY(bind_condition(b, row_level(s, ref), CLAUSE_WHERE, as_subquery(b->scope, select->where),
+                           "POLICY", out));
+    /* Such a subquery moves the transaction's snapshot, which only the session's thread may do. */
+    b->runs_routines |= runs_routines || (b->env->planner.reads_past && expr_has_subquery(*out));
+done:
+    return st;
+}
+
 /* The caller's search path must not change what the condition means. */
 static Status bind_policy_condition(const Subject *s, const PolicyCondition *condition, Expr **out)
 {
@@ -110,9 +144,7 @@ static Status bind_policy_condition(const Subject *s, const PolicyCondition *con
         TRY(check_recursion(s));
     b->policies = &frame;
     TRY(parse_cache_query(b->ctx, b->env->parsed, b->scope, condition->query_sql, &query));
-    const AstSelect *select = (const AstSelect *)query;
-    TRY(bind_condition(b, row_level(s, (const AstTableRef *)select->from.items[0]), CLAUSE_WHERE,
-                       select->where, "POLICY", out));
+    TRY(bind_where(s, (const AstSelect *)query, out));
 done:
     b->policies = frame.outer;
     b->next_lock = lock;

@@ -172,7 +172,7 @@ bool unnest_conjunct(Unnest *u, Expr *conjunct)
         negated = !negated;
         conjunct = conjunct->args[0];
     }
-    if (conjunct->kind != EXPR_SUBQUERY)
+    if (conjunct->kind != EXPR_SUBQUERY || conjunct->subquery.reads_present)
         return false;
     switch (conjunct->subquery.kind) {
     case SUBQUERY_EXISTS: return exists_as_join(u, conjunct, negated);

@@ -283,7 +283,7 @@ Expr *unnest_lift(Unnest *u, Expr *expr, LiftMode mode)
         copy->args[i] =
             expr_has_subquery(arg) ? unnest_lift(u, arg, guard_argument(u->o, copy, i, mode)) : arg;
     }
-    if (copy->kind != EXPR_SUBQUERY)
+    if (copy->kind != EXPR_SUBQUERY || copy->subquery.reads_present)
         return copy;
     Expr *guarded = expr_copy(u->o->scope, copy);
     Expr *lifted = guard_subquery(u, guarded, mode) ? lift_subquery(u, guarded, mode) : guarded;
