@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // VACUUM (ERASE). It first replaces the live rows that may quote deleted ones (statistics, journal
-// entries, rows with dropped columns), then commits the request, and waits for the nodes. See
-// retention.h.
+// entries, rows with dropped columns, incremental views), then commits the request, and waits for
+// the nodes. See retention.h.
 #include "retention/erase_report.h"
 
 #include "catalog/acl.h"
-#include "commands/retention/purge.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "retention/erase_copies.h"
 #include "retention/retention_int.h"
 #include "session/audit/node_audit.h"
-#include "session/own_session.h"
+#include "session/node_state.h"
 #include "session/route/route.h"
 #include "session/session_role.h"
-#include "sql/deparse.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/journal.h"
 #include "txn/remote.h"
@@ -50,7 +49,7 @@ Status erase_put_request(Ctx *ctx, Storage *storage, EraseRequest request, Write
 
 typedef struct Databases {
     Scope *scope;
-    ARRAY(Str) names;
+    ARRAY(Oid) oids;
 } Databases;
 
 static bool add_database(void *arg, const Object *object)
@@ -58,7 +57,7 @@ static bool add_database(void *arg, const Object *object)
     Databases *all = arg;
 
     if (object->oid != OID_DATABASE_TEMPLATE0)
-        array_push(all->scope, &all->names, str_copy(all->scope, object->name));
+        array_push(all->scope, &all->oids, object->oid);
     return true;
 }
 
@@ -67,80 +66,6 @@ static int64_t patience_ms(const Session *session)
     int64_t ms = settings_int(session_settings(session), SETTING_LOCK_TIMEOUT);
 
     return ms ? ms : PATIENCE_MS;
-}
-
-typedef struct Leftovers {
-    Scope *scope;
-    const Catalog *catalog;
-    ARRAY(const char *) names; /* quoted */
-} Leftovers;
-
-static bool add_leftover(void *arg, const Object *table)
-{
-    Leftovers *found = arg;
-    StrBuf name = {0};
-
-    if (!table_keeps_dropped_columns(found->catalog, found->scope, (const Table *)table))
-        return true;
-    sql_quote_identifier(&name, catalog_by_oid(found->catalog, table->schema)->name);
-    strbuf_append_char(&name, '.');
-    sql_quote_identifier(&name, table->name);
-    array_push(found->scope, &found->names, str_to_c(found->scope, strbuf_str(&name)));
-    strbuf_free(&name);
-    return true;
-}
-
-static Leftovers find_leftovers(Scope *scope, const OwnSession *own)
-{
-    Leftovers found = {.scope = scope, .catalog = session_catalog(own->session)};
-
-    catalog_refresh(session_catalog(own->session));
-    catalog_each(found.catalog, OBJECT_TABLE, add_leftover, &found);
-    return found;
-}
-
-/* A table that cannot be rewritten now is reported, and does not keep the rest from being erased.
- */
-static Status purge_dropped_columns(Session *session, Scope *scope, OwnSession *own, Str database)
-{
-    Status st = OK;
-    Leftovers found = find_leftovers(scope, own);
-
-    for (uint32_t i = 0; i < found.names.count; i++) {
-        const char *name = found.names.data[i];
-        if (own_session_query(own, scope_printf(scope, "VACUUM (FULL) %s", name)) == OK)
-            continue;
-        TRY(ctx_check_cancel(session_ctx(session)));
-        session_notice(session, NOTICE_WARNING, "01000", "could not rewrite table %s: %s", name,
-                       session_ctx(own->session)->error.message);
-    }
-    found = find_leftovers(scope, own);
-    for (uint32_t i = 0; i < found.names.count; i++)
-        session_notice(session, NOTICE_WARNING, "01000",
-                       "values of dropped columns remain in table %s of database %.*s",
-                       found.names.data[i], STR_ARGS(database));
-done:
-    return st;
-}
-
-static Status renew_database(Session *session, Scope *scope, Str database)
-{
-    Status st = OK;
-    Ctx *ctx = session_ctx(session);
-    OwnSession own = {0};
-
-    TRY(own_session_open(ctx, session_node(session), session_login_name(session), database,
-                         STR("erase"), &(SessionSink){0}, &own));
-    TRY(session_parameter(ctx, own.session, STR("lock_timeout"),
-                          str_from(scope_printf(scope, "%lld", (long long)patience_ms(session)))));
-    own.caller_cancel = session_ctx(session)->cancel;
-    session_switch_role(own.session, session_role(session), true);
-    TRY(purge_dropped_columns(session, scope, &own, database));
-    st = own_session_query(&own, "ANALYZE");
-    error_adopt(ctx, session_ctx(own.session));
-done:
-    session_close(own.session);
-    return st;
 }
 
 static Status find_journal_entries(Ctx *ctx, Node *node, Timestamp ts, bool *has_entries)
@@ -168,7 +93,7 @@ done:
     return st;
 }
 
-static Status await_journals(Session *session)
+static Status await_journals(Session *session, Copies *copies)
 {
     Status st = OK;
     Timestamp ts = txn_manager_cluster_ts(session_node(session)->txns);
@@ -180,15 +105,16 @@ static Status await_journals(Session *session)
            has_entries && clock_mono_ns() < deadline_ns)
         TRY(host_sleep_until(session_ctx(session), clock_mono_ns() + POLL_NS));
     if (st == OK && has_entries)
-        session_notice(session, NOTICE_WARNING, "01000",
-                       "deleted rows may remain in changes that a replication slot or the audit "
-                       "log has not taken yet; erase again when it has");
+        copies_add(copies, (ErasePlace){"journal", "of changes",
+                                        "a replication slot or the audit log has not taken them "
+                                        "yet; erase again when it has",
+                                        false});
 done:
     return st;
 }
 
 /* The sets come first: a node that sees the request can count on theirs. */
-static Status request(Ctx *ctx, Node *node, Timestamp *out)
+static Status request(Ctx *ctx, Node *node, const Copies *copies, Timestamp *out)
 {
     Status st = OK;
     WriteSet *set = writeset_new();
@@ -198,6 +124,7 @@ static Status request(Ctx *ctx, Node *node, Timestamp *out)
     *out = txn_manager_cluster_ts(node->txns);
     TRY(txn_manager_erase_sets(ctx, node->txns, *out, &sets));
     TRY(erase_put_request(ctx, node->storage, (EraseRequest){*out, strbuf_str(&sets)}, set));
+    TRY(copies_put(ctx, copies, *out, set));
     TRY(storage_commit(ctx, node->storage, set, 0, NULL, NULL, &commit_ts));
     TRY(storage_wait_durable(ctx, node->storage, commit_ts));
 done:
@@ -242,15 +169,17 @@ static Status erase(Session *session, Scope *scope)
 {
     Status st = OK;
     Databases databases = {.scope = scope};
+    Copies *copies = copies_new(scope, session, patience_ms(session));
     EraseReport report = {0};
     Timestamp ts;
 
     catalog_each(catalog_open(session_node(session)->catalogs, scope, 0, NULL), OBJECT_DATABASE,
                  add_database, &databases);
-    for (uint32_t i = 0; i < databases.names.count; i++)
-        TRY(renew_database(session, scope, databases.names.data[i]));
-    TRY(await_journals(session));
-    TRY(request(session_ctx(session), session_node(session), &ts));
+    for (uint32_t i = 0; i < databases.oids.count; i++)
+        TRY(copies_renew(copies, databases.oids.data[i]));
+    TRY(await_journals(session, copies));
+    TRY(request(session_ctx(session), session_node(session), copies, &ts));
+    TRY(copies_check_views(copies, ts));
     TRY(await_nodes(session, scope_open(scope, "erase report"), ts, &report));
     for (uint32_t i = 0; i < report.places.count; i++) {
         const ErasePlace *place = &report.places.data[i];

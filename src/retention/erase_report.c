@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/system_views.h"
 #include "os/clock.h"
+#include "retention/erase_copies.h"
 #include "retention/retention_int.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
@@ -191,7 +192,8 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
     if (txn_manager_is_site(node->txns))
         add(scope, out, "sites", "of multi-writer tables",
             "each keeps the keys of deleted rows, and recorded conflicts");
-    return add_consumers(ctx, scope, node, ts, out);
+    Status st = copies_report(ctx, scope, node, ts, out);
+    return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
 }
 
 Status erase_write_view(Session *session, Ctx *ctx, RowWriter *writer)

@@ -11,6 +11,7 @@
 #include "catalog/declare/prototypes.def"
 
 Status expiry_start(Job *job);
+Status expiry_finish(Job *job, bool saves);
 bool eraser_is_needed(const Node *node);
 Status eraser_start(Job *job);
 /* The Erasure of session/feature/feature.h. */

@@ -224,6 +224,48 @@ def test_what_a_hold_blocks(site):
 
 
 @case
+def test_a_hold_covers_types_and_its_condition(site):
+    with Client(site.start("a")) as client:
+        client.rows("""create type mood as enum ('calm', 'angry'); create type mail as (body text, mood mood);
+            create domain mails as mail[]; create type box as (mails mails); create table shape (x int, y int);
+            create type spare as (a int, b int); create type unused as enum ('a');
+            create function chosen(id int, up_to int default 1) returns bool language sql as 'select id <= up_to';
+            create table t (id int, box public.box, at shape); create table free (s spare, u unused);
+            insert into t values (1, row(array[('evidence', 'angry')::mail]), (1, 2));""" + HOLD.format("h", "t", "when (chosen(old.id))"))
+        before = client.rows("table t")
+        replace = "create or replace function chosen(id int, up_to int default {}) returns bool language sql as 'select {}'"
+        for text in ("alter type mail drop attribute body", "alter type public.box drop attribute mails", "alter table shape drop x",
+                     "alter type mail drop attribute body, add attribute body text", "alter type mood rename value 'angry' to 'glad'",
+                     "drop type mood cascade", "drop domain mails cascade", "drop table shape cascade", "drop function chosen cascade",
+                     replace.format(1, "false"), replace.format(0, "id <= up_to"), "alter function chosen set search_path = ''"):
+            same((text, code(client, text), client.rows("table t")), (text, "55000", before))
+        client.rows("""alter type mood add value 'tired' before 'angry'; alter type spare drop attribute a;
+            alter type unused rename value 'a' to 'b'; alter function chosen cost 5;""" + replace.format(1, "id <= up_to"))
+        same(client.rows("table t"), before)
+        client.rows("drop trigger h on t; alter type mail drop attribute body")
+
+
+@case
+def test_a_slow_trigger_delays_only_its_tenant(site):
+    server = site.start("a", *FAST)
+    table = f"create table t (at date) {POLICY};"
+    slow = ("create function f() returns trigger language plpgsql as 'begin perform pg_sleep(86400); return old; end';"
+            "create trigger f before delete on t for each row execute function f();")
+    for name in ("acme", "beta", "timed"):
+        sql(server, f"select dbaspot.create_tenant('{name}')", f"alter role {name} login", f"create database {name} owner {name}")
+    with Client(server, user="acme", database="acme") as acme, Client(server, user="beta", database="beta") as beta, \
+            Client(server, user="timed", database="timed") as timed:
+        acme.rows(table + slow + "insert into t values ('2000-01-01')")
+        becomes(server, "select count(*) from pg_stat_activity where datname = 'acme' and query like '%DELETE%'", [["1"]])
+        beta.rows(table + "insert into t values ('2000-01-01')")
+        wait_for(lambda: beta.rows("table t") == [], "the other tenant's row to expire")
+        timed.rows("alter database timed set statement_timeout = '100ms'")
+        timed.rows(table + slow + "insert into t values ('2000-01-01')")
+        wait_for(lambda: "statement timeout" in (timed.value("select last_error from dbaspot.retention_policies") or ""), "the timeout")
+        same(acme.value("select count(*) from t"), "1")
+
+
+@case
 def test_erase_leaves_no_trace(site):
     server = site.start("a", "--row-group-rows", "50")
     words = {name: planted() for name in ("memory", "store", "file", "bound", "index", "large", "updated", "dropped", "other",
@@ -282,7 +324,9 @@ def test_erase_removes_dropped_columns(site):
         reader.rows("begin; lock locked in access share mode")
         warnings = erase(server, "set lock_timeout = '300ms'")
         same([warning for warning in warnings if "dropped columns" in warning],
-             ["values of dropped columns remain in table public.locked of database postgres"])
+             ["deleted rows may remain in table public.locked of database postgres: values of dropped columns remain: "
+              "canceling statement due to lock timeout"])
+        same(sql(server, "select name, erased from dbaspot.erasure where kind = 'table'"), [["public.locked of database postgres", "f"]])
         reader.rows("lock h")
         for setting, state in (("lock_timeout", "55P03"), ("statement_timeout", "57014")):
             with Client(server) as client:
@@ -299,6 +343,27 @@ def test_erase_removes_dropped_columns(site):
          [["1", "7", "14", "5", "99", "1", "1", "1"]])
     with Client(server) as client:
         same([code(client, text) for text in ("delete from r", "delete from h", "insert into r (n) values (7)")], ["23503", "55000", "23505"])
+
+
+@case
+def test_erase_covers_materialized_views(site):
+    server, word = site.start("a"), planted()
+    left = "select split_part(name, ' ', 1) from dbaspot.erasure where not erased order by 1"
+    sql(server, "create role ann login", "grant create on schema public to ann")
+    with Client(server, user="ann") as owner:
+        owner.rows(f"""create table t (id int primary key, s text, n int); insert into t values (1, '{word}', 1), (2, 'x', 1);
+            create materialized view groups with (incremental = on) as select s, count(*) from t group by s;
+            create materialized view extremes with (incremental = on) as select min(s), max(s) from t;
+            create materialized view failing with (incremental = on) as select s, 1 / n from t;
+            create materialized view "Plain" as table t;
+            create materialized view who as select session_user, current_user, '{{}}'::json, s from t where id = 2;
+            create materialized view unfilled as table t with no data""")
+        same(len(erase(server, "update t set n = 0 where id = 2; delete from t where id = 1")), 2)
+        same(sql(server, left), [['public."Plain"'], ["public.failing"]])
+        owner.rows(f"""update t set n = 1; refresh materialized view "Plain"; insert into t values (3, '{word}', 1)""")
+    same(erase(server, "delete from t where id = 3"), [])
+    same((sql(server, left), traces(site.data("a"), word)), ([], []))
+    same(sql(server, "select * from groups, extremes"), [["x", "1", "x", "x"]])
 
 
 @case

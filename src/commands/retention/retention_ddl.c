@@ -5,6 +5,7 @@
 #include "commands/retention/retention_ddl.h"
 
 #include "catalog/table_layout.h"
+#include "catalog/types/row_type.h"
 #include "commands/acl/privilege.h"
 #include "commands/stored/stored.h"
 #include "sql/bind/routine/routine.h"
@@ -140,6 +141,90 @@ static Status check_held_table(Ddl *d, const Table *before, const Table *after)
     return holds.count ? refuse(d, (const Trigger *)holds.data[0]) : OK;
 }
 
+/* Looks for a hold that needs an object to stay as it is. */
+typedef struct HoldSearch {
+    const Catalog *catalog;
+    Oid type;    /* of values in the held table; 0: none */
+    Oid routine; /* that the hold's condition calls; 0: none */
+    const Trigger *found;
+} HoldSearch;
+
+static bool find_hold(void *arg, const Object *object)
+{
+    HoldSearch *search = arg;
+    const Trigger *hold = (const Trigger *)object;
+
+    if (!object_is_legal_hold(object))
+        return true;
+    Oid row = catalog_object_type(catalog_by_oid(search->catalog, hold->head.parent));
+    if (search->type && catalog_type_contains(search->catalog, row, search->type))
+        search->found = hold;
+    for (uint32_t i = 0; search->routine && i < hold->head.depends_count; i++) {
+        if (hold->head.depends[i].oid == search->routine)
+            search->found = hold;
+    }
+    return search->found == NULL;
+}
+
+static bool renames_label(const UserType *before, const UserType *after)
+{
+    for (uint32_t i = 0; i < before->labels_count; i++) {
+        for (uint32_t k = 0; k < after->labels_count; k++) {
+            if (before->labels[i].oid == after->labels[k].oid &&
+                !str_equal(before->labels[i].name, after->labels[k].name))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether stored values of the object's type lose a field or read differently. */
+static bool changes_type(const Object *before, const Object *after)
+{
+    if (before->kind == OBJECT_TABLE)
+        return ((const Table *)after)->columns_count < ((const Table *)before)->columns_count;
+    if (before->kind != OBJECT_TYPE)
+        return false;
+    const UserType *old = (const UserType *)before, *new = (const UserType *)after;
+    return new->columns_count < old->columns_count ||
+           (new->labels_count == old->labels_count &&renames_label(old, new));
+}
+
+static bool changes_result(const Routine *before, const Routine *after)
+{
+    bool changes = !str_equal(before->body, after->body) || before->language != after->language ||
+                   before->strict != after->strict ||
+                   before->security_definer != after->security_definer ||
+                   before->settings_count != after->settings_count ||
+                   before->params_count != after->params_count ||
+                   before->body_path_count != after->body_path_count;
+
+    for (uint32_t i = 0; !changes && i < before->settings_count; i++)
+        changes = !str_equal(before->settings[i].name, after->settings[i].name) ||
+                  !str_equal(before->settings[i].value, after->settings[i].value);
+    for (uint32_t i = 0; !changes && i < before->body_path_count; i++)
+        changes = before->body_path[i] != after->body_path[i];
+    for (uint32_t i = 0; !changes && i < before->params_count; i++)
+        changes = !str_equal(before->params[i].default_sql, after->params[i].default_sql);
+    return changes;
+}
+
+/* Held values also depend on their types, and the choice of rows on the condition's functions. */
+static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *after)
+{
+    HoldSearch search = {.catalog = d->catalog};
+
+    if (changes_type(before, after))
+        search.type = catalog_object_type(before);
+    else if (before->kind == OBJECT_ROUTINE &&
+             changes_result((const Routine *)before, (const Routine *)after))
+        search.routine = before->oid;
+    else
+        return OK;
+    catalog_each(d->catalog, OBJECT_TRIGGER, find_hold, &search);
+    return search.found ? refuse(d, search.found) : OK;
+}
+
 Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
 {
     Status st = OK;
@@ -152,6 +237,8 @@ Status ddl_guard_retention(Ddl *d, const Object *before, const Object *after)
              "a legal hold must be a BEFORE DELETE trigger FOR EACH ROW");
     if (before && before->kind == OBJECT_TABLE)
         TRY(check_held_table(d, (const Table *)before, (const Table *)after));
+    if (before && after)
+        TRY(check_needed_by_hold(d, before, after));
     if (after && after->kind == OBJECT_TABLE)
         TRY(check_policy(d, (const Table *)after));
 done:
