@@ -32,7 +32,7 @@ def check_policies(connect, options=""):
     tables = [f"doc{i}" for i in range(len(CONDITIONS))]
     with connect() as admin:
         admin.rows(SETUP.format(options))
-        for table, condition in zip(tables, CONDITIONS):
+        for table, condition in zip(tables, CONDITIONS, strict=True):
             admin.rows(f"""CREATE TABLE {table} (team int PRIMARY KEY, body text) {options}; INSERT INTO {table} VALUES (1, 'then');
                 ALTER TABLE {table} ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON {table} USING ({condition.format(table)})""")
         admin.rows("GRANT SELECT ON ALL TABLES IN SCHEMA public TO PUBLIC")
