@@ -51,7 +51,7 @@ struct HttpLoop {
     TAILQ_HEAD(BackendList, Backend) idle_backends; /* most recently used first */
     uint32_t idle_count;
     TAILQ_HEAD(, Query) waiting; /* see query/admission.h */
-    int64_t admitted_count, ticks;
+    int64_t admitted_count, ticks, stalled_ticks;
     TAILQ_HEAD(, HttpTransaction) transactions;
     struct Topics *topics;
 };

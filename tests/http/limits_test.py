@@ -56,6 +56,16 @@ def test_rates_and_connection_limits(program):
         equal(datetime.datetime.fromisoformat(record["@timestamp"]).utcoffset(), datetime.timedelta(0))
 
 
+def test_a_burst_of_slow_requests_is_queued(program):
+    """Each takes longer than it takes to admit max_connections of them."""
+    with Server(program, "--max-connections", "64") as server:
+        token = Api(server).token
+        apis = [Api(server, token=token) for _ in range(120)]
+        for api in apis:
+            api.send("POST /v1/sql", {"sql": "SELECT pg_sleep(1.2)"})
+        equal({api.receive()[0] for api in apis}, {200})
+
+
 def test_json_logs_are_utf8(program):
     for form in ("json", "ecs"):
         with Server(program, "--log-format", form) as server, web.wire.Client(server, start=False) as client:

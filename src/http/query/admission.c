@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node has slots for an eighth of max_connections, since the leader of a cluster also holds the
-// sessions of its followers. See admission.h.
+// A node has slots for an eighth of max_connections, so the sessions of a burst stay below seven
+// eighths of it. See admission.h.
 #include "http/query/admission.h"
 
 #define CONNECTIONS_PER_SLOT 8
 #define LOOP_SLOTS_MIN       2
+#define STALLED_TICKS_MAX    50
+
+bool admission_is_scarce(const HttpLoop *loop)
+{
+    Server *server = loop->base->server;
+
+    return server_count_clients(server) >
+           settings_int(server->settings, SETTING_MAX_CONNECTIONS) * 3 / 4;
+}
 
 static bool take_slot(Query *query)
 {
@@ -44,6 +53,8 @@ void admission_leave(Query *query)
     if (query->is_waiting)
         TAILQ_REMOVE(&loop->waiting, query, link);
     loop->admitted_count -= query->slot_ends > loop->ticks;
+    if (query->slot_ends)
+        loop->stalled_ticks = 0;
     query->is_waiting = false;
     query->slot_ends = 0;
     admit_waiting(loop);
@@ -51,6 +62,9 @@ void admission_leave(Query *query)
 
 void admission_tick(HttpLoop *loop)
 {
+    if (loop->admitted_count && admission_is_scarce(loop) &&
+        ++loop->stalled_ticks < STALLED_TICKS_MAX)
+        return;
     loop->ticks++;
     loop->admitted_count = 0;
     admit_waiting(loop);

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "http/auth/throttle.h"
+#include "http/query/admission.h"
 #include "http/text.h"
 #include "os/crypto.h"
 #include "session/gateway/gateway.h"
@@ -212,13 +213,12 @@ static bool is_usable(const Backend *backend)
 }
 
 /* An idle session must not be the reason that another is refused. */
-static bool is_scarce(const Conn *conn)
+static bool is_scarce(const Backend *backend)
 {
-    Server *server = conn->loop->server;
+    const SessionIdentity *identity = &backend->client.conn->identity;
 
-    return conn->identity.role_limit >= 0 || conn->identity.database_limit >= 0 ||
-           server_count_clients(server) >
-               settings_int(server->settings, SETTING_MAX_CONNECTIONS) * 3 / 4;
+    return identity->role_limit >= 0 || identity->database_limit >= 0 ||
+           admission_is_scarce(backend->loop);
 }
 
 void backend_release(Backend *backend)
@@ -226,7 +226,7 @@ void backend_release(Backend *backend)
     HttpLoop *loop = backend->loop;
     const Conn *conn = backend->client.conn;
 
-    if (!is_usable(backend) || is_scarce(conn) || conn->in.cap > INPUT_BYTES_KEPT ||
+    if (!is_usable(backend) || is_scarce(backend) || conn->in.cap > INPUT_BYTES_KEPT ||
         !session_recycle(conn->session, cached_count(backend))) { /* HTTP-4 */
         backend_close(backend);
         return;
@@ -261,7 +261,7 @@ void backend_expire_idle(HttpLoop *loop)
 {
     EACH_SAFELY(Backend, backend, &loop->idle_backends) {
         if (http_now_ms(loop) - backend->idle_ms > IDLE_MS || !is_usable(backend) ||
-            is_scarce(backend->client.conn))
+            is_scarce(backend))
             backend_close(backend);
     }
 }
