@@ -19,6 +19,11 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} sets of {{ $labels.job }} have no quorum; see dbaspot cluster status."}
+      - alert: DbaspotRepairUnfinished
+        expr: max by (job) (dbaspot_shard_sets_repairing) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations: {summary: "The repair of {{ $value }} sets of {{ $labels.job }} has not finished; see dbaspot cluster status."}
       - alert: DbaspotShardsDegraded
         expr: max by (job) (dbaspot_shard_sets_degraded) > 0
         for: 10m

@@ -55,8 +55,8 @@ static void usage(FILE *out)
           "       dbaspot cluster drain|resume|remove [URL] NODE\n"
           "       dbaspot cluster repair [URL] [SET] [--from replica|backup|nothing]\n"
           "                              [--backup DEST] [--force]\n"
-          "       dbaspot cluster recover --data DIR [--force] [--encryption-key URIS]\n"
-          "                               [--encryption-key-file FILE]\n\n"
+          "       dbaspot cluster recover --data DIR [--force] [--stale-sets SET,...]\n"
+          "                               [--encryption-key URIS] [--encryption-key-file FILE]\n\n"
           "  status           list the nodes, the sets and what is wrong; works without a quorum\n"
           "  can-stop         exit with 0 if stopping NODE, or the node at URL, leaves every\n"
           "                   quorum intact; --wait polls until it does\n"
@@ -68,7 +68,8 @@ static void usage(FILE *out)
           "                   --force, found them anew from a surviving replica, from the log\n"
           "                   archive or the backups in DEST, or empty\n"
           "  recover          after the permanent loss of a majority: show how far a stopped\n"
-          "                   node's log reaches; with --force, make it a single server\n\n"
+          "                   node's log reaches; with --force, make it a single server; with\n"
+          "                   --stale-sets, even if it lacks those sets or has old copies\n\n"
           "  URL, --url URL   any node [" DEFAULT_URL "]\n"
           "  NODE, SET        an id that status shows\n"
           "  --json           print the result as JSON\n\n"
@@ -91,6 +92,7 @@ static bool read_arguments(int argc, char **argv, ClusterArguments *out)
                  {"--encryption-key-file", &out->key_file},
                  {"--from", &out->from},
                  {"--backup", &out->backup},
+                 {"--stale-sets", &out->stale_sets},
                  {"--wait", &out->wait}};
 
     out->action = argc > 1 ? argv[1] : "";
@@ -185,11 +187,42 @@ done:
     return st;
 }
 
+static void warn(void *arg UNUSED, const char *message)
+{
+    fprintf(stderr, "dbaspot: warning: %s\n", message);
+}
+
+static void print_recovery(const ClusterArguments *arguments, const RecoveredLogs *logs)
+{
+    const char *separator = "";
+
+    printf(arguments->json ? "{\"term\": %llu, \"index\": %llu, \"sets\": ["
+                           : "This node's log ends at term %llu, index %llu.\n",
+           (unsigned long long)logs->ends[0].term, (unsigned long long)logs->ends[0].index);
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        if (logs->ends[id].term == 0)
+            continue;
+        printf(arguments->json ? "%s{\"set\": %u, \"term\": %llu, \"index\": %llu}"
+                               : "%sIts replica of set %u ends at term %llu, index %llu.\n",
+               separator, id, (unsigned long long)logs->ends[id].term,
+               (unsigned long long)logs->ends[id].index);
+        separator = arguments->json ? ", " : "";
+    }
+    if (arguments->json)
+        printf("], \"recovered\": %s}\n", arguments->force ? "true" : "false");
+    else if (arguments->force)
+        puts("The directory has left its cluster. Start it without --join to found a new one.");
+    else
+        puts("Nothing was changed. On the survivor with the highest term, then index, repeat\n"
+             "with --force. Commits that only the lost nodes had will be gone.");
+}
+
 static Status run_recover(Ctx *ctx, const ClusterArguments *arguments)
 {
     Status st = OK;
     Settings *settings = settings_new();
-    LogPoint end;
+    ShardRestore shards = {.warn = warn};
+    RecoveredLogs logs;
 
     TRY(settings_set(ctx, settings, SETTING_DATA_DIRECTORY, str_from(arguments->dir)));
     if (arguments->key)
@@ -197,18 +230,9 @@ static Status run_recover(Ctx *ctx, const ClusterArguments *arguments)
     if (arguments->key_file)
         TRY(settings_set(ctx, settings, SETTING_ENCRYPTION_KEY_FILE,
                          str_from(arguments->key_file)));
-    TRY(shard_recover(ctx, settings, !arguments->force, &end));
-    unsigned long long term = end.term, index = end.index;
-    if (arguments->json)
-        printf("{\"term\": %llu, \"index\": %llu, \"recovered\": %s}\n", term, index,
-               arguments->force ? "true" : "false");
-    else
-        printf(
-            "This node's log ends at term %llu, index %llu.\n%s\n", term, index,
-            arguments->force
-                ? "The directory has left its cluster. Start it without --join to found a new one."
-                : "Nothing was changed. On the survivor with the highest term, then index, repeat\n"
-                  "with --force. Commits that only the lost nodes had will be gone.");
+    TRY(shard_restore_parse_sets(ctx, arguments->stale_sets, &shards));
+    TRY(shard_recover(ctx, settings, &shards, !arguments->force, &logs));
+    print_recovery(arguments, &logs);
 done:
     settings_free(settings);
     return st;

@@ -122,10 +122,15 @@ Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose 
 /* Cancels the statement of a relayed session; best effort. */
 void cluster_cancel(Cluster *cluster, NodeId at, int32_t pid, int32_t secret);
 
+/* May change the recovered database before it leaves its cluster. */
+typedef struct RecoverFinish {
+    Status (*run)(Ctx *ctx, void *arg, Node *node);
+    void *arg;
+} RecoverFinish;
+
 /* Offline: applies the directory's whole Raft log, committed or not, and makes it a single
-   server's directory. With `dry_run`, only reports where the log ends. `finish` may change the
-   recovered database first. */
+   server's directory. With `dry_run`, only reports where the log ends. `finish` may be NULL. */
 Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
-                       Status (*finish)(Ctx *ctx, Node *node), LogPoint *end);
+                       const RecoverFinish *finish, LogPoint *end);
 
 #endif

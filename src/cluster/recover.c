@@ -27,7 +27,7 @@ done:
 }
 
 Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
-                       Status (*finish)(Ctx *ctx, Node *node), LogPoint *end)
+                       const RecoverFinish *finish, LogPoint *end)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "recover");
@@ -55,7 +55,7 @@ Status cluster_recover(Ctx *ctx, const Settings *settings, bool dry_run,
     TRY(raftlog_set_members(ctx, log, 0, &state.members));
     TRY(apply_log(ctx, node, log));
     if (finish)
-        TRY(finish(ctx, node));
+        TRY(finish->run(ctx, finish->arg, node));
     CopyMark mark; /* commits may have been lost: backups need a new timeline */
     TRY(copy_mark_new(ctx, &mark));
     TRY(copy_mark_write(ctx, disk.dir, &mark));

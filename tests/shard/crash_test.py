@@ -5,7 +5,9 @@ participant take turns; with it, each is killed at every step.
 
     tests/shard/crash_test.py PROGRAM [TEST...]"""
 
+import json
 import os
+import shutil
 import time
 
 from sharded import ShardedCluster, begin_locally, expect, expect_equal, keys_by_leader, wait_for, wire
@@ -153,6 +155,36 @@ def test_one_survivor_is_recovered(program):
         wait_for(lambda: leader.local("SELECT count(*) FROM dbaspot.shards") == [["6"]], "new shards")
         expect_equal(cluster.value("SELECT sum(v) FROM t"), "-5050")
         expect_equal(cluster.value("SELECT sum(v) FROM u"), "5050")
+
+
+def test_recovery_without_a_current_replica(program):
+    """One set was repaired after its node was lost, and the node of its new replica is lost too."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        home, old = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        home.rows("CREATE TABLE t (k int PRIMARY KEY, v int UNIQUE) WITH (shard_key = 'k', regions = 'data', replicas = 1);"
+                  "INSERT INTO t SELECT g, g FROM generate_series(1, 100) g; CREATE TABLE plain AS SELECT 7 AS v")
+        old.kill()
+        new = cluster.add("--region", "data")
+        wait_for(lambda: cluster.run("cluster", "repair", home.url, "1", "--from", "nothing", "--force").returncode == 0, "the repair")
+        for node in (home, new):
+            node.kill()
+
+        def recover(node, *flags):
+            result = cluster.run("cluster", "recover", "--data", node.data, *flags)
+            return result.returncode, result.stdout + result.stderr
+        terms = [json.loads(recover(node, "--json")[1])["sets"][0]["term"] for node in (old, new)]
+        expect(terms[0] < terms[1], f"the terms {terms}")
+        for copied, reason in ((False, "has no replica"), (True, "is older than a repair")):
+            if copied:
+                shutil.copytree(old.data / "sets" / "1", home.data / "sets" / "1")
+            code, said = recover(home, "--force")
+            expect(code == 1 and reason in said and "--stale-sets 1" in said, said)
+        shutil.rmtree(home.data / "sets" / "1")
+        code, said = recover(home, "--force", "--stale-sets", ",".join(map(str, range(1, 9))))
+        expect(code == 0 and "postgres.public.t" in said, said)
+        expect_equal(cluster.run("shell", home.data, "-Atc", "SELECT v, (SELECT count(*) FROM t) FROM plain").stdout, "7|0\n")
+        expect_equal(cluster.run("check", home.data).returncode, 0)
 
 
 if __name__ == "__main__":

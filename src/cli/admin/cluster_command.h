@@ -9,7 +9,7 @@
 #include "cli/workload/pg_client.h"
 
 typedef struct ClusterArguments {
-    const char *action, *url, *id, *dir, *key, *key_file, *from, *backup, *wait;
+    const char *action, *url, *id, *dir, *key, *key_file, *from, *backup, *wait, *stale_sets;
     bool json, force;
 } ClusterArguments;
 

@@ -124,7 +124,7 @@ static void print_stake(const LostSet *set)
     puts("A repair --from backup loses the commits that are in no backup or log archive, and "
          "brings back rows that they deleted or erased. If they rewrote a table, its older rows "
          "must be copied from the backup by hand.\n"
-         "By default, the one of these two that has the later commits is used.\n"
+         "Without --from, the one of these two that has the later commits is used.\n"
          "A repair --from nothing loses all rows of these shards.\n");
 }
 

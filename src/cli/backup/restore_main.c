@@ -39,19 +39,6 @@ static void warn(void *command, const char *message)
     fprintf(stderr, "dbaspot: warning: %s\n", message);
 }
 
-static Status parse_sets(Ctx *ctx, const char *text, bool sets[SETS_MAX])
-{
-    for (char *end = NULL; text && (!end || *end); text = end + 1) {
-        unsigned long id = strtoul(text, &end, 10);
-
-        if (id == 0 || id >= SETS_MAX || (*end && *end != ','))
-            return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
-                               "--stale-sets takes ids of sets, separated by commas");
-        sets[id] = true;
-    }
-    return OK;
-}
-
 static Status restore(Ctx *ctx, BackupCommand *command)
 {
     Status st = OK;
@@ -72,7 +59,7 @@ static Status restore(Ctx *ctx, BackupCommand *command)
         if (*end || !options.timeline)
             FAIL(ctx, E_INVALID_PARAMETER_VALUE, "invalid timeline \"%s\"", command->timeline);
     }
-    TRY(parse_sets(ctx, command->stale_sets, shards.is_stale));
+    TRY(shard_restore_parse_sets(ctx, command->stale_sets, &shards));
     TRY(shard_restore(ctx, command->repository, &options, &shards, &command->meter, &result));
     backup_command_clear_bar(command);
     if (!command->quiet)

@@ -24,20 +24,29 @@ Status shard_backup_open(Ctx *ctx, Scope *scope, ShardService *service, Node *ho
 Status shard_refuse_standby(Ctx *ctx, Storage *home);
 
 typedef struct ShardRestore {
-    /* These sets are restored as far as their own archives reach, or left empty, instead of holding
-       the others back. */
+    /* These sets are taken as far as their own archives or replicas reach, or left empty, instead
+       of holding the others back. */
     bool is_stale[SETS_MAX];
     void (*warn)(void *arg, const char *message);
     void *arg;
 } ShardRestore;
+
+/* Reads the value of --stale-sets, which may be NULL. */
+Status shard_restore_parse_sets(Ctx *ctx, const char *text, ShardRestore *out);
 
 /* As backup_restore. The rows of sharded tables are merged into the one directory, which then
    serves alone or founds a cluster of any size. */
 Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options,
                      const ShardRestore *shards, Meter *meter, RestoreResult *out);
 
-/* As cluster_recover, with the same merge from the node's own replicas. It needs one of each set.
- */
-Status shard_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end);
+/* Where the logs end, by set; the home group's is the first. Term 0: there is no replica. */
+typedef struct RecoveredLogs {
+    LogPoint ends[SETS_MAX];
+} RecoveredLogs;
+
+/* As cluster_recover, with the same merge from the node's own replicas. It needs one of the present
+   incarnation of each set that is not stale. */
+Status shard_recover(Ctx *ctx, const Settings *settings, const ShardRestore *shards, bool dry_run,
+                     RecoveredLogs *out);
 
 #endif

@@ -4,7 +4,9 @@
 // See merge.h.
 #include "shard/backup/merge.h"
 
+#include "catalog/property/stale.h"
 #include "catalog/table_shards.h"
+#include "shard/balance/contents.h"
 #include "shard/coord/shard_map.h"
 #include "shard/shard_int.h"
 
@@ -136,6 +138,53 @@ done:
     return st == OK ? storage_wait_durable(ctx, merge->node->storage, ts) : st;
 }
 
+/* Of the sharded tables: those that may lack rows, and those whose indexes are in doubt. */
+static Status find_suspects(Ctx *ctx, Merge *merge, TableList *lacking, TableList *doubted)
+{
+    Status st = OK;
+    const Catalog *catalog = catalog_open(merge->node->catalogs, merge->scope, 0, NULL);
+    Storage *storage = merge->node->storage;
+    bool every_set[SETS_MAX];
+    TableList all;
+
+    memset(every_set, true, sizeof every_set);
+    TRY(contents_find_tables(ctx, merge->scope, storage, catalog, merge->source->shards->is_stale,
+                             lacking));
+    TRY(contents_find_tables(ctx, merge->scope, storage, catalog, every_set, &all));
+    for (uint32_t i = 0, at = 0; i < all.count; i++) {
+        bool is_lacking = at < lacking->count && lacking->data[at] == all.data[i];
+
+        at += is_lacking;
+        if (is_lacking || !merge->source->is_consistent || table_is_stale(all.data[i]))
+            array_push(merge->scope, doubted, all.data[i]);
+    }
+done:
+    return st;
+}
+
+static Status repair_indexes(Ctx *ctx, Merge *merge, const TableList *lacking,
+                             const TableList *doubted)
+{
+    const ShardRestore *shards = merge->source->shards;
+    Scope *scope = merge->scope;
+    const Catalog *catalog = catalog_open(merge->node->catalogs, scope, 0, NULL);
+
+    if (lacking->count)
+        shards->warn(shards->arg,
+                     scope_printf(scope, "these tables may lack rows, or have old ones: %s",
+                                  contents_name_tables(scope, catalog, lacking)));
+    for (uint32_t i = 0; i < doubted->count; i++) {
+        if (contents_repair_indexes(ctx, merge->node, catalog, doubted->data[i]) != OK)
+            shards->warn(shards->arg,
+                         scope_printf(scope, "run REINDEX (REPAIR) on %s: %s",
+                                      table_full_name(catalog, scope, doubted->data[i]),
+                                      ctx->error.message));
+        error_clear(ctx);
+    }
+    return storage_wait_durable(ctx, merge->node->storage,
+                                storage_installed_ts(merge->node->storage));
+}
+
 Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
 {
     Status st = OK;
@@ -145,6 +194,7 @@ Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
                    .node = node,
                    .rows = writeset_new()};
     SetTable *table = scope_new(merge.scope, SetTable);
+    TableList lacking = {0}, doubted = {0};
 
     TRY(rows_read_sets(ctx, node->storage, table));
     if (table->last == 0)
@@ -152,7 +202,9 @@ Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source)
     if (node_is_replica(node))
         TRY(node_promote(ctx, node));
     TRY(node_quiesce(ctx, node));
+    TRY(find_suspects(ctx, &merge, &lacking, &doubted));
     TRY(merge_all(ctx, &merge, table));
+    TRY(repair_indexes(ctx, &merge, &lacking, &doubted));
 done:
     writeset_free(merge.rows);
     scope_close(merge.scope);

@@ -16,9 +16,12 @@ typedef struct MergeSource {
     /* Calls merge_copy_set for each set that is used. */
     Status (*copy_sets)(Ctx *ctx, void *arg, Merge *merge, const SetTable *table,
                         const bool *is_used);
+    const ShardRestore *shards;
+    bool is_consistent; /* the sets that are not stale are all of one time */
 } MergeSource;
 
-/* Does nothing without sets; otherwise promotes the node first, if it is a replica. */
+/* Does nothing without sets; otherwise promotes the node first, if it is a replica. It rebuilds
+   the indexes that may differ from their tables, and warns if that fails. */
 Status merge_shards(Ctx *ctx, Node *node, const MergeSource *source);
 Status merge_copy_set(Ctx *ctx, Merge *merge, SetId set, Storage *from);
 

@@ -7,6 +7,11 @@
 #include "shard/backup/merge.h"
 #include "shard/set/participant.h"
 
+typedef struct Recovery {
+    const ShardRestore *shards;
+    const Node *home;
+} Recovery;
+
 static const _Atomic Timestamp keeps_everything;
 
 static Status add_record(Ctx *ctx, void *records, Str key, Str row)
@@ -67,43 +72,56 @@ done:
     return st;
 }
 
-static Status check_replica(Ctx *ctx, const char *home_dir, SetId id)
+static Status check_replica(Ctx *ctx, const Recovery *self, SetId id, const SetInfo *set,
+                            bool *exists)
 {
-    char *dir = mem_printf("%s/" NODE_SETS_DIR "/%u", home_dir, id);
-    bool exists = false;
-    Status st = files_exists(ctx, files_os(), dir, &exists);
+    Status st = OK;
+    char *dir = mem_printf("%s/" NODE_SETS_DIR "/%u", self->home->dir, id);
+    uint32_t incarnation = set->incarnation;
+    bool is_member = false;
 
-    if (st == OK && !exists) {
-        st =
-            error_raise(ctx, E_CONFIG_FILE, "this node has no replica of the shards in set %u", id);
-        error_hint(
-            ctx,
-            "Copy \"%s\" from another stopped node and repeat the command, or restore a backup.",
-            dir);
-    }
+    TRY(files_exists(ctx, files_os(), dir, exists));
+    if (*exists)
+        TRY(node_is_cluster_member(ctx, dir, &is_member));
+    if (is_member)
+        TRY(cluster_read_incarnation(ctx, dir, &incarnation));
+    if (self->shards->is_stale[id] || (*exists && incarnation >= set->incarnation))
+        goto done;
+    st = error_raise(ctx, E_CONFIG_FILE,
+                     *exists ? "this node's replica of set %u is older than a repair of that set"
+                             : "this node has no replica of the shards in set %u",
+                     id);
+    error_hint(ctx,
+               "Copy \"%s\" from another stopped node and repeat the command, or restore a backup. "
+               "With --stale-sets %u the other shards are recovered all the same.",
+               dir, id);
+done:
     mem_free(dir);
     return st;
 }
 
-static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table UNUSED,
+static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table,
                         const bool *is_used)
 {
-    const Node *home = arg;
+    const Recovery *self = arg;
     WriteSet *records = writeset_new();
-    Status st = add_records(ctx, home->storage, records);
+    bool exists[SETS_MAX] = {0};
+    Status st = add_records(ctx, self->home->storage, records);
 
     for (SetId id = 1; st == OK && id < SETS_MAX; id++)
-        st = is_used[id] ? check_replica(ctx, home->dir, id) : OK;
+        st = is_used[id] ? check_replica(ctx, self, id, &table->sets[id], &exists[id]) : OK;
     for (SetId id = 1; st == OK && id < SETS_MAX; id++)
-        st = is_used[id] ? copy_set(ctx, home, merge, id, records) : OK;
+        st = exists[id] ? copy_set(ctx, self->home, merge, id, records) : OK;
     writeset_free(records);
     return st;
 }
 
-static Status finish(Ctx *ctx, Node *node)
+static Status finish(Ctx *ctx, void *shards, Node *node)
 {
     char *dir = mem_printf("%s/" NODE_SETS_DIR, node->dir);
-    Status st = merge_shards(ctx, node, &(MergeSource){.arg = node, .copy_sets = copy_sets});
+    Status st = merge_shards(
+        ctx, node,
+        &(MergeSource){.arg = &(Recovery){shards, node}, .copy_sets = copy_sets, .shards = shards});
 
     if (st == OK)
         st = files_remove_tree(ctx, files_os(), dir);
@@ -111,7 +129,35 @@ static Status finish(Ctx *ctx, Node *node)
     return st;
 }
 
-Status shard_recover(Ctx *ctx, const Settings *settings, bool dry_run, LogPoint *end)
+static Status find_log_end(Ctx *ctx, const Settings *home, SetId id, LogPoint *out)
 {
-    return cluster_recover(ctx, settings, dry_run, finish, end);
+    Status st = OK;
+    Settings *settings = settings_copy(home);
+    char *dir = mem_printf("%s/" NODE_SETS_DIR "/%u",
+                           settings_string(home, SETTING_DATA_DIRECTORY).ptr, id);
+    bool is_member;
+
+    TRY(node_is_cluster_member(ctx, dir, &is_member));
+    TRY(settings_set(ctx, settings, SETTING_DATA_DIRECTORY, str_from(dir)));
+    if (is_member)
+        TRY(cluster_recover(ctx, settings, true, NULL, out));
+done:
+    settings_free(settings);
+    mem_free(dir);
+    return st;
+}
+
+Status shard_recover(Ctx *ctx, const Settings *settings, const ShardRestore *shards, bool dry_run,
+                     RecoveredLogs *out)
+{
+    *out = (RecoveredLogs){0};
+    Status st = cluster_recover(ctx, settings, dry_run, &(RecoverFinish){finish, (void *)shards},
+                                out->ends);
+
+    for (SetId id = 1; st == OK && dry_run && id < SETS_MAX; id++) {
+        if (find_log_end(ctx, settings, id, &out->ends[id]) != OK)
+            shards->warn(shards->arg, ctx->error.message);
+        error_clear(ctx);
+    }
+    return st;
 }

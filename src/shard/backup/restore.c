@@ -5,7 +5,8 @@
 #include "backup/commit_time.h"
 #include "backup/parts.h"
 #include "shard/backup/merge.h"
-#include "shard/balance/contents.h"
+
+#include <stdlib.h>
 
 /* The archives of the groups ordinarily end within this of each other. */
 #define LAG_TS_USUAL ((Timestamp)5000000 << TIMESTAMP_COUNTER_BITS)
@@ -111,42 +112,27 @@ done:
     return st;
 }
 
-static void repair_indexes(Ctx *ctx, const Restoration *self, Scope *scope, Node *node,
-                           const TableList *tables)
-{
-    const Catalog *catalog = catalog_open(node->catalogs, scope, 0, NULL);
-
-    warn(self, scope_printf(scope, "these tables may lack rows, or have old ones: %s",
-                            contents_name_tables(scope, catalog, tables)));
-    for (uint32_t i = 0; i < tables->count; i++) {
-        if (contents_repair_indexes(ctx, node, catalog, tables->data[i]) != OK)
-            warn(self, scope_printf(scope, "run REINDEX (REPAIR) on %s: %s",
-                                    table_full_name(catalog, scope, tables->data[i]),
-                                    ctx->error.message));
-        error_clear(ctx);
-    }
-}
-
 static Status finish(Ctx *ctx, void *arg, Node *node, Timestamp ts)
 {
-    Status st = OK;
     Restoration *self = arg;
-    Scope *scope = scope_open(NULL, "merge");
-    TableList stale;
 
     self->ts = ts;
-    self->set_dir = scope_printf(scope, "%s/set", node->dir);
-    TRY(contents_find_tables(ctx, scope, node->storage,
-                             catalog_open(node->catalogs, scope, 0, NULL), self->shards->is_stale,
-                             &stale));
-    TRY(merge_shards(ctx, node, &(MergeSource){self, self->meter, copy_sets}));
-    if (stale.count == 0)
-        goto done;
-    repair_indexes(ctx, self, scope, node, &stale);
-    TRY(storage_wait_durable(ctx, node->storage, storage_installed_ts(node->storage)));
-done:
-    scope_close(scope);
-    return st;
+    self->set_dir = scope_printf(self->repository->scope, "%s/set", node->dir);
+    return merge_shards(ctx, node,
+                        &(MergeSource){self, self->meter, copy_sets, self->shards, true});
+}
+
+Status shard_restore_parse_sets(Ctx *ctx, const char *text, ShardRestore *out)
+{
+    for (char *end = NULL; text && (!end || *end); text = end + 1) {
+        unsigned long id = strtoul(text, &end, 10);
+
+        if (id == 0 || id >= SETS_MAX || (*end && *end != ','))
+            return error_raise(ctx, E_INVALID_PARAMETER_VALUE,
+                               "--stale-sets takes ids of sets, separated by commas");
+        out->is_stale[id] = true;
+    }
+    return OK;
 }
 
 Status shard_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options,

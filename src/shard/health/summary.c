@@ -94,6 +94,7 @@ static void describe_sets(const Standing *standing, Scope *scope, ClusterHealth 
             .survivor_us = (int64_t)(group->survivor_last.commit_ts >> TIMESTAMP_COUNTER_BITS)};
         out->unavailable_count += group->is_used && group->condition == GROUP_UNAVAILABLE;
         out->degraded_count += group->is_used && group->condition == GROUP_DEGRADED;
+        out->repairing_count += set->phase == SET_REPAIRING;
     }
 }
 
