@@ -48,6 +48,11 @@ static const char *read_conflict_policy(TableLayout *layout, Str name, Str value
                 return "It is the plain name of a function in the table's schema.";
         }
         layout->conflict_function = value;
+    } else if (str_is(name, "counter_columns")) {
+        if (value.len == 0 || memchr(value.ptr, ',', value.len) ||
+            memchr(value.ptr, '=', value.len))
+            return "It has the plain names of columns, with blanks between them.";
+        layout->counter_columns = value;
     }
     return NULL;
 }

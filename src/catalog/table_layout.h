@@ -27,6 +27,7 @@ typedef struct TableLayout {
     bool is_reference;         /* it is never sharded */
     bool is_incremental;       /* of a materialized view */
     Str multi_writer, conflict_function;
+    Str counter_columns;             /* names, with blanks between them */
     Str expire_column, expire_after; /* a column id, as `bloom`; an interval */
 } TableLayout;
 

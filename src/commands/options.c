@@ -40,6 +40,7 @@ static const OptionInfo known_options[] = {
     {"expire_awaits", OPTION_TABLE, VALUE_NUMBER, 1, INT32_MAX},
     {"multi_writer", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"conflict_function", OPTION_TABLE, VALUE_TEXT, 0, 0},
+    {"counter_columns", OPTION_TABLE, VALUE_TEXT, 0, 0},
     {"fillfactor", OPTION_TABLE | OPTION_INDEX, VALUE_NUMBER, 10, 100},
     {"deduplicate_items", OPTION_INDEX, VALUE_BOOL, 0, 0},
     {"fastupdate", OPTION_INDEX, VALUE_BOOL, 0, 0},

@@ -4,7 +4,9 @@
 // through a session of its own. See edge.h.
 #include "edge/edge.h"
 
+#include "base/hash.h"
 #include "catalog/acl.h"
+#include "catalog/security/tenant.h"
 #include "catalog/system_views.h"
 #include "edge/edge_int.h"
 #include "edge/schema.h"
@@ -14,6 +16,7 @@
 #include "os/random.h"
 #include "session/own_session.h"
 #include "session/security/residency.h"
+#include "session/session_role.h"
 #include "sync/link.h"
 
 #define MS_NS    INT64_C(1000000)
@@ -25,6 +28,18 @@
     "dbaspot.consistency = read_committed; "                                    \
     "SET default_transaction_isolation = 'read committed'; "                    \
     "SELECT current_database()::text, current_setting('region')"
+/* Tables with policies or an error are compared again and again. The rest in between is at least
+   so many intervals, and so many times what it took; less after a sign of change. */
+#define REST_INTERVALS    10
+#define REST_FACTOR       50
+#define HASTY_REST_FACTOR 4
+
+typedef struct TableState {
+    const EdgeTable *plan;
+    const char *warning; /* it is synced all the same */
+    const char *problem; /* with its definition */
+    StrBuf failure;      /* of a row that the edge could not take */
+} TableState;
 
 struct Edge {
     SyncLink link;
@@ -42,6 +57,15 @@ struct Edge {
     Prepared *prepared;
     Scope *result_scope;
     TextList result;
+    Str database, centre_region;
+
+    /* Until a catalog changes. */
+    ARRAY(TableState) tables;
+    TableState **linked; /* by their number in the link */
+    bool has_deferred;   /* a step of the plan waits for the rows */
+
+    int64_t repair_began_ns, repair_ended_ns, repair_took_ns;
+    bool is_hasty;
 
     Mutex mutex; /* for the rest */
     Session *session;
@@ -94,17 +118,18 @@ static void replace_session(Edge *self, Session *session)
     session_close(old);
 }
 
-static Status open_session(Edge *self, const Catalog *catalog, Str database)
+static Status open_session(Edge *self, Scope *scope, Str database)
 {
-    Status st = own_session_open(self->link.ctx, self->node, own_session_role(catalog), database,
-                                 STR("centre"), &(SessionSink){.arg = self, .batch = keep_rows},
-                                 &self->own);
+    Status st = own_session_open(
+        self->link.ctx, self->node,
+        own_session_role(catalog_open(self->node->catalogs, scope, 0, NULL)), database,
+        STR("centre"), &(SessionSink){.arg = self, .batch = keep_rows}, &self->own);
 
     replace_session(self, st == OK ? self->own.session : NULL);
     return st;
 }
 
-static Status open_sites(Edge *self, Scope *scope)
+static Status connect_centre(Edge *self, Scope *scope)
 {
     Status st = OK;
     Ctx *ctx = self->link.ctx;
@@ -118,24 +143,63 @@ static Status open_sites(Edge *self, Scope *scope)
     mutex_unlock(&self->node->settings_mutex);
     TRY(connection_open(ctx, scope, &options, &self->centre));
     TRY(connection_execute(ctx, self->centre, SETUP));
-    Str database = str_copy(scope, str_from(connection_value(self->centre, 0, 0)));
-    const Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
-    if (!catalog_database(catalog, database)) {
-        connection_append_quoted(&create, "CREATE DATABASE ", database, '"');
-        TRY(open_session(self, catalog, STR("postgres")));
+    self->database = str_copy(scope, str_from(connection_value(self->centre, 0, 0)));
+    self->centre_region = str_copy(scope, str_from(connection_value(self->centre, 0, 1)));
+    if (!catalog_database(catalog_open(self->node->catalogs, scope, 0, NULL), self->database)) {
+        connection_append_quoted(&create, "CREATE DATABASE ", self->database, '"');
+        TRY(open_session(self, scope, STR("postgres")));
         TRY(run(self, scope, strbuf_c(&create)));
     }
-    TRY(open_session(self, catalog, database));
+done:
+    strbuf_free(&create);
+    return st;
+}
+
+/* Goes on after an error, whose text it returns; else NULL. */
+static Status try_to_run(Edge *self, Scope *scope, const char *sql, const char **error)
+{
+    Ctx *ctx = self->link.ctx;
+
+    *error = run(self, scope, sql) == OK ? NULL : scope_strdup(scope, ctx->error.message);
+    error_clear(ctx);
+    return ctx_check_cancel(ctx);
+}
+
+/* EDGE-2: as a superuser, the session only makes room for the plan. It then becomes the role that
+   owns the tables, for good. What cannot be handed over fails later, with its table. */
+static Status open_as_owner(Edge *self, Scope *scope, const EdgePlan *plan)
+{
+    Status st = OK;
+    Ctx *ctx = self->link.ctx;
+    const char *error;
+
+    TRY(open_session(self, scope, self->database));
     TRY(residency_check_node(ctx, self->session));
     /* The centre is the receiver of what this site uploads. */
-    TRY(session_parameter(ctx, self->session, STR("replication.region"),
-                          str_from(connection_value(self->centre, 0, 1))));
-    TRY(run(self, scope, SETUP));
-    st = session_prepare_handle(self->session, STR(CALL), &self->prepared);
+    TRY(session_parameter(ctx, self->session, STR("replication.region"), self->centre_region));
+    TRY(run(self, scope, SETUP "; SET search_path = ''"));
+    Catalog *catalog = catalog_open(self->node->catalogs, scope, 0, NULL);
+    const Object *database = catalog_by_oid(catalog, session_database_oid(self->session));
+    Str role = database && catalog_tenant_of(catalog, database->oid)
+                   ? str_copy(scope, catalog_by_oid(catalog, database->owner)->name)
+                   : STR(EDGE_ROLE);
+    if (!catalog_role(catalog, role))
+        TRY(run(self, scope, "CREATE ROLE " EDGE_ROLE " BYPASSRLS"));
+    TRY(run(self, scope, edge_handover_query(scope, plan, role)));
+    TextList statements = self->result;
+    for (uint32_t i = 0; i < statements.count; i++)
+        TRY(try_to_run(self, scope, statements.data[i].ptr, &error));
+    TRY(run(self, scope, "RESET search_path"));
+    catalog_refresh(session_catalog(self->session));
+    const Role *owner = catalog_role(session_catalog(self->session), role);
+    if (!owner)
+        FAIL(ctx, E_UNDEFINED_OBJECT, "role \"%s\" does not exist", role.ptr);
+    st = session_become(self->session, owner->object.oid);
+    if (st == OK)
+        st = session_prepare_handle(self->session, STR(CALL), &self->prepared);
     if (st != OK)
         error_adopt(ctx, session_ctx(self->session));
 done:
-    strbuf_free(&create);
     return st;
 }
 
@@ -168,11 +232,104 @@ done:
     return st;
 }
 
-static Status run_at_both(Edge *self, Scope *scope, const char *sql)
+static Status bracket(SyncLink *link, SyncBracket what)
+{
+    static const char *const statements[] = {
+        [SYNC_BEGIN] = "BEGIN", [SYNC_COMMIT] = "COMMIT", [SYNC_ROLLBACK] = "ROLLBACK"};
+
+    return connection_execute(link->ctx, ((Edge *)link)->centre, statements[what]);
+}
+
+static void note_table(SyncLink *link, uint32_t table, Str error)
+{
+    StrBuf *failure = &((Edge *)link)->linked[table]->failure;
+
+    strbuf_clear(failure);
+    strbuf_append_str(failure, error);
+}
+
+// --- definitions ---------------------------------------------------------------------------------
+
+static Status query_centre(Edge *self, Scope *scope, const char *sql, TextList *out)
 {
     Status st = connection_execute(self->link.ctx, self->centre, sql);
+    uint32_t width = st == OK ? connection_columns(self->centre) : 0;
 
-    return st == OK ? run(self, scope, sql) : st;
+    for (uint32_t i = 0; width && i < connection_rows(self->centre) * width; i++)
+        array_push(scope, out,
+                   str_copy(scope, str_from(connection_value(self->centre, i / width, i % width))));
+    return st;
+}
+
+static Status plan_tables(Edge *self, Scope *scope, EdgeSchemas *schemas, EdgePlan *out)
+{
+    Status st = OK;
+
+    TRY(run(self, scope, edge_columns_query));
+    schemas->columns[SIDE_EDGE] = self->result;
+    TRY(run(self, scope, edge_checks_query));
+    schemas->checks[SIDE_EDGE] = self->result;
+    *out = edge_plan(scope, schemas);
+done:
+    return st;
+}
+
+/* Together if possible, so that no writer meets a table without its checks. */
+static Status run_steps(Edge *self, Scope *scope, const EdgeTable *table, TableState *out)
+{
+    Status st = OK;
+    StrBuf *all = scope_new(scope, StrBuf);
+    const char *error = NULL;
+
+    strbuf_init_in(all, scope);
+    for (uint32_t i = 0; i < table->steps.count; i++)
+        strbuf_printf(all, "%s;\n", table->steps.data[i].sql);
+    if (all->len)
+        TRY(try_to_run(self, scope, strbuf_c(all), &error));
+    for (uint32_t i = 0, count = error ? table->steps.count : 0; i < count && !out->problem; i++) {
+        StepNeed need = table->steps.data[i].need;
+        TRY(try_to_run(self, scope, table->steps.data[i].sql, &error));
+        if (error && need == STEP_NEEDED)
+            out->problem = error;
+        if (error && need == STEP_REPORTED)
+            out->warning = scope_printf(scope, "only the centre enforces a check: %s", error);
+        self->has_deferred |= error && need == STEP_DEFERRED;
+    }
+done:
+    return st;
+}
+
+static const EdgeTable *find_planned(const EdgePlan *plan, const SyncTable *name)
+{
+    for (const EdgeTable *table = plan->data; table < plan->data + plan->count; table++) {
+        if (str_equal(table->name.schema, name->schema) && str_equal(table->name.name, name->name))
+            return table;
+    }
+    return NULL;
+}
+
+/* A table that lacks a part of its definition can still send its writes. Returns the link's
+ * selection. */
+static uint64_t link_tables(Edge *self, Scope *scope, const EdgePlan *plan)
+{
+    uint64_t selection = 0;
+
+    self->link.tables = (SyncTables){0};
+    self->linked = scope_new_array(scope, TableState *, self->tables.count + 1);
+    for (uint32_t i = 0; i < self->tables.count; i++) {
+        TableState *state = &self->tables.data[i];
+        const EdgeTable *now = find_planned(plan, &state->plan->name);
+        strbuf_init_in(&state->failure, scope);
+        if (!now || now->problem || !now->exists) {
+            if (!state->problem)
+                state->problem = now && now->problem ? now->problem : "the edge cannot read it";
+            continue;
+        }
+        self->linked[self->link.tables.count] = state;
+        array_push(scope, &self->link.tables, now->name);
+        selection = hash_combine(selection, now->identity);
+    }
+    return selection;
 }
 
 /* Definitions need qualified names, but the bodies of triggers and functions their usual path. */
@@ -181,45 +338,145 @@ static Status start_link(Edge *self, Scope *scope)
     Status st = OK;
     Ctx *ctx = self->link.ctx;
     EdgeSchemas schemas = {.wanted = self->wanted};
-    EdgePlan plan = {0};
+    SyncMessage reply;
 
-    TRY(run_at_both(self, scope, "SET search_path = ''; SET check_function_bodies = off"));
-    TRY(connection_execute(ctx, self->centre, edge_schema_query));
-    for (uint32_t i = 0, width = connection_columns(self->centre);
-         i < connection_rows(self->centre) * width; i++)
-        array_push(scope, &schemas.rows[SIDE_CENTRE],
-                   str_copy(scope, str_from(connection_value(self->centre, i / width, i % width))));
-    for (int pass = 0; pass == 0 || (pass == 1 && plan.sql->len); pass++) {
-        TRY(pass ? run(self, scope, strbuf_c(plan.sql)) : OK);
-        TRY(run(self, scope, edge_schema_query));
-        schemas.rows[SIDE_EDGE] = self->result;
-        TRY(edge_plan(ctx, scope, &schemas, &plan));
+    self->tables.count = self->tables.cap = 0;
+    self->tables.data = NULL;
+    self->has_deferred = false;
+    TRY(connection_execute(ctx, self->centre, "SET search_path = ''"));
+    TRY(query_centre(self, scope, edge_columns_query, &schemas.columns[SIDE_CENTRE]));
+    TRY(query_centre(self, scope, edge_checks_query, &schemas.checks[SIDE_CENTRE]));
+    TRY(connection_execute(ctx, self->centre, "RESET search_path"));
+    EdgePlan plan = edge_plan(scope, &schemas);
+    TRY(open_as_owner(self, scope, &plan));
+    TRY(call(&self->link, SIDE_EDGE, &(SyncMessage){.call = SYNC_HELLO}, &reply));
+    TRY(run(self, scope, "SET search_path = ''; SET check_function_bodies = off"));
+    TRY(plan_tables(self, scope, &schemas, &plan));
+    for (uint32_t i = 0; i < plan.count; i++) {
+        TableState state = {.plan = &plan.data[i]};
+        TRY(run_steps(self, scope, state.plan, &state));
+        array_push(scope, &self->tables, state);
     }
-    TRY(run_at_both(self, scope, "RESET search_path"));
-    self->link.tables = plan.tables;
+    TRY(plan_tables(self, scope, &schemas, &plan));
+    TRY(run(self, scope, "RESET search_path"));
+    uint64_t selection = link_tables(self, scope, &plan);
     TRY(random_entropy(ctx, &self->link.tag, sizeof self->link.tag));
-    TRY(sync_link_start(&self->link, plan.selection));
+    TRY(sync_link_start(&self->link, selection));
 done:
     return st;
+}
+
+// --- rounds --------------------------------------------------------------------------------------
+
+/* What a policy shows can change without a write to its table, and an error can be cured. */
+static void schedule_repairs(Edge *self)
+{
+    SyncLink *link = &self->link;
+    int64_t now_ns = clock_mono_ns();
+
+    if (sync_link_is_repairing(link)) {
+        self->repair_began_ns = self->repair_began_ns ? self->repair_began_ns : now_ns;
+        return;
+    }
+    int64_t rest_ns = self->is_hasty ? HASTY_REST_FACTOR * self->repair_took_ns
+                                     : MAX(REST_FACTOR * self->repair_took_ns,
+                                           REST_INTERVALS * self->interval_ns);
+    if (self->repair_ended_ns && now_ns < self->repair_ended_ns + rest_ns)
+        return;
+    self->is_hasty = false;
+    for (uint32_t i = 0; i < link->tables.count; i++) {
+        if (self->linked[i]->plan->has_policies || sync_link_is_stuck(link, i)) {
+            sync_link_repair(link, i);
+            self->repair_began_ns = now_ns;
+        }
+    }
+}
+
+/* Whether something keeps writes to a selected table from being exchanged. */
+static bool describe_tables(const Edge *self, StrBuf *out, bool *is_failing)
+{
+    bool is_behind = self->tables.count == 0;
+
+    if (self->tables.count == 0)
+        strbuf_append_c(out, "the centre has no multi-writer table that this role can read");
+    *is_failing = is_behind;
+    for (uint32_t i = 0; i < self->link.tables.count; i++) {
+        if (sync_link_is_stuck(&self->link, i) && self->linked[i]->failure.len == 0)
+            strbuf_append_c(&self->linked[i]->failure, "a row could not be stored");
+    }
+    for (uint32_t i = 0; i < self->tables.count; i++) {
+        TableState *table = &self->tables.data[i];
+        const char *error = table->problem       ? table->problem
+                            : table->failure.len ? strbuf_c(&table->failure)
+                                                 : NULL;
+        *is_failing |= error != NULL;
+        is_behind |= error && !table->plan->is_abandoned;
+        if (error || table->warning)
+            strbuf_printf(out, "%stable \"%s\": %s", out->len ? "; " : "",
+                          table->plan->name.name.ptr, error ? error : table->warning);
+    }
+    return is_behind;
 }
 
 static void note_step(Edge *self, int64_t began_us)
 {
     const SyncLink *link = &self->link;
+    StrBuf errors = {0};
+    bool is_failing, is_behind = describe_tables(self, &errors, &is_failing) || link->has_more;
 
+    if (self->repair_began_ns && !sync_link_is_repairing(link)) {
+        self->repair_ended_ns = clock_mono_ns();
+        self->repair_took_ns = self->repair_ended_ns - self->repair_began_ns;
+        self->repair_began_ns = 0;
+    }
+    self->is_hasty |= link->has_hidden;
+    if (errors.len && !str_equal(strbuf_str(&errors), strbuf_str(&self->last_error)))
+        node_warn(self->node,
+                  scope_printf(link->scope, "cannot sync all tables: %s", strbuf_c(&errors)));
     mutex_lock(&self->mutex);
-    self->status.state = sync_link_is_repairing(link) ? "repairing"
-                         : link->has_more             ? "syncing"
-                                                      : "synced";
-    self->status.synced_us = link->has_more ? self->status.synced_us : began_us;
+    self->status.state = is_failing                     ? "failing"
+                         : sync_link_is_repairing(link) ? "repairing"
+                         : link->has_more               ? "syncing"
+                                                        : "synced";
+    self->status.synced_us = is_behind ? self->status.synced_us : began_us;
     self->status.rows_sent += link->records[SIDE_EDGE];
     self->status.rows_received += link->records[SIDE_CENTRE];
     self->status.rows_rejected += link->rejections;
     strbuf_clear(&self->last_error);
+    strbuf_append_str(&self->last_error, strbuf_str(&errors));
     mutex_unlock(&self->mutex);
+    strbuf_free(&errors);
 }
 
-/* The definitions are read again whenever either catalog has changed. Never returns OK. */
+/* Until either catalog has changed, or the rows have arrived that a step of the plan waits for. */
+static Status run_rounds(Edge *self, uint64_t centre_schema, bool *retries)
+{
+    Status st = OK;
+    SyncLink *link = &self->link;
+
+    for (uint64_t own = link->schemas[SIDE_EDGE];;) {
+        int64_t began_us = clock_wall_us();
+        schedule_repairs(self);
+        st = sync_link_step(link);
+        bool has_changed =
+            link->schemas[SIDE_CENTRE] != centre_schema || link->schemas[SIDE_EDGE] != own;
+        TRY(has_changed ? OK : st);
+        error_clear(link->ctx);
+        bool is_retry = !has_changed && self->has_deferred && !*retries && !link->has_more;
+        link->has_more |= has_changed || is_retry;
+        note_step(self, began_us);
+        if (has_changed || is_retry) {
+            *retries = is_retry;
+            return OK;
+        }
+        if (!link->has_more)
+            TRY(host_sleep_until(link->ctx, clock_mono_ns() + self->interval_ns));
+    }
+done:
+    return st;
+}
+
+/* Never returns OK. */
 static Status follow(Edge *self, Scope *scope)
 {
     Status st = OK;
@@ -228,24 +485,13 @@ static Status follow(Edge *self, Scope *scope)
     SyncMessage hello = {0};
 
     link->scope = scope_open(scope, "sync step");
-    TRY(open_sites(self, scope));
-    for (;; scope_reset(tables)) {
+    self->repair_began_ns = 0;
+    TRY(connect_centre(self, scope));
+    for (bool retries = false;; scope_reset(tables)) {
         TRY(call(link, SIDE_CENTRE, &(SyncMessage){.call = SYNC_HELLO}, &hello));
         TRY(start_link(self, tables));
-        for (uint64_t own = link->schemas[SIDE_EDGE];;) {
-            int64_t began_us = clock_wall_us();
-            st = sync_link_step(link);
-            bool has_changed =
-                link->schemas[SIDE_CENTRE] != hello.schema || link->schemas[SIDE_EDGE] != own;
-            TRY(has_changed ? OK : st);
-            error_clear(link->ctx);
-            link->has_more |= has_changed;
-            note_step(self, began_us);
-            if (has_changed)
-                break;
-            TRY(link->has_more ? OK
-                               : host_sleep_until(link->ctx, clock_mono_ns() + self->interval_ns));
-        }
+        self->is_hasty = true;
+        TRY(run_rounds(self, hello.schema, &retries));
     }
 done:
     replace_session(self, NULL);
@@ -298,7 +544,8 @@ Status edge_new(Ctx *ctx, Scope *scope, Node *node, Edge **out)
 {
     Edge *self = *out = scope_new(scope, Edge);
 
-    self->link = (SyncLink){.ctx = scope_new(scope, Ctx), .call = call};
+    self->link = (SyncLink){
+        .ctx = scope_new(scope, Ctx), .call = call, .bracket = bracket, .note_table = note_table};
     ctx_init(self->link.ctx);
     self->link.ctx->cancel = &self->is_cancelled;
     self->node = node;

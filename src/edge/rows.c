@@ -39,13 +39,15 @@ Status synced_table_open(Session *session, const SyncStore *store, const SyncTab
     if (!table || !table_is_versioned(table))
         FAIL(ctx, E_UNDEFINED_TABLE, "there is no multi-writer table \"%.*s\"",
              STR_ARGS(selection->name));
-    TRY(row_security_refuse(ctx, catalog, session_role(session), table, "edge synchronization"));
     *out = (SyncedTable){.session = session,
                          .scope = store->scope,
                          .scratch = store->scratch,
                          .selection = selection,
                          .table = (const Table *)table,
+                         .is_edge = store->is_edge,
                          .privileges = privileges};
+    out->has_policies =
+        !store->is_edge && row_security_applies(catalog, session_role(session), table, false);
     out->versions =
         versions_open(ctx, store->scope, session_txn(session), out->table, session_io(session));
     out->has_triggers = catalog_parts(catalog, store->scope, OBJECT_TRIGGER, oid).count > 0;
@@ -123,12 +125,13 @@ static void put_resolve(StrBuf *sql, const SyncedTable *self)
     strbuf_append_c(sql, ")");
 }
 
-static void put_insert(StrBuf *sql, const SyncedTable *self)
+/* `filled`, which may be NULL, says which columns get their defaults. */
+static void put_insert(StrBuf *sql, const SyncedTable *self, const bool *filled)
 {
     put_name(sql, self, "INSERT INTO ", self->table->object.name);
     for (uint32_t i = 0; i < self->table->columns_count; i++) {
         strbuf_append_c(sql, i ? ", " : " VALUES (");
-        if (self->table->columns[i].generated == GENERATED_STORED)
+        if (self->table->columns[i].generated == GENERATED_STORED || (filled && filled[i]))
             strbuf_append_c(sql, "DEFAULT");
         else
             strbuf_printf(sql, "$%u", i + 1);
@@ -136,16 +139,24 @@ static void put_insert(StrBuf *sql, const SyncedTable *self)
     strbuf_append_c(sql, ")");
 }
 
-static void put_change(StrBuf *sql, const SyncedTable *self, bool updates)
+static void put_by_key(StrBuf *sql, const SyncedTable *self, SyncedQuery kind, const bool *filled)
 {
     const Column *columns = self->table->columns;
+    bool updates = kind == SYNCED_UPDATE;
 
-    put_name(sql, self, updates ? "UPDATE " : "DELETE FROM ", self->table->object.name);
+    put_name(sql, self,
+             updates                 ? "UPDATE "
+             : kind == SYNCED_DELETE ? "DELETE FROM "
+                                     : "SELECT FROM ",
+             self->table->object.name);
     for (uint32_t i = 0, count = 0; updates && i < self->table->columns_count; i++) {
         if (!self->versions->is_stored[i])
             continue;
         connection_append_quoted(sql, count++ ? ", " : " SET ", columns[i].name, '"');
-        strbuf_printf(sql, " = $%u", i + 1);
+        if (filled && filled[i])
+            strbuf_append_c(sql, " = DEFAULT");
+        else
+            strbuf_printf(sql, " = $%u", i + 1);
     }
     for (uint32_t i = 0; i < self->versions->key_count; i++) {
         connection_append_quoted(sql, i ? " AND " : " WHERE ",
@@ -154,7 +165,7 @@ static void put_change(StrBuf *sql, const SyncedTable *self, bool updates)
     }
 }
 
-static Status prepare(SyncedTable *self, SyncedQuery kind)
+static Status prepare(SyncedTable *self, SyncedQuery kind, const bool *filled, NestedQuery *out)
 {
     Status st = OK;
     StrBuf *sql = scope_new(self->scope, StrBuf);
@@ -166,13 +177,13 @@ static Status prepare(SyncedTable *self, SyncedQuery kind)
     else if (kind == SYNCED_RESOLVE)
         put_resolve(sql, self);
     else if (kind == SYNCED_INSERT)
-        put_insert(sql, self);
+        put_insert(sql, self, filled);
     else
-        put_change(sql, self, kind == SYNCED_UPDATE);
-    if (self->has_triggers && kind <= SYNCED_UPDATE)
+        put_by_key(sql, self, kind, filled);
+    if ((self->has_triggers || filled) && kind <= SYNCED_UPDATE)
         strbuf_append_c(sql, " RETURNING *");
     TRY(sql_parse(session_ctx(self->session), self->scope, strbuf_str(sql), &statements));
-    nested_query_init(&self->queries[kind], self->scope, strbuf_str(sql),
+    nested_query_init(out, self->scope, strbuf_str(sql),
                       ((const AstStatement *)statements.items[0])->body);
 done:
     return st;
@@ -180,11 +191,44 @@ done:
 
 static Status run(SyncedTable *self, SyncedQuery kind, Arguments *arguments, NestedResult *out)
 {
-    Status st = self->queries[kind].ast ? OK : prepare(self, kind);
+    Status st = self->queries[kind].ast ? OK : prepare(self, kind, NULL, &self->queries[kind]);
 
     *out = (NestedResult){.scope = self->scratch, .keep = KEEP_FIRST};
     return st == OK ? nested_run(self->session, &self->queries[kind], &arguments->variables, out)
                     : st;
+}
+
+static Status run_filling(SyncedTable *self, SyncedQuery kind, bool *filled, Arguments *arguments,
+                          NestedResult *out)
+{
+    Status st = OK;
+    uint32_t count = self->table->columns_count;
+
+    *out = (NestedResult){.scope = self->scratch, .keep = KEEP_FIRST};
+    if (!self->filling || self->filling_kind != kind || memcmp(self->filled, filled, count) != 0) {
+        NestedQuery *query = scope_new(self->scope, NestedQuery);
+        TRY(prepare(self, kind, filled, query));
+        self->filling = query;
+        self->filling_kind = kind;
+        self->filled = memcpy(scope_new_array(self->scope, bool, count), filled, count);
+    }
+    TRY(nested_run(self->session, self->filling, &arguments->variables, out));
+done:
+    return st;
+}
+
+Status synced_table_shows(SyncedTable *self, Str key, bool *out)
+{
+    Status st = OK;
+    NestedResult result;
+    Datum *row;
+
+    TRY(synced_table_parse_key(self, key, &row));
+    Arguments arguments = routine_arguments(NULL, row, self->table->columns_count);
+    TRY(run(self, SYNCED_SELECT, &arguments, &result));
+    *out = result.count > 0;
+done:
+    return st;
 }
 
 static VariableMatch find_key_column(Variables *variables, const Str *path, uint32_t count)
@@ -244,31 +288,73 @@ static Status call_function(SyncedTable *self, const Datum *older, Datum *newer)
         FAIL(session_ctx(self->session), E_DATATYPE_MISMATCH,
              "a conflict function must return a row of its table");
     for (uint32_t i = 0; i < count; i++)
-        newer[i] = self->versions->is_stored[i] ? result.first[i] : newer[i];
+        newer[i] = self->versions->is_stored[i] && !self->versions->rules.is_counter[i]
+                       ? result.first[i]
+                       : newer[i];
 done:
     return st;
 }
 
+/* A version with the visible row's counters, and its values for the columns that it has not set. */
+static Sibling completed(Scope *scope, const Sibling *sibling, const Sibling *visible)
+{
+    Sibling out = {.count = visible->count,
+                   .values = scope_new_array(scope, SyncValue, visible->count)};
+
+    for (uint32_t i = 0; i < out.count; i++) {
+        SyncValue own = sibling_value(sibling, i);
+        out.values[i] = own.time_us && !visible->values[i].shares.len ? own : visible->values[i];
+    }
+    return out;
+}
+
 /* Versions that lose are parsed too, so that no site gets one that it cannot read. */
-static Status resolve(SyncedTable *self, Str key, const SyncRecord *record, Datum **out)
+static Status resolve(SyncedTable *self, Str key, const SyncRecord *record, const Sibling *visible,
+                      Datum **out)
 {
     Status st = OK;
     bool folds = self->function.len && sync_record_is_live(record) && record->siblings.count > 1;
-    Sibling visible = sync_record_visible(self->scratch, record, self->versions->by_column);
     const Datum *older = NULL;
 
     for (uint32_t i = 0; record->siblings.count > 1 && i < record->siblings.count; i++) {
-        if (record->siblings.data[i].count == 0)
+        Sibling sibling = record->siblings.data[i];
+        if (sibling.count == 0)
             continue;
-        TRY(parse_row(self, key, &record->siblings.data[i], out));
+        if (folds)
+            sibling = completed(self->scratch, &sibling, visible);
+        TRY(parse_row(self, key, &sibling, out));
         if (folds && older)
             TRY(call_function(self, older, *out));
         older = *out;
     }
     if (!folds)
-        TRY(parse_row(self, key, &visible, out));
+        TRY(parse_row(self, key, visible, out));
 done:
     return st;
+}
+
+/* The columns whose defaults the centre adds to a row that was written under an older definition;
+   NULL if there are none. */
+static bool *find_filled(const SyncedTable *self, const Datum *row, uint32_t known, bool inserts)
+{
+    bool *filled = scope_new_array(self->scratch, bool, self->table->columns_count), any = false;
+
+    for (uint32_t i = 0; !self->is_edge && i < self->table->columns_count; i++) {
+        const Column *column = &self->table->columns[i];
+        filled[i] = self->versions->is_stored[i] && column->default_sql.len && row[i].is_null &&
+                    (column->not_null || (inserts && i >= known));
+        any |= filled[i];
+    }
+    return any ? filled : NULL;
+}
+
+static Status record_filled(const SyncedTable *self, Str key, const Datum *row)
+{
+    Vector *columns = scope_new_array(self->scratch, Vector, self->table->columns_count);
+
+    for (uint32_t i = 0; i < self->table->columns_count; i++)
+        datum_to_vector(&row[i], self->scratch, &columns[i]);
+    return versions_fill(self->versions, key, columns);
 }
 
 /* A write needs its privilege even if it loses. */
@@ -304,6 +390,41 @@ static bool is_same_row(const SyncedTable *self, const Datum *a, const Datum *b)
     return is_same;
 }
 
+static Status write_row(SyncedTable *self, SyncedQuery kind, Str key, Datum *row, bool *filled)
+{
+    Status st = OK;
+    Session *session = self->session;
+    const Object *table = &self->table->object;
+    Arguments arguments = routine_arguments(NULL, row, self->table->columns_count);
+    KeyPlace place = {RELATION_SYNC, sync_row_key(self->scratch, SYNC_ROW_RECORD, table->oid, key)};
+    NestedResult result;
+    Str before = {0}, after;
+
+    if (filled)
+        TRY(txn_get_newest(session_ctx(session), self->scratch, session_txn(session), &place,
+                           &before));
+    *txn_synced_key(session_txn(session)) = place.key;
+    nested_act_as_replica(session, table->oid);
+    st = filled ? run_filling(self, kind, filled, &arguments, &result)
+                : run(self, kind, &arguments, &result);
+    nested_act_as_replica(session, 0);
+    *txn_synced_key(session_txn(session)) = STR("");
+    TRY(st);
+    for (uint32_t i = 0; filled && result.first && i < self->table->columns_count; i++)
+        row[i] = filled[i] ? result.first[i] : row[i];
+    if (result.count != 1 || (result.first && !is_same_row(self, row, result.first)))
+        FAIL(session_ctx(session), E_INSUFFICIENT_PRIVILEGE,
+             "a %s of table \"%s\" skipped or changed a synced row",
+             self->has_policies ? "policy or trigger" : "trigger", table->name.ptr);
+    if (!filled)
+        return OK;
+    TRY(txn_get_newest(session_ctx(session), self->scratch, session_txn(session), &place, &after));
+    if (str_equal(after, before)) /* else a trigger has written the row, defaults included */
+        TRY(record_filled(self, key, row));
+done:
+    return st;
+}
+
 Status synced_table_apply(SyncedTable *self, const SyncChange *change)
 {
     Status st = OK;
@@ -311,30 +432,23 @@ Status synced_table_apply(SyncedTable *self, const SyncChange *change)
     const Object *table = &self->table->object;
     bool was_live = sync_record_is_live(&change->before),
          is_live = sync_record_is_live(&change->after);
-    NestedResult result;
+    Sibling visible =
+        sync_record_visible(self->scratch, &change->after, self->versions->rules.by_column);
     Datum *row = NULL;
 
     if (privileges_for(change) & ~self->privileges)
         FAIL(session_ctx(session), E_INSUFFICIENT_PRIVILEGE, "permission denied for table %s",
              table->name.ptr);
-    TRY(resolve(self, change->item.key, &change->after, &row));
+    TRY(resolve(self, change->item.key, &change->after, &visible, &row));
     if (was_live == is_live &&
         !(is_live && memchr(self->versions->is_stored, true, self->table->columns_count)))
         return OK;
-    Arguments arguments = routine_arguments(NULL, row, self->table->columns_count);
-    *txn_synced_key(session_txn(session)) =
-        sync_row_key(self->scratch, SYNC_ROW_RECORD, table->oid, change->item.key);
-    nested_act_as_replica(session, table->oid);
-    st = run(self,
-             !was_live ? SYNCED_INSERT
-             : is_live ? SYNCED_UPDATE
-                       : SYNCED_DELETE,
-             &arguments, &result);
-    nested_act_as_replica(session, 0);
-    *txn_synced_key(session_txn(session)) = STR("");
-    if (st == OK && (result.count != 1 || (result.first && !is_same_row(self, row, result.first))))
-        FAIL(session_ctx(session), E_INSUFFICIENT_PRIVILEGE,
-             "a trigger of table \"%s\" skipped or changed a synced row", table->name.ptr);
+    TRY(write_row(self,
+                  !was_live ? SYNCED_INSERT
+                  : is_live ? SYNCED_UPDATE
+                            : SYNCED_DELETE,
+                  change->item.key, row,
+                  is_live ? find_filled(self, row, visible.count, !was_live) : NULL));
 done:
     return st;
 }

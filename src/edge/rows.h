@@ -13,6 +13,7 @@ typedef enum SyncedQuery {
     SYNCED_INSERT,
     SYNCED_UPDATE,
     SYNCED_DELETE,
+    SYNCED_SELECT,
     SYNCED_RESOLVE,
     SYNCED_FILTER
 } SyncedQuery;
@@ -25,9 +26,13 @@ typedef struct SyncedTable {
     const Table *table;
     const Versions *versions;
     Str function;
-    bool has_triggers;
+    bool has_triggers, has_policies, is_edge;
     uint32_t privileges;
     NestedQuery queries[SYNCED_FILTER + 1];
+    /* The last statement that gave defaults, and the columns that got them. */
+    NestedQuery *filling;
+    SyncedQuery filling_kind;
+    bool *filled;
 } SyncedTable;
 
 /* Locks the table, which the role must be able to read. */
@@ -36,6 +41,8 @@ Status synced_table_open(Session *session, const SyncStore *store, const SyncTab
 /* A row of NULLs with that key. */
 Status synced_table_parse_key(const SyncedTable *self, Str key, Datum **out);
 Status synced_table_passes(SyncedTable *self, Str key, bool *out);
+/* Whether the role sees a row with that key. */
+Status synced_table_shows(SyncedTable *self, Str key, bool *out);
 Status synced_table_apply(SyncedTable *self, const SyncChange *change);
 
 #endif

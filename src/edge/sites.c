@@ -135,6 +135,37 @@ static Status lower_floor(void *arg, Str key, Str row)
     return OK;
 }
 
+static Status raise_floor(void *arg, Str key UNUSED, Str row)
+{
+    SiteWalk *walk = arg;
+
+    walk->floor_us = MAX(walk->floor_us, time_of(decode(row).position) - 1);
+    return OK;
+}
+
+static Status delete_replaced(void *arg, Str key, Str row)
+{
+    const SiteWalk *walk = arg;
+    SiteRow site = decode(row);
+
+    if (site.contact_us + 2 * CONTACT_US < walk->oldest_us &&
+        time_of(site.position) - 1 < walk->floor_us)
+        return writeset_delete(walk->ctx, walk->deletions, RELATION_SYNC, key, TIMESTAMP_MAX);
+    return OK;
+}
+
+/* An edge's hints are its unsent transactions, so they never expire. It has one position, which
+   passes from a centre to the one that replaces it. */
+static Status find_edge_floor(SiteWalk *walk, Scope *scope, Storage *storage)
+{
+    walk->floor_us = 0;
+    Status st = walk_sites(walk, scope, storage, 0, raise_floor);
+    if (st == OK)
+        st = walk_sites(walk, scope, storage, 0, delete_replaced);
+    walk->oldest_us = 0;
+    return st;
+}
+
 Status sites_trim_hints(Ctx *ctx, Scope *scope, Node *node, JournalMeter *meter,
                         int64_t retention_us)
 {
@@ -148,7 +179,8 @@ Status sites_trim_hints(Ctx *ctx, Scope *scope, Node *node, JournalMeter *meter,
     Timestamp ts;
 
     meter->is_of_hints = true;
-    TRY(walk_sites(&walk, scope, node->storage, 0, lower_floor));
+    TRY(node_edge_status(node).state ? find_edge_floor(&walk, scope, node->storage)
+                                     : walk_sites(&walk, scope, node->storage, 0, lower_floor));
     if (!writeset_is_empty(walk.deletions))
         TRY(storage_commit(ctx, node->storage, walk.deletions, 0, NULL, NULL, &ts));
     Timestamp floor_ts = (Timestamp)MAX(MAX(walk.floor_us, walk.oldest_us), 0)

@@ -3,7 +3,9 @@
 // dbaspot_sync(): the database as a SyncStore, in the caller's transaction.
 // See edge_int.h.
 #include "base/hash.h"
+#include "base/network_bytes.h"
 #include "catalog/acl.h"
+#include "catalog/retention/policy.h"
 #include "edge/edge_int.h"
 #include "edge/rows.h"
 #include "func/datum_kernel.h"
@@ -20,6 +22,7 @@ typedef struct Store {
     Snapshot snapshot;
     SyncedTable *tables;
     U64Map *by_oid;
+    Savepoint savepoint;
     /* Of the scan at hand. */
     uint32_t table;
     SyncVisitor visit;
@@ -46,6 +49,16 @@ static KeyPlace record_place(SyncStore *store, const SyncItem *item)
     return place_of(store, SYNC_ROW_RECORD, table_of(store, item)->table->object.oid, item->key);
 }
 
+static Status get_row(SyncStore *store, KeyPlace place, Str *out)
+{
+    return txn_get_newest(store->ctx, store->scratch, txn_of(store), &place, out);
+}
+
+static Status put_row(SyncStore *store, KeyPlace place, Str row)
+{
+    return txn_put_unlocked(store->ctx, txn_of(store), place.relation, place.key, row);
+}
+
 // --- reading -------------------------------------------------------------------------------------
 
 static Status keep_hints(SyncStore *store, Str position)
@@ -53,19 +66,43 @@ static Status keep_hints(SyncStore *store, Str position)
     return sites_note(((Store *)store)->session, store->scope, store->request->site, position);
 }
 
+static Status find_undone(SyncStore *store, Str position, SyncItem *item)
+{
+    Oid table = table_of(store, item)->table->object.oid;
+    Timestamp ts = network_take_uint(&(ByteReader){.rest = position}, sizeof ts);
+    Str row;
+
+    scope_reset(store->scratch);
+    Status st = get_row(store, place_of(store, SYNC_ROW_UNDONE, table, item->key), &row);
+    ByteReader mark = sync_row_reader(row);
+    item->is_undone = st == OK && ts <= bytes_take_u64(&mark);
+    return st;
+}
+
 static Status visit_hint(void *arg, Str position, Str row)
 {
-    const Store *self = arg;
-    ByteReader hint = sync_row_reader(row);
-    uint64_t tag = bytes_take_u64(&hint);
+    Status st = OK;
+    Store *self = arg;
+    ByteReader hint = {.rest = row};
+    uint8_t format = bytes_take_u8(&hint);
+    bool is_known = format == SYNC_ROW_FORMAT && bytes_take_u64(&hint) == self->base.request->tag;
     const SyncedTable *table = u64map_get(self->by_oid, bytes_take_u32(&hint));
+    SyncItem item = {.key = hint.rest};
 
-    if (hint.bad)
-        return error_raise(self->base.ctx, E_DATA_CORRUPTED, "a sync hint has an unknown format");
-    if (!table || tag == self->base.request->tag)
+    if (format == SYNC_HINT_OF_EDGE) {
+        item.key = bytes_take_str(&hint);
+        item.record = hint.rest;
+    }
+    if (hint.bad || (format != SYNC_ROW_FORMAT && format != SYNC_HINT_OF_EDGE))
+        FAIL(self->base.ctx, E_DATA_CORRUPTED, "a sync hint has an unknown format");
+    if (!table || is_known)
         return self->visit(self->arg, position, NULL);
-    return self->visit(self->arg, position,
-                       &(SyncItem){.table = (uint32_t)(table - self->tables), .key = hint.rest});
+    item.table = (uint32_t)(table - self->tables);
+    if (item.record.len)
+        TRY(find_undone(&self->base, position, &item));
+    TRY(self->visit(self->arg, position, &item));
+done:
+    return st;
 }
 
 static Status scan_hints(SyncStore *store, Str position, SyncVisitor visit, void *arg)
@@ -103,14 +140,76 @@ static Status scan(SyncStore *store, uint32_t table, Str key, SyncVisitor visit,
 
 static Status get(SyncStore *store, const SyncItem *item, Str *record)
 {
-    KeyPlace place = record_place(store, item);
+    return get_row(store, record_place(store, item), record);
+}
 
-    return txn_get_newest(store->ctx, store->scratch, txn_of(store), &place, record);
+// --- policies ------------------------------------------------------------------------------------
+
+/* A deleted row cannot be tested, so its key goes to the roles that have been given the row. */
+static KeyPlace shown_place(SyncStore *store, const SyncItem *item)
+{
+    SyncItem of_role = {.table = session_role(((Store *)store)->session), .key = item->key};
+
+    return place_of(store, SYNC_ROW_SHOWN, table_of(store, item)->table->object.oid,
+                    sync_item_name(store->scratch, &of_role));
+}
+
+/* EDGE-1. The row is tested at a later snapshot than the record's, so the record must have stayed
+   the same. If it has not, a hint follows. */
+static Status passes_policies(SyncStore *store, const SyncItem *item, bool *out)
+{
+    Status st = OK;
+    KeyPlace shown = shown_place(store, item);
+    SyncRecord record;
+    Str mark, newest;
+
+    TRY(get_row(store, shown, &mark));
+    TRY(sync_record_decode(store->ctx, store->scratch, item->record, &record));
+    *out = mark.len > 0;
+    if (!sync_record_is_live(&record))
+        return OK;
+    TRY(synced_table_shows(table_of(store, item), item->key, out));
+    store->has_hidden |= !*out && mark.len;
+    TRY(get(store, item, &newest));
+    *out &= str_equal(newest, item->record);
+    if (*out && mark.len == 0)
+        TRY(put_row(store, shown, str_make(&(char){SYNC_ROW_FORMAT}, 1)));
+done:
+    return st;
 }
 
 static Status passes_filter(SyncStore *store, const SyncItem *item, bool *out)
 {
-    return synced_table_passes(table_of(store, item), item->key, out);
+    Status st = synced_table_passes(table_of(store, item), item->key, out);
+
+    return st == OK && *out && table_of(store, item)->has_policies
+               ? passes_policies(store, item, out)
+               : st;
+}
+
+/* EDGE-1. A write that loses runs no statement, but must not reach a hidden row's versions either.
+   A new row is checked by its INSERT, and then counts as given to the role. */
+static Status check_policies(SyncStore *store, const SyncChange *change)
+{
+    Status st = OK;
+    SyncedTable *table = table_of(store, &change->item);
+    KeyPlace shown = shown_place(store, &change->item);
+    bool passes = false;
+    Str mark;
+
+    if (sync_record_is_live(&change->before)) {
+        TRY(synced_table_shows(table, change->item.key, &passes));
+    } else {
+        TRY(get_row(store, shown, &mark));
+        passes = mark.len || sync_record_is_live(&change->after);
+    }
+    if (!passes)
+        FAIL(store->ctx, E_INSUFFICIENT_PRIVILEGE,
+             "a row-level security policy of table \"%s\" hides the row",
+             table->table->object.name.ptr);
+    TRY(put_row(store, shown, str_make(&(char){SYNC_ROW_FORMAT}, 1)));
+done:
+    return st;
 }
 
 // --- writing -------------------------------------------------------------------------------------
@@ -160,38 +259,73 @@ done:
     return st;
 }
 
+static void begin(SyncStore *store)
+{
+    nested_savepoint(((Store *)store)->session, &((Store *)store)->savepoint);
+}
+
+static void end(SyncStore *store, bool rolls_back)
+{
+    nested_release(((Store *)store)->session, &((Store *)store)->savepoint, rolls_back);
+}
+
 static Status change(SyncStore *store, const SyncChange *change)
 {
     Status st = OK;
     SyncedTable *table = table_of(store, &change->item);
-    /* Only the centre reads an edge's hints; no caller may suppress the centre's. */
-    uint64_t tag =
-        store->is_edge && change->tag ? SYNC_TAG_NO_HINT : change->tag % SYNC_TAG_NO_HINT;
-    Savepoint savepoint;
+    /* No caller may suppress the centre's hints. */
+    uint64_t tag = store->is_edge ? SYNC_TAG_NO_HINT : change->tag % SYNC_TAG_NO_HINT;
 
-    nested_savepoint(table->session, &savepoint);
+    if (table->has_policies)
+        TRY(check_policies(store, change));
     TRY(versions_put(table->versions, store->scratch, &change->item, tag));
-    TRY(synced_table_apply(table, change));
+    st = synced_table_apply(table, change);
+    /* A hold's SQLSTATE would count as temporary, and keep all later writes waiting. */
+    if (st == E_NOT_IN_PREREQUISITE_STATE &&
+        retention_holds(session_catalog(table->session), store->scratch, table->table->object.oid)
+            .count) {
+        const char *message = scope_strdup(store->scratch, store->ctx->error.message);
+        error_clear(store->ctx);
+        FAIL(store->ctx, E_INSUFFICIENT_PRIVILEGE, "%s", message);
+    }
 done:
-    nested_release(table->session, &savepoint, st != OK);
+    return st;
+}
+
+/* The key is locked, so its earlier writers have committed, and later ones will commit after us. */
+static Status undo_hints(SyncStore *store, const SyncItem *item)
+{
+    StrBuf row = {0};
+
+    bytes_put_u8(&row, SYNC_ROW_FORMAT);
+    bytes_put_u64(&row, storage_installed_ts(session_node(((Store *)store)->session)->storage));
+    Status st = put_row(
+        store,
+        place_of(store, SYNC_ROW_UNDONE, table_of(store, item)->table->object.oid, item->key),
+        strbuf_str(&row));
+    strbuf_free(&row);
     return st;
 }
 
 static Status log_conflict(SyncStore *store, const SyncItem *item)
 {
-    uint128_t hash = hash_xxh128(item->record.ptr, item->record.len,
-                                 hash_xxh64(item->key.ptr, item->key.len) + item->rejection.len);
+    uint128_t hash =
+        hash_xxh128(item->record.ptr, item->record.len,
+                    hash_xxh64(item->key.ptr, item->key.len) + (item->rejection.len > 0));
     KeyPlace place = place_of(store, SYNC_ROW_CONFLICT, table_of(store, item)->table->object.oid,
                               str_make((const char *)&hash, sizeof hash));
     StrBuf row = {0};
+    Str known;
+    Status st = get_row(store, place, &known);
 
+    if (st != OK || known.len)
+        return st;
     bytes_put_u8(&row, SYNC_ROW_FORMAT);
     bytes_put_u64(&row, (uint64_t)(clock_wall_us() - EPOCH_2000_US));
     bytes_put_str(&row, item->key);
     bytes_put_str(&row, item->record);
     bytes_put_str(&row, item->rejection);
-    Status st =
-        txn_put_unlocked(store->ctx, txn_of(store), place.relation, place.key, strbuf_str(&row));
+    st = put_row(store, place, strbuf_str(&row));
     strbuf_free(&row);
     edge_node(session_node(((Store *)store)->session))->conflicts_count++;
     return st;
@@ -202,7 +336,30 @@ static Status save(SyncStore *store, Str state)
     KeyPlace place =
         place_of(store, SYNC_ROW_LINK, session_database_oid(((Store *)store)->session), STR(""));
 
-    return txn_put_unlocked(store->ctx, txn_of(store), place.relation, place.key, state);
+    return put_row(store, place, state);
+}
+
+/* Tells this edge's writers that it is one, and its DDL which tables it syncs. A greeting that
+   names no centre precedes the choice of tables. */
+static Status note_greeting(Store *self)
+{
+    Status st = OK;
+    SyncStore *store = &self->base;
+    KeyPlace place = place_of(store, SYNC_ROW_SYNCED, session_database_oid(self->session), STR(""));
+    StrBuf row = {0};
+    Str known;
+
+    if (store->saved.len == 0)
+        TRY(save(store, str_make("", 1)));
+    bytes_put_u8(&row, SYNC_ROW_FORMAT);
+    for (uint32_t i = 0; i < store->request->tables.count; i++)
+        bytes_put_u32(&row, self->tables[i].table->object.oid);
+    TRY(get_row(store, place, &known));
+    if (store->request->site && !str_equal(known, strbuf_str(&row)))
+        TRY(put_row(store, place, strbuf_str(&row)));
+done:
+    strbuf_free(&row);
+    return st;
 }
 
 // --- the function --------------------------------------------------------------------------------
@@ -238,8 +395,9 @@ done:
 
 static Status answer(Session *session, Scope *scope, Str bytes, SyncMessage *reply)
 {
-    static const SyncStoreOps ops = {keep_hints, scan_hints, scan,         get, passes_filter,
-                                     lock,       change,     log_conflict, save};
+    static const SyncStoreOps ops = {keep_hints,    scan_hints, scan,         get,
+                                     passes_filter, lock,       begin,        end,
+                                     change,        undo_hints, log_conflict, save};
     Status st = OK;
     Ctx *ctx = session_ctx(session);
     Storage *storage = session_node(session)->storage;
@@ -268,6 +426,8 @@ static Status answer(Session *session, Scope *scope, Str bytes, SyncMessage *rep
     TRY(sync_message_decode(ctx, scope, bytes, &request));
     TRY(open_store(&self));
     TRY(sync_answer(&self.base, reply));
+    if (self.base.is_edge && request.call == SYNC_HELLO)
+        TRY(note_greeting(&self));
     TRY(storage_wait_durable(ctx, storage, storage_installed_ts(storage))); /* SYNC-1 */
 done:
     return st;

@@ -129,6 +129,7 @@ void session_check_names(Session *session)
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count)
 {
     const NestedFrame *frame = session->nested.frame;
+    bool is_edge = settings_string(session->settings, SETTING_EDGE_OF).len > 0;
 
     if (session->search_path_stale || session->info.schema.ptr == NULL ||
         session->search_path_version != catalog_version(session->catalog))
@@ -152,6 +153,8 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .suits_one_snapshot = &session->suits_one_snapshot,
         .parsed = &session->parsed,
         .is_referential = session->plans_referential || (session->options.expires_rows && !frame),
+        .is_edge_user = is_edge && !session->options.background,
+        .edge_table = is_edge ? session->nested.synced_table : 0,
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,
     };

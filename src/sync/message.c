@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A message is its version, whether it is compressed, the size of its body, and the body.
-// See message.h.
+// Flags that the first release lacks lie in bits that it ignores or is never sent. See message.h.
 #include "sync/message.h"
 
 #include "base/compress.h"
@@ -9,15 +9,38 @@
 #define VERSION        1u
 #define BODY_BYTES_MAX (3 * SYNC_RECORD_BYTES_MAX)
 
+#define HAS_HIDDEN (UINT32_C(1) << 31)
+
+enum { HAS_MORE = 1, IS_CUT = 2 };
+enum { IS_REPLACED = 1, JOINS = 2, IS_UNDONE = 4, IS_OMITTED = 8 };
+
+Str sync_item_name(Scope *scope, const SyncItem *item)
+{
+    char *name = scope_alloc(scope, sizeof item->table + item->key.len);
+
+    memcpy(name, &item->table, sizeof item->table);
+    if (item->key.len)
+        memcpy(name + sizeof item->table, item->key.ptr, item->key.len);
+    return str_make(name, sizeof item->table + item->key.len);
+}
+
+uint32_t sync_transaction_end(const SyncItems *items, uint32_t at)
+{
+    do
+        at++;
+    while (at < items->count && items->data[at].joins);
+    return at;
+}
+
 static void put_body(StrBuf *out, const SyncMessage *message)
 {
     bytes_put_u8(out, (uint8_t)message->call);
-    bytes_put_u8(out, message->has_more);
+    bytes_put_u8(out, (message->has_more ? HAS_MORE : 0) | (message->is_cut ? IS_CUT : 0));
     bytes_put_u8(out, message->is_expired);
     bytes_put_u64(out, message->site);
     bytes_put_u64(out, message->schema);
     bytes_put_u64(out, message->tag);
-    bytes_put_u32(out, message->table);
+    bytes_put_u32(out, message->table | (message->has_hidden ? HAS_HIDDEN : 0));
     bytes_put_str(out, message->position);
     bytes_put_u32(out, message->tables.count);
     for (uint32_t i = 0; i < message->tables.count; i++) {
@@ -30,7 +53,9 @@ static void put_body(StrBuf *out, const SyncMessage *message)
         bytes_put_u32(out, item->table);
         bytes_put_str(out, item->key);
         bytes_put_str(out, item->record);
-        bytes_put_u8(out, item->is_replaced);
+        bytes_put_u8(out, (item->is_replaced ? IS_REPLACED : 0) | (item->joins ? JOINS : 0) |
+                              (item->is_undone ? IS_UNDONE : 0) |
+                              (item->is_omitted ? IS_OMITTED : 0));
         bytes_put_str(out, item->replacement);
         bytes_put_str(out, item->rejection);
     }
@@ -39,12 +64,16 @@ static void put_body(StrBuf *out, const SyncMessage *message)
 static void take_body(Scope *scope, ByteReader *reader, SyncMessage *out)
 {
     out->call = (SyncCall)bytes_take_u8(reader);
-    out->has_more = bytes_take_u8(reader);
+    uint8_t flags = bytes_take_u8(reader);
+    out->has_more = flags & HAS_MORE;
+    out->is_cut = flags & IS_CUT;
     out->is_expired = bytes_take_u8(reader);
     out->site = bytes_take_u64(reader);
     out->schema = bytes_take_u64(reader);
     out->tag = bytes_take_u64(reader);
     out->table = bytes_take_u32(reader);
+    out->has_hidden = out->table & HAS_HIDDEN;
+    out->table &= ~HAS_HIDDEN;
     out->position = bytes_take_str(reader);
     uint32_t tables = bytes_take_u32(reader);
     reader->bad |= out->call >= SYNC_CALLS_COUNT || tables > SYNC_TABLES_MAX;
@@ -58,7 +87,11 @@ static void take_body(Scope *scope, ByteReader *reader, SyncMessage *out)
         SyncItem item = {.table = bytes_take_u32(reader)};
         item.key = bytes_take_str(reader);
         item.record = bytes_take_str(reader);
-        item.is_replaced = bytes_take_u8(reader);
+        flags = bytes_take_u8(reader);
+        item.is_replaced = flags & IS_REPLACED;
+        item.joins = flags & JOINS;
+        item.is_undone = flags & IS_UNDONE;
+        item.is_omitted = flags & IS_OMITTED;
         item.replacement = bytes_take_str(reader);
         item.rejection = bytes_take_str(reader);
         reader->bad |= out->items.count == SYNC_ITEMS_MAX;

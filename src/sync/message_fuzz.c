@@ -16,7 +16,8 @@ static Status merge(Ctx *ctx, Scope *scope, Str bytes)
     TRY(sync_record_decode(ctx, scope, reader.rest, &b));
     SyncRecord once = sync_record_merge(scope, &a, &b), twice = sync_record_merge(scope, &once, &b);
     ASSERT(str_equal(sync_record_encode(scope, &once), sync_record_encode(scope, &twice)));
-    twice = sync_record_write(scope, &once, sync_record_visible(scope, &a, true), true);
+    twice = sync_record_write(scope, &once, sync_record_visible(scope, &a, true),
+                              (SyncRules){.by_column = true, .fill = FILL_IF_ONLY_UNSET});
     Status written = sync_record_decode(ctx, scope, sync_record_encode(scope, &twice), &a);
     ASSERT(written == OK);
 done:

@@ -4,13 +4,15 @@
 // counter is that of the clock. See record.h.
 #include "sync/record.h"
 
+#include "sync/counter.h"
+
 #define FORMAT       1u
 /* Leaves room to count on. */
 #define NUMBER_MAX   (UINT64_MAX - UINT32_MAX)
 #define SIBLINGS_MAX 1024u
 #define VALUES_MAX   2048u
 
-enum { HAS_TEXT = 1, HAS_TIME = 2 };
+enum { HAS_TEXT = 1, HAS_TIME = 2, HAS_SHARES = 4 };
 
 static uint64_t counter_of(const SyncRecord *record, uint64_t site)
 {
@@ -70,12 +72,15 @@ Str sync_record_encode(Scope *scope, const SyncRecord *record)
         for (uint32_t k = 0; k < sibling->count; k++) {
             SyncValue value = sibling->values[k];
             uint8_t has = (value.text.ptr ? HAS_TEXT : 0) |
-                          (value.time_us != sibling->time_us ? HAS_TIME : 0);
+                          (value.time_us != sibling->time_us ? HAS_TIME : 0) |
+                          (value.shares.len ? HAS_SHARES : 0);
             bytes_put_u8(&out, has);
             if (has & HAS_TEXT)
                 bytes_put_str(&out, value.text);
             if (has & HAS_TIME)
                 bytes_put_u64(&out, value.time_us);
+            if (has & HAS_SHARES)
+                bytes_put_str(&out, value.shares);
         }
     }
     Str bytes = str_copy(scope, strbuf_str(&out));
@@ -100,7 +105,9 @@ static void take_sibling(Scope *scope, ByteReader *reader, SyncRecord *record)
         uint8_t has = bytes_take_u8(reader);
         value->text = has & HAS_TEXT ? bytes_take_str(reader) : (Str){0};
         value->time_us = has & HAS_TIME ? bytes_take_u64(reader) : sibling.time_us;
-        reader->bad |= value->time_us > sibling.time_us;
+        value->shares = has & HAS_SHARES ? bytes_take_str(reader) : (Str){0};
+        reader->bad |=
+            value->time_us > sibling.time_us || (value->shares.len && !counter_is_valid(value));
     }
     add_sibling(scope, record, sibling);
 }
@@ -164,35 +171,69 @@ SyncRecord sync_record_merge(Scope *scope, const SyncRecord *a, const SyncRecord
 
 Sibling sync_record_visible(Scope *scope, const SyncRecord *record, bool by_column)
 {
-    Sibling out = record->siblings.count ? array_last(&record->siblings) : (Sibling){0};
+    Sibling newest = record->siblings.count ? array_last(&record->siblings) : (Sibling){0};
+    Sibling out = newest;
 
-    if (!by_column || out.count == 0)
+    if (record->siblings.count == 1 || out.count == 0)
         return out;
     for (uint32_t i = 0; i < record->siblings.count; i++)
         out.count = MAX(out.count, record->siblings.data[i].count);
     out.values = scope_new_array(scope, SyncValue, out.count);
-    for (uint32_t i = 0; i < record->siblings.count; i++) {
-        const Sibling *sibling = &record->siblings.data[i];
-        for (uint32_t k = 0; k < sibling->count; k++) {
-            if (sibling->values[k].time_us >= out.values[k].time_us)
-                out.values[k] = sibling->values[k];
+    for (uint32_t k = 0; k < out.count; k++) {
+        bool takes_newest = !by_column && sibling_value(&newest, k).time_us;
+        SyncValue *to = &out.values[k];
+
+        for (uint32_t i = 0; i < record->siblings.count; i++) {
+            SyncValue value = sibling_value(&record->siblings.data[i], k);
+            if (to->shares.len && value.shares.len)
+                *to = counter_merge(scope, to, &value);
+            else if (k < record->siblings.data[i].count && !to->shares.len &&
+                     (value.shares.len || takes_newest || value.time_us >= to->time_us))
+                *to = value;
         }
     }
     return out;
 }
 
-SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write, bool by_column)
+static bool is_same_text(Str a, Str b)
 {
-    Sibling visible = sync_record_visible(scope, old, by_column);
+    return a.ptr && b.ptr ? str_equal(a, b) : a.ptr == b.ptr;
+}
+
+static bool sets_only_unset(const Sibling *visible, const Sibling *write)
+{
+    bool sets = write->count > visible->count;
+
+    for (uint32_t i = 0; i < write->count; i++) {
+        SyncValue before = sibling_value(visible, i);
+        if (is_same_text(before.text, write->values[i].text))
+            continue;
+        if (before.time_us)
+            return false;
+        sets = true;
+    }
+    return sets;
+}
+
+SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write, SyncRules rules)
+{
+    Sibling visible = sync_record_visible(scope, old, rules.by_column);
     uint64_t counter = counter_of(old, write.dot.site);
+    bool is_fill = visible.count && write.count && rules.fill != FILL_NEVER &&
+                   (rules.fill == FILL_ALWAYS || sets_only_unset(&visible, &write));
 
     write.dot.counter = MAX(write.dot.counter, MIN(counter + 1, NUMBER_MAX));
-    write.time_us = MAX(write.time_us, MIN(visible.time_us + 1, NUMBER_MAX));
+    write.time_us =
+        is_fill ? visible.time_us : MAX(write.time_us, MIN(visible.time_us + 1, NUMBER_MAX));
+    /* A row that follows a deletion must not inherit what was added to the deleted one. */
+    uint64_t epoch = old->siblings.count || rules.resets_counters ? write.time_us : 0;
     for (uint32_t i = 0; i < write.count; i++) {
         SyncValue before = sibling_value(&visible, i), *value = &write.values[i];
-        bool is_same = before.text.ptr && value->text.ptr ? str_equal(before.text, value->text)
-                                                          : before.text.ptr == value->text.ptr;
-        value->time_us = by_column && visible.count && is_same ? before.time_us : write.time_us;
+        bool keeps_time = visible.count && is_same_text(before.text, value->text) &&
+                          (rules.by_column || before.time_us == 0);
+        value->time_us = keeps_time ? before.time_us : write.time_us;
+        if (rules.is_counter && rules.is_counter[i])
+            value->shares = counter_write(scope, before.shares, value->text, write.dot, epoch);
     }
     SyncRecord out = merge_clocks(scope, old, &(SyncRecord){.clock = {&write.dot, 1, 1}});
     add_sibling(scope, &out, write);

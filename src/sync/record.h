@@ -17,7 +17,8 @@ typedef struct Dot {
 
 typedef struct SyncValue {
     Str text;         /* absent: NULL */
-    uint64_t time_us; /* when it last changed */
+    uint64_t time_us; /* when it last changed; 0: the column is newer than the row, and unset */
+    Str shares;       /* of a counter (counter.h); else empty */
 } SyncValue;
 
 /* Columns past `count` were added later, and are NULL. */
@@ -41,9 +42,21 @@ Status sync_record_decode(Ctx *ctx, Scope *scope, Str bytes, SyncRecord *out);
 
 bool sync_record_knows(const SyncRecord *record, Dot dot);
 SyncRecord sync_record_merge(Scope *scope, const SyncRecord *a, const SyncRecord *b);
+/* A fill gives values to columns that are newer than the row. It keeps the row's time, so it loses
+   against every concurrent write, and adds only its columns to the winner. */
+typedef enum SyncFill { FILL_NEVER, FILL_IF_ONLY_UNSET, FILL_ALWAYS } SyncFill;
+
+typedef struct SyncRules {
+    bool by_column;
+    SyncFill fill;
+    const bool *is_counter; /* by column; NULL: none */
+    bool resets_counters;   /* a new row's values replace those of concurrent writes */
+} SyncRules;
+
 /* Supersedes all siblings. The write's counter and time are lower bounds. */
-SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write, bool by_column);
-/* The newest sibling; `by_column`: with each column's newest value. */
+SyncRecord sync_record_write(Scope *scope, const SyncRecord *old, Sibling write, SyncRules rules);
+/* The newest sibling, with its counters added up, and the newest value of each column that it has
+   not set; `by_column`: of all columns. */
 Sibling sync_record_visible(Scope *scope, const SyncRecord *record, bool by_column);
 
 static inline bool sync_record_is_live(const SyncRecord *record)

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Replies are pages of bounded size. A call waits only for its first item's locks, so that it
-// forms no deadlock with users. See site.h.
+// The calls that read. Replies are pages of bounded size.
+// See site.h.
 #include "sync/site.h"
 
 #include "base/hash.h"
 #include "base/map.h"
 
-#define PAGE_BYTES     ((size_t)256 << 10)
-#define RANGE_BYTES    (PAGE_BYTES / 4)
+#define RANGE_BYTES    (SYNC_PAGE_BYTES / 4)
 #define HINTS_PER_ITEM 64u
 
 typedef struct Page {
@@ -18,6 +17,9 @@ typedef struct Page {
     size_t bytes;
     uint32_t visited;
     StrMap *keys;
+    /* Where the transaction at hand begins. */
+    uint32_t first_item;
+    StrBuf first_position;
     /* The range at hand. */
     uint32_t range;
     uint64_t hash;
@@ -34,7 +36,7 @@ static SyncItem copy_item(Scope *scope, const SyncItem *item)
 
 static bool is_full(const Page *page)
 {
-    return page->bytes >= PAGE_BYTES ||
+    return page->bytes >= SYNC_PAGE_BYTES ||
            page->reply->items.count + page->held.count >= page->store->page_items;
 }
 
@@ -53,45 +55,109 @@ static Status is_wanted(SyncStore *store, const SyncItem *item, bool *out)
 
 // --- hinted handoff ------------------------------------------------------------------------------
 
+static void add_item(Page *page, SyncItem item)
+{
+    SyncItem copy = copy_item(page->store->scope, &item);
+
+    copy.joins = item.joins;
+    copy.is_undone = item.is_undone;
+    array_push(page->store->scope, &page->reply->items, copy);
+    page->bytes += item.key.len + item.record.len;
+}
+
+/* The key's newest record, once a page. */
+static Status add_newest(Page *page, SyncItem item)
+{
+    Status st = OK;
+    SyncStore *store = page->store;
+    bool wanted;
+
+    scope_reset(store->scratch);
+    if (strmap_get(page->keys, sync_item_name(store->scratch, &item)))
+        return OK;
+    TRY(store->ops->get(store, &item, &item.record));
+    wanted = item.record.len > 0;
+    if (wanted && !store->is_edge)
+        TRY(store->ops->passes_filter(store, &item, &wanted));
+    if (!wanted)
+        return OK;
+    add_item(page, (SyncItem){.table = item.table, .key = item.key, .record = item.record});
+    strmap_put(page->keys, sync_item_name(store->scope, &item), page);
+done:
+    return st;
+}
+
+static void begin_transaction(Page *page)
+{
+    page->first_item = page->reply->items.count;
+    strbuf_clear(&page->first_position);
+    strbuf_append_str(&page->first_position, strbuf_str(&page->position));
+}
+
+/* SYNC-4: a page ends between transactions, unless one alone fills it. */
+static Status end_within_transaction(Page *page)
+{
+    SyncMessage *reply = page->reply;
+
+    if (page->first_item == 0) {
+        reply->is_cut = reply->items.count > 0 || page->store->request->is_cut;
+    } else {
+        reply->items.count = page->first_item;
+        move_to(page, strbuf_str(&page->first_position));
+    }
+    return STATUS_ENOUGH;
+}
+
 static Status add_hinted(void *arg, Str position, const SyncItem *hint)
 {
     Status st = OK;
     Page *page = arg;
     SyncStore *store = page->store;
-    bool wanted;
+    bool goes_on = store->is_edge && MIN(position.len, page->position.len) >= SYNC_COMMIT_BYTES &&
+                   memcmp(position.ptr, page->position.ptr, SYNC_COMMIT_BYTES) == 0;
 
-    if (is_full(page) || page->visited++ == store->page_items * HINTS_PER_ITEM)
+    if (!goes_on && store->request->is_cut)
         return STATUS_ENOUGH;
+    if (is_full(page) || page->visited++ == store->page_items * HINTS_PER_ITEM)
+        return goes_on ? end_within_transaction(page) : STATUS_ENOUGH;
+    if (!goes_on)
+        begin_transaction(page);
     move_to(page, position);
     strbuf_append_char(&page->position, '\0');
-    TRY(is_wanted(store, hint, &wanted));
-    if (!wanted || !hint ||
-        strmap_get(page->keys, hint->key) == &store->request->tables.data[hint->table])
-        return OK;
-    SyncItem item = *hint;
-    TRY(store->ops->get(store, hint, &item.record));
-    if (item.record.len == 0)
-        return OK;
-    item = copy_item(store->scope, &item);
-    array_push(store->scope, &page->reply->items, item);
-    strmap_put(page->keys, item.key, &store->request->tables.data[hint->table]);
-    page->bytes += item.key.len + item.record.len;
-done:
+    if (hint && hint->record.len && store->is_edge) {
+        SyncItem item = *hint;
+        item.joins = page->reply->items.count > page->first_item;
+        add_item(page, item);
+    } else if (hint) {
+        st = add_newest(page, *hint);
+        begin_transaction(page);
+    }
     return st;
 }
 
+/* After a gap the caller must repair. An edge still gives the transactions that it has kept. */
 static Status changes(Page *page)
 {
     SyncStore *store = page->store;
-    Str position = store->request->position;
 
-    page->reply->is_expired = str_compare(position, store->trimmed_position) <= 0;
-    if (page->reply->is_expired)
-        return OK;
-    move_to(page, position);
+    move_to(page, store->request->position);
+    page->reply->is_expired = str_compare(store->request->position, store->trimmed_position) <= 0;
+    if (page->reply->is_expired) {
+        move_to(page, store->is_edge ? store->trimmed_position : STR(""));
+        if (!store->is_edge)
+            return OK;
+        strbuf_append_char(&page->position, '\0');
+    }
+    Str position = str_copy(store->scope, strbuf_str(&page->position));
     page->keys = strmap_new(store->scope);
     Status st = store->ops->keep_hints(store, position);
-    return st == OK ? store->ops->scan_hints(store, position, add_hinted, page) : st;
+    if (st == OK)
+        st = store->ops->scan_hints(store, position, add_hinted, page);
+    /* An edge's hints hold values, so its position moves on until the last can be deleted too. */
+    if (st == OK && store->is_edge && page->visited == 0 && position.len != store->end_position.len)
+        move_to(page, store->end_position);
+    page->reply->has_hidden = store->has_hidden;
+    return st;
 }
 
 // --- anti-entropy --------------------------------------------------------------------------------
@@ -195,107 +261,6 @@ static Status differ(Page *page)
     return st;
 }
 
-// --- writing -------------------------------------------------------------------------------------
-
-static Status merge_item(SyncStore *store, const SyncItem *item, Str own)
-{
-    Status st = OK;
-    SyncChange change = {.item = {.table = item->table, .key = item->key}};
-    SyncRecord other;
-
-    TRY(sync_record_decode(store->ctx, store->scratch, own, &change.before));
-    TRY(sync_record_decode(store->ctx, store->scratch, item->record, &other));
-    change.after = sync_record_merge(store->scratch, &change.before, &other);
-    change.item.record = sync_record_encode(store->scratch, &change.after);
-    if (str_equal(change.item.record, own))
-        return OK;
-    if (change.item.record.len == 0)
-        FAIL(store->ctx, E_INVALID_BINARY, "two versions of a row supersede each other");
-    if (str_equal(change.item.record, item->record))
-        change.tag = store->request->tag;
-    else /* for its limits */
-        TRY(sync_record_decode(store->ctx, store->scratch, change.item.record, &other));
-    TRY(store->ops->change(store, &change));
-    if (change.after.siblings.count > 1)
-        TRY(store->ops->log_conflict(store, &change.item));
-done:
-    return st;
-}
-
-/* Whether the same write could succeed later. */
-static bool is_transient(Status st)
-{
-    static const char *const classes[] = {"08", "25", "40", "53", "55", "57", "58", "72", "XX"};
-    bool found = false;
-
-    for (size_t i = 0; i < ARRAY_COUNT(classes); i++)
-        found |= strncmp(error_sqlstate(st), classes[i], 2) == 0;
-    return found;
-}
-
-static Status judge_item(SyncStore *store, const SyncItem *item, Str own, SyncItem *verdict)
-{
-    Status st = merge_item(store, item, own);
-    bool passes;
-
-    if (store->is_edge || (st != OK && is_transient(st)))
-        return st;
-    if (st != OK) {
-        verdict->rejection = str_from(
-            scope_printf(store->scope, "%s: %s", error_sqlstate(st), store->ctx->error.message));
-        error_clear(store->ctx);
-    }
-    TRY(store->ops->passes_filter(store, item, &passes));
-    verdict->is_replaced = verdict->rejection.len || !passes;
-    if (verdict->is_replaced && passes)
-        verdict->replacement = str_copy(store->scope, own);
-done:
-    return st;
-}
-
-/* SYNC-2. A record that has changed since it was sent will be sent again. */
-static Status settle_item(SyncStore *store, const SyncItem *item, Str own)
-{
-    Status st = OK;
-    SyncChange change = {
-        .item = {.table = item->table, .key = item->key, .record = item->replacement},
-        .tag = store->request->tag};
-
-    if (item->rejection.len)
-        TRY(store->ops->log_conflict(store, item));
-    if (!str_equal(own, item->record))
-        return OK;
-    TRY(sync_record_decode(store->ctx, store->scratch, own, &change.before));
-    TRY(sync_record_decode(store->ctx, store->scratch, item->replacement, &change.after));
-    TRY(store->ops->change(store, &change));
-done:
-    return st;
-}
-
-static Status write_items(Page *page)
-{
-    Status st = OK;
-    SyncStore *store = page->store;
-
-    for (uint32_t i = 0; i < store->request->items.count && page->bytes < PAGE_BYTES; i++) {
-        const SyncItem *item = &store->request->items.data[i];
-        SyncItem verdict = {0};
-        bool is_granted;
-        Str own;
-        scope_reset(store->scratch);
-        TRY(store->ops->lock(store, item, i == 0, &is_granted));
-        if (!is_granted)
-            break;
-        TRY(store->ops->get(store, item, &own));
-        TRY(store->request->call == SYNC_MERGE ? judge_item(store, item, own, &verdict)
-                                               : settle_item(store, item, own));
-        array_push(store->scope, &page->reply->items, verdict);
-        page->bytes += verdict.replacement.len + verdict.rejection.len;
-    }
-done:
-    return st;
-}
-
 // --- calls ---------------------------------------------------------------------------------------
 
 static Status dispatch(Page *page)
@@ -311,7 +276,7 @@ static Status dispatch(Page *page)
     case SYNC_DIGEST: return digest(page);
     case SYNC_DIFFER: return differ(page);
     case SYNC_SAVE: return store->ops->save(store, store->request->position);
-    default: return write_items(page);
+    default: return sync_write_items(store, page->reply);
     }
 }
 
@@ -334,5 +299,6 @@ Status sync_answer(SyncStore *store, SyncMessage *reply)
     reply->position = str_copy(store->scope, strbuf_str(&page.position));
     reply->has_more = st == STATUS_ENOUGH;
     strbuf_free(&page.position);
+    strbuf_free(&page.first_position);
     return reply->has_more ? OK : st;
 }

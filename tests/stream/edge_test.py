@@ -73,10 +73,15 @@ def test_rejections_filters_and_columns(program):
                     "CREATE FUNCTION no() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';"
                     "CREATE TRIGGER no BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION no()")
         edge = new_edge(centre, "--edge-tables", "t WHERE (k < 10)")
-        edge.rows("DELETE FROM t WHERE k = 1; UPDATE t SET a = 13; INSERT INTO t VALUES (3, 13, NULL), (12, 1, NULL)")
-        expect_equal([shown(sync(edge)), shown(centre)], ["(1,0,)(2,0,)", "(1,0,)(2,0,)(11,0,)(12,1,)"])
+        edge.stop()
+        edge.launch().ready()
+        centre.rows("ALTER TABLE t ADD CHECK (a <> 14)")
+        for text in ("DELETE FROM t WHERE k = 1", "UPDATE t SET a = 14", "INSERT INTO t VALUES (3, 14, NULL)", "INSERT INTO t VALUES (12, 1, NULL)"):
+            edge.rows(text)
+        sync(online(edge, centre, "--edge-tables", "t WHERE (k < 10)"))
+        expect_equal([shown(edge), shown(centre)], ["(1,0,)(2,0,)", "(1,0,)(2,0,)(11,0,)(12,1,)"])
         expect_equal(edge.rows("SELECT left(rejection, 5), versions#>>'{0,row,a}' FROM dbaspot.conflicts ORDER BY key"),
-                     [["42501", None], ["23514", "13"], ["23514", "13"]])
+                     [["42501", None], ["23514", "14"], ["23514", "14"]])
         edge.stop()
         edge.launch().ready().rows("UPDATE t SET a = 4")
         centre.rows("ALTER TABLE t ADD c int; UPDATE t SET c = k")
@@ -92,10 +97,186 @@ def test_rejections_filters_and_columns(program):
         centre.rows("ALTER TABLE t ENABLE ALWAYS TRIGGER no; CREATE OR REPLACE FUNCTION no() RETURNS trigger LANGUAGE plpgsql "
                     "AS 'BEGIN IF TG_WHEN = ''AFTER'' THEN UPDATE t SET c = 0 WHERE k = NEW.k; END IF; NEW.a = 1; RETURN NEW; END';"
                     "CREATE TRIGGER later AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION no(); ALTER TABLE t ENABLE ALWAYS TRIGGER later")
-        edge.rows("INSERT INTO t VALUES (4, 1), (6, 2)")
+        edge.rows("INSERT INTO t VALUES (4, 1)")
+        edge.rows("INSERT INTO t VALUES (6, 2)")
         expect_equal(shown(sync(edge)), "(2,4,,2,-4)(4,1,new,0,-1)")
         centre.rows("REVOKE SELECT ON t FROM shop")
         wait_for(lambda: edge.rows("SELECT state FROM dbaspot.edge") == [["failing"]], "the state failing")
+
+
+def offline(edge):
+    edge.stop()
+    return edge.launch().ready()
+
+
+def becomes(node, text, wanted):
+    wait_for(lambda: node.rows(text) == wanted, f"{wanted} from {text}")
+
+
+def test_transactions_arrive_whole(program):
+    transfer = "BEGIN; UPDATE t SET a = a + {2} WHERE k = {1}; UPDATE t SET a = a - {2} WHERE k = {0}; COMMIT"
+    with lone_node(program, "--hint-retention", "0") as centre:
+        centre.rows("CREATE TABLE t (k int PRIMARY KEY, a int CHECK (a >= 0)) WITH (multi_writer = columns);"
+                    "CREATE TABLE bulk (k int PRIMARY KEY) WITH (multi_writer = last_writer);"
+                    "INSERT INTO t SELECT generate_series(1, 6), 100; INSERT INTO t VALUES (9, 0);"
+                    "ALTER TABLE t ADD CONSTRAINT newer CHECK (k <> 9) NOT VALID;" + GRANT)
+        edge = new_edge(centre)
+        with edge.connect() as client:
+            expect_error(client, "UPDATE t SET a = -1", "23514")
+            expect_error(client, "UPDATE t SET a = 1 WHERE k = 9", "23514")
+        offline(edge)
+        centre.rows("ALTER TABLE t ADD CONSTRAINT cap CHECK (a < 150), DROP CONSTRAINT newer; ALTER TABLE bulk ADD CHECK (k <> 1400)")
+        # The second breaks the new check, and the third and fourth build on it.
+        for source, target, amount in ((1, 2, 10), (2, 3, 60), (4, 2, 1), (4, 5, 2), (1, 6, 5)):
+            edge.rows(transfer.format(source, target, amount))
+        edge.rows("INSERT INTO bulk SELECT generate_series(1, 700); UPDATE t SET a = a + 1 WHERE k = 6")
+        edge.rows("UPDATE t SET a = a + 1 WHERE k = 1; INSERT INTO bulk SELECT generate_series(701, 1400)")
+        sync(online(edge, centre, "--edge-tables", "t, bulk WHERE (k > 100)"))
+        for node, count in ((centre, "700"), (edge, "600")):
+            expect_equal(shown(node), "(1,85)(2,110)(3,100)(4,100)(5,100)(6,106)(9,0)")
+            expect_equal(node.rows("SELECT count(*), max(k) FROM bulk"), [[count, "700"]])
+        expect_equal(edge.rows("SELECT string_agg(DISTINCT key->>'k', ''), count(*) FROM dbaspot.conflicts WHERE table_name = 't'"), [["12345", "7"]])
+        edge.rows(transfer.format(2, 9, 10))
+        expect_equal([shown(node)[6:13] for node in (sync(edge), centre)], ["(2,100)"] * 2)
+        with edge.connect() as client:
+            expect_error(client, "UPDATE t SET a = 150", "23514")
+        centre.rows("CREATE TRIGGER h BEFORE UPDATE OR DELETE ON t FOR EACH ROW WHEN (old.k = 1) EXECUTE FUNCTION dbaspot_legal_hold()")
+        edge.rows(transfer.format(1, 2, 1))
+        expect_equal(shown(sync(edge))[:13], "(1,85)(2,100)")
+
+
+def test_new_columns_keep_offline_work(program):
+    tables = {"last": "last_writer", "cols": "columns", "func": "function, conflict_function = newer"}
+    with lone_node(program) as centre:
+        centre.rows("".join(f"CREATE TABLE {name} (k int PRIMARY KEY, v text) WITH (multi_writer = {policy});"
+                            f"INSERT INTO {name} SELECT generate_series(1, 3), 'old';" for name, policy in tables.items()) + GRANT +
+                    "CREATE FUNCTION newer(o func, n func) RETURNS func IMMUTABLE LANGUAGE sql AS 'SELECT n'")
+        early, late = offline(new_edge(centre)), new_edge(centre)
+        for table in tables:
+            early.rows(f"DELETE FROM {table} WHERE k = 1; UPDATE {table} SET v = 'new' WHERE k = 2; INSERT INTO {table} VALUES (4, 'sale')")
+            early.rows(f"UPDATE {table} SET v = 'paid' WHERE k = 4")
+            centre.rows(f"ALTER TABLE {table} ADD tag text, ADD n int")
+        offline(sync(late))  # it knows the columns, but not their defaults
+        for table in tables:
+            late.rows(f"INSERT INTO {table} VALUES (5, 'sale', NULL, 5)")
+            late.rows(f"UPDATE {table} SET v = 'paid' WHERE k = 5")
+            centre.rows(f"ALTER TABLE {table} ALTER tag SET DEFAULT 'none', ALTER n SET DEFAULT 7; UPDATE {table} SET n = k")
+            centre.rows(f"UPDATE {table} SET tag = 't' || k; ALTER TABLE {table} ALTER tag SET NOT NULL")
+        sync(online(early, centre), online(late, centre))
+        for node in (centre, early, late):
+            expect_equal([shown(node, table) for table in tables], ["(2,new,t2,2)(3,old,t3,3)(4,paid,none,7)(5,paid,none,5)"] * 3)
+            expect_equal(node.rows("SELECT FROM dbaspot.conflicts WHERE rejection IS NOT NULL"), [])
+            expect_equal(node.rows("SELECT count(*) FROM pg_attribute WHERE attname = 'tag' AND attnotnull"), [["3"]])
+
+
+def test_tables_fail_alone(program):
+    status = "SELECT state, last_error FROM dbaspot.edge"
+    with lone_node(program) as centre:
+        centre.rows("".join(TABLE.format(name, "columns") for name in ("t", "picky", "gone")) + GRANT)
+        edge = new_edge(centre)
+        with edge.connect() as client:
+            for change in ("ADD note text", "ALTER a SET NOT NULL", "ALTER b DROP DEFAULT", "DROP CONSTRAINT t_a_check",
+                           "RENAME CONSTRAINT t_a_check TO c", "RESET (multi_writer)"):
+                expect_error(client, f"ALTER TABLE t {change}", "0A000")
+            for text in ("DROP TABLE t", "DROP SCHEMA public CASCADE", "COMMENT ON CONSTRAINT t_a_check ON t IS NULL"):
+                expect_error(client, text, "0A000")
+            client.rows("CREATE INDEX ON t (a); GRANT SELECT ON t TO PUBLIC; ALTER TABLE picky ADD CONSTRAINT own CHECK (a > 0); ANALYZE")
+        centre.rows("CREATE TYPE mood AS ENUM ('calm'); CREATE TABLE typed (k int PRIMARY KEY, m mood) WITH (multi_writer = columns);"
+                    "GRANT SELECT ON typed TO shop; INSERT INTO typed VALUES (1, 'calm'); INSERT INTO picky VALUES (1, 0), (2, 2);"
+                    "DROP TABLE gone; INSERT INTO t VALUES (1)")
+        wait_for(lambda: all(f'table "{name}"' in (edge.rows(status)[0][1] or "") for name in ("typed", "picky", "gone")), "three errors")
+        edge.rows("INSERT INTO t VALUES (2); INSERT INTO picky VALUES (3, 3); INSERT INTO gone VALUES (1)")
+        for node in (centre, edge):
+            becomes(node, "SELECT count(*), (SELECT count(*) FROM picky WHERE k > 1) FROM t", [["2", "2"]])
+        online(edge, centre)
+        becomes(edge, "SELECT state, synced_at FROM dbaspot.edge", [["failing", None]])
+        edge.rows("CREATE TYPE mood AS ENUM ('calm'); ALTER TABLE picky DROP CONSTRAINT own")
+        expect_equal([shown(sync(edge), table) for table in ("picky", "typed", "gone")], [shown(centre, "picky"), "(1,calm)", "(1,,new)"])
+        expect_equal([value[:32] for value in edge.rows(status)[0]], ["failing", 'table "gone": the centre has dro'])
+        edge.rows("DROP TABLE gone")
+        becomes(edge, status, [["synced", None]])
+
+
+def test_policies_confine_an_edge(program):
+    with lone_node(program) as centre:
+        centre.rows("""CREATE TABLE t (k text PRIMARY KEY, store text, v int) WITH (multi_writer = columns);
+            CREATE TABLE serves (who name, store text); INSERT INTO serves VALUES ('shop', 'a'), ('shop', 'c');
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (store IN (SELECT store FROM serves WHERE who = current_user));
+            INSERT INTO t VALUES ('a1', 'a', 0), ('a2', 'a', 0), ('a3', 'a', 0), ('c1', 'c', 0), ('b1', 'b', 424242), ('b3', 'b', 0), ('hidden-1', 'b', 0),
+            ('hidden-2', 'b', 0); DELETE FROM t WHERE k = 'hidden-1';""" + GRANT)
+        edge = new_edge(centre)
+        expect_equal(shown(edge), "(a1,a,0)(a2,a,0)(a3,a,0)(c1,c,0)")
+        offline(edge)
+        for text in ("INSERT INTO t VALUES ('b2', 'b', 1)", "INSERT INTO t VALUES ('b1', 'a', 1)", "UPDATE t SET store = 'b' WHERE k = 'a1'",
+                     "INSERT INTO t VALUES ('b3', 'a', 2); DELETE FROM t WHERE k = 'b3'",
+                     "INSERT INTO t VALUES ('a4', 'a', 1), ('a5', 'a', 1); DELETE FROM t WHERE k = 'a5'"):
+            edge.rows(text)
+        centre.rows("DELETE FROM t WHERE k IN ('a2', 'hidden-2'); INSERT INTO t VALUES ('hidden-3', 'b', 0)")
+        expect_equal(shown(sync(online(edge, centre))), "(a1,a,0)(a3,a,0)(a4,a,1)(c1,c,0)")
+        expect_equal(shown(centre), "(a1,a,0)(a3,a,0)(a4,a,1)(b1,b,424242)(b3,b,0)(c1,c,0)(hidden-3,b,0)")
+        centre.rows("UPDATE t SET store = 'b', v = 424242 WHERE k = 'a3'")
+        becomes(edge, "SELECT string_agg(k, '' ORDER BY k) FROM t", [["a1a4c1"]])
+        centre.rows("UPDATE serves SET store = 'd' WHERE store = 'c'")
+        becomes(edge, "SELECT string_agg(k, '' ORDER BY k) FROM t", [["a1a4"]])
+        centre.rows("INSERT INTO serves VALUES ('shop', 'c')")
+        becomes(edge, "SELECT string_agg(k, '' ORDER BY k) FROM t", [["a1a4c1"]])
+        edge.kill()
+        stored = b"".join(path.read_bytes() for path in edge.data.rglob("*") if path.is_file())
+        expect_equal([word in stored for word in (b"hidden-", b"424242", b"hides the row")], [False, False, True])
+
+
+def test_definitions_run_without_a_superuser(program):
+    with lone_node(program) as centre:
+        centre.rows("CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC;" + TABLE.format("s.t", "function, conflict_function = who") + GRANT +
+                    "GRANT ALL ON s.t TO shop; INSERT INTO s.t VALUES (1); CREATE FUNCTION s.who(o s.t, n s.t) RETURNS s.t IMMUTABLE "
+                    "SECURITY DEFINER LANGUAGE sql AS 'SELECT n.k, n.a, current_user || ''/'' || session_user'")
+        edge = offline(new_edge(centre))
+        edge.rows("UPDATE s.t SET a = 1; ALTER TABLE s.t OWNER TO postgres; ALTER FUNCTION s.who OWNER TO postgres")  # as in the last release
+        centre.rows("UPDATE s.t SET a = 2")
+        expect_equal(shown(sync(online(edge, centre)), "s.t"), "(1,2,dbaspot_edge/dbaspot_edge)")
+        expect_equal(edge.rows("SELECT rolsuper, rolcanlogin, rolcreaterole FROM pg_class JOIN pg_roles r ON r.oid = relowner WHERE relname = 't'"),
+                     [["f", "f", "f"]])
+
+
+def test_an_edge_erases_what_it_has_sent(program):
+    word = "qZ7xK2vW9pL4"
+    with lone_node(program) as centre:
+        centre.rows(TABLE.format("t", "columns") + GRANT)
+        edge = new_edge(centre)
+        edge.rows(f"INSERT INTO t VALUES (1, 1, '{word}')")
+        sync(edge)
+        centre.rows("DELETE FROM t")
+        sync(edge)
+
+        def is_erased():
+            edge.rows("VACUUM (ERASE)")
+            with contextlib.suppress(FileNotFoundError):
+                return not any(word.encode() in path.read_bytes() for path in edge.data.rglob("*") if path.is_file())
+            return False
+
+        wait_for(is_erased, "the sent write to be erased")
+
+
+def test_counters_add_up(program):
+    create = "CREATE TABLE {} (k int PRIMARY KEY, stock {}, cash numeric(8, 2) NOT NULL DEFAULT 0) WITH (multi_writer = last_writer, counter_columns = '{}')"
+    with lone_node(program) as centre:
+        with centre.connect() as client:
+            for kind, names in (("int", "stock"), ("text NOT NULL", "stock"), ("numeric NOT NULL", "stock"), ("int", "k"), ("int", "cash nope")):
+                expect_error(client, create.format("t", kind, names), "0A000")
+            client.rows(create.format("t", "int NOT NULL CHECK (stock >= 0)", "stock cash") + "; INSERT INTO t SELECT generate_series(1, 3), 10;" + GRANT)
+            expect_error(client, "ALTER TABLE t SET (counter_columns = 'cash')", "0A000")
+        one, two = offline(new_edge(centre)), offline(new_edge(centre))
+        centre.rows("DELETE FROM t WHERE k = 3; INSERT INTO t VALUES (3, 50)")
+        for edge, sold in ((one, 3), (two, 2)):
+            edge.rows(f"UPDATE t SET stock = stock - {sold}, cash = cash - {sold} * 0.05 WHERE k <> 2; INSERT INTO t VALUES (4, {sold})")
+            edge.rows("UPDATE t SET stock = stock - 6, cash = cash + 1 WHERE k = 2")  # only one of them can
+        sync(online(one, centre))
+        sync(online(two, centre), one)
+        for node in (centre, one, two):
+            expect_equal(shown(node), "(1,5,-0.25)(2,4,1.00)(3,50,0.00)(4,5,0.00)")
+        two.rows("UPDATE t SET stock = stock - 1 WHERE k < 3")
+        sync(two, one)
+        expect_equal(shown(one)[:21], "(1,4,-0.25)(2,3,1.00)")
 
 
 def test_repairs_send_only_differences(program):

@@ -8,6 +8,7 @@
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "os/clock.h"
+#include "sync/counter.h"
 #include "txn/journal/sync.h"
 
 #define SCAN_ROWS 32u
@@ -78,11 +79,32 @@ const Index *versioned_key(const Table *table)
     return NULL;
 }
 
+bool versioned_is_counter(const Table *table, const Column *column)
+{
+    Str names = table_layout(table->options).counter_columns;
+
+    for (size_t at = 0, end; at < names.len; at = end + 1) {
+        for (end = at; end < names.len && names.ptr[end] != ' ';)
+            end++;
+        if (str_equal(str_make(names.ptr + at, end - at), column->name))
+            return true;
+    }
+    return false;
+}
+
+bool check_is_centres(const CheckConstraint *check)
+{
+    return check->comment.len >= strlen(CENTRES_CHECK) &&
+           memcmp(check->comment.ptr, CENTRES_CHECK, strlen(CENTRES_CHECK)) == 0;
+}
+
 Versions *versions_open(Ctx *ctx, Scope *scope, Txn *txn, const Table *table,
                         const TypeIoContext *io)
 {
     Versions *self = scope_new(scope, Versions);
     const Index *key = versioned_key(table);
+    TableLayout layout = table_layout(table->options);
+    bool *is_counter = scope_new_array(scope, bool, table->columns_count);
 
     ASSERT(key);
     *self = (Versions){
@@ -90,13 +112,15 @@ Versions *versions_open(Ctx *ctx, Scope *scope, Txn *txn, const Table *table,
         .txn = txn,
         .table = table,
         .io = {.reg_output = io->reg_output, .row_field = io->row_field, .reg_arg = io->reg_arg},
-        .by_column = str_is(table_layout(table->options).multi_writer, "columns"),
+        .rules = {.by_column = str_is(layout.multi_writer, "columns"), .is_counter = is_counter},
         .key_count = key->columns_count,
         .key_at = scope_new_array(scope, uint32_t, key->columns_count),
         .is_stored = scope_new_array(scope, bool, table->columns_count),
         .scratch = scope_open(scope, "version")};
     for (uint32_t i = 0; i < table->columns_count; i++) {
         self->is_stored[i] = table->columns[i].generated != GENERATED_STORED;
+        is_counter[i] =
+            layout.counter_columns.len && versioned_is_counter(table, &table->columns[i]);
         for (uint32_t k = 0; k < key->columns_count; k++) {
             if (key->columns[k].column != table->columns[i].id)
                 continue;
@@ -142,8 +166,24 @@ Status versions_put(const Versions *self, Scope *scope, const SyncItem *item, ui
     return txn_append_hint(self->ctx, self->txn, keep(scope, &hint));
 }
 
-/* `columns` NULL: a deletion. */
-static Status write_key(const Versions *self, Str key, const Vector *columns, uint32_t row)
+/* An edge sends each transaction as it was written, whatever has happened to its rows since. */
+static Status put_written(const Versions *self, Scope *scope, const SyncItem *item)
+{
+    StrBuf hint = {0};
+    Status st = versions_put(self, scope, item, SYNC_TAG_NO_HINT);
+
+    if (st != OK)
+        return st;
+    bytes_put_u8(&hint, SYNC_HINT_OF_EDGE);
+    bytes_put_u32(&hint, self->table->object.oid);
+    bytes_put_str(&hint, item->key);
+    strbuf_append_str(&hint, item->record);
+    return txn_append_hint(self->ctx, self->txn, keep(scope, &hint));
+}
+
+/* `columns` NULL: a deletion. Only an edge never fills. */
+static Status write_key(const Versions *self, SyncFill fill, Str key, const Vector *columns,
+                        uint32_t row)
 {
     Status st = OK;
     Scope *scope = self->scratch;
@@ -152,6 +192,7 @@ static Status write_key(const Versions *self, Str key, const Vector *columns, ui
     Sibling write = {.time_us = (uint64_t)clock_wall_us(),
                      .count = columns ? self->table->columns_count : 0};
     SyncItem item = {.key = key};
+    SyncRules rules = self->rules;
     SyncRecord record;
     TxnVerdict verdict;
 
@@ -169,29 +210,44 @@ static Status write_key(const Versions *self, Str key, const Vector *columns, ui
     for (uint32_t i = 0; columns && i < write.count; i++) {
         if (self->is_stored[i] && !vector_is_null(&columns[i], row))
             write.values[i].text = text_of(self, scope, columns, i, row);
+        if (rules.is_counter[i] && !counter_is_number(write.values[i].text))
+            FAIL(self->ctx, E_INVALID_PARAMETER_VALUE, "counter column \"%s\" must be a number",
+                 self->table->columns[i].name.ptr);
     }
-    record = sync_record_write(scope, &record, write, self->by_column);
+    rules.fill = fill;
+    record = sync_record_write(scope, &record, write, rules);
     item.record = sync_record_encode(scope, &record);
     if (item.record.len > SYNC_RECORD_BYTES_MAX / 4) /* leaves room for siblings */
         FAIL(self->ctx, E_PROGRAM_LIMIT_EXCEEDED,
              "a row of a multi-writer table is limited to 8 MB of text");
-    TRY(versions_put(self, scope, &item, 0));
+    TRY(fill == FILL_NEVER ? put_written(self, scope, &item) : versions_put(self, scope, &item, 0));
 done:
     return st;
+}
+
+Status versions_fill(const Versions *self, Str key, const Vector *row)
+{
+    scope_reset(self->scratch);
+    return write_key(self, FILL_ALWAYS, key, row, 0);
 }
 
 /* Deletions come first, since one row may take the key that another gives up. */
 Status versions_write(const Versions *self, const Vector *old, const Vector *new, uint32_t rows)
 {
     Status st = OK;
+    KeyPlace link = {RELATION_SYNC, sync_row_key(self->scratch, SYNC_ROW_LINK,
+                                                 self->table->object.database, STR(""))};
+    Str cursors;
 
+    TRY(txn_get_newest(self->ctx, self->scratch, self->txn, &link, &cursors));
+    SyncFill fill = cursors.len ? FILL_NEVER : FILL_IF_ONLY_UNSET;
     for (uint32_t row = 0; old && row < rows; row++, scope_reset(self->scratch)) {
         Str key = versions_key(self, self->scratch, old, row);
         if (!new || !str_equal(key, versions_key(self, self->scratch, new, row)))
-            TRY(write_key(self, key, NULL, 0));
+            TRY(write_key(self, fill, key, NULL, 0));
     }
     for (uint32_t row = 0; new != NULL &&row < rows; row++, scope_reset(self->scratch))
-        TRY(write_key(self, versions_key(self, self->scratch, new, row), new, row));
+        TRY(write_key(self, fill, versions_key(self, self->scratch, new, row), new, row));
 done:
     return st;
 }

@@ -3,8 +3,9 @@
 // The rows of RELATION_SYNC and RELATION_HINTS, and how a local write changes them.
 //
 // A key of the first is a SyncRowKind, an oid, and the rest. A record's own key is the text of
-// each primary key column, after its length. A hint is a tag, a table and such a key. All values
-// begin with their format. The transaction's thread.
+// each primary key column, after its length. A hint is a tag, a table and such a key; at an edge,
+// a table, a key and the record as it was written. All values begin with their format. The
+// transaction's thread.
 #ifndef DBASPOT_CATALOG_SYNC_VERSIONS_H
 #define DBASPOT_CATALOG_SYNC_VERSIONS_H
 
@@ -13,16 +14,22 @@
 #include "types/io.h"
 
 #define SYNC_ROW_FORMAT    1u
+#define SYNC_HINT_OF_EDGE  2u /* the format of a hint with a record */
 #define SYNC_TAG_NO_HINT   UINT64_MAX
 /* Of a table whose writes get versions: it has the option multi_writer and a primary key. */
 #define PROPERTY_VERSIONED "versioned"
+/* Starts the comment of a check that an edge has copied. The centre's definition follows. */
+#define CENTRES_CHECK      "From the centre: "
 
 typedef enum SyncRowKind {
     SYNC_ROW_CONFLICT = 'c', /* table, hash: time, key, record, rejection */
-    SYNC_ROW_LINK = 'l',     /* database: an edge's cursors */
+    SYNC_ROW_SYNCED = 'e',   /* database: the oids of the tables that an edge syncs */
+    SYNC_ROW_LINK = 'l',     /* database: an edge's cursors; only an edge has the row */
     SYNC_ROW_RECORD = 'r',   /* table, key */
     SYNC_ROW_SITE = 's',     /* database, role, site: time, position, name */
     SYNC_ROW_TRIMMED = 't',  /* the position of the last deleted hint */
+    SYNC_ROW_UNDONE = 'u',   /* table, key: the timestamp up to which its hints are undone */
+    SYNC_ROW_SHOWN = 'v',    /* table, role, key: a role under policies has been given the row */
 } SyncRowKind;
 
 enum { SYNC_KEY_HEAD = 1 + sizeof(Oid) };
@@ -40,13 +47,16 @@ Status sync_rows_scan(Ctx *ctx, const Snapshot *snapshot, RelationId relation, K
 bool table_is_versioned(const Object *object);
 /* NULL if there is none. */
 const Index *versioned_key(const Table *table);
+/* Whether the option counter_columns names the column. */
+bool versioned_is_counter(const Table *table, const Column *column);
+bool check_is_centres(const CheckConstraint *check);
 
 typedef struct Versions {
     Ctx *ctx;
     Txn *txn;
     const Table *table;
     TypeIoContext io;
-    bool by_column;
+    SyncRules rules;
     uint32_t key_count, *key_at;
     bool *is_stored; /* by column: neither in the key nor generated */
     Scope *scratch;
@@ -57,6 +67,8 @@ Versions *versions_open(Ctx *ctx, Scope *scope, Txn *txn, const Table *table,
 Str versions_key(const Versions *self, Scope *scope, const Vector *columns, uint32_t row);
 /* Stores the item's record with a hint; an empty one is deleted. */
 Status versions_put(const Versions *self, Scope *scope, const SyncItem *item, uint64_t tag);
+/* Records the centre's defaults in a row that an edge has written: `row` is the result. */
+Status versions_fill(const Versions *self, Str key, const Vector *row);
 /* Records local writes. `old` is NULL for inserts, `new` for deletes. May be STATUS_LOCK_WAIT. */
 Status versions_write(const Versions *self, const Vector *old, const Vector *new, uint32_t rows);
 

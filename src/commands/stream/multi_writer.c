@@ -8,6 +8,8 @@
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
 #include "commands/stream/stream_ddl.h"
+#include "sync/counter.h"
+#include "txn/journal/sync.h"
 
 static bool opts_in(const Object *object)
 {
@@ -42,7 +44,8 @@ static Status check_change(Ddl *d, const Table *old, const Table *table)
     bool keeps_columns = table->columns_count >= old->columns_count;
 
     if (after.multi_writer.len && !(str_equal(before.multi_writer, after.multi_writer) &&
-                                    str_equal(before.conflict_function, after.conflict_function)))
+                                    str_equal(before.conflict_function, after.conflict_function) &&
+                                    str_equal(before.counter_columns, after.counter_columns)))
         return refuse(d, old, "change its policy");
     if (!str_equal(old->object.name, table->object.name) ||
         old->object.schema != table->object.schema)
@@ -69,14 +72,61 @@ static Status delete_row(void *arg, Str key, Str row UNUSED)
 
 static Status forget(Ddl *d, Oid table)
 {
+    static const SyncRowKind kinds[] = {SYNC_ROW_RECORD, SYNC_ROW_CONFLICT, SYNC_ROW_UNDONE,
+                                        SYNC_ROW_SHOWN};
     Status st = OK;
     Snapshot snapshot = *ddl_fresh_snapshot(d);
 
     snapshot.own_mark = txn_savepoint(d->txn).writes;
-    TRY(sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC,
-                       sync_row_range(d->scope, SYNC_ROW_RECORD, table), delete_row, d));
-    TRY(sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC,
-                       sync_row_range(d->scope, SYNC_ROW_CONFLICT, table), delete_row, d));
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        TRY(sync_rows_scan(d->ctx, &snapshot, RELATION_SYNC,
+                           sync_row_range(d->scope, kinds[i], table), delete_row, d));
+done:
+    return st;
+}
+
+static uint32_t count_copies(const Table *table, const CheckConstraint *check)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < table->checks_count; i++)
+        count += check_is_centres(&table->checks[i]) &&
+                 (!check || (str_equal(table->checks[i].name, check->name) &&
+                             str_equal(table->checks[i].comment, check->comment)));
+    return count;
+}
+
+static bool keeps_centres_definition(const Table *old, const Table *table)
+{
+    bool keeps = table && opts_in(&table->object) && table->columns_count == old->columns_count &&
+                 count_copies(table, NULL) == count_copies(old, NULL);
+
+    for (uint32_t i = 0; keeps && i < old->columns_count; i++)
+        keeps = table->columns[i].not_null == old->columns[i].not_null &&
+                str_equal(table->columns[i].default_sql, old->columns[i].default_sql);
+    for (uint32_t i = 0; keeps && i < old->checks_count; i++)
+        keeps = !check_is_centres(&old->checks[i]) || count_copies(table, &old->checks[i]);
+    return keeps;
+}
+
+/* A table that is no longer synced, as the centre has dropped it, is the edge's own again. */
+static Status check_change_at_edge(Ddl *d, const Table *old, const Table *table)
+{
+    Status st = OK;
+    KeyPlace place = {RELATION_SYNC,
+                      sync_row_key(d->scope, SYNC_ROW_SYNCED, old->object.database, STR(""))};
+    Str row;
+
+    if (old->object.database != d->bind->database || keeps_centres_definition(old, table))
+        return OK;
+    TRY(txn_get_newest(d->ctx, d->scope, d->txn, &place, &row));
+    for (ByteReader oids = sync_row_reader(row); oids.rest.len && !oids.bad;) {
+        if (bytes_take_u32(&oids) != old->object.oid)
+            continue;
+        st = refuse(d, old, "be redefined or dropped at an edge");
+        error_hint(d->ctx, "Change it at the centre, or take it out of edge_tables.");
+        break;
+    }
 done:
     return st;
 }
@@ -91,6 +141,9 @@ Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
         array_push(d->scope, &d->multi_writers, table->oid);
     if (!table_is_versioned(before))
         return OK;
+    if (d->bind->is_edge_user &&
+        check_change_at_edge(d, (const Table *)before, (const Table *)after) != OK)
+        return d->ctx->error.status;
     return table_is_versioned(after) ? check_change(d, (const Table *)before, (const Table *)after)
                                      : forget(d, before->oid);
 }
@@ -109,6 +162,31 @@ static bool can_be_key(const Column *column)
     return found && column->generated != GENERATED_STORED;
 }
 
+static bool can_be_counter(const Index *key, const Column *column)
+{
+    Oid type = column->type.oid;
+    bool can = column->not_null && column->generated != GENERATED_STORED &&
+               (type == OID_INT2 || type == OID_INT4 || type == OID_INT8 ||
+                (type == OID_NUMERIC && column->type.typmod > 0 &&
+                 type_numeric_precision(column->type) <= COUNTER_DIGITS_MAX));
+
+    for (uint32_t i = 0; key && i < key->columns_count; i++)
+        can &= key->columns[i].column != column->id;
+    return can;
+}
+
+static bool has_valid_counters(const Table *table, Str names)
+{
+    uint32_t named = 0, valid = 0;
+
+    for (size_t i = 0; i < names.len; i++)
+        named += names.ptr[i] != ' ' && (i == 0 || names.ptr[i - 1] == ' ');
+    for (uint32_t i = 0; named && i < table->columns_count; i++)
+        valid += versioned_is_counter(table, &table->columns[i]) &&
+                 can_be_counter(versioned_key(table), &table->columns[i]);
+    return named == valid;
+}
+
 /* What cannot hold across sites; NULL if there is nothing. */
 static const char *find_obstacle(Ddl *d, const Table *table)
 {
@@ -123,6 +201,9 @@ static const char *find_obstacle(Ddl *d, const Table *table)
         return "take part in a foreign key";
     if (str_is(layout.multi_writer, "function") != (layout.conflict_function.len > 0))
         return "have only one of multi_writer = function and conflict_function";
+    if (!has_valid_counters(table, layout.counter_columns))
+        return "have counter_columns other than NOT NULL columns outside the key, of an integer "
+               "type or numeric(p, s) with p <= 30";
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
         if (index->exclusion || index->deferrable || (index->unique && index != key))
@@ -144,11 +225,12 @@ static const char *find_obstacle(Ddl *d, const Table *table)
 static Status fill(Ddl *d, const Table *table)
 {
     Status st = OK;
-    const Versions *versions = versions_open(d->ctx, d->scope, d->txn, table, d->env->exec.io);
+    Versions *versions = versions_open(d->ctx, d->scope, d->txn, table, d->env->exec.io);
     uint32_t *all = scope_new_array(d->scope, uint32_t, table->columns_count);
     TableScan *scan;
     Batch batch;
 
+    versions->rules.resets_counters = true; /* edges may hold the shares of a dump's totals */
     for (uint32_t i = 0; i < table->columns_count; i++)
         all[i] = i;
     TRY(table_scan_open(d->ctx, d->scope, ddl_fresh_snapshot(d),

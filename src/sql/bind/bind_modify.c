@@ -5,6 +5,7 @@
 #include "sql/bind/view_target.h"
 
 #include "catalog/acl.h"
+#include "catalog/sync/versions.h"
 #include "sql/bind/access.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
@@ -246,6 +247,8 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
     }
     for (uint32_t i = 0; checked && i < table->checks_count; i++) {
         CheckExpr check = {.name = bind_c(b, table->checks[i].name)};
+        if (table->object.oid == b->env->edge_table && check_is_centres(&table->checks[i]))
+            continue;
         TRY(bind_stored_expr(b, level, CLAUSE_CHECK, table->checks[i].expr_sql, &check.expr));
         TRY(bind_coerce_bool(b, check.expr, "CHECK", &check.expr));
         array_push(b->scope, &checks, check);
