@@ -28,11 +28,9 @@
     "dbaspot.consistency = read_committed; "                                    \
     "SET default_transaction_isolation = 'read committed'; "                    \
     "SELECT current_database()::text, current_setting('region')"
-/* Tables with policies or an error are compared again and again. The rest in between is at least
-   so many intervals, and so many times what it took; less after a sign of change. */
-#define REST_INTERVALS    10
-#define REST_FACTOR       50
-#define HASTY_REST_FACTOR 4
+/* Tables with policies or an error are compared again and again. The rest in between is so many
+   intervals for each step that the last repair took; one after a sign of change. */
+#define REST_INTERVALS 10
 
 typedef struct TableState {
     const EdgeTable *plan;
@@ -64,7 +62,7 @@ struct Edge {
     TableState **linked; /* by their number in the link */
     bool has_deferred;   /* a step of the plan waits for the rows */
 
-    int64_t repair_began_ns, repair_ended_ns, repair_took_ns;
+    int64_t repair_steps, repaired_ns; /* of the last repair: its length, and its end */
     bool is_hasty;
 
     Mutex mutex; /* for the rest */
@@ -372,23 +370,20 @@ done:
 static void schedule_repairs(Edge *self)
 {
     SyncLink *link = &self->link;
-    int64_t now_ns = clock_mono_ns();
+    int64_t rest_ns =
+        self->repair_steps * self->interval_ns * (self->is_hasty ? 1 : REST_INTERVALS);
 
-    if (sync_link_is_repairing(link)) {
-        self->repair_began_ns = self->repair_began_ns ? self->repair_began_ns : now_ns;
-        return;
-    }
-    int64_t rest_ns = self->is_hasty ? HASTY_REST_FACTOR * self->repair_took_ns
-                                     : MAX(REST_FACTOR * self->repair_took_ns,
-                                           REST_INTERVALS * self->interval_ns);
-    if (self->repair_ended_ns && now_ns < self->repair_ended_ns + rest_ns)
-        return;
-    self->is_hasty = false;
-    for (uint32_t i = 0; i < link->tables.count; i++) {
-        if (self->linked[i]->plan->has_policies || sync_link_is_stuck(link, i)) {
-            sync_link_repair(link, i);
-            self->repair_began_ns = now_ns;
+    if (!sync_link_is_repairing(link) && clock_mono_ns() >= self->repaired_ns + rest_ns) {
+        self->is_hasty = false;
+        self->repair_steps = 0;
+        for (uint32_t i = 0; i < link->tables.count; i++) {
+            if (self->linked[i]->plan->has_policies || sync_link_is_stuck(link, i))
+                sync_link_repair(link, i);
         }
+    }
+    if (sync_link_is_repairing(link)) {
+        self->repair_steps++;
+        self->repaired_ns = clock_mono_ns();
     }
 }
 
@@ -424,11 +419,6 @@ static void note_step(Edge *self, int64_t began_us)
     StrBuf errors = {0};
     bool is_failing, is_behind = describe_tables(self, &errors, &is_failing) || link->has_more;
 
-    if (self->repair_began_ns && !sync_link_is_repairing(link)) {
-        self->repair_ended_ns = clock_mono_ns();
-        self->repair_took_ns = self->repair_ended_ns - self->repair_began_ns;
-        self->repair_began_ns = 0;
-    }
     self->is_hasty |= link->has_hidden;
     if (errors.len && !str_equal(strbuf_str(&errors), strbuf_str(&self->last_error)))
         node_warn(self->node,
@@ -485,7 +475,6 @@ static Status follow(Edge *self, Scope *scope)
     SyncMessage hello = {0};
 
     link->scope = scope_open(scope, "sync step");
-    self->repair_began_ns = 0;
     TRY(connect_centre(self, scope));
     for (bool retries = false;; scope_reset(tables)) {
         TRY(call(link, SIDE_CENTRE, &(SyncMessage){.call = SYNC_HELLO}, &hello));

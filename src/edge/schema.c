@@ -311,7 +311,8 @@ EdgePlan edge_plan(Scope *scope, const EdgeSchemas *schemas)
     return plan;
 }
 
-/* A table that an ordinary role has made stays that role's, whose rights the edge's role gets. */
+/* A table that an ordinary role has made stays that role's, whose rights the edge's role gets.
+   That is not possible for strangers: superusers, and roles across a tenant's boundary. */
 const char *edge_handover_query(Scope *scope, const EdgePlan *plan, Str role)
 {
     StrBuf *sql = new_text(scope);
@@ -328,19 +329,21 @@ const char *edge_handover_query(Scope *scope, const EdgePlan *plan, Str role)
     strbuf_append_c(
         sql,
         "), tables AS (SELECT c.* FROM wanted JOIN pg_namespace n ON nspname = s JOIN pg_class c "
-        "ON relnamespace = n.oid AND relname = t WHERE reloptions::text ~ 'multi_writer=') "
+        "ON relnamespace = n.oid AND relname = t WHERE reloptions::text ~ 'multi_writer='), "
+        "tenants AS (SELECT name, tenant FROM dbaspot.tenant_objects WHERE kind = 'role'), "
+        "strangers AS (SELECT oid FROM me, pg_roles LEFT JOIN tenants t ON name = rolname "
+        "WHERE rolsuper OR t.tenant IS DISTINCT FROM (SELECT tenant FROM tenants WHERE name = me)) "
         "SELECT format('CREATE SCHEMA IF NOT EXISTS %I; GRANT USAGE, CREATE ON SCHEMA %I TO %I', "
         "s, s, me) FROM me, wanted LEFT JOIN pg_namespace n ON nspname = s WHERE s IS NOT NULL AND "
         "(has_schema_privilege(me, n.oid, 'USAGE') AND has_schema_privilege(me, n.oid, 'CREATE')) "
         "IS NOT TRUE "
-        "UNION SELECT CASE WHEN rolsuper THEN format('ALTER TABLE %s OWNER TO %I', "
-        "c.oid::regclass, "
-        "me) ELSE format('GRANT %I TO %I', rolname, me) END FROM me, tables c JOIN pg_roles r "
-        "ON r.oid = relowner WHERE NOT pg_has_role(me, relowner, 'USAGE') "
+        "UNION SELECT CASE WHEN relowner IN (TABLE strangers) THEN "
+        "format('ALTER TABLE %s OWNER TO %I', c.oid::regclass, me) "
+        "ELSE format('GRANT %s TO %I', relowner::regrole, me) END FROM me, tables c "
+        "WHERE NOT pg_has_role(me, relowner, 'USAGE') "
         "UNION SELECT format('ALTER FUNCTION %s OWNER TO %I', p.oid::regprocedure, me) "
         "FROM me, tables c JOIN pg_proc p ON pronamespace = relnamespace AND prorettype = reltype "
         "AND 'conflict_function=' || proname = ANY (reloptions) "
-        "WHERE NOT pg_has_role(me, proowner, 'USAGE') "
-        "AND (SELECT rolsuper FROM pg_roles WHERE oid = proowner)");
+        "WHERE proowner IN (TABLE strangers)");
     return strbuf_c(sql);
 }

@@ -236,6 +236,9 @@ def test_definitions_run_without_a_superuser(program):
         expect_equal(shown(sync(online(edge, centre)), "s.t"), "(1,2,dbaspot_edge/dbaspot_edge)")
         expect_equal(edge.rows("SELECT rolsuper, rolcanlogin, rolcreaterole FROM pg_class JOIN pg_roles r ON r.oid = relowner WHERE relname = 't'"),
                      [["f", "f", "f"]])
+        edge.rows("CREATE ROLE app; ALTER TABLE s.t OWNER TO app; ALTER FUNCTION s.who OWNER TO app")
+        centre.rows("UPDATE s.t SET a = 3")
+        expect_equal(sync(edge).rows("SELECT a, tableowner FROM s.t, pg_tables WHERE tablename = 't'"), [["3", "app"]])
 
 
 def test_an_edge_erases_what_it_has_sent(program):
