@@ -165,6 +165,20 @@ def test_quotas_hold_and_survive_a_backup(program):
             equal(column(app, "TABLE t"), ["7"])
 
 
+def test_the_storage_quota_covers_derived_data(program):
+    wide = "repeat(md5(id::text), 50)"
+    with Server(program) as server, Client(server) as admin:
+        add_tenant(admin, "acme")
+        admin.rows("SELECT dbaspot.set_tenant_limit('acme', 'storage', '1MB')")
+        with Client(server, user="acme", database="acme") as acme:
+            acme.rows("CREATE TABLE t AS SELECT generate_series(1, 1000) id")
+            for sql in (f"CREATE INDEX ON t ({wide})", f"CREATE INDEX CONCURRENTLY ON t ({wide})", f"CREATE MATERIALIZED VIEW v AS SELECT {wide} FROM t",
+                        f"CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT {wide} FROM t",
+                        f"ALTER TABLE t ADD s text GENERATED ALWAYS AS ({wide}) STORED", f"ALTER TABLE t ALTER id TYPE text USING {wide}"):
+                fails(acme, sql, "53100")
+            acme.rows("CREATE INDEX ON t (id); CREATE MATERIALIZED VIEW v WITH (incremental = on) AS SELECT count(*) FROM t")
+
+
 def test_waiting_for_the_processor_can_be_cancelled(program):
     with Server(program, "--threads=1") as server, ExitStack() as stack:
         admin = stack.enter_context(Client(server))

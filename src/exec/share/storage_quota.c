@@ -6,6 +6,20 @@
 
 #include "types/datum.h"
 
+Status storage_quota_charge_bytes(Ctx *ctx, StorageQuota *quota, int64_t bytes)
+{
+    if (quota == NULL)
+        return OK;
+    if (*quota->stored_bytes + quota->written_bytes + bytes <= quota->bytes_max) {
+        quota->written_bytes += bytes;
+        return OK;
+    }
+    error_raise(ctx, E_DISK_FULL, "the tenant's storage quota of %lld bytes is exceeded",
+                (long long)quota->bytes_max);
+    error_hint(ctx, "Drop or truncate tables, or delete rows and run VACUUM.");
+    return E_DISK_FULL;
+}
+
 Status storage_quota_charge(Ctx *ctx, StorageQuota *quota, const Batch *rows,
                             uint32_t columns_count)
 {
@@ -17,12 +31,5 @@ Status storage_quota_charge(Ctx *ctx, StorageQuota *quota, const Batch *rows,
             bytes += (int64_t)datum_flat_bytes(&value).len;
         }
     }
-    if (*quota->stored_bytes + quota->written_bytes + bytes <= quota->bytes_max) {
-        quota->written_bytes += bytes;
-        return OK;
-    }
-    error_raise(ctx, E_DISK_FULL, "the tenant's storage quota of %lld bytes is exceeded",
-                (long long)quota->bytes_max);
-    error_hint(ctx, "Drop or truncate tables, or delete rows and run VACUUM.");
-    return E_DISK_FULL;
+    return storage_quota_charge_bytes(ctx, quota, bytes);
 }

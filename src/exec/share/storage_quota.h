@@ -17,5 +17,7 @@ typedef struct StorageQuota {
    quota. */
 Status storage_quota_charge(Ctx *ctx, StorageQuota *quota, const Batch *rows,
                             uint32_t columns_count);
+/* The same for index entries and the rows of incremental views. `quota` may be NULL. */
+Status storage_quota_charge_bytes(Ctx *ctx, StorageQuota *quota, int64_t bytes);
 
 #endif

@@ -5,6 +5,7 @@
 #include "session/security/tenancy.h"
 
 #include "catalog/acl.h"
+#include "catalog/incremental/incremental.h"
 #include "catalog/security/tenant.h"
 #include "catalog/table_shards.h"
 #include "os/clock.h"
@@ -80,6 +81,10 @@ static bool measure_table(void *arg, const Object *table)
         return true;
     for (uint32_t i = table_relations(m->scope, (const Table *)table, &relations); i-- > 0;) {
         storage_relation_size(m->node->storage, relations[i], &rows, &bytes);
+        m->bytes += (int64_t)bytes;
+    }
+    if (incremental_state_relation(table)) {
+        storage_relation_size(m->node->storage, incremental_state_relation(table), &rows, &bytes);
         m->bytes += (int64_t)bytes;
     }
     return true;
