@@ -138,13 +138,20 @@ static const AstNode *base_query(Binder *b, const AstSelect *query)
     return &base->node;
 }
 
-/* Types of the base as the rows of the recursion have them: numerics of any scale. */
+/* Types of the base as the rows of the recursion have them: numerics of any scale, and no length or
+   precision that is only derived from the base's values. char(n) needs its length for padding. */
 static Status settle_base(Binder *b, Recursion *r)
 {
     SqlType *types = scope_new_array(b->scope, SqlType, r->base.columns_count + 1);
 
     for (uint32_t i = 0; i < r->base.columns_count; i++) {
         BoundColumn *column = &r->base.columns[i];
+        if (column->type.oid == OID_NUMERIC_ARRAY)
+            column->declared = false;
+        /* These types hold a value in the same way with any modifier. */
+        if (!column->declared && column->type.oid != OID_NUMERIC &&
+            column->type.oid != OID_BPCHAR && column->type.oid != OID_BPCHAR_ARRAY)
+            column->type.typmod = -1;
         types[i] = column->type;
         if (column->type.oid == OID_NUMERIC) {
             types[i].typmod = -1;
