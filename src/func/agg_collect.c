@@ -222,6 +222,7 @@ static Status finish_one(AggCall *call, const ArrayState *s, StrView *out)
     {                                                                                             \
         Status st = OK;                                                                           \
         for (uint32_t i = 0; i < count; i++) {                                                    \
+            TRY(ctx_check_cancel(call->ctx));                                                     \
             const ArrayState *s = states[i];                                                      \
             if (!s->any)                                                                          \
                 bitmap_clear(vector_make_validity(out, call->scope, count), i);                   \

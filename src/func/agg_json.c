@@ -67,6 +67,7 @@ static Status finish_one(AggCall *call, const AggText *s, const char *open, cons
     AggText whole = {0};
     Scope *work = scope_open(NULL, "jsonb");
 
+    TRY(ctx_check_cancel(call->ctx)); /* a window finishes its whole frame for each row */
     TRY(agg_text_append(call, &whole, str_from(open)));
     TRY(agg_text_append(call, &whole, (Str){s->bytes, s->count}));
     TRY(agg_text_append(call, &whole, str_from(close)));

@@ -28,6 +28,9 @@ SLOW = [
     "count(*) FROM generate_series(1, 90000) i WHERE i < ALL (SELECT generate_series(1e5, 6e5))",
     "count(*) FROM generate_series(1, 90000) i WHERE "
     "i = ANY (ARRAY(SELECT generate_series(-1000000, 0)))",
+    "array_agg(i) OVER (ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING) IS NULL FROM generate_series(1, 300000) i",
+    "range_agg(int4range(i, i + 1)) OVER (ROWS BETWEEN CURRENT ROW AND 20000 FOLLOWING) FROM generate_series(1, 100000) i",
+    "jsonb_object_agg('k', i) OVER (ROWS BETWEEN UNBOUNDED PRECEDING AND 50000 FOLLOWING) FROM generate_series(1, 60000) i",
 ]
 
 

@@ -251,6 +251,8 @@ Status window_agg_batch(Run *run, WindowAgg *agg, const Frame *frame, uint32_t f
     Vector distinct;
 
     for (uint32_t i = 0; i < rows; i++) {
+        if (agg->item->agg->ordered) /* each row may collect its whole frame again */
+            TRY(ctx_check_cancel(agg->call.ctx));
         if (i == 0 || !same_frame(frame, i))
             TRY(frame_state(run, agg, frame, i, first + i, agg->pointers[count++]));
         agg->state_at[i] = count - 1;

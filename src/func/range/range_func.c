@@ -256,6 +256,7 @@ Status agg_ranges_combine(AggCall *call, void *into, const void *from)
     Status st = OK;
     const AggValues *values = from;
 
+    TRY(ctx_check_cancel(call->ctx)); /* a window combines once for each row of its frame */
     for (uint32_t i = 0; i < values->count; i++)
         TRY(agg_values_push(call, into, values->elements[i]));
 done:
