@@ -24,6 +24,9 @@ INTENDED = {
     "same-type-under-view": Intended(
         "It changes nothing, and the released versions accept it.",
         "sql.md", "can be altered to the type that it has"),
+    "same-type-keeps-keys": Intended(
+        "No value changes, and a deferred check that is pending still runs at the commit.",
+        "sql.md", "Such a change does not validate its foreign keys again"),
     "exclusion-predicate": Intended(
         "The constraint goes with its column, as a partial index does. The released versions accept it.",
         "sql.md", "needs no `CASCADE` for an exclusion constraint that has the column only in its `WHERE`"),

@@ -15,7 +15,7 @@ ONLY_THEY_REFUSE = {
     "has pending trigger events": intended("pending-events"),
     "on partitioned table .* concurrently|NOT VALID foreign key on partitioned": intended("lenient-partitions"),
     r"operator does not exist: .*dom\d|function .*dom\d.* does not exist": intended("domain-operators"),
-    "cannot alter (type|table) .* because column .* uses": intended("stored-types-change"),
+    "cannot alter (type|table) .* because (default value for )?column .* uses": intended("stored-types-change"),
     "infinite recursion detected in policy": intended("policy-recursion"),
     "foreign key constraint .* cannot be implemented": intended("wider-foreign-key"),
     "unsafe use of new value": intended("new-enum-label"),
@@ -77,6 +77,14 @@ def keeps_type(ours, theirs):
     return all(own[table] == other[table] for table in own.keys() & other.keys())
 
 
+def retypes_in_vain(step, ours, theirs):
+    """Whether a column is altered to the type that it has, without USING. PostgreSQL has refused the step."""
+    table = re.match(r"ALTER TABLE (?:ONLY )?(\w+)|", str(step))[1]
+    own, other = ({row[2]: row[3] for row in side.catalog.get("columns", []) if row[0] == table} for side in (ours, theirs))
+    names = [part.split()[1] for part in (step.parts if table else ()) if " TYPE " in part and " USING " not in part]
+    return any(own.get(name) == other.get(name) for name in names)
+
+
 def differ_in_index_names(ours, theirs):
     """Whether the catalogs differ, but only in the names of partitions' indexes and keys."""
     def unnamed(side):
@@ -113,6 +121,8 @@ def is_excused(step, ours, theirs):
                    ) and intended("exclusion-predicate")
     if "DROP ATTRIBUTE" in str(step) and ours.outcome.error in ("23505", "23P01") and not theirs.outcome.error:
         return intended("keys-after-dropped-attribute")
+    if theirs.outcome.error == "23503" and not ours.outcome.error and retypes_in_vain(step, ours, theirs):
+        return intended("same-type-keeps-keys")
     if "used by a view" in message and keeps_type(ours, theirs):
         return intended("same-type-under-view")
     # These are faults of PostgreSQL; the second is of generated columns of domains in partitioned tables.
