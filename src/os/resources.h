@@ -16,6 +16,8 @@ typedef struct DiskSpace {
 double resources_cpu_seconds(void);
 /* Zeros if the path cannot be examined. */
 DiskSpace resources_disk_space(const char *path);
+/* The disk space that a directory and all below it take; what cannot be examined counts as 0. */
+uint64_t resources_tree_bytes(const char *path);
 
 /* Less than a tenth is left, and less than 20 GiB: time to warn. */
 static inline bool disk_space_is_low(DiskSpace disk)

@@ -197,7 +197,6 @@ static Status discard(Ctx *ctx, Replica *self, Scope *scratch)
     Status st = OK;
     const char *removed = scope_printf(scratch, "%s/removed", self->sets_dir),
                *dir = dir_of(self, scratch);
-    uint64_t available_bytes = resources_disk_space(self->sets_dir).available_bytes;
     bool exists;
 
     if (close_group(ctx, self) != OK)
@@ -213,10 +212,9 @@ static Status discard(Ctx *ctx, Replica *self, Scope *scratch)
     if (!exists)
         goto done;
     TRY(files_sync_dir(ctx, files_os(), self->sets_dir));
+    uint64_t bytes = resources_tree_bytes(removed);
     TRY(files_remove_tree(ctx, files_os(), removed));
-    uint64_t now_bytes = resources_disk_space(self->sets_dir).available_bytes;
-    monitor_note_freed(self->participant.service->monitor,
-                       now_bytes - MIN(now_bytes, available_bytes));
+    monitor_note_freed(self->participant.service->monitor, bytes);
     on_log(self, "deleted this node's replica");
 done:
     return st;
