@@ -36,10 +36,14 @@ typedef struct RestoreResult {
 Status backup_restore(Ctx *ctx, Repository *repository, const RestoreOptions *options, Meter *meter,
                       RestoreResult *out);
 
-/* The newest timestamp up to `limit_ts` that can be restored. `timeline` is as in RestoreOptions.
- */
-Status backup_reach(Ctx *ctx, Repository *repository, uint64_t timeline, Timestamp limit_ts,
-                    Timestamp *out);
+typedef struct ReachOptions {
+    uint64_t timeline;  /* as in RestoreOptions */
+    Timestamp limit_ts; /* 0: none */
+    bool stops_at_gap;  /* instead of failing where a segment of the archive is missing */
+} ReachOptions;
+
+/* The newest timestamp that can be restored. */
+Status backup_reach(Ctx *ctx, Repository *repository, ReachOptions options, Timestamp *out);
 
 typedef struct BackupCounts {
     uint32_t backups, chunks, segments;

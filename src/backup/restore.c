@@ -17,6 +17,7 @@ typedef struct Restore {
     Meter *meter;
     RestoreResult *result;
     Timestamp target_ts;
+    bool stops_at_gap;
     Archive archive;
     const TimelineHistory *history;
     BackupManifest manifest;
@@ -74,7 +75,7 @@ static Status choose_segments(Ctx *ctx, Restore *restore)
         bool reached = walk.ts >= needed_ts;
 
         st = archive_walk_next(ctx, &walk, &segment);
-        if (st != OK && reached) {
+        if (st != OK && (reached || (st == E_UNDEFINED_FILE && restore->stops_at_gap))) {
             error_clear(ctx);
             return OK;
         }
@@ -220,21 +221,21 @@ done:
     return st;
 }
 
-Status backup_reach(Ctx *ctx, Repository *repository, uint64_t timeline, Timestamp limit_ts,
-                    Timestamp *out)
+Status backup_reach(Ctx *ctx, Repository *repository, ReachOptions options, Timestamp *out)
 {
     Status st = OK;
     Restore restore = {.repository = repository,
-                       .options = &(RestoreOptions){.timeline = timeline},
+                       .options = &(RestoreOptions){.timeline = options.timeline},
                        .result = &(RestoreResult){0},
-                       .target_ts = limit_ts};
+                       .target_ts = options.limit_ts ? options.limit_ts : TIMESTAMP_MAX,
+                       .stops_at_gap = options.stops_at_gap};
 
     TRY(archive_list(ctx, repository, &restore.archive));
     TRY(choose_backup(ctx, &restore));
     TRY(choose_segments(ctx, &restore));
     *out = restore.chain.count ? archive_segment_end(restore.history, &array_last(&restore.chain))
                                : restore.manifest.checkpoint.end_ts;
-    *out = MIN(*out, limit_ts);
+    *out = MIN(*out, restore.target_ts);
 done:
     return st;
 }

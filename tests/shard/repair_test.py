@@ -229,6 +229,32 @@ def test_a_backup_that_is_older_than_the_shards(program):
         expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
 
 
+def test_an_archive_with_a_gap(program):
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        first, data = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data', replicas = 1"))
+        succeed(cluster, "backup", first.url, "--to", archive)
+
+        def insert_and_list_segments(k):
+            first.rows(f"INSERT INTO t VALUES ({k}, -{k})")
+            now = first.rows("SELECT clock_timestamp()")[0][0]
+            await_value(cluster, f"SELECT dbaspot_cluster_backup_reach(1, '') > '{now}'", "t")
+            return {path for path in archive.glob("set-*/log/**/*") if path.is_file()}
+        kept = insert_and_list_segments(301)
+        lost = insert_and_list_segments(302) - kept
+        insert_and_list_segments(303)
+        data.kill()
+        for path in lost:
+            path.unlink(missing_ok=True)
+        cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        succeed(cluster, "cluster", "repair", first.url, "--force")
+        expect_equal(cluster.rows("SELECT count(*), max(k) FROM t"), [["301", "301"]])
+
+
 def test_shards_that_came_after_the_backup(program):
     """Their rows were in the home group, in other shards of the set, or in other sets. Some sets are younger than the backup."""
     flags = (*FLAGS, "--replication-factor", "1", "--cluster-replace-after", "1h", "--auto-shard-size", "1MB")

@@ -72,8 +72,9 @@ done:
     return st;
 }
 
-static Status check_replica(Ctx *ctx, const Recovery *self, SetId id, const SetInfo *set,
-                            bool *exists)
+/* *problem is NULL if the node has a replica of the set's present incarnation. */
+static Status examine_replica(Ctx *ctx, const Recovery *self, SetId id, const SetInfo *set,
+                              bool *exists, const char **problem)
 {
     Status st = OK;
     char *dir = mem_printf("%s/" NODE_SETS_DIR "/%u", self->home->dir, id);
@@ -85,18 +86,42 @@ static Status check_replica(Ctx *ctx, const Recovery *self, SetId id, const SetI
         TRY(node_is_cluster_member(ctx, dir, &is_member));
     if (is_member)
         TRY(cluster_read_incarnation(ctx, dir, &incarnation));
-    if (self->shards->is_stale[id] || (*exists && incarnation >= set->incarnation))
-        goto done;
-    st = error_raise(ctx, E_CONFIG_FILE,
-                     *exists ? "this node's replica of set %u is older than a repair of that set"
-                             : "this node has no replica of the shards in set %u",
-                     id);
-    error_hint(ctx,
-               "Copy \"%s\" from another stopped node and repeat the command, or restore a backup. "
-               "With --stale-sets %u the other shards are recovered all the same.",
-               dir, id);
+    *problem = !*exists                         ? "has no replica here"
+               : incarnation < set->incarnation ? "has a replica that is older than a repair"
+                                                : NULL;
 done:
     mem_free(dir);
+    return st;
+}
+
+static Status check_replicas(Ctx *ctx, const Recovery *self, const SetTable *table,
+                             const bool *is_used, bool exists[SETS_MAX])
+{
+    Status st = OK;
+    StrBuf problems = {0}, ids = {0};
+
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        const char *problem = NULL;
+
+        if (is_used[id])
+            TRY(examine_replica(ctx, self, id, &table->sets[id], &exists[id], &problem));
+        if (!problem || self->shards->is_stale[id])
+            continue;
+        strbuf_printf(&problems, "%sset %u %s", ids.len ? "; " : "", id, problem);
+        strbuf_printf(&ids, "%s%u", ids.len ? "," : "", id);
+    }
+    if (ids.len == 0)
+        goto done;
+    st = error_raise(ctx, E_CONFIG_FILE, "%s", strbuf_c(&problems));
+    error_hint(ctx,
+               "Copy their directories in \"" NODE_SETS_DIR
+               "\" from other stopped nodes and repeat the "
+               "command, or restore a backup. With --stale-sets %s the other shards are recovered "
+               "all the same.",
+               strbuf_c(&ids));
+done:
+    strbuf_free(&problems);
+    strbuf_free(&ids);
     return st;
 }
 
@@ -108,8 +133,8 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
     bool exists[SETS_MAX] = {0};
     Status st = add_records(ctx, self->home->storage, records);
 
-    for (SetId id = 1; st == OK && id < SETS_MAX; id++)
-        st = is_used[id] ? check_replica(ctx, self, id, &table->sets[id], &exists[id]) : OK;
+    if (st == OK)
+        st = check_replicas(ctx, self, table, is_used, exists);
     for (SetId id = 1; st == OK && id < SETS_MAX; id++)
         st = exists[id] ? copy_set(ctx, self->home, merge, id, records) : OK;
     writeset_free(records);

@@ -65,8 +65,10 @@ static Status find_own_reach(Ctx *ctx, Repository *repository, const SetInfo *se
 {
     Status st = parts_open(ctx, repository, set->database_id, part);
 
-    return st == OK ? unless_missing(ctx, backup_reach(ctx, *part, 0, TIMESTAMP_MAX, out), out)
-                    : st;
+    return st == OK
+               ? unless_missing(
+                     ctx, backup_reach(ctx, *part, (ReachOptions){.stops_at_gap = true}, out), out)
+               : st;
 }
 
 /* A copy of this database has another timeline, and its backups must not supply rows. */
@@ -80,7 +82,7 @@ Status refill_reach(Ctx *ctx, Repository *repository, const TimelineHistory *hom
     if (*out)
         return OK;
     TRY(repository_check_owner(ctx, repository, home));
-    TRY(backup_reach(ctx, repository, timeline_current(home)->id, TIMESTAMP_MAX, out));
+    TRY(backup_reach(ctx, repository, (ReachOptions){timeline_current(home)->id, 0, true}, out));
     if (*out >= set->founded_ts)
         *out = 0;
 done:
@@ -154,11 +156,11 @@ done:
 }
 
 static Status read_home(Ctx *ctx, Filling *self,
-                        Status (*read)(Ctx *ctx, Filling *self, Node *home))
+                        Status (*visit)(Ctx *ctx, Filling *self, Node *home))
 {
     for (;;) {
         Coordinator *coordinator = shard_borrow_node(self->refill->service);
-        Status st = coordinator ? read(ctx, self, coordinator->node) : STATUS_RETRY;
+        Status st = coordinator ? visit(ctx, self, coordinator->node) : STATUS_RETRY;
 
         scope_reset(self->scratch);
         if (coordinator)
@@ -337,7 +339,8 @@ static Status visit_backup(Ctx *ctx, Filling *self, Repository *repository,
     *is_visited = false;
     if (repository == self->refill->repository)
         options.timeline = timeline_current(&self->history)->id;
-    TRY(backup_reach(ctx, repository, options.timeline, self->ts, &options.at_ts));
+    TRY(backup_reach(ctx, repository, (ReachOptions){options.timeline, self->ts, true},
+                     &options.at_ts));
     TRY(files_remove_tree(ctx, files_os(), self->source_dir));
     TRY(backup_restore(ctx, repository, &options, &(Meter){0}, &(RestoreResult){0}));
     *is_visited = true;
@@ -426,9 +429,10 @@ Status refill_restore(Ctx *ctx, const Refill *refill, const char **lacking)
     if (!self.has_own_backup)
         TRY(refill_reach(ctx, refill->repository, &self.history, refill->set, &self.ts));
     if (self.has_own_backup || self.ts == 0) /* which then says what is missing */
-        TRY(backup_restore(ctx, part,
-                           &(RestoreOptions){.dir = refill->dir, .settings = refill->settings},
-                           &(Meter){0}, &(RestoreResult){0}));
+        TRY(backup_restore(
+            ctx, part,
+            &(RestoreOptions){.dir = refill->dir, .at_ts = self.ts, .settings = refill->settings},
+            &(Meter){0}, &(RestoreResult){0}));
     TRY(read_home(ctx, &self, find_targets));
     if (self.targets.count || !self.has_own_backup)
         TRY(fill_targets(ctx, &self));

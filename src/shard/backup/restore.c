@@ -60,7 +60,8 @@ static Status copy_stale_set(Ctx *ctx, const Restoration *self, Merge *merge, Se
 {
     Scope *scope = self->repository->scope;
     Timestamp end_ts;
-    Status st = backup_reach(ctx, part, 0, self->ts, &end_ts);
+    Status st = backup_reach(ctx, part, (ReachOptions){.limit_ts = self->ts, .stops_at_gap = true},
+                             &end_ts);
 
     if (st == OK)
         st = copy_set(ctx, self, merge, id, part, end_ts);
@@ -90,7 +91,7 @@ static Status copy_sets(Ctx *ctx, void *arg, Merge *merge, const SetTable *table
             TRY(parts_open(ctx, self->repository, table->sets[id].database_id, &parts[id]));
         if (parts[id] && !self->options->at_ts && !self->options->backup_id &&
             !self->shards->is_stale[id])
-            TRY(blame_set(ctx, id, backup_reach(ctx, parts[id], 0, TIMESTAMP_MAX, &end_ts)));
+            TRY(blame_set(ctx, id, backup_reach(ctx, parts[id], (ReachOptions){0}, &end_ts)));
         if (end_ts < wanted_ts - LAG_TS_USUAL)
             warn(self, scope_printf(self->repository->scope,
                                     "the archive of set %u ends at %s, so all later commits are "
