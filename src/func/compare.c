@@ -204,12 +204,29 @@ KERNEL2(func_interval_gt, Interval, Interval, uint8_t, interval_compare(x, y) > 
 KERNEL2(func_uuid_gt, Uuid, Uuid, uint8_t, memcmp(&x, &y, sizeof x) > 0)
 KERNEL2(func_interval_ge, Interval, Interval, uint8_t, interval_compare(x, y) >= 0)
 KERNEL2(func_uuid_ge, Uuid, Uuid, uint8_t, memcmp(&x, &y, sizeof x) >= 0)
-KERNEL2(func_string_eq, StrView, StrView, uint8_t, strview_equal(&x, &y))
-KERNEL2(func_string_ne, StrView, StrView, uint8_t, !strview_equal(&x, &y))
-KERNEL2(func_string_lt, StrView, StrView, uint8_t, strview_compare(&x, &y) < 0)
-KERNEL2(func_string_le, StrView, StrView, uint8_t, strview_compare(&x, &y) <= 0)
-KERNEL2(func_string_gt, StrView, StrView, uint8_t, strview_compare(&x, &y) > 0)
-KERNEL2(func_string_ge, StrView, StrView, uint8_t, strview_compare(&x, &y) >= 0)
+
+/* The view of a NULL may point anywhere (TYPES-4). */
+#define STRING_KERNEL(name, expr)                                                     \
+    Status name(KERNEL_PARAMS)                                                        \
+    {                                                                                 \
+        const StrView *a = args[0]->values, *b = args[1]->values;                     \
+        const uint64_t *validity = out->validity;                                     \
+        uint8_t *r = out->values;                                                     \
+        if (validity) {                                                               \
+            KERNEL2_LOOPS(StrView, StrView, r[i] = bitmap_get(validity, i) && (expr)) \
+        } else {                                                                      \
+            KERNEL2_LOOPS(StrView, StrView, r[i] = (expr))                            \
+        }                                                                             \
+        return OK;                                                                    \
+    }
+
+STRING_KERNEL(func_string_eq, strview_equal(&x, &y))
+STRING_KERNEL(func_string_ne, !strview_equal(&x, &y))
+STRING_KERNEL(func_string_lt, strview_compare(&x, &y) < 0)
+STRING_KERNEL(func_string_le, strview_compare(&x, &y) <= 0)
+STRING_KERNEL(func_string_gt, strview_compare(&x, &y) > 0)
+STRING_KERNEL(func_string_ge, strview_compare(&x, &y) >= 0)
+
 MOMENT_KERNEL(func_moment_eq, ==)
 MOMENT_KERNEL(func_moment_ne, !=)
 MOMENT_KERNEL(func_moment_lt, <)

@@ -90,12 +90,37 @@ static void operators_are_consistent(void **state UNUSED)
     scope_close(scope);
 }
 
+/* Such a view is left over from an earlier batch, whose memory is gone. */
+static void comparisons_do_not_follow_the_view_of_a_null(void **state UNUSED)
+{
+    static const char *const names[] = {"=", "<>", "<", "<=", ">", ">="};
+    static const char text[] = "longer than a view holds";
+    StrView left[2], right[2];
+    uint64_t validity = 1;
+    uint8_t results[2];
+
+    left[0] = left[1] = right[0] = right[1] = strview_make(text, strlen(text));
+    right[1].ptr = NULL;
+    Vector a = {.type = sql_type(OID_TEXT), .phys = PHYS_STRING, .values = left}, b = a;
+    b.values = right;
+    b.validity = &validity;
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        const FuncInfo *func = operator_exact(names[i], OID_TEXT, OID_TEXT)->func;
+        Vector out = {.type = sql_type(OID_BOOL), .values = results, .validity = &validity};
+
+        assert_int_equal(
+            func->kernel(&(FuncCall){.func = func}, (const Vector *[]){&a, &b}, 2, &out), OK);
+        assert_int_equal(results[0], strchr(names[i], '=') != NULL);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(functions_are_consistent),
         cmocka_unit_test(overloads_are_distinct),
         cmocka_unit_test(operators_are_consistent),
+        cmocka_unit_test(comparisons_do_not_follow_the_view_of_a_null),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
