@@ -131,7 +131,8 @@ Status admin_write_events(Session *session, Ctx *ctx, RowWriter *writer)
     Status st = OK;
     Storage *storage = session_node(session)->storage;
     Scope *scope = scope_open(NULL, "events");
-    Snapshot snapshot = {.read_ts = TIMESTAMP_MAX, .view = storage_view_pin(storage)};
+    Snapshot snapshot = {.read_ts = storage_durable_ts(storage),
+                         /* a leader can lose the rest */ .view = storage_view_pin(storage)};
     RawScan *scan;
     Str key, row;
 
