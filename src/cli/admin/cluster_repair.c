@@ -218,15 +218,17 @@ done:
     ctx_free(&ctx);
 }
 
-Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client, const ClusterArguments *given)
+Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
+                          const ClusterArguments *arguments)
 {
     Status st = OK;
-    ClusterArguments *arguments = scope_new(scope, ClusterArguments);
+    ClusterArguments resolved = *arguments;
     LostSets sets = {0};
 
-    *arguments = *given;
-    if (given->backup && given->backup[0] && !strstr(given->backup, "://")) /* the nodes read it */
-        arguments->backup = files_absolute(scope, given->backup);
+    if (resolved.backup && resolved.backup[0] &&
+        !strstr(resolved.backup, "://")) /* nodes read it */
+        resolved.backup = files_absolute(scope, resolved.backup);
+    arguments = &resolved;
 
     TRY(find_lost_sets(ctx, scope, client, arguments, &sets));
     for (uint32_t i = 0; i < sets.count; i++)

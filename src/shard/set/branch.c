@@ -278,7 +278,8 @@ static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
     } else if (op.kind <= ROW_OP_ERASE) {
         TRY(txn_branch_row(ctx, branch->txn, &op, &flag, &verdict));
     } else {
-        note_savepoint(branch, mark);
+        if (result->stop != ROWS_WAIT) /* else it is noted, and a grant may be adding a lock */
+            note_savepoint(branch, mark);
         st = apply_checked(ctx, call, &op, &result->stop);
         return st == OK && op.kind >= ROW_OP_FETCH && result->stop != ROWS_WAIT
                    ? fetch(ctx, call, &op, mark, result)
