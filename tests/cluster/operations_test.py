@@ -57,7 +57,7 @@ class Operator:
         self.ids = {}
         self.tables = 0
         self.addresses = 100
-        self.is_cut = False
+        self.cut = []  # the two nodes that cannot reach each other
         self.lost = set()  # nodes that never return
 
     # --- helpers
@@ -97,12 +97,16 @@ class Operator:
     def victim(self):
         """A node that may stop according to can-stop, which also vouches for the checked data."""
         node = self.random.choice(self.running())
-        if self.is_cut or any((other.disk / "ballast").exists() for other in self.cluster.nodes) or not self.id_of(node):
+        if self.cut or any((other.disk / "ballast").exists() for other in self.cluster.nodes) or not self.id_of(node):
             return None
         result = self.cluster.run("cluster", "can-stop", node.url, "--wait", "2")
         risks = result.stderr.split("not safe: ")[-1].split("; ")
         return node if result.returncode == 0 or all(risk.strip().endswith("of 1 voters live and caught up") and
                                                      risk.startswith("the shards") for risk in risks) else None
+
+    def mend_link(self):
+        command("nft", "delete table ip cut")
+        self.cut = []
 
     def side_table(self):
         tables = [row[0] for row in self.attempt(USER_TABLES) or [] if row[0].startswith("side")]
@@ -148,6 +152,8 @@ class Operator:
     def address_change(self):
         running = self.running()
         nodes = self.random.sample(running, self.random.choice((1, 2, len(running))))
+        if set(nodes) & set(self.cut):  # the cut is between their old addresses
+            self.mend_link()
         for node in nodes:
             node.kill()
             self.addresses = self.addresses % 150 + 101
@@ -158,11 +164,11 @@ class Operator:
             self.start(node)
 
     def partial_partition(self):
-        if not self.is_cut and len(self.running()) == len(self.cluster.nodes) and self.victim():
+        if not self.cut and len(self.running()) == len(self.cluster.nodes) and self.victim():
             a, b = self.random.sample(self.running(), 2)
             command("nft", "table ip cut { chain input { type filter hook input priority 0; "
                            f"ip saddr {a.host} ip daddr {b.host} drop; ip saddr {b.host} ip daddr {a.host} drop; }}; }}")
-            self.is_cut = True
+            self.cut = [a, b]
 
     def clock_jump(self):
         self.cluster.nodes[0].shift_clock(self.random.choice((-86400, 600, 86400)))
@@ -228,9 +234,8 @@ class Operator:
         if kinds & {"cannot_write", "disk_low", "node_down", "no_quorum"}:
             for node in self.cluster.nodes:
                 (node.disk / "ballast").unlink(missing_ok=True)
-        if self.is_cut and kinds & {"link_cut", "node_down"}:
-            command("nft", "delete table ip cut")
-            self.is_cut = False
+        if self.cut and kinds & {"link_cut", "node_down"}:
+            self.mend_link()
         if "clock_wrong" in kinds:
             for node in self.cluster.nodes:
                 node.shift_clock(0)
@@ -246,7 +251,7 @@ class Operator:
         if len(self.cluster.nodes) < SIZE:
             self.join()
         time.sleep(0.3)
-        return not kinds and not self.is_cut and not self.lost and self.is_whole()
+        return not kinds and not self.cut and not self.lost and self.is_whole()
 
     def repair(self, reporter):
         """Only sets of one replica may be lost, since can-stop has vouched for the others."""
