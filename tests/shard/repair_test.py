@@ -329,6 +329,30 @@ def test_rows_that_are_older_than_their_constraints(program):
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state IN ('repairing', 'unavailable')", "0")
 
 
+def test_a_replica_whose_members_have_all_left(program):
+    """Nobody that it knows can tell it that it was removed, and its node is needed again."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        first = cluster.add()
+        absent, *known = (cluster.add("--region", "data") for _ in range(3))
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data', shards = 3"))
+        cluster.await_health()
+        ids = [node.id() for node in (absent, *known)]
+        absent.kill()
+        later = [cluster.add("--region", "data") for _ in range(3)]
+        await_value(cluster, f"SELECT count(*) FROM dbaspot.sets WHERE {ids[0]} = ANY (replicas)", "0")
+        for node, node_id in zip(known, ids[1:], strict=True):
+            first.admin("drain", node_id)
+            await_value(cluster, f"SELECT count(*) FROM dbaspot.sets WHERE {node_id} = ANY (replicas)", "0")
+            first.admin("remove", node_id)
+            node.exit_code()
+            cluster.nodes.remove(node)
+        later[0].kill()
+        absent.start().ready()
+        await_value(cluster, f"SELECT bool_and({ids[0]} = ANY (healthy_replicas)) FROM dbaspot.sets WHERE has_shards", "t")
+        expect_equal(cluster.value("SELECT count(*) FROM t"), "300")
+
+
 def test_a_damaged_replica_is_fetched_again(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         leader, follower, other = cluster.roles()

@@ -12,6 +12,8 @@
 #define REOPEN_NS        (2000 * SHARD_MS_NS)
 /* After a failure it must work for this long. */
 #define PROBATION_NS     (5000 * SHARD_MS_NS)
+/* Longer than a leader's report can lag behind its members. */
+#define OUTCAST_NS       (5000 * SHARD_MS_NS)
 /* A node has about as many replicas as its tables have copies, beside the home group. */
 #define MEMORY_SHARE     4
 #define MEMORY_BYTES_MIN ((size_t)64 << 20)
@@ -148,6 +150,7 @@ static Status open_group(Ctx *ctx, Replica *self, const ReplicaOrders *orders)
     if (!self->is_on_disk)
         self->incarnation = orders->set.incarnation;
     self->opened_ns = clock_mono_ns();
+    self->outcast_ns = 0;
     TRY(make_settings(ctx, self, orders, &self->settings));
     self->is_on_disk = true;
     TRY(cluster_open_set(ctx, *self->participant.service->home, &opening, self->settings, &host,
@@ -293,15 +296,39 @@ static void refound(Ctx *ctx, Replica *self, const ReplicaOrders *orders)
 
 // --- supervision --------------------------------------------------------------------------------
 
-/* A replica that cannot be opened does not hear that it was removed. One that is damaged is fetched
-   again, if the others are a healthy majority. */
-static bool is_dispensable(const Replica *self, const ReplicaOrders *orders)
+/* NULL unless the set's leader has reported its members. */
+static const GroupStanding *find_led_group(const Replica *self, const ReplicaOrders *orders)
 {
     const Standing *standing = health_assess(self->participant.service, orders->scratch);
     const GroupStanding *group =
         self->id <= standing->facts.table.last ? &standing->groups[self->id] : NULL;
 
-    if (!group || !group->leader || !group->view || !group->view->is_leading)
+    return group && group->leader && group->view && group->view->is_leading ? group : NULL;
+}
+
+/* A member that was removed while its node was down hears that only from the members that it knows,
+   and they may all have left since. Until it is deleted, its node cannot join the set again. */
+static bool is_outcast(Replica *self, const ReplicaOrders *orders)
+{
+    ClusterView view = cluster_view(self->group);
+    const GroupStanding *group = view.self && !view.leader ? find_led_group(self, orders) : NULL;
+
+    if (!group || self->incarnation != orders->set.incarnation ||
+        health_seat(group, orders->node) ||
+        !health_is_majority_without(group, &group->healthy, orders->node))
+        self->outcast_ns = 0;
+    else if (!self->outcast_ns)
+        self->outcast_ns = clock_mono_ns();
+    return self->outcast_ns && clock_mono_ns() - self->outcast_ns > OUTCAST_NS;
+}
+
+/* A replica that cannot be opened does not hear that it was removed. One that is damaged is fetched
+   again, if the others are a healthy majority. */
+static bool is_dispensable(const Replica *self, const ReplicaOrders *orders)
+{
+    const GroupStanding *group = find_led_group(self, orders);
+
+    if (!group)
         return false;
     if (self->failure == E_DATA_CORRUPTED &&
         health_is_majority_without(group, &group->healthy, orders->node))
@@ -372,6 +399,8 @@ void replica_supervise(Ctx *ctx, Replica *self, const ReplicaOrders *orders)
                                               : close_group(ctx, self);
     } else if (!self->group) {
         st = open_if_wanted(ctx, self, orders);
+    } else if (is_outcast(self, orders)) {
+        st = discard(ctx, self, orders->scratch);
     } else {
         watch_group(self);
     }

@@ -23,7 +23,8 @@ typedef struct Replica {
     bool is_on_disk;
     _Atomic bool has_stopped;
     int64_t opened_ns, reopen_ns;
-    Status failure; /* that stopped it, until it has worked again for a while */
+    int64_t outcast_ns; /* since when its set has had a leader and no seat for it; 0: not so */
+    Status failure;     /* that stopped it, until it has worked again for a while */
     Refounding *refounding;
     uint32_t refounding_for, prepared_for; /* incarnations */
     SetReport report; /* under the mutex of Replicas; no voters: this node does not lead */
