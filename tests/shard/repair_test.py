@@ -255,6 +255,36 @@ def test_an_archive_with_a_gap(program):
         expect_equal(cluster.rows("SELECT count(*), max(k) FROM t"), [["301", "301"]])
 
 
+def test_an_archive_that_has_older_shard_maps_than_shards(program):
+    """The home group's log ends before a move, and the set's after it. The moved shards are kept."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        first, _ = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data', replicas = 1"))
+        succeed(cluster, "backup", first.url, "--to", archive)
+
+        def segments(pattern):
+            now = first.rows("SELECT clock_timestamp()")[0][0]
+            await_value(cluster, f"SELECT bool_and(coalesce(dbaspot_cluster_backup_reach(id, '') > '{now}', false)) FROM dbaspot.sets", "t")
+            return {path for path in archive.glob(pattern) if path.is_file()}
+        kept = segments("log/**/*")
+        younger = cluster.add("--region", "data")
+        await_value(cluster, "SELECT count(DISTINCT leader) FROM dbaspot.shards WHERE rows > 0", "2")
+        cluster.await_shards()
+        first.rows("INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g")
+        kept |= segments("set-*/log/**/*")
+        first.rows("ALTER TABLE t ADD note text")
+        lost = (segments("log/**/*") | segments("set-*/log/**/*")) - kept
+        younger.kill()
+        for path in lost:
+            path.unlink(missing_ok=True)
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        succeed(cluster, "cluster", "repair", first.url, "--force")
+        expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
+
+
 def test_shards_that_came_after_the_backup(program):
     """Their rows were in the home group, in other shards of the set, or in other sets. Some sets are younger than the backup."""
     flags = (*FLAGS, "--replication-factor", "1", "--cluster-replace-after", "1h", "--auto-shard-size", "1MB")

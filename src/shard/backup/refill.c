@@ -283,7 +283,8 @@ done:
     return st;
 }
 
-static Status trace_targets(Ctx *ctx, void *arg, Node *home, Timestamp ts UNUSED)
+/* Maps that are older than the set's backup would make shards seem new that it has, with later rows. */
+static Status trace_targets(Ctx *ctx, void *arg, Node *home, Timestamp ts)
 {
     Status st = OK;
     Filling *self = arg;
@@ -295,7 +296,7 @@ static Status trace_targets(Ctx *ctx, void *arg, Node *home, Timestamp ts UNUSED
     for (uint32_t i = 0; i < self->targets.count; i++) {
         const Object *old = catalog_by_oid(catalog, self->targets.data[i].oid);
 
-        if (old && old->kind == OBJECT_TABLE)
+        if (ts == self->ts && old && old->kind == OBJECT_TABLE)
             TRY(trace_target(ctx, self, home->storage, sets, &self->targets.data[i],
                              ((const Table *)old)->relation_id));
         else
@@ -308,7 +309,7 @@ done:
 
 // --- the sets' backups --------------------------------------------------------------------------
 
-static Status copy_sources(Ctx *ctx, void *arg, Node *from, Timestamp ts UNUSED)
+static Status copy_sources(Ctx *ctx, void *arg, Node *from, Timestamp ts)
 {
     Status st = OK;
     Filling *self = arg;
@@ -319,6 +320,7 @@ static Status copy_sources(Ctx *ctx, void *arg, Node *from, Timestamp ts UNUSED)
         if (source->database_id != self->database_id)
             continue;
         source->is_done = true;
+        source->target->is_lacking |= ts < self->ts;
         st = copy_relation(ctx, self, source->target, from->storage, source->piece);
     }
     return st;
