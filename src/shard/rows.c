@@ -87,6 +87,17 @@ Status rows_write_sets(Ctx *ctx, Storage *storage, const SetTable *table)
     return st;
 }
 
+Status rows_read_map(Ctx *ctx, Scope *scope, Storage *home, RelationId relation, ShardMap **out)
+{
+    Str row = {0};
+    bool found;
+    Status st = rows_get(ctx, scope, home, &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)},
+                         &row, &found);
+
+    *out = NULL;
+    return st == OK && found ? shard_map_decode(ctx, scope, row, out) : st;
+}
+
 typedef struct Usage {
     Scope *scope;
     const SetTable *table;

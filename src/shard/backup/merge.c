@@ -180,6 +180,8 @@ static Status repair_indexes(Ctx *ctx, Merge *merge, const TableList *lacking,
                                       table_full_name(catalog, scope, doubted->data[i]),
                                       ctx->error.message));
         error_clear(ctx);
+        if (ctx_check_cancel(ctx) != OK)
+            return ctx->error.status;
     }
     return storage_wait_durable(ctx, merge->node->storage,
                                 storage_installed_ts(merge->node->storage));

@@ -91,24 +91,13 @@ done:
 
 // --- the present --------------------------------------------------------------------------------
 
-static Status read_map(Ctx *ctx, Scope *scope, Storage *home, RelationId relation, ShardMap **out)
-{
-    Str row = {0};
-    bool found;
-    Status st = rows_get(ctx, scope, home, &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)},
-                         &row, &found);
-
-    *out = NULL;
-    return st == OK && found ? shard_map_decode(ctx, scope, row, out) : st;
-}
-
 static Status add_target(Ctx *ctx, Filling *self, Storage *home, const Catalog *catalog,
                          const Table *table)
 {
     StrBuf *definition = scope_new(self->scope, StrBuf);
     bool is_here = false;
     ShardMap *map;
-    Status st = read_map(ctx, self->scope, home, table->relation_id, &map);
+    Status st = rows_read_map(ctx, self->scope, home, table->relation_id, &map);
 
     for (uint32_t i = 0; st == OK && map && i < map->count; i++)
         is_here |= map->shards[i].set == self->refill->id;
@@ -263,7 +252,7 @@ static Status trace_target(Ctx *ctx, Filling *self, Storage *home, const SetTabl
         return OK;
     }
     if (relation_is_sharded(old_relation))
-        TRY(read_map(ctx, self->scope, home, old_relation, &old));
+        TRY(rows_read_map(ctx, self->scope, home, old_relation, &old));
     for (uint32_t i = 0; i < target->map->count; i++) {
         const Shard *shard = &target->map->shards[i];
 
@@ -283,7 +272,8 @@ done:
     return st;
 }
 
-/* Maps that are older than the set's backup would make shards seem new that it has, with later rows. */
+/* Maps that are older than the set's backup would make shards seem new that it has, with later
+ * rows. */
 static Status trace_targets(Ctx *ctx, void *arg, Node *home, Timestamp ts)
 {
     Status st = OK;

@@ -23,18 +23,11 @@ typedef struct TableSearch {
 
 static Status is_in_sets(TableSearch *search, RelationId relation, bool *out)
 {
-    Status st = OK;
     ShardMap *map;
-    bool found;
-    Str row;
+    Status st = rows_read_map(search->ctx, search->scratch, search->home, relation, &map);
 
-    TRY(rows_get(search->ctx, search->scratch, search->home,
-                 &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)}, &row, &found));
-    if (found)
-        TRY(shard_map_decode(search->ctx, search->scratch, row, &map));
-    for (uint32_t i = 0; found && i < map->count; i++)
+    for (uint32_t i = 0; st == OK && map && i < map->count; i++)
         *out |= search->sets[map->shards[i].set];
-done:
     return st;
 }
 

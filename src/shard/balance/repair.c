@@ -3,7 +3,6 @@
 // Repairs a set that has lost its quorum. The operator's command begins a new incarnation, whose
 // founder starts from a replica, a backup or nothing (set/refounding.h). What it then holds may be
 // older than the catalog and than the other sets, so its pieces and indexes are put right.
-
 #include "catalog/property/stale.h"
 #include "node/piece.h"
 #include "shard/backup/refill.h"
@@ -240,7 +239,6 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
     shard_log(self->service, "repairing set %u from %s", set, sources[repair.source]);
     events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
                "began to repair set %u from %s", set, sources[repair.source]);
-
 done:
     scope_close(scope);
     return st;

@@ -25,8 +25,12 @@ typedef struct ShardMap {
     Shard *shards;
 } ShardMap;
 
+typedef struct Storage Storage;
+
 void shard_map_encode(StrBuf *out, const ShardMap *map);
 Status shard_map_decode(Ctx *ctx, Scope *scope, Str encoded, ShardMap **out);
+/* rows.c: the relation's newest map, outside transactions. *out is NULL if it has none. */
+Status rows_read_map(Ctx *ctx, Scope *scope, Storage *home, RelationId relation, ShardMap **out);
 const Shard *shard_map_at_slot(const ShardMap *map, uint32_t slot);
 const Shard *shard_map_at_key(Scope *scratch, const ShardMap *map, Str key);
 /* Where its shards belong, without pieces; count 0: no set is ready. */
