@@ -33,7 +33,7 @@ static Status fail_no_timeline(Ctx *ctx, const Archive *archive, uint64_t id)
                        archive->repository->store->location);
 }
 
-Status archive_list(Ctx *ctx, Repository *repository, Archive *out)
+static Status list(Ctx *ctx, Repository *repository, bool with_heads, Archive *out)
 {
     Status st = OK;
     ArchiveSegments heads = {0}, *segments = &out->segments;
@@ -44,7 +44,7 @@ Status archive_list(Ctx *ctx, Repository *repository, Archive *out)
     TRY(repository_identify(ctx, repository, &database_id));
     TRY(repository_list_timelines(ctx, repository, &out->histories));
     /* Heads first: every segment before a head is then in the listing. */
-    for (uint32_t i = 0; i < out->histories.count; i++) {
+    for (uint32_t i = 0; with_heads && i < out->histories.count; i++) {
         array_push(repository->scope, &heads, (ArchiveSegment){0});
         TRY(repository_get_head(ctx, repository, timeline_current(&out->histories.data[i])->id,
                                 &array_last(&heads)));
@@ -65,6 +65,16 @@ Status archive_list(Ctx *ctx, Repository *repository, Archive *out)
     segments->count = kept;
 done:
     return st;
+}
+
+Status archive_list(Ctx *ctx, Repository *repository, Archive *out)
+{
+    return list(ctx, repository, true, out);
+}
+
+Status archive_list_present(Ctx *ctx, Repository *repository, Archive *out)
+{
+    return list(ctx, repository, false, out);
 }
 
 Status archive_find_history(Ctx *ctx, const Archive *archive, uint64_t id, Timestamp at_ts,

@@ -16,6 +16,8 @@ typedef struct Archive {
 } Archive;
 
 Status archive_list(Ctx *ctx, Repository *repository, Archive *out);
+/* Leaves out the heads whose segments are missing. */
+Status archive_list_present(Ctx *ctx, Repository *repository, Archive *out);
 /* The history with this id; with id 0, the newest one that existed at `at_ts`. */
 Status archive_find_history(Ctx *ctx, const Archive *archive, uint64_t id, Timestamp at_ts,
                             const TimelineHistory **out);

@@ -230,7 +230,8 @@ Status backup_reach(Ctx *ctx, Repository *repository, ReachOptions options, Time
                        .target_ts = options.limit_ts ? options.limit_ts : TIMESTAMP_MAX,
                        .stops_at_gap = options.stops_at_gap};
 
-    TRY(archive_list(ctx, repository, &restore.archive));
+    TRY(options.stops_at_gap ? archive_list_present(ctx, repository, &restore.archive)
+                             : archive_list(ctx, repository, &restore.archive));
     TRY(choose_backup(ctx, &restore));
     TRY(choose_segments(ctx, &restore));
     *out = restore.chain.count ? archive_segment_end(restore.history, &array_last(&restore.chain))

@@ -42,6 +42,14 @@ def restored_count(cluster, archive, table, *options):
     return int(succeed(cluster, "shell", node.data, "-Atc", f"SELECT count(*) FROM {table}")), said
 
 
+def archived_segments(cluster, pattern):
+    """Those of the archive, once every set's has all commits so far. An idle set's log advances only with the home group's."""
+    now = cluster.value("SELECT clock_timestamp()")
+    cluster.leader().rows(f"COMMENT ON SCHEMA public IS '{now}'")
+    await_value(cluster, f"SELECT bool_and(coalesce(dbaspot_cluster_backup_reach(id, '') > '{now}', false)) FROM dbaspot.sets", "t")
+    return {path for path in (cluster.directory / "archive").glob(pattern) if path.is_file()}
+
+
 def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
     with ShardedCluster(program, size=0, flags=FLAGS) as cluster:
         archive = cluster.directory / "archive"
@@ -240,9 +248,7 @@ def test_an_archive_with_a_gap(program):
 
         def insert_and_list_segments(k):
             first.rows(f"INSERT INTO t VALUES ({k}, -{k})")
-            now = first.rows("SELECT clock_timestamp()")[0][0]
-            await_value(cluster, f"SELECT dbaspot_cluster_backup_reach(1, '') > '{now}'", "t")
-            return {path for path in archive.glob("set-*/log/**/*") if path.is_file()}
+            return archived_segments(cluster, "set-*/log/**/*")
         kept = insert_and_list_segments(301)
         lost = insert_and_list_segments(302) - kept
         insert_and_list_segments(303)
@@ -255,6 +261,22 @@ def test_an_archive_with_a_gap(program):
         expect_equal(cluster.rows("SELECT count(*), max(k) FROM t"), [["301", "301"]])
 
 
+def test_an_archive_without_its_last_segment(program):
+    """The archive's head still names it."""
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive)
+        first, data = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        first.rows(TABLE.format("t", "regions = 'data', replicas = 1"))
+        succeed(cluster, "backup", first.url, "--to", archive)
+        archived_segments(cluster, "set-*/log/*")
+        data.stop()
+        reach = cluster.value("SELECT dbaspot_cluster_backup_reach(1, '')")
+        max(archive.glob("set-*/log/*")).unlink()
+        expect_equal(cluster.value(f"SELECT dbaspot_cluster_backup_reach(1, '') < '{reach}'"), "t")
+
+
 def test_an_archive_that_has_older_shard_maps_than_shards(program):
     """The home group's log ends before a move, and the set's after it. The moved shards are kept."""
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
@@ -265,18 +287,14 @@ def test_an_archive_that_has_older_shard_maps_than_shards(program):
         first.rows(TABLE.format("t", "regions = 'data', replicas = 1"))
         succeed(cluster, "backup", first.url, "--to", archive)
 
-        def segments(pattern):
-            now = first.rows("SELECT clock_timestamp()")[0][0]
-            await_value(cluster, f"SELECT bool_and(coalesce(dbaspot_cluster_backup_reach(id, '') > '{now}', false)) FROM dbaspot.sets", "t")
-            return {path for path in archive.glob(pattern) if path.is_file()}
-        kept = segments("log/**/*")
+        kept = archived_segments(cluster, "log/**/*")
         younger = cluster.add("--region", "data")
         await_value(cluster, "SELECT count(DISTINCT leader) FROM dbaspot.shards WHERE rows > 0", "2")
         cluster.await_shards()
         first.rows("INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g")
-        kept |= segments("set-*/log/**/*")
+        kept |= archived_segments(cluster, "set-*/log/**/*")
         first.rows("ALTER TABLE t ADD note text")
-        lost = (segments("log/**/*") | segments("set-*/log/**/*")) - kept
+        lost = archived_segments(cluster, "**/log/**/*") - kept
         younger.kill()
         for path in lost:
             path.unlink(missing_ok=True)
