@@ -17,6 +17,7 @@
 
 #define FRAME_BYTES ((size_t)4 << 20)
 #define DRAIN_NS    INT64_C(10000000000)
+#define NAP_NS      INT64_C(1000000000)
 
 struct Archiver {
     Node *node;
@@ -233,6 +234,16 @@ done:
     return st;
 }
 
+static void rest(Archiver *archiver)
+{
+    int64_t due_ns = clock_mono_ns() + archiver->interval_ns;
+
+    for (int64_t now_ns; (now_ns = clock_mono_ns()) < due_ns &&
+                         !event_is_set(&archiver->stopping) &&
+                         !atomic_exchange(&archiver->link->is_awaited, false);)
+        event_wait_until(&archiver->stopping, MIN(due_ns, now_ns + NAP_NS));
+}
+
 static void run(void *arg)
 {
     Archiver *archiver = arg;
@@ -250,7 +261,7 @@ static void run(void *arg)
             if (retention_hold(&ctx, archiver->storage, ARCHIVE_SLOT, 0, &held_ts) != OK)
                 error_clear(&ctx);
         }
-        event_wait_until(&archiver->stopping, clock_mono_ns() + archiver->interval_ns);
+        rest(archiver);
     }
     forget_position(archiver);
     event_set(&archiver->stopped);

@@ -147,13 +147,13 @@ bool engine_is_reopening(const Engine *engine)
     return engine->reopenings > 0;
 }
 
-Storage *engine_borrow(Engine *engine)
+Node *engine_borrow(Engine *engine)
 {
     mutex_lock(&engine->mutex);
-    Storage *storage = engine->node && !engine->reopenings ? node_storage(engine->node) : NULL;
-    engine->borrowers += storage != NULL;
+    Node *node = engine->reopenings ? NULL : engine->node;
+    engine->borrowers += node != NULL;
     mutex_unlock(&engine->mutex);
-    return storage;
+    return node;
 }
 
 void engine_return(Engine *engine)

@@ -36,10 +36,10 @@ ClusterRole engine_role(const Engine *engine);
 uint64_t engine_applied_index(const Engine *engine);
 uint64_t engine_passed_ticket(const Engine *engine);
 Timestamp engine_synced_ts(const Engine *engine);
-/* It is replacing its Node, or waits to: borrowers must return the storage. */
+/* It is replacing its Node, or waits to: borrowers must return it. */
 bool engine_is_reopening(const Engine *engine);
 /* NULL: there is none now. */
-Storage *engine_borrow(Engine *engine);
+Node *engine_borrow(Engine *engine);
 void engine_return(Engine *engine);
 
 /* Opens a member's database as a replica, after installing a snapshot that waits. */

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
+#include "session/monitor/replication.h"
 #include "storage/export/checkpoint.h"
 #include "storage/keys/keyring.h"
 
@@ -13,6 +14,8 @@
 #define SILENCE_MS  15000u
 #define POLL_MS     50u
 #define RETRY_NS    (1000 * MS_NS)
+/* Less than SILENCE_MS. */
+#define ARCHIVE_NS  (5000 * MS_NS)
 
 typedef struct Transfer {
     struct Transfer *next;
@@ -94,26 +97,41 @@ static Status reject_input(Ctx *ctx, Link *link UNUSED)
     return error_raise(ctx, E_PROTOCOL_VIOLATION, "unexpected input");
 }
 
+/* The receiver will have no log from before the snapshot. If it took over before the archive had
+   reached that point, the archive would have a gap. */
+static Status await_archive(Transfer *transfer, ReplicationLink *archive, Timestamp ts)
+{
+    Status st = OK;
+    int64_t deadline_ns = clock_mono_ns() + ARCHIVE_NS;
+
+    link_expect_frame(transfer->link, SILENCE_MS);
+    archive->is_awaited = true;
+    while (st == OK && replication_link_is_behind(archive, ts) && clock_mono_ns() < deadline_ns)
+        st = poll_link(transfer, UV_RUN_ONCE);
+    return st;
+}
+
 /* The checkpoint may be ahead of transfer->point, which is harmless (REPLICA-2). */
 static Status serve(Transfer *transfer)
 {
     static const LinkEvents events = {.received = reject_input, .failed = on_failed};
     Status st = OK;
     Cluster *cluster = transfer->cluster;
-    Storage *storage = engine_borrow(cluster->engine);
+    Node *node = engine_borrow(cluster->engine);
     Checkpoint *checkpoint = NULL;
 
     transfer->link =
         link_adopt(&transfer->loop, &cluster->links, transfer->socket, &events, transfer);
-    if (!storage)
+    if (!node)
         return error_raise(&transfer->ctx, E_CONNECTION_FAILURE, "the database is being reopened");
-    TRY(checkpoint_open(&transfer->ctx, storage, &checkpoint));
+    TRY(checkpoint_open(&transfer->ctx, node_storage(node), &checkpoint));
     if (checkpoint->end_ts < transfer->point.commit_ts)
         FAIL(&transfer->ctx, E_CONNECTION_FAILURE, "the database was reopened");
     cluster_log(cluster, "sending a snapshot of %llu bytes to node %u",
                 (unsigned long long)checkpoint->bytes, peers_node(cluster, transfer->peer));
     for (uint32_t i = 0; i < checkpoint->files_count; i++)
         TRY(send_file(transfer, checkpoint, i));
+    TRY(await_archive(transfer, &node_replication(node)->archive, checkpoint->end_ts));
     size_t start = frame_open(&transfer->link->output, FRAME_SNAPSHOT_END);
     log_point_encode(&transfer->link->output, &transfer->point);
     members_encode(&transfer->link->output, &transfer->members);

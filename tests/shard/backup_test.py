@@ -84,5 +84,24 @@ def test_restores_are_consistent(program):
         expect_equal(cluster.run("backup", "verify", archive).returncode, 1)
 
 
+def test_moved_replicas_leave_no_gap_in_the_archive(program):
+    with ShardedCluster(program, size=0, flags=(*STEADY, "--replication-factor", "1")) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive, "--archive-timeout", "1h")
+        first, old = cluster.add(), cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        first.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 1, replicas = 1, regions = 'data')")
+        expect_equal(cluster.run("backup", first.url, "--to", archive).returncode, 0)
+        first.rows("INSERT INTO t VALUES (1)")
+        cluster.add("--region", "data")
+        first.admin("drain", old.id())
+        drained = f"SELECT count(*) FROM dbaspot.sets WHERE has_shards AND {old.id()} = ANY (replicas)"
+        wait_for(lambda: cluster.value(drained) == "0", "the move")
+        first.rows("INSERT INTO t VALUES (2)")
+        cluster.stop()  # which uploads the rest
+        result = cluster.run("backup", "verify", archive)
+        expect(result.returncode == 0 and not any("has a gap" in node.text() for node in cluster.nodes), str(result))
+
+
 if __name__ == "__main__":
     wire.main()

@@ -86,6 +86,14 @@ void replication_link_advance(ReplicationLink *link, Timestamp commit_ts, uint32
     mutex_unlock(&link->mutex);
 }
 
+bool replication_link_is_behind(ReplicationLink *link, Timestamp ts)
+{
+    mutex_lock(&link->mutex);
+    bool is_behind = link->state && !link->is_failing && link->commit_ts < ts;
+    mutex_unlock(&link->mutex);
+    return is_behind;
+}
+
 bool replication_link_fail(ReplicationLink *link, const Error *error)
 {
     mutex_lock(&link->mutex);

@@ -20,6 +20,7 @@ typedef struct ReplicationLink {
     int64_t current_us;  /* when nothing was left to transfer */
     int64_t error_us;
     uint64_t transfers, failures;
+    _Atomic bool is_awaited; /* somebody waits for the next transfer */
 } ReplicationLink;
 
 /* A connected standby. Its sender owns it. */
@@ -53,6 +54,8 @@ void replication_link_set_state(ReplicationLink *link, const char *state, bool i
 void replication_link_advance(ReplicationLink *link, Timestamp commit_ts, uint32_t transfers);
 /* Since it last had all commits up to `source_ts`, but not since before `started_us`. */
 double replication_link_lag_seconds(ReplicationLink *link, Timestamp source_ts, int64_t started_us);
+/* Whether it works and has yet to transfer the commits up to `ts`. */
+bool replication_link_is_behind(ReplicationLink *link, Timestamp ts);
 /* True if the problem is new, and so worth logging. */
 bool replication_link_fail(ReplicationLink *link, const Error *error);
 
