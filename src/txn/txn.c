@@ -167,6 +167,13 @@ Status txn_newer_row(Ctx *ctx, bool live)
                        live ? "update" : "delete");
 }
 
+static void mark_statement(Txn *txn)
+{
+    txn->statement_hooks = txn->hooks_count;
+    if (!txn->frames)
+        txn->statement_locks = txn->owner.held_count;
+}
+
 Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot **snapshot)
 {
     TxnManager *manager = txn->manager;
@@ -195,7 +202,7 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     txn->snapshot.own = txn->writes;
     snapshot_add_loads(&txn->snapshot);
     txn->statement_mark = txn->writes ? writeset_mark(txn->writes) : 0;
-    txn->statement_hooks = txn->hooks_count;
+    mark_statement(txn);
     txn->has_read = true;
     if (txn_has_one_snapshot(txn))
         txn->statement_ts = storage_installed_ts(manager->storage);
@@ -216,7 +223,7 @@ Status txn_insert_begin(Ctx *ctx, Txn *txn)
         return txn_statement_begin(ctx, txn, false, &snapshot);
     txn->snapshot.own = txn->writes;
     txn->statement_mark = txn->writes ? writeset_mark(txn->writes) : 0;
-    txn->statement_hooks = txn->hooks_count;
+    mark_statement(txn);
     return OK;
 }
 
@@ -250,6 +257,8 @@ void txn_consequence_end(Txn *txn, const Snapshot *outer)
 static void leave_statement(Txn *txn)
 {
     txn->runs_again = false;
+    if (!txn->frames)
+        txn->statement_locks = UINT32_MAX;
     txn_drop_view(txn);
     if (!txn_has_one_snapshot(txn) && !txn->is_pinned && !txn->frames && !txn->kept_snapshots) {
         snapshot_withdraw(txn->slot);

@@ -135,8 +135,9 @@ struct Txn {
     uint32_t hooks_cap;
     WriteMark statement_mark;
     uint32_t statement_hooks;
-    uint32_t frames;         /* suspended statements (frame.h) */
-    uint32_t kept_snapshots; /* see txn_snapshot_keep */
+    uint32_t statement_locks; /* held before the outermost statement; UINT32_MAX: none runs */
+    uint32_t frames;          /* suspended statements (frame.h) */
+    uint32_t kept_snapshots;  /* see txn_snapshot_keep */
     RemoteState remote;
     BlockingWait blocking;
     bool blocks; /* no wake function was given: lock calls block */

@@ -7,6 +7,7 @@
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
+#include "txn/rows/row_lock.h"
 #include "types/cast.h"
 
 /* PostgreSQL's default max_stack_depth. */
@@ -18,6 +19,7 @@ static Status wait_in_place(void *arg, Ctx *ctx)
 
     if (session->request.on_loop) { /* the statement starts over on a thread that may block */
         txn_cancel_wait(session->txn);
+        txn_release_statement_keys(session->txn);
         return STATUS_TO_POOL;
     }
     exec_pool_wait_begin(session->node->pool);

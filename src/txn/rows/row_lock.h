@@ -40,6 +40,9 @@ Status txn_overwrite(Ctx *ctx, Txn *txn, const KeyPlace *at, const Str *row, Row
 void txn_note_move(Txn *txn, const KeyPlace *from, const Str *to);
 /* As txn_undo_writes, for an INSERT that met a duplicate: the keys that it took are free again. */
 void txn_undo_insert(Txn *txn, TxnSavepoint savepoint);
+/* For a statement that is about to be undone and run again: frees the keys and claims of its new
+   rows, which the next attempt may not write. */
+void txn_release_statement_keys(Txn *txn);
 /* Whether another transaction has written the row since the snapshot. It is not sharded. */
 Status txn_row_is_newer(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out);
 /* Waits for the transactions that have written the row. TXN_RETRY if it is newer than the snapshot.

@@ -104,6 +104,24 @@ done:
     return st;
 }
 
+static void release_new_keys(Txn *txn, uint32_t keep)
+{
+    LockTag tag;
+    uint8_t mode;
+
+    for (uint32_t i = txn->owner.held_count; i-- > keep;) {
+        lock_held_at(&txn->owner, i, &tag, &mode);
+        if ((tag.kind == LOCK_ROW && mode == ROW_INSERTED) || tag.kind == LOCK_CLAIM)
+            bulk_release_at(txn, i);
+    }
+}
+
+void txn_release_statement_keys(Txn *txn)
+{
+    ASSERT(!txn_is_waiting(txn));
+    release_new_keys(txn, txn->statement_locks);
+}
+
 void txn_undo_insert(Txn *txn, TxnSavepoint savepoint)
 {
     LockTag tag;
@@ -111,11 +129,7 @@ void txn_undo_insert(Txn *txn, TxnSavepoint savepoint)
     Str own;
 
     txn_undo_writes(txn, savepoint);
-    for (uint32_t i = txn->owner.held_count; i-- > savepoint.locks;) {
-        lock_held_at(&txn->owner, i, &tag, &mode);
-        if ((tag.kind == LOCK_ROW && mode == ROW_INSERTED) || tag.kind == LOCK_CLAIM)
-            bulk_release_at(txn, i);
-    }
+    release_new_keys(txn, savepoint.locks);
     if (txn->owner.held_count == 0)
         return;
     /* A statement that runs again already holds the key that it waited for. */
