@@ -158,6 +158,11 @@ static void enum_output(OUTPUT_ARGS)
 
 /* --- tid: (block,offset), held as block * 65536 + offset --- */
 
+/* The ctid of a large key needs more than PostgreSQL's 32 bits for its block. In binary form it is
+   the highest tid and then all 64 bits, so a client that reads six bytes gets no other row's. */
+#define TID_BYTES   6
+#define TID_HIGHEST ((UINT64_C(1) << 8 * TID_BYTES) - 1)
+
 /* An unsigned number up to `high`, blanks before it allowed, as strtoul reads it. */
 static bool tid_number(const char **at, const char *end, uint64_t high, uint64_t *out)
 {
@@ -178,7 +183,7 @@ static Status tid_input(IO_ARGS)
     const char *end = p + text.len;
     uint64_t block, offset;
 
-    bool ok = p < end && *p++ == '(' && tid_number(&p, end, UINT32_MAX, &block) && p < end &&
+    bool ok = p < end && *p++ == '(' && tid_number(&p, end, UINT64_MAX >> 16, &block) && p < end &&
               *p++ == ',' && tid_number(&p, end, UINT16_MAX, &offset) && p < end && *p == ')';
     if (!ok)
         return io_bad_syntax(ctx, "tid", text);
@@ -188,23 +193,31 @@ static Status tid_input(IO_ARGS)
 
 static void tid_output(OUTPUT_ARGS)
 {
-    int64_t value = vector_at(v, int64_t, row);
+    unsigned long long value = (uint64_t)vector_at(v, int64_t, row);
 
-    strbuf_printf(out, "(%lld,%lld)", (long long)(value >> 16), (long long)(value & 0xffff));
+    strbuf_printf(out, "(%llu,%llu)", value >> 16, value & 0xffff);
 }
 
 static Status tid_receive(IO_ARGS)
 {
-    Status st = io_want_bytes(ctx, text, 6);
+    if (text.len == TID_BYTES + 8 && io_get_be(text.ptr, TID_BYTES) == TID_HIGHEST) {
+        out->int64 = (int64_t)io_get_be(text.ptr + TID_BYTES, 8);
+        return OK;
+    }
+    Status st = io_want_bytes(ctx, text, TID_BYTES);
 
     if (st == OK)
-        out->int64 = (int64_t)io_get_be(text.ptr, 6);
+        out->int64 = (int64_t)io_get_be(text.ptr, TID_BYTES);
     return st;
 }
 
 static void tid_send(OUTPUT_ARGS)
 {
-    io_put_be(out, (uint64_t)vector_at(v, int64_t, row), 6);
+    uint64_t value = (uint64_t)vector_at(v, int64_t, row);
+
+    io_put_be(out, MIN(value, TID_HIGHEST), TID_BYTES);
+    if (value > TID_HIGHEST)
+        io_put_be(out, value, 8);
 }
 
 /* --- boolean --- */

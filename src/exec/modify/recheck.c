@@ -176,7 +176,8 @@ static bool note_changes(void *arg, Expr *expr)
 /* A condition or a subquery whose inputs are as they were is not repeated: it may take locks. */
 static bool needs_evaluation(Run *run, const RecheckStep *step)
 {
-    run->has_changes = step->kind == RECHECK_ASSIGN && !expr_has_subquery(step->value);
+    run->has_changes = step->value->kind == EXPR_CONST ||
+                       (step->kind == RECHECK_ASSIGN && !expr_has_subquery(step->value));
     expr_walk(step->value, note_changes, run);
     return run->has_changes;
 }

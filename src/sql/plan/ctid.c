@@ -98,11 +98,15 @@ Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key
     return call;
 }
 
+bool ctid_is_call(const Expr *expr)
+{
+    return expr->kind == EXPR_FUNC &&
+           (expr->func.info->kernel == key_to_tid || expr->func.info->kernel == key_to_text);
+}
+
 bool ctid_is_of_scan(const Expr *expr, const Plan *scan)
 {
-    return scan->scan.with_key && expr->kind == EXPR_FUNC &&
-           (expr->func.info->kernel == key_to_tid || expr->func.info->kernel == key_to_text) &&
-           expr->args[0]->kind == EXPR_COLUMN &&
+    return scan->scan.with_key && ctid_is_call(expr) && expr->args[0]->kind == EXPR_COLUMN &&
            expr->args[0]->column.id == scan->columns[scan->columns_count - 1].id;
 }
 

@@ -11,6 +11,8 @@
 /* `key` is the column with the row's key. NULL: the row is not stored yet, and the result fails if
    it is evaluated. */
 Expr *ctid_expr(Scope *scope, const Table *table, bool is_partitioned, Expr *key);
+/* Whether the expression is a row's ctid. */
+bool ctid_is_call(const Expr *expr);
 /* Whether the expression is the ctid of the rows of this scan. */
 bool ctid_is_of_scan(const Expr *expr, const Plan *scan);
 /* The value that a part of the table's key has in the row with this ctid; for an array of ctids, an

@@ -94,6 +94,7 @@ def updates(c):
         f"UPDATE parent SET {change(c)} WHERE id = (SELECT id FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1 "
         "FOR UPDATE SKIP LOCKED) RETURNING id, v",
         f"DELETE FROM parent WHERE id = {key(c)}{c.pick(['', ' AND v <= 20'])} RETURNING v",
+        f"UPDATE parent SET {change(c)} WHERE ctid = (SELECT ctid FROM parent WHERE {rows(c)} ORDER BY id LIMIT 1) RETURNING v",
         f"INSERT INTO parent VALUES ({key(c)}, {key(c) + 2}, 10)",
     ])
 

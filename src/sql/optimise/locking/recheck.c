@@ -5,9 +5,12 @@
 // the steps whose results nobody reads, and carries the columns of the others up to the lock.
 #include "sql/optimise/locking/locking.h"
 
+#include "sql/plan/ctid.h"
+
 typedef struct Deriver {
     Optimiser *o;
     const Table *const *tables;
+    uint32_t tables_count;
     Recheck all;
     IdSet changed; /* columns that may differ from those of the first evaluation */
     uint32_t found;
@@ -85,13 +88,18 @@ static bool is_uncorrelated(const Expr *expr)
     return expr->kind == EXPR_SUBQUERY && expr->subquery.outer_count == 0;
 }
 
+static bool is_equal_sign(const OperatorInfo *op)
+{
+    return str_is(str_from(op->name), "=");
+}
+
 /* The operand of `x IN (subquery)` or `x = (subquery)`, if it is a column; else NULL. */
 static const Expr *column_matched(const Expr *condition)
 {
     const Expr *operand = NULL;
 
     if (is_uncorrelated(condition) && condition->subquery.kind == SUBQUERY_ANY &&
-        condition->args_count == 1 && str_is(str_from(condition->subquery.compare[0]->name), "="))
+        condition->args_count == 1 && is_equal_sign(condition->subquery.compare[0]))
         operand = condition->args[0];
     else if (predicate_compare(condition) == COMPARE_EQ &&
              is_uncorrelated(expr_uncast(condition->args[1])))
@@ -100,11 +108,29 @@ static const Expr *column_matched(const Expr *condition)
     return operand && operand->kind == EXPR_COLUMN ? operand : NULL;
 }
 
+/* In PostgreSQL a ctid names one version of a row, so it matches no newer one. */
+static bool names_version(const Deriver *d, const Expr *condition)
+{
+    bool is_equality = predicate_compare(condition) == COMPARE_EQ;
+    bool is_list = (condition->kind == EXPR_IN && !condition->test.negated) ||
+                   (condition->kind == EXPR_ANY && is_equal_sign(condition->func.op)) ||
+                   (condition->kind == EXPR_SUBQUERY && condition->subquery.kind == SUBQUERY_ANY &&
+                    condition->args_count == 1 && is_equal_sign(condition->subquery.compare[0]));
+
+    for (uint32_t i = 0; i < (is_equality ? 2 : is_list); i++) {
+        if (ctid_is_call(condition->args[i]) && is_affected(d, condition->args[i]))
+            return true;
+    }
+    return false;
+}
+
 /* PostgreSQL compares with the same row of the subquery again, so the subquery need not run. */
 static void add_test(Deriver *d, Expr *condition)
 {
     const Expr *column = column_matched(condition);
 
+    if (d->tables_count == 1 && names_version(d, condition))
+        condition = expr_bool(d->o->scope, false);
     if (column)
         add_step(d, (RecheckStep){.kind = RECHECK_KEEP},
                  &(PlanColumn){column->column.id, column->type, column->column.name});
@@ -269,7 +295,7 @@ static Recheck *keep_needed(Deriver *d, Plan *input)
 Recheck *recheck_plan(Optimiser *o, Plan *node, const Table *const *tables, const ColumnId *keys,
                       uint32_t count)
 {
-    Deriver d = {.o = o, .tables = tables};
+    Deriver d = {.o = o, .tables = tables, .tables_count = count};
 
     derive(&d, node->children[0], &(Keys){(ColumnId *)keys, count});
     return d.failed || d.found != count ? NULL : keep_needed(&d, node->children[0]);
