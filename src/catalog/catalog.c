@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "catalog/acl.h"
 #include "catalog/codec.h"
+#include "catalog/fill_time.h"
 #include "catalog/manager_int.h"
 #include "catalog/predefined_roles.h"
 #include "catalog/prepared.h"
@@ -852,17 +853,20 @@ done:
     return st;
 }
 
-/* Whatever changes a table but ANALYZE makes it another one. */
 static Status put_changed(Ctx *ctx, Catalog *catalog, const Object *object)
 {
-    const Table *table = (const Table *)object;
-
-    if (object->kind != OBJECT_TABLE || table->statistics == NULL || !table->statistics->since)
+    if (object->kind != OBJECT_TABLE)
         return put_row(ctx, catalog, object);
-    Table copy = *table;
-    TableStatistics statistics = *table->statistics;
-    statistics.since = 0;
-    copy.statistics = &statistics;
+    Table copy = *(const Table *)object;
+    TableStatistics statistics;
+
+    if (copy.statistics) {
+        statistics = *copy.statistics;
+        statistics.since = 0;
+        copy.statistics = &statistics;
+    }
+    table_keep_fill_time(catalog->scope, (const Table *)catalog_by_oid(catalog, object->oid),
+                         &copy);
     return put_row(ctx, catalog, &copy.object);
 }
 

@@ -5,6 +5,7 @@
 // One thread a session.
 #include "session/session_past.h"
 
+#include "catalog/fill_time.h"
 #include "catalog/property/property.h"
 #include "catalog/statistics.h"
 #include "os/clock.h"
@@ -64,25 +65,15 @@ done:
     return st;
 }
 
-/* When the table became what it is; being analysed changes nothing of it. */
-static uint64_t version_of(const Object *object)
-{
-    const Table *table = (const Table *)object;
-    bool analysed = object->kind == OBJECT_TABLE && table->statistics && table->statistics->since;
-
-    return analysed ? table->statistics->since : object->version;
-}
-
-/* An online rewrite commits its rows in batches, of which an older snapshot would see some. */
+/* An older snapshot would see none of the copied rows, or after an online rewrite some. */
 static Status check_filled(Session *session, const PlannedStatement *plan)
 {
     Timestamp snapshot_ts = txn_snapshot_ts(session->txn);
 
     for (uint32_t i = 0; snapshot_ts && i < plan->tables_count; i++) {
         const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
-        const char *filled = table ? property_get(table, PROPERTY_FILLED_AT) : NULL;
 
-        if (filled && strtoull(filled, NULL, 10) > snapshot_ts)
+        if (table && table_fill_time(table) > snapshot_ts)
             return error_raise(
                 &session->ctx, E_SERIALIZATION_FAILURE,
                 "could not serialize access due to concurrent rewrite of table \"%.*s\"",
@@ -98,7 +89,7 @@ Status session_past_check(Session *session, const PlannedStatement *plan)
     for (uint32_t i = 0; past && i < plan->tables_count; i++) {
         const Object *table = catalog_by_oid(session->catalog, plan->tables[i]);
 
-        if (!table || version_of(table) <= past)
+        if (!table || object_changed_at(table) <= past)
             continue;
         error_raise(&session->ctx, E_NOT_IN_PREREQUISITE_STATE,
                     "table \"%.*s\" cannot be read as it was then", (int)table->name.len,

@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "catalog/incremental/incremental.h"
+#include "catalog/row_stamp.h"
 #include "catalog/types/domain.h"
 #include "commands/acl/privilege.h"
 #include "commands/table/online.h"
@@ -70,19 +71,25 @@ done:
     return st;
 }
 
-static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *out)
+/* The binder offers only the system columns that `text` mentions. */
+static Status bind_with_text(Ddl *d, const AstNode *query, Str text, PlannedStatement *out)
 {
     BindEnv bind = *d->bind;
 
     bind.defines = true; /* the statement's own work: its privileges are checked by itself */
     bind.reads_rows = true;
-    bind.text = (Str){0};
+    bind.text = text;
     bind.params_count = 0;
     Status st = sql_bind(d->ctx, d->scope, &bind, query, out);
     for (uint32_t i = 0; st == OK && i < out->tables_count; i++)
         st = ddl_check_permitted(d, catalog_by_oid(d->catalog, out->tables[i]));
     out->authorized = st == OK;
     return st;
+}
+
+static Status bind_stored_query(Ddl *d, const AstNode *query, PlannedStatement *out)
+{
+    return bind_with_text(d, query, (Str){0}, out);
 }
 
 typedef struct DdlQuery {
@@ -395,6 +402,16 @@ Status ddl_check_index(Ddl *d, const Table *table, const Index *index)
 
 // --- copies -------------------------------------------------------------------------------------
 
+static Vector stamps_of_xids(Scope *scope, const Vector *xids, uint32_t count)
+{
+    Vector stamps;
+
+    vector_init_flat(&stamps, scope, row_stamp_column.type, count);
+    for (uint32_t i = 0; i < count; i++)
+        ((int32_t *)stamps.values)[i] = (int32_t)(uint32_t)vector_at(xids, int64_t, i);
+    return stamps;
+}
+
 static Status copy_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
     Status st = OK;
@@ -409,11 +426,14 @@ static Status copy_batch(void *arg, Ctx *ctx, const Batch *batch)
     row.columns = scope_new_array(copying->scratch, Vector, table->columns_count + 1);
     for (uint32_t i = 0; i < table->columns_count; i++) {
         const Vector *in = &batch->columns[i];
-        if (type_equal(in->type, table->columns[i].type))
+        if (table->columns[i].id == ROW_STAMP_COLUMN_ID) {
+            row.columns[i] = stamps_of_xids(copying->scratch, in, batch->rows_count);
+        } else if (type_equal(in->type, table->columns[i].type)) {
             row.columns[i] = *in;
-        else
+        } else {
             TRY(cast_vector(ctx, copying->scratch, in, batch->rows_count, table->columns[i].type,
                             false, copying->d->env->exec.io, &row.columns[i]));
+        }
     }
     TRY(inserter_batch(ctx, copying->inserter, &row));
 done:
@@ -496,7 +516,9 @@ Status ddl_copy_through(Ddl *d, const Table *from, const AstList *order, const E
         columns[i] = ddl_ast_column(d, from->columns[i].name);
     AstSelect *select = ast_select(d, &from->object, columns, from->columns_count);
     select->order = *order;
-    TRY(bind_stored_query(d, &select->node, &query));
+    Str last = from->columns_count ? from->columns[from->columns_count - 1].name : (Str){0};
+
+    TRY(bind_with_text(d, &select->node, last, &query)); /* it may be xmin */
     TRY(run_insert(d, &(DdlQuery){&query, ddl_fresh_snapshot(d), INTERNAL_NOT_AUDITED}, filter,
                    copy->arg));
 done:

@@ -5,6 +5,7 @@
 // temporary, or their shards as being filled, so that they are dropped after a crash.
 #include "commands/table/online.h"
 
+#include "catalog/fill_time.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
@@ -248,10 +249,7 @@ static Status note_filled(const Online *online)
     const Object *table = catalog_by_oid(d->catalog, online->table->object.oid);
     Object head = *table;
 
-    property_set(d->scope, &head, "",
-                 (Property){PROPERTY_FILLED_AT,
-                            scope_printf(d->scope, "%llu",
-                                         (unsigned long long)online->entries.since->read_ts)});
+    table_set_fill_time(d->scope, &head, online->entries.since->read_ts);
     return ddl_put_head(d, table, &head);
 }
 

@@ -4,6 +4,8 @@
 // value of another. Only generated columns, which are computed last, read the new row.
 #include "commands/table/rewrite.h"
 
+#include "catalog/fill_time.h"
+#include "catalog/row_stamp.h"
 #include "commands/materialized.h"
 #include "commands/table/sharding.h"
 
@@ -166,7 +168,22 @@ static void renew_indexes(Ddl *d, Table *table)
     table->indexes = indexes;
 }
 
-Status rewrite_copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *values)
+/* The table with xmin as an ordinary last column, which it is to storage. */
+static const Table *with_stamp_column(Ddl *d, const Table *table)
+{
+    Table *copy = scope_new(d->scope, Table);
+    Column *columns = scope_new_array(d->scope, Column, table->columns_count + 1);
+
+    for (uint32_t i = 0; i <= table->columns_count; i++)
+        columns[i] = *table_stored_column(table, i);
+    *copy = *table;
+    copy->columns = columns;
+    copy->columns_count++;
+    return copy;
+}
+
+static Status copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *values,
+                        bool keeps_stamps)
 {
     Status st = OK;
     RowConverter converter = {.d = d, .to = &to->table, .exec = d->env->exec};
@@ -182,13 +199,23 @@ Status rewrite_copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const 
         return OK;
     AstList order = to->order.count ? to->order : choose_order(&converter, from);
 
+    if (keeps_stamps && table_has_stamps(from)) {
+        converter.sources[to->columns.count] = from->columns_count;
+        converter.to = with_stamp_column(d, converter.to);
+        from = with_stamp_column(d, from);
+    }
     converter.scratch = scope_open(d->scope, "converted rows");
-    TRY(ddl_copy_sink(d, &to->table, &converter.copy));
+    TRY(ddl_copy_sink(d, converter.to, &converter.copy));
     st = ddl_copy_through(d, from, &order, &(ExecSink){convert_batch, &converter}, &converter.copy);
     if (st != OK)
         st = rewrite_error(d, from, st);
 done:
     return st;
+}
+
+Status rewrite_copy_rows(Ddl *d, const Table *from, TableDraft *to, Expr *const *values)
+{
+    return copy_rows(d, from, to, values, false);
 }
 
 Status rewrite_publish(Ddl *d, const Table *to)
@@ -202,11 +229,10 @@ done:
     return st;
 }
 
-Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, Expr *const *values)
+static Status replace_relations(Ddl *d, const Table *from, const TableDraft *to)
 {
     Status st = OK;
 
-    TRY(rewrite_copy_rows(d, from, to, values));
     TRY(rewrite_publish(d, &to->table));
     if (d->defers_copy)
         return OK;
@@ -219,4 +245,19 @@ Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, Expr *const *value
     TRY(ddl_drop_table_relations(d, from));
 done:
     return st;
+}
+
+Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, Expr *const *values)
+{
+    Status st = copy_rows(d, from, to, values, false);
+
+    return st == OK ? replace_relations(d, from, to) : st;
+}
+
+Status ddl_rewrite_unchanged(Ddl *d, const Table *from, TableDraft *to)
+{
+    Status st = copy_rows(d, from, to, NULL, true);
+
+    table_fill_at_commit(d->scope, &to->table.object);
+    return st == OK ? replace_relations(d, from, to) : st;
 }

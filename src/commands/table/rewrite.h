@@ -17,6 +17,10 @@ Status rewrite_publish(Ddl *d, const Table *to);
 /* Both steps; then builds the indexes and drops the old relations. */
 Status ddl_rewrite(Ddl *d, const Table *from, TableDraft *to, Expr *const *values);
 
+/* A rewrite that changes no row. The rows keep their xmin, and an older snapshot that reads the
+   table fails instead of finding it empty. */
+Status ddl_rewrite_unchanged(Ddl *d, const Table *from, TableDraft *to);
+
 Status ddl_cluster_table(Ddl *d, const AstCluster *ast);
 
 #endif
