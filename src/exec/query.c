@@ -2,6 +2,7 @@
 //
 // One execution of a plan: its memory, its workers, its steps. A worker other than the caller is
 // made when the first parallel step needs it, and kept to the end, since stages keep state for it.
+#include "exec/demand/producer.h"
 #include "exec/eval/eval.h"
 #include "exec/node_time.h"
 #include "exec/pool.h"
@@ -191,30 +192,40 @@ Stage *store_stage_new(Query *query, RowStore *store)
     return entry;
 }
 
-Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out)
+Status query_new_nested(Worker *worker, Scope *scope, const ExecEnv *env, const OuterFrame *row,
+                        Query **out)
 {
     Status st = OK;
     const Query *parent = worker->query;
-    Stage *entry;
 
     if (parent->depth >= QUERY_DEPTH_MAX)
         FAIL(worker->ctx, E_STATEMENT_TOO_COMPLEX, "subqueries are nested too deeply");
-    TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP));
-    Scope *scope = scope_open(run->scope, "nested query");
-    Query *query = query_new(worker->ctx, scope, run->env ? run->env : parent->env, parent,
-                             run->row ? run->row : parent->outer);
-    if (run->row)
-        query->workers_max = 1;
+    TRY(budget_spend(worker->ctx, parent->budget, BUDGET_OF_LOOKUP));
+    *out = query_new(worker->ctx, scope, env, parent, row ? row : parent->outer);
+    if (row)
+        (*out)->workers_max = 1;
     if (parent->env->counters)
-        query->counted = node_time_current();
+        (*out)->counted = node_time_current();
+done:
+    return st;
+}
+
+Status query_run_nested(Worker *worker, const NestedRun *run, RowStore *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(run->scope, "nested query");
+    Query *query;
+    Stage *entry;
+
+    TRY(query_new_nested(worker, scope, run->env ? run->env : worker->query->env, run->row,
+                         &query));
     StoreStage *store = store_new(query, out, &entry);
     store->rows_max = run->rows_max;
     query->below_limit = run->rows_max > 0;
     query->early_end = query->below_limit ? &store->stage : NULL;
-    st = build_plan(query, run->plan, entry);
-    if (st == OK)
-        st = query_execute(query);
-    scope_close(scope);
+    TRY(build_plan(query, run->plan, entry));
+    TRY(query_execute(query));
 done:
+    scope_close(scope);
     return st;
 }

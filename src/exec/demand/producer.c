@@ -87,6 +87,19 @@ done:
     return st;
 }
 
+Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,
+                           ExecSink sink, Producer **out)
+{
+    Status st = OK;
+    Query *query;
+
+    TRY(query_new_nested(worker, scope, without_later_writes(scope, worker->query->env), row,
+                         &query));
+    TRY(producer_new(query, plan, sink, out));
+done:
+    return st;
+}
+
 static Status advance(Producer *self)
 {
     Step *step = self->step;

@@ -15,6 +15,9 @@ Status producer_new(Query *query, const Plan *plan, ExecSink sink, Producer **ou
    not see what the statement writes. */
 Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink sink,
                          Producer **out);
+/* The same for a subquery of the worker's query, which has `row` as its innermost outer row. */
+Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,
+                           ExecSink sink, Producer **out);
 /* Runs until the sink has got a row or there are no more. Expressions with effects are evaluated
    for at most `wanted` rows, but the sink may get more. */
 Status producer_run(Producer *producer, uint64_t wanted);
@@ -37,5 +40,9 @@ typedef struct StoreReader {
 /* At most `rows_max` rows; none if the reader has seen all that are there. */
 void store_reader_next(StoreReader *reader, Scope *scope, const RowStore *store, uint64_t rows_max,
                        Batch *out);
+
+/* query.c: a subquery of the worker's query, without steps. `row` may be NULL. */
+Status query_new_nested(Worker *worker, Scope *scope, const ExecEnv *env, const OuterFrame *row,
+                        Query **out);
 
 #endif

@@ -4,6 +4,8 @@
 // each left row the right side is run as a nested query, the row being the innermost frame of outer
 // columns, and the pairs are tested like those of any join.
 #include "base/scratch.h"
+#include "exec/demand/pace.h"
+#include "exec/demand/producer.h"
 #include "exec/join/join.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
@@ -12,6 +14,7 @@ typedef struct DependentJoin {
     Stage stage;
     const Plan *plan;
     Expr *condition;
+    bool is_paced; /* the right side has effects, so it computes a row only when one is needed */
 } DependentJoin;
 
 typedef struct DependentState {
@@ -103,6 +106,63 @@ static Status emit_null_row(DependentState *state, const Batch *in)
     return stage_push(state->worker, state->self->stage.next, &out);
 }
 
+static Status meet_stored(DependentState *state, const Batch *in, uint32_t row,
+                          const RowStore *rows)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < rows->batches.count; i++)
+        TRY(meet_batch(state, in, row, &rows->batches.data[i]));
+done:
+    return st;
+}
+
+static Status meet_all(DependentState *state, const OuterFrame *frame)
+{
+    const Plan *right = state->self->plan->children[1];
+    NestedRun run = {.plan = right, .row = frame, .scope = state->scope};
+    RowStore rows;
+
+    row_store_init(&rows, state->scope, state->types, right->columns_count);
+    Status st = query_run_nested(state->worker, &run, &rows);
+
+    return st == OK ? meet_stored(state, frame->batch, frame->row, &rows) : st;
+}
+
+static bool wants_more(const DependentState *state, uint32_t row)
+{
+    const Worker *worker = state->worker;
+
+    if (join_is_left_only(state->self->plan->join.type) && state->matched[row] == 1)
+        return false;
+    return !pipeline_stops(worker->pipeline) &&
+           limit_batch_rows(worker, state->self->stage.next, 0, 1) > 0;
+}
+
+/* The stages behind the join finish each row before the right side computes the next. */
+static Status meet_one_by_one(DependentState *state, const OuterFrame *frame)
+{
+    Status st = OK;
+    Worker *worker = state->worker;
+    const Plan *right = state->self->plan->children[1];
+    Scope *batch_scope = worker->batch;
+    Producer *producer;
+    RowStore rows;
+
+    worker->batch = scope_open(state->scope, "lateral row");
+    TRY(producer_new_nested(worker, scope_open(state->scope, "nested query"), frame, right,
+                            row_store_sink(&rows), &producer));
+    while (!producer_has_ended(producer) && wants_more(state, frame->row)) {
+        scope_reset(worker->batch);
+        row_store_init(&rows, worker->batch, state->types, right->columns_count);
+        TRY(producer_run(producer, 1));
+        TRY(meet_stored(state, frame->batch, frame->row, &rows));
+    }
+done:
+    worker->batch = batch_scope;
+    return st;
+}
+
 static Status meet_row(DependentState *state, const Batch *in, uint32_t row)
 {
     Status st = OK;
@@ -112,14 +172,9 @@ static Status meet_row(DependentState *state, const Batch *in, uint32_t row)
                         .visible = visible_of(plan->children[0]),
                         .batch = in,
                         .row = row};
-    NestedRun run = {.plan = plan->children[1], .row = &frame, .scope = state->scope};
-    RowStore rows;
 
-    row_store_init(&rows, state->scope, state->types, plan->children[1]->columns_count);
-    TRY(query_run_nested(state->worker, &run, &rows));
     put_left(state, in, row);
-    for (uint32_t i = 0; i < rows.batches.count; i++)
-        TRY(meet_batch(state, in, row, &rows.batches.data[i]));
+    TRY(state->self->is_paced ? meet_one_by_one(state, &frame) : meet_all(state, &frame));
     if (state->matched[row] == 0 && (type == JOIN_LEFT || type == JOIN_SINGLE))
         TRY(emit_null_row(state, in));
 done:
@@ -155,6 +210,8 @@ Status build_dependent_join(Query *query, const Plan *plan, Stage *to)
         return error_raise(query->ctx, E_INTERNAL, "a dependent join keeps its right side");
     self->plan = plan;
     self->condition = join_condition(query->scope, plan);
+    self->is_paced =
+        (query->row_by_row || pace_may_end_early(query, to)) && plan_is_volatile(plan->children[1]);
     return build_plan(query, plan->children[0],
                       stage_init(query, &self->stage, &dependent_ops, to, false));
 }
