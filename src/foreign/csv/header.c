@@ -3,6 +3,7 @@
 // A header is a record whose fields do not fit the columns below it. Records are skipped as titles
 // only above a recognizable header, so that a wrong guess cannot lose data unnoticed. See header.h.
 #include "foreign/csv/header.h"
+#include <ctype.h>
 
 #define PREAMBLE_RECORDS_MAX 30
 #define READS_NUMBER         (READS_INTEGER | READS_POINT | READS_COMMA)
@@ -10,16 +11,20 @@
 typedef enum Evidence {
     IS_DATA,
     MAY_BE_YEAR,   /* its only value could be a year above a column without years */
+    MAY_BE_DATA,   /* it has a field such as the ones below, and little that speaks for a header */
     ONLY_WORDS,    /* above columns of text */
     HAS_CAPTIONS,  /* words or periods above typed columns */
     ONLY_CAPTIONS, /* the same, and no field that could be a value */
 } Evidence;
 
 typedef struct Search {
+    Scope *scope;
     const CsvHead *head;
     uint32_t *readings; /* by column, of the records that were last summarized */
     bool *has_years;
 } Search;
+
+#define CODE_DIGITS_MIN 3
 
 const CsvRecord *csv_head_record(const CsvHead *head, uint32_t at)
 {
@@ -65,10 +70,44 @@ static bool is_typed(uint32_t readings)
     return csv_type(readings, &needed) != OID_TEXT;
 }
 
+/* Whether two words are codes of one form, such as #ff0000 and #00ff00, or both have an @. */
+static bool is_same_form(Str a, Str b)
+{
+    uint32_t digits = 0;
+
+    if (a.len > 1 && b.len > 1 && memchr(a.ptr + 1, '@', a.len - 1) && memchr(b.ptr, '@', b.len))
+        return true;
+    for (size_t i = 0; a.len == b.len && i < a.len; i++) {
+        if (a.ptr[i] != b.ptr[i] && !(isalnum((uint8_t)a.ptr[i]) && isalnum((uint8_t)b.ptr[i])))
+            return false;
+        digits += isdigit((uint8_t)a.ptr[i]) != 0;
+    }
+    return digits >= CODE_DIGITS_MIN;
+}
+
+/* Whether a word of record `at` has the form of the one below it. */
+static bool resembles_next(Search *s, uint32_t at)
+{
+    const CsvRecord *record = csv_head_record(s->head, at);
+    uint32_t count = record->count;
+    Scope *scope = scope_open(s->scope, "words");
+    Str *words = scope_new_array(scope, Str, count + 1);
+    bool found = false;
+
+    for (uint32_t i = 0; i < count; i++)
+        words[i] = str_copy(scope, record->fields[i].text);
+    record = csv_head_record(s->head, at + 1);
+    for (uint32_t i = 0; i < MIN(count, record->count); i++)
+        found |= is_same_form(words[i], record->fields[i].text);
+    scope_close(scope);
+    return found;
+}
+
 /* How surely record `at` is the header of the records up to `end`. */
 static Evidence header_evidence(Search *s, uint32_t at, uint32_t end)
 {
-    uint32_t captions = 0, values = 0, years = 0, steps = 0, odd_years = 0;
+    uint32_t captions = 0, values = 0, years = 0, steps = 0, odd_years = 0, fitting = 0,
+             missing = 0;
     int previous = 0;
 
     summarize(s, at + 1, end);
@@ -82,14 +121,19 @@ static Evidence header_evidence(Search *s, uint32_t at, uint32_t end)
         captions += is_word && is_typed(below);
         values += !is_word && own != READS_ANYHOW;
         years += year != 0;
+        fitting += !is_word && !year && own != READS_ANYHOW && below != READS_ANYHOW &&
+                   is_typed(own & below);
+        /* Data frames leave the caption of their row numbers blank. */
+        missing += own == READS_ANYHOW && below != READS_ANYHOW &&
+                   (str_trim(record->fields[i].text).len > 0 || (i > 0 && is_typed(below)));
         odd_years += year && !s->has_years[i] && below != READS_ANYHOW;
         steps += year && previous && (year == previous + 1 || year == previous - 1);
         previous = year;
     }
     if (captions)
-        return values ? HAS_CAPTIONS : ONLY_CAPTIONS;
+        return fitting >= captions ? MAY_BE_DATA : values ? HAS_CAPTIONS : ONLY_CAPTIONS;
     if (values == 0)
-        return ONLY_WORDS;
+        return missing || (at + 1 < end && resembles_next(s, at)) ? MAY_BE_DATA : ONLY_WORDS;
     if (years == values && steps + 1 == years && (steps > 1 || (steps && odd_years == years)))
         return HAS_CAPTIONS;
     return odd_years == values && values < record->count ? MAY_BE_YEAR : IS_DATA;
@@ -125,8 +169,14 @@ static Status count_comments(Ctx *ctx, Search *s, uint32_t *out)
     if (next == ONLY_WORDS && last.len > 1 && last.ptr[1] == ' ' && !head->follows_blank[count])
         return ambiguous(ctx, "a line that begins with \"#\" could be a comment or the header",
                          "Use skip => n for the number of comment lines, or skip => 0.");
-    if (next < HAS_CAPTIONS && !(next == ONLY_WORDS && head->follows_blank[count]))
-        --*out;
+    if (next >= HAS_CAPTIONS || (next == ONLY_WORDS && head->follows_blank[count]))
+        return OK;
+    --*out;
+    Str above = *out ? head->starts[*out - 1] : (Str){0};
+    if (above.len > 1 && above.ptr[1] != ' ' && above.ptr[1] != '#' &&
+        head->widths[*out - 1] == head->width && evidence_at(s, *out) != ONLY_CAPTIONS)
+        return ambiguous(ctx, "the lines that begin with \"#\" could be comments or data",
+                         "Use skip => n for the number of comment lines, or header => false.");
     return OK;
 }
 
@@ -221,7 +271,7 @@ done:
 Status csv_find_header(Ctx *ctx, Scope *scope, const CsvHead *head, CsvLayout *layout)
 {
     Status st = OK;
-    Search s = {head, scope_new_array(scope, uint32_t, FOREIGN_COLUMNS_MAX),
+    Search s = {scope, head, scope_new_array(scope, uint32_t, FOREIGN_COLUMNS_MAX),
                 scope_new_array(scope, bool, FOREIGN_COLUMNS_MAX)};
     uint32_t titles = 0;
 
@@ -233,6 +283,9 @@ Status csv_find_header(Ctx *ctx, Scope *scope, const CsvHead *head, CsvLayout *l
     Evidence evidence = evidence_at(&s, titles);
     if (evidence == MAY_BE_YEAR)
         return ambiguous(ctx, "the first row could be data, or a header that names years",
+                         "Use header => true or header => false.");
+    if (evidence == MAY_BE_DATA)
+        return ambiguous(ctx, "the first row could be data or a header",
                          "Use header => true or header => false.");
     layout->header = evidence != IS_DATA;
 done:
