@@ -6,6 +6,7 @@ order, with its error codes.
     tests/server/protocol_test.py DBASPOT [TEST...]
 """
 
+import itertools
 import os
 import sys
 import time
@@ -137,6 +138,26 @@ def test_extended_without_rows(server):
         c.send(parse("BEGIN"), bind(), describe("P"), execute(), parse(""), bind(), describe("P"),
                execute(), parse("ROLLBACK"), bind(), execute(), SYNC)
         expect_kinds(c.until_ready(), "12nC12nI12CZ")
+
+
+def test_rows_without_columns_are_described(server):
+    """libpq refuses a DataRow after NoData."""
+    with Client(server) as c:
+        c.send(parse("SELECT FROM generate_series(1, 2)"), describe("S"), bind(), describe("P"), execute(), SYNC)
+        expect_kinds(c.until_ready(), "1tT2TDDCZ")
+
+
+def test_ctid_of_any_key_finds_its_row(server):
+    """In text and in binary form, also if the key needs more than a tid's six bytes."""
+    keys = [5, -1, 2**47, 2**48 - 1, 2**48, 2**48 + 5, 1234567890123456789, 2**63 - 1, -2**63]
+    with Client(server) as c:
+        c.rows(f"CREATE TEMP TABLE wide (id bigint PRIMARY KEY); INSERT INTO wide SELECT unnest('{set(keys)}'::bigint[])")
+        for key, form in itertools.product(keys, (0, 1)):
+            c.send(parse(f"SELECT ctid FROM wide WHERE id = '{key}'"), bind(results=[form]), execute(), SYNC)
+            ctid = next(m for m in c.until_ready() if m.kind == "D").columns()
+            c.send(parse("SELECT id FROM wide WHERE ctid = $1"), bind(ctid, formats=[form]), execute(), SYNC)
+            found = [m.columns() for m in c.until_ready() if m.kind == "D"]
+            expect(found == [[str(key).encode()]], f"{key}: {ctid} finds {found}")
 
 
 def test_row_limit(server):

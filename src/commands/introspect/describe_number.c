@@ -8,12 +8,14 @@
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/routine/routine.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
 #include "catalog/types/row_type.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
 #include "commands/partition/partition_ddl.h"
+#include "sql/bind/updatable.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
 
@@ -346,46 +348,31 @@ static Status relation_filenode(Measure *m)
     return OK;
 }
 
-/* Whether the binder accepts an UPDATE of the view's column, or (NULL) a DELETE. */
-static bool accepts_change(Measure *m, const Object *view, const Column *column)
-{
-    BindEnv env = *m->env;
-    PlannedStatement plan;
-    AstList parsed;
-    StrBuf text = {0};
-    Ctx ctx;
-
-    env.defines = true;
-    env.role = OID_ROLE_POSTGRES;
-    strbuf_append_c(&text, column ? "UPDATE " : "DELETE FROM ");
-    ddl_append_name(&text, &env, view);
-    if (column) {
-        strbuf_append_c(&text, " SET ");
-        sql_quote_identifier(&text, column->name);
-        strbuf_append_c(&text, " = DEFAULT");
-    }
-    ctx_init(&ctx);
-    bool accepted = sql_parse(&ctx, m->scope, strbuf_str(&text), &parsed) == OK &&
-                    sql_bind(&ctx, m->scope, &env, parsed.items[0], &plan) == OK;
-    ctx_free(&ctx);
-    strbuf_free(&text);
-    return accepted;
-}
-
 static Status is_updatable(Measure *m)
 {
-    enum { EVENT_DELETE = 16, EVENTS_ALL = 28 }; /* PostgreSQL's mask */
+    enum { EVENT_UPDATE = 4, EVENT_INSERT = 8, EVENT_DELETE = 16 }; /* PostgreSQL's mask */
     const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
-    const View *view = object && object->kind == OBJECT_VIEW ? (const View *)object : NULL;
-    bool of_column = m->variant;
-    bool writes = object && object->kind == OBJECT_TABLE && !((const Table *)object)->definition;
-    bool deletes = view && accepts_change(m, object, NULL);
+    bool of_column = m->variant, *columns = NULL;
+    int position = of_column ? m->args[1].int16 - 1 : 0;
+    uint32_t changes = 0;
 
-    for (uint32_t i = 0; deletes && !writes && i < view->columns_count; i++) {
-        if (!of_column || (int)i + 1 == m->args[1].int16)
-            writes = accepts_change(m, object, &view->columns[i]);
+    if (object && object->kind == OBJECT_TABLE && !((const Table *)object)->definition)
+        changes = TRIGGER_INSERT | TRIGGER_UPDATE | TRIGGER_DELETE;
+    if (object && object->kind == OBJECT_VIEW) {
+        const View *view = (const View *)object;
+
+        if (of_column)
+            columns = scope_new_array(m->scope, bool, view->columns_count + 1);
+        if (of_column && position >= 0 && (uint32_t)position < view->columns_count)
+            columns[position] = true;
+        changes = sql_view_changes(m->scope, m->env, view, columns, m->args[1 + of_column].boolean);
     }
-    give(m, of_column ? writes : writes ? EVENTS_ALL : deletes ? EVENT_DELETE : 0);
+    if (of_column)
+        give(m, position >= 0 && (changes & TRIGGER_UPDATE) && (changes & TRIGGER_DELETE));
+    else
+        give(m, (changes & TRIGGER_UPDATE ? EVENT_UPDATE : 0) |
+                    (changes & TRIGGER_INSERT ? EVENT_INSERT : 0) |
+                    (changes & TRIGGER_DELETE ? EVENT_DELETE : 0));
     return OK;
 }
 

@@ -9,6 +9,8 @@
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
+#include "sql/bind/updatable.h"
+#include "sql/bind/view_target.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
@@ -224,6 +226,9 @@ Status sql_bind(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
         TRY(bind_check_access(&b));
     *out = (PlannedStatement){.scope = scope, .plan = query.plan, .authorized = !env->defines};
     fill_results(&b, &query, out);
+    if (statement->kind == AST_STATEMENT)
+        statement = ((const AstStatement *)statement)->body;
+    out->returns_rows = statement->kind == AST_SELECT || query.columns_count > 0;
     out->params_count = env->params_count;
     if (env->params_count > 0) {
         out->params = scope_new_array(scope, SqlType, env->params_count);
@@ -327,4 +332,20 @@ Status sql_bind_type(Ctx *ctx, Scope *scope, BindEnv *env, const AstTypeName *ty
     binder_init(&b, ctx, scope, env);
     b.view = env->view;
     return bind_type_domain(&b, type, out, domain);
+}
+
+uint32_t sql_view_changes(Scope *scope, const BindEnv *env, const View *view, const bool *columns,
+                          bool with_triggers)
+{
+    BindEnv own = *env;
+    Binder b;
+    Ctx ctx;
+
+    own.defines = true;
+    ctx_init(&ctx);
+    binder_init(&b, &ctx, scope, &own);
+    uint32_t changes = bind_view_changes(&b, view, columns, with_triggers);
+
+    ctx_free(&ctx);
+    return changes;
 }

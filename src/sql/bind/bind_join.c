@@ -196,12 +196,12 @@ static Status bind_using(Binder *b, JoinSides *sides)
         }
         TRY(find_common(b, sides->left, name, "left", location, &left));
         TRY(find_common(b, sides->right, name, "right", location, &right));
-        TRY(bind_apply_op(b, STR("="), bind_named_ref(b, left, location),
-                          bind_named_ref(b, right, location), location, &equal));
-        expr_conjuncts(b->scope, equal, &sides->plan->join.conditions);
         sides->merged_columns[i].name = name;
         TRY(merge_columns(b, sides, bind_named_ref(b, left, location),
                           bind_named_ref(b, right, location), &sides->merged_columns[i].expr));
+        TRY(bind_apply_op(b, STR("="), bind_named_ref(b, left, location),
+                          bind_named_ref(b, right, location), location, &equal));
+        expr_conjuncts(b->scope, equal, &sides->plan->join.conditions);
     }
 done:
     return st;

@@ -241,26 +241,35 @@ done:
     return st;
 }
 
+/* Fills in the query and its only FROM item. */
+static Status read_simple_query(Binder *b, ViewTarget *t)
+{
+    Status st = OK;
+    AstList statements;
+
+    if (is_foreign_table(&t->view->object))
+        FAIL(b->ctx, E_FEATURE_NOT_SUPPORTED, "foreign table \"%.*s\" is read-only",
+             STR_ARGS(t->view->object.name));
+    TRY(sql_parse(b->ctx, b->scope, t->view->query_sql, &statements));
+    t->query = (const AstSelect *)((const AstStatement *)statements.items[0])->body;
+    const char *why = why_not_updatable(t->query);
+    if (why)
+        return refuse(b, t->view, t->verb, why);
+    t->from = (const AstTableRef *)t->query->from.items[0];
+done:
+    return st;
+}
+
 Status bind_view_target(Binder *b, const View *view, const char *verb, const AstList *columns,
                         int32_t location, ViewTarget **out)
 {
     Status st = OK;
     ViewTarget *t = scope_new(b->scope, ViewTarget);
     ViewPlace place;
-    AstList statements;
 
+    *t = (ViewTarget){.view = view, .verb = verb};
     TRY(check_columns(b, view, columns));
-    if (is_foreign_table(&view->object))
-        FAIL(b->ctx, E_FEATURE_NOT_SUPPORTED, "foreign table \"%.*s\" is read-only",
-             STR_ARGS(view->object.name));
-    TRY(sql_parse(b->ctx, b->scope, view->query_sql, &statements));
-    t->view = view;
-    t->verb = verb;
-    t->query = (const AstSelect *)((const AstStatement *)statements.items[0])->body;
-    const char *why = why_not_updatable(t->query);
-    if (why)
-        return refuse(b, view, verb, why);
-    t->from = (const AstTableRef *)t->query->from.items[0];
+    TRY(read_simple_query(b, t));
     bind_use_table(b, view->object.oid, TABLE_ROW_EXCLUSIVE);
     bind_enter_view(b, view, &place);
     st = find_inner(b, t, location);
@@ -295,6 +304,72 @@ Status bind_view_column(Binder *b, const ViewTarget *t, Str name, int32_t locati
     error_detail(b->ctx, "View columns that are not columns of their base relation are not "
                          "updatable.");
     return st;
+}
+
+// --- which changes a view accepts --------------------------------------------------------------
+
+enum { ALL_CHANGES = TRIGGER_INSERT | TRIGGER_UPDATE | TRIGGER_DELETE };
+
+static uint32_t changes_of_triggers(Binder *b, const View *view)
+{
+    ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_TRIGGER, view->object.oid);
+    uint32_t changes = 0;
+
+    for (uint32_t i = 0; i < all.count; i++) {
+        uint32_t type = ((const Trigger *)all.data[i])->type;
+
+        changes |= type & TRIGGER_INSTEAD ? type & ALL_CHANGES : 0;
+    }
+    return changes;
+}
+
+/* Maps the view's columns to those of the table or view that it reads, and goes no deeper. */
+static bool map_one_level(Binder *b, ViewTarget *t)
+{
+    const SystemView *system;
+    ViewPlace place;
+
+    if (read_simple_query(b, t) != OK)
+        return false;
+    bind_enter_view(b, t->view, &place);
+    Status st = bind_find_relation(b, &t->from->name, -1, &t->relation, &system);
+
+    bind_leave_view(b, &place);
+    if (st != OK || system)
+        return false;
+    if (t->relation->kind == OBJECT_VIEW) {
+        const View *inner = (const View *)t->relation;
+        Table *shape = scope_new(b->scope, Table);
+
+        *shape = (Table){.object = inner->object,
+                         .columns = inner->columns,
+                         .columns_count = inner->columns_count};
+        t->table = shape;
+    } else if (t->relation->kind == OBJECT_TABLE && !((const Table *)t->relation)->definition) {
+        t->table = (const Table *)t->relation;
+    }
+    return t->table && find_positions(b, t) == OK;
+}
+
+uint32_t bind_view_changes(Binder *b, const View *view, const bool *columns, bool with_triggers)
+{
+    ViewTarget t = {.view = view, .verb = "update"};
+    uint32_t of_triggers = with_triggers ? changes_of_triggers(b, view) : 0;
+    uint32_t automatic = TRIGGER_DELETE;
+
+    if (!map_one_level(b, &t))
+        return of_triggers;
+    bool *below = scope_new_array(b->scope, bool, t.table->columns_count + 1);
+
+    for (uint32_t i = 0; i < view->columns_count; i++) {
+        if (t.positions[i] != UINT32_MAX && (columns == NULL || columns[i])) {
+            below[t.positions[i]] = true;
+            automatic = ALL_CHANGES;
+        }
+    }
+    if (t.relation->kind == OBJECT_VIEW)
+        automatic &= bind_view_changes(b, (const View *)t.relation, below, with_triggers);
+    return of_triggers | automatic;
 }
 
 // --- privileges --------------------------------------------------------------------------------

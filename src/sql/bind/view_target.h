@@ -45,4 +45,7 @@ void bind_view_privileges(Binder *b, const ViewTarget *t, const AstList *columns
 /* WITH CHECK OPTION, beside the table's CHECKs. */
 Status bind_view_checks(Binder *b, const ViewTarget *t, ModifyPlan *modify);
 
+/* See sql_view_changes. May leave an error in the context. */
+uint32_t bind_view_changes(Binder *b, const View *view, const bool *columns, bool with_triggers);
+
 #endif

@@ -22,6 +22,7 @@ RESOURCES = ("57014", "53", "54")
 # Errors that only evaluating an expression raises.
 EVALUATION = ("22", "21000", "23514", "42P22")
 NUMERIC = 1700
+NO_DATA = ("NoData", 0, -1)  # in place of a description, which may have no columns
 FOLDED = re.compile(r"\b(case|coalesce|union all)\b")
 DOMAIN = re.compile(r"\b(small|price|label)\b")
 
@@ -83,6 +84,8 @@ class Connection:
                 return Error(message.fields()["C"], message.fields()["M"], "P" in message.fields())
             if message.kind == "T":
                 columns = list(self.columns(message.body))
+            elif message.kind == "n":
+                columns = [NO_DATA]
             elif message.kind == "t":
                 rows.append([self.type_name(oid) for oid, in struct.iter_unpack("!I", message.body[2:])])
             elif message.kind == "D":

@@ -236,6 +236,8 @@ class Selects(Sources):
     def star(self, depth):
         """A query whose column names are derived, for the top of a statement."""
         clauses, source, scope = self.from_where((), depth)
+        if self.chance(4):
+            return sql("select §", clauses, kind="query")
         forms = [sql("*")] * 3 + [sql(self.pick(["§.*", "§", "(§).*"]), row) for row in source.rows]
         targets = [self.pick(forms) if self.chance(50) else self.expression("any", scope, 2)
                    for _ in range(1 + self.choices.below(3))]
