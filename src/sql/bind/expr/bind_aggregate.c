@@ -282,7 +282,7 @@ static Status choose(Binder *b, const AstFuncCall *ast, const Expr *agg, const A
         }
     }
     if (count != 1 || agg->args_count > 0)
-        count = overload_select(inputs, agg->args_count, candidates, count);
+        count = overload_select_with_casts(b, inputs, agg->args_count, candidates, count);
     if (count != 1)
         TRY(bind_no_overload(b, ast, agg, count > 1));
     *out = candidates[0].ref;

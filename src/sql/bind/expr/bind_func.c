@@ -180,7 +180,7 @@ static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oi
         candidates[count++] =
             (Candidate){.args = types, .args_count = call->args_count, .ref = all[i]};
     }
-    count = overload_select(inputs, call->args_count, candidates, count);
+    count = overload_select_with_casts(b, inputs, call->args_count, candidates, count);
     if (count > 1)
         count = keep(candidates, count, has_no_tail);
     if (count > 1)

@@ -97,7 +97,8 @@ Status bind_find_operator(Binder *b, Str name, const Expr *left, const Expr *rig
         candidates[fitting++] =
             (Candidate){.args = declared, .args_count = left ? 2 : 1, .ref = all[i]};
     }
-    fitting = overload_select(left ? inputs : inputs + 1, left ? 2 : 1, candidates, fitting);
+    fitting = overload_select_with_casts(b, left ? inputs : inputs + 1, left ? 2 : 1, candidates,
+                                         fitting);
     if (fitting != 1)
         TRY(no_operator(b, name, left, right, location, fitting > 1));
     *out = candidates[0].ref;

@@ -3,6 +3,7 @@
 // Which overload of a function or operator a call means: PostgreSQL 15, chapters 10.2 and 10.3
 // (func_select_candidate in parse_func.c), and what polymorphic types stand for.
 #include "sql/bind/expr/expr_int.h"
+#include "sql/bind/routine/routine_int.h"
 #include "types/range/range.h"
 
 bool overload_accepts(Oid input, Oid declared)
@@ -268,4 +269,31 @@ uint32_t overload_select(const Oid *inputs, uint32_t inputs_count, Candidate *ca
     if (count > 1)
         count = keep_by_known_type(inputs, inputs_count, candidates, count);
     return count;
+}
+
+uint32_t overload_select_with_casts(Binder *b, const Oid *inputs, uint32_t inputs_count,
+                                    Candidate *candidates, uint32_t count)
+{
+    /* If none fits, none has been overwritten. */
+    uint32_t kept = overload_select(inputs, inputs_count, candidates, count);
+
+    if (kept > 0)
+        return kept;
+    Candidate *loose = scope_new_array(b->scope, Candidate, count + 1);
+
+    for (uint32_t c = 0; c < count; c++) {
+        Oid *types = scope_new_array(b->scope, Oid, inputs_count + 1);
+
+        for (uint32_t i = 0; i < inputs_count; i++) {
+            types[i] = candidates[c].args[i];
+            if (!overload_accepts(inputs[i], types[i]) &&
+                bind_find_user_cast(b, inputs[i], types[i], CAST_IMPLICIT))
+                types[i] = OID_ANY;
+        }
+        loose[c] = (Candidate){types, inputs_count, &candidates[c]};
+    }
+    kept = overload_select(inputs, inputs_count, loose, count);
+    for (uint32_t c = 0; c < kept; c++)
+        candidates[c] = *(const Candidate *)loose[c].ref;
+    return kept;
 }

@@ -65,6 +65,9 @@ typedef struct Candidate {
    decided, more: ambiguous. Each has as many arguments as there are inputs. */
 uint32_t overload_select(const Oid *inputs, uint32_t inputs_count, Candidate *candidates,
                          uint32_t count);
+/* The same, but if none fits, the implicit casts that users have defined count too. */
+uint32_t overload_select_with_casts(Binder *b, const Oid *inputs, uint32_t inputs_count,
+                                    Candidate *candidates, uint32_t count);
 bool overload_accepts(Oid input, Oid declared);
 /* What polymorphic types stand for in this call; false if they contradict each other. */
 typedef struct PolyTypes {
