@@ -430,6 +430,12 @@ Status ddl_grant(Ddl *d, const AstGrant *ast)
         TRY(ddl_find_role(d, ast->grantor, &grantor));
     if (grantor && grantor->object.oid != d->bind->role)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "grantor must be current user");
+    for (uint32_t i = 0; i < ast->grantees.count; i++) { /* also if no object is found */
+        const AstRole *grantee = (const AstRole *)ast->grantees.items[i];
+
+        if (grantee->kind != AST_ROLE_PUBLIC)
+            TRY(ddl_find_role(d, grantee, &(const Role *){NULL}));
+    }
     TRY(read_privileges(d, ast, &privileges));
     for (uint32_t i = 0; i < ast->objects.count; i++) {
         const AstObject *name = (const AstObject *)ast->objects.items[i];

@@ -62,12 +62,21 @@ Status ddl_put_owner(Ddl *d, const Object *object, Oid owner)
     Object head = *object;
     AclItem *items = scope_new_array(d->scope, AclItem, object->acl_count + 1);
 
+    head.acl_count = 0;
     for (uint32_t i = 0; i < object->acl_count; i++) {
-        items[i] = object->acl[i];
-        if (items[i].grantee == object->owner)
-            items[i].grantee = owner;
-        if (items[i].grantor == object->owner)
-            items[i].grantor = owner;
+        AclItem item = object->acl[i];
+        uint32_t at = 0;
+
+        item.grantee = item.grantee == object->owner ? owner : item.grantee;
+        item.grantor = item.grantor == object->owner ? owner : item.grantor;
+        /* What the new owner had been granted merges with what it takes over. */
+        while (at < head.acl_count &&
+               (items[at].grantee != item.grantee || items[at].grantor != item.grantor))
+            at++;
+        item.privileges |= items[at].privileges;
+        item.grantable |= items[at].grantable;
+        items[at] = item;
+        head.acl_count += at == head.acl_count;
     }
     ClassObjects lists = catalog_parts(d->catalog, d->scope, OBJECT_COLUMN_ACL, object->oid);
     for (uint32_t i = 0; i < lists.count; i++) {
