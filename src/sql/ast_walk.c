@@ -3,6 +3,7 @@
 // Walks syntax trees by a table of each node kind's children; see ast_walk.h. Recursion is bounded
 // by AST_DEPTH_MAX.
 #include "sql/ast_walk.h"
+#include "sql/ast_merge.h"
 
 #define CHILDREN_MAX 13
 
@@ -42,7 +43,8 @@ static const Child children[AST_KIND_COUNT][CHILDREN_MAX + 1] = {
     [AST_ARRAY] = {CHILD(AstArray, elements)},
     [AST_SUBLINK] = {CHILD(AstSublink, test), CHILD(AstSublink, query)},
     [AST_GROUPING] = {CHILD(AstGrouping, args)},
-    [AST_TARGET] = {CHILD(AstTarget, value)},
+    [AST_TARGET] = {CHILD(AstTarget, value), CHILD(AstTarget, indirection)},
+    [AST_MULTI_ASSIGN] = {CHILD(AstMultiAssign, source)},
     [AST_SORT_KEY] = {CHILD(AstSortKey, expr)},
     [AST_GROUPING_SET] = {CHILD(AstGroupingSet, content)},
     [AST_WINDOW_DEF] = {CHILD(AstWindowDef, partition), CHILD(AstWindowDef, order),
@@ -61,18 +63,28 @@ static const Child children[AST_KIND_COUNT][CHILDREN_MAX + 1] = {
                     CHILD(AstSelect, group), CHILD(AstSelect, having), CHILD(AstSelect, windows),
                     CHILD(AstSelect, values), CHILD(AstSelect, args), CHILD(AstSelect, order),
                     CHILD(AstSelect, limit), CHILD(AstSelect, offset)},
-    [AST_INSERT] = {CHILD(AstInsert, with), CHILD(AstInsert, source), CHILD(AstInsert, on_conflict),
+    [AST_INSERT] = {CHILD(AstInsert, with), CHILD(AstInsert, table), CHILD(AstInsert, columns),
+                    CHILD(AstInsert, source), CHILD(AstInsert, on_conflict),
                     CHILD(AstInsert, returning)},
-    [AST_ON_CONFLICT] = {CHILD(AstOnConflict, set), CHILD(AstOnConflict, where)},
-    [AST_UPDATE] = {CHILD(AstUpdate, with), CHILD(AstUpdate, set), CHILD(AstUpdate, from),
-                    CHILD(AstUpdate, where), CHILD(AstUpdate, returning)},
-    [AST_DELETE] = {CHILD(AstDelete, with), CHILD(AstDelete, from), CHILD(AstDelete, where),
-                    CHILD(AstDelete, returning)},
+    [AST_ON_CONFLICT] = {CHILD(AstOnConflict, infer), CHILD(AstOnConflict, infer_where),
+                         CHILD(AstOnConflict, set), CHILD(AstOnConflict, where)},
+    [AST_INDEX_KEY] = {CHILD(AstIndexKey, expr)},
+    [AST_UPDATE] = {CHILD(AstUpdate, with), CHILD(AstUpdate, table), CHILD(AstUpdate, set),
+                    CHILD(AstUpdate, from), CHILD(AstUpdate, where), CHILD(AstUpdate, returning)},
+    [AST_DELETE] = {CHILD(AstDelete, with), CHILD(AstDelete, table), CHILD(AstDelete, from),
+                    CHILD(AstDelete, where), CHILD(AstDelete, returning)},
+    [AST_MERGE] = {CHILD(AstMerge, with), CHILD(AstMerge, table), CHILD(AstMerge, source),
+                   CHILD(AstMerge, condition), CHILD(AstMerge, when)},
+    [AST_MERGE_WHEN] = {CHILD(AstMergeWhen, condition), CHILD(AstMergeWhen, targets),
+                        CHILD(AstMergeWhen, values)},
 };
 
 void ast_walk(AstNode **node, AstVisitor visit, void *arg)
 {
     if (*node == NULL || !visit(arg, node))
+        return;
+    /* The targets of one row share their source. */
+    if ((*node)->kind == AST_MULTI_ASSIGN && ((AstMultiAssign *)*node)->column > 1)
         return;
     for (const Child *child = children[(*node)->kind]; child->offset != 0; child++) {
         void *field = (char *)*node + child->offset;

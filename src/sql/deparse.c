@@ -3,6 +3,7 @@
 // Syntax tree -> SQL text: queries, data changes, constraints; expressions are deparse_expr.c.
 // Recursion is bounded by the tree's depth. Callable from any thread.
 #include "sql/deparse.h"
+#include "sql/ast_merge.h"
 
 #include <inttypes.h>
 
@@ -515,13 +516,14 @@ static void deparse_on_conflict(StrBuf *buf, const AstOnConflict *conflict)
     deparse_clause(buf, " WHERE ", conflict->where);
 }
 
+static const char *const overriding[] = {
+    [AST_OVERRIDING_NONE] = "",
+    [AST_OVERRIDING_USER] = " OVERRIDING USER VALUE",
+    [AST_OVERRIDING_SYSTEM] = " OVERRIDING SYSTEM VALUE",
+};
+
 static void deparse_insert(StrBuf *buf, const AstInsert *insert)
 {
-    static const char *const overriding[] = {
-        [AST_OVERRIDING_NONE] = "",
-        [AST_OVERRIDING_USER] = " OVERRIDING USER VALUE",
-        [AST_OVERRIDING_SYSTEM] = " OVERRIDING SYSTEM VALUE",
-    };
     deparse_with(buf, insert->with);
     strbuf_append_c(buf, "INSERT INTO ");
     deparse_table_ref(buf, insert->table);
@@ -561,6 +563,40 @@ static void deparse_delete(StrBuf *buf, const AstDelete *deletion)
     deparse_items(buf, " RETURNING ", &deletion->returning, deparse_target);
 }
 
+static void deparse_merge_when(StrBuf *buf, const AstMergeWhen *when)
+{
+    static const char *const actions[] = {[AST_MERGE_NOTHING] = " THEN DO NOTHING",
+                                          [AST_MERGE_INSERT] = " THEN INSERT",
+                                          [AST_MERGE_UPDATE] = " THEN UPDATE",
+                                          [AST_MERGE_DELETE] = " THEN DELETE"};
+
+    strbuf_append_c(buf, when->matched ? " WHEN MATCHED" : " WHEN NOT MATCHED");
+    deparse_clause(buf, " AND ", when->condition);
+    strbuf_append_c(buf, actions[when->action]);
+    if (when->action != AST_MERGE_INSERT) {
+        deparse_set(buf, &when->targets);
+        return;
+    }
+    deparse_items(buf, " (", &when->targets, deparse_target_column);
+    strbuf_append_c(buf, when->targets.count ? ")" : "");
+    strbuf_append_c(buf, overriding[when->overriding]);
+    strbuf_append_c(buf, when->values ? " VALUES " : " DEFAULT VALUES");
+    if (when->values)
+        deparse_values_row(buf, &when->values->node);
+}
+
+static void deparse_merge(StrBuf *buf, const AstMerge *merge)
+{
+    deparse_with(buf, merge->with);
+    strbuf_append_c(buf, "MERGE INTO ");
+    deparse_table_ref(buf, merge->table);
+    strbuf_append_c(buf, " USING ");
+    deparse_from_item(buf, merge->source);
+    deparse_clause(buf, " ON ", merge->condition);
+    for (uint32_t i = 0; i < merge->when.count; i++)
+        deparse_merge_when(buf, (const AstMergeWhen *)merge->when.items[i]);
+}
+
 void sql_deparse_query(StrBuf *buf, const AstNode *query)
 {
     switch (query->kind) {
@@ -568,6 +604,7 @@ void sql_deparse_query(StrBuf *buf, const AstNode *query)
     case AST_INSERT: deparse_insert(buf, (const AstInsert *)query); break;
     case AST_UPDATE: deparse_update(buf, (const AstUpdate *)query); break;
     case AST_DELETE: deparse_delete(buf, (const AstDelete *)query); break;
+    case AST_MERGE: deparse_merge(buf, (const AstMerge *)query); break;
     default: ASSERT(!"a query");
     }
 }

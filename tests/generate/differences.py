@@ -112,15 +112,18 @@ INTENDED = {
     "shared-type-names": Intended(
         "The released versions accept it, so their dumps must restore.",
         "sql.md", "A table or view can have the name of an enum or domain"),
-    "subqueries-as-in-views": Intended(
-        "Stored queries have one printer.",
-        "compatibility.md", "A subquery in a `RETURN` body is laid out as in a view"),
     "quoted-integers": Intended(
         "In ORDER BY and GROUP BY a bare number would mean a column.",
         "compatibility.md", "`'4'::integer` keeps its quotes and its cast"),
     "late-body-check": Intended(
         "The settings may change what its names mean.",
         "sql.md", "The body of a SQL function with a `SET` clause is checked only when it is called"),
+    "moving-aggregates": Intended(
+        "They only save time, so the results are the same.",
+        "routines.md", "options of moving aggregates are accepted without a check"),
+    "user-casts-last": Intended(
+        "A new cast must not make a statement ambiguous that the released versions run.",
+        "routines.md", "only if none fits without it"),
     "mixed-publications": Intended(
         "The released versions accept them.", "sql.md", "A publication can have both schemas and column lists"),
     "check-option-last": Intended(

@@ -7,6 +7,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/materialized.h"
 #include "commands/routine/routine_ddl.h"
+#include "sql/stored/stored.h"
 #include "sql/stored/trace.h"
 
 #define INVALID(d, ...) error_raise((d)->ctx, E_INVALID_FUNCTION_DEFINITION, __VA_ARGS__)
@@ -203,6 +204,7 @@ Status ddl_store_routine(Ddl *d, Routine *routine, bool replace)
         TRY(ddl_class_lock(d, &old));
         TRY(check_replacement(d, (const Routine *)old, routine));
         routine->head.object = *old;
+        property_set(d->scope, &routine->head.object, "", (Property){PROPERTY_RESOLVED, NULL});
     } else if (uses_temporary_object(d, &routine->head)) {
         property_set(d->scope, &routine->head.object, "", (Property){PROPERTY_TEMPORARY, "true"});
     }
@@ -321,7 +323,7 @@ static Status validate_sql(Ddl *d, Routine *routine)
     TRY(routine_check_result(d->ctx, d->scope, &env, call, result.count ? &result : NULL));
     if (routine->body_path_count == 0)
         return OK;
-    ddl_depend_on_calls(d, routine);
+    TRY(ddl_resolve_body(d, &env, routine));
     TRY(ddl_class_put(d, &routine->head));
 done:
     return st;

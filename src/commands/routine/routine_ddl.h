@@ -47,8 +47,9 @@ Status ddl_find_support(Ddl *d, const AstName *name, const OidList *types, Class
                         SupportFunction *out);
 /* The text of a body in the standard's syntax, as it must be written with env's search path. */
 Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine);
-/* Makes such a body depend on the routines that it calls, unless their name is overloaded. */
-void ddl_depend_on_calls(Ddl *d, Routine *routine);
+/* Replaces such a body by its resolved text (sql/stored/stored.h), and makes the routine depend on
+ * what that names. REQUIRES: the body binds in `env`. */
+Status ddl_resolve_body(Ddl *d, const BindEnv *env, Routine *routine);
 /* Runs a RENAME or SET SCHEMA statement and updates the standard-syntax bodies that use the name.
  */
 Status ddl_rename_with_bodies(Ddl *d, const AstNode *statement);

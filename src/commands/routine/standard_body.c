@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A RETURN or BEGIN ATOMIC body is stored as written, with the search path of its creation. For
-// display, names that the reader's search path does not find are qualified. After a rename, the
-// names that no longer bind are replaced.
+// A RETURN or BEGIN ATOMIC body is stored resolved (sql/stored/stored.h), with the search path of
+// its creation; earlier releases stored it as written. For display, names that the reader's search
+// path does not find are qualified. After a rename, the names that no longer bind are replaced.
+#include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/stored/stored.h"
+#include "sql/ast_walk.h"
 #include "sql/deparse.h"
 #include "sql/lex/lexer.h"
 #include "sql/stored/show.h"
@@ -45,6 +48,8 @@ static Status first_error(const BindEnv *reader, Scope *scope, const Routine *ro
     ctx_init(&ctx);
     routine_use_variables(&env, &args.variables, &refs);
     env.defines = true;
+    env.named = NULL;
+    env.named_column = NULL;
     env.search_path = reader->search_path;
     env.search_path_count = reader->search_path_count;
     TRY(routine_parse_body(&ctx, scope, routine, &env.text, &body));
@@ -73,46 +78,88 @@ static bool take_statement(Lexer *lexer)
     return token_is(first, "return");
 }
 
-/* A body with a MERGE stays as it was written. */
-static Str show_atomic(const BindEnv *env, Scope *scope, const Routine *routine)
+/* The value of a RETURN statement; NULL if a star has made several of it. */
+static const AstNode *returned_value(const AstNode *statement)
+{
+    const AstList *targets = &((const AstSelect *)statement)->targets;
+
+    return targets->count == 1 ? ((const AstTarget *)targets->items[0])->value : NULL;
+}
+
+/* The text of a body that has the form of the routine's, and these statements. */
+static Str body_text(Scope *scope, const Routine *routine, const AstList *body)
 {
     StrBuf *out = scope_new(scope, StrBuf);
     Lexer lexer = {.text = routine->body};
-    AstList body;
-    Ctx ctx;
 
-    lexer_next(&lexer); /* BEGIN ATOMIC */
+    if (token_is(lexer_next(&lexer), "return") && returned_value(body->items[0])) {
+        Str value = stored_text(scope, returned_value(body->items[0]));
+
+        return str_from(scope_printf(scope, "RETURN %.*s", STR_ARGS(value)));
+    }
     lexer_next(&lexer);
-    ctx_init(&ctx);
-    bool known = routine_parse_body(&ctx, scope, routine, &(Str){0}, &body) == OK;
+    strbuf_init_in(out, scope);
+    strbuf_append_c(out, "BEGIN ATOMIC ");
+    for (uint32_t i = 0; i < body->count; i++) {
+        const AstNode *value = take_statement(&lexer) ? returned_value(body->items[i]) : NULL;
 
-    ctx_free(&ctx);
+        strbuf_append_c(out, value ? "RETURN " : "");
+        strbuf_append_str(out, stored_text(scope, value ? value : body->items[i]));
+        strbuf_append_c(out, "; ");
+    }
+    strbuf_append_c(out, "END");
+    return str_from(strbuf_c(out));
+}
+
+/* PostgreSQL does not lay out the value of a lone RETURN. */
+static Str on_one_line(Scope *scope, Str text)
+{
+    StrBuf *out = scope_new(scope, StrBuf);
+    Lexer lexer = {.text = text};
+    Token last = {0};
+
+    strbuf_init_in(out, scope);
+    for (Token token; (token = lexer_next(&lexer)).kind > TOKEN_INVALID; last = token) {
+        if (out->len && token.text.ptr > last.text.ptr + last.text.len && !token_is(last, "("))
+            strbuf_append_char(out, ' ');
+        strbuf_append_str(out, token.text);
+    }
+    return strbuf_str(out);
+}
+
+static Str show_statements(const BindEnv *env, Scope *scope, const Routine *routine,
+                           const AstList *body)
+{
+    StrBuf *out = scope_new(scope, StrBuf);
+    Lexer lexer = {.text = routine->body};
+
+    if (token_is(lexer_next(&lexer), "return")) {
+        Str value = on_one_line(scope, show_returned(scope, env, body->items[0]));
+
+        return str_from(scope_printf(scope, "RETURN %.*s", STR_ARGS(value)));
+    }
+    lexer_next(&lexer); /* ATOMIC */
     strbuf_init_in(out, scope);
     strbuf_append_c(out, "BEGIN ATOMIC\n");
-    for (uint32_t i = 0; known && i < body.count; i++) {
-        known = stored_is_statement(body.items[i]);
-        if (take_statement(&lexer) && ast_is(body.items[i], AST_SELECT)) {
-            const AstNode *value =
-                ((AstTarget *)((AstSelect *)body.items[i])->targets.items[0])->value;
+    for (uint32_t i = 0; i < body->count; i++) {
+        bool returns = take_statement(&lexer);
 
-            strbuf_append_c(out, " RETURN ");
-            strbuf_append_str(out,
-                              show_expr(scope, env, &(Table){0}, stored_text(scope, value), false));
-        } else if (known) {
-            strbuf_append_str(out, show_statement(scope, env, body.items[i]));
-        }
+        strbuf_append_c(out, returns ? " RETURN " : "");
+        strbuf_append_str(out, returns ? show_returned(scope, env, body->items[i])
+                                       : show_statement(scope, env, body->items[i]));
         strbuf_append_c(out, ";\n");
     }
     strbuf_append_c(out, "END");
-    return known ? str_from(strbuf_c(out)) : routine->body;
+    return str_from(strbuf_c(out));
 }
 
 /* The body in PostgreSQL's layout. Its names are already qualified for the reader. */
 static Str show_body(const BindEnv *reader, Scope *scope, const Routine *routine)
 {
-    Lexer lexer = {.text = routine->body};
     VariableRefs refs = {0};
     BindEnv env = *reader;
+    AstList body;
+    Ctx ctx;
 
     if (routine->body_path_count == 0)
         return routine->body;
@@ -121,11 +168,69 @@ static Str show_body(const BindEnv *reader, Scope *scope, const Routine *routine
     routine_use_variables(&env, &args.variables, &refs);
     env.search_path = reader->search_path;
     env.search_path_count = reader->search_path_count;
-    if (!token_is(lexer_next(&lexer), "return"))
-        return show_atomic(&env, scope, routine);
-    Str value = str_trim(str_make(routine->body.ptr + lexer.at, routine->body.len - lexer.at));
-    value = show_expr(scope, &env, &(Table){0}, str_copy(scope, value), false);
-    return str_from(scope_printf(scope, "RETURN %.*s", STR_ARGS(value)));
+    ctx_init(&ctx);
+    Status parsed = routine_parse_body(&ctx, scope, routine, &(Str){0}, &body);
+
+    ctx_free(&ctx);
+    return parsed == OK ? show_statements(&env, scope, routine, &body) : routine->body;
+}
+
+static bool is_resolved(const Routine *routine)
+{
+    return property_is_true(&routine->head.object, PROPERTY_RESOLVED);
+}
+
+typedef struct RelationNames {
+    const BindEnv *reader;
+    Scope *scope;
+    StrList ctes;
+} RelationNames;
+
+static bool collect_cte(void *arg, AstNode **node)
+{
+    RelationNames *names = arg;
+
+    if ((*node)->kind == AST_CTE)
+        array_push(names->scope, &names->ctes, ((AstCte *)*node)->name);
+    return true;
+}
+
+static bool name_relation(void *arg, AstNode **node)
+{
+    const RelationNames *names = arg;
+    const Catalog *catalog = names->reader->catalog;
+    AstName *name = (*node)->kind == AST_TABLE_REF ? &((AstTableRef *)*node)->name : NULL;
+    const Object *relation = name ? catalog_by_oid(catalog, stored_routine_oid(name)) : NULL;
+
+    if (relation == NULL)
+        return true;
+    *name = ddl_display_name(names->reader, relation);
+    for (uint32_t i = 0; i < names->ctes.count; i++) {
+        if (str_equal(names->ctes.data[i], relation->name))
+            name->schema = catalog_by_oid(catalog, relation->schema)->name;
+    }
+    return true;
+}
+
+/* Turns a resolved body into one with today's names. */
+static void restore_names(const BindEnv *reader, Scope *scope, Routine *routine)
+{
+    AstList body;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (routine_parse_body(&ctx, scope, routine, &(Str){0}, &body) == OK) {
+        for (uint32_t i = 0; i < body.count; i++) {
+            RelationNames names = {.reader = reader, .scope = scope};
+
+            ast_walk(&body.items[i], collect_cte, &names);
+            ast_walk(&body.items[i], name_relation, &names);
+            ddl_display_tree(reader, scope, &body.items[i]);
+        }
+        routine->body = body_text(scope, routine, &body);
+        property_set(scope, &routine->head.object, "", (Property){PROPERTY_RESOLVED, NULL});
+    }
+    ctx_free(&ctx);
 }
 
 Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
@@ -133,6 +238,8 @@ Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
     Routine shown = *routine;
     size_t at;
 
+    if (is_resolved(routine))
+        restore_names(env, scope, &shown);
     while (routine->body_path_count) {
         Scope *attempt = scope_open(scope, "body");
         Status error = first_error(env, attempt, &shown, &at);
@@ -155,19 +262,32 @@ Str ddl_display_body(const BindEnv *env, Scope *scope, const Routine *routine)
     return show_body(env, scope, &shown);
 }
 
-void ddl_depend_on_calls(Ddl *d, Routine *routine)
+Status ddl_resolve_body(Ddl *d, const BindEnv *env, Routine *routine)
 {
-    Lexer lexer = {.text = routine->body};
+    Status st = OK;
+    StoredReferences used = {0};
+    AstList body;
+    size_t at;
 
-    for (Token name = lexer_next(&lexer), next; name.kind > TOKEN_INVALID; name = next) {
-        next = lexer_next(&lexer);
-        if ((name.kind != TOKEN_WORD && name.kind != TOKEN_QUOTED) || !token_is(next, "("))
-            continue;
-        ClassObjects found =
-            catalog_named(d->catalog, d->scope, OBJECT_ROUTINE, token_name(d->scope, name));
-        if (found.count == 1 && found.data[0]->object.oid != routine->head.object.oid)
-            class_depend(d->scope, &routine->head, (Dependency){.oid = found.data[0]->object.oid});
+    TRY(routine_parse_body(d->ctx, d->scope, routine, &(Str){0}, &body));
+    for (uint32_t i = 0; i < body.count; i++) {
+        TRY(stored_resolve_statement(d->ctx, d->scope, env, &body.items[i]));
+        stored_tree_references(d->scope, body.items[i], &used);
     }
+    for (uint32_t i = 0; i < used.count; i++) {
+        if (used.data[i] != routine->head.object.oid && catalog_by_oid(d->catalog, used.data[i]))
+            class_depend(d->scope, &routine->head, (Dependency){.oid = used.data[i]});
+    }
+    Routine resolved = *routine;
+
+    resolved.body = body_text(d->scope, routine, &body);
+    property_set(d->scope, &resolved.head.object, "", (Property){PROPERTY_RESOLVED, "true"});
+    /* Releases accepted every body that binds, so one whose resolved text does not stays as it is.
+     */
+    if (first_error(env, d->scope, &resolved, &at) == OK)
+        *routine = resolved;
+done:
+    return st;
 }
 
 typedef struct Renaming {
@@ -218,18 +338,23 @@ static bool collect_user(void *arg, const Object *object)
     return true;
 }
 
-/* Replaces the old name in the dotted name at `at`; a column is its last part. */
+/* Replaces the old name in the dotted name at `at`. A column is its last part; an attribute can be
+   any part after a parenthesis. */
 static bool replace_name(const Renaming *r, Str *body, size_t at)
 {
     Lexer lexer = {.text = *body, .at = at};
+    bool is_field = false;
 
     for (bool more = at < body->len; more;) {
         size_t start = r->moves ? at : lexer.at;
         bool found = is_name(r, lexer_next(&lexer));
         size_t end = lexer.at;
+        Token next = lexer_next(&lexer);
 
-        more = token_is(lexer_next(&lexer), ".");
-        if (found && !(more && r->of_column)) {
+        for (; !found && token_is(next, ")"); next = lexer_next(&lexer))
+            is_field = true;
+        more = token_is(next, ".");
+        if (found && (is_field || !(more && r->of_column))) {
             *body =
                 str_from(scope_printf(r->d->scope, "%.*s%.*s%.*s", (int)start, body->ptr,
                                       STR_ARGS(r->to), (int)(body->len - end), body->ptr + end));
@@ -244,7 +369,7 @@ static bool may_capture(const Renaming *r, const Routine *routine)
 {
     bool shares_name = false, reads_table = false;
 
-    for (uint32_t i = 0; r->of_column && i < routine->params_count; i++)
+    for (uint32_t i = 0; r->of_column && !is_resolved(routine) && i < routine->params_count; i++)
         shares_name |=
             param_is_input(&routine->params[i]) && (str_equal(routine->params[i].name, r->from) ||
                                                     str_equal(routine->params[i].name, r->to));

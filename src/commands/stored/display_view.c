@@ -71,10 +71,15 @@ static AstNames column_aliases(ViewDisplay *v, const ViewSource *source, const O
         Str own = columns[i].name;
         while (at < source->columns_count && source->column_ids[at] != columns[i].id)
             at++;
-        bool added = at == source->columns_count;
-        names[i] = added ? own : at < written.count ? written.items[at] : source->column_names[at];
-        for (uint32_t n = 1; added && (has_name(names, i, names[i]) ||
-                                       has_name(v->mentioned.data, v->mentioned.count, names[i]));
+        /* The old name of a column matters only if the query uses it. */
+        bool is_free = at == source->columns_count ||
+                       (at >= written.count &&
+                        !has_name(v->mentioned.data, v->mentioned.count, source->column_names[at]));
+        names[i] = is_free              ? own
+                   : at < written.count ? written.items[at]
+                                        : source->column_names[at];
+        for (uint32_t n = 1; is_free && (has_name(names, i, names[i]) ||
+                                         has_name(v->mentioned.data, v->mentioned.count, names[i]));
              n++)
             names[i] = str_from(
                 scope_printf(v->scope, "%.*s_%u", own.len < 50 ? (int)own.len : 0, own.ptr, n));

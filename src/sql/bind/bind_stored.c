@@ -256,3 +256,42 @@ void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,
     if (ref)
         u64map_put(trace->columns, trace_key(location), ref);
 }
+
+/* ($n).a.b for the names after the first `used`, and then `last` unless it is absent. */
+static AstNode *numbered_argument(Binder *b, const AstNames *path, uint32_t used, uint32_t slot,
+                                  Str last)
+{
+    AstParam *param = ast_new(b->scope, AST_PARAM, AstParam, -1);
+    AstIndirection *access = ast_new(b->scope, AST_INDIRECTION, AstIndirection, -1);
+    uint32_t count = path->count - used + (last.ptr != NULL);
+
+    param->number = (int32_t)slot + 1;
+    access->arg = &param->node;
+    access->steps = (AstList){scope_new_array(b->scope, AstNode *, count + 1), count};
+    for (uint32_t i = 0; i < count; i++) {
+        AstField *field = ast_new(b->scope, AST_FIELD, AstField, -1);
+
+        field->name = used + i < path->count ? path->items[used + i] : last;
+        access->steps.items[i] = &field->node;
+    }
+    return count ? &access->node : &param->node;
+}
+
+void bind_trace_variable(Binder *b, const AstColumnRef *ref, uint32_t used, uint32_t slot,
+                         const TargetList *fields)
+{
+    BindTrace *trace = trace_of(b);
+    uint64_t key = trace_key(ref->node.location);
+
+    if (trace == NULL || trace->arguments == NULL || ref->node.location < 0)
+        return;
+    u64map_put(trace->arguments, key, numbered_argument(b, &ref->path, used, slot, (Str){0}));
+    if (fields == NULL)
+        return;
+    AstList *list = scope_new(b->scope, AstList);
+
+    *list = (AstList){scope_new_array(b->scope, AstNode *, fields->count + 1), fields->count};
+    for (uint32_t i = 0; i < fields->count; i++)
+        list->items[i] = numbered_argument(b, &ref->path, used, slot, fields->data[i].name);
+    u64map_put(trace->stars, key, list);
+}

@@ -6,6 +6,7 @@
 #define DBASPOT_SQL_BIND_BIND_STORED_H
 
 #include "sql/bind/bind_int.h"
+#include "sql/bind/query_int.h"
 
 /* The value of a quoted literal as a type. */
 Status bind_read_literal(Binder *b, const Expr *literal, SqlType type, Datum *out);
@@ -23,6 +24,10 @@ void bind_trace_argument(Binder *b, const Expr *expr, Oid declared);
 void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,
                        const RangeColumn *column, int32_t location);
 void bind_trace_primary_key(Binder *b, const Table *table);
+/* The first `used` names of `ref` mean the routine's argument at `slot`. If `ref` ends in a star,
+   that stands for `fields`. */
+void bind_trace_variable(Binder *b, const AstColumnRef *ref, uint32_t used, uint32_t slot,
+                         const TargetList *fields);
 
 /* The alias of a table in a view, without the names of columns that have been dropped since. */
 const AstAlias *bind_surviving_alias(Binder *b, const AstTableRef *ref, const Table *table);

@@ -19,6 +19,7 @@
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/leakproof.h"
+#include "sql/stored/stored.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
 {
@@ -120,6 +121,11 @@ static Status find_relation(Binder *b, const AstName *name, int32_t location, co
     *out = NULL;
     *view_out = NULL;
     TRY(check_catalog_name(b, name, location));
+    if (b->env->stored && stored_routine_oid(name)) {
+        *out = catalog_by_oid(catalog, stored_routine_oid(name));
+        /* A rename finds the names that it must replace by this error. */
+        return *out && str_equal((*out)->name, name->name) ? OK : no_relation(b, name, location);
+    }
     if (name->schema.ptr) {
         const Schema *schema = catalog_schema(catalog, name->schema);
         if (schema)

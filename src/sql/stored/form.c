@@ -124,7 +124,7 @@ done:
 bool stored_is_statement(const AstNode *node)
 {
     return ast_is(node, AST_SELECT) || ast_is(node, AST_INSERT) || ast_is(node, AST_UPDATE) ||
-           ast_is(node, AST_DELETE);
+           ast_is(node, AST_DELETE) || ast_is(node, AST_MERGE);
 }
 
 Str stored_text(Scope *scope, const AstNode *node)
@@ -181,6 +181,11 @@ static bool visit_reference(void *arg, AstNode **node)
     return true;
 }
 
+void stored_tree_references(Scope *scope, AstNode *tree, StoredReferences *out)
+{
+    ast_walk(&tree, visit_reference, &(Search){scope, out});
+}
+
 void stored_references(Scope *scope, Str sql, StoredReferences *out)
 {
     AstNode *ast;
@@ -192,7 +197,7 @@ void stored_references(Scope *scope, Str sql, StoredReferences *out)
     sql = str_from(scope_printf(scope, "(%.*s)", (int)sql.len, sql.ptr));
     ctx_init(&ctx);
     if (sql_parse_expr(&ctx, scope, sql, &ast) == OK)
-        ast_walk(&ast, visit_reference, &(Search){scope, out});
+        stored_tree_references(scope, ast, out);
     ctx_free(&ctx);
 }
 

@@ -14,6 +14,7 @@ typedef struct Resolver {
     Scope *scope;
     BindEnv env;
     BindTrace trace;
+    U64Map *relations; /* for a routine's body: address of an AstName -> Object */
     Status status;
 } Resolver;
 
@@ -196,12 +197,40 @@ AstNode *stored_like_as_operator(Scope *scope, AstLike *like)
 
 static bool visit(void *arg, AstNode **node);
 
+static void resolve_column(Resolver *r, AstNode **node)
+{
+    AstColumnRef *ref = (AstColumnRef *)*node;
+    uint64_t key = trace_key(ref->node.location);
+    AstNode *argument = r->relations ? u64map_get(r->trace.arguments, key) : NULL;
+    const AstColumnRef *full = r->relations ? u64map_get(r->trace.columns, key) : NULL;
+
+    if (argument)
+        *node = argument;
+    else if (full && ref->path.count == 1 && !ref->star &&
+             str_equal(ref->path.items[0], full->path.items[full->path.count - 1]))
+        ref->path = full->path;
+}
+
+static void resolve_relation(Resolver *r, AstName *name)
+{
+    const Object *object = r->relations ? u64map_get(r->relations, (uintptr_t)name) : NULL;
+
+    if (object)
+        *name = (AstName){.schema = str_from(scope_printf(r->scope, "#%u", object->oid)),
+                          .name = object->name};
+}
+
 /* A cast can give a target its name, which must not change. */
 static void resolve_target(Resolver *r, AstTarget *target)
 {
     Str name = ast_target_name(target);
 
+    /* A body's outer queries must not notice that a column was renamed. */
+    if (r->relations && ast_is(target->value, AST_COLUMN_REF))
+        target->name = name;
     ast_walk(&target->value, visit, r);
+    for (uint32_t i = 0; i < target->indirection.count; i++)
+        ast_walk(&target->indirection.items[i], visit, r);
     if (r->status == OK && target->name.ptr == NULL && !str_equal(name, ast_target_name(target)))
         target->name = name.ptr ? name : STR("?column?");
 }
@@ -233,6 +262,12 @@ static bool visit(void *arg, AstNode **node)
     case AST_CAST: return resolve_cast(r, node);
     case AST_TARGET: resolve_target(r, (AstTarget *)*node); return false;
     case AST_SELECT: expand_stars(r, &((AstSelect *)*node)->targets); break;
+    case AST_INSERT: expand_stars(r, &((AstInsert *)*node)->returning); break;
+    case AST_UPDATE: expand_stars(r, &((AstUpdate *)*node)->returning); break;
+    case AST_DELETE: expand_stars(r, &((AstDelete *)*node)->returning); break;
+    case AST_VALUES_ROW: expand_stars(r, &((AstValuesRow *)*node)->values); break;
+    case AST_COLUMN_REF: resolve_column(r, node); return false;
+    case AST_TABLE_REF: resolve_relation(r, &((AstTableRef *)*node)->name); break;
     case AST_ROW: expand_stars(r, &((AstRow *)*node)->args); break;
     case AST_JOIN: resolve_join(r, (AstJoin *)*node); break;
     default: break;
@@ -288,6 +323,35 @@ Status stored_resolve_view(Ctx *ctx, Scope *scope, const BindEnv *env, const Vie
     TRY(r.status);
     *out = stored_text(scope, ast);
     *keys = r.trace.keys;
+done:
+    return st;
+}
+
+static void note_relation(void *relations, const AstName *name, const Object *object)
+{
+    u64map_put(relations, (uintptr_t)name, (void *)object);
+}
+
+static void ignore_column(void *arg UNUSED, Oid relation UNUSED, uint32_t column_id UNUSED)
+{
+}
+
+Status stored_resolve_statement(Ctx *ctx, Scope *scope, const BindEnv *env, AstNode **statement)
+{
+    Status st = OK;
+    Resolver r;
+    PlannedStatement bound;
+
+    resolver_init(&r, ctx, scope, env);
+    r.env.text = env->text; /* the binder looks there for system columns */
+    r.trace.columns = u64map_new(scope);
+    r.trace.arguments = u64map_new(scope);
+    r.env.named = note_relation;
+    r.env.named_column = ignore_column;
+    r.env.named_arg = r.relations = u64map_new(scope);
+    TRY(sql_bind(ctx, scope, &r.env, *statement, &bound));
+    ast_walk(statement, visit, &r);
+    TRY(r.status);
 done:
     return st;
 }

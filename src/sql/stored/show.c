@@ -19,7 +19,8 @@ typedef struct Show {
     const Table *table;
     bool is_query;
     bool is_condition; /* over `table`, with subqueries */
-    bool is_body;      /* a statement of a routine, which is stored as written */
+    bool is_body;      /* a statement of a routine */
+    bool is_return;    /* only its value is printed */
     bool sees_tables;  /* at the node being visited */
     AstNode *parent;
     Oid case_domain; /* of the innermost CASE */
@@ -321,6 +322,26 @@ static void qualify_parameter(const Show *s, AstColumnRef *ref)
     ref->path = (AstNames){path, 2};
 }
 
+/* $1 is shown as the parameter's name, if it has one. */
+static AstNode *name_parameter(const Show *s, AstParam *param)
+{
+    const Routine *routine = s->env.variables ? s->env.variables->routine : NULL;
+    int32_t number = 0;
+
+    for (uint32_t i = 0; routine && i < routine->params_count; i++) {
+        if (!param_is_input(&routine->params[i]) || ++number != param->number ||
+            routine->params[i].name.len == 0)
+            continue;
+        AstColumnRef *ref = ast_new(s->scope, AST_COLUMN_REF, AstColumnRef, -1);
+
+        ref->path = (AstNames){scope_new(s->scope, Str), 1};
+        ref->path.items[0] = routine->params[i].name;
+        qualify_parameter(s, ref);
+        return &ref->node;
+    }
+    return &param->node;
+}
+
 static bool has_tables(const AstNode *node)
 {
     return ast_is(node, AST_SELECT) ? ((const AstSelect *)node)->from.count > 0
@@ -391,6 +412,14 @@ static void qualify(const Show *s, AstColumnRef *ref)
         ref->path = full->path;
 }
 
+/* A whole row is shown as t.* where that cannot be taken for a list of columns. */
+static void mark_whole_row(const Show *s, AstColumnRef *ref, const AstNode *parent, Oid type)
+{
+    if (ref->path.count == 1 && type_is_row(type) &&
+        !u64map_get(s->trace.columns, trace_key(ref->node.location)))
+        ref->star |= ast_is(parent, AST_FUNC_CALL) || ast_is(parent, AST_CAST);
+}
+
 static bool annotate(void *arg, AstNode **slot)
 {
     Show *s = arg;
@@ -411,11 +440,14 @@ static bool annotate(void *arg, AstNode **slot)
     s->case_domain = case_domain;
     if (node->kind == AST_SELECT)
         expand_keys(s, (AstSelect *)node);
+    if (node->kind == AST_PARAM)
+        *slot = name_parameter(s, (AstParam *)node);
     if (value.expr == NULL)
         return false;
     if (node->kind == AST_COLUMN_REF && value.expr->kind == EXPR_PARAM) {
         qualify_parameter(s, (AstColumnRef *)node);
     } else if (node->kind == AST_COLUMN_REF && (s->is_query || s->sees_tables)) {
+        mark_whole_row(s, (AstColumnRef *)node, parent, value.type);
         qualify(s, (AstColumnRef *)node);
     } else if (ast_is_string(node)) {
         respell_literal(s, (AstConst *)node);
@@ -549,7 +581,7 @@ static Str show(Show s, Str sql, bool pretty)
     ShowStyle style = {.scope = scope_open(outer, "definition"),
                        .pretty = pretty,
                        .indent = s.is_body,
-                       .is_expression = !s.is_query};
+                       .is_expression = !s.is_query || s.is_return};
     AstNode *tree = NULL;
     Ctx ctx;
 
@@ -563,9 +595,12 @@ static Str show(Show s, Str sql, bool pretty)
     error_clear(&ctx);
     if (st == OK && s.is_body)
         hide_default_names(tree);
-    if (st == OK || parse(&s, sql, &tree) == OK)
-        sql = str_copy(outer,
-                       s.is_query ? show_print_query(style, tree) : show_print_expr(style, tree));
+    if (st == OK || parse(&s, sql, &tree) == OK) {
+        if (s.is_return)
+            tree = ((AstTarget *)((AstSelect *)tree)->targets.items[0])->value;
+        sql = str_copy(outer, style.is_expression ? show_print_expr(style, tree)
+                                                  : show_print_query(style, tree));
+    }
     scope_close(style.scope);
     ctx_free(&ctx);
     return sql;
@@ -585,6 +620,13 @@ Str show_statement(Scope *scope, const BindEnv *env, const AstNode *statement)
 {
     return show((Show){.scope = scope, .env = *env, .is_query = true, .is_body = true},
                 stored_text(scope, statement), false);
+}
+
+Str show_returned(Scope *scope, const BindEnv *env, const AstNode *statement)
+{
+    return show(
+        (Show){.scope = scope, .env = *env, .is_query = true, .is_body = true, .is_return = true},
+        stored_text(scope, statement), false);
 }
 
 Str show_condition(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty)

@@ -12,6 +12,8 @@ Str show_expr(Scope *scope, const BindEnv *env, const Table *table, Str sql, boo
 Str show_query(Scope *scope, const BindEnv *env, Str sql, bool pretty);
 /* A statement of a BEGIN ATOMIC body. REQUIRES: stored_is_statement. */
 Str show_statement(Scope *scope, const BindEnv *env, const AstNode *statement);
+/* The value of a RETURN, which is parsed as a SELECT. */
+Str show_returned(Scope *scope, const BindEnv *env, const AstNode *statement);
 /* A condition over `table` that may hold subqueries. */
 Str show_condition(Scope *scope, const BindEnv *env, const Table *table, Str sql, bool pretty);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A routine's body is stored as written. This adds what PostgreSQL spells out when it prints one:
+// Adds what PostgreSQL spells out when it prints a routine's body, and a stored one may lack:
 // the columns of stars and of an INSERT. See show.h.
 #include "sql/ast_walk.h"
 #include "sql/stored/show.h"

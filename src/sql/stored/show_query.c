@@ -4,6 +4,7 @@
 // Rare clauses are left to the plain deparser. See show.h.
 #include "sql/stored/show.h"
 
+#include "sql/ast_merge.h"
 #include "sql/deparse.h"
 
 enum { QUERY_INDENT = 8 };
@@ -260,17 +261,22 @@ static void print_value(const Printer *p, AstNode *node)
     show_append(p->out, show_print_expr(p->style, node));
 }
 
-static void print_assignment(const Printer *p, AstNode *node)
+/* The first target of a row has the source; see ast_walk. */
+static void print_assignments(const Printer *p, const AstList *set)
 {
-    AstNode *value = ((AstTarget *)node)->value;
-    const AstMultiAssign *row = ast_is(value, AST_MULTI_ASSIGN) ? (AstMultiAssign *)value : NULL;
+    for (uint32_t i = 0; i < set->count;) {
+        AstNode *value = ((AstTarget *)set->items[i])->value;
+        const AstMultiAssign *row =
+            ast_is(value, AST_MULTI_ASSIGN) ? (AstMultiAssign *)value : NULL;
+        AstList columns = {set->items + i, row ? row->columns : 1};
 
-    put(p, row && row->column == 1 ? "(" : "");
-    print_column(p, node);
-    if (row && row->column < row->columns)
-        return;
-    put(p, row ? ") = " : " = ");
-    print_value(p, row ? row->source : value);
+        put(p, i ? ", " : "");
+        put(p, row ? "(" : "");
+        print_list(p, NULL, &columns, print_column);
+        put(p, row ? ") = " : " = ");
+        print_value(p, row ? row->source : value);
+        i += columns.count;
+    }
 }
 
 static void print_returning(const Printer *p, const AstList *targets)
@@ -291,7 +297,7 @@ static void print_conflict(const Printer *p, const AstOnConflict *conflict)
         sql_quote_identifier(p->out, conflict->constraint);
     }
     put(p, conflict->update ? " DO UPDATE SET " : " DO NOTHING");
-    print_list(p, NULL, &conflict->set, print_assignment);
+    print_assignments(p, &conflict->set);
     print_clause(p, "  WHERE ", conflict->where);
 }
 
@@ -306,19 +312,26 @@ static void print_row(const Printer *p, AstNode *node)
     put(p, ")");
 }
 
+static const char *const overriding[] = {[AST_OVERRIDING_NONE] = "",
+                                         [AST_OVERRIDING_USER] = " OVERRIDING USER VALUE",
+                                         [AST_OVERRIDING_SYSTEM] = " OVERRIDING SYSTEM VALUE"};
+
+static void print_columns(const Printer *p, const AstList *columns)
+{
+    put(p, columns->count ? " (" : "");
+    print_list(p, NULL, columns, print_column);
+    put(p, columns->count ? ")" : "");
+}
+
 static void print_insert(const Printer *p, const AstInsert *insert)
 {
-    static const char *const overriding[] = {[AST_OVERRIDING_NONE] = " ",
-                                             [AST_OVERRIDING_USER] = " OVERRIDING USER VALUE ",
-                                             [AST_OVERRIDING_SYSTEM] = " OVERRIDING SYSTEM VALUE "};
     const AstSelect *source = (AstSelect *)insert->source;
 
     print_with(p, insert->with);
     print_changed_table(p, " INSERT INTO ", insert->table);
-    put(p, insert->columns.count ? " (" : "");
-    print_list(p, NULL, &insert->columns, print_column);
-    put(p, insert->columns.count ? ")" : "");
+    print_columns(p, &insert->columns);
     put(p, overriding[insert->overriding]);
+    put(p, " ");
     if (source == NULL) {
         put(p, "DEFAULT VALUES");
     } else if (!source->values.count || source->with || source->order.count || source->limit ||
@@ -342,7 +355,7 @@ static void print_update(const Printer *p, const AstUpdate *update)
     print_with(p, update->with);
     print_changed_table(p, " UPDATE ", update->table);
     put(p, " SET ");
-    print_list(p, NULL, &update->set, print_assignment);
+    print_assignments(p, &update->set);
     print_from_list(p, "   FROM ", &update->from);
     print_clause(p, "  WHERE ", update->where);
     print_returning(p, &update->returning);
@@ -357,6 +370,38 @@ static void print_delete(const Printer *p, const AstDelete *deletion)
     print_returning(p, &deletion->returning);
 }
 
+static void print_merge_when(const Printer *p, const AstMergeWhen *when)
+{
+    static const char *const actions[] = {[AST_MERGE_NOTHING] = "    THEN DO NOTHING",
+                                          [AST_MERGE_INSERT] = "    THEN INSERT",
+                                          [AST_MERGE_UPDATE] = "    THEN UPDATE SET ",
+                                          [AST_MERGE_DELETE] = "    THEN DELETE"};
+
+    show_line(p->out, p->margin, when->matched ? "   WHEN MATCHED" : "   WHEN NOT MATCHED");
+    print_clause(p, "    AND ", when->condition);
+    show_line(p->out, p->margin, actions[when->action]);
+    if (when->action != AST_MERGE_INSERT) {
+        print_assignments(p, &when->targets);
+        return;
+    }
+    print_columns(p, &when->targets);
+    put(p, overriding[when->overriding]);
+    if (when->values)
+        print_list(p, "     VALUES (", &when->values->values, print_value);
+    put(p, when->values ? ")" : " DEFAULT VALUES");
+}
+
+static void print_merge(const Printer *p, const AstMerge *merge)
+{
+    print_with(p, merge->with);
+    print_changed_table(p, " MERGE INTO ", merge->table);
+    show_line(p->out, p->margin, "   USING ");
+    print_from(p, merge->source, false);
+    print_clause(p, "   ON ", merge->condition);
+    for (uint32_t i = 0; i < merge->when.count; i++)
+        print_merge_when(p, (const AstMergeWhen *)merge->when.items[i]);
+}
+
 Str show_print_query(ShowStyle style, AstNode *query)
 {
     Printer p = {style, style.indent, show_buffer(style)};
@@ -368,6 +413,8 @@ Str show_print_query(ShowStyle style, AstNode *query)
         print_update(&p, (AstUpdate *)query);
     else if (query->kind == AST_DELETE)
         print_delete(&p, (AstDelete *)query);
+    else if (query->kind == AST_MERGE)
+        print_merge(&p, (AstMerge *)query);
     if (query->kind != AST_SELECT)
         return strbuf_str(p.out);
     const AstSelect *select = (AstSelect *)query;

@@ -7,7 +7,8 @@
 // Date and time literals are typed, in ISO format and UTC. reg* literals are oids. A user-defined
 // type is "#oid", and an enum literal is its label's oid, as in '16402'::"#1073758224=". Stars are
 // expanded and NATURAL joins are USING joins. Relation names in a view are fixed by its ViewSource
-// list.
+// list. In a routine's body, a relation is "#oid".name, columns are qualified, and parameters are
+// numbered; a rename replaces the names there.
 //
 // Resolving is idempotent, and text that was stored unresolved by an earlier release remains valid.
 // Any thread.
@@ -29,8 +30,14 @@ Status stored_resolve_expr(Ctx *ctx, Scope *scope, const BindEnv *env, const Tab
 Status stored_resolve_view(Ctx *ctx, Scope *scope, const BindEnv *env, const View *view, Str *out,
                            StoredReferences *keys);
 
+/* Resolves a statement of a RETURN or BEGIN ATOMIC body in place. */
+Status stored_resolve_statement(Ctx *ctx, Scope *scope, const BindEnv *env, AstNode **statement);
+/* Set on a routine whose body is resolved. Earlier releases stored bodies as written. */
+#define PROPERTY_RESOLVED "resolved"
+
 /* Adds the types and relations that a stored expression or query names by oid, each once. */
 void stored_references(Scope *scope, Str sql, StoredReferences *out);
+void stored_tree_references(Scope *scope, AstNode *tree, StoredReferences *out);
 void stored_add_reference(Scope *scope, StoredReferences *list, Oid oid);
 bool stored_refers_to(Scope *scope, Str sql, Oid oid);
 
@@ -38,7 +45,7 @@ bool stored_refers_to(Scope *scope, Str sql, Oid oid);
 Oid stored_type_oid(const AstName *name);
 /* The extension in a call "#oid".f(...) or a cast to "#oid".t, else 0. */
 Oid stored_extension_oid(const AstNode *node);
-/* A user-defined routine or operator is named "#oid".name. Returns that oid, else 0. */
+/* A user-defined routine or operator, or a body's relation, is "#oid".name. The oid, else 0. */
 Oid stored_routine_oid(const AstName *name);
 /* The name in a function call or operator expression; NULL for other nodes. */
 AstName *stored_routine_name(AstNode *node);
@@ -49,7 +56,7 @@ bool stored_type_needs_resolving(Oid type);
 TypeIoContext stored_io(const Catalog *catalog);
 /* The query of a view, parsed into `scope`. */
 Status stored_parse_query(Ctx *ctx, Scope *scope, Str sql, AstNode **out);
-/* SELECT, INSERT, UPDATE or DELETE. */
+/* SELECT, INSERT, UPDATE, DELETE or MERGE. */
 bool stored_is_statement(const AstNode *node);
 /* The text of an expression or such a statement. */
 Str stored_text(Scope *scope, const AstNode *node);

@@ -24,9 +24,10 @@ typedef struct BindTrace {
     U64Map *natural_joins; /* address of the AstJoin -> AstNames */
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */
-    /* Only for display (show.h), else NULL. */
+    /* NULL unless they are wanted: for display (show.h), or for a routine's body. */
     U64Map *nodes;      /* address of an AstNode, and of its Expr -> NodeTrace */
     U64Map *columns;    /* trace_key -> the qualified AstColumnRef */
+    U64Map *arguments;  /* trace_key of a parameter's name -> $n, with the fields that follow */
     bool ignores_usage; /* the text is the catalog's, so the reader needs no USAGE on its schemas */
 } BindTrace;
 

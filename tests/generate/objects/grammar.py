@@ -24,6 +24,8 @@ CREATE FUNCTION tg() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'
 CREATE PROCEDURE pr(INOUT x int) LANGUAGE sql AS 'SELECT x * 2';
 CREATE AGGREGATE agg(int) (SFUNC = plus, STYPE = int);
 CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION tg();
+CREATE FUNCTION wide(bigint) RETURNS text RETURN 'bigint';
+CREATE FUNCTION draw() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN nextval(''seq''); END';
 CREATE POLICY y ON t USING (n > 1); CREATE PUBLICATION pub; CREATE COLLATION coll (provider = icu, locale = 'de');
 CREATE EXTENSION file_fdw; CREATE SERVER srv FOREIGN DATA WRAPPER file_fdw;
 CREATE FOREIGN TABLE ft (a int, b text) SERVER srv OPTIONS (filename '/dev/null', format 'csv');
@@ -85,11 +87,39 @@ call:
     CALL pr({3|x => 1|2, NULL})
     SELECT {agg|total}({n ORDER BY id|DISTINCT n|s ORDER BY id}){| FILTER (WHERE id > 1)} FROM t
     SELECT id, {agg|total}(n) OVER (ORDER BY id{| ROWS 1 PRECEDING}) FROM t
-    SELECT {n ### id|n <+> 2|<+> n|m::int|n OPERATOR(public.###) 1} FROM t
+    SELECT {n ### id|n <+> 2|<+> n|m::int|m + 1|abs(m)|sum(m) OVER ()|n OPERATOR(public.###) 1} FROM t
     SELECT {pg_get_functiondef(oid)|pg_get_function_result(oid)} FROM pg_proc WHERE pronamespace OWN AND prokind <> 'a' AND prolang <> 13
     SELECT oid::regprocedure, pg_get_function_arguments(oid), pg_get_function_identity_arguments(oid), prokind, provolatile, proisstrict, prosecdef, proconfig FROM pg_proc WHERE pronamespace OWN AND prolang <> 13
     SELECT pg_get_triggerdef(oid{|, true}), tgenabled FROM pg_trigger WHERE NOT tgisinternal
     SELECT aggtransfn, aggfinalfn, agginitval FROM pg_aggregate WHERE aggfnoid::oid > 16383
+
+standard_body:
+    CREATE OR REPLACE FUNCTION early(x int, q pair) RETURNS text {RETURN @early|BEGIN ATOMIC SELECT @early; END}
+    CREATE OR REPLACE FUNCTION early(x int, q pair) RETURNS text BEGIN ATOMIC @early_write; SELECT string_agg(r::text, ' ' ORDER BY id) FROM (SELECT * FROM t) r; END
+early:
+    {wide(x)|round(x)::text|'ok'::mood::text|'01/02/2020'::date::text|q.b|nextval('seq')::text|ROW(q.*)::text}
+    (SELECT {max(s)|count(*)::text} FROM {t|public.t|t NATURAL JOIN u} WHERE {m = 'ok'|n = x|(p).b = q.b})
+early_write:
+    {UPDATE t SET m = 'ok', n = x WHERE id = 2|DELETE FROM u WHERE id = x|INSERT INTO t (id, m) VALUES (x + 2, 'ok') ON CONFLICT (id) DO UPDATE SET n = t.n + x}
+    MERGE INTO t USING u ON t.id = u.id WHEN MATCHED AND m = 'ok' THEN UPDATE SET n = x WHEN NOT MATCHED THEN DO NOTHING
+later_change:
+    CREATE FUNCTION {wide(int) RETURNS text RETURN 'int'|round(int) RETURNS float8 RETURN 7}
+    ALTER TYPE {mood RENAME VALUE {'ok' TO 'fine'|'sad' TO 'ok'}|mood RENAME TO feeling|pair RENAME ATTRIBUTE b TO c|pair ADD ATTRIBUTE z int}
+    ALTER TABLE t {ADD x int DEFAULT 2|ADD q text|RENAME {n|m|s} TO {x|other_name}|RENAME TO t2|SET SCHEMA other}
+    {SET DateStyle = 'ISO, DMY'|CREATE TABLE public.t (id int)|ALTER SEQUENCE seq RENAME TO seq2|ALTER FUNCTION wide(bigint) RENAME TO wider}
+    DROP {FUNCTION wide(bigint)|SEQUENCE seq}
+early_call:
+    SELECT early(1, {NULL|'(1,x)'})
+
+effect:
+    SELECT g, x{|, @draw} FROM generate_series(1, 2) g{, LATERAL @drawn| LEFT JOIN LATERAL @drawn ON x % 2 = 0}{| LIMIT 2| LIMIT 4}
+    INSERT INTO u (k, j) SELECT x, to_jsonb(@draw) FROM generate_series(1, 2) g, LATERAL @drawn RETURNING k, j
+    {WITH w AS (SELECT @draw AS x FROM generate_series(1, 9))|WITH RECURSIVE w (x) AS (SELECT @draw UNION ALL SELECT @draw FROM w)} SELECT x{|, @draw} FROM w LIMIT 3
+    SELECT last_value FROM seq
+draw:
+    {nextval('seq')|nextval('seq')|draw()}
+drawn:
+    (SELECT @draw AS x FROM generate_series(g, 4){|| WHERE @draw > 0| LIMIT 3}) s
 
 privilege:
     GRANT @privileges TO @grantee{|| WITH GRANT OPTION}
@@ -131,6 +161,7 @@ definition:
     ALTER INDEX i {SET (fillfactor = 80)|RESET (fillfactor)|RENAME TO i2}
     CREATE {|OR REPLACE }VIEW v{| WITH (security_barrier)} AS SELECT id, n, s{|, m} FROM t WHERE @check{| WITH LOCAL CHECK OPTION}
     ALTER VIEW v {SET (check_option = cascaded)|SET (security_invoker = on)|RESET (check_option)|RENAME COLUMN s TO s2}
+    CREATE TRIGGER instead INSTEAD OF {INSERT|UPDATE|UPDATE OR DELETE} ON v FOR EACH ROW EXECUTE FUNCTION tg()
     REFRESH MATERIALIZED VIEW {mv|mv WITH NO DATA|CONCURRENTLY mv}
     {CREATE SEQUENCE {|IF NOT EXISTS }seq2|ALTER SEQUENCE seq} {AS smallint|INCREMENT -2 MINVALUE -5 MAXVALUE 5|START 3 CYCLE MAXVALUE 4|NO MAXVALUE NO CYCLE|OWNED BY t.n|MINVALUE 7}
     ALTER DOMAIN dom {SET DEFAULT @default|ADD CONSTRAINT small CHECK (VALUE < {2|9}){| NOT VALID}|VALIDATE CONSTRAINT small|RENAME CONSTRAINT small TO tiny|DROP CONSTRAINT IF EXISTS small}
@@ -159,7 +190,7 @@ description:
     SELECT policyname, permissive, roles, cmd, qual FROM pg_policies
     SELECT pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid > 16383 AND description = 'text'
     SELECT table_name, column_name, data_type, is_nullable, column_default, is_updatable FROM information_schema.columns WHERE table_schema = 'public' AND table_name IN ('t', 'u', 'v', 'w')
-    SELECT table_name, check_option, is_updatable FROM information_schema.views WHERE table_schema = 'public'
+    SELECT table_name, check_option, is_updatable, is_insertable_into, is_trigger_updatable, is_trigger_insertable_into FROM information_schema.views WHERE table_schema = 'public'
     {TABLE @relation|INSERT INTO w DEFAULT VALUES RETURNING *|UPDATE v SET n = n - 1 RETURNING *}
 
 external:
@@ -213,7 +244,8 @@ load:
 
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
-          "loads": ("load", "parts", "search", "call")}
+          "loads": ("load", "parts", "search", "call"),
+          "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",)}
 
 
 def read_rules(text):

@@ -28,6 +28,8 @@ ONLY_THEY_REFUSE = {
     'type "renamed" already exists': intended("shared-type-names"),
     "has pending trigger events": intended("pending-events"),
     "unsafe use of new value": intended("new-enum-label"),
+    "forward and inverse transition functions": intended("moving-aggregates"),
+    "operator is not unique: mood": intended("user-casts-last"),
 }
 Outcome = collections.namedtuple("Outcome", "error message tag rows")
 
@@ -40,8 +42,6 @@ def expand(text, choices):
 
 
 def plain(value):
-    if value and b"RETURN (" in value and intended("subqueries-as-in-views"):
-        return re.sub(rb"RETURN \(\s*SELECT.*", b"RETURN (SELECT", value, flags=re.DOTALL)
     if value and value.startswith(b"{") and b"check_option=" in value and intended("check-option-last"):
         return sorted(value[1:-1].split(b","))
     return b"4" if value == b"'4'::integer" and intended("quoted-integers") else value
@@ -80,12 +80,10 @@ def is_excused(steps, ours, theirs):
         return "renamed" in theirs.message and intended("shared-type-names")
     if statement.startswith("UPDATE") and (ours.message or "").startswith("value for domain") and not theirs.error:
         return intended("domain-after-trigger")
-    if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?renamed \w", str(ours.rows)):
+    if "pg_get_viewdef" in statement and re.search(r"FROM (\w+\.)?((renamed|t2) \w|t t\()", str(ours.rows)):
         return intended("aliases-after-renaming")
     if not ours.error and theirs.error == "42P13" and " SET " in statement and "return type" in theirs.message:
         return intended("late-body-check")
-    if not ours.error and theirs.error == "42704" and re.match(r"REVOKE .*\(id\)", statement):
-        return intended("idle-statements")
     if theirs.error and ours.message == SKIPPED:
         return intended("idle-statements")
     return theirs.error == "XX000" or (

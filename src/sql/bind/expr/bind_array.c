@@ -179,6 +179,12 @@ static Status bind_field(Binder *b, Level *level, const AstIndirection *ast, con
         return bind_call(b,
                          str_is(field->name, "x") ? STR("dbaspot_place_x") : STR("dbaspot_place_n"),
                          &arg, 1, ast->node.location, out);
+    const AstNode *base = ast->arg;
+
+    while (ast_is(base, AST_INDIRECTION))
+        base = ((const AstIndirection *)base)->arg;
+    if (ast_is(base, AST_PARAM))
+        arg->location = base->location;
     if (type_is_row(arg->type.oid) && !field->star)
         return bind_named_field(b, arg, field->name, out);
     BIND_FAIL(b, bind_start(arg), E_WRONG_OBJECT_TYPE,

@@ -2,10 +2,13 @@
 //
 // Resolves names against the variables of the routine that runs a statement. Each variable or field
 // becomes a parameter of the plan or, in a utility statement, a constant.
+#include "catalog/property/property.h"
+#include "sql/bind/bind_stored.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
+#include "sql/stored/stored.h"
 
 #include <stdlib.h>
 
@@ -74,6 +77,7 @@ void routine_use_variables(BindEnv *env, Variables *variables, VariableRefs *ref
     if (routine && routine->body_path_count) {
         env->search_path = routine->body_path;
         env->search_path_count = routine->body_path_count;
+        env->stored = property_is_true(&routine->head.object, PROPERTY_RESOLVED);
     }
 }
 
@@ -228,6 +232,7 @@ Status bind_name(Binder *b, Level *level, const AstColumnRef *ref, Expr **out)
                     : E_UNDEFINED_COLUMN;
     if (st == E_UNDEFINED_COLUMN || st == E_UNDEFINED_TABLE) {
         error_clear(b->ctx);
+        bind_trace_variable(b, ref, match.used, match.slot, NULL);
         return bind_variable(b, path, &match, out);
     }
     bool has_field =
@@ -266,7 +271,11 @@ Status bind_variable_star(Binder *b, Level *level, const AstColumnRef *ref, Targ
         TRY(bind_variable(b, &ref->path, &match, &value));
         if (!type_is_composite(value->type.oid))
             FAIL(b->ctx, E_WRONG_OBJECT_TYPE, "record type has not been registered");
+        uint32_t first = out->count;
+
         bind_row_fields(b, value, out);
+        bind_trace_variable(b, ref, match.used, match.slot,
+                            &(TargetList){.data = out->data + first, .count = out->count - first});
         return OK;
     }
     for (uint32_t i = 0; i < match.shape->count; i++) {
