@@ -30,7 +30,7 @@ def has_several_faults(step, ours, theirs):
     """Whether both refuse a statement, and may have met different faults of it."""
     if isinstance(step, Event) or not ours.error or not theirs.error or ours.message == theirs.message:
         return False
-    if ours.error.startswith("XX") or "not supported" in ours.message:
+    if ours.error.startswith("XX") or re.search("not supported(?! with row-level security)", ours.message):
         return False
     if (ours.error, theirs.error) == ("23505", "23P01"):
         return intended("keys-before-exclusion")
@@ -108,7 +108,8 @@ def is_excused(step, ours, theirs):
         return intended("domain-after-trigger")
     if message.startswith("value for domain") and (ours.outcome.tag or "").endswith(" 0"):
         return intended("evaluation-order")  # a constant that no row needs
-    if re.search(r"domain dom\d", message) and theirs.outcome.is_located and may_leave_literal_unused(step):
+    is_in_literal = theirs.outcome.is_located or re.match(r"(CREATE|ALTER) .* DEFAULT '[{(]", str(step))
+    if re.search(r"domain dom\d", message) and is_in_literal and may_leave_literal_unused(step):
         return intended("literal-domains")
     if re.search(r"domain dom\d", message) and re.match(r"(SET ROLE \w+; )?COPY .* WHERE ", str(step)):
         return intended("copy-filters-first")
