@@ -57,6 +57,9 @@ INTENDED = {
     "copy-filters-first": Intended(
         "A row that is not stored cannot violate anything.",
         "sql.md", "checks no domain in the rows that its `WHERE` rejects"),
+    "copy-where-privilege": Intended(
+        "The condition reads only the client's own input, and the released versions accept it.",
+        "compatibility.md", "`COPY … WHERE` needs no `SELECT` privilege"),
     "view-default": Intended(
         "Views have no defaults of their own, and NULL is never what was meant.",
         "sql.md", "`SET column = DEFAULT` through a view takes the table's default"),

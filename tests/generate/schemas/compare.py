@@ -113,6 +113,8 @@ def is_excused(step, ours, theirs):
         return intended("literal-domains")
     if re.search(r"domain dom\d", message) and re.match(r"(SET ROLE \w+; )?COPY .* WHERE ", str(step)):
         return intended("copy-filters-first")
+    if message.startswith("permission denied for table") and re.match(r"SET ROLE \w+; COPY .* WHERE ", str(step)):
+        return intended("copy-where-privilege")
     if "must be marked IMMUTABLE" in message and not ours.outcome.error and re.search(RETYPE_TO_TEXT, str(step)):
         return intended("immutable-text-casts")
     if theirs.outcome.error == "2BP01" and re.fullmatch(r"(constraint \w+ on table (\w+) depends on column \w+ of table \2\n?)+",
