@@ -151,7 +151,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance crash delegation health model repair suite tables)
+  foreach(test backup balance crash delegation health model repair suite tables visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -312,7 +312,10 @@ if(TARGET dbaspot)
     test_every_node_serves test_sessions_survive_leader_changes WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "threads/shards" COMMAND tests/shard/tables_test.py $<TARGET_FILE:dbaspot>
     test_lock_waits_span_the_sets test_columns_change_together WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties(threads/server threads/cluster threads/shards PROPERTIES LABELS threads TIMEOUT 300)
+    add_test(NAME "threads/visits" COMMAND tests/shard/visit_test.py $<TARGET_FILE:dbaspot>
+    test_routines_triggers_and_savepoints_stay test_a_visit_continues_on_the_leader
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(threads/server threads/cluster threads/shards threads/visits PROPERTIES LABELS threads TIMEOUT 300)
 endif()
 
 # make test runs the SQL suite under the sanitizers once, as sql/wire/extended, and the isolation schedules likewise. These

@@ -26,7 +26,8 @@ struct AuditTrail {
     char application[NAME_BYTES];
     StrBuf items;
     size_t reported_bytes;
-    int64_t noticed_us; /* when the writer first saw unreported items; 0: it has not */
+    size_t statement_at; /* where the last statement begins; SIZE_MAX: in an earlier part */
+    int64_t noticed_us;  /* when the writer first saw unreported items; 0: it has not */
 };
 
 AuditTrail *audit_trail_new(AuditLog *log, const AuditSource *source)
@@ -111,8 +112,19 @@ void audit_trail_add(AuditTrail *trail, AuditItem item)
         trail->ticket = audit_log_add(trail->log, &part);
         trail->ticket = trail->ticket ? trail->ticket : AUDIT_EVERYTHING;
         trail->items.len = trail->reported_bytes = 0;
+        trail->statement_at = SIZE_MAX;
     }
+    if (item.kind == AUDIT_STATEMENT)
+        trail->statement_at = trail->items.len;
     audit_item_encode(&trail->items, &item);
+    mutex_unlock(&trail->mutex);
+}
+
+void audit_trail_retract(AuditTrail *trail)
+{
+    mutex_lock(&trail->mutex);
+    if (trail->statement_at >= trail->reported_bytes)
+        trail->items.len = MIN(trail->items.len, trail->statement_at);
     mutex_unlock(&trail->mutex);
 }
 

@@ -20,6 +20,9 @@ void audit_trail_identify(AuditTrail *trail, uint64_t transaction, Str applicati
 /* Redacts the text of a statement, and omits a role that is the session's user. */
 void audit_trail_add(AuditTrail *trail, AuditItem item);
 
+/* Takes back the last statement with what followed it, unless the log has some of that already. */
+void audit_trail_retract(AuditTrail *trail);
+
 /* The entry for a commit to store, valid until the next call. The trail stays as it is. */
 Status audit_trail_encode(Ctx *ctx, AuditTrail *trail, AuditOutcome outcome, Str *out);
 /* Adds the entry to the log instead, and clears the trail. */

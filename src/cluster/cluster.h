@@ -29,7 +29,7 @@ typedef struct ClusterHost {
     void (*barrier_passed)(void *arg);
     /* Transactions that a planned transfer of leadership should wait for. */
     uint32_t (*count_transactions)(void *arg);
-    /* Another node relays a client's session; the socket passes to the host. */
+    /* Another node relays its clients' sessions; the socket passes to the host. */
     void (*accept_session)(void *arg, LinkSocket socket, NodeId from);
     /* The same for a Channel. */
     void (*accept_calls)(void *arg, LinkSocket socket, NodeId from);
@@ -119,6 +119,8 @@ bool cluster_has_caught_up(const Cluster *cluster);
 /* A link on the caller's loop whose first frame, if the node accepts, is FRAME_WELCOME. */
 Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose purpose,
                       const LinkEvents *events, void *owner);
+/* For link_adopt. */
+const LinkConfig *cluster_link_config(const Cluster *cluster);
 /* Cancels the statement of a relayed session; best effort. */
 void cluster_cancel(Cluster *cluster, NodeId at, int32_t pid, int32_t secret);
 

@@ -120,6 +120,11 @@ Link *cluster_connect(Cluster *cluster, uv_loop_t *loop, NodeId to, LinkPurpose 
     return link;
 }
 
+const LinkConfig *cluster_link_config(const Cluster *cluster)
+{
+    return &cluster->links;
+}
+
 Status peers_check_welcome(Ctx *ctx, const Frame *frame)
 {
     Str reason = frame->kind == FRAME_REFUSE ? frame->payload.rest : STR("unexpected answer");
@@ -152,8 +157,10 @@ static Status on_received(Ctx *ctx, Link *link)
     peer->is_welcome[channel_of(peer, link)] = true;
     peer->is_absent = false;
     peer->is_cut_off = false;
-    if (channel_of(peer, link) == LINK_CONTROL)
+    if (channel_of(peer, link) == LINK_CONTROL) {
         reports_send(peer->cluster, peer);
+        peers_dial(peer->cluster);
+    }
 done:
     return st;
 }
@@ -190,7 +197,9 @@ void peers_dial(Cluster *cluster)
         Peer *peer = &cluster->peers[i];
 
         for (int channel = 0; peer->id && channel < PEER_CHANNELS; channel++) {
-            if (!peer->links[channel])
+            /* A peer that refuses would otherwise cost two TLS handshakes in each round. */
+            if (!peer->links[channel] &&
+                (channel == LINK_CONTROL || peer->is_welcome[LINK_CONTROL]))
                 peer->links[channel] = cluster_connect(cluster, &cluster->loop, peer->id,
                                                        (LinkPurpose)channel, &events, peer);
         }

@@ -238,6 +238,13 @@ void conn_flush(Conn *conn)
             conn->inner->wake(conn->inner);
             return;
         }
+        if (route_is_twin(conn)) {
+            conn->is_sending = !twin_send(conn);
+            give_back(&conn->sending);
+            if (!conn->is_sending)
+                count_unsent(conn);
+            continue;
+        }
         uv_buf_t buf = uv_buf_init(conn->sending.ptr, (unsigned)conn->sending.len);
         int sent = conn->is_lost ? (int)buf.len : uv_try_write(&conn->stream, &buf, 1);
         if (sent == (int)conn->sending.len) {
@@ -362,6 +369,15 @@ static void serve(Conn *conn)
     conn_process(conn);
 }
 
+static void settle_input(Conn *conn)
+{
+    if (conn->in_at == conn->in.len) {
+        conn->in_at = 0;
+        give_back(&conn->in);
+    }
+    pause_or_resume(conn);
+}
+
 void conn_received(Conn *conn)
 {
     if (conn->in_at) {
@@ -371,6 +387,8 @@ void conn_received(Conn *conn)
     }
     conn->loop->served = NULL; /* one inner connection may stand for many clients */
     serve(conn);
+    if (!conn->is_closing)
+        settle_input(conn);
 }
 
 static void after_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
@@ -398,13 +416,9 @@ static void after_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
     serve(conn);
     if (conn->is_closing)
         return;
-    if (conn->in_at == conn->in.len) {
-        conn->in_at = 0;
-        give_back(&conn->in);
-        if (count < (ssize_t)READ_BYTES_MIN)
-            conn->read_bytes = READ_BYTES_MIN;
-    }
-    pause_or_resume(conn);
+    if (conn->in_at == conn->in.len && count < (ssize_t)READ_BYTES_MIN)
+        conn->read_bytes = READ_BYTES_MIN;
+    settle_input(conn);
 }
 
 static void pause_or_resume(Conn *conn)
@@ -412,6 +426,8 @@ static void pause_or_resume(Conn *conn)
     bool waits = is_busy(conn) || conn_is_clogged(conn) || (conn->route && route_is_waiting(conn));
     bool full = waits && conn->in.len - conn->in_at > INPUT_BYTES_MAX;
 
+    if (route_is_twin(conn))
+        twin_set_reading(conn, !full);
     if (conn->at_eof || !uv_is_readable(&conn->stream))
         return;
     if (full && conn->is_reading) {

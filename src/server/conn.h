@@ -126,7 +126,7 @@ struct Conn {
 
 /* conn.c: bytes. Takes over a connected socket; NULL if it could not be set up (it is closed). */
 Conn *conn_open(Loop *loop, int fd, bool is_pipe);
-/* For inner clients: `in` has grown; `sending` has been taken. */
+/* For inner clients and twins: `in` has grown; `sending` has been taken. */
 void conn_received(Conn *conn);
 void conn_sent(Conn *conn, bool succeeded);
 /* After the loop was woken for it. */

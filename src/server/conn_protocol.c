@@ -178,7 +178,8 @@ static void end_request(Conn *conn)
         send_error(conn);
     else if (conn->request == CONN_PARSE)
         wire_empty(&conn->out, '1');
-    bool rewinds = conn->route && conn->request == CONN_QUERY && route_rewind_query(conn);
+    bool rewinds = conn->route && (conn->request == CONN_QUERY || conn->request == CONN_EXECUTE) &&
+                   route_rewind(conn);
     if ((conn->request == CONN_QUERY && !rewinds) || conn->request == CONN_SYNC)
         send_ready(conn);
     if (conn->shutdown_ns && !conn->wants_close && !sender_is_draining(conn))
@@ -357,7 +358,7 @@ static void handle_bind(Conn *conn, WireReader *reader)
                        params->count);
     if (session_ctx(conn->session)->error.status != OK)
         send_error(conn);
-    else
+    else if (!conn->route || !route_mutes_bind(conn))
         wire_empty(&conn->out, '2');
 }
 

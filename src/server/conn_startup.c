@@ -197,7 +197,8 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOr
     if (atomic_load(&server->stopping))
         return error_raise(ctx, E_CANNOT_CONNECT_NOW, "the database system is shutting down");
     TRY(session_open(ctx, server->node, &options, &conn->session));
-    session_identity(conn->session, &conn->identity);
+    if (!route_is_visit(conn)) /* which counts against no limit of this node */
+        session_identity(conn->session, &conn->identity);
     if (conn->is_replication)
         TRY(session_check_replication(ctx, conn->session));
     TRY(server_enter(ctx, server, conn));

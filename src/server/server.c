@@ -310,6 +310,8 @@ static void begin_stopping(Loop *loop)
 {
     loop->stopping = true;
     loop->refusing_until_ns = clock_mono_ns() + SHUTDOWN_NS;
+    if (loop->cluster)
+        trunks_stop(loop);
     for (Conn *conn = loop->conns, *next; conn; conn = next) {
         next = conn->next;
         conn_shutdown(conn);
@@ -368,11 +370,18 @@ void server_give_socket(Server *server, int fd)
     waker_set(&loop->waker);
 }
 
+static void flush_answers(Loop *loop)
+{
+    conn_flush_answered(loop);
+    if (loop->cluster)
+        trunks_flush(loop);
+}
+
 /* Answers go out together: a client that is woken by the first may take the core from the others.
    Before connections that close are freed. */
 static void on_served_all(uv_check_t *served_all)
 {
-    conn_flush_answered(served_all->data);
+    flush_answers(served_all->data);
 }
 
 /* A loop and a client that keep each other busy have two cores for themselves until the scheduler
@@ -382,7 +391,7 @@ static void on_turn(uv_prepare_t *turn)
 {
     Loop *loop = turn->data;
 
-    conn_flush_answered(loop);
+    flush_answers(loop);
     if (loop_serves_one(loop) || !loop->has_node ||
         exec_pool_is_busy(node_pool(loop->server->node)) ||
         clock_mono_ns() - loop->turn_ns < TURN_NS)

@@ -19,6 +19,7 @@
 #include "session/audit/audit.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
+#include "session/route/move.h"
 #include "session/security/residency.h"
 #include "session/watchdog.h"
 #include "storage/replica/outbox.h"
@@ -32,17 +33,32 @@
 /* Of a failed statement's text, for the log. */
 #define FAILED_BYTES_MAX    ((size_t)8 << 10)
 
-void nested_notice(Session *session, NoticeLevel level, const Error *notice)
+static bool is_shown(const Session *session, NoticeLevel level)
 {
     /* client_min_messages' choices: debug5..debug1, log, notice, warning, error. */
     static const int rank[] = {4, 5, 6, 6, 7};
+
+    return session->options.sink.notice &&
+           (level == NOTICE_INFO ||
+            rank[level] >= settings_int(session->settings, SETTING_CLIENT_MIN_MESSAGES));
+}
+
+static void send_notice(const Session *session, NoticeLevel level, const Error *notice)
+{
     const SessionSink *sink = &session->options.sink;
 
-    if (sink->notice == NULL ||
-        (level != NOTICE_INFO &&
-         rank[level] < settings_int(session->settings, SETTING_CLIENT_MIN_MESSAGES)))
-        return;
-    sink->notice(sink->arg, level, notice->sqlstate, notice->message, notice->detail, notice->hint);
+    if (is_shown(session, level))
+        sink->notice(sink->arg, level, notice->sqlstate, notice->message, notice->detail,
+                     notice->hint);
+}
+
+Status nested_notice(Session *session, NoticeLevel level, const Error *notice)
+{
+    Status st = is_shown(session, level) ? move_to_leader(session, &session->ctx) : OK;
+
+    if (st == OK)
+        send_notice(session, level, notice);
+    return st;
 }
 
 void session_notice(Session *session, NoticeLevel level, const char *sqlstate, const char *format,
@@ -54,7 +70,7 @@ void session_notice(Session *session, NoticeLevel level, const char *sqlstate, c
     Error notice = {.message = mem_vprintf(format, args)};
     va_end(args);
     snprintf(notice.sqlstate, sizeof notice.sqlstate, "%s", sqlstate);
-    nested_notice(session, level, &notice);
+    send_notice(session, level, &notice);
     mem_free(notice.message);
 }
 
@@ -211,7 +227,7 @@ void session_close(Session *session)
     open_queries_end(session);
     if (session->txn)
         txn_abort(session->txn);
-    route_release_departed(session);
+    session_release_departed(session);
     if (session->reader)
         txn_abort(session->reader);
     session->txn = NULL;
@@ -673,6 +689,23 @@ static bool request_blocks(const Session *session)
     return (!is_idle || session->routing.has_arrived) && commit_blocks(session);
 }
 
+/* After its run has failed. */
+static SessionStep step_failed(Session *session)
+{
+    if (!move_take(session))
+        return is_lost(session) ? STEP_POOL : fail(session);
+    free_run(session);
+    return STEP_DONE;
+}
+
+/* After a commit has not gone through. */
+static SessionStep step_uncommitted(Session *session, Status st)
+{
+    if (st == STATUS_TO_POOL)
+        error_clear(&session->ctx);
+    return st == STATUS_TO_POOL || session->request.lost ? STEP_POOL : fail(session);
+}
+
 /* Runs the request's statement to its end: STEP_DONE when it is told, or has failed. */
 static SessionStep step_statement(Session *session, bool last, bool on_pool)
 {
@@ -682,7 +715,7 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
     if (!request->run.is_done) {
         RunAnswer answer = session_run(session, &request->run, on_pool);
         if (answer == RUN_FAILED)
-            return is_lost(session) ? STEP_POOL : fail(session);
+            return step_failed(session);
         if (answer != RUN_OK)
             return step_of(answer);
         replay_note_statement(session);
@@ -691,8 +724,9 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
     }
     if (!on_pool && (commit_blocks(session) || may_check_deferred(session)))
         return STEP_POOL;
-    if (request->run.phase != RUN_FINISH && finish_statement(session, last, &waits) != OK)
-        return request->lost ? STEP_POOL : fail(session);
+    Status st = request->run.phase == RUN_FINISH ? OK : finish_statement(session, last, &waits);
+    if (st != OK)
+        return step_uncommitted(session, st);
     if (awaits_log(session))
         return STEP_WAIT;
     if (session->ctx.error.status != OK || complete(session, request->run.tag) != OK)
@@ -735,7 +769,8 @@ static SessionStep step_query(Session *session, bool on_pool)
             request->run.want_columns = true;
         }
         SessionStep step = step_statement(session, last, on_pool);
-        if (step != STEP_DONE || session->ctx.error.status != OK)
+        if (step != STEP_DONE || session->ctx.error.status != OK ||
+            session->routing.verdict != ROUTE_HERE)
             return step;
         request->at++;
         if (!last && session->block == BLOCK_NONE)
@@ -821,7 +856,7 @@ static SessionStep step_execute(Session *session, bool on_pool)
     if (request->run.phase != RUN_FINISH) {
         RunAnswer answer = session_run(session, &request->run, on_pool);
         if (answer == RUN_FAILED)
-            return is_lost(session) ? STEP_POOL : fail(session);
+            return step_failed(session);
         if (answer != RUN_OK)
             return step_of(answer);
         replay_note_statement(session);
@@ -849,8 +884,9 @@ static SessionStep step_sync(Session *session)
         if (session->block == BLOCK_NONE || session->block == BLOCK_IMPLICIT) {
             if (session->txn == NULL)
                 session_close_portals(session, false);
-            else if (session_txn_commit(session, &waits) != OK)
-                return request->lost ? STEP_POOL : fail(session);
+            Status st = session->txn ? session_txn_commit(session, &waits) : OK;
+            if (st != OK)
+                return step_uncommitted(session, st);
         }
         request->parsed = true;
         request->committing = waits;
@@ -881,11 +917,12 @@ static SessionStep step_request(Session *session, bool on_pool)
         if (replay_run(session) != OK)
             session->request.kind = REQUEST_LOST;
     }
-    if (UNLIKELY(session->routing.has_arrived)) {
-        session->routing.has_arrived = false;
-        if (session->block != BLOCK_FAILED && txn_adopt(&session->ctx, session->txn) != OK)
-            session->request.kind = REQUEST_LOST;
-    }
+        /* A follower passes a query on, together with the transaction. */
+    if (UNLIKELY(session->routing.has_arrived) &&
+        (session->routing.context.is_leader || session->request.kind != REQUEST_QUERY) &&
+        session_txn_adopt(session) != OK)
+
+        session->request.kind = REQUEST_LOST;
     session->request.on_loop = !on_pool;
     switch (session->request.kind) {
     case REQUEST_LOST: step = fail(session); break;

@@ -14,6 +14,7 @@
 #include "catalog/types/domain.h"
 #include "commands/routine/definition.h"
 #include "session/route/delegation.h"
+#include "session/route/move.h"
 #include "session/security/residency.h"
 #include "sql/ident.h"
 #include "txn/drawn.h"
@@ -99,6 +100,27 @@ done:
     return st;
 }
 
+/* A follower asks the leader for each value of a sequence without a CACHE. Only a statement's
+   values can be drawn again after a move, not those of a procedure. */
+static bool is_better_on_leader(const Session *session, const Sequence *sequence)
+{
+    return sequence->cache == 1 && session->nested.frame &&
+           (txn_drawn_count(session->txn) >= SEQUENCE_ROWS_MAX ||
+            session->request.run.ast->kind == AST_CALL);
+}
+
+static Status draw(Session *session, Ctx *ctx, const Sequence *sequence, int64_t *out)
+{
+    if (move_is_possible(session) && is_better_on_leader(session, sequence) &&
+        move_to_leader(session, ctx) != OK)
+        return STATUS_MOVE;
+    if (session_coordinates(session))
+        return txn_next_sequence_value(ctx, session->txn, sequence->object.oid, sequence->cache,
+                                       out);
+    atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
+    return sequence_next(ctx, session->node->catalogs, sequence, out);
+}
+
 static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, bool is_identity, int64_t *out)
 {
     Status st = OK;
@@ -110,11 +132,8 @@ static Status hook_sequence_next(void *arg, Ctx *ctx, Oid oid, bool is_identity,
         FAIL(ctx, E_READ_ONLY_TRANSACTION, "cannot execute nextval() in a read-only transaction");
     if (!is_identity)
         TRY(check_sequence(session, ctx, sequence, ACL_USAGE | ACL_UPDATE));
-    if (session_coordinates(session)) {
-        TRY(txn_next_sequence_value(ctx, session->txn, oid, sequence->cache, out));
-    } else if (session->txn == NULL || !txn_redraw(session->txn, oid, out)) {
-        atomic_store_explicit(&session->routing.used_sequence, true, memory_order_relaxed);
-        TRY(sequence_next(ctx, session->node->catalogs, sequence, out));
+    if (session->txn == NULL || !txn_redraw(session->txn, oid, out)) {
+        TRY(draw(session, ctx, sequence, out));
         if (session->txn)
             txn_note_drawn(session->txn, oid, *out);
     }

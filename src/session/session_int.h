@@ -188,6 +188,8 @@ void session_end_preparing(Session *session);
 /* session_txn.c */
 /* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
 Status session_txn_commit(Session *session, bool *waits);
+/* Continues the transaction that has moved here. */
+Status session_txn_adopt(Session *session);
 /* After a failed statement: an explicit block is marked failed, everything else rolled back. */
 void session_txn_fail(Session *session);
 RunAnswer session_transaction_statement(Session *session, const AstTransaction *statement);

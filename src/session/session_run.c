@@ -18,6 +18,7 @@
 #include "session/audit/audit.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
+#include "session/route/move.h"
 #include "session/session_constraints.h"
 #include "session/session_spot.h"
 #include "sql/plan/effects.h"
@@ -26,12 +27,17 @@
 
 #include <stdio.h>
 
+/* A follower leaves a larger result of routines to the leader, which can stream it. */
+#define HELD_ROWS_MAX 16384u
+
 RunAnswer session_answer(Session *session, Status status)
 {
     if (status == OK)
         return RUN_OK;
-    if (status == STATUS_TO_POOL)
+    if (status == STATUS_TO_POOL) {
+        error_clear(&session->ctx);
         return RUN_POOL;
+    }
     if (status == STATUS_LOCK_WAIT) {
         error_clear(&session->ctx);
         session->waits_for_lock = true;
@@ -225,8 +231,8 @@ static Status plan_and_lock(Session *session, Run *run)
     do {
         TRY(take_plan(session, run));
         TRY(lock_tables(session, run));
-        if (session_coordinates(session))
-            TRY(delegation_validate(session));
+        if (session_coordinates(session) && !(run->portal && run->portal->complete))
+            TRY(delegation_validate(session, run_plan(run)));
         version = run_plan(run)->catalog_version;
         catalog_refresh(session->catalog);
         if (version != catalog_version(session->catalog))
@@ -261,6 +267,8 @@ static Status send_batch(void *arg, Ctx *ctx, const Batch *batch)
 
     replay_note_rows(sink->session, batch, sink->plan->result_columns_count);
     sink->run->rows_sent = true;
+    if (sink->session->routing.is_first)
+        txn_offer_route(sink->session->txn, false);
     if (st == OK && out->batch)
         st = out->batch(out->arg, ctx, batch, sink->plan->result_columns_count);
     return st;
@@ -272,6 +280,8 @@ static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
 
     if (!sink->held)
         sink->held = session_result_store(sink->session, sink->run->scope);
+    if (sink->plan->runs_routines && result_store_rows(sink->held) > HELD_ROWS_MAX)
+        return move_to_leader(sink->session, ctx);
     return result_store_add(ctx, sink->held, batch, sink->plan->result_columns_count);
 }
 
@@ -379,7 +389,7 @@ static Status execute_once(Session *session, Run *run)
     const Snapshot *snapshot = NULL;
     RunSink sink = {.session = session, .run = run, .plan = plan};
     bool keeps = run->portal && run->portal->rows;
-    bool holds = plan->is_small && session_coordinates(session);
+    bool holds = delegation_holds_rows(session, plan);
     ExecSink exec_sink = {.batch = keeps   ? keep_batch
                                    : holds ? hold_batch
                                            : send_batch,
@@ -398,12 +408,12 @@ static Status execute_once(Session *session, Run *run)
     advisory_mark(session->advisory);
     point = keeps || session->slow_ns != INT64_MAX ? NULL : find_point(session, run);
     if (session->routing.context.enabled)
-        st = delegation_begin(session, run->scope, plan, holds);
+        st = delegation_begin(session, run, plan);
     if (st == OK)
         st = point ? run_point(session, run, point, snapshot, &sink)
                    : run_pipelines(session, run, snapshot, &exec_sink);
     if (session->routing.context.enabled)
-        txn_expect_row(session->txn, (RowOp){0});
+        st = delegation_end(session, st);
     if (st == OK)
         st = txn_check_reads(&session->ctx, session->txn);
     if (st == OK && sink.held)
@@ -442,7 +452,7 @@ static bool runs_on_demand(const Session *session, const Run *run)
     if (!cursor && (plan->is_short || has_limit_within(plan->plan, run->rows_max) ||
                     !exec_stream_matters(plan)))
         return false;
-    return open_query_suits(session, plan);
+    return session_coordinates(session) ? !plan->is_small : open_query_suits(session, plan);
 }
 
 static void free_plan(void *plan)
@@ -464,6 +474,7 @@ static Status open_portal(Session *session, Run *run)
                                 .outlives_transaction = portal->cursor && portal->cursor->hold};
     const Snapshot *snapshot;
 
+    TRY(move_to_leader(session, &session->ctx));
     if (session->request.on_loop)
         return STATUS_TO_POOL;
     TRY(session_plan(session, run->ast, run->text, &params, &params_count, plan));
@@ -538,19 +549,26 @@ static void make_tag(Run *run)
     at[int64_format(at, (int64_t)run->rows)] = '\0';
 }
 
+static bool suits_loop(const Session *session, const PlannedStatement *plan)
+{
+    return plan->is_short || plan->is_cheap || delegation_suits_loop(session, plan);
+}
+
 static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
 {
     Status st = OK;
 
     if (run->phase == RUN_PREPARE) {
         TRY(session_txn_ensure(session));
+        if (session->routing.context.enabled && !session->nested.frame)
+            move_note_start(session);
         TRY(take_plan(session, run));
         TRY(custom_plan_try(session, run));
         run->phase = RUN_EXECUTE;
     }
     if (session->routing.context.enabled && !session->nested.frame)
         TRY(delegation_enter(session, run_plan(run), on_pool));
-    if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
+    if (!on_pool && !suits_loop(session, run_plan(run)))
         return RUN_POOL;
     for (uint32_t i = 0; !on_pool && i < run->params_count; i++) {
         if (datum_stalls_loop(&run->params[i]))
@@ -560,7 +578,7 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
         error_clear(&session->ctx);
         TRY(plan_and_lock(session, run));
         /* It may have been planned again, and the new plan may have no budget. */
-        if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
+        if (!on_pool && !suits_loop(session, run_plan(run)))
             return RUN_POOL;
         st = execute(session, run);
     } while (st == STATUS_RETRY);
@@ -574,7 +592,7 @@ done:
 RunAnswer session_run(Session *session, Run *run, bool on_pool)
 {
     if (!on_pool && session->txn &&
-        (txn_is_distributed(session->txn) ||
+        (txn_is_spread(session->txn) ||
          (ast_is(run->ast, AST_TRANSACTION) &&
           (session_has_deferred(session) || session->nested.open_queries))))
         return RUN_POOL;

@@ -132,8 +132,9 @@ static void back_to_defaults(Session *session)
     session_set_deadline(&session->transaction_deadline_ns, INT64_MAX);
     session->block = BLOCK_NONE;
     session->routing.has_led = session->routing.block_lost = false;
+    session->routing.wants_leader = session->routing.is_first = false;
     session->routing.delegates = session->routing.has_arrived = false;
-    route_release_departed(session);
+    session_release_departed(session);
     session->txn = NULL;
     replay_end(session);
     session->deferred = NULL;
@@ -161,6 +162,14 @@ static void wake_durable(DurableWaiter *waiter, Status status)
     atomic_fetch_sub(&session->durable_wakes, 1);
 }
 
+static void prepare_wait(Session *session, Timestamp ts)
+{
+    session->durable.ts = ts;
+    session->durable.wake = wake_durable;
+    atomic_store(&session->durable_state, 0);
+    atomic_fetch_add(&session->durable_wakes, 1);
+}
+
 static void await_durable(Session *session, Timestamp durable_ts, bool *waits)
 {
     Storage *storage = session->node->storage;
@@ -170,10 +179,7 @@ static void await_durable(Session *session, Timestamp durable_ts, bool *waits)
         return;
     if (session->leads_flushes && storage_flush_ns(storage) < LEAD_NS_MAX)
         storage_lead_flush(storage);
-    session->durable.ts = durable_ts;
-    session->durable.wake = wake_durable;
-    atomic_store(&session->durable_state, 0);
-    atomic_fetch_add(&session->durable_wakes, 1);
+    prepare_wait(session, durable_ts);
     *waits = !storage_on_durable(storage, &session->durable);
     if (!*waits)
         atomic_fetch_sub(&session->durable_wakes, 1);
@@ -240,6 +246,56 @@ done:
     return st;
 }
 
+/* An event loop commits in a shard of its own node; *waits then says that the shard's log will wake
+   the session. */
+static Status try_commit(Session *session, Timestamp *durable_ts, bool *waits)
+{
+    bool parks = waits && session->request.on_loop && txn_is_distributed(session->txn);
+
+    if (parks)
+        prepare_wait(session, 0);
+    txn_offer_waiter(session->txn, parks ? &session->durable : NULL);
+    Status st = txn_try_commit(&session->ctx, session->txn, durable_ts);
+    if (parks && session->durable.ts)
+        *waits = true;
+    else if (parks)
+        atomic_fetch_sub(&session->durable_wakes, 1);
+    return st;
+}
+
+static Status finish_txn(Session *session, PreparedInfo *prepared, Timestamp *durable_ts,
+                         bool *waits)
+{
+    Txn *txn = session->txn;
+    bool has_written = txn_has_written(txn);
+    bool saw_shards = txn_is_distributed(txn) && (!txn_is_pinned(txn) || txn_is_delegated(txn));
+    Status st = prepared ? txn_prepare(&session->ctx, txn, prepared, durable_ts)
+                : notify_is_pending(session)
+                    ? notify_commit(session, acknowledges_early(session), durable_ts)
+                    : try_commit(session, durable_ts, waits);
+
+    if (st == STATUS_TO_POOL)
+        return st;
+    if (st == E_SERIALIZATION_FAILURE && !prepared) {
+        session->request.lost = replay_is_possible(session, true);
+        if (session->request.lost)
+            return st;
+        txn_abort(txn);
+    }
+    session->txn = NULL;
+    if (saw_shards)
+        session->routing.shard_ts = txn_manager_newest_ts(session->node->txns);
+    if (session->routing.used_sequence && !has_written) /* its reservation must be durable */
+        *durable_ts = storage_installed_ts(session->node->storage);
+    atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);
+    session_usage_end(&session->usage, st == OK);
+    if (session->tenancy.use && st == OK)
+        tenancy_commit(session);
+    if (st == OK && has_written)
+        concurrency_note_won(session);
+    return st;
+}
+
 /* Commits, or prepares under a name. Without `waits`, it returns when that is durable. */
 static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
@@ -263,31 +319,10 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
     }
     open_queries_end(session);
     bool notifies = notify_is_pending(session);
-    if (session->txn) {
-        Txn *txn = session->txn;
-        bool has_written = txn_has_written(txn);
-        bool saw_shards = txn_is_distributed(txn) && (!txn_is_pinned(txn) || txn_is_delegated(txn));
-        st = prepared   ? txn_prepare(&session->ctx, txn, prepared, &durable_ts)
-             : notifies ? notify_commit(session, early, &durable_ts)
-                        : txn_try_commit(&session->ctx, txn, &durable_ts);
-        if (st == E_SERIALIZATION_FAILURE && !prepared) {
-            session->request.lost = replay_is_possible(session, true);
-            if (session->request.lost)
-                return st;
-            txn_abort(txn);
-        }
-        session->txn = NULL;
-        if (saw_shards)
-            session->routing.shard_ts = txn_manager_newest_ts(session->node->txns);
-        if (session->routing.used_sequence && !has_written) /* its reservation must be durable */
-            durable_ts = storage_installed_ts(session->node->storage);
-        atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);
-        session_usage_end(&session->usage, st == OK);
-        if (session->tenancy.use && st == OK)
-            tenancy_commit(session);
-        if (st == OK && has_written)
-            concurrency_note_won(session);
-    }
+    if (session->txn)
+        st = finish_txn(session, prepared, &durable_ts, waits);
+    if (session->txn) /* to be committed on the pool, or to be run again */
+        return st;
     session_audit_end(session, st == OK);
     if (st != OK) {
         keep_settings(session, session->settings_before, session->settings_after);
@@ -301,7 +336,7 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
         txn_acknowledge_early(atomic_load(&session->node->txns), durable_ts);
     else if (waits == NULL || session->nested.frame || notifies)
         st = wait_durable_here(session, durable_ts);
-    else
+    else if (!*waits)
         await_durable(session, durable_ts, waits);
     if (notifies)
         notify_wake_listeners(session);
@@ -332,6 +367,15 @@ static void roll_back_to(Session *session, TxnSavepoint mark)
     txn_cancel_wait(session->txn);
     txn_rollback_to(session->txn, mark);
     catalog_refresh(session->catalog);
+}
+
+Status session_txn_adopt(Session *session)
+{
+    session->routing.has_arrived = false;
+    Status st = session->block == BLOCK_FAILED ? OK : txn_adopt(&session->ctx, session->txn);
+    for (Savepoint *at = session->savepoints; at; at = at->outer)
+        at->mark.locks = txn_savepoint(session->txn).locks;
+    return st;
 }
 
 /* A failed block keeps nobody waiting: what it did since the last savepoint is undone at once. */

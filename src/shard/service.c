@@ -165,6 +165,12 @@ bool shard_on_event_loop(void)
     return is_event_loop;
 }
 
+Status shard_to_pool(Ctx *ctx)
+{
+    error_raise(ctx, STATUS_TO_POOL, "an event loop cannot wait for a shard");
+    return STATUS_TO_POOL;
+}
+
 void shard_sleep(int64_t ns)
 {
     Event never;
@@ -191,25 +197,31 @@ void shard_learn_incarnations(ShardService *service, const SetTable *table)
     mutex_unlock(&service->mutex);
 }
 
-void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active)
+bool shard_failpoint_is_set(const ShardService *service, const char *name)
 {
     Str dir = settings_string(service->settings, SETTING_FAILPOINT_DIRECTORY);
-    bool exists;
+    bool exists = false;
     Ctx ctx;
 
     if (LIKELY(dir.len == 0))
-        return;
+        return false;
     char *path = mem_printf("%s/%s", dir.ptr, name);
     ctx_init(&ctx);
-    for (bool is_first = true;
-         *active && files_exists(&ctx, files_os(), path, &exists) == OK && exists;
-         is_first = false) {
+    bool is_set = files_exists(&ctx, files_os(), path, &exists) == OK && exists;
+    ctx_free(&ctx);
+    mem_free(path);
+    return is_set;
+}
+
+void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active)
+{
+    if (is_event_loop) /* its caller has looked before it began */
+        return;
+    for (bool is_first = true; *active && shard_failpoint_is_set(service, name); is_first = false) {
         if (is_first)
             shard_log(service, "waiting at failpoint %s", name);
         shard_sleep(10 * SHARD_MS_NS);
     }
-    ctx_free(&ctx);
-    mem_free(path);
 }
 
 bool shard_confirm_leadership(const ShardService *service, Cluster *group)

@@ -27,8 +27,9 @@ struct ShardService {
     int64_t timeout_ns; /* cluster_timeout */
     uint32_t cores;
     _Atomic bool retiring, stopping;
-    _Atomic Timestamp horizon;            /* no snapshot of the cluster is older */
-    _Atomic Timestamp tick_ts;            /* of the last directive */
+    _Atomic Timestamp horizon;  /* no snapshot of the cluster is older */
+    _Atomic Timestamp tick_ts;  /* of the last directive */
+    _Atomic Timestamp local_ts; /* at or above all commits that this node has made in sets */
     _Atomic NodeId set_leaders[SETS_MAX]; /* the same */
     _Atomic Timestamp set_durable_ts[SETS_MAX];
     _Atomic uint32_t incarnations[SETS_MAX];
@@ -68,11 +69,14 @@ void shard_return_coordinator(ShardService *service);
 
 void shard_log(const ShardService *service, const char *format, ...) PRINTF_LIKE(2, 3);
 bool shard_on_event_loop(void);
+/* Raises STATUS_TO_POOL. */
+Status shard_to_pool(Ctx *ctx);
 void shard_sleep(int64_t ns);
 void shard_raise(_Atomic Timestamp *value, Timestamp ts);
 void shard_learn_incarnations(ShardService *service, const SetTable *table);
 /* Waits while failpoint_directory has a file of this name, unless `*active` turns false. */
 void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active);
+bool shard_failpoint_is_set(const ShardService *service, const char *name);
 /* True if no other node could have led the group at some moment during the call. */
 bool shard_confirm_leadership(const ShardService *service, Cluster *group);
 

@@ -4,6 +4,7 @@
 // See delegated.h.
 #include "txn/delegated.h"
 
+#include "txn/drawn.h"
 #include "txn/txn_int.h"
 
 static const DelegationOps *ops_of(const TxnManager *manager)
@@ -47,6 +48,11 @@ void txn_manager_observe(TxnManager *manager, Timestamp ts)
 {
     if (manager->remote.has_shards)
         ops_of(manager)->observe(manager->remote.arg, ts);
+}
+
+void txn_manager_hold_history(TxnManager *manager, Timestamp ts)
+{
+    manager->remote.held_ts = ts;
 }
 
 void txn_manager_raise_safe_ts(TxnManager *manager, Timestamp ts)
@@ -96,26 +102,90 @@ LockOwner *txn_lock_owner(Txn *txn)
     return &txn->owner;
 }
 
+/* TXN-8 holds, since this node has published the timestamp. */
+static bool resume_snapshot(Txn *txn, Timestamp ts)
+{
+    Storage *storage = txn->manager->storage;
+    Timestamp installed_ts = storage_installed_ts(storage);
+
+    txn->snapshot.read_ts = txn->read_from_ts = MIN(ts, installed_ts);
+    txn_stamp_snapshot(txn, &txn->snapshot, ts);
+    txn->has_snapshot = snapshot_publish_past(txn->slot, storage, txn->snapshot.read_ts);
+    return txn->has_snapshot;
+}
+
 void txn_arrive(Txn *txn, ByteReader *state)
 {
+    RemoteState *remote = &txn->remote;
+
     txn_open_writes(txn);
     writeset_skip_to(txn->writes, bytes_take_u64(state));
-    txn->remote.mark = bytes_take_u64(state);
-    txn->remote.first_write = bytes_take_u64(state);
-    txn->has_read = true;
+    remote->mark = bytes_take_u64(state);
+    remote->first_write = bytes_take_u64(state);
+    remote->has_arrived = true;
     ops_of(txn->manager)->arrive(txn_remote(txn), state);
+    remote->arrived_ts = bytes_take_u64(state);
+    if (remote->arrived_ts && !txn->is_pinned)
+        remote->has_lost_snapshot = !resume_snapshot(txn, remote->arrived_ts);
+    txn->has_read = true;
 }
 
 Status txn_adopt(Ctx *ctx, Txn *txn)
 {
-    return ops_of(txn->manager)->adopt(ctx, txn_remote(txn));
+    Status st = ops_of(txn->manager)->adopt(ctx, txn_remote(txn), !txn->remote.has_lost_snapshot);
+
+    txn->remote.has_arrived = false;
+    return st;
+}
+
+// --- moves --------------------------------------------------------------------------------------
+
+bool txn_is_untouched(const Txn *txn)
+{
+    return !txn->has_read && !txn->past_ts && !txn->writes && !txn->remote.txn &&
+           txn->owner.held_count == 0 && txn->hooks_count == 0;
+}
+
+void txn_offer_route(Txn *txn, bool offers)
+{
+    atomic_store_explicit(&txn->remote.offers_route, offers, memory_order_relaxed);
+}
+
+bool txn_offers_route(const Txn *txn)
+{
+    return atomic_load_explicit(&txn->remote.offers_route, memory_order_relaxed);
+}
+
+Status txn_move(Ctx *ctx, Txn *txn, uint32_t node)
+{
+    txn->remote.move_target = node;
+    error_raise(ctx, STATUS_MOVE,
+                "could not serialize access because the transaction cannot move to another node");
+    error_hint(ctx, "The transaction might succeed if retried.");
+    return STATUS_MOVE;
+}
+
+uint32_t txn_move_target(const Txn *txn)
+{
+    return txn->remote.move_target;
+}
+
+void txn_start_over(Txn *txn)
+{
+    DrawnValues drawn = txn->drawn;
+
+    txn_restart(txn);
+    txn->remote.is_delegated = txn->is_pinned = false;
+    txn_rollback_to(txn, TXN_BEGINNING);
+    txn->drawn = drawn;
 }
 
 // --- on a follower ------------------------------------------------------------------------------
 
 void txn_delegate(Txn *txn)
 {
-    ASSERT(txn->is_pinned && txn->options.isolation == ISOLATION_READ_COMMITTED);
+    ASSERT(txn->is_pinned && txn->options.isolation != ISOLATION_SERIALIZABLE &&
+           !txn_has_read_snapshot(txn));
     txn_end_remote(txn); /* it has only read, from any replica */
     txn->remote.is_delegated = true;
     txn->releases++; /* table locks must be taken from now on */
@@ -138,14 +208,49 @@ Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode)
     return st;
 }
 
-Status txn_validate_pin(Ctx *ctx, Txn *txn, bool *is_valid)
+/* A claim only grows, so the locks go all together or stay. */
+void txn_release_delegated(Txn *txn, TxnSavepoint savepoint)
 {
-    return ops_of(txn->manager)->validate_pin(ctx, txn_remote(txn), is_valid);
+    if (savepoint.locks || savepoint.writes != TXN_BEGINNING.writes || txn->remote.runs_routines)
+        return;
+    if (txn->remote.txn)
+        ops_of(txn->manager)->release_locks(txn->remote.txn);
+    lock_release(txn->manager->locks, &txn->owner, 0);
+}
+
+Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid)
+{
+    return ops_of(txn->manager)->validate_pin(ctx, txn_remote(txn), runs_routines, is_valid);
 }
 
 Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement)
 {
-    return ops_of(txn->manager)->begin_statement(ctx, txn_remote(txn), statement);
+    ASSERT(!statement->is_nested || txn->remote.runs_routines);
+    txn->remote.runs_routines = statement->runs_routines;
+    return ops_of(txn->manager)
+        ->begin_statement(ctx, txn_remote(txn), statement, &txn->snapshot.cluster_ts);
+}
+
+Status txn_fix_delegated_snapshot(Ctx *ctx, Txn *txn)
+{
+    return txn_has_one_snapshot(txn) ? ops_of(txn->manager)->fix_snapshot(ctx, txn_remote(txn))
+                                     : OK;
+}
+
+void txn_end_delegated_statement(Txn *txn)
+{
+    txn->remote.runs_routines = false;
+}
+
+bool txn_runs_delegated_routines(const Txn *txn)
+{
+    return txn->remote.runs_routines;
+}
+
+void txn_stamp_delegated(Txn *txn, Snapshot *snapshot)
+{
+    if (!txn_has_one_snapshot(txn))
+        snapshot->cluster_ts = ops_of(txn->manager)->next_snapshot(txn_remote(txn));
 }
 
 Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t cache, int64_t *out)
@@ -160,7 +265,10 @@ RemoteTxn *txn_depart(Txn *txn, StrBuf *out)
     bytes_put_u64(out, txn_savepoint(txn).writes);
     bytes_put_u64(out, txn->remote.mark);
     bytes_put_u64(out, txn->remote.first_write);
-    ops_of(txn->manager)->depart(departed, out);
+    Timestamp ts = ops_of(txn->manager)->depart(departed, out);
+    bytes_put_u64(out, txn->remote.has_arrived ? txn->remote.arrived_ts : ts);
+    if (txn->remote.has_arrived)
+        return NULL;
     txn->remote.txn = NULL;
     return departed;
 }

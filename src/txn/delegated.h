@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transactions that a follower of the home group coordinates. Such a transaction is READ COMMITTED,
-// has its catalog and snapshot pinned like any on a replica, and writes only sharded relations. Its
-// locks in the home group are kept by the shard layer (shard/delegate/).
+// Transactions that a follower of the home group coordinates. Such a transaction is READ COMMITTED
+// or REPEATABLE READ, has its catalog and snapshot pinned like any on a replica, and writes only
+// sharded relations. Its locks in the home group are kept by the shard layer (shard/delegate/).
+// A statement that finds that it belongs on another node raises STATUS_MOVE, and is undone.
 #ifndef DBASPOT_TXN_DELEGATED_H
 #define DBASPOT_TXN_DELEGATED_H
 
@@ -25,6 +26,9 @@ typedef struct DelegatedStatement {
     const RelationId *relations; /* of its sharded tables */
     uint32_t relations_count;
     bool can_retry; /* any of its reads may return STATUS_RETRY */
+    /* It has several snapshots, so each gets its timestamp when it is taken. */
+    bool runs_routines;
+    bool is_nested;
 } DelegatedStatement;
 
 /* See the functions of the same names below. `arg` is that of RemoteOps. */
@@ -33,16 +37,22 @@ typedef struct DelegationOps {
     void (*publish_clock)(void *arg);
     bool (*covers)(void *arg, uint32_t table);
     Status (*lock)(Ctx *ctx, RemoteTxn *remote, const LockTag *tag, uint8_t mode);
-    Status (*validate_pin)(Ctx *ctx, RemoteTxn *remote, bool *is_valid);
-    Status (*begin_statement)(Ctx *ctx, RemoteTxn *remote, const DelegatedStatement *statement);
+    void (*release_locks)(RemoteTxn *remote);
+    Status (*validate_pin)(Ctx *ctx, RemoteTxn *remote, bool runs_routines, bool *is_valid);
+    /* With `runs_routines` it may replace *ts, the timestamp of the statement's snapshot. */
+    Status (*begin_statement)(Ctx *ctx, RemoteTxn *remote, const DelegatedStatement *statement,
+                              Timestamp *ts);
+    Timestamp (*next_snapshot)(RemoteTxn *remote);
+    Status (*fix_snapshot)(Ctx *ctx, RemoteTxn *remote);
     Status (*take_row_ids)(Ctx *ctx, RemoteTxn *remote, RelationId relation, uint64_t count,
                            uint64_t *first);
     Status (*next_value)(Ctx *ctx, RemoteTxn *remote, uint32_t sequence, int64_t cache,
                          int64_t *out);
-    void (*depart)(RemoteTxn *remote, StrBuf *out);
+    /* Returns the timestamp of its one snapshot, or 0. */
+    Timestamp (*depart)(RemoteTxn *remote, StrBuf *out);
     void (*release_departed)(RemoteTxn *remote);
     void (*arrive)(RemoteTxn *remote, ByteReader *state);
-    Status (*adopt)(Ctx *ctx, RemoteTxn *remote);
+    Status (*adopt)(Ctx *ctx, RemoteTxn *remote, bool has_snapshot);
     Timestamp (*newest_ts)(void *arg);
     void (*observe)(void *arg, Timestamp ts);
 } DelegationOps;
@@ -51,8 +61,8 @@ typedef struct DelegationOps {
 
 /* Whether the cluster has ever had a sharded table. */
 bool txn_manager_has_shards(const TxnManager *manager);
-/* Whether this follower's delegation covers the table. If not, it asks for one in the background.
- */
+/* Whether this follower's delegation covers the table, or with 0 the definitions. If not, it asks
+   for one in the background. */
 bool txn_manager_covers(TxnManager *manager, uint32_t table);
 /* At or above every commit to a shard that this node has coordinated or read. */
 Timestamp txn_manager_newest_ts(TxnManager *manager);
@@ -62,17 +72,34 @@ void txn_manager_observe(TxnManager *manager, Timestamp ts);
 /* Waits until no follower has a delegation; none is granted before the transaction ends. */
 Status txn_recall_delegations(Ctx *ctx, Txn *txn);
 
-/* REQUIRES: it is pinned and READ COMMITTED. */
+/* REQUIRES: it is pinned, not SERIALIZABLE, and has no snapshot that it must keep. */
 void txn_delegate(Txn *txn);
 bool txn_is_delegated(const Txn *txn);
 /* After a statement's table locks. *is_valid false: the pin may have been out of date, and the node
    has now caught up; pin again, which needs no further check. */
-Status txn_validate_pin(Ctx *ctx, Txn *txn, bool *is_valid);
+Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid);
 Status txn_begin_delegated_statement(Ctx *ctx, Txn *txn, const DelegatedStatement *statement);
+/* Before the statement's rows are sent: it has a snapshot even if it has read no shard. */
+Status txn_fix_delegated_snapshot(Ctx *ctx, Txn *txn);
+/* After the outermost statement, however it has ended. */
+void txn_end_delegated_statement(Txn *txn);
+/* Between those calls for a statement that runs routines. */
+bool txn_runs_delegated_routines(const Txn *txn);
 Status txn_next_sequence_value(Ctx *ctx, Txn *txn, uint32_t sequence, int64_t cache, int64_t *out);
 
+/* It has no snapshot, lock, write or hook, so it could as well begin on another node. */
+bool txn_is_untouched(const Txn *txn);
+/* While the offer stands, the first use of a shard that another node leads raises STATUS_MOVE. */
+void txn_offer_route(Txn *txn, bool offers);
+bool txn_offers_route(const Txn *txn);
+/* Raises STATUS_MOVE. `node` 0: the leader. */
+Status txn_move(Ctx *ctx, Txn *txn, uint32_t node);
+uint32_t txn_move_target(const Txn *txn);
+/* Makes it untouched again, but for the values that its undone statement has drawn. */
+void txn_start_over(Txn *txn);
+
 /* Encodes it for the leader, between two statements; abort it afterwards. The result keeps its
-   branches open until it is released. */
+   branches open until it is released; it is NULL if the transaction has only passed through. */
 RemoteTxn *txn_depart(Txn *txn, StrBuf *out);
 void txn_release_departed(TxnManager *manager, RemoteTxn *departed);
 /* Continues it in a new transaction. The second call blocks, and must come before any other use;
@@ -88,6 +115,8 @@ void txn_lower_pin(Txn *txn, Timestamp floor_ts);
 void txn_manager_note_shards(TxnManager *manager);
 void txn_manager_set_delegating(TxnManager *manager, bool is_delegating);
 bool txn_manager_is_delegating(const TxnManager *manager);
+/* Keeps what followers' snapshots at `ts` need after a move; TIMESTAMP_MAX: none. */
+void txn_manager_hold_history(TxnManager *manager, Timestamp ts);
 /* The target of txn_lower_pin; a replica keeps its history from there on. */
 void txn_manager_raise_safe_ts(TxnManager *manager, Timestamp ts);
 LockOwner *txn_lock_owner(Txn *txn);

@@ -54,3 +54,32 @@ void txn_note_drawn(Txn *txn, uint32_t sequence, int64_t value)
     drawn->values[drawn->count++] = (DrawnValue){sequence, value};
     drawn->next = drawn->count;
 }
+
+uint32_t txn_drawn_count(const Txn *txn)
+{
+    return txn->drawn.next;
+}
+
+void txn_export_drawn(const Txn *txn, StrBuf *out)
+{
+    uint32_t count = txn->drawn.is_undone ? txn->drawn.count : 0;
+
+    bytes_put_u32(out, count);
+    for (uint32_t i = 0; i < count; i++) {
+        bytes_put_u32(out, txn->drawn.values[i].sequence);
+        bytes_put_u64(out, (uint64_t)txn->drawn.values[i].value);
+    }
+}
+
+void txn_import_drawn(Txn *txn, ByteReader *reader)
+{
+    uint32_t count = bytes_take_count(reader, sizeof(uint32_t) + sizeof(uint64_t));
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t sequence = bytes_take_u32(reader);
+
+        txn_note_drawn(txn, sequence, (int64_t)bytes_take_u64(reader));
+    }
+    txn->drawn.next = 0;
+    txn->drawn.is_undone = count > 0;
+}

@@ -6,6 +6,7 @@
 #ifndef DBASPOT_TXN_DRAWN_H
 #define DBASPOT_TXN_DRAWN_H
 
+#include "base/bytes.h"
 #include "txn/txn.h"
 
 typedef struct DrawnValue {
@@ -29,6 +30,11 @@ bool txn_holds_sequence(const Txn *txn, uint32_t sequence);
 /* True if an earlier attempt of the statement drew *out at this point. */
 bool txn_redraw(Txn *txn, uint32_t sequence, int64_t *out);
 void txn_note_drawn(Txn *txn, uint32_t sequence, int64_t value);
+
+uint32_t txn_drawn_count(const Txn *txn);
+/* Those of an undone statement, which runs again on another node. */
+void txn_export_drawn(const Txn *txn, StrBuf *out);
+void txn_import_drawn(Txn *txn, ByteReader *reader);
 
 static inline void drawn_forget(DrawnValues *drawn)
 {

@@ -12,6 +12,7 @@ Status txn_manager_open(Ctx *ctx, Storage *storage, TxnManager **out)
     TxnManager *manager = mem_alloc_zero(sizeof *manager);
 
     manager->storage = storage;
+    manager->remote.held_ts = TIMESTAMP_MAX;
     manager->locks = lock_table_new();
     manager->snapshots = snapshot_registry_new();
     manager->row_ids = row_ids_new(storage);
@@ -64,7 +65,8 @@ Timestamp txn_manager_horizon(void *manager)
     Timestamp safe_ts = self->is_replica ? self->remote.safe_ts : 0;
     Timestamp limit = followed ? atomic_load(followed) : safe_ts ? safe_ts : TIMESTAMP_MAX;
     Timestamp own = snapshot_horizon(self->snapshots, storage_durable_ts(self->storage));
-    return MIN(own, limit);
+    Timestamp held_ts = self->remote.held_ts; /* after `own`, which a later hold is not below */
+    return MIN(own, MIN(limit, held_ts));
 }
 
 void txn_acknowledge_early(TxnManager *manager, Timestamp commit_ts)

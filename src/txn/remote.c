@@ -70,6 +70,8 @@ void txn_advance_snapshot(Txn *txn, Snapshot *snapshot)
     Timestamp published_ts = txn_published_ts(txn->manager);
     snapshot->read_ts = storage_installed_ts(txn->manager->storage);
     txn_stamp_snapshot(txn, snapshot, published_ts);
+    if (txn->remote.runs_routines)
+        txn_stamp_delegated(txn, snapshot);
 }
 
 void txn_note_remote_commit(Txn *txn, Timestamp ts)
@@ -93,6 +95,21 @@ bool txn_can_shard(const Txn *txn)
 bool txn_is_distributed(const Txn *txn)
 {
     return txn->remote.txn != NULL;
+}
+
+bool txn_is_spread(const Txn *txn)
+{
+    return txn->remote.txn && txn->manager->remote.ops->is_spread(txn->remote.txn);
+}
+
+void txn_note_small_statement(Txn *txn, bool is_small)
+{
+    txn->remote.is_small = is_small;
+}
+
+void txn_offer_waiter(Txn *txn, DurableWaiter *waiter)
+{
+    txn->remote.waiter = waiter;
 }
 
 void txn_limit_remote_waits(Txn *txn, int64_t timeout_ms)
@@ -145,6 +162,8 @@ TxnProfile txn_profile(const Txn *txn)
         .snapshot = &txn->snapshot,
         .writes = txn->writes,
         .mark = txn->remote.mark,
+        .waiter = txn->remote.waiter,
+        .is_small = txn->remote.is_small,
         .is_batching = txn->remote.batch == BATCH_QUEUES,
         .commits_locally = txn_has_local_writes(txn) ||
                            (txn->remote.first_write && (txn->serial || txn->hooks_count)),

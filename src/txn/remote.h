@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The coordinator's side of a distributed transaction. A Txn passes its work on sharded relations
-// to a RemoteTxn, which the shard layer implements. Such calls wait in place, for locks too, and
-// return STATUS_TO_POOL on an event loop.
+// to a RemoteTxn, which the shard layer implements. Such calls wait in place, for locks too. On
+// an event loop they return STATUS_TO_POOL instead of waiting, or of calling another node.
 //
 // Each remote operation uses up a number of the local write set, so that one WriteMark is valid in
 // all branches.
@@ -62,6 +62,7 @@ typedef struct RemoteOps {
     RemoteTxn *(*start)(void *arg, Txn *txn);
     /* Aborts what is not committed. */
     void (*end)(RemoteTxn *remote);
+    bool (*is_spread)(const RemoteTxn *remote);
     /* *flag is the `exists` or `skipped` of txn.h. The verdict is never TXN_WAIT. */
     Status (*row)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, bool *flag, TxnVerdict *verdict);
     /* Sends the batch, or with `discards` forgets it. *is_clean false: an assumption was wrong. */
@@ -101,8 +102,15 @@ uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, ui
 
 /* False on a single server, which keeps all rows itself. */
 bool txn_can_shard(const Txn *txn);
-/* It has used a sharded relation, so ending it or rolling back waits for the network. */
+/* It has used a sharded relation. */
 bool txn_is_distributed(const Txn *txn);
+/* It has a branch on another node, so ending it or rolling back waits for the network. */
+bool txn_is_spread(const Txn *txn);
+/* The statement reads so few rows that a fragment does not pay for a shard of this node. */
+void txn_note_small_statement(Txn *txn, bool is_small);
+/* Lets txn_try_commit run on an event loop. If it sets the waiter's `ts`, the commit is not durable
+   until the waiter is woken. After STATUS_TO_POOL the transaction is still there. */
+void txn_offer_waiter(Txn *txn, DurableWaiter *waiter);
 Status txn_shard_command(Ctx *ctx, Txn *txn, const ShardCommand *command);
 /* Moves a copy of the statement's snapshot to the newest commit; pin its view afterwards. */
 void txn_advance_snapshot(Txn *txn, Snapshot *snapshot);
@@ -129,7 +137,8 @@ typedef struct TxnProfile {
     const Snapshot *snapshot;
     const WriteSet *writes;
     WriteMark mark; /* of the operation at hand */
-    bool is_batching;
+    DurableWaiter *waiter;
+    bool is_batching, is_small;
     bool commits_locally; /* it cannot commit in one shard alone */
 } TxnProfile;
 TxnProfile txn_profile(const Txn *txn);

@@ -39,7 +39,7 @@ bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
     bool is_replica = txn_manager_is_replica(manager);
 
     if (LIKELY(!is_replica && !txn->is_pinned) || txn->past_ts || txn_has_read_snapshot(txn) ||
-        txn->snapshot.view)
+        txn->snapshot.view || txn->remote.runs_routines)
         return false;
     txn->is_pinned = txn->has_snapshot = is_replica;
     if (!is_replica) { /* promoted: table locks must be taken from now on */
@@ -55,7 +55,7 @@ bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
 
 bool txn_commit_blocks(const Txn *txn)
 {
-    return txn_is_distributed(txn) ||
+    return txn_is_spread(txn) ||
            (txn->manager->remote.has_shards && txn_changes_definitions(txn)) ||
            (txn->writes && storage_commit_blocks(txn->manager->storage, txn->writes));
 }

@@ -197,6 +197,8 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     }
     if (!txn->has_snapshot || !(txn_has_one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
+    if (UNLIKELY(txn->remote.runs_routines))
+        txn_stamp_delegated(txn, &txn->snapshot);
     ASSERT(snapshot_protects(txn->slot, txn->snapshot.read_ts)); /* TXN-2 */
     txn->snapshot.view = storage_view_pin(manager->storage);
     txn->snapshot.own = txn->writes;
@@ -416,6 +418,8 @@ void txn_open_writes(Txn *txn)
 
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
+    if (UNLIKELY(txn->remote.runs_routines) && !relation_is_sharded(relation))
+        return txn_move(ctx, txn, 0);
     if ((txn_read_only(txn) && !txn->writes_temporary) ||
         (txn->remote.is_delegated && !relation_is_sharded(relation)))
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
@@ -471,6 +475,10 @@ void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
     drawn_forget(&txn->drawn);
     txn->is_stale = txn->runs_again = false; /* the statement has ended after all */
     txn->is_parked_on_row = false;
+    if (UNLIKELY(txn->remote.is_delegated)) {
+        txn_release_delegated(txn, savepoint);
+        return;
+    }
     lock_release(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
     bulk_trim(txn, (uint32_t)savepoint.locks);
 }

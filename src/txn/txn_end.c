@@ -101,7 +101,7 @@ Status txn_try_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
             TRY(txn->manager->remote.ops->complete(ctx, txn->remote.txn, commit_ts));
     }
 done:
-    if (st != E_SERIALIZATION_FAILURE)
+    if (st != E_SERIALIZATION_FAILURE && st != STATUS_TO_POOL)
         finish(txn); /* TXN-3: after the commit is installed */
     return st;
 }
@@ -110,7 +110,7 @@ Status txn_commit(Ctx *ctx, Txn *txn, Timestamp *durable_ts)
 {
     Status st = txn_try_commit(ctx, txn, durable_ts);
 
-    if (st == E_SERIALIZATION_FAILURE)
+    if (st == E_SERIALIZATION_FAILURE || st == STATUS_TO_POOL)
         finish(txn);
     return st;
 }
@@ -119,6 +119,10 @@ void txn_restart(Txn *txn)
 {
     txn_undo_hooks(txn, 0);
     txn_end_remote(txn);
+    if (txn->remote.is_delegated) { /* its claim has ended, so they must be taken again */
+        txn_release_delegated(txn, TXN_BEGINNING);
+        txn->releases++;
+    }
     txn_drop_view(txn);
     serial_end(txn->serial);
     txn->serial = NULL;

@@ -32,6 +32,7 @@ typedef struct RemoteManager {
     void *arg;
     _Atomic Timestamp published_ts;
     _Atomic Timestamp safe_ts; /* see txn_lower_pin; 0: none */
+    _Atomic Timestamp held_ts; /* see txn_manager_hold_history */
     _Atomic bool has_shards, is_delegating;
     const _Atomic Timestamp *_Atomic horizon; /* of a set that stores shards */
 } RemoteManager;
@@ -42,8 +43,14 @@ typedef struct RemoteState {
     WriteMark mark, first_write;
     Timestamp met_ts;
     int64_t lock_timeout_ms;
-    RowOp expected; /* see txn_expect_row; kind 0: none */
-    bool is_delegated;
+    RowOp expected;        /* see txn_expect_row; kind 0: none */
+    DurableWaiter *waiter; /* see txn_offer_waiter */
+    Timestamp arrived_ts;  /* of the one snapshot that it has brought along; 0: none */
+    uint32_t move_target;
+    bool is_delegated, has_arrived, has_lost_snapshot;
+    bool runs_routines; /* see DelegatedStatement */
+    bool is_small;
+    _Atomic bool offers_route;
     enum { BATCH_NONE, BATCH_QUEUES, BATCH_REPEATS } batch;
 } RemoteState;
 
@@ -165,6 +172,10 @@ bool txn_changes_definitions(const Txn *txn);
 /* NOWAIT, for which a delegation is no obstacle. */
 Status txn_lock_table_now(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
 Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode);
+/* Where a rollback to a savepoint would release locks. */
+void txn_release_delegated(Txn *txn, TxnSavepoint savepoint);
+/* For a new snapshot of a statement that runs routines. */
+void txn_stamp_delegated(Txn *txn, Snapshot *snapshot);
 
 /* remote.c. Call txn_published_ts before the snapshot's read_ts is chosen. */
 void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts);

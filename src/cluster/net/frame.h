@@ -9,7 +9,7 @@
 
 /* Of everything that nodes exchange; raise it with any incompatible change. Every version keeps the
    header, the beginning of a Hello and FRAME_REFUSE, so that others can be refused clearly. */
-#define FRAME_VERSION      2u
+#define FRAME_VERSION      3u
 #define FRAME_HEADER_BYTES 10u
 #define FRAME_PAYLOAD_MAX  ((size_t)2 << 20)
 
@@ -31,6 +31,7 @@ typedef enum FrameKind {
     FRAME_SET_HELLO = 14,     /* the id of a set, then a FRAME_HELLO for its Raft group */
     FRAME_REPORT =
         15, /* whether the sender hears the receiver, its clock, whether it is unfit, its report */
+    FRAME_SESSION = 16, /* about one of the sessions that share the link (server/route/trunk.c) */
 } FrameKind;
 
 typedef struct Frame {

@@ -7,6 +7,7 @@
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
+#include "commands/table/sharding.h"
 #include "commands/table/temporary.h"
 #include "commands/type_ddl.h"
 #include "sql/parse/parse.h"
@@ -378,6 +379,7 @@ static Status put_table(CreateTable *t)
 
     TRY(ddl_draft_seal(d, &t->draft, true));
     TRY(catalog_put(d->ctx, d->catalog, &table->object));
+    TRY(sharding_cache_serials(d, table));
     for (uint32_t i = 0; i < t->specs.count; i++) {
         const IndexSpec *spec = &t->specs.data[i];
         const Table *now = (const Table *)catalog_by_oid(d->catalog, table->object.oid);

@@ -18,6 +18,7 @@
 
 /* A larger table is sharded in the background (shard/balance/convert.c). */
 #define REWRITTEN_ROWS_MAX 100000u
+#define SERIAL_CACHE       1000
 
 static_assert(SHARD_KEY_COLUMNS_MAX >= 2 * KEY_COLUMNS_MAX, "an index's and its table's");
 
@@ -194,6 +195,28 @@ void sharding_choose(Ddl *d, TableDraft *draft)
             is_in_key |= draft->key_ids[i] == id;
         draft->key_count = is_in_key ? draft->key_count : 0;
     }
+}
+
+Status sharding_cache_serials(Ddl *d, const Table *table)
+{
+    Status st = OK;
+
+    if (!relation_is_sharded(table->relation_id) || !table_layout(table->options).is_sharded)
+        return OK;
+    for (uint32_t i = 0; i < table->columns_count; i++) {
+        const Column *column = &table->columns[i];
+
+        if (!column->sequence || column->generated != GENERATED_NONE ||
+            column->type.oid == OID_INT2)
+            continue;
+        Sequence sequence = *(const Sequence *)catalog_by_oid(d->catalog, column->sequence);
+        if (sequence.owned_by_table != table->object.oid)
+            continue;
+        sequence.cache = SERIAL_CACHE;
+        TRY(catalog_put(d->ctx, d->catalog, &sequence.object));
+    }
+done:
+    return st;
 }
 
 bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)

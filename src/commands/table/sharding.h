@@ -25,4 +25,8 @@ RelationId sharding_index_relation(Ddl *d, const Table *table);
 /* NULL: none. It does not cluster the rows if it lacks a column of the shard key. */
 const Index *table_primary_key(const Table *table);
 
+/* Lets the nodes draw the values of a new table's serial columns in blocks, if it has sharding
+   options. */
+Status sharding_cache_serials(Ddl *d, const Table *table);
+
 #endif

@@ -29,6 +29,8 @@ typedef struct FragmentTask {
 typedef struct FragmentOps {
     Status (*locate)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const RelationId *relations,
                      uint32_t count, FragmentShards *out);
+    /* Before the start in a single set. *is_near: fetching the rows costs less than a fragment. */
+    Status (*steer)(Ctx *ctx, const Snapshot *snapshot, uint32_t set, bool *is_near);
     /* They run until they are done or the scope ends, and pause while their output is not fetched.
      */
     Status (*start)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,

@@ -137,19 +137,27 @@ static Status encode_common(Query *query, Gather *self)
     bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
     Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
     filters_encode(query, &self->parts, &self->common);
-    return st == OK ? prune(query, self) : st;
+    return st;
 }
 
 static Status prepare(Query *query, Gather *self, bool *is_remote)
 {
     Status st = OK;
     const FragmentParts *parts = &self->parts;
+    bool is_near = false;
 
     TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
                           parts->relations.count, &self->shards));
     if (self->shards.count == 0)
         goto done;
-    st = encode_common(query, self);
+    st = prune(query, self);
+    if (st == OK && self->end_shard == self->first_shard + 1)
+        TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
+                             &is_near));
+    if (is_near)
+        goto done;
+    if (st == OK)
+        st = encode_common(query, self);
     if (st != OK && (st == E_CARDINALITY_VIOLATION || strncmp(error_sqlstate(st), "22", 2) == 0)) {
         error_clear(query->ctx);
         return OK;

@@ -96,7 +96,7 @@ Status pl_run_raise(PlRun *r, const PlStatement *s)
         *item_of(&error, (PlItem)item) = (char *)items[item].ptr;
     if (s->raise.is_error)
         return raise_copy(r->ctx, &error);
-    nested_notice(r->session, s->raise.level, &error);
+    TRY(nested_notice(r->session, s->raise.level, &error));
 done:
     return st;
 }
@@ -215,7 +215,7 @@ Status pl_run_guarded(PlRun *r, const PlStatement *block)
     Status st = pl_run_statements(r, &block->body);
     if (st != OK)
         pl_add_context(r);
-    nested_release(r->session, &savepoint, st != OK);
+    nested_release(r->session, &savepoint, st != OK && st != STATUS_MOVE); /* all is undone then */
     const PlBranch *handler = st == OK ? NULL : find_handler(block, &r->ctx->error);
     return handler ? run_handler(r, block, handler) : st;
 }

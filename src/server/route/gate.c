@@ -25,6 +25,8 @@ void route_close(Conn *conn)
     route_unhold(conn);
     route_set_leading(conn, false);
     relay_close(conn);
+    stream_close(conn->route->twin.stream);
+    conn->route->twin.stream = NULL;
     loop_cluster_check_released(conn->loop);
 }
 
@@ -36,6 +38,8 @@ void route_free(Conn *conn)
         atomic_fetch_sub(&conn->loop->server->relayed_sockets_count, 1);
     strbuf_free(&route->query);
     strbuf_free(&route->saved);
+    strbuf_free(&route->bind);
+    strbuf_free(&route->twin.unrun);
     strbuf_free(&route->relay.departure);
     strbuf_free(&route->relay.unanswered);
     mem_free(route);
@@ -44,6 +48,11 @@ void route_free(Conn *conn)
 bool route_is_twin(const Conn *conn)
 {
     return conn->route && conn->route->origin;
+}
+
+bool route_is_visit(const Conn *conn)
+{
+    return conn->route && conn->route->twin.is_visit;
 }
 
 void route_set_leading(Conn *conn, bool is_leading)
@@ -80,6 +89,38 @@ void route_unread(Conn *conn, Str messages)
     }
     conn->in_at -= messages.len;
     memcpy(conn->in.ptr + conn->in_at, messages.ptr, messages.len);
+}
+
+static void forget(StrBuf *message)
+{
+    strbuf_clear(message);
+    if (message->cap > QUERY_BYTES_KEPT)
+        strbuf_free(message);
+}
+
+static bool binds_unnamed_portal(Str message)
+{
+    return message.len > MESSAGE_HEADER_BYTES && message.ptr[0] == 'B' &&
+           message.ptr[MESSAGE_HEADER_BYTES] == '\0';
+}
+
+void route_repeat_bind(Conn *conn)
+{
+    ConnRoute *route = conn->route;
+
+    if (route->bind.len && !binds_unnamed_portal(route_peek(conn))) {
+        route_unread(conn, strbuf_str(&route->bind));
+        route->mutes_bind = true;
+    }
+    forget(&route->bind);
+}
+
+bool route_mutes_bind(Conn *conn)
+{
+    bool mutes = conn->route->mutes_bind;
+
+    conn->route->mutes_bind = false;
+    return mutes;
 }
 
 // --- holding ------------------------------------------------------------------------------------
@@ -122,7 +163,7 @@ static void give_up(Conn *conn)
 {
     Ctx ctx;
 
-    if (conn->route->origin && !conn->route->is_leading) {
+    if (conn->route->origin && !conn->route->is_leading && !route_is_visit(conn)) {
         twin_say_goodbye(conn);
         return;
     }
@@ -260,6 +301,11 @@ static Route route_message(Conn *conn, Str message)
     StrBuf decoded = {0};
 
     conn->route->verdict = ROUTE_HERE;
+    if (conn->route->bind.len && (message.ptr[0] == 'P' || message.ptr[0] == 'C') &&
+        session_route_change(conn->session) == ROUTE_LEADER)
+        return ROUTE_LEADER;
+    if (message.ptr[0] == 'E' && verdict == ROUTE_HERE)
+        return session_route_execute(conn->session);
     if (message.ptr[0] == 'D' && wire_read_byte(&reader) == 'S')
         return session_route_bind(conn->session, STR(""), wire_read_string(&reader));
     if (message.ptr[0] != 'B' && message.ptr[0] != 'P')
@@ -285,12 +331,16 @@ static Gate pass(Conn *conn, Str message)
     route->last_type = message.ptr[0];
     if (route->last_type == 'F') /* it runs as a simple query */
         route->last_type = 'Q';
-    if (route->last_type == 'Q') {
+    if (route->last_type == 'Q' || route->last_type == 'E') {
         strbuf_clear(&route->query);
         strbuf_append_str(&route->query, message);
-    } else {
-        route->give_up_ns = 0;
     }
+    if (route->last_type != 'Q')
+        route->give_up_ns = 0;
+    if (route->bind.len && strchr("QPBC", route->last_type))
+        forget(&route->bind);
+    if (binds_unnamed_portal(message) && session_may_be_undone(conn->session))
+        strbuf_append_str(&route->bind, message);
     return GATE_PASS;
 }
 
@@ -307,47 +357,77 @@ static ClusterView enter(Conn *conn)
     return view;
 }
 
+/* A visit needs no leader, but it does not wait for a node that is not ready to take it. */
+static bool turns_twin_away(const Conn *conn, const ClusterView *view, char type)
+{
+    if (!route_is_visit(conn))
+        return view->role != CLUSTER_LEADING && view->leader != view->self;
+    return view->role == CLUSTER_CHANGING && (type == RELAY_OPEN || type == RELAY_STATE);
+}
+
+static void describe_node(Conn *conn, const ClusterView *view, Str message)
+{
+    const ConnRoute *route = conn->route;
+
+    session_set_route(conn->session,
+                      &(RouteContext){.enabled = true,
+                                      .node = view->self,
+                                      .is_leader = view->role == CLUSTER_LEADING,
+                                      .has_lease = view->has_lease,
+                                      .confirmed = is_confirmed(conn, message.len),
+                                      .has_leader = view->leader != 0,
+                                      .reads_locally = route_host(conn)->reads_locally,
+                                      .is_relayed = route->origin != 0,
+                                      .is_client_on_leader = route->twin.is_from_leader,
+                                      .can_rewind = message.ptr[0] != 'E' || route->bind.len,
+                                      .may_steer = !route->origin && !route->relay.stays_left});
+}
+
+static Gate send_to_leader(Conn *conn, const ClusterView *view)
+{
+    if (conn->route->origin) {
+        twin_leave(conn);
+        return GATE_AGAIN;
+    }
+    return view->leader && view->leader != view->self ? relay_depart(conn, view->leader)
+                                                      : route_hold(conn);
+}
+
 static Gate gate_message(Conn *conn, Str message)
 {
     ConnRoute *route = conn->route;
     char type = message.ptr[0];
 
-    if (route->origin && type == RELAY_CLOSE)
-        return twin_receive(conn, message) ? GATE_AGAIN : GATE_STOP;
+    if (route->origin && twin_intercept(conn, message))
+        return GATE_AGAIN;
     if (conn->session && (conn->skip_to_sync || strchr("SHXdcf", type))) /* these read nothing */
         return pass(conn, message);
     ClusterView view = enter(conn);
-    if (route->origin && view.role != CLUSTER_LEADING && view.leader != view.self) {
+    if (route->origin && turns_twin_away(conn, &view, type)) {
         twin_say_goodbye(conn);
         return GATE_AGAIN;
     }
-    if (view.role == CLUSTER_CHANGING || (route->origin && view.role != CLUSTER_LEADING)) {
+    if (view.role == CLUSTER_CHANGING ||
+        (route->origin && !route_is_visit(conn) && view.role != CLUSTER_LEADING)) {
         route->verdict = ROUTE_HERE;
         return route_hold(conn);
     }
     if (route->origin && twin_receive(conn, message))
         return GATE_AGAIN;
-    session_set_route(conn->session,
-                      &(RouteContext){.enabled = true,
-                                      .node = view.self,
-                                      .is_leader = view.role == CLUSTER_LEADING,
-                                      .has_lease = view.has_lease,
-                                      .confirmed = is_confirmed(conn, message.len),
-                                      .has_leader = view.leader != 0,
-                                      .reads_locally = route_host(conn)->reads_locally,
-                                      .is_relayed = route->origin != 0});
+    describe_node(conn, &view, message);
     Route verdict = route_message(conn, message);
     if (verdict == ROUTE_CONFIRM && !is_confirmed(conn, message.len))
         return hold_for_barrier(conn, message.len);
     if (verdict == ROUTE_LEADER && view.role != CLUSTER_LEADING)
-        return view.leader && view.leader != view.self ? relay_depart(conn, view.leader)
-                                                       : route_hold(conn);
+        return send_to_leader(conn, &view);
+    if (verdict == ROUTE_NODE)
+        return relay_visit(conn, session_route_node(conn->session), view.role == CLUSTER_LEADING);
     return verdict == ROUTE_HERE ? pass(conn, message) : GATE_AGAIN;
 }
 
 Gate route_gate(Conn *conn)
 {
-    if (conn->route->has_left) { /* closing with unread input could lose the goodbye */
+    if (conn->route->twin.has_left) { /* the client's node closes the stream */
         conn->in_at = conn->in.len;
         return GATE_STOP;
     }
@@ -362,7 +442,7 @@ Gate route_gate(Conn *conn)
     return message.len ? gate_message(conn, message) : GATE_STOP;
 }
 
-bool route_rewind_query(Conn *conn)
+bool route_rewind(Conn *conn)
 {
     ConnRoute *route = conn->route;
     bool has_advanced;
@@ -373,9 +453,10 @@ bool route_rewind_query(Conn *conn)
     if (route->verdict != ROUTE_HERE) {
         route_unread(conn, strbuf_str(&route->query));
         route->covered = route->covered_before;
+    } else {
+        forget(&route->bind);
     }
-    if (route->query.cap > QUERY_BYTES_KEPT)
-        strbuf_free(&route->query);
+    forget(&route->query);
     return route->verdict != ROUTE_HERE;
 }
 
@@ -383,8 +464,9 @@ void route_note_ready(Conn *conn, char status)
 {
     conn->route->last_type = 0;
     conn->route->give_up_ns = 0;
-    if (status == 'I')
-        route_set_leading(conn, false);
+    if (status != 'T')
+        forget(&conn->route->bind);
+    relay_note_ready(conn, status);
     if (conn->route->origin)
         twin_send_state(conn);
 }
@@ -403,8 +485,9 @@ bool route_is_waiting(const Conn *conn)
     const Relay *relay = &conn->route->relay;
 
     return conn->phase == CONN_HELD ||
-           (conn->phase == CONN_RELAYED && ((relay->awaited && !relay->is_copying) ||
-                                            link_unsent_bytes(relay->link) > RELAY_BYTES_MAX));
+           (conn->phase == CONN_RELAYED &&
+            ((relay->awaited && !relay->is_copying) || relay->is_leaving ||
+             stream_unsent_bytes(relay->stream) > RELAY_BYTES_MAX));
 }
 
 void route_woken(Conn *conn)
@@ -414,9 +497,9 @@ void route_woken(Conn *conn)
     if (!conn->session || !session_take_cancel(conn->session))
         return;
     if (conn->phase == CONN_RELAYED) {
-        cluster_cancel(route_host(conn)->cluster, conn->route->relay.leader, conn->pid,
+        cluster_cancel(route_host(conn)->cluster, conn->route->relay.stream->node, conn->pid,
                        conn->secret);
-    } else if (!conn->route->origin || conn->route->is_leading) {
+    } else if (!conn->route->origin || conn->route->is_leading || route_is_visit(conn)) {
         ctx_init(&ctx);
         error_raise(&ctx, E_QUERY_CANCELED, "canceling statement due to user request");
         route_unhold(conn);
@@ -449,14 +532,21 @@ bool route_is_timeless(const Conn *conn)
 
 int64_t route_deadline_ns(const Conn *conn)
 {
-    return conn->route->deadline_ns ? conn->route->deadline_ns : INT64_MAX;
+    const ConnRoute *route = conn->route;
+
+    return MIN(route->deadline_ns ? route->deadline_ns : INT64_MAX,
+               route->twin.poll_ns ? route->twin.poll_ns : INT64_MAX);
 }
 
 void route_timeout(Conn *conn)
 {
+    if (route_deadline_ns(conn) != conn->route->deadline_ns) {
+        twin_poll(conn);
+        return;
+    }
     conn->route->deadline_ns = 0;
     if (conn->phase == CONN_RELAYED)
-        relay_lose(conn, false);
+        relay_timeout(conn);
     else if (conn->phase != CONN_HELD) /* it did not let go in time */
         conn_lose(conn);
     route_retry(conn);

@@ -121,17 +121,10 @@ static void take_arrivals(Loop *loop, bool accepts)
     mutex_unlock(&loop->mutex);
     for (Arrival *next; arrival; arrival = next) {
         next = arrival->next;
-        atomic_fetch_add(&loop->server->sockets_count, accepts);
-        Conn *conn = accepts ? conn_open(loop, arrival->socket.fd, false) : NULL;
-        if (conn) {
-            conn->tls = arrival->socket.tls;
-            conn->route->origin = arrival->origin;
-            atomic_fetch_add(&loop->server->relayed_sockets_count, 1);
-        } else if (accepts) {
-            tls_free(arrival->socket.tls);
-        } else {
+        if (accepts)
+            trunks_adopt(loop, arrival->socket, arrival->origin);
+        else
             link_socket_close(arrival->socket);
-        }
         mem_free(arrival);
     }
 }
@@ -153,18 +146,6 @@ void loop_cluster_check_released(Loop *loop)
         release_node(loop);
 }
 
-static void drop_spares(Loop *loop, NodeId but_for)
-{
-    for (uint32_t i = 0; i < SPARE_LINKS_MAX; i++) {
-        SpareLink *spare = &loop->cluster->spares[i];
-
-        if (spare->leader != but_for) {
-            link_close(spare->link);
-            *spare = (SpareLink){0};
-        }
-    }
-}
-
 static void follow_view(Loop *loop)
 {
     ServerCluster *host = loop->server->cluster;
@@ -176,18 +157,14 @@ static void follow_view(Loop *loop)
     bool detaches = loop->cluster->is_detaching = loop->has_node && !host->is_attached;
     mutex_unlock(&host->mutex);
     shard_mark_event_loop();
-    drop_spares(loop, view.leader);
+    trunks_check_nodes(loop);
     for (Conn *conn = loop->conns; conn; conn = conn->next) {
-        NodeId origin = conn->route->origin;
-
         if (conn->is_closing)
             continue;
-        if (origin && !cluster_is_live(host->cluster, origin)) { /* its locks must not stay */
-            conn_lose(conn);
-        } else if (detaches) {
+        if (detaches) {
             twin_release(conn);
             conn_flush(conn);
-        } else if (conn->route->relay.link) {
+        } else {
             relay_note_view(conn, &view);
         }
     }
@@ -204,7 +181,7 @@ void loop_cluster_woken(Loop *loop)
     if (changes == own->changes)
         return;
     own->changes = changes;
-    take_arrivals(loop, !loop->stopping);
+    take_arrivals(loop, true);
     if (view_changes != own->view_changes)
         follow_view(loop);
     own->view_changes = view_changes;
@@ -217,9 +194,15 @@ void loop_cluster_woken(Loop *loop)
         route_retry(own->retrying);
 }
 
+void loop_cluster_retry(Loop *loop)
+{
+    loop->cluster->changes = atomic_load(&loop->server->cluster->changes) - 1;
+    waker_set(&loop->waker);
+}
+
 void loop_cluster_close(Loop *loop)
 {
-    drop_spares(loop, 0);
+    trunks_close(loop);
     release_node(loop);
 }
 

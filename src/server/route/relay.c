@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The follower's end of a relayed session. The session's state leaves with the first message that
-// needs the leader, and is back when the transaction has ended. Messages are forwarded up to a
-// Query or Sync and then wait for its ReadyForQuery, so after a failure it is known which are in
-// flight. Nothing is sent twice unless the leader has said that it had no effect (SERVER-4).
+// A relayed session at the client's node. The session's state leaves with the first message that
+// belongs on another node, and is back when the transaction has ended. Messages are forwarded up to
+// a Query or Sync and then wait for its ReadyForQuery, so after a failure it is known which are in
+// flight. Nothing runs again unless it has certainly had no effect (SERVER-4).
 #include "os/clock.h"
 #include "server/route/route_int.h"
 
@@ -11,9 +11,16 @@
 /* For the answers and the goodbye of a leader that has a successor. */
 #define GRACE_NS          (500 * ROUTE_MS_NS)
 #define BUFFER_BYTES_KEPT ((size_t)32 << 10)
+#define STAYS_MAX         64u
+
+static uint32_t twin_of(NodeId node)
+{
+    return node % ROUTE_TWINS_MAX;
+}
 
 static void forget_unanswered(Relay *relay)
 {
+    relay->repeats_bind = false;
     strbuf_clear(&relay->unanswered);
     if (relay->unanswered.cap > BUFFER_BYTES_KEPT)
         strbuf_free(&relay->unanswered);
@@ -23,100 +30,180 @@ static void end_group(Relay *relay)
 {
     forget_unanswered(relay);
     strbuf_clear(&relay->departure);
-    relay->in_flight = relay->is_answered = relay->is_copying = false;
+    relay->in_flight = relay->is_answered = relay->is_copying = relay->is_leaving = false;
     relay->awaited = 0;
     relay->copies_ended = 0;
 }
 
 static void come_home(Conn *conn)
 {
+    Relay *relay = &conn->route->relay;
+
+    stream_set_reading(relay->stream, true);
+    relay->stream = NULL;
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
     conn->route->last_type = 0;
     route_set_deadline(conn, 0);
 }
 
-// --- losing the leader --------------------------------------------------------------------------
+static void stay_longer(Relay *relay)
+{
+    relay->stays_left = relay->stays = MIN(2 * relay->stays + 1, STAYS_MAX);
+}
 
-/* The leader has rolled back and did not run what is in flight: that starts over here. */
-static Status take_back(Ctx *ctx, Conn *conn)
+static void close_twin(Relay *relay, uint32_t twin)
+{
+    stream_close(relay->twins[twin]);
+    relay->twins[twin] = NULL;
+}
+
+// --- losing a twin ------------------------------------------------------------------------------
+
+/* The twin has rolled back, and what is in flight has had no effect: that starts over here. */
+static Status take_back(Ctx *ctx, Conn *conn, uint32_t twin)
 {
     Relay *relay = &conn->route->relay;
 
     route_unread(conn, strbuf_str(&relay->unanswered));
+    conn->route->mutes_bind = relay->repeats_bind;
     if (relay->departure.len)
-        return session_import(ctx, conn->session, strbuf_str(&relay->departure));
+        return session_import(ctx, conn->session, twin, strbuf_str(&relay->departure));
     session_lose_block(conn->session, relay->status == 'E');
     return OK;
 }
 
-void relay_lose(Conn *conn, bool is_clean)
+static void tell_loss(Ctx *ctx, Conn *conn, uint32_t twin, bool is_clean)
 {
     Relay *relay = &conn->route->relay;
+    bool is_in_doubt = relay->in_flight && !is_clean;
+    bool is_harmless = is_in_doubt && !relay->is_bound && !relay_may_have_committed(conn);
+
+    /* Only the beginning of a visit runs again. A statement that crashed the leader would crash the
+       next one too. */
+    if (is_harmless && !(relay->is_visit && relay->departure.len)) {
+        if (relay->status != 'I')
+            session_lose_block(conn->session, true);
+        if (storage_leader_changed(ctx) != OK)
+            conn_fail_request(conn, ctx, relay->awaited != 0);
+    } else if (is_in_doubt && !is_harmless) {
+        /* Inside a block, nobody knows whether the request ended it. */
+        if (outbox_outcome_unknown(ctx) != OK && relay->status == 'I' && relay->awaited &&
+            !relay->is_bound)
+            conn_fail_request(conn, ctx, true);
+        else
+            conn_fatal_error(conn, ctx);
+    } else if (relay->is_bound) {
+        twin_end_bound(conn);
+    } else if ((relay->is_answered ? storage_leader_changed(ctx) : take_back(ctx, conn, twin)) !=
+               OK) {
+        conn_fatal_error(conn, ctx);
+    }
+}
+
+/* `is_clean`: after RELAY_GOODBYE. */
+static void lose(Conn *conn, Stream *stream, bool is_clean)
+{
+    Relay *relay = &conn->route->relay;
+    uint32_t twin = twin_of(stream->node);
     Ctx ctx;
 
-    link_close(relay->link);
-    relay->link = NULL;
-    relay->is_welcome = relay->has_twin = relay->is_paused = false;
-    relay->retry_ns = clock_mono_ns() + RETRY_NS;
-    if (conn->phase != CONN_RELAYED)
+    close_twin(relay, twin);
+    if (stream != relay->stream)
         return;
+    if (relay->is_visit)
+        stay_longer(relay);
+    else
+        relay->retry_ns = clock_mono_ns() + RETRY_NS;
     come_home(conn);
     if (conn->wants_close)
         return;
     ctx_init(&ctx);
-    if (relay->in_flight && !is_clean && !relay->is_bound && !relay_may_have_committed(conn)) {
-        /* Not sent again: if it crashed the leader, it would crash the next one. */
-        if (relay->status != 'I')
-            session_lose_block(conn->session, true);
-        if (storage_leader_changed(&ctx) != OK)
-            conn_fail_request(conn, &ctx, relay->awaited != 0);
-    } else if (relay->in_flight && !is_clean) {
-        /* Inside a block, nobody knows whether the request ended it. */
-        if (outbox_outcome_unknown(&ctx) != OK && relay->status == 'I' && relay->awaited &&
-            !relay->is_bound)
-            conn_fail_request(conn, &ctx, true);
-        else
-            conn_fatal_error(conn, &ctx);
-    } else if (relay->is_bound) {
-        twin_end_bound(conn);
-    } else if ((relay->is_answered ? storage_leader_changed(&ctx) : take_back(&ctx, conn)) != OK) {
-        conn_fatal_error(conn, &ctx);
-    }
+    tell_loss(&ctx, conn, twin, is_clean);
     end_group(relay);
     ctx_free(&ctx);
+}
+
+void relay_lose_all(Conn *conn)
+{
+    Relay *relay = &conn->route->relay;
+
+    for (uint32_t i = 0; i < ROUTE_TWINS_MAX; i++) {
+        if (relay->twins[i])
+            lose(conn, relay->twins[i], false);
+    }
+}
+
+void relay_close(Conn *conn)
+{
+    Relay *relay = &conn->route->relay;
+
+    relay->stream = NULL;
+    if (conn->phase == CONN_RELAYED)
+        conn->phase = CONN_IDLE;
+    for (uint32_t i = 0; i < ROUTE_TWINS_MAX; i++)
+        close_twin(relay, i);
 }
 
 void relay_note_view(Conn *conn, const ClusterView *view)
 {
     Relay *relay = &conn->route->relay;
 
-    if (conn->phase == CONN_RELAYED) {
+    if (conn->phase != CONN_RELAYED) {
+        relay->retry_ns = 0;
+    } else if (!relay->is_visit) {
         int64_t at_ns = clock_mono_ns() + (view->leader ? GRACE_NS : route_host(conn)->timeout_ns);
 
-        route_set_deadline(conn,
-                           view->leader == relay->leader ? 0 : MIN(at_ns, route_deadline_ns(conn)));
-    } else if (view->leader && view->leader != relay->leader) {
-        relay_lose(conn, true);
-        relay->retry_ns = 0;
+        route_set_deadline(
+            conn, view->leader == relay->stream->node ? 0 : MIN(at_ns, route_deadline_ns(conn)));
     }
 }
 
-// --- from the leader ----------------------------------------------------------------------------
+void relay_timeout(Conn *conn)
+{
+    Relay *relay = &conn->route->relay;
+
+    if (relay->is_visit && cluster_is_reachable(route_host(conn)->cluster, relay->stream->node)) {
+        route_set_deadline(conn, clock_mono_ns() + VISIT_POLL_NS);
+        return;
+    }
+    stream_retire_trunk(relay->stream);
+    lose(conn, relay->stream, false);
+}
+
+// --- from a twin --------------------------------------------------------------------------------
 
 /* The next whole message with its header; empty: there is none. */
-static Str take_message(Link *link)
+static Str take_message(Stream *stream)
 {
-    WireReader reader = {.rest = link->input};
+    WireReader reader = {.rest = stream->input};
 
     wire_read_byte(&reader);
     uint32_t length = (uint32_t)wire_read_int32(&reader);
     size_t bytes = (size_t)MAX(length, 4u) + 1;
-    Str message = {link->input.ptr, bytes};
-    if (reader.bad || link->input.len < bytes || link->is_closed)
+    Str message = {stream->input.ptr, bytes};
+    if (reader.bad || stream->input.len < bytes || stream->is_closed)
         return (Str){0};
-    link->input = str_make(link->input.ptr + bytes, link->input.len - bytes);
+    stream->input = str_make(stream->input.ptr + bytes, stream->input.len - bytes);
     return message;
+}
+
+void relay_note_ready(Conn *conn, char status)
+{
+    Relay *relay = &conn->route->relay;
+    Stream *returned = relay->returned_from ? relay->twins[twin_of(relay->returned_from)] : NULL;
+
+    if (returned && returned != relay->stream) {
+        wire_empty(&returned->output, RELAY_RELEASE);
+        stream_flush(returned);
+    }
+    relay->returned_from = 0;
+    conn->route->mutes_bind = false;
+    conn->route->give_up_ns = 0;
+    if (status != 'I')
+        return;
+    relay->stays_left -= relay->stays_left > 0;
+    route_set_leading(conn, false);
 }
 
 static void note_ready(Conn *conn, char status)
@@ -125,193 +212,194 @@ static void note_ready(Conn *conn, char status)
 
     end_group(relay);
     relay->status = status;
-    conn->route->give_up_ns = 0;
     conn->has_answer = true;
+    relay_note_ready(conn, status);
+    if (status == 'I' && relay->is_visit)
+        relay->stays /= 2;
     if (status == 'I' && !relay->is_bound)
         come_home(conn);
     if (conn->shutdown_ns)
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
 
+static Status take_state(Ctx *ctx, Conn *conn, WireReader *payload)
+{
+    Relay *relay = &conn->route->relay;
+
+    relay->is_bound = wire_read_byte(payload);
+    if (relay->is_bound && relay->is_visit) { /* it is the leader's, and the session stays there */
+        relay->is_visit = false;
+        route_set_deadline(conn, 0);
+    }
+    return session_import(ctx, conn->session, twin_of(relay->stream->node), payload->rest);
+}
+
+/* The gate then sends the transaction on. */
+static Status take_return(Ctx *ctx, Conn *conn, Str payload)
+{
+    Relay *relay = &conn->route->relay;
+    ByteReader reader = {.rest = payload};
+
+    conn->route->mutes_bind |= bytes_take_u8(&reader);
+    route_unread(conn, bytes_take_str(&reader));
+    relay->returned_from = relay->stream->node;
+    stay_longer(relay);
+    end_group(relay);
+    come_home(conn);
+    Status st = session_import(ctx, conn->session, twin_of(relay->returned_from), reader.rest);
+    session_want_leader(conn->session);
+    return st;
+}
+
 static Status answer(Ctx *ctx, Conn *conn, Str message)
 {
     Relay *relay = &conn->route->relay;
+    char type = message.ptr[0];
     WireReader payload = {
         .rest = {message.ptr + MESSAGE_HEADER_BYTES, message.len - MESSAGE_HEADER_BYTES}};
 
-    if (message.ptr[0] == 'A') { /* a notification answers no request */
+    if (type == 'A') { /* a notification answers no request */
         strbuf_append_str(&conn->out, message);
         return OK;
     }
+    if (type == '2' && route_mutes_bind(conn))
+        return OK;
+    if (type == RELAY_LEAVING) {
+        relay->is_leaving = true;
+        wire_empty(&relay->stream->output, RELAY_LEAVING);
+        stream_flush(relay->stream);
+        return OK;
+    }
+    if (type == RELAY_RETURN)
+        return take_return(ctx, conn, payload.rest);
     relay->is_answered = relay->in_flight;
     forget_unanswered(relay);
-    if (message.ptr[0] == RELAY_STATE) {
-        relay->is_bound = wire_read_byte(&payload);
-        return session_import(ctx, conn->session, payload.rest);
-    }
+    if (type == RELAY_STATE)
+        return take_state(ctx, conn, &payload);
     strbuf_append_str(&conn->out, message);
-    if (message.ptr[0] == 'Z') {
+    if (type == 'Z') {
         note_ready(conn, (char)wire_read_byte(&payload));
-    } else if (message.ptr[0] == 'E') {
+    } else if (type == 'E') {
         relay->is_copying = false;
         conn->wants_close = conn->wants_close || str_is(wire_read_string(&payload), "SFATAL");
-    } else if (message.ptr[0] == 'G' && relay->copies_ended) {
+    } else if (type == 'G' && relay->copies_ended) {
         relay->copies_ended--;
-    } else if (message.ptr[0] == 'G' || message.ptr[0] == 'W') {
+    } else if (type == 'G' || type == 'W') {
         relay->is_copying = true;
         relay->awaited = relay->awaited == 'S' ? 0 : relay->awaited; /* COPY swallows that Sync */
     }
     return OK;
 }
 
-static Status on_received(Ctx *ctx, Link *link)
+/* An idle twin's messages can arrive while a pool thread has the session. */
+static void on_received(Stream *stream)
 {
-    Status st = OK;
-    Conn *conn = link->owner;
-    Relay *relay = &conn->route->relay;
-    Frame frame;
+    Conn *conn = stream->owner;
+    bool is_in_use = stream == conn->route->relay.stream;
+    Ctx ctx;
 
-    if (!relay->is_welcome) {
-        TRY(link_take_frame(ctx, link, &frame, &relay->is_welcome));
-        if (!relay->is_welcome)
-            goto done;
-        if (frame.kind != FRAME_WELCOME)
-            FAIL(ctx, E_CONNECTION_FAILURE, "the leader refused the session");
-    }
-    for (Str message; !conn->is_closing && (message = take_message(link)).len;) {
+    ctx_init(&ctx);
+    for (Str message; !conn->is_closing && (message = take_message(stream)).len;) {
         if (message.ptr[0] == RELAY_GOODBYE) {
-            relay_lose(conn, true);
-        } else if (conn->phase == CONN_RELAYED) {
-            TRY(answer(ctx, conn, message));
+            lose(conn, stream, true);
+        } else if (stream == conn->route->relay.stream) {
+            if (answer(&ctx, conn, message) != OK) { /* its state may be half imported */
+                conn_fatal(conn, E_OUTCOME_UNKNOWN, ctx.error.message);
+                break;
+            }
         } else if (message.ptr[0] == 'E' && conn->session) { /* the idle twin was terminated */
             atomic_store(&conn->is_terminated, true);
             session_cancel(conn->session, CANCEL_SHUTDOWN);
         }
     }
-    route_retry(conn);
-done:
-    return st;
+    ctx_free(&ctx);
+    if (is_in_use)
+        route_retry(conn);
 }
 
-static void on_failed(Link *link, const Error *error)
+static void on_failed(Stream *stream, bool was_refused)
 {
-    Conn *conn = link->owner;
+    Conn *conn = stream->owner;
+    bool is_in_use = stream == conn->route->relay.stream;
 
-    if (conn->phase == CONN_RELAYED && error->status != E_CONNECTION_FAILURE)
-        conn_fatal(conn, E_OUTCOME_UNKNOWN, error->message); /* its state may be half imported */
-    if (!conn->is_closing)
-        relay_lose(conn, false);
-    route_retry(conn);
+    lose(conn, stream, was_refused);
+    if (is_in_use)
+        route_retry(conn);
 }
 
-static void on_drained(Link *link)
+static void on_drained(Stream *stream)
 {
-    route_retry(link->owner);
-}
+    Conn *conn = stream->owner;
 
-static const LinkEvents relay_events = {on_received, on_failed, on_drained};
+    if (stream == conn->route->relay.stream)
+        route_retry(conn);
+}
 
 void relay_settle(Conn *conn)
 {
-    Relay *relay = &conn->route->relay;
-    bool pauses = conn->phase == CONN_RELAYED && conn_is_clogged(conn);
-
-    if (relay->link && pauses != relay->is_paused)
-        link_set_reading(relay->link, !pauses);
-    relay->is_paused = pauses;
-}
-
-// --- the pool of links --------------------------------------------------------------------------
-
-static Status on_spare_received(Ctx *ctx, Link *link)
-{
-    SpareLink *spare = link->owner;
-    Str message = take_message(link);
-
-    spare->is_ready = message.len && message.ptr[0] == RELAY_CLOSE && link->input.len == 0;
-    return spare->is_ready ? OK : error_raise(ctx, E_CONNECTION_FAILURE, "the leader has left");
-}
-
-static void on_spare_failed(Link *link, const Error *error UNUSED)
-{
-    *(SpareLink *)link->owner = (SpareLink){0};
-}
-
-void relay_close(Conn *conn)
-{
-    static const LinkEvents events = {.received = on_spare_received, .failed = on_spare_failed};
-    Relay *relay = &conn->route->relay;
-    SpareLink *spares = conn->loop->cluster->spares;
-    Link *link = relay->link;
-
-    relay->link = NULL;
     if (conn->phase == CONN_RELAYED)
-        conn->phase = CONN_IDLE;
-    for (uint32_t i = 0; i < SPARE_LINKS_MAX && relay->is_welcome && !relay->in_flight &&
-                         !relay->is_paused && !link->is_closed;
-         i++) {
-        if (spares[i].link)
-            continue;
-        spares[i] = (SpareLink){.link = link, .leader = relay->leader};
-        link->events = &events;
-        link->owner = &spares[i];
-        wire_empty(&link->output, RELAY_CLOSE);
-        link_flush(link);
-        return;
-    }
-    link_close(link);
+        stream_set_reading(conn->route->relay.stream, !conn_is_clogged(conn));
 }
 
-static void acquire_link(Conn *conn, NodeId leader)
-{
-    Relay *relay = &conn->route->relay;
-    SpareLink *spares = conn->loop->cluster->spares;
+// --- to a twin ----------------------------------------------------------------------------------
 
-    relay->leader = leader;
-    for (uint32_t i = 0; i < SPARE_LINKS_MAX; i++) {
-        if (!spares[i].is_ready || spares[i].leader != leader)
-            continue;
-        relay->link = spares[i].link;
-        relay->link->events = &relay_events;
-        relay->link->owner = conn;
-        relay->is_welcome = true;
-        spares[i] = (SpareLink){0};
-        return;
-    }
-    relay->link = cluster_connect(route_host(conn)->cluster, &conn->loop->uv, leader, LINK_SESSION,
-                                  &relay_events, conn);
+static size_t begin_message(StrBuf *out, RelayMessage type, uint8_t flags)
+{
+    size_t start = wire_begin(out, (char)type);
+
+    bytes_put_u8(out, flags);
+    return start;
 }
 
-// --- to the leader ------------------------------------------------------------------------------
-
-Gate relay_depart(Conn *conn, NodeId leader)
+/* False: there is no stream to that node yet. */
+static bool depart(Conn *conn, NodeId node, uint8_t flags)
 {
+    static const StreamEvents events = {on_received, on_failed, on_drained};
     Relay *relay = &conn->route->relay;
+    Stream **stream = &relay->twins[twin_of(node)];
     size_t start;
 
-    if (relay->link && relay->leader != leader)
-        relay_lose(conn, true);
-    if (!relay->link && clock_mono_ns() >= relay->retry_ns)
-        acquire_link(conn, leader);
-    if (!relay->is_welcome)
-        return route_hold(conn);
-    StrBuf *out = &relay->link->output;
-    if (!relay->has_twin) {
-        start = wire_begin(out, RELAY_OPEN);
+    if (*stream && ((*stream)->node != node || stream_is_retired(*stream)))
+        close_twin(relay, twin_of(node));
+    bool is_new = *stream == NULL;
+    if (is_new && ((flags & RELAY_IS_VISIT) || clock_mono_ns() >= relay->retry_ns))
+        *stream = stream_open(conn->loop, node, &events, conn, &relay->retry_ns);
+    if (!*stream)
+        return false;
+    StrBuf *out = &(*stream)->output;
+    if (is_new) {
+        start = begin_message(out, RELAY_OPEN, flags);
         twin_put_client(conn, out);
         wire_end(out, start);
     }
     relay->status = session_transaction_status(conn->session);
     session_take_cancel(conn->session);
-    session_export(conn->session, !relay->has_twin, true, &relay->departure);
-    start = wire_begin(out, RELAY_STATE);
+    session_export(conn->session, twin_of(node), is_new, true, &relay->departure);
+    start = begin_message(out, RELAY_STATE, flags);
     strbuf_append_str(out, strbuf_str(&relay->departure));
     wire_end(out, start);
-    relay->has_twin = true;
+    route_repeat_bind(conn);
+    relay->repeats_bind = conn->route->mutes_bind;
+    relay->stream = *stream;
+    relay->is_visit = flags & RELAY_IS_VISIT;
     conn->route->covered = 0;
     conn->phase = CONN_RELAYED;
-    route_set_deadline(conn, 0);
-    return relay_forward(conn);
+    route_set_deadline(conn, relay->is_visit ? clock_mono_ns() + VISIT_POLL_NS : 0);
+    return true;
+}
+
+Gate relay_depart(Conn *conn, NodeId leader)
+{
+    return depart(conn, leader, 0) ? relay_forward(conn) : route_hold(conn);
+}
+
+Gate relay_visit(Conn *conn, NodeId node, bool is_leader)
+{
+    if (session_can_move(conn->session) &&
+        depart(conn, node, RELAY_IS_VISIT | (is_leader ? RELAY_FROM_LEADER : 0)))
+        return relay_forward(conn);
+    conn->route->relay.stays_left = 1;
+    return GATE_AGAIN;
 }
 
 static void forward(Relay *relay, Str message)
@@ -319,8 +407,8 @@ static void forward(Relay *relay, Str message)
     char type = message.ptr[0];
 
     if (relay->is_copying ? type == 'S' || type == 'H' : !relay->in_flight && strchr("Hdcf", type))
-        return; /* the leader would ignore it */
-    strbuf_append_str(&relay->link->output, message);
+        return; /* the twin would ignore it */
+    strbuf_append_str(&relay->stream->output, message);
     relay->in_flight = true;
     if (!relay->is_answered)
         strbuf_append_str(&relay->unanswered, message);
@@ -347,10 +435,10 @@ Gate relay_forward(Conn *conn)
             break;
         }
         forward(relay, message);
-        if (relay->link->output.len > RELAY_BYTES_MAX)
-            link_flush(relay->link);
+        if (stream_unsent_bytes(relay->stream) > RELAY_BYTES_MAX)
+            stream_flush(relay->stream);
     }
-    if (relay->link)
-        link_flush(relay->link);
+    if (relay->stream)
+        stream_flush(relay->stream);
     return GATE_STOP;
 }

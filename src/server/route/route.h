@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Client connections on a cluster node. Each message passes a gate that lets it run here, holds it
-// until a leader or a read barrier is there, or relays it to the leader. A lone server has no
+// until a leader or a read barrier is there, or relays it to another node. A lone server has no
 // ConnRoute and calls none of this. The loop's thread, unless stated otherwise.
 #ifndef DBASPOT_SERVER_ROUTE_ROUTE_H
 #define DBASPOT_SERVER_ROUTE_ROUTE_H
@@ -19,6 +19,11 @@ struct TlsContext *server_cluster_tls(Server *server);
 void loop_cluster_woken(Loop *loop);
 void loop_cluster_close(Loop *loop);
 
+/* trunk.c: at the end of each turn of the loop. */
+void trunks_flush(Loop *loop);
+/* Refuses new sessions of other nodes, and holds the loop until they know. */
+void trunks_stop(Loop *loop);
+
 typedef enum Gate {
     GATE_PASS,  /* handle the next message as a lone server would */
     GATE_AGAIN, /* something was done; ask again */
@@ -32,14 +37,18 @@ void route_free(Conn *conn);
 Gate route_gate(Conn *conn);
 /* False: the StartupMessage is held until this node knows the current roles. */
 bool route_admit_login(Conn *conn);
-/* After a simple query. True: it stopped early, and is the next message again. */
-bool route_rewind_query(Conn *conn);
+/* After a simple query or an Execute. True: it stopped early, and is the next message again. */
+bool route_rewind(Conn *conn);
+/* True if the Bind is a repetition, whose answer the client has already. */
+bool route_mutes_bind(Conn *conn);
 /* Before every ReadyForQuery. */
 void route_note_ready(Conn *conn, char status);
 /* After input was handled. */
 void route_settle(Conn *conn);
 /* Another node relays its session here. */
 bool route_is_twin(const Conn *conn);
+/* It does so only for transactions on this node's shards. */
+bool route_is_visit(const Conn *conn);
 /* It handles no input until something else happens. */
 bool route_is_waiting(const Conn *conn);
 /* A wake in the phase CONN_HELD or CONN_RELAYED: a cancel request. */
@@ -50,6 +59,10 @@ bool route_shutdown(Conn *conn);
 bool route_is_timeless(const Conn *conn);
 int64_t route_deadline_ns(const Conn *conn);
 void route_timeout(Conn *conn);
+
+/* twin.c: takes `sending`. False: conn_sent follows when more may be sent. */
+bool twin_send(Conn *conn);
+void twin_set_reading(Conn *conn, bool reading);
 
 /* NULL outside a cluster. */
 struct ShardService *server_shards(const Server *server);

@@ -1,49 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The state of routing, for the files of this folder. A relayed session has a twin on the leader:
-// a connection whose client is the follower. Their link carries PostgreSQL's messages in both
-// directions, and between them those of RelayMessage.
+// The state of routing, for the files of this folder. A relayed session has a twin on the node
+// that runs its transaction: a connection whose client is the client's node. That is the leader, or
+// for a visit the node that leads the transaction's rows. Their stream carries PostgreSQL's
+// messages in both directions, and between them those of RelayMessage.
 #ifndef DBASPOT_SERVER_ROUTE_ROUTE_INT_H
 #define DBASPOT_SERVER_ROUTE_ROUTE_INT_H
 
 #include "cluster/cluster.h"
 #include "server/route/route.h"
+#include "server/route/trunk.h"
 #include "session/route/route.h"
 #include "shard/shard.h"
 
 #define MESSAGE_HEADER_BYTES 5u
-#define SPARE_LINKS_MAX      8u
 #define ROUTE_MS_NS          INT64_C(1000000)
-/* Forwarding pauses while this much waits for the leader to read it. */
+/* Forwarding pauses while this much waits for the twin to read it. */
 #define RELAY_BYTES_MAX      ((size_t)1 << 20)
 /* A connection that is asked to end its request or to close is cut after this long. */
 #define RELEASE_NS           (3000 * ROUTE_MS_NS)
 
+/* Each end of a visit checks this often that the other can be reached. */
+#define VISIT_POLL_NS (500 * ROUTE_MS_NS)
+
 typedef enum RelayMessage {
-    RELAY_OPEN = 'o',    /* to the leader: who the client is */
-    RELAY_STATE = 'y',   /* before a transaction, and before every ReadyForQuery */
-    RELAY_CLOSE = 'x',   /* the session ends and the link stays; echoed */
-    RELAY_GOODBYE = 'g', /* from the leader: what it has not answered has had no effect */
+    RELAY_OPEN = 'o',    /* to the twin: RelayFlags, and who the client is */
+    RELAY_STATE = 'y',   /* before a transaction, with RelayFlags, and before every ReadyForQuery */
+    RELAY_GOODBYE = 'g', /* from the twin: what it has not answered has had no effect */
+    /* From a visit that needs the leader: nothing more should be forwarded; echoed. */
+    RELAY_LEAVING = 'l',
+    RELAY_RETURN = 'r',  /* after the echo: the messages that it has not run, and its state */
+    RELAY_RELEASE = 'x', /* to that twin: the leader has had its chance to adopt the transaction */
 } RelayMessage;
 
-/* The follower's end. */
+typedef enum RelayFlags { RELAY_IS_VISIT = 1, RELAY_FROM_LEADER = 2 } RelayFlags;
+
+/* The end at the client's node. */
 typedef struct Relay {
-    Link *link;
-    NodeId leader;
-    bool is_welcome, has_twin, is_paused;
-    int64_t retry_ns; /* no new link before then */
+    Stream *twins[ROUTE_TWINS_MAX]; /* by their node's id, modulo that */
+    NodeId returned_from;           /* its twin awaits RELAY_RELEASE; 0: none */
+    int64_t retry_ns;               /* no new stream to the leader before then */
+    /* After a visit that was in vain, so many transactions stay; the number doubles each time. */
+    uint32_t stays, stays_left;
     /* While the phase is CONN_RELAYED. */
+    Stream *stream;
     StrBuf departure;  /* the state that left, until the first ReadyForQuery */
     StrBuf unanswered; /* the messages in flight, until the first answer to them */
     char status;       /* of the transaction, as the client knows it */
     char awaited;      /* the Query or Sync whose ReadyForQuery is due; 0: none */
     bool in_flight, is_answered, is_copying, is_bound;
+    bool is_visit, is_leaving;
+    bool repeats_bind;     /* `unanswered` begins with a Bind that is muted */
     uint32_t copies_ended; /* ahead of their CopyInResponse */
 } Relay;
 
+/* The twin's end. */
+typedef struct Twin {
+    Stream *stream; /* NULL: it has failed */
+    bool has_left;  /* it has said goodbye */
+    bool is_visit, is_from_leader;
+    bool is_leaving;
+    StrBuf unrun;    /* what has arrived since */
+    int64_t poll_ns; /* of a visit; 0: none */
+} Twin;
+
 struct ConnRoute {
     NodeId origin; /* of a twin: the client's node */
-    bool has_left; /* a twin that has said goodbye */
+    Twin twin;
     /* A held message. */
     Conn *next_held, **held_link;
     ConnPhase held_phase;
@@ -53,8 +76,10 @@ struct ConnRoute {
     uint64_t ticket;     /* of a barrier that was requested after the next `covered` bytes came */
     size_t covered, covered_before;
     /* The request. */
-    StrBuf query;    /* a copy of the simple query that runs */
-    Route verdict;   /* of that query, when it is rewound */
+    StrBuf query;    /* a copy of the simple query or Execute that runs */
+    StrBuf bind;     /* of the Bind of the unnamed portal, until that has run */
+    bool mutes_bind; /* see route_mutes_bind */
+    Route verdict;   /* of the request, when it is rewound */
     char last_type;  /* 0 after ReadyForQuery */
     bool is_leading; /* its transaction counts in ServerCluster.transactions */
     /* While the node is reopened. */
@@ -62,12 +87,6 @@ struct ConnRoute {
     char lost_status;
     Relay relay;
 };
-
-typedef struct SpareLink {
-    Link *link;
-    NodeId leader;
-    bool is_ready; /* RELAY_CLOSE was echoed */
-} SpareLink;
 
 typedef struct Arrival {
     struct Arrival *next;
@@ -81,7 +100,9 @@ struct LoopCluster {
     Conn *held, *retrying;
     _Atomic bool has_held;
     Arrival *arrivals; /* under the loop's mutex */
-    SpareLink spares[SPARE_LINKS_MAX];
+    Trunk *trunks;
+    Stream *closed_streams;
+    bool needs_flush;
 };
 
 struct ServerCluster {
@@ -106,6 +127,8 @@ static inline ServerCluster *route_host(const Conn *conn)
 
 /* host.c: a detaching loop lets go of the node once it has no sessions. */
 void loop_cluster_check_released(Loop *loop);
+/* All held connections go on, soon. */
+void loop_cluster_retry(Loop *loop);
 
 /* gate.c */
 Gate route_hold(Conn *conn);
@@ -115,27 +138,40 @@ void route_unhold(Conn *conn);
 /* The next whole message with its header, left in the input; empty: there is none. */
 Str route_peek(Conn *conn);
 void route_unread(Conn *conn, Str messages);
+/* The session is about to move: the portal that has yet to run must be bound again there. */
+void route_repeat_bind(Conn *conn);
 void route_set_deadline(Conn *conn, int64_t at_ns);
 void route_set_leading(Conn *conn, bool is_leading);
 
-/* relay.c: the follower's end. */
+/* relay.c: the end at the client's node. */
 Gate relay_depart(Conn *conn, NodeId leader);
+/* If that node cannot be reached just now, the transaction stays. */
+Gate relay_visit(Conn *conn, NodeId node, bool is_leader);
 Gate relay_forward(Conn *conn);
-/* Ends the link. `is_clean`: after RELAY_GOODBYE. */
-void relay_lose(Conn *conn, bool is_clean);
+/* Ends all streams, and what is in flight. */
+void relay_lose_all(Conn *conn);
 void relay_close(Conn *conn);
 void relay_note_view(Conn *conn, const ClusterView *view);
+/* Before the client gets a ReadyForQuery, from whichever node. */
+void relay_note_ready(Conn *conn, char status);
+void relay_timeout(Conn *conn);
 void relay_settle(Conn *conn);
 
 /* outcome.c: of the messages in flight. */
 bool relay_may_have_committed(Conn *conn);
 
 /* twin.c: sessions that are opened from another's state. */
+void twin_accept(Loop *loop, Stream *stream);
 void twin_put_client(Conn *conn, StrBuf *out);
+/* Before the gate looks at the node's role. True: the message is handled. */
+bool twin_intercept(Conn *conn, Str message);
 /* Handles a RelayMessage; false: it is a client's message. */
 bool twin_receive(Conn *conn, Str message);
 void twin_send_state(Conn *conn);
 void twin_say_goodbye(Conn *conn);
+/* Hands the transaction back to the client's node, which takes it to the leader. */
+void twin_leave(Conn *conn);
+void twin_poll(Conn *conn);
 /* The node is about to close: ends the request, or else the session. */
 void twin_release(Conn *conn);
 /* The node is open again. */

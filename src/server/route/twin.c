@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sessions that are opened from another session's state: on the leader for a follower's client, and
+// Sessions that are opened from another session's state: as the twin of another node's session, and
 // on a reopened node for its own clients, whose connections stay open meanwhile. The client's node
-// has authenticated the client; the leader has authenticated that node.
+// has authenticated the client; this one has authenticated that node.
 #include "os/clock.h"
 #include "server/route/route_int.h"
+
+/* The twin of a visit ends after it has been idle for this long. */
+#define VISIT_IDLE_NS (60000 * ROUTE_MS_NS)
 
 void twin_put_client(Conn *conn, StrBuf *out)
 {
@@ -59,7 +62,139 @@ static void close_session(Conn *conn)
     loop_cluster_check_released(conn->loop);
 }
 
-// --- on the leader ------------------------------------------------------------------------------
+// --- a twin's stream ----------------------------------------------------------------------------
+
+static void on_received(Stream *stream)
+{
+    Conn *conn = stream->owner;
+
+    strbuf_append_str(&conn->in, stream->input);
+    stream->input.len = 0;
+    conn_received(conn);
+}
+
+static void on_failed(Stream *stream, bool was_refused UNUSED)
+{
+    Conn *conn = stream->owner;
+
+    conn->route->twin.stream = NULL;
+    conn->is_sending = false;
+    conn_lose(conn);
+}
+
+static void on_drained(Stream *stream)
+{
+    conn_sent(stream->owner, true);
+}
+
+void twin_accept(Loop *loop, Stream *stream)
+{
+    static const StreamEvents events = {on_received, on_failed, on_drained};
+
+    atomic_fetch_add(&loop->server->sockets_count, 1);
+    atomic_fetch_add(&loop->server->relayed_sockets_count, 1);
+    Conn *conn = conn_open(loop, CONN_NO_SOCKET, false);
+    conn->route->origin = stream->node;
+    conn->route->twin.stream = stream;
+    stream->events = &events;
+    stream->owner = conn;
+}
+
+bool twin_send(Conn *conn)
+{
+    Stream *stream = conn->route->twin.stream;
+
+    if (!stream || conn->is_lost)
+        return true;
+    strbuf_append_str(&stream->output, strbuf_str(&conn->sending));
+    stream_flush(stream);
+    return stream_unsent_bytes(stream) == 0;
+}
+
+void twin_set_reading(Conn *conn, bool reading)
+{
+    if (conn->route->twin.stream)
+        stream_set_reading(conn->route->twin.stream, reading);
+}
+
+// --- its messages -------------------------------------------------------------------------------
+
+static bool is_resting(const Conn *conn)
+{
+    return conn->phase == CONN_IDLE && !conn->route->last_type &&
+           session_transaction_status(conn->session) == 'I';
+}
+
+static void plan_poll(Conn *conn, bool rests)
+{
+    Twin *twin = &conn->route->twin;
+
+    twin->poll_ns = twin->is_visit ? clock_mono_ns() + (rests ? VISIT_IDLE_NS : VISIT_POLL_NS) : 0;
+}
+
+/* The link between two followers can be cut while both are live. */
+void twin_poll(Conn *conn)
+{
+    conn->route->twin.poll_ns = 0;
+    if (!conn->session)
+        return;
+    if (is_resting(conn) && clock_mono_ns() - conn->idle_ns >= VISIT_IDLE_NS)
+        twin_say_goodbye(conn);
+    else if (is_resting(conn) ||
+             cluster_is_reachable(route_host(conn)->cluster, conn->route->origin))
+        plan_poll(conn, is_resting(conn));
+    else
+        conn_lose(conn);
+    conn_flush(conn);
+    if (!conn->is_closing)
+        conn_timer_set(conn);
+}
+
+void twin_leave(Conn *conn)
+{
+    route_repeat_bind(conn);
+    conn->route->twin.is_leaving = true;
+    wire_empty(&conn->out, RELAY_LEAVING);
+}
+
+static void send_return(Conn *conn)
+{
+    Twin *twin = &conn->route->twin;
+    size_t start = wire_begin(&conn->out, RELAY_RETURN);
+
+    bytes_put_u8(&conn->out, route_mutes_bind(conn));
+    bytes_put_str(&conn->out, strbuf_str(&twin->unrun));
+    session_export(conn->session, 0, false, true, &conn->out);
+    wire_end(&conn->out, start);
+    strbuf_free(&twin->unrun);
+    twin->is_leaving = false;
+    conn->route->last_type = 0;
+    conn->query_ns = 0;
+    conn->idle_ns = clock_mono_ns();
+    route_set_leading(conn, false);
+}
+
+bool twin_intercept(Conn *conn, Str message)
+{
+    Twin *twin = &conn->route->twin;
+    char type = message.ptr[0];
+
+    if (twin->is_leaving && type == RELAY_LEAVING) {
+        send_return(conn);
+    } else if (twin->is_leaving) {
+        strbuf_append_str(&twin->unrun, message);
+    } else if (type == RELAY_RELEASE && conn->session) {
+        session_release_departed(conn->session);
+    } else {
+        if ((type == RELAY_OPEN || type == RELAY_STATE) && message.len > MESSAGE_HEADER_BYTES) {
+            twin->is_visit = message.ptr[MESSAGE_HEADER_BYTES] & RELAY_IS_VISIT;
+            twin->is_from_leader = message.ptr[MESSAGE_HEADER_BYTES] & RELAY_FROM_LEADER;
+        }
+        return false;
+    }
+    conn->in_at += message.len;
+    return true;
+}
 
 bool twin_receive(Conn *conn, Str message)
 {
@@ -68,24 +203,24 @@ bool twin_receive(Conn *conn, Str message)
         .rest = {message.ptr + MESSAGE_HEADER_BYTES, message.len - MESSAGE_HEADER_BYTES}};
     Ctx ctx;
 
-    ctx_init(&ctx);
-    if (message.ptr[0] == RELAY_OPEN) {
-        TRY(open_for_client(&ctx, conn, &payload));
-    } else if (message.ptr[0] == RELAY_CLOSE) {
-        close_session(conn);
-        wire_empty(&conn->out, RELAY_CLOSE);
-    } else if (!conn->session) {
-        FAIL(&ctx, E_PROTOCOL_VIOLATION, "no relayed session is open");
-    } else if (message.ptr[0] == RELAY_STATE) {
-        TRY(session_import(&ctx, conn->session, payload.rest));
-    } else {
+    if (conn->session && message.ptr[0] != RELAY_OPEN && message.ptr[0] != RELAY_STATE)
         return false;
-    }
+    ctx_init(&ctx);
+    bytes_take_u8(&payload); /* the flags */
+    if (message.ptr[0] == RELAY_OPEN)
+        TRY(open_for_client(&ctx, conn, &payload));
+    else if (!conn->session)
+        FAIL(&ctx, E_PROTOCOL_VIOLATION, "no relayed session is open");
+    else
+        TRY(session_import(&ctx, conn->session, 0, payload.rest));
+    plan_poll(conn, false);
 done:
     conn->in_at += message.len;
     conn->route->covered = 0;
     conn->route->give_up_ns = 0;
-    if (st != OK)
+    if (st != OK && route_is_visit(conn)) /* this node may not know the role yet */
+        twin_say_goodbye(conn);
+    else if (st != OK)
         conn_fatal_error(conn, &ctx);
     ctx_free(&ctx);
     return true;
@@ -94,18 +229,21 @@ done:
 void twin_send_state(Conn *conn)
 {
     size_t start = wire_begin(&conn->out, RELAY_STATE);
+    bool is_bound = session_is_bound(conn->session);
 
-    strbuf_append_char(&conn->out, session_is_bound(conn->session));
-    session_export(conn->session, false, false, &conn->out);
+    strbuf_append_char(&conn->out, is_bound);
+    session_export(conn->session, 0, false, false, &conn->out);
     wire_end(&conn->out, start);
+    conn->route->twin.is_visit &= !is_bound;
+    plan_poll(conn, session_transaction_status(conn->session) == 'I');
 }
 
 void twin_say_goodbye(Conn *conn)
 {
-    if (conn->route->has_left)
+    if (conn->route->twin.has_left)
         return;
     close_session(conn);
-    conn->route->has_left = true;
+    conn->route->twin.has_left = true;
     wire_empty(&conn->out, RELAY_GOODBYE); /* SERVER-4 */
     route_set_deadline(conn, clock_mono_ns() + RELEASE_NS);
 }
@@ -141,13 +279,20 @@ static void suspend(Conn *conn)
                              : session_transaction_status(conn->session);
     route->verdict = ROUTE_HERE;
     twin_put_client(conn, &route->saved);
-    session_export(conn->session, true, moves, &route->saved);
+    session_export(conn->session, 0, true, moves, &route->saved);
     close_session(conn);
     route_hold(conn);
 }
 
 void twin_release(Conn *conn)
 {
+    /* On a node that stops, a visit gets some time to end its transaction. */
+    if (route_is_visit(conn) && conn->session && !conn->loop->cluster->is_detaching &&
+        !is_resting(conn)) {
+        if (conn->route->deadline_ns == 0)
+            route_set_deadline(conn, clock_mono_ns() + RELEASE_NS);
+        return;
+    }
     if (conn->phase == CONN_COPY)
         conn_fail_copy(conn, STR("the leader changed"));
     if (conn->phase == CONN_POOL || conn->phase == CONN_WAIT) {
@@ -162,7 +307,7 @@ void twin_release(Conn *conn)
     if (!conn->session)
         return;
     route_unhold(conn);
-    relay_lose(conn, false);
+    relay_lose_all(conn);
     if (conn->is_replication && !conn->wants_close)
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection because the leader changed");
     if (!conn->wants_close && session_is_bound(conn->session))
@@ -184,7 +329,7 @@ void twin_restore(Conn *conn)
     if (conn->is_closing || conn->wants_close)
         goto done;
     TRY(open_for_client(&ctx, conn, &saved));
-    TRY(session_import(&ctx, conn->session, saved.rest));
+    TRY(session_import(&ctx, conn->session, 0, saved.rest));
     if (route->lost_status != 'I')
         session_lose_block(conn->session, route->lost_status == 'E');
 done:

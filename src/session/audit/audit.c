@@ -162,6 +162,14 @@ void session_audit_finish(Session *session)
     session->audit->has_statement = false;
 }
 
+void session_audit_retract(Session *session)
+{
+    if (!session->audit || !session->audit->has_statement)
+        return;
+    audit_trail_retract(session->audit->trail);
+    session->audit->has_statement = false;
+}
+
 void session_audit_handled(Session *session)
 {
     const Error *error = &session->ctx.error;

@@ -20,6 +20,8 @@ Status session_audit_admit(Session *session, const AstNode *ast);
 void session_audit_statement(Session *session);
 void session_audit_result(Session *session);
 void session_audit_finish(Session *session);
+/* Instead: it is undone, and another node runs it. */
+void session_audit_retract(Session *session);
 /* With the error in the ctx. `text` names the statement unless one is running. */
 void session_audit_failure(Session *session, Str text);
 /* A routine handles the error in the ctx, which may be a denial. */

@@ -117,7 +117,20 @@ static bool is_in_state(const Datum *row, const char *state)
 
 typedef ARRAY(Datum *) RowList;
 
-/* A follower's row replaces that of its idle twin here, if it has run a statement since. */
+/* Of a session and its twins, the one that has run a statement last stands for all. Only the
+   client's own connection can have TLS. */
+static void merge(Datum *known, const Datum *row)
+{
+    Datum tls[COLUMN_SSL_ISSUER + 1 - COLUMN_SSL];
+
+    memcpy(tls, (row[COLUMN_SSL].boolean ? row : known) + COLUMN_SSL, sizeof tls);
+    if (is_in_state(known, "idle") &&
+        (!row[COLUMN_TRANSACTION_START].is_null ||
+         row[COLUMN_QUERY_START].int64 > known[COLUMN_QUERY_START].int64))
+        memcpy(known, row, COLUMNS_COUNT * sizeof *row);
+    memcpy(known + COLUMN_SSL, tls, sizeof tls);
+}
+
 static RowList collect(Scope *scope, Node *node, const Datum *pid)
 {
     ByteReader answers = {.rest = pid->is_null || pid->int32
@@ -134,15 +147,12 @@ static RowList collect(Scope *scope, Node *node, const Datum *pid)
     }
     while (answers.rest.len && (row = take_row(scope, &answers)) != NULL) {
         Datum *twin = u64map_get(by_pid, (uint32_t)row[COLUMN_PID].int32);
-        if (!twin)
+        if (twin) {
+            merge(twin, row);
+        } else {
             array_push(scope, &rows, row);
-        else if (is_in_state(twin, "idle") &&
-                 (!row[COLUMN_TRANSACTION_START].is_null ||
-                  row[COLUMN_QUERY_START].int64 > twin[COLUMN_QUERY_START].int64))
-            memcpy(twin, row, COLUMNS_COUNT * sizeof *row);
-        else /* the client's connection ends at the follower */
-            memcpy(twin + COLUMN_SSL, row + COLUMN_SSL,
-                   (COLUMN_SSL_ISSUER + 1 - COLUMN_SSL) * sizeof *row);
+            u64map_put(by_pid, (uint32_t)row[COLUMN_PID].int32, row);
+        }
     }
     return rows;
 }

@@ -4,6 +4,8 @@
 // control, casts and lock waits. See nested.h.
 #include "session/audit/audit.h"
 #include "session/open_query.h"
+#include "session/route/delegation.h"
+#include "session/route/move.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
@@ -54,6 +56,8 @@ Status nested_enter(Session *session, NestedFrame *frame)
     TRY(ctx_check_cancel(&session->ctx));
     if (session->txn == NULL)
         TRY(session_txn_ensure(session));
+    if (session_coordinates(session) && !txn_runs_delegated_routines(session->txn))
+        TRY(move_to_leader(session, &session->ctx)); /* its plan did not show the call */
     txn_frame_push(session->txn, &frame->txn);
     frame->outer = state->frame;
     /* In the past all frames have one snapshot, except those of a policy, which see the present. */
@@ -208,6 +212,7 @@ Status nested_end_transaction(Session *session, bool commit, bool chain)
     if (session->savepoints)
         FAIL(&session->ctx, E_INVALID_TRANSACTION_TERMINATION,
              "cannot %s while a subtransaction is active", commit ? "commit" : "roll back");
+    TRY(move_to_leader(session, &session->ctx));
     if (!commit)
         TRY(open_queries_complete(session));
     /* Running the CALL again would repeat what it has committed. */

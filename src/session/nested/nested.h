@@ -49,7 +49,7 @@ Status nested_bind_collation(Session *session, Scope *scope, const AstName *name
 const char *nested_type_name(Session *session, Scope *scope, SqlType type);
 /* An assignment cast or, failing that, conversion through text; checks domain constraints. */
 Status nested_cast(Session *session, Scope *scope, DeclaredType type, Datum *value);
-void nested_notice(Session *session, NoticeLevel level, const Error *notice);
+Status nested_notice(Session *session, NoticeLevel level, const Error *notice);
 bool nested_setting_is_on(const Session *session, SettingId id);
 
 /* A parsed statement and its cached plan. It must not move after nested_query_init. */

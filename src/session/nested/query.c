@@ -3,10 +3,13 @@
 // Caches the plan of each nested statement until the catalog, the role, the search path or a
 // variable's type changes. A statement that reads no table is evaluated without a snapshot. See
 // nested.h.
+#include "exec/demand/stream.h"
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
 #include "session/audit/audit.h"
 #include "session/open_query.h"
+#include "session/route/delegation.h"
+#include "session/route/move.h"
 #include "session/session_int.h"
 #include "session/session_past.h"
 #include "session/session_spot.h"
@@ -28,6 +31,7 @@ typedef struct NestedPlan {
     const IntegerExpr *integer;
     PointQuery *point;
     uint64_t locked_txn, locked_at;
+    bool needs_leader; /* in a cluster with shards */
 } NestedPlan;
 
 typedef struct Execution {
@@ -118,7 +122,14 @@ static Status make_plan(Execution *e)
     session_bind_env(session, &env, NULL, 0);
     env.text = e->query->text;
     routine_use_variables(&env, e->variables, &plan->variables);
-    TRY(sql_bind(&session->ctx, scope, &env, e->query->ast, statement));
+    st = sql_bind(&session->ctx, scope, &env, e->query->ast, statement);
+    if (st != OK && session_coordinates(session)) { /* it may name one of the leader's files */
+        error_clear(&session->ctx);
+        st = move_to_leader(session, &session->ctx);
+    }
+    TRY(st);
+    plan->needs_leader =
+        txn_manager_has_shards(session->node->txns) && !delegation_suits_plan(session, statement);
     statement->params_count = plan->variables.count;
     statement->params = scope_new_array(scope, SqlType, plan->variables.count + 1);
     for (uint32_t i = 0; i < plan->variables.count; i++)
@@ -183,12 +194,14 @@ static inline Status prepare(Execution *e)
         session_check_names(session);
     if (plan && is_current(session, plan))
         TRY(fetch_params(e, &fit));
-    if (fit)
-        return OK;
-    TRY(make_plan(e));
-    TRY(fetch_params(e, &fit));
+    if (!fit) {
+        TRY(make_plan(e));
+        TRY(fetch_params(e, &fit));
+    }
     if (!fit)
         FAIL(&session->ctx, E_INTERNAL, "a variable does not have its declared type");
+    if (UNLIKELY(e->query->plan->needs_leader))
+        TRY(move_to_leader(session, &session->ctx));
 done:
     return st;
 }
@@ -348,8 +361,10 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         session_usage_point_read(&session->usage, point_query_index(plan->point), found.rows_count);
         return nested_keep_rows(result, &session->ctx, &found);
     }
-    if (result->pace != PACE_AT_ONCE && ast_is(e->query->ast, AST_SELECT) &&
-        open_query_suits(session, &plan->statement))
+    bool is_paced = result->pace != PACE_AT_ONCE && ast_is(e->query->ast, AST_SELECT);
+    if (is_paced && move_is_possible(session) && exec_stream_matters(&plan->statement))
+        TRY(move_to_leader(session, &session->ctx)); /* which computes rows on demand */
+    if (is_paced && open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, NULL, 0, &env);
     env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) &&
@@ -388,7 +403,13 @@ static Status attempt(Execution *e, NestedResult *result)
         return run_simple(e, plan, result);
     TRY(lock_tables(e, plan));
     TRY(txn_statement_begin(&session->ctx, session->txn, false, &snapshot));
-    st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
+    bool has_shards = txn_manager_has_shards(session->node->txns);
+    if (has_shards)
+        st = delegation_begin_nested(session, &plan->statement);
+    if (st == OK)
+        st = execute(e, plan, frame->inherits ? &frame->inherited : snapshot, result);
+    if (has_shards)
+        st = delegation_end(session, st);
     (st == OK ? txn_statement_end : txn_statement_abort)(session->txn);
 done:
     return st;

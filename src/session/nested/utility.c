@@ -4,6 +4,7 @@
 // the client's sink set aside, and opens cursors. See nested.h.
 #include "session/audit/audit.h"
 #include "session/open_query.h"
+#include "session/route/move.h"
 #include "session/session_int.h"
 #include "sql/parse/parse.h"
 
@@ -117,6 +118,7 @@ Status nested_run_utility(Session *session, const NestedQuery *query, Variables 
     Block block = session->block;
 
     TRY(check_allowed(session, query->ast));
+    TRY(move_to_leader(session, &session->ctx));
     Objects used = relations_in_use(session, result->scope, query->ast->kind);
     Run run = {.scope = scope_open(result->scope, "nested statement"),
                .text = query->text,
@@ -207,6 +209,7 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
                            .pace = cursor->pinned ? PACE_ON_DEMAND_HELD : PACE_AT_ONCE_OR_NOT};
 
     session_prepared_unref(prepared);
+    TRY(move_to_leader(session, &session->ctx));
     TRY(run_for_cursor(session, query, variables, &result));
     if (result.rows == NULL)
         TRY(open_own_query(session, prepared->text, variables, &result));

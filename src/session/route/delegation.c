@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A transaction can move to the leader only between statements, so a follower runs a statement
-// only if its plan shows all that it will touch. See delegation.h.
+// A follower runs a statement if its plan shows nothing that only the leader has. The statements of
+// its routines are checked in the same way when they are reached (move.h). See delegation.h.
 #include "session/route/delegation.h"
 
 #include "catalog/partition/partition.h"
@@ -11,13 +11,12 @@
 #include "catalog/table_shards.h"
 #include "catalog/types/index_method.h"
 #include "os/clock.h"
+#include "session/route/move.h"
 #include "session/session_concurrency.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
 
-/* Each nextval() may be a call to the leader. */
-#define SEQUENCE_ROWS_MAX 16u
-#define CATCH_UP_POLL_NS  2000000
+#define CATCH_UP_POLL_NS 2000000
 
 typedef struct Survey {
     const Catalog *catalog;
@@ -54,7 +53,8 @@ static bool survey_node(void *arg, Expr *expr)
     if (expr->kind == EXPR_SUBQUERY)
         survey_plan(survey, expr->subquery.plan);
     if (expr->kind == EXPR_FUNC && expr->func.info) {
-        survey->needs_leader |= expr->func.info->placement != ON_ANY_NODE;
+        survey->needs_leader |=
+            !expr->func.info->is_routine && expr->func.info->placement != ON_ANY_NODE;
         survey->uses_sequence |= expr->func.info->known == KNOWN_NEXTVAL;
         survey->has_many_rows |= expr->func.info->set != NULL;
     }
@@ -64,6 +64,14 @@ static bool survey_node(void *arg, Expr *expr)
 static void survey_expr(void *arg, Expr **expr)
 {
     expr_walk(*expr, survey_node, arg);
+}
+
+static void survey_conditions(Survey *survey, const TriggerSet *set)
+{
+    for (uint32_t i = 0; i < set->triggers.count; i++) {
+        if (set->triggers.data[i].when)
+            expr_walk(set->triggers.data[i].when, survey_node, survey);
+    }
 }
 
 static bool removes_keys(const ModifyPlan *modify)
@@ -87,6 +95,8 @@ static void survey_plan(Survey *survey, Plan *plan)
         (plan->kind == PLAN_VALUES && plan->values.rows_count > SEQUENCE_ROWS_MAX) ||
         (plan->kind == PLAN_ROWS && plan->batch.rows_count > SEQUENCE_ROWS_MAX);
     survey->removes_keys |= plan->kind == PLAN_MODIFY && removes_keys(&plan->modify);
+    if (plan->kind == PLAN_MODIFY && plan->modify.triggers)
+        survey_conditions(survey, plan->modify.triggers);
     plan_each_expr(plan, survey_expr, survey);
     survey_plan(survey, plan->children[0]);
     survey_plan(survey, plan->children[1]);
@@ -123,7 +133,7 @@ static bool is_partitioned(const Catalog *catalog, const Table *table)
 
 bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 {
-    Survey survey = {.catalog = session->catalog, .needs_leader = plan->runs_routines};
+    Survey survey = {.catalog = session->catalog, .needs_leader = plan->reads_outside};
 
     survey_plan(&survey, plan->plan);
     bool suits = !survey.needs_leader && !(survey.uses_sequence && survey.has_many_rows);
@@ -143,7 +153,7 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 bool delegation_suits_session(const Session *session)
 {
     return txn_manager_has_shards(session->node->txns) &&
-           session->isolation == ISOLATION_READ_COMMITTED &&
+           session->isolation != ISOLATION_SERIALIZABLE &&
            settings_bool(session->settings, SETTING_COORDINATE_LOCALLY) &&
            route_consistency(session) != LINEARIZABLE && !concurrency_is_optimistic(session) &&
            settings_string(session->settings, SETTING_READ_TIMESTAMP).len == 0;
@@ -151,14 +161,19 @@ bool delegation_suits_session(const Session *session)
 
 bool delegation_admits(Session *session, const PlannedStatement *plan)
 {
-    bool is_new = !session_coordinates(session), admits = !is_new;
+    bool is_new = !session_coordinates(session), admits = !is_new || plan->runs_routines;
 
     for (uint32_t i = 0; !admits && i < plan->tables_count; i++)
         admits = is_readable(find_table(session->catalog, plan->tables[i]));
     admits = admits && delegation_suits_session(session) && delegation_suits_plan(session, plan);
     for (uint32_t i = 0; admits && is_new && i < plan->tables_count; i++)
         admits = txn_manager_covers(session->node->txns, plan->tables[i]);
-    return admits;
+    return admits && (!plan->runs_routines || delegation_admits_call(session));
+}
+
+bool delegation_admits_call(Session *session)
+{
+    return txn_manager_covers(session->node->txns, 0);
 }
 
 // --- running them -------------------------------------------------------------------------------
@@ -216,26 +231,54 @@ done:
     return st;
 }
 
-Status delegation_enter(Session *session, const PlannedStatement *plan, bool on_pool)
+/* False: the statement only reads this node's replicas. */
+static bool delegate(Session *session)
 {
     Txn *txn = session->txn;
 
-    if (!txn_is_pinned(txn))
-        return txn_is_delegated(txn) ? storage_leader_changed(&session->ctx) : OK;
-    if (!session->routing.delegates || txn_isolation(txn) != ISOLATION_READ_COMMITTED)
-        return txn_manager_has_shards(session->node->txns)
-                   ? pin_for_replicas(session, plan, on_pool)
-                   : OK;
-    if (!txn_is_delegated(txn))
+    if (!txn_is_delegated(txn)) {
+        if (!session->routing.delegates || txn_isolation(txn) == ISOLATION_SERIALIZABLE ||
+            txn_has_read_snapshot(txn))
+            return false;
         txn_delegate(txn);
+    }
     concurrency_choose(session);
-    return on_pool ? OK : STATUS_TO_POOL;
+    return true;
 }
 
-Status delegation_validate(Session *session)
+static Status enter_unpinned(Session *session)
+{
+    session->routing.has_led |= session->routing.context.is_leader;
+    return session_coordinates(session) ? storage_leader_changed(&session->ctx) : OK;
+}
+
+Status delegation_enter(Session *session, const PlannedStatement *plan, bool on_pool)
+{
+    if (!txn_is_pinned(session->txn))
+        return enter_unpinned(session);
+    return delegate(session) || !txn_manager_has_shards(session->node->txns)
+               ? OK
+               : pin_for_replicas(session, plan, on_pool);
+}
+
+bool delegation_suits_loop(const Session *session, const PlannedStatement *plan)
+{
+    return plan->is_small && session->routing.context.enabled &&
+           (!txn_is_pinned(session->txn) || session_coordinates(session));
+}
+
+bool delegation_holds_rows(const Session *session, const PlannedStatement *plan)
+{
+    if (session_coordinates(session))
+        return plan->is_small || plan->runs_routines;
+    return !plan->is_short && delegation_suits_loop(session, plan);
+}
+
+Status delegation_validate(Session *session, const PlannedStatement *plan)
 {
     bool is_valid = true;
-    Status st = txn_validate_pin(&session->ctx, session->txn, &is_valid);
+    Status st =
+        txn_validate_pin(&session->ctx, session->txn, !plan || plan->runs_routines, &is_valid);
 
     if (st == OK && !is_valid)
         catalog_begin_statement(session->catalog);
@@ -267,19 +310,27 @@ static RowOp expected_row(const PlannedStatement *statement)
     return fetch;
 }
 
-Status delegation_begin(Session *session, Scope *scope, const PlannedStatement *plan,
-                        bool holds_rows)
+static void describe(Session *session, const PlannedStatement *plan)
 {
-    ARRAY(RelationId) relations = {0};
-
+    txn_note_small_statement(session->txn, plan->is_small);
     if (!plan->reads_only && txn_isolation(session->txn) == ISOLATION_READ_COMMITTED)
         txn_expect_row(session->txn, expected_row(plan));
+}
+
+Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan)
+{
+    Scope *scope = run->scope;
+    ARRAY(RelationId) relations = {0};
+
+    describe(session, plan);
+    if (session->nested.frame)
+        return OK;
+    move_offer(session, run, plan);
     if (!session_coordinates(session))
         return OK;
     if (plan->catalog_version != session->routing.admitted_version &&
         !delegation_suits_plan(session, plan))
-        return error_raise(&session->ctx, E_SERIALIZATION_FAILURE,
-                           "could not serialize access due to a concurrent schema change");
+        return move_to_leader(session, &session->ctx);
     for (uint32_t i = 0; i < plan->tables_count; i++) {
         const Table *table = find_table(session->catalog, plan->tables[i]);
         RelationId *ids = NULL;
@@ -291,5 +342,48 @@ Status delegation_begin(Session *session, Scope *scope, const PlannedStatement *
     }
     return txn_begin_delegated_statement(
         &session->ctx, session->txn,
-        &(DelegatedStatement){relations.data, relations.count, holds_rows});
+        &(DelegatedStatement){.relations = relations.data,
+                              .relations_count = relations.count,
+                              .can_retry = delegation_holds_rows(session, plan),
+                              .runs_routines = plan->runs_routines});
+}
+
+Status delegation_begin_call(Session *session)
+{
+    Status st = OK;
+
+    move_note_start(session);
+    if (!txn_is_pinned(session->txn))
+        TRY(enter_unpinned(session));
+    else if (delegate(session))
+        TRY(delegation_validate(session, NULL));
+    move_offer(session, &session->request.run, NULL);
+    if (session_coordinates(session))
+        TRY(txn_begin_delegated_statement(&session->ctx, session->txn,
+                                          &(DelegatedStatement){.runs_routines = true}));
+done:
+    return st;
+}
+
+Status delegation_begin_nested(Session *session, const PlannedStatement *plan)
+{
+    describe(session, plan);
+    if (!session_coordinates(session))
+        return OK;
+    return txn_begin_delegated_statement(
+        &session->ctx, session->txn,
+        &(DelegatedStatement){.runs_routines = true, .is_nested = true});
+}
+
+Status delegation_end(Session *session, Status st)
+{
+    txn_expect_row(session->txn, (RowOp){0});
+    txn_note_small_statement(session->txn, false);
+    if (session->nested.frame)
+        return st;
+    if (st == OK && session_coordinates(session))
+        st = txn_fix_delegated_snapshot(&session->ctx, session->txn);
+    txn_offer_route(session->txn, false);
+    txn_end_delegated_statement(session->txn);
+    return st;
 }

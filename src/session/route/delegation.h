@@ -8,12 +8,16 @@
 #include "session/session_int.h"
 #include "txn/delegated.h"
 
+/* Each nextval() may be a call to the leader. */
+#define SEQUENCE_ROWS_MAX 16u
+
 /* Whether the session's state and settings let this node coordinate its transaction. */
 bool delegation_suits_session(const Session *session);
 /* Whether the statement needs nothing that only the leader has. The plan may be unoptimised. */
 bool delegation_suits_plan(const Session *session, const PlannedStatement *plan);
 /* Both, and the node holds a delegation for its tables or the transaction is delegated already. */
 bool delegation_admits(Session *session, const PlannedStatement *plan);
+bool delegation_admits_call(Session *session);
 
 /* Whether it may read a sharded table. */
 bool delegation_reaches_shards(const Session *session, const PlannedStatement *plan);
@@ -21,10 +25,17 @@ bool delegation_reaches_shards(const Session *session, const PlannedStatement *p
 /* The steps of a planned statement in a cluster. The first comes before its table locks and may
    return STATUS_TO_POOL; the second follows them and may pin a newer catalog. */
 Status delegation_enter(Session *session, const PlannedStatement *plan, bool on_pool);
-Status delegation_validate(Session *session);
-/* After txn_statement_begin. With `holds_rows`, nothing is sent before the statement has ended. */
-Status delegation_begin(Session *session, Scope *scope, const PlannedStatement *plan,
-                        bool holds_rows);
+Status delegation_validate(Session *session, const PlannedStatement *plan);
+/* Whether it may start on an event loop although it uses shards. */
+bool delegation_suits_loop(const Session *session, const PlannedStatement *plan);
+/* Whether nothing is to be sent before the statement has ended. */
+bool delegation_holds_rows(const Session *session, const PlannedStatement *plan);
+/* After txn_statement_begin, and after the statement's work, whatever `st` it ended with. */
+Status delegation_begin(Session *session, Run *run, const PlannedStatement *plan);
+Status delegation_end(Session *session, Status st);
+/* The steps before delegation_end for CALL, and for a statement of a routine. */
+Status delegation_begin_call(Session *session);
+Status delegation_begin_nested(Session *session, const PlannedStatement *plan);
 
 static inline bool session_coordinates(const Session *session)
 {

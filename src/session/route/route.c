@@ -32,7 +32,7 @@ typedef struct Routed {
     Str text;
     const Prepared *prepared;
     bool names_portal;
-    bool is_direct; /* a query or modification by itself */
+    bool is_direct; /* a query, modification or CALL by itself */
     bool is_parse;
 } Routed;
 
@@ -46,7 +46,6 @@ Consistency route_consistency(const Session *session)
 static Need need_of_transaction(const AstTransaction *statement)
 {
     switch (statement->kind) {
-    case AST_TX_SAVEPOINT: return NEED_STAY;
     case AST_TX_PREPARE:
     case AST_TX_COMMIT_PREPARED:
     case AST_TX_ROLLBACK_PREPARED: return NEED_LEADER;
@@ -190,18 +189,26 @@ bool session_is_bound(const Session *session)
            advisory_holds_any(session->advisory) || notify_is_listening(session);
 }
 
+bool route_has_named_portals(const Session *session)
+{
+    return strmap_count(session->portals) != (strmap_get(session->portals, STR("")) != NULL);
+}
+
 bool session_can_move(const Session *session)
 {
-    uint32_t unnamed = strmap_get(session->portals, STR("")) != NULL;
+    const Routing *routing = &session->routing;
 
-    return strmap_count(session->portals) == unnamed && !session->savepoints &&
-           session->block != BLOCK_FAILED && !session->routing.has_arrived &&
-           !(session->txn && (session->routing.has_led || txn_has_read_snapshot(session->txn)));
+    if (route_has_named_portals(session) || session->block == BLOCK_FAILED)
+        return false;
+    if (routing->has_arrived) /* the client's node passes it on */
+        return !routing->context.is_leader;
+    return !session->txn || !(routing->has_led || (txn_has_read_snapshot(session->txn) &&
+                                                   !session_coordinates(session)));
 }
 
 bool session_is_distributed(const Session *session)
 {
-    return session_coordinates(session);
+    return session_coordinates(session) || session->routing.has_arrived;
 }
 
 static bool leader_is_fresh(const Session *session)
@@ -227,8 +234,10 @@ static bool is_for_delegation(Session *session, const PlannedStatement *plan)
 
 static bool coordinates_here(Session *session, const Routed *routed)
 {
-    if (!routed->is_direct || !delegation_suits_session(session) ||
-        !test_plan(session, routed, is_for_delegation, false))
+    if (!routed->is_direct || !delegation_suits_session(session))
+        return false;
+    if (routed->ast->kind == AST_CALL ? !delegation_admits_call(session)
+                                      : !test_plan(session, routed, is_for_delegation, false))
         return false;
     if (!routed->is_parse) {
         session->routing.delegates = true;
@@ -237,17 +246,26 @@ static bool coordinates_here(Session *session, const Routed *routed)
     return true;
 }
 
+static bool must_leave(const Session *session)
+{
+    return session->routing.wants_leader || session->routing.has_arrived;
+}
+
 static Route route_on_replica(Session *session, const Routed *routed, Need need)
 {
     const RouteContext *node = &session->routing.context;
     bool is_eventual = route_consistency(session) == EVENTUAL;
     bool is_behind = storage_installed_ts(session->node->storage) < session->routing.seen_ts;
     bool can_move = session_can_move(session);
-    bool stays = need == NEED_STAY || routed->names_portal ||
-                 (need == NEED_READ && session->block != BLOCK_NONE &&
-                  session->isolation != ISOLATION_READ_COMMITTED);
+    bool has_portal = need == NEED_STAY || routed->names_portal;
+    bool keeps_snapshot = need == NEED_READ && session->block != BLOCK_NONE &&
+                          session->isolation != ISOLATION_READ_COMMITTED;
 
-    if (can_move && stays &&
+    if (can_move && must_leave(session))
+        return ROUTE_LEADER;
+    if (can_move && keeps_snapshot && !has_portal && coordinates_here(session, routed))
+        return ROUTE_HERE;
+    if (can_move && (has_portal || keeps_snapshot) &&
         (!reads_locally(session) || session->routing.delegates ||
          (!is_eventual && txn_manager_has_shards(session->node->txns)) ||
          (!session->read_only && (node->has_leader || !is_eventual))))
@@ -279,7 +297,8 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
 
 static Route route(Session *session, Routed routed)
 {
-    routed.is_direct = routed.ast && statement_is_planned(routed.ast->kind);
+    routed.is_direct =
+        routed.ast && (statement_is_planned(routed.ast->kind) || routed.ast->kind == AST_CALL);
     Need need = need_of(session, &routed);
 
     if (session->block == BLOCK_FAILED)
@@ -296,7 +315,9 @@ static Route route(Session *session, Routed routed)
 
 void session_set_route(Session *session, const RouteContext *context)
 {
-    session->reports.stale |= context->is_leader != session->routing.context.is_leader;
+    session->reports.stale |=
+        context->is_leader != session->routing.context.is_leader ||
+        context->is_client_on_leader != session->routing.context.is_client_on_leader;
     session->routing.context = *context;
 }
 
@@ -334,6 +355,22 @@ Route session_route_bind(Session *session, Str portal, Str statement)
                                    .names_portal = portal.len > 0});
 }
 
+static Route leave_if(const Session *session, bool should)
+{
+    return should && !session->routing.context.is_leader && session_can_move(session) ? ROUTE_LEADER
+                                                                                      : ROUTE_HERE;
+}
+
+Route session_route_execute(Session *session)
+{
+    return leave_if(session, must_leave(session));
+}
+
+Route session_route_change(Session *session)
+{
+    return leave_if(session, session->routing.delegates);
+}
+
 bool route_admit(Session *session, const AstNode *ast, Str text)
 {
     Routing *routing = &session->routing;
@@ -352,6 +389,21 @@ Route session_take_route(Session *session, bool *has_advanced)
     session->routing.has_advanced = false;
     session->routing.verdict = ROUTE_HERE;
     return verdict;
+}
+
+uint32_t session_route_node(const Session *session)
+{
+    return session->routing.node;
+}
+
+bool session_may_be_undone(const Session *session)
+{
+    return txn_manager_has_shards(session->node->txns);
+}
+
+void session_want_leader(Session *session)
+{
+    session->routing.wants_leader = true;
 }
 
 void session_abandon_query(Session *session)
@@ -402,7 +454,7 @@ bool session_statement_may_commit(Session *session, Str statement, bool in_block
                       in_block);
 }
 
-void route_release_departed(Session *session)
+void session_release_departed(Session *session)
 {
     if (session->routing.departed)
         txn_release_departed(session->node->txns, session->routing.departed);
@@ -447,5 +499,7 @@ int64_t session_statement_timeout_ms(const Session *session)
 
 bool session_in_recovery(const Session *session)
 {
-    return session->routing.context.is_relayed || node_is_replica(session->node);
+    const RouteContext *node = &session->routing.context;
+
+    return node->is_relayed ? !node->is_client_on_leader : node_is_replica(session->node);
 }

@@ -1,44 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where a cluster node runs a session's statements, and how a session moves between nodes. The
-// server describes the node's state before each message; the session decides, before a statement
-// has any effect, whether it can run here. Threads as in session.h.
+// server describes the node's state before each message. The session decides whether a statement
+// can run here, either beforehand or by undoing it. Threads as in session.h.
 #ifndef DBASPOT_SESSION_ROUTE_ROUTE_H
 #define DBASPOT_SESSION_ROUTE_ROUTE_H
 
 #include "session/session.h"
 
+/* Twin sessions whose prepared statements a session keeps track of. */
+#define ROUTE_TWINS_MAX 32u
+
 typedef struct RouteContext {
-    bool enabled;       /* false: everything runs here */
-    bool is_leader;     /* this node serves the session's writes */
-    bool has_lease;     /* no other node can have been elected */
-    bool confirmed;     /* a read barrier has passed since the message arrived */
-    bool has_leader;    /* some leader is known */
-    bool reads_locally; /* a read-only replica */
-    bool is_relayed;    /* the client is connected to another node */
-    uint32_t node;      /* this one */
+    bool enabled;             /* false: everything runs here */
+    bool is_leader;           /* this node serves the session's writes */
+    bool has_lease;           /* no other node can have been elected */
+    bool confirmed;           /* a read barrier has passed since the message arrived */
+    bool has_leader;          /* some leader is known */
+    bool reads_locally;       /* a read-only replica */
+    bool is_relayed;          /* the client is connected to another node */
+    bool is_client_on_leader; /* that node leads */
+    bool can_rewind;          /* the server can start the request again, on any node */
+    bool may_steer;           /* a transaction may begin on the node that leads its rows */
+    uint32_t node;            /* this one */
 } RouteContext;
 
 typedef enum Route {
     ROUTE_HERE,
     ROUTE_CONFIRM, /* after a read barrier */
     ROUTE_LEADER,
+    ROUTE_NODE, /* that of session_route_node; running it here instead is no error */
 } Route;
 
 void session_set_route(Session *session, const RouteContext *context);
 /* Before a Parse; before a Bind or the Describe of a statement. */
 Route session_route_parse(Session *session, Str text);
 Route session_route_bind(Session *session, Str portal, Str statement);
-/* After a simple query has ended. Other than ROUTE_HERE: it stopped before some statement, and
-   continues there when it is started again, here or after a move. */
+Route session_route_execute(Session *session);
+/* Before a message that may replace the statement of a portal which has yet to run. */
+Route session_route_change(Session *session);
+/* After a simple query or an Execute has ended. Other than ROUTE_HERE: it stopped before some
+   statement, and continues there when it is started again, here or after a move. */
 Route session_take_route(Session *session, bool *has_advanced);
+uint32_t session_route_node(const Session *session);
+/* Whether a statement may turn out to belong elsewhere while it runs. */
+bool session_may_be_undone(const Session *session);
+/* The rest of the transaction runs on the leader. */
+void session_want_leader(Session *session);
+/* The leader has adopted the transaction that left, or never will. */
+void session_release_departed(Session *session);
 /* That query will not be continued. */
 void session_abandon_query(Session *session);
 
 /* It has temporary objects, session advisory locks or held cursors, which cannot move. */
 bool session_is_bound(const Session *session);
-/* Its transaction, if any, can move: it holds no writes or locks on this node, and no snapshot,
- * savepoints or portals. */
+/* Its transaction, if any, can move: it has no portals, and no writes, locks or snapshot that
+ * only this node knows of. */
 bool session_can_move(const Session *session);
 /* Its transaction has branches in shards, so it can move only to the present leader. */
 bool session_is_distributed(const Session *session);
@@ -56,11 +73,11 @@ int64_t session_statement_timeout_ms(const Session *session);
 
 /* The role that authenticated, under which a twin session is opened. */
 Str session_login_name(const Session *session);
-/* Encodes settings, roles and prepared statements for a twin session; unless `complete`, without
- * what the twin has already. If it `moves`, the transaction goes along and is rolled back here;
- * otherwise the state is what a rollback would leave. */
-void session_export(Session *session, bool complete, bool moves, StrBuf *out);
+/* Encodes settings, roles and prepared statements for the twin of that number; unless `complete`,
+ * without what the twin has already. If it `moves`, the transaction goes along and is rolled back
+ * here; otherwise the state is what a rollback would leave. */
+void session_export(Session *session, uint32_t twin, bool complete, bool moves, StrBuf *out);
 /* REQUIRES: no transaction is open. After an error, close the session. */
-Status session_import(Ctx *ctx, Session *session, Str state);
+Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state);
 
 #endif

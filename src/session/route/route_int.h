@@ -13,17 +13,20 @@ typedef enum Consistency { EVENTUAL, READ_COMMITTED, LINEARIZABLE } Consistency;
 
 typedef struct Routing {
     RouteContext context;
-    Route verdict;       /* of the simple query that stopped */
-    uint32_t resume_at;  /* its next statement */
-    Timestamp seen_ts;   /* local reads must not be older */
-    uint32_t twin_count; /* prepared statements that the twin session has */
-    bool has_advanced;   /* that query ran a statement before it stopped */
-    bool has_led;        /* the transaction has run a statement on this node as the leader */
-    bool block_lost;
+    Route verdict;                         /* of the request that stopped */
+    uint32_t node;                         /* of ROUTE_NODE */
+    uint32_t resume_at;                    /* its next statement */
+    Timestamp seen_ts;                     /* local reads must not be older */
+    uint32_t twin_counts[ROUTE_TWINS_MAX]; /* prepared statements that each twin session has */
+    bool has_advanced;                     /* that query ran a statement before it stopped */
+    bool has_led; /* the transaction has run a statement on this node as the leader */
+    bool block_lost, wants_leader;
     /* See delegation.h. */
     bool delegates;            /* this node coordinates the transaction */
     uint64_t admitted_version; /* of the catalog, when the last statement was admitted */
     bool has_arrived;          /* the transaction has moved here and is not adopted yet */
+    bool is_first;             /* the running statement has found the transaction untouched */
+    bool needs_leader;         /* it has reached something that only the leader has */
     struct RemoteTxn *departed;
     Timestamp shard_ts; /* as seen_ts, for sharded tables */
     _Atomic bool used_sequence;
@@ -31,7 +34,7 @@ typedef struct Routing {
 
 /* Of a prepared statement. */
 typedef struct PreparedTwin {
-    bool is_shared;    /* the twin session has it */
+    uint32_t shared;   /* a bit for each twin session that has it */
     bool is_dormant;   /* imported, and not planned yet */
     uint32_t position; /* of its PREPARE among the statements of its text */
     uint64_t shape;    /* a hash of the result types that the client knows; 0: none */
@@ -45,8 +48,7 @@ struct Prepared *session_prepared_new(Session *session, Str name, Str text);
 Status session_result_changed(Session *session);
 
 Consistency route_consistency(const Session *session);
-/* The leader has adopted the transaction that left, or never will. */
-void route_release_departed(Session *session);
+bool route_has_named_portals(const Session *session);
 /* False: the statement of a simple query must not run here now. */
 bool route_admit(Session *session, const AstNode *ast, Str text);
 /* Raises the pending error of session_lose_block. */

@@ -9,8 +9,11 @@
 #include "session/audit/audit.h"
 #include "session/route/delegation.h"
 #include "session/session_int.h"
+#include "session/session_replay.h"
+#include "txn/drawn.h"
+#include "txn/read_only.h"
 
-#define STATE_FORMAT 4u
+#define STATE_FORMAT 5u
 
 static Status malformed(Ctx *ctx)
 {
@@ -128,13 +131,19 @@ uint64_t route_result_shape(const PlannedStatement *plan)
     return shape;
 }
 
-static void put_statement(StrBuf *out, Prepared *prepared, bool complete)
+static bool is_shared(const Prepared *prepared, uint32_t twin)
 {
-    bool is_new = complete || !prepared->twin.is_shared;
+    static_assert(ROUTE_TWINS_MAX <= 8 * sizeof prepared->twin.shared, "a bit each");
+    return prepared->twin.shared & 1u << twin;
+}
+
+static void put_statement(StrBuf *out, Prepared *prepared, uint32_t twin, bool complete)
+{
+    bool is_new = complete || !is_shared(prepared, twin);
 
     bytes_put_str(out, prepared->name);
     bytes_put_u8(out, is_new);
-    prepared->twin.is_shared = true;
+    prepared->twin.shared |= 1u << twin;
     if (!is_new)
         return;
     bytes_put_str(out, prepared->text);
@@ -150,7 +159,7 @@ static void put_statement(StrBuf *out, Prepared *prepared, bool complete)
     }
 }
 
-static void take_statement(ByteReader *reader, Session *session)
+static void take_statement(ByteReader *reader, Session *session, uint32_t twin)
 {
     Str name = bytes_take_str(reader);
     Prepared *prepared = strmap_get(session->prepared, name);
@@ -172,7 +181,7 @@ static void take_statement(ByteReader *reader, Session *session)
         strmap_put(session->prepared, prepared->name, prepared);
     }
     if (prepared)
-        prepared->twin.is_shared = true;
+        prepared->twin.shared |= 1u << twin;
 }
 
 static uint32_t count_named(const Session *session)
@@ -181,49 +190,49 @@ static uint32_t count_named(const Session *session)
 }
 
 /* The unnamed statement changes all the time, so it goes apart from the list of the others. */
-static void put_statements(StrBuf *out, Session *session, bool complete)
+static void put_statements(StrBuf *out, Session *session, uint32_t twin, bool complete)
 {
     Prepared *unnamed = strmap_get(session->prepared, STR(""));
-    bool changed = complete || count_named(session) != session->routing.twin_count;
+    bool changed = complete || count_named(session) != session->routing.twin_counts[twin];
     void *prepared;
     Str name;
 
     bytes_put_u8(out, unnamed != NULL);
     if (unnamed)
-        put_statement(out, unnamed, complete);
+        put_statement(out, unnamed, twin, complete);
     for (uint32_t at = 0; !changed && strmap_next(session->prepared, &at, &name, &prepared);)
-        changed = !((Prepared *)prepared)->twin.is_shared;
+        changed = !is_shared(prepared, twin);
     bytes_put_u8(out, changed);
     if (!changed)
         return;
-    session->routing.twin_count = count_named(session);
-    bytes_put_u32(out, session->routing.twin_count);
+    session->routing.twin_counts[twin] = count_named(session);
+    bytes_put_u32(out, session->routing.twin_counts[twin]);
     for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
         if (name.len)
-            put_statement(out, prepared, complete);
+            put_statement(out, prepared, twin, complete);
     }
 }
 
-static void take_statements(ByteReader *reader, Session *session)
+static void take_statements(ByteReader *reader, Session *session, uint32_t twin)
 {
     void *prepared;
     Str name;
 
     if (bytes_take_u8(reader))
-        take_statement(reader, session);
+        take_statement(reader, session, twin);
     else
         session_close_statement(session, STR(""));
     if (!bytes_take_u8(reader))
         return;
     for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);)
-        ((Prepared *)prepared)->twin.is_shared = name.len == 0;
+        ((Prepared *)prepared)->twin.shared &= name.len ? ~(1u << twin) : UINT32_MAX;
     for (uint32_t count = bytes_take_count(reader, 5); count > 0; count--)
-        take_statement(reader, session);
+        take_statement(reader, session, twin);
     for (uint32_t at = 0; strmap_next(session->prepared, &at, &name, &prepared);) {
-        if (!((Prepared *)prepared)->twin.is_shared)
+        if (!is_shared(prepared, twin))
             session_close_statement(session, name);
     }
-    session->routing.twin_count = count_named(session);
+    session->routing.twin_counts[twin] = count_named(session);
 }
 
 // --- currval and lastval ------------------------------------------------------------------------
@@ -255,9 +264,67 @@ static void take_sequences(ByteReader *reader, Session *session)
     }
 }
 
+// --- savepoints ---------------------------------------------------------------------------------
+
+/* The innermost comes first. Their marks count only writes: the locks stay from here on. */
+static void put_savepoints(StrBuf *out, const Session *session)
+{
+    const Settings *initial = session_initial_settings(session);
+
+    for (const Savepoint *at = session->savepoints; at; at = at->outer) {
+        bytes_put_u8(out, true);
+        bytes_put_str(out, at->name);
+        bytes_put_u64(out, at->mark.writes);
+        bytes_put_u8(out, at->read_only);
+        put_settings(out, at->settings, initial);
+        put_settings(out, at->settings_after, initial);
+    }
+    bytes_put_u8(out, false);
+}
+
+static Status take_savepoints(Ctx *ctx, ByteReader *reader, Session *session)
+{
+    Status st = OK;
+    const Settings *initial = session_initial_settings(session);
+    bool changed;
+
+    for (Savepoint **end = &session->savepoints; bytes_take_u8(reader); end = &(*end)->outer) {
+        Savepoint *savepoint = *end = scope_new(session->txn_scope, Savepoint);
+
+        savepoint->name = str_copy(session->txn_scope, bytes_take_str(reader));
+        savepoint->mark.writes = bytes_take_u64(reader);
+        savepoint->read_only = bytes_take_u8(reader);
+        TRY(take_settings(ctx, reader, initial, &savepoint->settings, &changed));
+        TRY(take_settings(ctx, reader, initial, &savepoint->settings_after, &changed));
+    }
+done:
+    return st;
+}
+
+/* READ ONLY that was set after a savepoint ends with it. */
+static bool began_read_only(const Session *session)
+{
+    bool read_only = session->read_only;
+
+    for (const Savepoint *at = session->savepoints; at; at = at->outer)
+        read_only = at->read_only;
+    return read_only;
+}
+
 // --- the whole state ----------------------------------------------------------------------------
 
-void session_export(Session *session, bool complete, bool moves, StrBuf *out)
+static RemoteTxn *put_transaction(StrBuf *out, Session *session)
+{
+    int64_t deadline_ns = session_transaction_deadline_ns(session);
+
+    bytes_put_u64(out, deadline_ns == INT64_MAX ? 0 : MAX(deadline_ns - clock_mono_ns(), 1));
+    put_savepoints(out, session);
+    txn_export_drawn(session->txn, out);
+    bytes_put_u8(out, session_is_distributed(session));
+    return session_is_distributed(session) ? txn_depart(session->txn, out) : NULL;
+}
+
+void session_export(Session *session, uint32_t twin, bool complete, bool moves, StrBuf *out)
 {
     const Settings *initial = session_initial_settings(session);
     Routing *routing = &session->routing;
@@ -271,7 +338,7 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     put_roles(out, session->role_state.session_roles);
     put_settings(out, session->settings_before ? session->settings_before : session->settings,
                  initial);
-    put_statements(out, session, complete);
+    put_statements(out, session, twin, complete);
     bytes_put_str(out, strbuf_str(&session->reports.sent));
     bytes_put_u64(out, MAX(routing->seen_ts, storage_durable_ts(session->node->storage)));
     bytes_put_u64(out, routing->shard_ts);
@@ -286,17 +353,39 @@ void session_export(Session *session, bool complete, bool moves, StrBuf *out)
     put_settings(out, session->settings_before ? session->settings : NULL, initial);
     put_settings(out, session->settings_after, initial);
     bytes_put_u8(out, session->isolation);
+    bytes_put_u8(out, began_read_only(session));
     bytes_put_u8(out, session->read_only);
     bytes_put_u8(out, session->deferrable);
     bytes_put_u64(out, session->txn ? (uint64_t)session->info.transaction_start_us : 0);
-    int64_t deadline_ns = session_transaction_deadline_ns(session);
-    bytes_put_u64(out, deadline_ns == INT64_MAX ? 0 : MAX(deadline_ns - clock_mono_ns(), 1));
-    bytes_put_u8(out, session_coordinates(session));
-    RemoteTxn *departed = session_coordinates(session) ? txn_depart(session->txn, out) : NULL;
+    RemoteTxn *departed = session->txn ? put_transaction(out, session) : NULL;
     session_audit_export(session, out);
     routing->resume_at = 0;
-    session_txn_abort(session);
+        session_txn_abort(session);
+    activity_rest(session);
     routing->departed = departed;
+}
+
+static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, int64_t start_us)
+{
+    int64_t left_ns = (int64_t)bytes_take_u64(reader); /* of transaction_timeout; 0: no limit */
+    Status st = session_txn_ensure(session);
+
+    error_adopt(ctx, &session->ctx);
+    TRY(st);
+    TRY(take_savepoints(ctx, reader, session));
+    txn_import_drawn(session->txn, reader);
+    session->routing.has_arrived = bytes_take_u8(reader);
+    if (session->routing.has_arrived) {
+        session->routing.has_led = true;
+        replay_forbid(session); /* its earlier statements have stayed behind */
+        txn_arrive(session->txn, reader);
+    }
+    session->info.transaction_start_us = session->io.now_us = start_us;
+    session_set_deadline(&session->transaction_deadline_ns,
+                         left_ns ? clock_mono_ns() + left_ns
+                                 : session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
+done:
+    return st;
 }
 
 static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
@@ -316,36 +405,27 @@ static Status take_block(Ctx *ctx, ByteReader *reader, Session *session)
     TRY(take_settings(ctx, reader, initial, &session->settings_after, &changed));
     session->isolation = (Isolation)bytes_take_u8(reader);
     session->read_only = bytes_take_u8(reader);
+    bool read_only = bytes_take_u8(reader);
     session->deferrable = bytes_take_u8(reader);
     int64_t start_us = (int64_t)bytes_take_u64(reader);
-    int64_t left_ns = (int64_t)bytes_take_u64(reader); /* of transaction_timeout; 0: no limit */
-    bool was_coordinated = bytes_take_u8(reader);
     if (session->isolation > ISOLATION_SERIALIZABLE || session->block > BLOCK_EXPLICIT)
         return malformed(ctx);
-    if (start_us == 0)
-        goto done;
-    st = session_txn_ensure(session);
-    error_adopt(ctx, &session->ctx);
-    session->routing.has_arrived = st == OK && was_coordinated;
-    if (session->routing.has_arrived) {
-        session->routing.has_led = true;
-        txn_arrive(session->txn, reader);
-    }
-    session->info.transaction_start_us = session->io.now_us = start_us;
-    session_set_deadline(&session->transaction_deadline_ns,
-                         left_ns ? clock_mono_ns() + left_ns
-                                 : session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
+    if (start_us)
+        TRY(take_transaction(ctx, reader, session, start_us));
+    if (session->txn && read_only != session->read_only)
+        txn_suspend_writes(session->txn, read_only);
+    session->read_only = read_only;
 done:
     return st;
 }
 
-Status session_import(Ctx *ctx, Session *session, Str state)
+Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
 {
     Status st = OK;
     ByteReader reader = {.rest = state};
     bool changed = false;
 
-    route_release_departed(session);
+    session_release_departed(session);
     if (bytes_take_u8(&reader) != STATE_FORMAT || session->txn || session->settings_before)
         return malformed(ctx);
     if (bytes_take_u8(&reader))
@@ -358,7 +438,7 @@ Status session_import(Ctx *ctx, Session *session, Str state)
         session_apply_settings(session);
         session_txn_abort(session); /* to the new defaults */
     }
-    take_statements(&reader, session);
+    take_statements(&reader, session, twin);
     strbuf_clear(&session->reports.sent);
     strbuf_append_str(&session->reports.sent, bytes_take_str(&reader));
     session->routing.seen_ts = bytes_take_u64(&reader);

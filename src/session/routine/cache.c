@@ -57,7 +57,7 @@ static RoutineCache *hold(Session *session, Scope *holder)
     return cache;
 }
 
-Status routine_compiled(Invocation *invocation, Oid routine, const Compiled **out)
+Status routine_compiled(Invocation *invocation, Oid routine, Compiled **out)
 {
     Status st = OK;
     Session *session = invocation->session;

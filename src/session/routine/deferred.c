@@ -3,6 +3,7 @@
 // Queues the events of deferred constraint triggers until the commit or SET CONSTRAINTS.
 // Transaction end hooks undo queueing and firing when a savepoint is rolled back.
 #include "exec/referential/referential.h"
+#include "session/route/move.h"
 #include "session/routine/routine_int.h"
 
 typedef struct DeferredEvent {
@@ -50,6 +51,7 @@ Status routine_fire(void *session, Scope *scope, TriggerFiring *firing)
             .maintenance) /* it would run later with the privileges of whoever commits */
         FAIL(&self->ctx, E_INSUFFICIENT_PRIVILEGE,
              "cannot fire deferred trigger within security-restricted operation");
+    TRY(move_to_leader(self, &self->ctx));
     TRY(scope_alloc_data(&self->ctx, self->txn_scope,
                          sizeof(DeferredEvent) + sizeof(Datum) * 2 * count, &memory));
     DeferredEvent *event = memory;

@@ -5,7 +5,10 @@
 #include "exec/agg/agg_routine.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
+#include "session/route/move.h"
 #include "session/routine/routine_int.h"
+
+#define LEADER_CALLS 16u
 
 static Str save_setting(Session *session, Scope *scope, Str name)
 {
@@ -58,7 +61,7 @@ done:
     return st;
 }
 
-Status routine_invoke(Session *session, Invocation *invocation, const Compiled *compiled)
+Status routine_invoke(Session *session, Invocation *invocation, Compiled *compiled)
 {
     Status st = OK;
     const TriggerFiring *trigger = invocation->trigger;
@@ -79,11 +82,17 @@ Status routine_invoke(Session *session, Invocation *invocation, const Compiled *
     invocation->result = datum_null(invocation->call->result.base);
     invocation->frame.read_only = routine->volatility != VOLATILE;
     invocation->frame.trigger = trigger;
+    if (UNLIKELY(compiled->leader_calls) && move_is_possible(session)) {
+        compiled->leader_calls--;
+        TRY(move_to_leader(session, &session->ctx));
+    }
     TRY(nested_enter(session, &invocation->frame));
     st = routine->security_definer || routine->settings_count
              ? run_configured(invocation, compiled)
              : compiled->language->run(invocation, compiled->body);
     nested_leave(session);
+    if (st == STATUS_MOVE && session->routing.needs_leader)
+        compiled->leader_calls = LEADER_CALLS;
 done:
     session->ctx.error.position = 0; /* it would point into the body, not the client's text */
     scope_close(invocation->scope);

@@ -2,6 +2,7 @@
 //
 // Runs procedures and anonymous blocks. No statement is open while they run, so outside a
 // transaction block they may commit and roll back.
+#include "session/route/delegation.h"
 #include "session/routine/routine_int.h"
 
 static Batch row_batch(Scope *scope, const Datum *fields, uint32_t count)
@@ -70,11 +71,40 @@ done:
     return st;
 }
 
+static Status run_in_frame(Session *session, NestedQuery *query, Arguments *args,
+                           NestedResult *result)
+{
+    Status st = OK;
+    NestedFrame frame = {.may_commit = session->block == BLOCK_NONE};
+
+    txn_lock_late(session->txn, 0);
+    TRY(nested_enter(session, &frame));
+    st = nested_run(session, query, &args->variables, result);
+    nested_leave(session);
+done:
+    return st;
+}
+
+/* No statement encloses the procedure's, so their writes are undone here if it moves. */
+static Status run_in_cluster(Session *session, NestedQuery *query, Arguments *args,
+                             NestedResult *result)
+{
+    TxnSavepoint start = txn_savepoint(session->txn);
+    Status st = delegation_begin_call(session);
+
+    if (st == OK)
+        st = run_in_frame(session, query, args, result);
+    if (session->txn) /* a failed COMMIT leaves none */
+        st = delegation_end(session, st);
+    if (st == STATUS_MOVE)
+        txn_undo_writes(session->txn, start);
+    return st;
+}
+
 Status routine_run_statement(Session *session, Run *run)
 {
     Status st = OK;
     const SessionSink *sink = &session->options.sink;
-    NestedFrame frame = {.may_commit = session->block == BLOCK_NONE};
     NestedResult result = {.scope = run->scope, .keep = KEEP_FIRST, .may_commit = true};
     Arguments args = routine_arguments(NULL, run->params, run->params_count);
     NestedQuery *query = run->held ? run->held->call : NULL;
@@ -88,10 +118,9 @@ Status routine_run_statement(Session *session, Run *run)
     if (run->held)
         run->held->call = query;
     TRY(session_txn_ensure(session));
-    txn_lock_late(session->txn, 0);
-    TRY(nested_enter(session, &frame));
-    st = nested_run(session, query, &args.variables, &result);
-    nested_leave(session);
+    st = session->routing.context.enabled && run->ast->kind == AST_CALL
+             ? run_in_cluster(session, query, &args, &result)
+             : run_in_frame(session, query, &args, &result);
     if (st != OK || result.first == NULL)
         return st;
     Batch row = row_batch(run->scope, result.first, result.shape->count);

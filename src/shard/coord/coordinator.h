@@ -118,10 +118,11 @@ typedef struct SetCall {
     Call call;
     Coordinator *coordinator;
     SetId set;
-    NodeId replica;  /* to ask first if any replica will do; 0: the nearest */
-    bool was_open;   /* when the request was sent */
-    uint8_t flags;   /* of its header */
-    bool is_pending; /* begun and not finished */
+    NodeId replica;    /* to ask first if any replica will do; 0: the nearest */
+    bool was_open;     /* when the request was sent */
+    uint8_t flags;     /* of its header */
+    Timestamp read_ts; /* likewise */
+    bool is_pending;   /* begun and not finished */
     CallResult result;
 } SetCall;
 
@@ -129,6 +130,8 @@ SetCall *set_call_new(Scope *scope, Coordinator *coordinator, SetId set);
 /* Fills in the header's set, and its term if that is 0. */
 StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header);
 void set_call_send(SetCall *self);
+/* Whether the request goes to this node, as far as is known. */
+bool set_call_is_local(const SetCall *self);
 /* Awaits the reply. Unless the connection held state, looks for the leader until cluster_timeout.
  */
 Status set_call_finish(Ctx *ctx, SetCall *self);

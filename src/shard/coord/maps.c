@@ -86,6 +86,8 @@ Status maps_lock(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap 
 
     if (!entry->locked || entry->locked_releases != txn_releases(self->txn)) {
         TRY(txn_lock_here(ctx, self->txn, &tag, BULK_INTENT, 0, &is_granted));
+        if (!is_granted && shard_on_event_loop())
+            return shard_to_pool(ctx);
         if (!is_granted) {
             remote_block(self);
             TRY(txn_lock_here(ctx, self->txn, &tag, BULK_INTENT, INT64_MAX, &is_granted));

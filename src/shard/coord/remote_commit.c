@@ -6,6 +6,7 @@
 // tests/shard/commit.pml and anchor.pml are the models.
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
+#include "shard/set/participant.h"
 
 typedef struct SetList {
     uint32_t count;
@@ -65,10 +66,18 @@ static Status open_window(Ctx *ctx, Coordinator *coordinator, CommitWindow *wind
     window->floor_ts = txn_manager_cluster_ts(coordinator->node->txns);
     window->now_ts = delegation_clock(coordinator, window->floor_ts);
     /* What it has read here, and the sequence values that it has used, must be durable first. */
-    bool leads = storage_wait_durable(ctx, storage, storage_installed_ts(storage)) == OK;
+    Timestamp installed_ts = storage_installed_ts(storage);
+    bool is_on_loop = shard_on_event_loop();
+    if (is_on_loop && storage_durable_ts(storage) < installed_ts)
+        return shard_to_pool(ctx);
+    bool leads = storage_wait_durable(ctx, storage, installed_ts) == OK;
     error_clear(ctx);
     Timestamp ceiling_ts = storage_durable_ts(storage) + CEILING_TS;
     window->limit_ts = MIN(ceiling_ts, window->now_ts + WINDOW_TS);
+    if (is_on_loop) {
+        ClusterView view = shard_home_view(coordinator->service);
+        return leads && view.has_lease && cluster_role_leads(view.role) ? OK : shard_to_pool(ctx);
+    }
     return leads && coordinator_confirm(coordinator) ? OK : storage_leader_changed(ctx);
 }
 
@@ -88,6 +97,9 @@ static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_commi
     window.anchor = self->bound_ts ? set : 0;
     static_assert(sizeof window == 4 * sizeof(uint64_t), "sent as it is");
     strbuf_append(remote_request(self, set, CALL_COMMIT, 0, NULL), &window, sizeof window);
+    Branch *local = self->branches[set]->call->call.local;
+    if (local)
+        local->waiter = txn_profile(self->txn).waiter;
     st = remote_exchange(ctx, self);
     bool is_in_doubt = st == E_OUTCOME_UNKNOWN || self->branches[set]->call->result == CALL_LOST;
     Timestamp commit_ts = st == OK ? bytes_take_u64(remote_reply(self, set)) : 0;
@@ -247,7 +259,10 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self)
     }
     if (!self->has_lost_branch && (!has_written || sets.count == 0))
         return OK;
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
+    if (shard_on_event_loop() &&
+        (sets.count > 1 || commits_locally || !txn_profile(self->txn).waiter))
+        TRY(shard_to_pool(ctx));
     remote_block(self);
     bool is_anchored = sets.count > 1 && !commits_locally && can_anchor(self->coordinator, &sets);
     TRY(open_branches(ctx, self, &sets, is_anchored));
@@ -255,6 +270,8 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self)
         TRY(prepare_others(ctx, self, &sets));
     if (sets.count == 1 && !commits_locally)
         TRY(commit_alone(ctx, self, sets.ids[0], &has_committed));
+    if (!has_committed && shard_on_event_loop())
+        TRY(shard_to_pool(ctx));
     if (!has_committed)
         TRY(self->role == REMOTE_DELEGATED ? commit_on_follower(ctx, self, &sets)
                                            : prepare_on_leader(ctx, self, &sets));

@@ -34,7 +34,7 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
     RemoteTxn *self = snapshot_remote(snapshot);
     const ShardMap *map = NULL;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     for (uint32_t i = 0; i < count; i++) {
         TRY(maps_at_snapshot(ctx, self, snapshot, relations[i], &map));
         if (maps_entry(self, relations[i])->is_written || !add_map(scope, map, i, count, out)) {
@@ -44,6 +44,20 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
     }
     for (uint32_t i = 0; snapshot->observer && i < count; i++)
         snapshot->observer->note(snapshot->observer, relations[i], &(KeyRange){0}, NULL);
+done:
+    return remote_leave(self, st);
+}
+
+static Status steer(Ctx *ctx, const Snapshot *snapshot, uint32_t set, bool *is_near)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(snapshot);
+    const Coordinator *coordinator = self->coordinator;
+
+    TRY(remote_enter_briefly(ctx, self));
+    TRY(remote_steer(ctx, self, set));
+    *is_near = txn_profile(self->txn).is_small && self->role != REMOTE_REPLICA_READER &&
+               coordinator->leaders[set] == shard_home_view(coordinator->service).self;
 done:
     return remote_leave(self, st);
 }
@@ -131,7 +145,9 @@ static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTa
     RemoteTxn *self = snapshot_remote(snapshot);
 
     TRY(remote_enter(ctx, self));
-    TRY(read_time_prepare(ctx, self, count == 1 ? READ_ONE_SET : READ_UNCHECKED));
+    txn_offer_route(self->txn, false);
+    TRY(read_time_prepare(ctx, self, count == 1 ? READ_ONE_SET : READ_UNCHECKED,
+                          snapshot->cluster_ts));
     for (FragmentTask *task = tasks; task < tasks + count; task++) {
         task->call = set_call_new(scope, self->coordinator, task->set);
         task->has_output = count == 1;
@@ -142,7 +158,7 @@ static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTa
     remote_block(self);
     TRY(send_tasks(ctx, self, snapshot, tasks, count));
     if (count == 1)
-        TRY(read_time_accept_reply(ctx, self, tasks->set, &((SetCall *)tasks->call)->call.reply));
+        TRY(read_time_accept_reply(ctx, self, tasks->call));
 done:
     return remote_leave(self, st);
 }
@@ -165,4 +181,5 @@ static Status fetch(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last)
     return st;
 }
 
-const FragmentOps remote_fragment_ops = {.locate = locate, .start = start, .fetch = fetch};
+const FragmentOps remote_fragment_ops = {
+    .locate = locate, .steer = steer, .start = start, .fetch = fetch};

@@ -15,7 +15,7 @@ Status remote_journal(Ctx *ctx, RemoteTxn *self, const KeyPlace *near, const Row
     const ShardMap *map = NULL;
     RowOp routed = *op;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     TRY(writeset_check_size(ctx, op->key, op->row));
     TRY(maps_lock(ctx, self, near->relation, &map));
     ASSERT(map && op->key.len == sizeof(JournalKey));
@@ -33,7 +33,7 @@ Status remote_store_audit(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *is_s
     Status st = OK;
     char key[sizeof(JournalKey) + 1];
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     ASSERT(op->key.len == sizeof(JournalKey));
     memcpy(key, op->key.ptr, op->key.len);
     for (SetId set = 1; set <= self->last_set && !*is_stored; set++) {

@@ -80,7 +80,7 @@ Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map,
     Status st = OK;
     RemoteTxn *self = snapshot_remote(request->snapshot);
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     TRY(remote_settle_batch(ctx, self));
     if (rows && request->keys_count == 1) {
         TRY(remote_fetch(ctx, self, request, rows, found));
@@ -95,7 +95,9 @@ Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map,
         shards[i] = shard_map_at_key(self->scratch, map, request->keys[i]);
         spread = shards[i]->set == shards[0]->set ? spread : READ_SEVERAL_SETS;
     }
-    TRY(read_time_prepare(ctx, self, spread));
+    if (spread == READ_ONE_SET && request->keys_count)
+        TRY(remote_steer(ctx, self, shards[0]->set));
+    TRY(read_time_prepare(ctx, self, spread, request->snapshot->cluster_ts));
     for (uint32_t left = request->keys_count; left;) {
         TRY(ctx_check_cancel(ctx));
         TRY(get_round(ctx, request, shards, rows, found, &left));
@@ -169,9 +171,12 @@ static Status refill(Ctx *ctx, MergedScan *scan)
 {
     Status st = OK;
 
-    TRY(remote_enter(ctx, scan->remote));
+    TRY(remote_enter_briefly(ctx, scan->remote));
     TRY(remote_settle_batch(ctx, scan->remote));
-    TRY(read_time_prepare(ctx, scan->remote, scan->count == 1 ? READ_ONE_SET : READ_SEVERAL_SETS));
+    if (scan->count == 1)
+        TRY(remote_steer(ctx, scan->remote, scan->cursors->shard.set));
+    TRY(read_time_prepare(ctx, scan->remote, scan->count == 1 ? READ_ONE_SET : READ_SEVERAL_SETS,
+                          scan->read_ts));
     for (uint32_t i = 0; i < scan->count; i++) {
         if (is_starved(&scan->cursors[i]))
             request_chunk(scan, &scan->cursors[i]);
@@ -252,7 +257,7 @@ Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out)
     const ShardMap *map = NULL;
     uint32_t slot;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
     if (shard_key_range_slot(self->scratch, &map->spec.key, request->range, &slot))
         *out = remote_scan_of(request, shard_map_at_slot(map, slot), 1);
@@ -271,7 +276,7 @@ Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, Key
     KeyRange *parts = *out = scope_new_array(request->scope, KeyRange, parts_max + 1);
     const ShardMap *map = NULL;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     TRY(remote_settle_batch(ctx, self));
     TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
     parts[0] = request->range;
@@ -279,6 +284,7 @@ Status remote_split(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, Key
     uint32_t slot;
     if (shard_key_range_slot(self->scratch, &map->spec.key, request->range, &slot))
         goto done;
+    TRY(read_time_fix(ctx, self));
     StrBuf *body =
         remote_request(self, map->shards->set, CALL_SPLIT, request->snapshot->cluster_ts, NULL);
     bytes_put_u32(body, map->shards->piece);

@@ -41,6 +41,15 @@ static void end(RemoteTxn *self)
     scope_close(self->scope);
 }
 
+static bool is_spread(const RemoteTxn *self)
+{
+    bool is_spread = self->role == REMOTE_REPLICA_READER || self->arrival.len;
+
+    for (SetId set = 1; !is_spread && set <= self->last_set; set++)
+        is_spread = self->branches[set] && self->branches[set]->call->call.channel;
+    return is_spread;
+}
+
 const RemoteOps remote_txn_ops = {
     .reads = {.get = remote_get,
               .scan = remote_scan,
@@ -51,6 +60,7 @@ const RemoteOps remote_txn_ops = {
     .delegation = &delegation_ops,
     .start = start,
     .end = end,
+    .is_spread = is_spread,
     .row = remote_row,
     .flush = remote_flush,
     .command = remote_command,
@@ -77,11 +87,30 @@ static Status check_role(Ctx *ctx, const RemoteTxn *self)
     return OK;
 }
 
-Status remote_enter(Ctx *ctx, RemoteTxn *self)
+Status remote_enter_briefly(Ctx *ctx, RemoteTxn *self)
 {
     mutex_lock(&self->mutex);
-    Status st = self->has_lost_branch ? storage_leader_changed(ctx) : check_role(ctx, self);
+    return self->has_lost_branch ? storage_leader_changed(ctx) : check_role(ctx, self);
+}
+
+Status remote_enter(Ctx *ctx, RemoteTxn *self)
+{
+    Status st = remote_enter_briefly(ctx, self);
+
     return st == OK && shard_on_event_loop() ? STATUS_TO_POOL : st;
+}
+
+Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set)
+{
+    if (!txn_offers_route(self->txn))
+        return OK;
+    const ShardService *service = self->coordinator->service;
+    NodeId node = self->coordinator->leaders[set];
+    txn_offer_route(self->txn, false);
+    if (!node || node == shard_home_view(service).self || service->is_down[set] ||
+        !cluster_is_reachable(*service->home, node))
+        return OK;
+    return txn_move(ctx, self->txn, node);
 }
 
 Status remote_leave(RemoteTxn *self, Status st)
@@ -122,6 +151,7 @@ void remote_block(RemoteTxn *self)
 RemoteBranch *remote_branch(RemoteTxn *self, SetId set)
 {
     if (!self->branches[set]) {
+        txn_offer_route(self->txn, false);
         RemoteBranch *branch = self->branches[set] = scope_new(self->scope, RemoteBranch);
         branch->call = set_call_new(self->scope, self->coordinator, set);
         strbuf_init_in(&branch->ops, self->scope);
@@ -149,16 +179,43 @@ StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read
     return set_call_begin(branch->call, kind, header);
 }
 
+/* Nothing of the request has been applied. What cannot be refused stays queued. */
+static void withdraw(RemoteBranch *branch)
+{
+    branch->call->is_pending = branch->has_replied = false;
+    branch->ops.len = branch->certain_bytes;
+}
+
 static bool finish(Ctx *ctx, RemoteTxn *self, RemoteBranch *branch)
 {
-    bool is_ok = set_call_finish(ctx, branch->call) == OK;
+    Status st = set_call_finish(ctx, branch->call);
 
-    self->has_lost_branch |=
-        !is_ok && !branch->call->call.is_open && (branch->call->was_open || branch->certain_bytes);
+    if (st == STATUS_TO_POOL && branch->call->result == CALL_REFUSED) {
+        withdraw(branch);
+        return false;
+    }
+    self->has_lost_branch |= st != OK && !branch->call->call.is_open &&
+                             (branch->call->was_open || branch->certain_bytes);
     branch->ops.len = branch->certain_bytes = 0;
     if (!branch->call->call.is_open)
         branch->name = (TxnName){0};
-    return is_ok;
+    return st == OK;
+}
+
+/* An event loop calls only the sets that this node leads. */
+static Status check_loop(Ctx *ctx, RemoteTxn *self)
+{
+    bool is_local = true;
+
+    for (SetId set = 1; set <= self->last_set; set++) {
+        const RemoteBranch *branch = self->branches[set];
+        is_local &= !branch || !branch->call->is_pending || set_call_is_local(branch->call);
+    }
+    for (SetId set = 1; !is_local && set <= self->last_set; set++) {
+        if (self->branches[set] && self->branches[set]->call->is_pending)
+            withdraw(self->branches[set]);
+    }
+    return is_local ? OK : shard_to_pool(ctx);
 }
 
 Status remote_exchange(Ctx *ctx, RemoteTxn *self)
@@ -167,6 +224,8 @@ Status remote_exchange(Ctx *ctx, RemoteTxn *self)
     uint32_t count = 0;
     bool is_ok = true;
 
+    if (shard_on_event_loop() && check_loop(ctx, self) != OK)
+        return STATUS_TO_POOL;
     for (SetId set = 1; set <= self->last_set; set++) {
         RemoteBranch *branch = self->branches[set];
         if (branch)

@@ -16,9 +16,11 @@ typedef struct RemoteBranch {
     size_t certain_bytes;           /* of those, the leading ones that cannot be refused */
     WriteMark first_write, last_op; /* 0: none */
     bool is_prepared;
-    TxnName name;        /* that it is prepared under; until then its own, or zeros */
-    bool has_replied;    /* in the last exchange */
-    uint64_t checked_in; /* the last statement for which it was not ahead (read_time.c) */
+    TxnName name;     /* that it is prepared under; until then its own, or zeros */
+    bool has_replied; /* in the last exchange */
+    /* The last snapshot that it was not ahead of (read_time.c). */
+    uint64_t checked_in;
+    Timestamp checked_ts;
 } RemoteBranch;
 
 typedef struct MapEntry {
@@ -34,8 +36,9 @@ typedef struct Delegated {
     RemoteTxn *next;
     Claim claim;
     StrBuf locks;
-    bool has_proxy;   /* or may have */
-    bool is_released; /* it has moved to the leader, and can be ended */
+    bool has_proxy;    /* or may have */
+    bool is_released;  /* it has moved to the leader, and can be ended */
+    Timestamp held_ts; /* the leader keeps its history from here on; 0: no need */
 
     Call call; /* to the leader */
     bool has_reported_wait;
@@ -45,6 +48,9 @@ typedef struct Delegated {
     _Atomic Timestamp read_ts;
     bool is_fixed, is_exact; /* read_ts will not be raised; it needs no check in any set */
     bool was_behind;         /* the last attempt failed that check */
+    /* Of a statement that runs routines. */
+    Timestamp exact_ts; /* of the last snapshot that needs no check */
+    uint32_t behind_count;
 } Delegated;
 
 struct RemoteTxn {
@@ -78,7 +84,11 @@ extern const struct FragmentOps remote_fragment_ops;
 
 /* remote_txn.c. Every operation runs between these two; leave also if entering fails. */
 Status remote_enter(Ctx *ctx, RemoteTxn *self);
+/* The same for one that can run on an event loop, because it checks before each wait. */
+Status remote_enter_briefly(Ctx *ctx, RemoteTxn *self);
 Status remote_leave(RemoteTxn *self, Status st);
+/* Before the use of one set: raises STATUS_MOVE if the transaction should begin at its leader. */
+Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set);
 /* The thread is about to block, so its pool should replace it. */
 void remote_block(RemoteTxn *self);
 void remote_unblock(RemoteTxn *self);
@@ -97,10 +107,12 @@ static inline ByteReader *remote_reply(RemoteTxn *self, SetId set)
 
 /* delegate/read_time.c: before the requests of a read, for each, and after their exchange. */
 typedef enum ReadSpread { READ_ONE_SET, READ_SEVERAL_SETS, READ_UNCHECKED } ReadSpread;
-Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread);
+Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts);
+/* Before any other request that has a timestamp. */
+Status read_time_fix(Ctx *ctx, RemoteTxn *self);
 void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header);
 Status read_time_accept(Ctx *ctx, RemoteTxn *self);
-Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetId set, ByteReader *reply);
+Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetCall *call);
 
 /* maps.c */
 MapEntry *maps_entry(RemoteTxn *self, RelationId relation);

@@ -104,6 +104,8 @@ static Status send_queue(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *resul
             end_wait(self, &wait);
             since_ns = asked_ns;
         }
+        if (shard_on_event_loop())
+            TRY(shard_to_pool(ctx));
         TRY(note_wait(ctx, self, &wait, result, since_ns, asked_ns));
         TRY(remote_keep_waiting(ctx, self, since_ns));
         branch->ops.len = sent - MIN(result->applied_bytes, sent);
@@ -189,6 +191,10 @@ static Status route(Ctx *ctx, RemoteTxn *self, const RowOp *op, const Shard **ou
     const ShardMap *seen = NULL, *newest = NULL;
 
     TRY(maps_at_snapshot(ctx, self, txn_profile(self->txn).snapshot, op->relation, &seen));
+    if (txn_offers_route(self->txn) && seen->spec.key.hashed_count) /* else a row id chooses */
+        TRY(remote_steer(ctx, self, shard_map_at_key(self->scratch, seen, op->key)->set));
+    txn_offer_route(self->txn, false);
+    TRY(read_time_fix(ctx, self));
     TRY(maps_lock(ctx, self, op->relation, &newest));
     if (!newest)
         return remote_table_unreachable(ctx);
@@ -255,7 +261,7 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
     const Shard *shard = NULL;
     RowOp routed = *op;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     TRY(writeset_check_size(ctx, op->key, op->row));
     routed.kind = after_fetch(self, op);
     if (!routed.kind)
@@ -296,20 +302,20 @@ void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks)
         maps_forget(self);
     if (releases_locks && mark == TXN_BEGINNING.writes) {
         remote_abort(self);
-        if (self->role == REMOTE_DELEGATED) { /* a new claim, without locks */
-            holder_remove(self->coordinator->holder, self);
-            strbuf_clear(&self->delegated.locks);
-            holder_add(self->coordinator->holder, self);
-        }
         return;
     }
     mutex_lock(&self->mutex);
     for (SetId set = 1; set <= self->last_set && !self->has_lost_branch; set++) {
-        const RemoteBranch *branch = self->branches[set];
-        if (!branch || branch->last_op < mark || !(branch->ops.len || branch->call->call.is_open))
+        RemoteBranch *branch = self->branches[set];
+        if (!branch || branch->last_op < mark)
             continue;
+        if (!branch->ops.len && !branch->call->call.is_open) { /* they never reached the set */
+            branch->first_write = 0;
+            continue;
+        }
         remote_queue(self, set, &op, mark);
-        if (releases_locks && !self->batch_relation && !shard_on_event_loop())
+        if (releases_locks && !self->batch_relation &&
+            (!shard_on_event_loop() || set_call_is_local(branch->call)))
             remote_request(self, set, CALL_ROWS, 0, NULL);
     }
     exchange_quietly(self);

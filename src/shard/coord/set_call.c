@@ -36,9 +36,18 @@ StrBuf *set_call_begin(SetCall *self, CallKind kind, SetHeader header)
     if (self->coordinator->is_leading && header.read_ts)
         delegation_clock(self->coordinator, header.read_ts);
     header.read_ts = MAX(header.read_ts, founded_ts); /* it was empty until then */
+    self->read_ts = header.read_ts;
     set_header_encode(request, &header);
     self->is_pending = true;
     return request;
+}
+
+bool set_call_is_local(const SetCall *self)
+{
+    if (self->call.is_open)
+        return self->call.channel == NULL;
+    return !(self->flags & HEADER_ANY_REPLICA) &&
+           self->coordinator->leaders[self->set] == shard_home_view(self->call.service).self;
 }
 
 void set_call_send(SetCall *self)
@@ -48,9 +57,12 @@ void set_call_send(SetCall *self)
                                                          : self->coordinator->nearest[self->set];
 
     self->was_open = self->call.is_open;
-    call_send(&self->call, self->was_open ? self->call.node
-                           : nearest      ? nearest
-                                          : self->coordinator->leaders[self->set]);
+    if (self->was_open)
+        call_send(&self->call, self->call.node);
+    else if (shard_on_event_loop()) /* even if the leader has changed just now */
+        call_send(&self->call, shard_home_view(self->call.service).self);
+    else
+        call_send(&self->call, nearest ? nearest : self->coordinator->leaders[self->set]);
 }
 
 /* The last known leader and each voter in turn. */
@@ -89,6 +101,8 @@ Status set_call_finish(Ctx *ctx, SetCall *self)
     self->is_pending = false;
     for (uint32_t attempt = 0; (self->result = receive(ctx, self, attempt)) >= CALL_REFUSED;
          attempt++) {
+        if (shard_on_event_loop() && !self->was_open)
+            return shard_to_pool(ctx);
         if (self->result == CALL_LOST && (self->flags & HEADER_DELEGATED) &&
             attempt >= SUSPENDING_ATTEMPTS)
             holder_suspend(coordinator->holder);

@@ -1,17 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Row ids and sequence values for a follower's transactions. The leader hands out blocks, which the
-// follower's sessions share until the epoch ends. A sequence's block is its CACHE.
+// follower's sessions share until the epoch ends. A sequence's block is at most its CACHE, and
+// smaller while few values are drawn, so that those stay in order and few are lost.
 #include "catalog/sequence.h"
 #include "shard/delegate/delegate.h"
 
 #define ROW_IDS_BLOCK   4096u
 #define BLOCK_COUNT_MAX 65536u
 #define SEQUENCE_BIT    (UINT64_C(1) << 32)
+/* With fewer recent draws, each value is asked for by itself. */
+#define BUSY_DRAWS      64u
+#define HALF_LIFE_NS    (1000 * SHARD_MS_NS)
 
 typedef struct Block {
     uint64_t next, step, count; /* in two's complement */
 } Block;
+
+typedef struct Supply {
+    Block block;
+    uint64_t draws; /* halved for each HALF_LIFE_NS that had passed at `halved_ns` */
+    int64_t halved_ns;
+} Supply;
 
 /* Stops where another session's value or a cycle breaks the series, which leaves a gap. */
 static Status draw_values(Ctx *ctx, Served *call, Oid oid, uint64_t count, Block *out)
@@ -73,20 +83,32 @@ done:
 
 // --- on the follower ----------------------------------------------------------------------------
 
-static Block *block_locked(RemoteTxn *self, uint64_t key)
+static Supply *supply_locked(RemoteTxn *self, uint64_t key)
 {
     Holder *holder = self->coordinator->holder;
 
     if (!delegated_is_covered_locked(self))
         return NULL;
     if (!u64map_get(holder->blocks, key))
-        u64map_put(holder->blocks, key, scope_new(holder->scope, Block));
+        u64map_put(holder->blocks, key, scope_new(holder->scope, Supply));
     return u64map_get(holder->blocks, key);
+}
+
+/* How many values to ask for. A call to another region costs too much to be made for one. */
+static uint64_t size_block(const RemoteTxn *self, Supply *supply, uint64_t key, uint64_t count_max)
+{
+    int64_t halvings = (clock_mono_ns() - supply->halved_ns) / HALF_LIFE_NS;
+
+    supply->halved_ns += halvings * HALF_LIFE_NS;
+    supply->draws >>= MIN(halvings, 63);
+    if (!(key & SEQUENCE_BIT) || self->coordinator->is_far_from_home)
+        return count_max;
+    return supply->draws < BUSY_DRAWS ? 1 : MIN(supply->draws, count_max);
 }
 
 static bool take_from(Block *block, uint64_t count, uint64_t *first)
 {
-    if (!block || block->count < count)
+    if (block->count < count)
         return false;
     *first = block->next;
     block->next += count * block->step;
@@ -101,16 +123,18 @@ static Status take(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count, uint
     Holder *holder = self->coordinator->holder;
     Call *call = &self->delegated.call;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     mutex_lock(&holder->mutex);
-    Block *shared = block_locked(self, key);
-    bool is_taken = take_from(shared, count, first);
+    Supply *shared = supply_locked(self, key);
+    bool is_taken = shared && take_from(&shared->block, count, first);
+    uint64_t wanted = shared && !is_taken ? size_block(self, shared, key, block_count) : 0;
+    if (shared && (is_taken || !shard_on_event_loop()))
+        shared->draws++;
     mutex_unlock(&holder->mutex);
     if (is_taken)
         goto done;
     bytes_put_u64(call_begin(call, CALL_DRAW), key);
-    bytes_put_u32(&call->request,
-                  (uint32_t)MAX(count, shared ? MIN(block_count, BLOCK_COUNT_MAX) : 0));
+    bytes_put_u32(&call->request, (uint32_t)MAX(count, MIN(wanted, BLOCK_COUNT_MAX)));
     TRY(delegated_call(ctx, self, NULL));
     Block block = {.next = bytes_take_u64(&call->reply)};
     block.step = bytes_take_u64(&call->reply);
@@ -118,9 +142,9 @@ static Status take(Ctx *ctx, RemoteTxn *self, uint64_t key, uint64_t count, uint
     call->reply.bad |= !take_from(&block, count, first);
     TRY(call_check(ctx, &call->reply));
     mutex_lock(&holder->mutex);
-    shared = block_locked(self, key);
+    shared = supply_locked(self, key);
     if (shared && block.count)
-        *shared = block;
+        shared->block = block;
     mutex_unlock(&holder->mutex);
 done:
     return remote_leave(self, st);

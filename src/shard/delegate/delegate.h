@@ -33,6 +33,18 @@ typedef struct Grantee {
     Timestamp limit_ts;
 } Grantee;
 
+/* What a follower's REPEATABLE READ transactions need of the leader's history, should they move. */
+typedef struct SnapshotHold {
+    Timestamp ts;    /* the oldest; TIMESTAMP_MAX: none */
+    uint64_t number; /* grows with each such transaction */
+} SnapshotHold;
+
+typedef struct NodeHold {
+    NodeId node;
+    SnapshotHold hold;
+    int64_t confirmed_ns;
+} NodeHold;
+
 /* The leader's side. */
 typedef struct Grantor {
     Coordinator *coordinator;
@@ -51,6 +63,8 @@ typedef struct Grantor {
     uint32_t grantees_count;
     Grantee grantees[MEMBERS_MAX];
     Proxy *proxies;
+    uint32_t holds_count;
+    NodeHold holds[MEMBERS_MAX];
 } Grantor;
 
 /* A follower's side. */
@@ -70,7 +84,7 @@ typedef struct Holder {
     Scope *scope;   /* of the epoch */
     U64Map *cover;  /* the locks that need no call */
     U64Map *blocks; /* of row ids and sequence values */
-    uint64_t numbers_count;
+    uint64_t numbers_count, holds_count;
     RemoteTxn *txns;
     uint32_t committing; /* one-phase commits in flight */
     bool has_doubts;     /* one of this epoch got no answer */
@@ -100,6 +114,17 @@ void proxies_confirm_locked(Grantor *self, NodeId node, uint64_t newest, Str ope
 /* Drops those of nodes that are down, or silent since then. */
 void proxies_expire_locked(Grantor *self, int64_t since_ns);
 
+/* Answers CALL_CLOCK. */
+Status proxies_put_clock(Ctx *ctx, Served *call);
+
+/* holds.c */
+void snapshot_hold_encode(StrBuf *out, SnapshotHold hold);
+SnapshotHold snapshot_hold_decode(ByteReader *reader);
+/* From a renewal, which replaces the holds that it knows of. */
+void holds_confirm_locked(Grantor *self, NodeId node, SnapshotHold hold);
+/* As proxies_expire_locked. */
+void holds_expire_locked(Grantor *self, int64_t since_ns);
+
 /* holder.c */
 Holder *holder_new(Coordinator *coordinator);
 void holder_stop(Holder *self);
@@ -113,12 +138,16 @@ void holder_suspend(Holder *self);
 void holder_add(Holder *self, RemoteTxn *txn);
 void holder_remove(Holder *self, RemoteTxn *txn);
 void holder_release_departed(RemoteTxn *txn);
+/* Before a REPEATABLE READ transaction asks for its snapshot. */
+SnapshotHold holder_hold(Holder *self, RemoteTxn *txn, Timestamp ts);
 /* The least timestamp that its transactions read at. */
 Timestamp holder_horizon(Holder *self);
 
 /* delegated_txn.c */
 /* Whether the present delegation protects all its locks. */
 bool delegated_is_covered_locked(RemoteTxn *self);
+/* And its pinned definitions are those of that delegation. */
+bool delegated_is_current(RemoteTxn *self);
 /* A call to the leader that begins with the claim. The second function raises 40001 without a
  * reply. */
 StrBuf *delegated_request(RemoteTxn *self, CallKind kind);
@@ -130,7 +159,10 @@ bool delegated_begin_commit(RemoteTxn *self, CommitWindow *out);
 void delegated_end_commit(RemoteTxn *self, bool is_in_doubt);
 
 /* read_time.c */
-Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement);
+Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement,
+                                 Timestamp *ts);
+Timestamp delegated_next_snapshot(RemoteTxn *self);
+Status delegated_fix_snapshot(Ctx *ctx, RemoteTxn *self);
 
 /* counters.c */
 Status delegated_take_row_ids(Ctx *ctx, RemoteTxn *self, RelationId relation, uint64_t count,
@@ -139,8 +171,8 @@ Status delegated_next_value(Ctx *ctx, RemoteTxn *self, uint32_t sequence, int64_
                             int64_t *out);
 
 /* transfer.c */
-void transfer_depart(RemoteTxn *self, StrBuf *out);
+Timestamp transfer_depart(RemoteTxn *self, StrBuf *out);
 void transfer_arrive(RemoteTxn *self, ByteReader *state);
-Status transfer_adopt(Ctx *ctx, RemoteTxn *self);
+Status transfer_adopt(Ctx *ctx, RemoteTxn *self, bool has_snapshot);
 
 #endif

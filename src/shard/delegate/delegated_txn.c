@@ -16,6 +16,17 @@ bool delegated_is_covered_locked(RemoteTxn *self)
     return claim->epoch == holder->epoch;
 }
 
+bool delegated_is_current(RemoteTxn *self)
+{
+    Holder *holder = self->coordinator->holder;
+
+    mutex_lock(&holder->mutex);
+    bool is_current = delegated_is_covered_locked(self) &&
+                      txn_profile(self->txn).snapshot->read_ts >= holder->epoch;
+    mutex_unlock(&holder->mutex);
+    return is_current;
+}
+
 StrBuf *delegated_request(RemoteTxn *self, CallKind kind)
 {
     Holder *holder = self->coordinator->holder;
@@ -34,6 +45,8 @@ Status delegated_call(Ctx *ctx, RemoteTxn *self, CallResult *result)
     Call *call = &self->delegated.call;
     CallResult outcome = CALL_REFUSED;
 
+    if (shard_on_event_loop())
+        return shard_to_pool(ctx);
     if (view.term == self->delegated.claim.term && view.leader) {
         remote_block(self);
         call->deadline_ns = clock_mono_ns() + self->coordinator->service->timeout_ns;
@@ -80,6 +93,8 @@ static Status lock_at_leader(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint
     Holder *holder = self->coordinator->holder;
     ByteReader *reply = &self->delegated.call.reply;
 
+    if (shard_on_event_loop())
+        return shard_to_pool(ctx);
     for (int64_t since_ns = clock_mono_ns();;) {
         StrBuf *request = delegated_request(self, CALL_LOCK);
         if (tag)
@@ -121,19 +136,31 @@ static Status lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode)
     return st;
 }
 
-static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool *is_valid)
+static void release_locks(RemoteTxn *self)
+{
+    holder_remove(self->coordinator->holder, self);
+    strbuf_clear(&self->delegated.locks);
+    holder_add(self->coordinator->holder, self);
+}
+
+/* Outside an epoch, only a plain READ COMMITTED statement can have the leader vouch for its pin.
+   The others need their definitions to stay as they are for longer. */
+static Status validate_pin(Ctx *ctx, RemoteTxn *self, bool runs_routines, bool *is_valid)
 {
     Status st = OK;
     Holder *holder = self->coordinator->holder;
 
-    TRY(remote_enter(ctx, self));
+    TRY(remote_enter_briefly(ctx, self));
     mutex_lock(&holder->mutex);
     bool is_covered = delegated_is_covered_locked(self);
     *is_valid = is_covered && txn_profile(self->txn).snapshot->read_ts >= holder->epoch;
     mutex_unlock(&holder->mutex);
     self->delegated.leader_ts = 0;
-    if (!is_covered)
-        TRY(lock_at_leader(ctx, self, NULL, 0, &self->delegated.leader_ts));
+    if (is_covered)
+        goto done;
+    if (runs_routines || txn_isolation(self->txn) != ISOLATION_READ_COMMITTED)
+        TRY(txn_move(ctx, self->txn, 0));
+    TRY(lock_at_leader(ctx, self, NULL, 0, &self->delegated.leader_ts));
 done:
     return remote_leave(self, st);
 }
@@ -197,8 +224,11 @@ const DelegationOps delegation_ops = {
     .publish_clock = delegation_publish_clock,
     .covers = holder_covers,
     .lock = lock,
+    .release_locks = release_locks,
     .validate_pin = validate_pin,
     .begin_statement = delegated_begin_statement,
+    .next_snapshot = delegated_next_snapshot,
+    .fix_snapshot = delegated_fix_snapshot,
     .take_row_ids = delegated_take_row_ids,
     .next_value = delegated_next_value,
     .depart = transfer_depart,

@@ -99,6 +99,7 @@ static bool take_locks(Grantor *self)
     covering.catalog = catalog_open(self->coordinator->node->catalogs, covering.scope, 0, NULL);
     catalog_each(covering.catalog, OBJECT_TABLE, cover_object, &covering);
     catalog_each(covering.catalog, OBJECT_VIEW, cover_object, &covering);
+    catalog_each(covering.catalog, OBJECT_SEQUENCE, cover_object, &covering);
     scope_close(covering.scope);
     self->obligations++;
     return true;
@@ -137,12 +138,14 @@ Status grantor_serve_renew(Ctx *ctx, Served *call)
     NodeId node = bytes_take_u32(&call->body);
     Timestamp known_epoch = bytes_take_u64(&call->body);
     bool knows_sets = bytes_take_u64(&call->body) >= coordinator->fence_version; /* SHARD-12 */
+    SnapshotHold hold = snapshot_hold_decode(&call->body);
     uint64_t newest = bytes_take_u64(&call->body);
 
     if (call->body.bad || !coordinator_confirm(coordinator))
         return storage_leader_changed(ctx);
     mutex_lock(&self->mutex);
     proxies_confirm_locked(self, node, newest, call->body.rest);
+    holds_confirm_locked(self, node, hold);
     Grantee *grantee =
         knows_sets && self->epoch && !self->is_recalled ? find_grantee_locked(self, node) : NULL;
     if (grantee) {
@@ -264,6 +267,7 @@ static void grantor_main(void *arg)
         }
         mutex_lock(&self->mutex);
         proxies_expire_locked(self, clock_mono_ns() - coordinator->service->timeout_ns);
+        holds_expire_locked(self, clock_mono_ns() - coordinator->service->timeout_ns);
         mutex_unlock(&self->mutex);
         mutex_lock(&self->signal_mutex);
         if (!self->is_recalled && !self->is_wanted)
@@ -321,6 +325,7 @@ void grantor_stop(Grantor *self)
     mutex_lock(&self->mutex);
     self->epoch = 0;
     proxies_expire_locked(self, INT64_MAX);
+    holds_expire_locked(self, INT64_MAX);
     lock_release(locks_of(self), &self->owner, 0);
     mutex_unlock(&self->mutex);
 }

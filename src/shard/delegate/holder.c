@@ -63,6 +63,15 @@ static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
     return true;
 }
 
+static SnapshotHold hold_locked(const Holder *self)
+{
+    SnapshotHold hold = {TIMESTAMP_MAX, self->holds_count};
+
+    for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
+        hold.ts = txn->delegated.held_ts ? MIN(hold.ts, txn->delegated.held_ts) : hold.ts;
+    return hold;
+}
+
 static bool renew_locked(Holder *self)
 {
     ClusterView view = shard_home_view(self->coordinator->service);
@@ -74,6 +83,7 @@ static bool renew_locked(Holder *self)
     bytes_put_u32(request, view.self);
     bytes_put_u64(request, self->epoch);
     bytes_put_u64(request, self->coordinator->table_version);
+    snapshot_hold_encode(request, hold_locked(self));
     bytes_put_u64(request, self->numbers_count);
     for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
         bytes_put_u64(request, txn->delegated.claim.number);
@@ -135,8 +145,9 @@ bool holder_covers(void *coordinator, uint32_t table)
         ctx_free(&ctx);
     }
     bool is_valid = holder_is_valid_locked(self);
-    bool covers = is_valid && self->used_ns >= self->suspended_until_ns &&
-                  holder_covers_locked(self, &(LockTag){.kind = LOCK_TABLE, .object = table}, 0);
+    bool covers =
+        is_valid && self->used_ns >= self->suspended_until_ns &&
+        (!table || holder_covers_locked(self, &(LockTag){.kind = LOCK_TABLE, .object = table}, 0));
     if (!is_valid)
         condition_signal(&self->changed);
     mutex_unlock(&self->mutex);
@@ -218,6 +229,15 @@ void holder_release_departed(RemoteTxn *txn)
         remote_txn_ops.end(txn);
 }
 
+SnapshotHold holder_hold(Holder *self, RemoteTxn *txn, Timestamp ts)
+{
+    mutex_lock(&self->mutex);
+    txn->delegated.held_ts = ts;
+    SnapshotHold hold = {ts, ++self->holds_count};
+    mutex_unlock(&self->mutex);
+    return hold;
+}
+
 Timestamp holder_horizon(Holder *self)
 {
     Timestamp horizon = TIMESTAMP_MAX;
@@ -249,7 +269,7 @@ Holder *holder_new(Coordinator *coordinator)
     Holder *self = scope_new(coordinator->node->scope, Holder);
 
     self->coordinator = coordinator;
-    self->numbers_count = shard_wall_ts(); /* above those of earlier runs */
+    self->numbers_count = self->holds_count = shard_wall_ts(); /* above those of earlier runs */
     self->scope = scope_open(NULL, "delegation");
     mutex_init(&self->mutex);
     condition_init(&self->changed);

@@ -141,7 +141,7 @@ static Status with_proxy(Ctx *ctx, Served *call, Status (*serve)(Ctx *, Served *
     return st;
 }
 
-Status proxies_serve_clock(Ctx *ctx, Served *call)
+Status proxies_put_clock(Ctx *ctx, Served *call)
 {
     Coordinator *self = call->coordinator;
     Storage *storage = self->node->storage;
@@ -174,7 +174,7 @@ static Status lock(Ctx *ctx, Served *call, Proxy *proxy)
     }
     for (uint32_t i = 0; i < LOCK_POLLS; i++, shard_sleep(SHARD_MS_NS)) {
         if (lock_collect(locks, &proxy->owner))
-            return proxies_serve_clock(ctx, call);
+            return proxies_put_clock(ctx, call);
     }
     return OK;
 }

@@ -1,23 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The timestamp of a follower's statement, which must be at or above every acknowledged commit in
-// the sets that it reads. A statement that can be retried lets its first set choose, and is retried
-// if a later set is ahead. Any other asks first: the leader, or its sets if they are nearer.
+// The timestamps of a follower's snapshots, which must be at or above every acknowledged commit in
+// the sets that they read.
+//
+// A plain READ COMMITTED statement that can be retried lets its first set choose, and is retried if
+// a later set is ahead. Any other asks first: the leader, or its sets if they are nearer.
+// A statement that runs routines has several snapshots. Each takes this node's clock, which covers
+// the sets that the node leads. If another set is ahead, it is retried with the leader's clock.
+// A REPEATABLE READ transaction asks the leader once.
 #include "shard/delegate/delegate.h"
 
-static Status fix(RemoteTxn *self, Timestamp ts)
-{
-    Holder *holder = self->coordinator->holder;
+/* A statement whose routines are retried more often moves to the leader, which never is behind. */
+#define BEHIND_MAX 8u
 
-    mutex_lock(&holder->mutex);
-    bool is_covered = delegated_is_covered_locked(self);
-    mutex_unlock(&holder->mutex);
-    if (!is_covered) /* a definition may have changed at or below `ts` */
-        return STATUS_RETRY;
-    shard_raise(&holder->floor_ts, ts);
+static bool has_one_snapshot(const RemoteTxn *self)
+{
+    return txn_isolation(self->txn) != ISOLATION_READ_COMMITTED;
+}
+
+static bool has_several_snapshots(const RemoteTxn *self)
+{
+    return self->delegated.statement.runs_routines && !has_one_snapshot(self);
+}
+
+/* Fails if a definition may have changed at or below a timestamp that was chosen before the call.
+ */
+static Status check_definitions(Ctx *ctx, RemoteTxn *self)
+{
+    if (delegated_is_current(self))
+        return OK;
+    return has_one_snapshot(self) || self->delegated.statement.runs_routines
+               ? txn_move(ctx, self->txn, 0)
+               : STATUS_RETRY;
+}
+
+static Status fix(Ctx *ctx, RemoteTxn *self, Timestamp ts)
+{
+    Status st = check_definitions(ctx, self);
+
+    if (st != OK)
+        return st;
+    shard_raise(&self->coordinator->holder->floor_ts, ts);
     self->delegated.read_ts = ts;
     self->delegated.is_fixed = true;
     return OK;
+}
+
+// --- asking -------------------------------------------------------------------------------------
+
+/* Sends CALL_CLOCK, which has been begun. */
+static Status ask_leader(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    Status st = OK;
+
+    TRY(delegated_call(ctx, self, NULL));
+    Timestamp clock_ts = bytes_take_u64(&self->delegated.call.reply);
+    *ts = MAX(*ts, clock_ts);
+    TRY(call_check(ctx, &self->delegated.call.reply));
+done:
+    return st;
 }
 
 static Status find_sets(Ctx *ctx, RemoteTxn *self, bool sets[SETS_MAX], bool *are_near)
@@ -49,9 +90,7 @@ static Status ask_for_time(Ctx *ctx, RemoteTxn *self)
     TRY(find_sets(ctx, self, sets, &are_near));
     if (!are_near) {
         call_begin(&self->delegated.call, CALL_CLOCK);
-        TRY(delegated_call(ctx, self, NULL));
-        Timestamp clock_ts = bytes_take_u64(&self->delegated.call.reply);
-        ts = MAX(ts, clock_ts);
+        TRY(ask_leader(ctx, self, &ts));
     }
     for (SetId set = 1; are_near && set < SETS_MAX; set++) {
         if (sets[set])
@@ -63,53 +102,161 @@ static Status ask_for_time(Ctx *ctx, RemoteTxn *self)
         ts = MAX(ts, latest_ts);
     }
     self->delegated.is_exact = true;
-    TRY(fix(self, ts));
+    TRY(fix(ctx, self, ts));
 done:
     return st;
 }
 
-Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement)
+Status read_time_fix(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
+    Delegated *delegated = &self->delegated;
+
+    if (self->role != REMOTE_DELEGATED || delegated->is_fixed || !has_one_snapshot(self))
+        return OK;
+    if (shard_on_event_loop())
+        return shard_to_pool(ctx);
+    Timestamp ts = delegated->read_ts = txn_profile(self->txn).snapshot->read_ts;
+    StrBuf *request = call_begin(&delegated->call, CALL_CLOCK);
+    bytes_put_u32(request, delegated->claim.node);
+    snapshot_hold_encode(request, holder_hold(self->coordinator->holder, self, ts));
+    TRY(ask_leader(ctx, self, &ts));
+    TRY(fix(ctx, self, ts));
+    delegated->is_exact = true;
+done:
+    return st;
+}
+
+Status delegated_fix_snapshot(Ctx *ctx, RemoteTxn *self)
+{
+    Status st = remote_enter_briefly(ctx, self);
+
+    return remote_leave(self, st == OK ? read_time_fix(ctx, self) : st);
+}
+
+// --- beginning a statement ----------------------------------------------------------------------
+
+Timestamp delegated_next_snapshot(RemoteTxn *self)
+{
+    Holder *holder = self->coordinator->holder;
+    Timestamp local_ts = self->coordinator->service->local_ts;
+
+    mutex_lock(&holder->mutex);
+    Timestamp ts = holder_now_locked(holder);
+    mutex_unlock(&holder->mutex);
+    ts = MAX(ts, local_ts);
+    ts += ts == self->delegated.exact_ts;
+    shard_raise(&holder->floor_ts, ts);
+    self->delegated.statements_count++;
+    return ts;
+}
+
+static Status begin_plain(Ctx *ctx, RemoteTxn *self)
+{
     Holder *holder = self->coordinator->holder;
     Delegated *delegated = &self->delegated;
-    Timestamp pinned_ts = txn_profile(self->txn).snapshot->read_ts;
+    const DelegatedStatement *statement = &delegated->statement;
 
-    TRY(remote_enter(ctx, self));
-    delegated->statement = *statement;
     delegated->statements_count++;
     delegated->is_fixed = delegated->is_exact = delegated->leader_ts != 0;
     if (delegated->leader_ts) {
+        Timestamp pinned_ts = txn_profile(self->txn).snapshot->read_ts;
+
         delegated->read_ts = MAX(delegated->leader_ts, pinned_ts);
         shard_raise(&holder->floor_ts, delegated->leader_ts);
-        goto done;
+        return OK;
     }
     mutex_lock(&holder->mutex);
     delegated->read_ts = holder_now_locked(holder);
-    st = delegated_is_covered_locked(self) ? OK : STATUS_RETRY;
     mutex_unlock(&holder->mutex);
+    Status st = check_definitions(ctx, self);
     if (st == OK && statement->relations_count && (!statement->can_retry || delegated->was_behind))
         st = ask_for_time(ctx, self);
-    delegated->was_behind = false;
+    return st;
+}
+
+/* `read_ts` stays at the oldest of the snapshots, for the horizon. */
+static Status begin_with_routines(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
+{
+    Status st = OK;
+    Delegated *delegated = &self->delegated;
+
+    if (!delegated->statement.is_nested) {
+        delegated->read_ts = *ts = delegated_next_snapshot(self);
+        delegated->is_fixed = true;
+        delegated->is_exact = false;
+        delegated->behind_count = delegated->was_behind ? delegated->behind_count : 0;
+    }
+    if (delegated->was_behind) {
+        call_begin(&delegated->call, CALL_CLOCK);
+        TRY(ask_leader(ctx, self, ts));
+        delegated->exact_ts = *ts;
+        shard_raise(&self->coordinator->holder->floor_ts, *ts);
+    }
+    TRY(check_definitions(ctx, self));
+done:
+    return st;
+}
+
+/* The snapshot can wait while the statement may still move to the node of its rows. */
+static Status begin_repeatable(Ctx *ctx, RemoteTxn *self)
+{
+    const DelegatedStatement *statement = &self->delegated.statement;
+    bool may_wait =
+        txn_offers_route(self->txn) && (statement->relations_count || statement->runs_routines);
+
+    return self->delegated.is_fixed || may_wait ? check_definitions(ctx, self)
+                                                : read_time_fix(ctx, self);
+}
+
+Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedStatement *statement,
+                                 Timestamp *ts)
+{
+    Status st = OK;
+
+    TRY(remote_enter_briefly(ctx, self));
+    self->delegated.statement = *statement;
+    if (has_one_snapshot(self))
+        st = begin_repeatable(ctx, self);
+    else
+        st = statement->runs_routines ? begin_with_routines(ctx, self, ts) : begin_plain(ctx, self);
+    self->delegated.was_behind &= st == STATUS_TO_POOL;
 done:
     return remote_leave(self, st);
 }
 
-Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread)
+// --- reading ------------------------------------------------------------------------------------
+
+static Status retry_behind(Ctx *ctx, RemoteTxn *self)
 {
     Delegated *delegated = &self->delegated;
 
-    if (self->role != REMOTE_DELEGATED || delegated->is_exact || spread == READ_ONE_SET)
+    if (has_several_snapshots(self) && ++delegated->behind_count > BEHIND_MAX)
+        return txn_move(ctx, self->txn, 0);
+    delegated->was_behind = true;
+    return STATUS_RETRY;
+}
+
+static bool is_exact(const RemoteTxn *self, Timestamp ts)
+{
+    return has_several_snapshots(self) ? ts == self->delegated.exact_ts : self->delegated.is_exact;
+}
+
+Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts)
+{
+    if (self->role != REMOTE_DELEGATED || has_one_snapshot(self))
+        return read_time_fix(ctx, self);
+    if (is_exact(self, ts) || spread == READ_ONE_SET)
         return OK;
-    if (!delegated->is_fixed)
+    if (!self->delegated.is_fixed)
         return ask_for_time(ctx, self);
-    delegated->was_behind |= spread == READ_UNCHECKED;
-    return spread == READ_UNCHECKED ? STATUS_RETRY : OK;
+    return spread == READ_UNCHECKED ? retry_behind(ctx, self) : OK;
 }
 
 void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header)
 {
     const Delegated *delegated = &self->delegated;
+    const RemoteBranch *branch = self->branches[set];
 
     if (self->role == REMOTE_REPLICA_READER)
         header->flags |= HEADER_ANY_REPLICA;
@@ -118,27 +265,31 @@ void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header)
     header->flags |= HEADER_DELEGATED;
     header->home_term = delegated->claim.term;
     header->owner = delegated->claim.number;
-    header->read_ts = delegated->read_ts;
-    if (!delegated->is_exact &&
-        (!self->branches[set] || self->branches[set]->checked_in != delegated->statements_count))
-        header->flags |= HEADER_LATEST;
+    if (!has_several_snapshots(self))
+        header->read_ts = delegated->read_ts;
+    if (is_exact(self, header->read_ts) ||
+        (branch && branch->checked_in == delegated->statements_count &&
+         branch->checked_ts == header->read_ts))
+        return;
+    header->flags |= HEADER_LATEST | (has_several_snapshots(self) ? HEADER_HAS_LOCAL : 0);
 }
 
-Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetId set, ByteReader *reply)
+Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetCall *call)
 {
     Status st = OK;
     Delegated *delegated = &self->delegated;
-    Timestamp ts = bytes_take_u64(reply);
+    Timestamp ts = bytes_take_u64(&call->call.reply);
 
-    TRY(call_check(ctx, reply));
-    if (self->role != REMOTE_DELEGATED || delegated->is_exact)
+    TRY(call_check(ctx, &call->call.reply));
+    if (self->role != REMOTE_DELEGATED || !(call->flags & HEADER_LATEST))
         return OK;
     if (!delegated->is_fixed)
-        TRY(fix(self, ts));
-    delegated->was_behind |= ts != delegated->read_ts;
-    if (delegated->was_behind)
-        return STATUS_RETRY;
-    remote_branch(self, set)->checked_in = delegated->statements_count;
+        TRY(fix(ctx, self, ts));
+    if (ts != (has_several_snapshots(self) ? call->read_ts : delegated->read_ts))
+        return retry_behind(ctx, self);
+    RemoteBranch *branch = remote_branch(self, call->set);
+    branch->checked_in = delegated->statements_count;
+    branch->checked_ts = ts;
 done:
     return st;
 }
@@ -149,7 +300,7 @@ Status read_time_accept(Ctx *ctx, RemoteTxn *self)
 
     for (SetId set = 1; st == OK && set <= self->last_set; set++) {
         if (self->branches[set] && self->branches[set]->has_replied)
-            st = read_time_accept_reply(ctx, self, set, remote_reply(self, set));
+            st = read_time_accept_reply(ctx, self, self->branches[set]->call);
     }
     return st;
 }

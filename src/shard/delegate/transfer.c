@@ -4,12 +4,18 @@
 // in the sets, where the leader's connections take the branches over from the follower's.
 #include "shard/delegate/delegate.h"
 
-void transfer_depart(RemoteTxn *self, StrBuf *out)
+Timestamp transfer_depart(RemoteTxn *self, StrBuf *out)
 {
     uint64_t relation;
     void *entry;
     StrBuf state = {0};
 
+    if (self->arrival.len) { /* the client's node passes it on */
+        bytes_put_str(out, self->arrival);
+        return 0;
+    }
+    bool has_snapshot =
+        txn_isolation(self->txn) != ISOLATION_READ_COMMITTED && self->delegated.is_fixed;
     claim_encode(&state, &self->delegated.claim);
     bytes_put_u8(&state, self->has_lost_branch);
     for (uint32_t at = 0; u64map_next(self->maps, &at, &relation, &entry);) {
@@ -31,6 +37,7 @@ void transfer_depart(RemoteTxn *self, StrBuf *out)
     bytes_put_str(out, strbuf_str(&state));
     strbuf_free(&state);
     self->txn = NULL;
+    return has_snapshot ? self->delegated.read_ts : 0;
 }
 
 void transfer_arrive(RemoteTxn *self, ByteReader *state)
@@ -61,7 +68,7 @@ static bool adopt_branch(Ctx *ctx, RemoteTxn *self, const Claim *claim, ByteRead
     return call_receive(ctx, &branch->call->call) == CALL_OK;
 }
 
-Status transfer_adopt(Ctx *ctx, RemoteTxn *self)
+Status transfer_adopt(Ctx *ctx, RemoteTxn *self, bool has_snapshot)
 {
     Grantor *grantor = self->coordinator->grantor;
     ByteReader state = {.rest = self->arrival};
@@ -69,7 +76,7 @@ Status transfer_adopt(Ctx *ctx, RemoteTxn *self)
 
     mutex_lock(&self->mutex);
     mutex_lock(&grantor->mutex);
-    bool is_whole = self->coordinator->is_leading && self->role == REMOTE_LEADER &&
+    bool is_whole = has_snapshot && self->coordinator->is_leading && self->role == REMOTE_LEADER &&
                     claim_decode(&state, &claim) && !bytes_take_u8(&state) &&
                     proxies_take_locks_locked(grantor, &claim, txn_lock_owner(self->txn));
     mutex_unlock(&grantor->mutex);
@@ -78,6 +85,7 @@ Status transfer_adopt(Ctx *ctx, RemoteTxn *self)
     while (is_whole && state.rest.len && !state.bad)
         is_whole = adopt_branch(ctx, self, &claim, &state);
     self->has_lost_branch = !is_whole || state.bad;
+    self->arrival.len = 0;
     error_clear(ctx);
     return remote_leave(self, self->has_lost_branch ? storage_leader_changed(ctx) : OK);
 }

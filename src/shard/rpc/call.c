@@ -113,6 +113,7 @@ void call_send(Call *call, NodeId to)
 
 CallResult call_receive(Ctx *ctx, Call *call)
 {
+    Status st = OK;
     Str reply = {0};
 
     if (call->channel) {
@@ -121,7 +122,8 @@ CallResult call_receive(Ctx *ctx, Call *call)
             reply.len = 0;
     } else if (is_local(call)) {
         call->local = call->local ? call->local : branch_new();
-        endpoint_serve(call->service, call->local, strbuf_str(&call->request), &call->buffer);
+        call->local->is_local = true;
+        st = endpoint_serve(call->service, call->local, strbuf_str(&call->request), &call->buffer);
         reply = strbuf_str(&call->buffer);
     }
     call->reply = (ByteReader){.rest = reply};
@@ -133,6 +135,10 @@ CallResult call_receive(Ctx *ctx, Call *call)
     }
     if (call->channel && !call->is_open)
         release_channel(call);
+    if (st == STATUS_TO_POOL) {
+        (void)shard_to_pool(ctx);
+        return CALL_FAILED;
+    }
     return result == CALL_FAILED && call_error_decode(ctx, &call->reply) != OK
                ? CALL_FAILED
                : MIN(result, CALL_LOST);

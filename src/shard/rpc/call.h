@@ -2,7 +2,8 @@
 //
 // Blocking calls between nodes. A call borrows a connection, and keeps it while the other end holds
 // state for it, which ends with the connection. Each connection has a thread at the serving node.
-// A call to the node itself runs in the caller's thread, when its reply is awaited.
+// A call to the node itself runs in the caller's thread, when its reply is awaited. On an event
+// loop it fails with STATUS_TO_POOL where it would wait.
 #ifndef DBASPOT_SHARD_RPC_CALL_H
 #define DBASPOT_SHARD_RPC_CALL_H
 
@@ -57,7 +58,8 @@ typedef struct Served {
 #include "shard/rpc/calls.def"
 #undef CALL_DEF
 
-void endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *reply);
+/* Returns the status that the reply holds. */
+Status endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *reply);
 struct Endpoints *endpoints_new(void);
 /* REQUIRES: the service is stopping. */
 void endpoints_stop(struct Endpoints *endpoints);

@@ -86,7 +86,7 @@ done:
     return st;
 }
 
-void endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *reply)
+Status endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *reply)
 {
     Served call = {.service = service,
                    .branch = branch,
@@ -107,6 +107,7 @@ void endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf *
     reply->ptr[1] = (char)(branch->participant != NULL);
     scope_reset(call.scope);
     ctx_free(&ctx);
+    return st;
 }
 
 static bool is_wanted(void *arg)
@@ -129,7 +130,7 @@ static void endpoint_main(void *arg)
     endpoint->branch = branch_new();
     while (!endpoint->service->stopping &&
            channel_receive(endpoint->channel, &buffer, patience, &request)) {
-        endpoint_serve(endpoint->service, endpoint->branch, request, &reply);
+        (void)endpoint_serve(endpoint->service, endpoint->branch, request, &reply);
         if (!channel_send(endpoint->channel, strbuf_str(&reply), patience))
             break;
         if (!endpoint->branch->participant && buffer.cap + reply.cap > CALL_BYTES_TARGET) {

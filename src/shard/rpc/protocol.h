@@ -11,7 +11,7 @@
 #include "txn/lock.h"
 #include "txn/remote.h"
 
-#define CALL_VERSION      5u
+#define CALL_VERSION      6u
 /* Replies and queued operations are cut at about this size. */
 #define CALL_BYTES_TARGET ((size_t)1 << 20)
 #define BLOCKERS_MAX      64u
@@ -33,6 +33,8 @@ typedef enum HeaderFlag {
     HEADER_DELEGATED = 1,   /* the caller is not the home leader */
     HEADER_LATEST = 2,      /* read at or above all acknowledged commits of the set */
     HEADER_ANY_REPLICA = 4, /* a follower of the set may serve the read */
+    /* With HEADER_LATEST: the timestamp covered the caller's local_ts when it was chosen. */
+    HEADER_HAS_LOCAL = 8,
 } HeaderFlag;
 
 typedef struct SetHeader {

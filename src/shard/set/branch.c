@@ -4,6 +4,7 @@
 // locks. It ends with its connection or with the leader's term, and is never reopened. A call that
 // only reads leaves nothing behind.
 #include "shard/set/participant.h"
+#include "storage/replica/replica.h"
 #include "txn/hidden.h"
 #include "txn/lock.h"
 
@@ -144,7 +145,7 @@ static void on_granted(void *arg)
 static bool await_grant(Branch *branch)
 {
     int64_t deadline_ns = clock_mono_ns() + LOCK_POLL_NS;
-    bool in_time = true;
+    bool in_time = !shard_on_event_loop();
 
     while (txn_is_waiting(branch->txn)) {
         if (!in_time)
@@ -357,6 +358,28 @@ static Status validate(Ctx *ctx, Served *call)
     return st == OK ? txn_branch_validate(ctx, call->branch->txn) : st;
 }
 
+static bool commit_would_block(const Served *call)
+{
+    WriteSet *writes = call->branch->txn ? txn_branch_writes(call->branch->txn) : NULL;
+
+    return (writes && storage_commit_blocks(call->participant->node->storage, writes)) ||
+           shard_failpoint_is_set(call->service, "commit-received") ||
+           shard_failpoint_is_set(call->service, "commit-logged");
+}
+
+static Status await_commit(Ctx *ctx, const Served *call, Timestamp ts)
+{
+    Storage *storage = call->participant->node->storage;
+    DurableWaiter *waiter = call->branch->waiter;
+
+    if (!waiter)
+        return storage_wait_durable(ctx, storage, ts);
+    waiter->ts = ts;
+    if (storage_on_durable(storage, waiter))
+        waiter->ts = 0;
+    return OK;
+}
+
 Status branch_serve_commit(Ctx *ctx, Served *call)
 {
     Status st = OK;
@@ -368,6 +391,8 @@ Status branch_serve_commit(Ctx *ctx, Served *call)
     window.limit_ts = bytes_take_u64(&call->body);
     window.anchor = bytes_take_u64(&call->body);
     call->body.bad |= window.anchor && window.anchor != self->set;
+    if (call->branch->waiter && commit_would_block(call))
+        return shard_to_pool(ctx);
     TxnName name = anchor_name(self, call->branch->number);
     TRY(validate(ctx, call));
     shard_failpoint(self->service, "commit-received", &self->is_serving);
@@ -377,7 +402,7 @@ Status branch_serve_commit(Ctx *ctx, Served *call)
     if (ts == 0)
         goto done;
     branch_reset(call->branch);
-    TRY(storage_wait_durable(ctx, self->node->storage, ts));
+    TRY(await_commit(ctx, call, ts));
     if (window.anchor)
         anchor_put_news(self, ts, call->reply);
     shard_failpoint(self->service, "commit-logged", &self->is_serving);

@@ -4,6 +4,7 @@
 // blocked by a prepared transaction does the work: it installs those that have committed, and asks
 // the coordinator to decide or postpone the open ones.
 #include "shard/set/participant.h"
+#include "storage/replica/replica.h"
 
 #define RETRY_NS (20 * SHARD_MS_NS)
 
@@ -83,9 +84,11 @@ static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp
 {
     ASSERT(!self->is_writing && ts >= self->order.last_ts); /* SHARD-1 */
     self->is_writing = true;
+    self->writes_much = storage_commit_blocks(self->node->storage, set);
     self->order.last_ts = ts;
     if (has_rows) {
         self->met_ts = self->installing_ts = ts;
+        shard_raise(&self->service->local_ts, ts);
         watch_note_locked(self, set);
     }
     mutex_unlock(&self->mutex);
@@ -131,6 +134,8 @@ Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int
 
     if (!self->is_serving)
         return storage_leader_changed(ctx);
+    if (shard_on_event_loop() && (!self->is_writing || self->writes_much))
+        return shard_to_pool(ctx);
     if (*deadline_ns == 0 || self->is_writing || ready) /* only silence of the coordinator counts */
         *deadline_ns = now_ns + self->service->timeout_ns;
     if (ready)
@@ -205,6 +210,13 @@ static Timestamp recent_through_locked(const Participant *self, Timestamp ts)
     return 0;
 }
 
+static bool has_lease(const Participant *self)
+{
+    ClusterView view = cluster_view(self->group);
+
+    return view.has_lease && cluster_role_leads(view.role);
+}
+
 static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
                           uint32_t count, Timestamp *needed_ts)
 {
@@ -217,6 +229,8 @@ static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPl
         st = participant_advance_locked(ctx, self, ts, &deadline_ns);
     *needed_ts = recent_through_locked(self, ts);
     mutex_unlock(&self->mutex);
+    if (st == OK && shard_on_event_loop())
+        return has_lease(self) ? OK : shard_to_pool(ctx);
     return st != OK || shard_confirm_leadership(self->service, self->group)
                ? st
                : storage_leader_changed(ctx);
@@ -244,8 +258,11 @@ Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const 
     Timestamp durable_ts = storage_durable_ts(storage);
     if (needed_ts > durable_ts && count == 1 && places->key.ptr)
         TRY(storage_newer(ctx, storage, places, durable_ts, &newest_ts, &is_live));
-    if (MIN(needed_ts, newest_ts) <= durable_ts ||
-        storage_wait_durable(ctx, storage, needed_ts) == OK)
+    if (MIN(needed_ts, newest_ts) <= durable_ts)
+        return OK;
+    if (shard_on_event_loop())
+        return shard_to_pool(ctx);
+    if (storage_wait_durable(ctx, storage, needed_ts) == OK)
         return OK;
     error_clear(ctx);
     st = storage_leader_changed(ctx);
@@ -257,6 +274,8 @@ Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_ter
 {
     if (LIKELY(self->synced_term == home_term))
         return OK;
+    if (shard_on_event_loop()) /* a refusal, since nothing of the call is applied */
+        return storage_leader_changed(ctx);
     mutex_lock(&self->mutex);
     while (self->is_pushing && self->is_serving)
         condition_wait_until(&self->changed, &self->mutex, clock_mono_ns() + RETRY_NS);
@@ -268,10 +287,10 @@ Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_ter
     return self->synced_term == home_term ? OK : storage_leader_changed(ctx);
 }
 
-Timestamp participant_latest_ts(Participant *self)
+Timestamp participant_latest_ts(Participant *self, bool but_own)
 {
     mutex_lock(&self->mutex);
-    Timestamp ts = MAX(self->met_ts, self->synced_ts);
+    Timestamp ts = MAX(but_own ? 0 : self->met_ts, self->synced_ts);
     mutex_unlock(&self->mutex);
     return ts;
 }

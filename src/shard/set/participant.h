@@ -43,6 +43,7 @@ typedef struct Participant {
     Branch *branches;
     CommitOrder order;
     bool is_writing, is_pushing;
+    bool writes_much;        /* an event loop must not wait for the write that is under way */
     Timestamp installing_ts; /* of rows that are being written; 0: none */
     /* One-phase commits, which count only once they are durable. */
     Timestamp recent[RECENT_COMMITS];
@@ -71,6 +72,8 @@ struct Branch {
     int32_t pid;
     uint64_t owner;
     bool is_in_call;
+    bool is_local;         /* its coordinator is this node */
+    DurableWaiter *waiter; /* of a commit on an event loop; see txn_offer_waiter */
     Txn *txn;
     _Atomic uint64_t number; /* 0 until its first operation */
     StrBuf savepoints;       /* TxnSavepoint, by mark */
@@ -105,8 +108,8 @@ Status participant_await_installed(Ctx *ctx, Participant *self, Timestamp ts,
                                    const KeyPlace *places, uint32_t count);
 /* Before a call of a follower that coordinates in that term of the home group. */
 Status participant_admit_delegate(Ctx *ctx, Participant *self, uint64_t home_term);
-/* At or above all acknowledged commits, for such a call. */
-Timestamp participant_latest_ts(Participant *self);
+/* At or above all acknowledged commits, for such a call; `but_own`: except those of this leader. */
+Timestamp participant_latest_ts(Participant *self, bool but_own);
 /* One step towards having no blocker at `ts`; may release the mutex meanwhile. *deadline_ns is 0 at
  * first. */
 Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int64_t *deadline_ns);

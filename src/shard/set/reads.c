@@ -13,7 +13,9 @@ typedef ARRAY(KeyPlace) PlaceList;
 void reads_choose_timestamp(Served *call)
 {
     if (call->header.flags & HEADER_LATEST) {
-        Timestamp latest_ts = participant_latest_ts(call->participant);
+        bool has_own = call->branch->is_local && (call->header.flags & HEADER_HAS_LOCAL);
+        Timestamp latest_ts = participant_latest_ts(call->participant, has_own);
+
         call->header.read_ts = MAX(call->header.read_ts, latest_ts);
     }
     bytes_put_u64(call->reply, call->header.read_ts);
@@ -130,7 +132,7 @@ done:
 
 Status reads_serve_latest(Ctx *ctx, Served *call)
 {
-    bytes_put_u64(call->reply, participant_latest_ts(call->participant));
+    bytes_put_u64(call->reply, participant_latest_ts(call->participant, false));
     return participant_await_installed(ctx, call->participant, 0, NULL, 0);
 }
 

@@ -320,7 +320,7 @@ static Status lock_sharded(Ctx *ctx, Scope *scope, Txn *txn, const RowRequest *r
     Snapshot outer;
     Str row;
 
-    if (st != STATUS_RETRY || txn->remote.is_delegated)
+    if (st != STATUS_RETRY || (txn->remote.is_delegated && !txn->remote.runs_routines))
         return st;
     const Snapshot *newest = txn_consequence_begin(txn, false, &outer);
     st = lock_as_read(ctx, txn, request, out);

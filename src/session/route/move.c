@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A transaction whose first statement moves starts over, so it takes along only the session's
+// state. A later statement can move only to the leader, which adopts the transaction. See move.h.
+#include "session/route/move.h"
+
+#include "session/audit/audit.h"
+#include "session/route/delegation.h"
+#include "session/session_replay.h"
+
+void move_note_start(Session *session)
+{
+    session->routing.is_first = txn_is_untouched(session->txn) && !replay_is_repeating(session);
+    session->routing.needs_leader = false;
+}
+
+static bool may_steer(const Session *session, const Run *run)
+{
+    const Routing *routing = &session->routing;
+
+    return routing->is_first && routing->context.may_steer && routing->context.can_rewind &&
+           !routing->wants_leader && !replay_is_repeating(session) && !run->declared &&
+           !(run->prepared && run->prepared->from_sql) &&
+           settings_bool(session->settings, SETTING_ROUTE_TRANSACTIONS) &&
+           delegation_suits_session(session) && !route_has_named_portals(session) &&
+           !session_is_bound(session);
+}
+
+void move_offer(Session *session, const Run *run, const PlannedStatement *plan)
+{
+    bool is_worth = !plan || plan->runs_routines || (plan->is_small && !plan->is_short);
+
+    txn_offer_route(session->txn, is_worth && may_steer(session, run) &&
+                                      (session_coordinates(session) ||
+                                       (session->routing.context.is_leader &&
+                                        (!plan || delegation_suits_plan(session, plan)))));
+}
+
+bool move_is_possible(const Session *session)
+{
+    return session->txn && (txn_is_delegated(session->txn) || txn_offers_route(session->txn));
+}
+
+Status move_to_leader(Session *session, Ctx *ctx)
+{
+    if (!move_is_possible(session))
+        return OK;
+    session->routing.needs_leader = true;
+    txn_offer_route(session->txn, false);
+    return session_coordinates(session) ? txn_move(ctx, session->txn, 0) : OK;
+}
+
+bool move_take(Session *session)
+{
+    Routing *routing = &session->routing;
+    const Request *request = &session->request;
+
+    if (session->ctx.error.status != STATUS_MOVE || !routing->context.can_rewind ||
+        request->run.rows_sent || route_has_named_portals(session))
+        return false;
+    error_clear(&session->ctx);
+    session_audit_retract(session);
+    routing->node = txn_move_target(session->txn);
+    routing->wants_leader = routing->node == 0;
+    routing->verdict = routing->wants_leader ? ROUTE_LEADER : ROUTE_NODE;
+    routing->resume_at = request->kind == REQUEST_QUERY ? request->at : 0;
+    if (routing->is_first) {
+        txn_start_over(session->txn);
+        routing->has_led = false;
+    }
+    activity_rest(session);
+    return true;
+}

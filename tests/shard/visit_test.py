@@ -1,0 +1,209 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Transactions that run on the node that leads their rows, whichever node the client is connected to.
+
+    tests/shard/visit_test.py PROGRAM [TEST...]"""
+
+import contextlib
+import itertools
+
+from sharded import BACKGROUND, ShardedServer, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
+
+LEVELS = ("READ COMMITTED", "REPEATABLE READ")
+
+
+class Table:
+    """A new table with rows on every node. `key[node]` is a key that the node leads."""
+
+    def __init__(self, server, name):
+        self.name = name
+        self.nodes = {node.id(): node for node in server.cluster.roles()}
+        self.home, self.first, self.second = self.nodes
+        with self.nodes[self.home].connect() as client:
+            client.rows(f"CREATE TABLE {name} (k int PRIMARY KEY, v int DEFAULT 0) WITH (shards = 3)")
+            server.cluster.await_shards()
+            wait_for(lambda: client.value("SELECT count(DISTINCT leader) FROM dbaspot.shards "
+                                          f"WHERE table_name = '{name}'") == "3", "a shard on every node")
+            self.key = {node: keys[0] for node, keys in keys_by_leader(client, name, 16).items()}
+        for node, target in itertools.product(self.nodes, repeat=2):
+            with self.visit(node, target):
+                pass
+
+    def where(self, node):
+        return f"WHERE k = {self.key[node]}"
+
+    def touch(self, node):
+        return f"UPDATE {self.name} SET v = v + 1 {self.where(node)} RETURNING dbaspot_cluster_node()"
+
+    def value(self, node):
+        return int(self.nodes[self.home].rows(f"SELECT v FROM {self.name} {self.where(node)}")[0][0])
+
+    @contextlib.contextmanager
+    def visit(self, node, target, level=LEVELS[0], setup="SELECT"):
+        """A client of `node` in a transaction that has updated a row of `target`, and runs there."""
+        with self.nodes[node].connect() as client:
+            client.rows(setup)
+
+            def attempt():
+                client.rows(f"BEGIN ISOLATION LEVEL {level}")
+                return client.value(self.touch(target)) == target or client.rows("ROLLBACK")
+            wait_for(attempt, f"a visit of node {node} to node {target}")
+            yield client
+            client.rows("ROLLBACK")
+
+
+def extended(client, text, *values, name=""):
+    client.send(wire.parse(text, name), wire.bind([str(v).encode() for v in values], statement=name),
+                wire.describe("P"), wire.execute(), wire.SYNC)
+    return client.until_ready()
+
+
+def first_value(answer):
+    return next(m for m in answer if m.kind == "D").columns()[0].decode()
+
+
+def test_a_transaction_runs_where_its_first_row_is(server):
+    table = Table(server, "visited")
+    update = "UPDATE visited SET v = v + 1 WHERE k = $1 RETURNING dbaspot_cluster_node()"
+    for (node, target), level in itertools.product(itertools.product(table.nodes, repeat=2), LEVELS):
+        before = table.value(target)
+        with table.visit(node, target, level) as client:
+            for other in table.nodes:
+                expect_equal(client.value(table.touch(other)), target)
+            client.rows(f"ROLLBACK; BEGIN ISOLATION LEVEL {level}")
+            answer = extended(client, update, table.key[target], name="s")
+            expect_equal((wire.kinds(answer), first_value(answer)), ("12TDCZ", target))
+            client.rows("COMMIT")
+            client.send(*[wire.bind([b"%d" % table.key[target]], statement="s"), wire.execute()] * 2, wire.SYNC)
+            expect_equal(wire.kinds(client.until_ready()), "2DC2DCZ")
+        expect_equal(table.value(target), before + 3)
+    with table.nodes[table.first].connect() as client:
+        client.rows("SET dbaspot.route_transactions = off; BEGIN")
+        expect_equal(client.value(table.touch(table.second)), table.first)
+
+
+def test_the_session_goes_along(server):
+    table = Table(server, "carried")
+    table.nodes[table.home].rows("CREATE ROLE guest; GRANT SELECT, UPDATE ON carried TO guest;"
+                                 "ALTER TABLE carried ENABLE ROW LEVEL SECURITY;"
+                                 "CREATE POLICY own ON carried USING (k = current_setting('app.k')::int)")
+    setup = f"SET ROLE guest; SET app.k = {table.key[table.second]}; PREPARE p AS SELECT count(*) FROM carried"
+    for node in (table.home, table.first):
+        with table.visit(node, table.second, setup=setup) as client:
+            expect_equal(client.rows("SELECT current_user, pg_backend_pid()"), [["guest", str(client.pid)]])
+            client.rows("SET app.kept = 1; SET LOCAL app.dropped = 1; COMMIT")
+            expect_equal(client.rows("SELECT current_setting('app.kept'), current_setting('app.dropped')"), [["1", ""]])
+            expect_equal(client.value("EXECUTE p"), "1")
+            expect_equal(client.rows(table.touch(table.first)), [])
+            expect_error(client, f"DELETE FROM carried {table.where(table.second)}", "42501")
+
+
+def test_routines_triggers_and_savepoints_stay(server):
+    table = Table(server, "routine")
+    table.nodes[table.home].rows("""
+        CREATE TABLE journal (k int, id serial, node int, PRIMARY KEY (k, id)) WITH (shard_key = 'k', shards = 3);
+        CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS
+          'BEGIN INSERT INTO journal (k, node) VALUES (NEW.k, dbaspot_cluster_node()); RETURN NEW; END';
+        CREATE TRIGGER note AFTER UPDATE ON routine FOR EACH ROW EXECUTE FUNCTION note();
+        CREATE FUNCTION bump(key int) RETURNS int LANGUAGE plpgsql AS $$
+          BEGIN
+            UPDATE routine SET v = v + 1 WHERE k = key;
+            BEGIN
+              UPDATE routine SET v = v + 100 WHERE k = key;
+              INSERT INTO routine VALUES (key);
+            EXCEPTION WHEN unique_violation THEN NULL;
+            END;
+            RETURN dbaspot_cluster_node();
+          END $$""")
+    for node, target, level in itertools.product(table.nodes, (table.first, table.second), LEVELS):
+        before = table.value(target)
+        with table.visit(node, target, level) as client:
+            client.rows(f"SAVEPOINT s; DELETE FROM routine {table.where(target)}")
+            expect_error(client, "SELECT 1 / 0", "22012")
+            client.rows("ROLLBACK TO s")
+            expect_equal(client.value(f"SELECT bump({table.key[target]})"), target)
+            client.rows("COMMIT")
+            expect_equal(client.value(f"SELECT bump({table.key[target]})"), target)
+            expect_equal(client.rows(f"DELETE FROM journal {table.where(target)} RETURNING node"), [[target]] * 3)
+        expect_equal(table.value(target), before + 3)
+
+
+def test_a_visit_continues_on_the_leader(server):
+    table = Table(server, "returned")
+    table.nodes[table.home].rows("""
+        SET dbaspot.shard_new_tables = off; CREATE TABLE plain (k int);
+        CREATE FUNCTION halfway(key int) RETURNS void LANGUAGE plpgsql AS
+          'BEGIN UPDATE returned SET v = v + 1 WHERE k = key; RAISE NOTICE ''once''; INSERT INTO plain VALUES (1); END'""")
+    target = table.second
+    for node, level, run in itertools.product(table.nodes, LEVELS, (wire.Client.run, extended)):
+        before, other = table.value(target), table.value(table.first)
+        with table.visit(node, target, level) as client:
+            client.rows(f"SAVEPOINT s; SET LOCAL work_mem = '77MB'; {table.touch(target)}; SAVEPOINT t")
+            table.nodes[table.first].rows(table.touch(table.first))
+            answer = run(client, f"SELECT halfway({table.key[target]})")
+            
+            expect_equal([m.kind for m in answer if m.kind in "2DEN"], [*"2" * (run is extended), "N", "D"])
+            expect_equal(client.rows(f"SELECT v, dbaspot_cluster_node() FROM returned {table.where(target)}"),
+                         [[str(before + 3), table.home]])
+            expect_equal(client.value(f"SELECT v FROM returned {table.where(table.first)}"),
+                         str(other + (level == "READ COMMITTED")))
+            expect_equal(client.value("ROLLBACK TO t; SHOW work_mem"), "77MB")
+            expect(client.value("ROLLBACK TO s; SHOW work_mem") != "77MB", "the setting outlives its savepoint")
+            client.rows("INSERT INTO plain VALUES (2); COMMIT")
+        expect_equal(table.value(target), before + 1)
+    expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "12"]])
+
+
+def test_a_snapshot_spans_the_sets(server):
+    table = Table(server, "repeated")
+    for node, target in itertools.product(table.nodes, repeat=2):
+        others = [other for other in table.nodes if other != target]
+        before = [[str(table.value(other))] for other in others]
+        with table.visit(node, target, "REPEATABLE READ") as client:
+            for other in others:
+                table.nodes[other].rows(table.touch(other))
+            expect_equal(client.rows(";".join(f"SELECT v FROM repeated {table.where(o)}" for o in others)), before)
+            expect_error(client, table.touch(others[0]), "40001")
+
+
+def test_a_slow_client_delays_nobody(server):
+    table = Table(server, "streamed")
+    count, width = 3000, 10000
+    with table.visit(table.first, table.second) as slow, contextlib.ExitStack() as stack:
+        slow.send(wire.query(f"SELECT repeat('x', {width}), dbaspot_cluster_node() FROM generate_series(1, {count})"))
+        others = [stack.enter_context(table.nodes[table.first].connect()) for _ in range(8)]  # on every event loop
+        for client in others * 3:
+            expect_equal(client.value(f"SELECT k FROM streamed {table.where(table.second)}"), str(table.key[table.second]))
+            client.rows("SELECT FROM dbaspot.shards")
+        expect_equal(table.nodes[table.home].rows(f"SELECT state FROM pg_stat_activity WHERE pid = {slow.pid}"), [["active"]])
+        expect_equal([m.columns() for m in slow.until_ready() if m.kind == "D"], [[b"x" * width, table.second.encode()]] * count)
+
+
+def test_a_visit_can_be_ended(server):
+    table = Table(server, "ended")
+    lock = f"SELECT FROM ended {table.where(table.second)} FOR UPDATE"
+    for node in (table.home, table.first):
+        with table.visit(node, table.second) as holder, table.nodes[node].connect() as waiter:
+            waiting = BACKGROUND.submit(waiter.run, lock)
+            wait_for(lambda h=holder, w=waiter: table.nodes[table.home].rows(f"SELECT pg_blocking_pids({w.pid})")
+                     == [[f"{{{h.pid}}}"]], "the wait")
+            wire.cancel(table.nodes[node], waiter)
+            expect_equal(wire.error_of(waiting.result()), "57014")
+        with contextlib.suppress(OSError), table.visit(node, table.second) as client:
+            client.close()
+        table.nodes[table.home].rows(lock)
+
+
+def test_a_visited_node_fails(server):
+    table = Table(server, "lost")
+    before = table.value(table.second)
+    with table.visit(table.first, table.second, setup="SET app.kept = 1") as client:
+        server.cluster.restart(table.nodes[table.second])
+        expect_error(client, "COMMIT", "40001")
+        client.rows(table.touch(table.second))
+        expect_equal(client.value("SHOW app.kept"), "1")
+    expect_equal(table.value(table.second), before + 1)
+
+
+if __name__ == "__main__":
+    wire.main(ShardedServer)
