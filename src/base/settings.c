@@ -25,6 +25,7 @@ typedef struct CustomSetting {
 struct Settings {
     SettingValue values[SETTINGS_COUNT];
     CustomSetting *custom;
+    bool was_set[SETTINGS_COUNT]; /* otherwise it has the initial value */
 };
 
 static const SettingInfo setting_rows[SETTINGS_COUNT] = {
@@ -111,6 +112,7 @@ Settings *settings_new(void)
     for (int id = 0; id < SETTINGS_COUNT; id++) {
         Status st = settings_set(&ctx, settings, (SettingId)id, str_from(setting_rows[id].initial));
         ASSERT(st == OK);
+        settings->was_set[id] = false;
     }
     return settings;
 }
@@ -195,6 +197,8 @@ void settings_reset(Settings *settings, const Settings *from, SettingId id)
 
     mem_free(value->text);
     *value = from->values[id];
+    settings->was_set[id] = from->was_set[id];
+
     if (value->text)
         value->text = mem_strdup(value->text);
 }
@@ -310,6 +314,8 @@ Status settings_set(Ctx *ctx, Settings *settings, SettingId id, Str text)
     }
     mem_free(settings->values[id].text);
     settings->values[id] = value;
+    settings->was_set[id] = true;
+
 done:
     return st;
 }
@@ -385,7 +391,9 @@ void settings_encode(StrBuf *out, const Settings *settings, const Settings *base
     Scope *scope = NULL;
 
     for (int id = 0; id < SETTINGS_COUNT; id++) {
-        if (setting_rows[id].context != SETTING_CONTEXT_SESSION ||
+        if ((base && !settings->was_set[id] && !base->was_set[id]) ||
+            setting_rows[id].context != SETTING_CONTEXT_SESSION ||
+
             (base && same_value(&settings->values[id], &base->values[id])))
             continue;
         scope = scope ? scope : scope_open(NULL, "settings");

@@ -350,24 +350,37 @@ static Status fail_connection(Ctx *ctx, const Tls *tls)
                        verdict == X509_V_OK ? "" : X509_verify_cert_error_string(verdict));
 }
 
+/* Saves the read that would only find that out. */
+static bool is_drained(const Tls *tls)
+{
+    return BIO_ctrl_pending(tls->received) == 0 && !SSL_has_pending(tls->ssl);
+}
+
+/* Clearing the thread's queue takes much longer than looking at it. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error())
+        ERR_clear_error();
+}
+
 Status tls_receive(Ctx *ctx, Tls *tls, Str received, StrBuf *plain, StrBuf *sealed)
 {
     Status st = OK;
-    int got = 1;
+    int got;
 
     ASSERT(received.len <= INT_MAX);
-    ERR_clear_error();
+    forget_errors();
     int taken = received.len ? BIO_write(tls->received, received.ptr, (int)received.len) : 0;
     ASSERT(taken == (int)received.len);
-    while (got > 0) { /* the first reads do the handshake */
+    do { /* the first reads do the handshake */
         got = SSL_read(tls->ssl, strbuf_reserve(plain, PIECE_BYTES), (int)PIECE_BYTES);
         if (got > 0)
             plain->len += (size_t)got;
-    }
-    if (!wants_more(tls, got))
+    } while (got > 0 && !is_drained(tls));
+    if (got <= 0 && !wants_more(tls, got))
         st = fail_connection(ctx, tls);
     take_sealed(tls, sealed);
-    ERR_clear_error();
+    forget_errors();
     return st;
 }
 
@@ -397,7 +410,7 @@ void tls_send(Tls *tls, Str plain, StrBuf *sealed)
         count_record(tls);
         take_sealed(tls, sealed);
     }
-    ERR_clear_error();
+    forget_errors();
 }
 
 void tls_end(Tls *tls, StrBuf *sealed)
