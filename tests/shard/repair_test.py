@@ -149,6 +149,7 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         said = fail(cluster, "partial", "backup", first.url, "--to", archive)
         expect("postgres.public.t." in said and "fresh" not in said, said)
         succeed(cluster, "backup", first.url, "--to", archive, "--allow-partial")
+                expect_equal(succeed(cluster, "backup", "list", archive).count("partial"), 2)
         outage = first.rows("SELECT clock_timestamp()")[0][0]
         expect("removed 0 backups" in succeed(cluster, "backup", "prune", archive, "--keep", "2"), "the only whole backup")
         count, said = restored_count(cluster, archive, "plain")
@@ -175,6 +176,26 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         succeed(cluster, "backup", first.url, "--to", archive)
         expect_equal(restored_count(cluster, archive, "t")[0], 400)
         succeed(cluster, "backup", "verify", archive)
+
+
+def test_a_repair_passes_over_empty_sets(program):
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1", "--cluster-timeout", "5s")) as cluster:
+        first = cluster.add()
+        _, *lost = (cluster.add("--region", "data") for _ in range(3))
+        cluster.settle(voters=1)
+        first.rows("SELECT pg_create_logical_replication_slot('keeps_empty_sets', 'pgoutput')")
+        first.rows(TABLE.format("t", "regions = 'data'") + ";" + TABLE.format("single", "regions = 'data', replicas = 1"))
+        cluster.await_health()
+        for node in lost:
+            node.kill()
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "5")
+        fail(cluster, "no live node has a replica", "cluster", "repair", first.url, "--force", "--from", "replica")
+        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "5")
+        first.rows("DROP TABLE single")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE has_shards", "3")
+        said = succeed(cluster, "cluster", "repair", first.url, "--force", "--from", "replica")
+        expect("holds no shards and is left as it is" in said, said)
+        expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["300", "0"]])
 
 
 def test_a_survivor_that_is_behind(program):

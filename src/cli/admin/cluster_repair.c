@@ -20,6 +20,8 @@ typedef struct LostSet {
     const char *id, *replicas, *survivor, *survivor_commit;
     const char *archive_reach, *backup_reach; /* empty: it has no backup; NULL: not known */
     const char *source;                       /* NULL: the operator must choose */
+    bool has_shards;
+
 } LostSet;
 
 typedef ARRAY(LostSet) LostSets;
@@ -74,8 +76,8 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
         ctx, client,
         scope_printf(
             scope,
-            "SELECT id, array_to_string(replicas, ', '), survivor, survivor_last_commit FROM "
-            "dbaspot.sets WHERE id = coalesce(%s, id) "
+            "SELECT id, array_to_string(replicas, ', '), survivor, survivor_last_commit, "
+            "has_shards FROM dbaspot.sets WHERE id = coalesce(%s, id) "
             "AND (state = 'unavailable' OR state = 'repairing' AND leader IS NULL) ORDER BY id",
             arguments->id ? arguments->id : "NULL")));
     for (int row = 0; row < pg_client_rows_count(client); row++) {
@@ -85,7 +87,8 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
                        scope_strdup(scope, pg_client_value(client, row, 3)),
                        NULL,
                        NULL,
-                       arguments->from};
+                       arguments->from,
+                       pg_client_value(client, row, 4)[0] == 't'};
 
         array_push(scope, out, set);
     }
@@ -163,6 +166,47 @@ done:
     return st;
 }
 
+static bool is_known_empty(const char *reach)
+{
+    return reach && !reach[0];
+}
+
+/* Why the set's source cannot be used, to be followed by "set N"; NULL: it can, as far as is known.
+ */
+static const char *find_obstacle(const LostSet *set)
+{
+    if (!set->source)
+        return "there is no surviving replica and no log archive of";
+    if (strcmp(set->source, "replica") == 0 && !set->survivor[0])
+        return "no live node has a replica of";
+    if (strcmp(set->source, "backup") == 0 &&
+        is_known_empty(set->backup_reach ? set->backup_reach : set->archive_reach))
+        return "that location has no backup of";
+    return NULL;
+}
+
+/* Before any set is changed. One without shards is left out if it has no source, unless it was
+   named: it is retired by itself. */
+static Status check_sources(Ctx *ctx, const ClusterArguments *arguments, LostSets *sets)
+{
+    uint32_t kept = 0;
+
+    for (const LostSet *set = sets->data; set < sets->data + sets->count; set++) {
+        const char *obstacle = find_obstacle(set);
+
+        if (!obstacle)
+            sets->data[kept++] = *set;
+        else if (set->has_shards || arguments->id)
+            return error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                               "%s set %s: give its id, and another source with --from or --backup",
+                               obstacle, set->id);
+        else if (!arguments->json)
+            printf("Set %s holds no shards and is left as it is.\n", set->id);
+    }
+    sets->count = kept;
+    return OK;
+}
+
 static Status await_repairs(Ctx *ctx, Scope *scope, PgClient *client, const LostSets *sets)
 {
     Status st = OK;
@@ -238,15 +282,11 @@ Status cluster_run_repair(Ctx *ctx, Scope *scope, PgClient *client,
     else if (!arguments->json && !arguments->force)
         puts("Nothing was changed. If those nodes cannot return, repeat the command with --force.\n"
              "A transaction that also wrote to other sets may then survive in part.");
+    if (arguments->force)
+        TRY(check_sources(ctx, arguments, &sets));
     if (!arguments->force || sets.count == 0)
         goto done;
-    for (uint32_t i = 0; i < sets.count; i++) {
-        if (!sets.data[i].source)
-            FAIL(
-                ctx, E_NOT_IN_PREREQUISITE_STATE,
-                "set %s has no surviving replica: give its id, and --from backup or --from nothing",
-                sets.data[i].id);
-    }
+
     TRY(pg_client_execute(
         ctx, client,
         "SELECT coalesce(max(time), '-infinity') FROM dbaspot.events WHERE kind = 'repair'"));

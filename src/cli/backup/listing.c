@@ -4,13 +4,14 @@
 // the repository. See command.h.
 #include "backup/archive.h"
 #include "backup/commit_time.h"
+#include "backup/parts.h"
 #include "cli/backup/command.h"
 #include "os/kms/kms.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-static void print_backup(const char *id, const BackupManifest *manifest, bool json)
+static void print_backup(const char *id, const BackupManifest *manifest, bool is_partial, bool json)
 {
     const Checkpoint *checkpoint = &manifest->checkpoint;
     uint64_t timeline = timeline_current(&manifest->history)->id;
@@ -18,13 +19,16 @@ static void print_backup(const char *id, const BackupManifest *manifest, bool js
 
     if (json)
         printf("\n  {\"id\": \"%s\", \"timeline\": \"%016" PRIx64 "\", \"last_commit\": \"%s\", "
-               "\"bytes\": %" PRIu64 ", \"written_bytes\": %" PRIu64 ", \"encrypted\": %s}",
+               "\"bytes\": %" PRIu64 ", \"written_bytes\": %" PRIu64
+               ", \"encrypted\": %s, \"partial\": %s}",
                id, timeline, commit_time_text(checkpoint->end_ts).text, checkpoint->bytes,
-               manifest->written_bytes, encrypted ? "true" : "false");
+               manifest->written_bytes, encrypted ? "true" : "false",
+               is_partial ? "true" : "false");
     else
-        printf("%s  %016" PRIx64 "  %s  %10s  %10s%s\n", id, timeline,
+        printf("%s  %016" PRIx64 "  %s  %10s  %10s%s%s\n", id, timeline,
                commit_time_text(checkpoint->end_ts).text, size_text(checkpoint->bytes).text,
-               size_text(manifest->written_bytes).text, encrypted ? "  encrypted" : "");
+               size_text(manifest->written_bytes).text, encrypted ? "  encrypted" : "",
+               is_partial ? "  partial" : "");
 }
 
 /* Adjacent segments of one timeline are shown as one range. */
@@ -63,6 +67,8 @@ Status backup_print_list(Ctx *ctx, BackupCommand *command)
     Scope *scope = scope_open(command->scope, "manifest");
     BackupManifest manifest;
     uint32_t printed = 0;
+    bool is_partial;
+
     Archive archive;
     StoreNames ids;
     Ctx damage = {0};
@@ -81,8 +87,9 @@ Status backup_print_list(Ctx *ctx, BackupCommand *command)
             error_adopt(&damage, ctx);
             continue;
         }
+        TRY(parts_is_partial(ctx, command->repository, manifest.checkpoint.end_ts, &is_partial));
         fputs(command->json && printed++ ? "," : "", stdout);
-        print_backup(ids.data[i], &manifest, command->json);
+        print_backup(ids.data[i], &manifest, is_partial, command->json);
     }
     fputs(command->json ? "],\n \"log\": [" : "", stdout);
     print_ranges(command, &archive);
