@@ -40,6 +40,8 @@ typedef struct Peer {
     /* From its reports, in the home group. */
     _Atomic bool is_deaf; /* it does not hear this node */
     bool is_unfit;
+    uint32_t cuts_count; /* live members that it cannot reach */
+
     _Atomic bool is_report_current; /* it has not reconnected since */
     int64_t clock_offset_us;        /* 0: not known; changed under shared.mutex, as is `report` */
     StrBuf report;
@@ -93,6 +95,7 @@ typedef struct Leadership {
     uint32_t campaigns_left;
     int64_t stagger_ns;       /* its place in the order of early candidates */
     int64_t retire_ns;        /* a node that stops waits no longer for a successor */
+    uint32_t cut_ticks;       /* for how long another voter has reached more members */
     uint64_t past_commits[2]; /* commit indexes an election timeout apart, the older first */
     StrBuf deferred_vote;     /* a request that waits for the lease promise to end */
 } Leadership;
@@ -240,6 +243,8 @@ Status peers_check_welcome(Ctx *ctx, const Frame *frame);
 /* report.c */
 void reports_tick(Cluster *cluster);
 void reports_send(Cluster *cluster, Peer *peer);
+/* The live members that this node cannot reach. */
+uint32_t reports_count_cuts(Cluster *cluster);
 void reports_send_all(Cluster *cluster);
 /* For every frame from the peer. */
 void reports_note_frame(Cluster *cluster, Peer *from);

@@ -12,6 +12,8 @@
 #define CAMPAIGNS_MAX    3u
 /* Raft itself waits for a random time of ELECTION_TICKS to twice that. */
 #define SILENT_TICKS_MAX 8u
+/* The others' reports need this long to show that a silent node is silent for them too. */
+#define CUT_TICKS_MAX    ELECTION_TICKS
 
 void leadership_transfer(Cluster *cluster, NodeId to)
 {
@@ -110,6 +112,33 @@ void leadership_note_absent(Cluster *cluster, NodeId id)
     leadership->campaigns_left = CAMPAIGNS_MAX;
 }
 
+/* The home leader serves the clients of all nodes and calls all sets, so it should reach every
+   node. Each such transfer leaves fewer cuts, so they end. */
+static void avoid_cuts(Cluster *cluster)
+{
+    const ClusterShared *shared = &cluster->shared;
+    Leadership *leadership = &cluster->leadership;
+    uint32_t fewest = leadership->term ? reports_count_cuts(cluster) : 0;
+    NodeId best = 0;
+
+    for (uint32_t i = 0; i < shared->members.count; i++) {
+        const Member *member = &shared->members.members[i];
+        const Peer *peer = peers_find(cluster, member->id);
+
+        if (peer && peer->cuts_count < fewest && member->is_voter &&
+            placement_is_eligible(member) && shared->health[i] == HEALTH_GOOD) {
+            fewest = peer->cuts_count;
+            best = member->id;
+        }
+    }
+    leadership->cut_ticks = best ? leadership->cut_ticks + 1 : 0;
+    if (leadership->cut_ticks > CUT_TICKS_MAX) {
+        leadership->cut_ticks = 0;
+        cluster_log(cluster, "node %u reaches nodes that this one cannot", best);
+        leadership_transfer(cluster, best);
+    }
+}
+
 /* A set's leader whose node is still heard in the home group is more likely busy than gone. */
 void leadership_tick(Cluster *cluster)
 {
@@ -124,6 +153,8 @@ void leadership_tick(Cluster *cluster)
     }
     if (is_silent)
         leadership_note_absent(cluster, leader->id);
+    if (!cluster->home)
+        avoid_cuts(cluster);
 }
 
 void leadership_advance(Cluster *cluster)

@@ -17,6 +17,11 @@ static bool hears(const Peer *peer)
     return peer->silent_ticks < 2 * ELECTION_TICKS;
 }
 
+static bool is_cut_off(const Peer *peer)
+{
+    return peer && (peer->is_cut_off || peer->is_deaf || !hears(peer));
+}
+
 static int64_t boot_us(void)
 {
     return clock_boot_ns() / 1000;
@@ -58,7 +63,19 @@ static void agree_on_time(Cluster *cluster)
 
 // --- the Raft thread ----------------------------------------------------------------------------
 
+uint32_t reports_count_cuts(Cluster *cluster)
+{
+    const ClusterShared *shared = &cluster->shared;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < shared->members.count; i++)
+        count += shared->health[i] >= HEALTH_BEHIND &&
+                 is_cut_off(peers_find(cluster, shared->members.members[i].id));
+    return count;
+}
+
 void reports_send(Cluster *cluster, Peer *peer)
+
 {
     StrBuf *out = cluster->home ? NULL : peers_output(cluster, peer->id, LINK_CONTROL);
 
@@ -68,6 +85,8 @@ void reports_send(Cluster *cluster, Peer *peer)
     bytes_put_u8(out, hears(peer));
     bytes_put_u64(out, (uint64_t)clock_wall_us());
     bytes_put_u8(out, cluster->is_unfit);
+    bytes_put_u8(out, (uint8_t)reports_count_cuts(cluster));
+
     mutex_lock(&cluster->shared.mutex);
     strbuf_append_str(out, strbuf_str(&cluster->shared.report));
     mutex_unlock(&cluster->shared.mutex);
@@ -97,6 +116,8 @@ void reports_receive(Cluster *cluster, Peer *from, ByteReader *payload)
     from->is_deaf = !bytes_take_u8(payload);
     uint64_t wall_us = bytes_take_u64(payload);
     from->is_unfit = bytes_take_u8(payload);
+    from->cuts_count = bytes_take_u8(payload);
+
     payload->bad |= wall_us > (TIMESTAMP_MAX >> TIMESTAMP_COUNTER_BITS) || cluster->home;
     if (payload->bad)
         return;
@@ -134,10 +155,9 @@ void reports_tick(Cluster *cluster)
 bool cluster_is_reachable(Cluster *cluster, NodeId id)
 {
     mutex_lock(&cluster->shared.mutex);
-    const Peer *peer = peers_find(cluster, id);
-    bool is_cut_off = peer && (peer->is_cut_off || peer->is_deaf || !hears(peer));
+    bool is_cut = is_cut_off(peers_find(cluster, id));
     mutex_unlock(&cluster->shared.mutex);
-    return !is_cut_off && cluster_is_live(cluster, id);
+    return !is_cut && cluster_is_live(cluster, id);
 }
 
 static void describe_locked(Cluster *group, GroupState *out)

@@ -917,7 +917,7 @@ static SessionStep step_request(Session *session, bool on_pool)
         if (replay_run(session) != OK)
             session->request.kind = REQUEST_LOST;
     }
-        /* A follower passes a query on, together with the transaction. */
+    /* A follower passes a query on, together with the transaction. */
     if (UNLIKELY(session->routing.has_arrived) &&
         (session->routing.context.is_leader || session->request.kind != REQUEST_QUERY) &&
         session_txn_adopt(session) != OK)

@@ -29,8 +29,9 @@ typedef enum FrameKind {
     FRAME_SNAPSHOT_END = 12,  /* LogPoint, MemberTable */
     FRAME_CANCEL = 13,        /* pid and secret of a relayed session */
     FRAME_SET_HELLO = 14,     /* the id of a set, then a FRAME_HELLO for its Raft group */
-    FRAME_REPORT =
-        15, /* whether the sender hears the receiver, its clock, whether it is unfit, its report */
+    /* Whether the sender hears the receiver, its clock, whether it is unfit, how many live members
+   it cannot reach, and its report. */
+    FRAME_REPORT = 15,
     FRAME_SESSION = 16, /* about one of the sessions that share the link (server/route/trunk.c) */
 } FrameKind;
 

@@ -360,7 +360,7 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     RemoteTxn *departed = session->txn ? put_transaction(out, session) : NULL;
     session_audit_export(session, out);
     routing->resume_at = 0;
-        session_txn_abort(session);
+    session_txn_abort(session);
     activity_rest(session);
     routing->departed = departed;
 }

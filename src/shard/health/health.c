@@ -65,7 +65,7 @@ uint64_t health_lag(const Standing *standing, NodeId id, SetId set)
         return 0;
     if (!is_of_present_incarnation(standing, own))
         own = NULL;
-    if (seat && group->leader && group->view->is_leading && (!own || own->has_caught_up))
+    if (seat && group->leader && group->is_heard && (!own || own->has_caught_up))
         return seat->lag;
     return group->last_index - MIN(group->last_index, own ? own->applied_index : 0);
 }
@@ -75,6 +75,18 @@ int64_t health_unfit_ms(const Standing *standing, NodeId id)
     const NodeStanding *node = health_node(standing, id);
 
     return node && node->received.is_current ? node->report.unfit_ms : 0;
+}
+
+static bool reports_cut(const Standing *standing, NodeId id, NodeId from)
+{
+    const NodeStanding *node = health_node(standing, id);
+
+    return node && node->received.is_current && node_set_has(&node->report.cut_off, from);
+}
+
+bool health_is_cut(const Standing *standing, NodeId one, NodeId other)
+{
+    return reports_cut(standing, one, other) || reports_cut(standing, other, one);
 }
 
 bool health_may_have_standby(const Standing *standing)
@@ -148,7 +160,10 @@ static void add_voter(const Standing *standing, SetId set, const SeatState *seat
     out->voters.ids[out->voters.count++] = seat->node;
     if (is_up)
         out->up.ids[out->up.count++] = seat->node;
-    if (is_up && out->leader && (!is_led || seat->health == HEALTH_GOOD) &&
+    if (is_up && out->leader &&
+        (is_led ? seat->health == HEALTH_GOOD
+                : !health_is_cut(standing, seat->node, out->leader)) &&
+
         (own ? own->has_caught_up : is_unheard))
         out->healthy.ids[out->healthy.count++] = seat->node;
 }
@@ -179,6 +194,7 @@ static void assess_group(const Standing *standing, SetId set, GroupStanding *out
     const NodeList *wanted = &standing->facts.table.sets[set].members;
     bool is_led = choose_view(standing, set, out);
 
+    out->is_heard = is_led;
     out->is_used = set == 0 || standing->facts.is_used[set];
     if (!is_led)
         out->leader = find_unheard_leader(standing, set);

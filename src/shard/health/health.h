@@ -24,8 +24,10 @@ typedef enum GroupCondition {
 
 typedef struct GroupStanding {
     GroupCondition condition;
-    bool is_used;                /* the home group, or a set that has shards */
-    NodeId leader;               /* 0: none */
+    bool is_used;  /* the home group, or a set that has shards */
+    NodeId leader; /* 0: none */
+    bool is_heard; /* this node has its leader's current report */
+
     const GroupState *view;      /* its leader's, or else the newest; NULL: none */
     NodeSet voters, up, healthy; /* each a part of the one before */
     /* The live replica whose log reaches furthest; 0: none. */
@@ -63,6 +65,8 @@ uint64_t health_lag(const Standing *standing, NodeId id, SetId set);
 /* The node's place among the group's members; NULL: it has none. */
 const SeatState *health_seat(const GroupStanding *group, NodeId id);
 int64_t health_unfit_ms(const Standing *standing, NodeId id);
+/* Either node's current report says that it cannot reach the other. */
+bool health_is_cut(const Standing *standing, NodeId one, NodeId other);
 /* A node has a standby's slot, or has not reported. */
 bool health_may_have_standby(const Standing *standing);
 /* Whether those of `nodes` other than `id` are a majority of the group's voters. */

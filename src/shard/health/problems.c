@@ -53,8 +53,13 @@ static void check_links(Finder *finder, const NodeStanding *node)
              node_set_has(&other->report.cut_off, node->id)))
             continue;
         NodeId low = MIN(node->id, other->id), high = MAX(node->id, other->id);
+        NodeId leader = finder->standing->groups[0].leader;
         add(finder, PROBLEM_LINK_CUT, low, high,
             scope_printf(finder->scope, "nodes %u and %u cannot reach each other", low, high));
+        if (leader == low || leader == high)
+            add(finder, PROBLEM_LEADER_CUT_OFF, low + high - leader, 0,
+                scope_printf(finder->scope, "node %u cannot reach the leader, node %u",
+                             low + high - leader, leader));
     }
 }
 
@@ -128,6 +133,22 @@ static int compare_problems(const void *a, const void *b)
            (first->note.subject < second->note.subject);
 }
 
+/* Several shards of a table can have the same trouble. */
+static void drop_repetitions(Problems *found)
+{
+    uint32_t kept = 0;
+
+    for (const Problem *next = found->data; next < found->data + found->count; next++) {
+        const Problem *last = kept ? &found->data[kept - 1] : NULL;
+
+        if (!last || (problem_infos[next->note.kind].flags & IS_ABOUT_SET) ||
+            last->node != next->node || strcmp(last->note.message, next->note.message) != 0 ||
+            !str_equal(str_from(last->note.detail), str_from(next->note.detail)))
+            found->data[kept++] = *next;
+    }
+    found->count = kept;
+}
+
 Problems health_find_problems(const Standing *standing, Scope *scope)
 {
     Finder finder = {.standing = standing, .scope = scope};
@@ -143,7 +164,10 @@ Problems health_find_problems(const Standing *standing, Scope *scope)
         if (set_may_have_rows(&standing->facts.table.sets[id]))
             check_set(&finder, id);
     }
-    if (finder.found.count)
+    if (finder.found.count) {
         qsort(finder.found.data, finder.found.count, sizeof(Problem), compare_problems);
+        drop_repetitions(&finder.found);
+    }
+
     return finder.found;
 }

@@ -15,6 +15,21 @@ static uint64_t lag_in_sets(const Standing *standing, NodeId node)
     return lag;
 }
 
+/* Without `stopped`: the most healthy voters that one of them reaches, itself included. */
+static uint32_t count_remaining(const Standing *standing, const NodeSet *healthy, NodeId stopped)
+{
+    uint32_t most = 0;
+
+    for (const NodeId *one = healthy->ids; one < healthy->ids + healthy->count; one++) {
+        uint32_t count = 0;
+
+        for (uint32_t i = 0; *one != stopped && i < healthy->count; i++)
+            count += healthy->ids[i] != stopped && !health_is_cut(standing, *one, healthy->ids[i]);
+        most = MAX(most, count);
+    }
+    return most;
+}
+
 static const char *find_stop_risk(const Standing *standing, Scope *scope, NodeId node)
 {
     const char *risk = NULL;
@@ -23,13 +38,16 @@ static const char *find_stop_risk(const Standing *standing, Scope *scope, NodeId
         const GroupStanding *group = &standing->groups[id];
         const char *subject = id ? scope_printf(scope, "the shards in set %u", id) : "the cluster";
 
+        uint32_t remaining = count_remaining(standing, &group->healthy, node);
+
         if (!group->is_used || !node_set_has(&group->up, node) ||
-            health_is_majority_without(group, &group->healthy, node))
+            remaining > group->voters.count / 2)
             continue;
-        risk = scope_printf(scope, "%s%s%s would have %u of %u voters live and caught up",
-                            risk ? risk : "", risk ? "; " : "", subject,
-                            group->healthy.count - node_set_has(&group->healthy, node),
-                            group->voters.count);
+        risk = scope_printf(
+            scope, "%s%s%s would have %u of %u voters live%s and caught up", risk ? risk : "",
+            risk ? "; " : "", subject, remaining, group->voters.count,
+            remaining + node_set_has(&group->healthy, node) < group->healthy.count ? ", connected"
+                                                                                   : "");
     }
     return risk;
 }
@@ -41,6 +59,8 @@ static void describe_nodes(const Standing *standing, Scope *scope, ClusterHealth
 
         if (!node)
             continue;
+        if (!standing->groups[0].is_heard) /* this node does not learn of new entries */
+            row->lag = MAX(row->lag, health_lag(standing, row->id, 0));
         row->lag += lag_in_sets(standing, row->id);
         row->disk_available_bytes = node->report.disk.available_bytes;
         row->disk_size_bytes = node->report.disk.total_bytes;
