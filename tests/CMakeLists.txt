@@ -312,7 +312,7 @@ if(TARGET dbaspot)
     test_every_node_serves test_sessions_survive_leader_changes WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "threads/shards" COMMAND tests/shard/tables_test.py $<TARGET_FILE:dbaspot>
     test_lock_waits_span_the_sets test_columns_change_together WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-    add_test(NAME "threads/visits" COMMAND tests/shard/visit_test.py $<TARGET_FILE:dbaspot>
+  add_test(NAME "threads/visits" COMMAND tests/shard/visit_test.py $<TARGET_FILE:dbaspot>
     test_routines_triggers_and_savepoints_stay test_a_visit_continues_on_the_leader
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties(threads/server threads/cluster threads/shards threads/visits PROPERTIES LABELS threads TIMEOUT 300)

@@ -95,7 +95,6 @@ def test_a_transaction_moves_to_the_leader(server):
         leader.rows("SET dbaspot.shard_new_tables = off; CREATE TABLE plain (k int)")
         total = 0
         for text, end in itertools.product(("INSERT INTO plain VALUES (1)", "SAVEPOINT s; DELETE FROM moved; TABLE plain; ROLLBACK TO s",
-
                                             "CREATE INDEX ON moved (v)", "LOCK moved IN SHARE MODE"), ("COMMIT", "ROLLBACK")):
             first.begin()
             first.rows("UPDATE moved SET v = v + 1 WHERE k < 10; UPDATE moved SET v = v + 1 WHERE k = 10")

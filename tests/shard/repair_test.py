@@ -149,7 +149,7 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         said = fail(cluster, "partial", "backup", first.url, "--to", archive)
         expect("postgres.public.t." in said and "fresh" not in said, said)
         succeed(cluster, "backup", first.url, "--to", archive, "--allow-partial")
-                expect_equal(succeed(cluster, "backup", "list", archive).count("partial"), 2)
+        expect_equal(succeed(cluster, "backup", "list", archive).count("partial"), 2)
         outage = first.rows("SELECT clock_timestamp()")[0][0]
         expect("removed 0 backups" in succeed(cluster, "backup", "prune", archive, "--keep", "2"), "the only whole backup")
         count, said = restored_count(cluster, archive, "plain")
@@ -191,7 +191,7 @@ def test_a_repair_passes_over_empty_sets(program):
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "5")
         fail(cluster, "no live node has a replica", "cluster", "repair", first.url, "--force", "--from", "replica")
         expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "5")
-        first.rows("DROP TABLE single")
+        cluster.rows("DROP TABLE IF EXISTS single; SELECT")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE has_shards", "3")
         said = succeed(cluster, "cluster", "repair", first.url, "--force", "--from", "replica")
         expect("holds no shards and is left as it is" in said, said)

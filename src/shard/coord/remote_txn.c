@@ -202,7 +202,7 @@ static bool finish(Ctx *ctx, RemoteTxn *self, RemoteBranch *branch)
     return st == OK;
 }
 
-/* An event loop calls only the sets that this node leads. */
+/* SHARD-14. */
 static Status check_loop(Ctx *ctx, RemoteTxn *self)
 {
     bool is_local = true;
