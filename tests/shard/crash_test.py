@@ -112,6 +112,35 @@ def test_commits_are_atomic(program):
             crash_delegated_commit(cluster, step, False)
 
 
+def test_a_large_commit_is_sent_ahead(program):
+    """Between its prepare and its commit, others commit, take its place in the stream, or lose their leader."""
+    insert = "INSERT INTO t SELECT g, repeat(md5(g::text), 100) FROM generate_series({0} + 1, {0} + {1}) g"
+    with ShardedCluster(program, size=0, flags=(*FLAGS, "--replication-factor", "1")) as cluster:
+        home = cluster.add()
+        for _ in range(3):
+            cluster.add("--region", "data")
+        cluster.settle(voters=1)
+        home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, regions = 'data')")
+        total = 0
+
+        def set_leader():
+            leader = cluster.value("SELECT leader FROM dbaspot.shards")
+            return next(node for node in cluster.nodes if node.id() == leader)
+
+        for number, (others, loses_leader) in enumerate(((1, False), (200, False), (1, True)), 1):
+            cluster.await_health()
+            with cluster.stopped_at(home, "all-prepared", lambda n=number: home.rows(insert.format(10000 * n, 1500))) as large:
+                home.rows(insert.format(10000 * number + 5000, others))
+                expect_equal(home.rows(f"SELECT count(*) FROM t WHERE k > {10000 * number}"), [[str(others)]])
+                if loses_leader:
+                    cluster.restart(set_leader())
+            large.result()
+            total += 1500 + others
+        cluster.await_health()
+        set_leader().kill()
+        expect_equal(cluster.value("SELECT count(*) FROM t WHERE v = repeat(md5(k::text), 100)"), str(total))
+
+
 def test_moves_resume(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         cluster.rows("CREATE TABLE t (k int PRIMARY KEY, v int) WITH (shards = 2);"

@@ -385,7 +385,7 @@ Status branch_serve_commit(Ctx *ctx, Served *call)
     Status st = OK;
     Participant *self = call->participant;
     CommitWindow window = {.floor_ts = bytes_take_u64(&call->body)};
-    Timestamp ts;
+    Timestamp ts = 0;
 
     window.now_ts = bytes_take_u64(&call->body);
     window.limit_ts = bytes_take_u64(&call->body);
@@ -396,8 +396,9 @@ Status branch_serve_commit(Ctx *ctx, Served *call)
     TxnName name = anchor_name(self, call->branch->number);
     TRY(validate(ctx, call));
     shard_failpoint(self->service, "commit-received", &self->is_serving);
-    TRY(participant_write(ctx, self, txn_branch_writes(call->branch->txn), &window,
-                          window.anchor ? &name : NULL, &ts));
+    WriteSet *writes = txn_branch_writes(call->branch->txn);
+    if (!stage_is_worthwhile(writes)) /* otherwise it is prepared, as after its window */
+        TRY(participant_write(ctx, self, writes, &window, window.anchor ? &name : NULL, &ts));
     bytes_put_u64(call->reply, ts);
     if (ts == 0)
         goto done;

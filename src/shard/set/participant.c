@@ -5,6 +5,7 @@
 // the coordinator to decide or postpone the open ones.
 #include "shard/set/participant.h"
 #include "storage/replica/replica.h"
+#include "storage/sharded/shard_storage.h"
 
 #define RETRY_NS (20 * SHARD_MS_NS)
 
@@ -70,6 +71,7 @@ void participant_stop(Participant *self)
         watch_end_locked(self->branches);
         self->branches->is_listed = false;
     }
+    stage_clear_locked(self);
     while (self->order.entries) { /* their rows stay, for the next leader */
         OrderEntry *entry = self->order.entries;
         order_remove(&self->order, entry);
@@ -91,8 +93,12 @@ static Status write_locked(Ctx *ctx, Participant *self, WriteSet *set, Timestamp
         shard_raise(&self->service->local_ts, ts);
         watch_note_locked(self, set);
     }
+    StagedCommit *staged = stage_take_locked(self, set);
+    if (self->writes_much)
+        stage_clear_locked(self);
     mutex_unlock(&self->mutex);
-    Status st = storage_commit_at(ctx, self->node->storage, set, ts, is_lazy);
+    Status st = staged ? storage_commit_staged(ctx, staged, ts)
+                       : storage_commit_at(ctx, self->node->storage, set, ts, is_lazy);
     mutex_lock(&self->mutex);
     self->is_writing = false;
     self->installing_ts = 0;

@@ -25,6 +25,13 @@ typedef struct Prepare {
     int64_t since_ns;
 } Prepare;
 
+/* The prepared transaction whose writes go to the replicas ahead of its commit. */
+typedef struct Stage {
+    const WriteSet *writes;      /* NULL: there is none */
+    struct StagedCommit *commit; /* NULL while they are being sent */
+    _Atomic bool gives_way;
+} Stage;
+
 /* Lives as long as the service; the pointers are valid while it serves. */
 typedef struct Participant {
     ShardService *service;
@@ -45,6 +52,7 @@ typedef struct Participant {
     bool is_writing, is_pushing;
     bool writes_much;        /* an event loop must not wait for the write that is under way */
     Timestamp installing_ts; /* of rows that are being written; 0: none */
+    Stage stage;
     /* One-phase commits, which count only once they are durable. */
     Timestamp recent[RECENT_COMMITS];
     uint64_t recent_count;
@@ -120,6 +128,16 @@ Status prepares_restore(Ctx *ctx, Participant *self);
 Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timestamp *bound_ts);
 void prepares_resolver_main(void *participant);
 void prepare_free(Prepare *prepare);
+
+/* stage.c */
+/* Such writes should be prepared, even if no other set takes part. */
+bool stage_is_worthwhile(const WriteSet *writes);
+/* Before the transaction's prepare is answered. It may do nothing, and cannot fail. */
+void stage_begin(Participant *self, WriteSet *writes);
+/* If these writes are staged, returns their commit to the caller, who must end it; else NULL. */
+struct StagedCommit *stage_take_locked(Participant *self, const WriteSet *writes);
+/* Empties the stage; may release the mutex meanwhile. */
+void stage_clear_locked(Participant *self);
 
 /* push.c. About open blockers of `ts`; releases the mutex meanwhile. False: no answer. */
 bool push_locked(Participant *self, Timestamp ts);

@@ -5,10 +5,12 @@
 // are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
 #include "shard/set/participant.h"
 
-#define FORMAT         1u
-#define ROW_BYTES      ((size_t)200 << 10)
-#define RESOLVE_NS     (100 * SHARD_MS_NS)
-#define COLLECT_ROUNDS 10u
+#define FORMAT               1u
+#define ROW_BYTES            ((size_t)200 << 10)
+/* Other commits queue behind at most so many rows. */
+#define UNCONFIRMED_ROWS_MAX 4u
+#define RESOLVE_NS           (100 * SHARD_MS_NS)
+#define COLLECT_ROUNDS       10u
 
 typedef struct RowKey {
     TxnName name;
@@ -49,6 +51,14 @@ static Status delete_rows(Ctx *ctx, const Prepare *prepare, WriteSet *set)
 
 // --- preparing ----------------------------------------------------------------------------------
 
+static Status await_rows(Ctx *ctx, Participant *self, Timestamp ts)
+{
+    if (storage_wait_durable(ctx, self->node->storage, ts) == OK)
+        return OK;
+    error_clear(ctx);
+    return storage_leader_changed(ctx);
+}
+
 /* A row is the format, whether it is the last one, and a part of the transaction's image. */
 static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp *ts)
 {
@@ -68,6 +78,8 @@ static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp 
                          row_key(prepare, prepare->rows_count++, &key), strbuf_str(&row),
                          TIMESTAMP_MAX));
         TRY(participant_write(ctx, self, set, NULL, NULL, ts));
+        if (prepare->rows_count % UNCONFIRMED_ROWS_MAX == 0)
+            TRY(await_rows(ctx, self, *ts));
     }
     TRY(delete_rows(ctx, prepare, txn_branch_writes(prepare->txn)));
 done:
@@ -84,10 +96,10 @@ Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timesta
 
     shard_failpoint(self->service, "prepare-received", &self->is_serving);
     Status st = log_rows(ctx, self, prepare, &ts);
-    if (st == OK && storage_wait_durable(ctx, self->node->storage, ts) != OK) {
-        error_clear(ctx);
-        st = storage_leader_changed(ctx);
-    }
+    if (st == OK)
+        stage_begin(self, txn_branch_writes(txn));
+    if (st == OK)
+        st = await_rows(ctx, self, ts);
     /* It gets no timestamp before the reply, so until now it has blocked nobody. */
     mutex_lock(&self->mutex);
     prepare->since_ns = clock_mono_ns();
@@ -157,6 +169,8 @@ static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
     Timestamp ts;
 
     order_remove(&self->order, &prepare->entry);
+    if (prepare->txn && self->stage.writes == txn_branch_writes(prepare->txn))
+        stage_clear_locked(self);
     mutex_unlock(&self->mutex);
     Status st = delete_rows(ctx, prepare, set);
     if (st == OK)

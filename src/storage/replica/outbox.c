@@ -20,9 +20,9 @@ struct Outbox {
     OutboxConsumer consumer;
     _Atomic Timestamp confirmed_ts;
     _Atomic bool closed;
-    Mutex large_mutex; /* held from STREAM_BEGIN to STREAM_END or STREAM_ABORT */
-    Mutex mutex;       /* guards the rest */
+    Mutex mutex; /* guards the rest */
     Condition changed;
+    bool has_large; /* from STREAM_BEGIN to STREAM_END or STREAM_ABORT */
     Wal *wal;
     OutboxChunk *first, *last;
     size_t queued_bytes;
@@ -35,7 +35,6 @@ Outbox *outbox_new(const OutboxConsumer *consumer)
     Outbox *outbox = mem_alloc_zero(sizeof *outbox);
 
     outbox->consumer = *consumer;
-    mutex_init(&outbox->large_mutex);
     mutex_init(&outbox->mutex);
     condition_init(&outbox->changed);
     return outbox;
@@ -53,7 +52,6 @@ void outbox_free(Outbox *outbox)
         strbuf_free(&rest);
     condition_free(&outbox->changed);
     mutex_free(&outbox->mutex);
-    mutex_free(&outbox->large_mutex);
     mem_free(outbox);
 }
 
@@ -284,6 +282,17 @@ bool storage_commit_blocks(const Storage *storage, const WriteSet *set)
     return atomic_load(&storage->replication.outbox) && is_large(set);
 }
 
+/* Another thread may end the turn. */
+static void set_large(Outbox *outbox, bool has_large)
+{
+    mutex_lock(&outbox->mutex);
+    while (has_large && outbox->has_large)
+        condition_wait(&outbox->changed, &outbox->mutex);
+    outbox->has_large = has_large;
+    condition_broadcast(&outbox->changed);
+    mutex_unlock(&outbox->mutex);
+}
+
 Status shipment_begin(Ctx *ctx, Scope *scope, Shipment *shipment, const WriteSet *set)
 {
     Status st = OK;
@@ -296,7 +305,7 @@ Status shipment_begin(Ctx *ctx, Scope *scope, Shipment *shipment, const WriteSet
     TRY(check_open(ctx, outbox));
     shipment->is_large = is_large(set);
     if (shipment->is_large) {
-        mutex_lock(&outbox->large_mutex);
+        set_large(outbox, true);
         TRY(enqueue_piece(ctx, outbox, &(StreamRecord){.kind = STREAM_BEGIN}));
     }
     for (const TableLoad *load = set->loads; load; load = load_next(load))
@@ -310,6 +319,8 @@ Status shipment_begin(Ctx *ctx, Scope *scope, Shipment *shipment, const WriteSet
             break;
         ASSERT(shipment->is_large && bytes.len > 0);
         TRY(enqueue_piece(ctx, outbox, &shipment->last));
+        if (shipment->is_cancellable)
+            TRY(ctx_check_cancel(ctx));
     }
 done:
     return st;
@@ -330,7 +341,7 @@ void shipment_end(Shipment *shipment, const Error *error)
     if (shipment->is_large && !shipment->committed)
         enqueue(outbox, &(StreamRecord){.kind = STREAM_ABORT}, false);
     if (shipment->is_large)
-        mutex_unlock(&outbox->large_mutex);
+        set_large(outbox, false);
     if (!shipment->committed && (error->status == E_DISK_FULL || error->status == E_IO))
         outbox->consumer.failed(outbox->consumer.arg, error);
 }

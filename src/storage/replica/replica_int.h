@@ -29,6 +29,7 @@ typedef struct Shipment {
     bool is_lazy;   /* see outbox_release */
     bool committed; /* its last record is queued */
     StreamRecord last;
+    bool is_cancellable; /* between its pieces */
 } Shipment;
 
 void outbox_attach(Outbox *outbox, Wal *wal);

@@ -23,6 +23,16 @@ Timestamp storage_raise_clock(Storage *storage, Timestamp ts);
    REQUIRES: `ts` is above all earlier commits, and no other is under way. */
 Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts, bool is_lazy);
 
+/* A large commit whose writes are replicated and logged before its timestamp is known. Until it
+   ends, the set must not change, and other large commits wait. Any thread may end it. */
+typedef struct StagedCommit StagedCommit;
+
+/* Can be cancelled. *out is NULL after an error. */
+Status storage_stage(Ctx *ctx, Storage *storage, WriteSet *set, StagedCommit **out);
+/* As storage_commit_at, and quick. Frees `staged`, also after an error. */
+Status storage_commit_staged(Ctx *ctx, StagedCommit *staged, Timestamp ts);
+void storage_unstage(StagedCommit *staged);
+
 /* Fills `out` with the last known sum over a relation's shards. Must not block. */
 typedef void (*ShardedSize)(void *arg, RelationId relation, StorageTiers *out);
 /* Before the first session. */

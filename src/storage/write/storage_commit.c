@@ -6,6 +6,7 @@
 // writes into the log in pieces before the section. Commits are slowed when flushing falls behind.
 #include "storage/storage_core.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/steady_clock.h"
 #include "storage/sharded/shard_storage.h"
@@ -93,9 +94,17 @@ typedef struct Commit {
     Shipment shipment;
     bool skipped; /* its hook refused it, after it had taken a timestamp */
     WalPlace place;
-    const OpenBatch *batch;      /* of its pieces */
+    Scope *scope;
+    WriteEncoder *encoder;       /* of what is not in the log yet */
+    OpenBatch batch;             /* of its pieces */
     DeltaGeneration *generation; /* a reference */
 } Commit;
+
+struct StagedCommit {
+    Storage *storage;
+    WriteSet *set;
+    Commit commit;
+};
 
 /* --- generations --------------------------------------------------------------------------- */
 
@@ -175,7 +184,7 @@ static DeltaGeneration *add_own_locked(Storage *storage, const Commit *commit)
     uint32_t count = 0;
     Layer own = {.generation = generation_new(),
                  .last_ts = commit->ts,
-                 .replay_from = replay_from_locked(storage, wal_end(storage->wal), commit->batch),
+                 .replay_from = replay_from_locked(storage, wal_end(storage->wal), &commit->batch),
                  .frozen_bytes = commit->set_weight,
                  .frozen = true};
 
@@ -322,9 +331,10 @@ done:
 
 /* The commit's turn in the critical section. */
 static Status enter(Ctx *ctx, Storage *storage, const WriteSet *set, const CommitHook *hook,
-                    OpenBatch *batch, Commit *out)
+                    Commit *out)
 {
     Status st = OK;
+    OpenBatch *batch = &out->batch;
     bool loads = set->loads != NULL;
 
     if (loads)
@@ -346,34 +356,42 @@ done:
     return st;
 }
 
-static Status run_commit(Ctx *ctx, Storage *storage, WriteSet *set, const CommitHook *hook,
-                         Commit *commit)
+/* The slow part, which needs no timestamp. Always follow it by end_commit. */
+static Status begin_commit(Ctx *ctx, Storage *storage, WriteSet *set, Commit *commit)
 {
     Status st = OK;
-    Scope *scope = scope_open(NULL, "commit");
-    WriteEncoder *encoder = NULL;
-    OpenBatch batch = {0};
 
+    commit->scope = scope_open(NULL, "commit");
     TRY(storage_note_loads(ctx, set));
     commit->payload_bytes = writeset_encoded_bytes(set);
     commit->set_bytes = writeset_bytes(set);
     commit->set_weight = storage_weight(commit->set_bytes, writeset_heap_bytes(set));
-    commit->batch = &batch;
     TRY(throttle(ctx, storage, commit->payload_bytes));
     if (commit->shipment.outbox)
-        TRY(shipment_begin(ctx, scope, &commit->shipment, set));
+        TRY(shipment_begin(ctx, commit->scope, &commit->shipment, set));
     if (storage->dir) {
-        encoder = writeset_encoder_new(scope, set);
-        TRY(write_pieces(ctx, storage, encoder, commit->txn_id, &batch, &commit->payload_bytes));
+        commit->encoder = writeset_encoder_new(commit->scope, set);
+        TRY(write_pieces(ctx, storage, commit->encoder, commit->txn_id, &commit->batch,
+                         &commit->payload_bytes));
     } else {
         commit->payload_bytes = 0;
     }
-    TRY(enter(ctx, storage, set, hook, &batch, commit));
+done:
+    return st;
+}
+
+static Status install_commit(Ctx *ctx, Storage *storage, WriteSet *set, const CommitHook *hook,
+                             Commit *commit)
+{
+    Status st = OK;
+
+    TRY(enter(ctx, storage, set, hook, commit));
     WalRecord record = {.kind = WAL_COMMIT,
                         .txn_id = commit->txn_id,
                         .commit_ts = commit->ts,
-                        .batch = batch.position};
-    write_record(storage->wal, &commit->place, &record, encoder);
+                        .batch = commit->batch.position};
+    commit->batch.position = 0; /* it is closed */
+    write_record(storage->wal, &commit->place, &record, commit->encoder);
     change_times_note(&storage->change_times, set, commit->ts);
     storage_commit_drops(storage, set, commit->ts);
     generation_install(commit->generation, set, commit->ts);
@@ -382,15 +400,29 @@ static Status run_commit(Ctx *ctx, Storage *storage, WriteSet *set, const Commit
     wal_await_installed(storage->wal, commit->ts);
     atomic_fetch_add_explicit(&storage->commits_count, 1, memory_order_relaxed);
 done:
-    commit->batch = NULL;
+    return st;
+}
+
+static void end_commit(Storage *storage, Commit *commit, const Error *error)
+{
     if (commit->shipment.outbox)
-        shipment_end(&commit->shipment, &ctx->error);
-    if (st != OK && batch.position) {
+        shipment_end(&commit->shipment, error);
+    if (commit->batch.position) {
         mutex_lock(&storage->commit_mutex);
-        close_batch_locked(storage, &batch);
+        close_batch_locked(storage, &commit->batch);
         mutex_unlock(&storage->commit_mutex);
     }
-    scope_close(scope);
+    scope_close(commit->scope);
+}
+
+static Status run_commit(Ctx *ctx, Storage *storage, WriteSet *set, const CommitHook *hook,
+                         Commit *commit)
+{
+    Status st = begin_commit(ctx, storage, set, commit);
+
+    if (st == OK)
+        st = install_commit(ctx, storage, set, hook, commit);
+    end_commit(storage, commit, &ctx->error);
     return st;
 }
 
@@ -443,6 +475,42 @@ Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts
 
     ASSERT(!storage_is_replica(storage) && ts > storage_installed_ts(storage));
     return run_commit(ctx, storage, set, &(CommitHook){0}, &commit);
+}
+
+Status storage_stage(Ctx *ctx, Storage *storage, WriteSet *set, StagedCommit **out)
+{
+    StagedCommit *staged = mem_alloc(sizeof *staged);
+
+    *staged =
+        (StagedCommit){.storage = storage,
+                       .set = set,
+                       .commit.shipment = {.outbox = atomic_load(&storage->replication.outbox),
+                                           .is_cancellable = true}};
+    Status st = begin_commit(ctx, storage, set, &staged->commit);
+    *out = st == OK ? staged : NULL;
+    if (st != OK) {
+        end_commit(storage, &staged->commit, &ctx->error);
+        mem_free(staged);
+    }
+    return st;
+}
+
+Status storage_commit_staged(Ctx *ctx, StagedCommit *staged, Timestamp ts)
+{
+    Storage *storage = staged->storage;
+
+    ASSERT(!storage_is_replica(storage) && ts > storage_installed_ts(storage));
+    staged->commit.ts = ts;
+    Status st = install_commit(ctx, storage, staged->set, &(CommitHook){0}, &staged->commit);
+    end_commit(storage, &staged->commit, &ctx->error);
+    mem_free(staged);
+    return st;
+}
+
+void storage_unstage(StagedCommit *staged)
+{
+    end_commit(staged->storage, &staged->commit, &(Error){0});
+    mem_free(staged);
 }
 
 Timestamp storage_raise_clock(Storage *storage, Timestamp ts)
