@@ -327,4 +327,6 @@ set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restar
 if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
   set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
   set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)
+  add_test(NAME "shard/memory" COMMAND tests/shard/memory_test.py $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(shard/memory PROPERTIES LABELS optimized)
 endif()

@@ -98,7 +98,7 @@ static void *backing_alloc(MemoryPool *pool, size_t bytes)
     void *at = pool->backing.alloc ? pool->backing.alloc(pool->backing.arg, bytes) : NULL;
 
     if (at)
-        atomic_fetch_add_explicit(&pool->backing_bytes, bytes, memory_order_relaxed);
+        atomic_fetch_add_explicit(&pool->use->backing_bytes, bytes, memory_order_relaxed);
     return at;
 }
 
@@ -107,7 +107,7 @@ void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t hel
     *home = 0;
     if (pool == NULL || bytes < MEMORY_POOL_BLOCK_MIN)
         return heap_alloc(align, bytes);
-    size_t now = atomic_fetch_add_explicit(&pool->bytes, bytes, memory_order_relaxed) + bytes;
+    size_t now = atomic_fetch_add_explicit(&pool->use->bytes, bytes, memory_order_relaxed) + bytes;
     bool fits = now <= pool->bytes_max && held + bytes <= memory_pool_share(pool);
     void *at = NULL;
 
@@ -116,7 +116,7 @@ void *memory_pool_alloc(MemoryPool *pool, size_t align, size_t bytes, size_t hel
         at = heap_alloc(align, bytes);
     }
     if (!at) {
-        atomic_fetch_sub_explicit(&pool->bytes, bytes, memory_order_relaxed);
+        atomic_fetch_sub_explicit(&pool->use->bytes, bytes, memory_order_relaxed);
         *home = (MemoryHome)pool | 1;
         at = backing_alloc(pool, bytes);
     }
@@ -135,7 +135,7 @@ void memory_pool_free(void *at, size_t bytes, MemoryHome home)
         return;
     }
     pool->backing.free(pool->backing.arg, at);
-    atomic_fetch_sub_explicit(&pool->backing_bytes, bytes, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&pool->use->backing_bytes, bytes, memory_order_relaxed);
     tell(pool);
 }
 
@@ -145,7 +145,7 @@ MemoryHome memory_pool_release(MemoryHome home, size_t bytes)
 
     if (pool == NULL || memory_home_is_backing(home))
         return home;
-    size_t before = atomic_fetch_sub_explicit(&pool->bytes, bytes, memory_order_relaxed);
+    size_t before = atomic_fetch_sub_explicit(&pool->use->bytes, bytes, memory_order_relaxed);
     ASSERT(before >= bytes);
     tell(pool);
     return 0;
@@ -153,6 +153,6 @@ MemoryHome memory_pool_release(MemoryHome home, size_t bytes)
 
 bool memory_pool_is_short(const MemoryPool *pool)
 {
-    return pool && atomic_load_explicit(&pool->bytes, memory_order_relaxed) >
+    return pool && atomic_load_explicit(&pool->use->bytes, memory_order_relaxed) >
                        pool->bytes_max - memory_pool_share(pool);
 }

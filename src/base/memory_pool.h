@@ -15,12 +15,16 @@ typedef struct MemoryBacking {
     void *arg;
 } MemoryBacking;
 
+typedef struct MemoryUse {
+    _Atomic size_t bytes;         /* of counted blocks on the heap */
+    _Atomic size_t backing_bytes; /* of blocks in a backing */
+} MemoryUse;
+
 typedef struct MemoryPool {
     size_t bytes_max;
-    _Atomic size_t bytes;         /* of counted blocks on the heap */
-    _Atomic size_t backing_bytes; /* of blocks in the backing */
-    MemoryBacking backing;        /* all zero: there is none, the heap gives everything */
-    void (*changed)(void *arg);   /* told when a sixteenth of the limit was taken or came back */
+    MemoryUse *use;             /* pools that share it share the limit */
+    MemoryBacking backing;      /* all zero: there is none, the heap gives everything */
+    void (*changed)(void *arg); /* told when a sixteenth of the limit was taken or came back */
     void *changed_arg;
     _Atomic size_t told;
 } MemoryPool;
@@ -60,8 +64,8 @@ static inline size_t memory_pool_share(const MemoryPool *pool)
 /* What is taken of it; what lies in the backing takes memory, too, as far as there is any. */
 static inline size_t memory_pool_taken(const MemoryPool *pool)
 {
-    size_t bytes = atomic_load_explicit(&pool->bytes, memory_order_relaxed) +
-                   atomic_load_explicit(&pool->backing_bytes, memory_order_relaxed);
+    size_t bytes = atomic_load_explicit(&pool->use->bytes, memory_order_relaxed) +
+                   atomic_load_explicit(&pool->use->backing_bytes, memory_order_relaxed);
 
     return MIN(bytes, pool->bytes_max);
 }

@@ -37,23 +37,25 @@ static void backing_free(void *arg, void *at)
 static void test_beyond_the_limit(void **state)
 {
     Backing backing = {0};
-    MemoryPool pool = {.bytes_max = 8 * MIB, .backing = {backing_alloc, backing_free, &backing}};
+    MemoryUse use = {0};
+    MemoryPool pool = {
+        .use = &use, .bytes_max = 8 * MIB, .backing = {backing_alloc, backing_free, &backing}};
     MemoryHome small, first, greedy, last;
 
     (void)state;
     void *a = memory_pool_alloc(&pool, 16, 100, 0, &small);
-    assert_int_equal(pool.bytes, 0); /* not worth counting */
+    assert_int_equal(use.bytes, 0); /* not worth counting */
     void *b = memory_pool_alloc(&pool, 16, 2 * MIB, 0, &first);
-    assert_int_equal(pool.bytes, 2 * MIB);
+    assert_int_equal(use.bytes, 2 * MIB);
     void *c = memory_pool_alloc(&pool, 16, MIB, 2 * MIB, &greedy); /* he has his quarter */
     assert_true(memory_home_is_backing(greedy));
-    assert_int_equal(pool.bytes, 2 * MIB);
+    assert_int_equal(use.bytes, 2 * MIB);
     backing.full = true;
     assert_null(memory_pool_alloc(&pool, 16, MIB, 2 * MIB, &last));
     memory_pool_free(a, 100, small);
     memory_pool_free(b, 2 * MIB, first);
     memory_pool_free(c, MIB, greedy);
-    assert_int_equal(pool.bytes, 0);
+    assert_int_equal(use.bytes, 0);
     assert_int_equal(backing.blocks, 0);
 }
 
@@ -65,7 +67,9 @@ static void count_call(void *arg)
 static void test_scopes(void **state)
 {
     int calls = 0;
-    MemoryPool pool = {.bytes_max = 16 * MIB, .changed = count_call, .changed_arg = &calls};
+    MemoryUse use = {0};
+    MemoryPool pool = {
+        .use = &use, .bytes_max = 16 * MIB, .changed = count_call, .changed_arg = &calls};
     Scope *scope = scope_open(NULL, "test");
     Scope *children[3];
 
@@ -80,7 +84,7 @@ static void test_scopes(void **state)
     scope_reset(children[0]);
     assert_false(memory_pool_is_short(&pool));
     scope_close(scope);
-    assert_int_equal(pool.bytes, 0);
+    assert_int_equal(use.bytes, 0);
 }
 
 int main(void)

@@ -246,6 +246,7 @@ Status cluster_open(Ctx *ctx, const Settings *settings, const char *address,
                     const ClusterHost *host, Cluster **out)
 {
     *out = cluster_new(settings, host);
+    (*out)->budget = storage_budget_new();
     return start(ctx, *out, address);
 }
 
@@ -254,6 +255,7 @@ Status cluster_open_set(Ctx *ctx, Cluster *home, const SetOpening *opening,
 {
     *out = cluster_new(settings, host);
     (*out)->home = home;
+    (*out)->budget = home->budget;
     (*out)->opening = *opening;
     return start(ctx, *out, "");
 }
@@ -284,6 +286,8 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
     if (cluster->home)
         sets_leave(cluster);
     engine_free(cluster->engine);
+    if (!cluster->home)
+        storage_budget_free(cluster->budget);
     consensus_free(cluster->consensus);
     gossip_free(cluster->gossip);
     raftlog_cursor_close(&cluster->cursor);

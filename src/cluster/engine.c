@@ -201,10 +201,11 @@ done:
 }
 
 Status engine_open_node(Ctx *ctx, const Settings *settings, const char *dir, RaftLog *log,
-                        Node **out)
+                        StorageBudget *budget, Node **out)
 {
     Status st = OK;
-    NodeOptions options = {.dir = dir, .settings = settings, .replica = true, .clustered = true};
+    NodeOptions options = {
+        .dir = dir, .settings = settings, .replica = true, .clustered = true, .budget = budget};
 
     *out = NULL;
     TRY(install_snapshot(ctx, dir));
@@ -261,7 +262,8 @@ static Status reopen_locked(Ctx *ctx, Engine *engine)
 
     close_node_locked(engine, false);
     mutex_unlock(&engine->mutex);
-    Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log, &node);
+    Status st = engine_open_node(ctx, cluster->settings, cluster->disk.dir, cluster->log,
+                                 cluster->budget, &node);
     if (st == OK && node)
         st = cluster->host.attach(cluster->host.arg, ctx, node);
     if (st == OK && node)

@@ -73,6 +73,7 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
     StorageOptions storage = {
         .dir = node->dir,
         .memory_limit = node_memory_limit(node->settings),
+        .budget = options->budget,
         .cache_limit = (size_t)settings_int(node->settings, SETTING_CACHE_LIMIT),
         .generation_bytes = (size_t)settings_int(node->settings, SETTING_DELTA_GENERATION_SIZE),
         .segment_bytes = (size_t)settings_int(node->settings, SETTING_LOG_SEGMENT_SIZE),

@@ -16,6 +16,7 @@ typedef struct NodeOptions {
     bool clustered; /* the cluster opens it; nobody else may change a member's directory */
     bool embedded;  /* an application opens it, not a server or a tool */
     bool served;    /* a lone server opens it */
+    struct StorageBudget *budget; /* shares memory_limit with other nodes; NULL: it does not */
 } NodeOptions;
 
 Status node_open(Ctx *ctx, const NodeOptions *options, Node **out);

@@ -173,7 +173,7 @@ static Status open_wos(Ctx *ctx, Storage *storage)
     WosOptions options = {
         .files = storage->files,
         .dir = dir,
-        .cache_bytes = storage->store_bytes_max,
+        .cache_bytes = storage_store_room(storage),
         .read_only = storage->options.read_only,
         .horizon = collector_horizon,
         .horizon_arg = storage,
@@ -244,6 +244,7 @@ static Status start(Ctx *ctx, Storage *storage)
     bool published = storage_publish_locked(storage, &dead);
     mutex_unlock(&storage->structure_mutex);
     ASSERT(published);
+    storage_weigh(storage); /* for the room to load into */
     TRY(plan_load(ctx, storage));
     mutex_lock(&storage->structure_mutex);
     published = storage_publish_locked(storage, &dead);
@@ -251,6 +252,7 @@ static Status start(Ctx *ctx, Storage *storage)
     ASSERT(published);
     storage_view_free(dead);
     atomic_store(&storage->open, true);
+    storage_weigh(storage);
     if (storage->options.read_only)
         goto done;
     TRY(thread_start(ctx, &storage->flusher, "flush", storage_flusher_main, storage));
@@ -271,6 +273,7 @@ static void stop_threads(Storage *storage)
         wos_halt(storage->wos);
     thread_join(&storage->flusher);
     thread_join(&storage->merger);
+    storage_leave_budget(storage);
 }
 
 /* Before the log goes: compactions ask for the horizon, which asks the log. */
@@ -283,7 +286,7 @@ static void close_wos(Storage *storage)
 static void destroy(Storage *storage)
 {
     atomic_store(&storage->open, false); /* freeing a generation must not start an eviction */
-    mem_tell_surplus(NULL, NULL);
+    storage_leave_budget(storage);
     receiver_free(storage->replication.receiver);
     storage_views_close(storage);
     for (uint32_t i = 0; i < storage->layers_count; i++)
@@ -310,7 +313,7 @@ static void destroy(Storage *storage)
     if (storage->files != storage->raw_files)
         sealed_files_free(storage->files);
     keyring_close(storage->keyring);
-    memory_keep_blocks(-storage->kept_blocks);
+    storage_unshare_memory(storage);
     mem_free(storage->dir);
     mem_free(storage);
 }

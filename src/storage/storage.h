@@ -36,9 +36,16 @@ typedef struct StorageTable {
     uint32_t bloom_count;
 } StorageTable;
 
+/* Lets several storages share one memory limit. It must outlive them. */
+typedef struct StorageBudget StorageBudget;
+
+StorageBudget *storage_budget_new(void);
+void storage_budget_free(StorageBudget *budget);
+
 typedef struct StorageOptions {
     const char *dir;         /* data directory; NULL or ":memory:" = no files, nothing durable */
     size_t memory_limit;     /* bytes for everything: the pool, delta generations, caches */
+    StorageBudget *budget;   /* whose other storages have the same limit; NULL: it has its own */
     size_t cache_limit;      /* of these, for caches at most; 0: what is left */
     size_t generation_bytes; /* a delta generation is frozen at this size (64 MiB) */
     size_t segment_bytes;    /* log segment size (64 MiB) */

@@ -92,8 +92,10 @@ struct Storage {
     Paged *paged;                     /* the pool's backing; NULL: memory only, or encrypted */
     struct CipherPaged *cipher_paged; /* instead, if encrypted */
     int32_t kept_blocks;              /* of memory_keep_blocks */
-    size_t store_bytes_max;           /* of tier 3's block cache */
-    size_t unflushed_bytes_max;
+    StorageBudget *budget;
+    Storage *next_in_budget;
+    _Atomic uint64_t data_bytes; /* its claim on the budget's caches */
+    _Atomic size_t generation_bytes_max, unflushed_bytes_max;
     ShardedSize sharded_size;
     void *sharded_size_arg;
 
@@ -175,8 +177,16 @@ Status storage_open_key(Ctx *ctx, Storage *storage);
 void storage_allow_rotation(Storage *storage);
 
 /* --- storage_memory.c ---------------------------------------------------------------------- */
-/* Divides the limit. */
+/* Takes a part of the limit, and gives it back. */
 void storage_share_memory(Storage *storage);
+void storage_unshare_memory(Storage *storage);
+/* From now on the budget's other storages leave it alone. It may be called again. */
+void storage_leave_budget(Storage *storage);
+/* After its data has grown or shrunk. REQUIRES: no lock. */
+void storage_weigh(Storage *storage);
+/* What tier 3's block cache and the log's buffer may take now. */
+size_t storage_store_room(const Storage *storage);
+size_t storage_log_room(const Storage *storage);
 /* What flushed generations and tier 2 may take now. */
 size_t storage_cache_room(const Storage *storage);
 /* What a generation counts while it waits to be flushed: memory, and a little for what lies outside

@@ -3,7 +3,8 @@
 // One limit for all memory. Half of it is the pool's, for transactions and queries; tier 3 has its
 // block cache, generations that wait to be flushed a quarter at most. What is left now, and that is
 // more while the pool is not used, goes to the caches: flushed generations and tier 2, which give
-// way as the pool fills. Any thread.
+// way as the pool fills. The storages of one budget count their pools together, divide the room for
+// writes equally, and divide the caches by the size of their data. Any thread.
 #include "storage/storage_core.h"
 
 #include "base/memory.h"
@@ -16,16 +17,30 @@
 #define RESIDENT_SHARE        16
 #define GENERATION_SHARE      16
 #define KEPT_SHARE            64
+#define LOG_SHARE             64
+/* An empty storage counts as one with this part of the limit in data. */
+#define EMPTY_SHARE           64
+/* The threads, Raft log and other buffers of each further storage of a budget. */
+#define MEMBER_BYTES          ((size_t)4 << 20)
+#define GENERATION_BYTES_MIN  ((size_t)256 << 10)
 /* Of its room a cache keeps this much, whatever else takes memory. */
 #define ROOM_SHARE_MIN        8
 /* Generations that may wait to be flushed, if the limit allows it. */
 #define UNFLUSHED_GENERATIONS 8
 
+struct StorageBudget {
+    MemoryUse use;
+    _Atomic uint32_t count; /* of its storages, also those that are closing */
+    _Atomic uint64_t data_bytes;
+    Mutex mutex;
+    Storage *members;
+};
+
 /* Of what lies in files as much may be resident as the pool has left, and a little in any case. */
 static size_t resident_max(const Storage *storage)
 {
     size_t all = storage->pool.bytes_max;
-    size_t taken = atomic_load_explicit(&storage->pool.bytes, memory_order_relaxed);
+    size_t taken = atomic_load_explicit(&storage->budget->use.bytes, memory_order_relaxed);
 
     return MAX(all - MIN(taken, all), storage->options.memory_limit / RESIDENT_SHARE);
 }
@@ -47,10 +62,9 @@ static void take_back(void *arg UNUSED, void *at)
         mem_free(at);
 }
 
-/* The pool has grown or shrunk: so do the caches. Whoever holds the lock does it himself, later. */
-static void yield_to_pool(void *arg)
+/* Whoever holds the lock does it later. */
+static void fit_caches(Storage *storage)
 {
-    Storage *storage = arg;
     ViewState *dead;
 
     if (storage->paged)
@@ -62,26 +76,122 @@ static void yield_to_pool(void *arg)
     storage_view_free(dead);
 }
 
+/* The pool has grown or shrunk: so do the caches. Freeing them can lead here again. */
+static void yield_to_pool(void *arg)
+{
+    StorageBudget *budget = arg;
+
+    if (!mutex_try_lock(&budget->mutex))
+        return;
+    for (Storage *member = budget->members; member; member = member->next_in_budget)
+        fit_caches(member);
+    mutex_unlock(&budget->mutex);
+}
+
+static void limit_writes(Storage *storage)
+{
+    size_t limit = storage->options.memory_limit / storage->budget->count;
+    size_t generation_bytes =
+        MIN(storage->options.generation_bytes, MAX(limit / GENERATION_SHARE, GENERATION_BYTES_MIN));
+
+    storage->generation_bytes_max = generation_bytes;
+    storage->unflushed_bytes_max =
+        !storage->dir || storage->options.read_only
+            ? SIZE_MAX
+            : MAX(MIN(UNFLUSHED_GENERATIONS * generation_bytes, limit / UNFLUSHED_SHARE),
+                  2 * generation_bytes);
+}
+
+static void divide(StorageBudget *budget)
+{
+    mutex_lock(&budget->mutex);
+    for (Storage *member = budget->members; member; member = member->next_in_budget) {
+        limit_writes(member);
+        if (atomic_load(&member->open) && member->wos)
+            wos_set_cache_bytes(member->wos, storage_store_room(member));
+        fit_caches(member);
+    }
+    mutex_unlock(&budget->mutex);
+}
+
+// --- the budget ---------------------------------------------------------------------------------
+
+StorageBudget *storage_budget_new(void)
+{
+    StorageBudget *budget = mem_alloc_zero(sizeof *budget);
+
+    mutex_init(&budget->mutex);
+    return budget;
+}
+
+void storage_budget_free(StorageBudget *budget)
+{
+    ASSERT(budget->count == 0);
+    mem_tell_surplus(NULL, NULL);
+    mutex_free(&budget->mutex);
+    mem_free(budget);
+}
+
+static void join_budget(Storage *storage)
+{
+    StorageBudget *budget = storage->budget;
+
+    mutex_lock(&budget->mutex);
+    storage->next_in_budget = budget->members;
+    budget->members = storage;
+    mutex_unlock(&budget->mutex);
+}
+
+void storage_leave_budget(Storage *storage)
+{
+    Storage **at = &storage->budget->members;
+
+    mutex_lock(&storage->budget->mutex);
+    while (*at && *at != storage)
+        at = &(*at)->next_in_budget;
+    if (*at)
+        *at = storage->next_in_budget;
+    mutex_unlock(&storage->budget->mutex);
+}
+
+static void set_data_bytes(Storage *storage, uint64_t bytes)
+{
+    atomic_fetch_add(&storage->budget->data_bytes,
+                     bytes - atomic_exchange(&storage->data_bytes, bytes));
+}
+
+void storage_weigh(Storage *storage)
+{
+    StorageStats stats;
+
+    if (!storage->options.budget)
+        return;
+    storage_stats(storage, &stats);
+    set_data_bytes(storage, storage->options.memory_limit / EMPTY_SHARE + stats.wos_bytes +
+                                stats.files_bytes);
+    divide(storage->budget);
+}
+
+// --- one storage --------------------------------------------------------------------------------
+
 void storage_share_memory(Storage *storage)
 {
-    StorageOptions *set = &storage->options;
+    const StorageOptions *set = &storage->options;
     size_t limit = set->memory_limit;
+    StorageBudget *budget = storage->budget = set->budget ? set->budget : storage_budget_new();
 
-    storage->pool.bytes_max = limit / POOL_SHARE;
-    storage->store_bytes_max = limit / STORE_SHARE;
-    set->generation_bytes = MIN(set->generation_bytes, limit / GENERATION_SHARE);
-    storage->unflushed_bytes_max =
-        MAX(MIN(UNFLUSHED_GENERATIONS * set->generation_bytes, limit / UNFLUSHED_SHARE),
-            2 * set->generation_bytes);
-    storage->kept_blocks = (int32_t)MIN(limit / KEPT_SHARE / MEMORY_KEPT_BLOCK, 64);
+    if (budget->count++ == 0)
+        storage->kept_blocks = (int32_t)MIN(limit / KEPT_SHARE / MEMORY_KEPT_BLOCK, 64);
     memory_keep_blocks(storage->kept_blocks);
-    if (!storage->dir || set->read_only) {
-        storage->unflushed_bytes_max = SIZE_MAX;
+    set_data_bytes(storage, limit / EMPTY_SHARE);
+    limit_writes(storage);
+    storage->pool.bytes_max = limit / POOL_SHARE;
+    storage->pool.use = &budget->use;
+    if (!storage->dir || set->read_only)
         return;
-    }
     storage->pool.changed = yield_to_pool;
-    storage->pool.changed_arg = storage;
-    mem_tell_surplus(yield_to_pool, storage);
+    storage->pool.changed_arg = budget;
+    mem_tell_surplus(yield_to_pool, budget);
     char *dir = mem_printf("%s/tmp", storage->dir);
     if (set->keys.unwrap) {
         storage->cipher_paged = cipher_paged_new(dir, limit / RESIDENT_SHARE);
@@ -91,6 +201,18 @@ void storage_share_memory(Storage *storage)
         storage->pool.backing = (MemoryBacking){paged_alloc, paged_free, storage->paged};
     }
     mem_free(dir);
+    join_budget(storage);
+}
+
+void storage_unshare_memory(Storage *storage)
+{
+    memory_keep_blocks(-storage->kept_blocks);
+    set_data_bytes(storage, 0);
+    storage->budget->count--;
+    if (storage->options.budget)
+        divide(storage->budget);
+    else
+        storage_budget_free(storage->budget);
 }
 
 MemoryPool *storage_pool(Storage *storage)
@@ -98,12 +220,32 @@ MemoryPool *storage_pool(Storage *storage)
     return &storage->pool;
 }
 
+/* Its part of the budget's `bytes`. */
+static size_t part_of(const Storage *storage, size_t bytes)
+{
+    uint64_t own = storage->data_bytes, all = storage->budget->data_bytes;
+
+    return own >= all ? bytes : (size_t)((double)bytes * (double)own / (double)all);
+}
+
+size_t storage_store_room(const Storage *storage)
+{
+    return part_of(storage, storage->options.memory_limit / STORE_SHARE);
+}
+
+size_t storage_log_room(const Storage *storage)
+{
+    return storage->options.memory_limit / LOG_SHARE / storage->budget->count;
+}
+
 size_t storage_cache_room(const Storage *storage)
 {
     size_t limit = storage->options.memory_limit;
-    size_t left = limit - storage->store_bytes_max - limit / BUFFERS_SHARE -
-                  memory_pool_taken(&storage->pool);
+    size_t left =
+        limit - limit / STORE_SHARE - limit / BUFFERS_SHARE - memory_pool_taken(&storage->pool);
 
-    left -= MIN(mem_surplus(), left - left / ROOM_SHARE_MIN);
-    return storage->options.cache_limit ? MIN(storage->options.cache_limit, left) : left;
+    left -= MIN(mem_surplus() + (storage->budget->count - 1) * MEMBER_BYTES,
+                left - left / ROOM_SHARE_MIN);
+    return part_of(storage,
+                   storage->options.cache_limit ? MIN(storage->options.cache_limit, left) : left);
 }

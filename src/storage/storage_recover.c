@@ -110,7 +110,7 @@ static void freeze_replayed(Replay *replay, LogPosition end)
     Layer *layers = storage->layers;
     size_t bytes = generation_bytes(storage->active);
 
-    if (bytes < storage->options.generation_bytes || storage->layers_count == LAYERS_MAX)
+    if (bytes < storage->generation_bytes_max || storage->layers_count == LAYERS_MAX)
         return;
     for (ReplayBatch *batch = replay->batches; batch; batch = batch->next)
         end = MIN(end, batch->position);
@@ -158,7 +158,7 @@ Status storage_recover(Ctx *ctx, Storage *storage)
     size_t buffer_bytes = (size_t)256 << 10;
     char *dir = storage->dir ? mem_printf("%s/log", storage->dir) : NULL;
 
-    while (buffer_bytes < ((size_t)8 << 20) && buffer_bytes < storage->options.memory_limit / 64)
+    while (buffer_bytes < ((size_t)8 << 20) && buffer_bytes < storage_log_room(storage))
         buffer_bytes *= 2;
     WalOptions options = {.files = storage->raw_files,
                           .keys = keyring_keys(storage->keyring),

@@ -9,14 +9,11 @@
 #include "storage/export/retention.h"
 #include "storage/export/timeline.h"
 
-#define REOPEN_NS        (2000 * SHARD_MS_NS)
+#define REOPEN_NS    (2000 * SHARD_MS_NS)
 /* After a failure it must work for this long. */
-#define PROBATION_NS     (5000 * SHARD_MS_NS)
+#define PROBATION_NS (5000 * SHARD_MS_NS)
 /* Longer than a leader's report can lag behind its members. */
-#define OUTCAST_NS       (5000 * SHARD_MS_NS)
-/* A node has about as many replicas as its tables have copies, beside the home group. */
-#define MEMORY_SHARE     4
-#define MEMORY_BYTES_MIN ((size_t)64 << 20)
+#define OUTCAST_NS   (5000 * SHARD_MS_NS)
 
 // --- the host of its group ----------------------------------------------------------------------
 
@@ -100,7 +97,6 @@ static Status make_settings(Ctx *ctx, const Replica *self, const ReplicaOrders *
 {
     Status st = OK;
     const Settings *base = self->participant.service->settings;
-    size_t memory = MAX(node_memory_limit(base) / MEMORY_SHARE, MEMORY_BYTES_MIN);
     const struct {
         SettingId id;
         const char *value;
@@ -109,7 +105,7 @@ static Status make_settings(Ctx *ctx, const Replica *self, const ReplicaOrders *
         {SETTING_AUDIT_DIR, ""}, /* the home group's leader logs for the sets */
         {SETTING_REPLICATION_FACTOR,
          scope_printf(orders->scratch, "%u", orders->set.policy.replicas)},
-        {SETTING_MEMORY_LIMIT, scope_printf(orders->scratch, "%zukB", memory >> 10)},
+
     };
 
     *out = settings_copy(base);

@@ -289,6 +289,8 @@ void storage_flusher_main(void *arg)
         if (flush.count)
             flush_now(storage, &flush);
         bool moved = storage_move_due(storage);
+        if (flush.count || moved || drops)
+            storage_weigh(storage);
         mutex_lock(&storage->structure_mutex);
         if (flush.count == 0 && !moved && !storage->stopping && !storage->nudged)
             sleep_locked(storage);

@@ -314,7 +314,7 @@ static Status enter_locked(Ctx *ctx, Storage *storage, StorageCommitHook hook, v
     }
     if (out->shipment.outbox)
         shipment_commit_locked(&out->shipment, out->ts);
-    if (out->set_bytes >= MIN(OWN_GENERATION_BYTES, storage->options.generation_bytes))
+    if (out->set_bytes >= MIN(OWN_GENERATION_BYTES, storage->generation_bytes_max))
         out->generation = add_own_locked(storage, out);
     storage->last_ts = out->ts;
     if (!out->generation) {
@@ -323,7 +323,7 @@ static Status enter_locked(Ctx *ctx, Storage *storage, StorageCommitHook hook, v
             wake_flusher(storage);
         storage->active_used = true;
     }
-    if (generation_bytes(storage->active) >= storage->options.generation_bytes)
+    if (generation_bytes(storage->active) >= storage->generation_bytes_max)
         storage_freeze_locked(storage);
 done:
     return st;

@@ -407,7 +407,8 @@ static void take_back(void *arg, void *at)
 static void test_pool(void **state)
 {
     int left = 20;
-    MemoryPool pool = {.bytes_max = 1 << 20, .backing = {give_some, take_back, &left}};
+    MemoryUse use = {0};
+    MemoryPool pool = {.use = &use, .bytes_max = 1 << 20, .backing = {give_some, take_back, &left}};
     WriteSet *set = writeset_new();
     DeltaGeneration *generation = generation_new();
     char *row = calloc(1, 100000);
@@ -423,7 +424,7 @@ static void test_pool(void **state)
                          OK);
     assert_true(writeset_heap_bytes(set) < writeset_bytes(set));
     generation_install(generation, set, 7);
-    assert_int_equal(pool.bytes, 0);
+    assert_int_equal(use.bytes, 0);
     for (uint32_t i = 0; i < 20; i++)
         assert_non_null(generation_get(generation, 1001, str_make((const char *)&i, sizeof i), 7));
     for (uint32_t i = 0; i < 200 && st == OK; i++)
@@ -431,7 +432,7 @@ static void test_pool(void **state)
                           str_make(row, 100000), 0);
     assert_int_equal(st, E_OUT_OF_MEMORY);
     writeset_free(set);
-    assert_int_equal(pool.bytes, 0);
+    assert_int_equal(use.bytes, 0);
     generation_unref(generation);
     free(row);
     ctx_free(&ctx);

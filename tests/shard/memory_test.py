@@ -1,0 +1,39 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The sets of a node share its memory_limit. For a build without sanitizers.
+
+    tests/shard/memory_test.py PROGRAM"""
+
+import pathlib
+import re
+
+from sharded import BACKGROUND, ShardedCluster, expect, expect_equal, wire
+
+LIMIT_MB, SETS, ROWS, BATCH = 256, 8, 48000, 2000
+
+
+def megabytes(node, field):
+    return int(re.search(rf"{field}:\s+(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) >> 10
+
+
+def test_eight_sets_stay_within_the_limit(program):
+    with ShardedCluster(program, size=0, flags=("--memory-limit", f"{LIMIT_MB}MB", "--threads", "2")) as cluster:
+        node = cluster.add()
+        program_mb = megabytes(node, "VmRSS")
+        for number in range(1, SETS + 1):  # each number of replicas has its own sets
+            node.rows(f"CREATE TABLE t{number} (k int PRIMARY KEY, v text) WITH (shards = 1, replicas = {number})")
+        expect_equal(node.rows("SELECT count(DISTINCT set_id) FROM dbaspot.shards"), [[str(SETS)]])
+
+        def use(number):
+            for first in range(0, ROWS, BATCH):
+                node.rows(f"INSERT INTO t{number} SELECT g, repeat(md5(g::text), 30) FROM generate_series({first + 1}, {first + BATCH}) g")
+            return node.rows(f"SELECT count(*) FROM t{number} WHERE v = repeat(md5(k::text), 30)")
+
+        expect_equal(list(BACKGROUND.map(use, range(1, SETS + 1))), [[[str(ROWS)]]] * SETS)
+        peak_mb = megabytes(node, "VmHWM")
+        print(f"{peak_mb} MB at the peak, {program_mb} MB at the start")
+        expect(peak_mb <= 1.1 * LIMIT_MB + program_mb, "too much memory")
+
+
+if __name__ == "__main__":
+    wire.main()
