@@ -141,7 +141,6 @@ def test_a_visit_continues_on_the_leader(server):
             client.rows(f"SAVEPOINT s; SET LOCAL work_mem = '77MB'; {table.touch(target)}; SAVEPOINT t")
             table.nodes[table.first].rows(table.touch(table.first))
             answer = run(client, f"SELECT halfway({table.key[target]})")
-            
             expect_equal([m.kind for m in answer if m.kind in "2DEN"], [*"2" * (run is extended), "N", "D"])
             expect_equal(client.rows(f"SELECT v, dbaspot_cluster_node() FROM returned {table.where(target)}"),
                          [[str(before + 3), table.home]])

@@ -116,8 +116,9 @@ Status read_time_fix(Ctx *ctx, RemoteTxn *self)
         return OK;
     if (shard_on_event_loop())
         return shard_to_pool(ctx);
-    Timestamp ts = delegated->read_ts = txn_profile(self->txn).snapshot->read_ts;
+    Timestamp ts = txn_profile(self->txn).snapshot->read_ts;
     StrBuf *request = call_begin(&delegated->call, CALL_CLOCK);
+    delegated->read_ts = ts;
     bytes_put_u32(request, delegated->claim.node);
     snapshot_hold_encode(request, holder_hold(self->coordinator->holder, self, ts));
     TRY(ask_leader(ctx, self, &ts));
