@@ -152,6 +152,34 @@ def test_columns_change_together(server):
         expect_error(client, "INSERT INTO span VALUES (21, 107, 0)", "23505")
 
 
+def test_a_template_has_sharded_tables(server):
+    leader = server.cluster.leader()
+    leader.rows("CREATE DATABASE original")
+    leader.rows("""
+        CREATE TYPE mood AS ENUM ('calm', 'busy');
+        CREATE TABLE kinds (k int PRIMARY KEY) WITH (reference);
+        CREATE TABLE parent (tenant int, id serial PRIMARY KEY, m mood, kind int REFERENCES kinds, u text UNIQUE)
+            WITH (shard_key = 'tenant', shards = 3);
+        CREATE TABLE child (parent int REFERENCES parent, v int CHECK (v >= 0)) WITH (shards = 2);
+        CREATE INDEX ON child (v);
+        SET dbaspot.shard_new_tables = off;
+        CREATE TABLE plain (k int PRIMARY KEY, u int UNIQUE);
+        INSERT INTO kinds VALUES (1); INSERT INTO plain VALUES (1);
+        INSERT INTO parent (tenant, m, kind, u) SELECT g % 7, 'busy', 1, g FROM generate_series(1, 50) g;
+        INSERT INTO child SELECT id, id FROM parent""", database="original")
+    leader.rows("CREATE DATABASE duplicate TEMPLATE original")
+    leader.rows("DROP DATABASE original")
+    with server.cluster.roles()[1].connect(database="duplicate") as client:
+        expect_equal(client.rows("SELECT table_name, count(*) FROM dbaspot.shards GROUP BY 1 ORDER BY 1"),
+                     [["child", "2"], ["parent", "3"], ["plain", "12"]])  # it is a new table
+        expect_equal(client.rows("SELECT m, sum(v) FROM parent JOIN child ON id = parent, plain GROUP BY m"), [["busy", "1275"]])
+        expect_equal(client.value("INSERT INTO parent (tenant) VALUES (1) RETURNING id > 50"), "t")
+        expect_error(client, "INSERT INTO parent (tenant, u) VALUES (100, '7')", "23505")
+        expect_error(client, "DELETE FROM parent WHERE id = 7", "23503")
+        client.rows("ALTER TABLE child ALTER v TYPE bigint; REINDEX TABLE parent; REINDEX TABLE child; REINDEX TABLE plain")
+    leader.rows("DROP DATABASE duplicate")
+
+
 def test_shards_need_privileges(server):
     with connect(server) as client:
         client.rows("CREATE ROLE low LOGIN; CREATE TABLE hidden (k int) WITH (shards = 2);"

@@ -48,8 +48,6 @@ static Status put_table(Ddl *d, Table *table)
     Status st = OK;
     TableDraft draft;
 
-    if (relation_is_sharded(table->relation_id) || d->env->shards_new_tables)
-        return ddl_unsupported(d, -1, "copying a database with sharded tables is", NULL);
     ddl_draft_from(d, table, &draft);
     ddl_draft_new_relation(d, &draft);
     draft.table.relation.schemas_count = 0;

@@ -185,7 +185,6 @@ typedef struct Choice {
     const Catalog *catalog;
     const char *obstacle; /* to sharding any table that has not asked for it; NULL: none */
     const Table *table, *deferred;
-    const char *deferred_for;
 } Choice;
 
 /* Some features do not work on sharded tables, and growth must not break them. */
@@ -219,12 +218,8 @@ static bool is_content(void *arg, const Object *object)
                               &bytes);
     if (!layout.is_sharded && bytes <= choice->bytes_max)
         return true;
-    const char *obstacle = database_is_template(catalog_by_oid(choice->catalog, object->database))
-                               ? "its database is a template"
-                               : choice->obstacle;
-    if (!layout.is_sharded && obstacle) {
+    if (!layout.is_sharded && choice->obstacle) {
         choice->deferred = table;
-        choice->deferred_for = obstacle;
         return true;
     }
     if (blocks_has(choice->coordinator->blocks, table->relation_id, NULL))
@@ -267,7 +262,7 @@ static Status choose(Ctx *ctx, Scope *scope, Choice *choice)
                          scope_printf(
                              scope,
                              "a table has outgrown auto_shard_size and stays unsharded, because %s",
-                             choice->deferred_for),
+                             choice->obstacle),
                          scope_printf(scope, "table %s",
                                       table_full_name(choice->catalog, scope, choice->deferred))});
     else if (!choice->table)
