@@ -60,14 +60,45 @@ static Status check_sequence(const Session *session, Ctx *ctx, const Sequence *s
                        (int)sequence->object.name.len, sequence->object.name.ptr);
 }
 
+typedef struct EarlierValue {
+    Datum *slot, value;
+} EarlierValue;
+
+static void keep_earlier_locked(Session *session, Datum *slot)
+{
+    if (session->earlier_values.count == 0)
+        session->earlier_sequence = session->last_sequence;
+    for (uint32_t i = 0; i < session->earlier_values.count; i++) {
+        if (session->earlier_values.data[i].slot == slot)
+            return;
+    }
+    array_push(session->scope, &session->earlier_values, ((EarlierValue){slot, *slot}));
+}
+
+void session_settle_sequences(Session *session, Status outcome)
+{
+    bool runs_again = outcome == STATUS_RETRY || outcome == STATUS_LOCK_WAIT ||
+                      outcome == STATUS_TO_POOL || outcome == STATUS_MOVE;
+
+    if (LIKELY(session->earlier_values.count == 0) || session->nested.frame)
+        return;
+    for (uint32_t i = 0; runs_again && i < session->earlier_values.count; i++)
+        *session->earlier_values.data[i].slot = session->earlier_values.data[i].value;
+    if (runs_again)
+        session->last_sequence = session->earlier_sequence;
+    session->earlier_values.count = 0;
+}
+
 static void remember_value(Session *session, Oid oid, int64_t value)
 {
     mutex_lock(&session->sequence_mutex);
     Datum *slot = u64map_get(session->sequence_values, oid);
     if (slot == NULL) {
         slot = scope_new(session->scope, Datum);
+        slot->is_null = true;
         u64map_put(session->sequence_values, oid, slot);
     }
+    keep_earlier_locked(session, slot);
     *slot = (Datum){.int64 = value};
     session->last_sequence = oid;
     mutex_unlock(&session->sequence_mutex);

@@ -149,7 +149,9 @@ struct Session {
     StrBuf failed;           /* the text of the request that has failed last */
     U64Map *sequence_values; /* currval: oid -> int64_t* */
     Oid last_sequence;
-    Mutex sequence_mutex; /* guards the two above: nextval may run on workers */
+    ARRAY(struct EarlierValue) earlier_values; /* what the statement has replaced in those two */
+    Oid earlier_sequence;
+    Mutex sequence_mutex; /* guards the four above: nextval may run on workers */
     DurableWaiter durable;
     bool leads_flushes;
     _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */
@@ -258,5 +260,7 @@ RunAnswer session_copy_continue(Session *session, Run *run);
 void session_copy_free(Run *run);
 /* session_hooks.c */
 extern const SessionHooks session_hooks;
+/* After an attempt of a statement. If it will run again, currval and lastval go back. */
+void session_settle_sequences(Session *session, Status outcome);
 
 #endif

@@ -402,6 +402,7 @@ static Status execute_once(Session *session, Run *run)
     TRY(session_past_check(session, plan));
     concurrency_choose(session);
     TRY(txn_statement_begin(&session->ctx, session->txn, durable_read, &snapshot));
+    session_settle_sequences(session, OK); /* of utilities and cursors */
     scope_reset(run->scope);
     replay_forget_rows(session);
     run->rows_sent = false;
@@ -426,6 +427,7 @@ static Status execute_once(Session *session, Run *run)
         txn_statement_abort(session->txn);
     if (st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL)
         advisory_undo(session->advisory);
+    session_settle_sequences(session, st);
 done:
     return st;
 }

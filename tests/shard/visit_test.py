@@ -153,6 +153,23 @@ def test_a_visit_continues_on_the_leader(server):
     expect_equal(table.nodes[table.home].rows("SELECT k, count(*) FROM plain GROUP BY k"), [["2", "12"]])
 
 
+def test_an_undone_statement_leaves_currval_alone(server):
+    table = Table(server, "drawn")
+    table.nodes[table.home].rows("""
+        CREATE SEQUENCE steps CACHE 10; CREATE SEQUENCE others CACHE 10;
+        CREATE PROCEDURE step(INOUT seen bigint[]) LANGUAGE plpgsql AS $$ BEGIN
+          seen = ARRAY[lastval(), currval('steps')];
+          PERFORM nextval('steps'), nextval('others') FROM drawn WHERE k = 1;
+          RAISE NOTICE 'moves';
+        END $$;
+        CREATE FUNCTION stepped() RETURNS bigint[] LANGUAGE plpgsql AS $$ DECLARE seen bigint[]; BEGIN
+          CALL step(seen); RETURN seen; END $$""")
+    for node, text in itertools.product(table.nodes, ("CALL step(NULL)", "SELECT stepped()")):
+        with table.visit(node, table.second) as client:
+            value = client.value("SELECT nextval('steps')")
+            expect_equal(client.value(text), f"{{{value},{value}}}")
+
+
 def test_a_snapshot_spans_the_sets(server):
     table = Table(server, "repeated")
     for node, target in itertools.product(table.nodes, repeat=2):

@@ -92,12 +92,15 @@ static Status run_in_cluster(Session *session, NestedQuery *query, Arguments *ar
     TxnSavepoint start = txn_savepoint(session->txn);
     Status st = delegation_begin_call(session);
 
+    session_settle_sequences(session, OK);
     if (st == OK)
         st = run_in_frame(session, query, args, result);
     if (session->txn) /* a failed COMMIT leaves none */
         st = delegation_end(session, st);
-    if (st == STATUS_MOVE)
+    if (st == STATUS_MOVE) {
         txn_undo_writes(session->txn, start);
+        session_settle_sequences(session, st);
+    }
     return st;
 }
 
