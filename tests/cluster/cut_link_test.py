@@ -45,6 +45,9 @@ def test_a_voter_that_reaches_both_takes_over(program):
             for node in cluster.nodes:
                 said = cluster.run("cluster", "can-stop", node.url, between_id).stderr
                 expect("the cluster would have 1 of 3 voters" in said, f"{node}: {said}")
+            said = cluster.run("backup", other.url, "--to", cluster.directory / "backups").stderr
+            expect(f"through the cluster's leader, node {between_id}" in said, said)
+            expect(cluster.run("backup", between.url, "--to", cluster.directory / "backups").returncode == 0, "no backup")
 
 
 def test_without_such_a_voter_every_node_reports_it(program):

@@ -5,6 +5,7 @@
     tests/shard/repair_test.py PROGRAM [TEST...]"""
 
 import shutil
+import time
 
 from sharded import ShardedCluster, expect, expect_equal, wait_for, wire
 
@@ -77,11 +78,17 @@ def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
         first.rows(TABLE.format("scratch", "replicas = 1"))
         expect_equal(cluster.value("SELECT max(id) FROM dbaspot.sets"), "6")
         expect_equal(first.rows("SELECT count(*) FROM kept JOIN scratch USING (k, u)"), [["300"]])
-        first.rows("DROP TABLE scratch")
-        cluster.nodes[2].kill()  # with the only replica of an empty set
-        succeed(cluster, "backup", first.url, "--to", archive)
+        time.sleep(5)  # for so long, the table's request for sets would replace a retired one
+        with first.connect() as reader:  # whose snapshot keeps the other empty sets
+            reader.rows("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM pg_stat_activity, kept")
+            first.rows("DROP TABLE scratch")
+            cluster.nodes[2].kill()  # with the only replica of an empty set
+            succeed(cluster, "backup", first.url, "--to", archive)
+            await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "5")
+            cluster.nodes[2].start().ready()
+            cluster.await_health()
+            expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets"), "5")  # it is not replaced
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "3")
-        cluster.nodes[2].start().ready()
         wait_for(lambda: len(sets_on_disk(cluster.nodes[2])) == 3, "the deletion of the retired replica")
         expect_equal(restored_count(cluster, archive, "kept")[0], 300)
         expect_equal(restored_count(cluster, archive, "remote", "--at", before)[0], 300)

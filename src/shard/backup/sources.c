@@ -4,9 +4,12 @@
 // sets' logs are extended to exactly that. See cluster_backup.h.
 #include "shard/backup/cluster_backup.h"
 #include "shard/balance/contents.h"
+#include "shard/health/health.h"
 #include "shard/rpc/call.h"
 
 #define RETRY_NS (10 * SHARD_MS_NS)
+/* The cluster's leader needs this long to miss a node that has gone silent. */
+#define CUT_NS   (2000 * SHARD_MS_NS)
 
 typedef struct SetSource {
     BackupSource source; /* first */
@@ -69,10 +72,31 @@ static void close_call(void *call)
     call_close(call);
 }
 
+/* The set is available, so a partial backup would be wrong. */
+static Status check_link(Ctx *ctx, ShardService *service, SetId set)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "standing");
+    const Standing *standing = health_assess(service, scope);
+    NodeId home = standing->groups[0].leader;
+    NodeId leader = set <= standing->facts.table.last ? standing->groups[set].leader : 0;
+
+    if (home && leader && health_is_cut(standing, standing->self, leader) &&
+        !health_is_cut(standing, home, leader)) {
+        st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                         "node %u cannot reach node %u, which leads set %u; take the backup "
+                         "through the cluster's leader, node %u",
+                         standing->self, leader, set, home);
+    }
+    scope_close(scope);
+    return st;
+}
+
 static Status open_set(Ctx *ctx, SetSource *self, int64_t deadline_ns, Timestamp *newest_ts)
 {
     Status st = OK;
-    const ShardService *service = self->call.service;
+    ShardService *service = self->call.service;
+    int64_t cut_ns = clock_mono_ns() + CUT_NS;
     Health health[MEMBERS_MAX];
     MemberTable members;
 
@@ -83,6 +107,8 @@ static Status open_set(Ctx *ctx, SetSource *self, int64_t deadline_ns, Timestamp
             goto done;
         error_clear(ctx);
         TRY(ctx_check_cancel(ctx));
+        if (clock_mono_ns() > cut_ns)
+            TRY(check_link(ctx, service, self->set));
         shard_sleep(RETRY_NS);
     }
     Timestamp end_ts = bytes_take_u64(&self->call.reply);

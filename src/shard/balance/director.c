@@ -8,6 +8,7 @@
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 #include "shard/health/health.h"
+#include "shard/health/monitor.h"
 
 #define ROUND_NS          (100 * SHARD_MS_NS)
 #define PROBE_NS          (2000 * SHARD_MS_NS)
@@ -35,6 +36,7 @@ typedef struct Director {
     MemberTable members;
     Health health[MEMBERS_MAX];
     DataNodes nodes;
+    HealthFacts facts;
     bool is_reported[SETS_MAX];
     const Standing *standing; /* only in rounds */
     Timestamp newest_ts;      /* of all sets */
@@ -295,6 +297,17 @@ static bool update_set(const Director *director, SetId id)
            before.members.count != kept.count;
 }
 
+/* Otherwise its sets only wait to be retired, and must not be replaced one by one. */
+static bool is_in_demand(Coordinator *self, const ShardPolicy *policy, const HealthFacts *facts)
+{
+    int64_t asked_ns = director_asked_ns(self, policy);
+    bool is = asked_ns && clock_mono_ns() - asked_ns < ASKED_NS_MIN;
+
+    for (SetId id = 1; !is && id <= facts->table.last; id++)
+        is = facts->is_used[id] && shard_policy_equal(&facts->table.sets[id].policy, policy);
+    return is;
+}
+
 static bool plan(Director *director)
 {
     Coordinator *self = director->coordinator;
@@ -312,8 +325,12 @@ static bool plan(Director *director)
         director->nodes.is_stuck[id] =
             set_may_have_rows(&table->sets[id]) && !director->is_reported[id];
     }
+    monitor_read_facts(self->service->monitor, &director->facts);
     for (uint32_t i = 0; i < wanted; i++) {
-        while (planner_step(table, &self->wishes[i].policy, &director->nodes, is_quiet && !changed))
+        const ShardPolicy *policy = &self->wishes[i].policy;
+        bool grows = is_in_demand(self, policy, &director->facts);
+
+        while (planner_step(table, policy, &director->nodes, grows, is_quiet && !changed))
             changed = true;
     }
     return changed;

@@ -12,10 +12,8 @@
 #include "shard/health/health.h"
 #include "txn/lock.h"
 
-#define STEP_NS      (1000 * SHARD_MS_NS)
-#define ANSWER_NS    (2000 * SHARD_MS_NS)
-/* More than a table that waits to be sharded takes to ask for its sets again. */
-#define ASKED_NS_MIN (5000 * SHARD_MS_NS)
+#define STEP_NS   (1000 * SHARD_MS_NS)
+#define ANSWER_NS (2000 * SHARD_MS_NS)
 
 typedef struct Survey {
     LifeCycle *life_cycle;

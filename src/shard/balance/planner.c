@@ -174,7 +174,7 @@ static bool add_set(SetTable *table, const ShardPolicy *policy, NodeId founder)
     return true;
 }
 
-bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes,
+bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes, bool grows,
                   bool evens_out)
 {
     DataNodes allowed = {0};
@@ -194,7 +194,7 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
         return false;
     for (SetId id = 1; id <= table->last; id++)
         count += counts(&planner, &table->sets[id]);
-    if (count < leaders && load_of(&planner, idlest->id, true) == 0 &&
+    if (grows && count < leaders && load_of(&planner, idlest->id, true) == 0 &&
         add_set(table, policy, idlest->id))
         return true;
     for (SetId id = 1; id <= table->last; id++) {

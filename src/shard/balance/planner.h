@@ -21,8 +21,9 @@ typedef struct DataNodes {
 } DataNodes;
 
 /* Makes one change to the sets of the policy; false: none is needed. Repairs and new sets
-   come first, and changes that only even out the load are made only if `evens_out`. */
-bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes,
+   come first, and changes that only even out the load are made only if `evens_out`. Without `grows`
+   it founds no set. */
+bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes, bool grows,
                   bool evens_out);
 
 /* The set of each shard of a relation; returns the number of shards, or 0 if no set is ready. The

@@ -13,7 +13,7 @@
 
 static void settle(SetTable *table, const ShardPolicy *policy, const DataNodes *nodes)
 {
-    for (uint32_t steps = 0; planner_step(table, policy, nodes, true); steps++)
+    for (uint32_t steps = 0; planner_step(table, policy, nodes, true, true); steps++)
         assert_true(steps < 1000);
     for (SetId id = 1; id <= table->last; id++) {
         table->sets[id].founded_ts = 1;

@@ -37,6 +37,9 @@ typedef struct MoveProgress {
     uint64_t copied_rows;
 } MoveProgress;
 
+/* More than a table that waits to be sharded takes to ask for its sets again. */
+#define ASKED_NS_MIN (5000 * SHARD_MS_NS)
+
 /* A policy that sets were asked for. */
 typedef struct PolicyWish {
     ShardPolicy policy;

@@ -61,7 +61,8 @@ uint64_t health_lag(const Standing *standing, NodeId id, SetId set)
     const SeatState *seat = health_seat(group, id);
     const GroupState *own = find_group(health_node(standing, id), set);
 
-    if (!seat && !node_list_has(&standing->facts.table.sets[set].members, id))
+    if (id == group->leader ||
+        (!seat && !node_list_has(&standing->facts.table.sets[set].members, id)))
         return 0;
     if (!is_of_present_incarnation(standing, own))
         own = NULL;

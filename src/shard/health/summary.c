@@ -61,6 +61,8 @@ static void describe_nodes(const Standing *standing, Scope *scope, ClusterHealth
             continue;
         if (!standing->groups[0].is_heard) /* this node does not learn of new entries */
             row->lag = MAX(row->lag, health_lag(standing, row->id, 0));
+        else if (!node->received.is_current && node->received.health >= HEALTH_BEHIND)
+            row->lag = health_lag(standing, row->id, 0); /* only the leader hears it */
         row->lag += lag_in_sets(standing, row->id);
         row->disk_available_bytes = node->report.disk.available_bytes;
         row->disk_size_bytes = node->report.disk.total_bytes;

@@ -63,8 +63,10 @@ Status upkeep_serve_leftovers(Ctx *ctx, Served *call)
     for (size_t i = 0; ts && !has_leftovers && i < ARRAY_COUNT(kept); i++)
         TRY(rows_each(ctx, self->node->storage, &(KeyPlace){.relation = kept[i]}, note_row,
                       &has_leftovers));
-    bytes_put_u8(call->reply, has_leftovers);
     mutex_lock(&self->mutex);
+    for (const Branch *branch = self->branches; branch; branch = branch->next)
+        has_leftovers |= branch != call->branch && (branch->is_in_call || branch->backup);
+    bytes_put_u8(call->reply, has_leftovers);
     for (const OrderEntry *entry = self->order.entries; entry; entry = entry->next)
         bytes_put_u8(call->reply, (uint8_t)txn_name_anchor(entry->name));
     mutex_unlock(&self->mutex);
