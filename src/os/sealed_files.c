@@ -10,8 +10,6 @@
 
 #include <errno.h>
 
-#define SEALED_VERSION 1
-
 static SealedFiles *sealed_of(Files *files)
 {
     return (SealedFiles *)files;
@@ -80,6 +78,7 @@ static int use_header(SealedFile *file, const DataKey *key, const SealedHeader *
     memcpy(file->salt, header->salt, sizeof file->salt);
     file->key = key;
     file->form = header->form;
+    file->version = header->version;
     return st == OK ? 0 : EIO;
 }
 
@@ -113,7 +112,8 @@ static int read_header(SealedFile *file)
     if (memcmp(header.magic, SEALED_MAGIC, sizeof header.magic) != 0)
         return EBADMSG;
     error = find_key(file, &header);
-    if (!error && (header.version != SEALED_VERSION || header.form > SEALED_JOURNAL))
+    if (!error && (header.version < SEALED_VERSION_FIRST ||
+                   header.version > SEALED_VERSION_WITH_END || header.form > SEALED_JOURNAL))
         error = EBADMSG;
     if (!error)
         error = file->below->files->ops->size(file->below, &bytes);
@@ -124,7 +124,9 @@ static int read_header(SealedFile *file)
 
 static int write_header(SealedFile *file)
 {
-    SealedHeader header = {.version = SEALED_VERSION, .form = file->form};
+    SealedHeader header = {.version = file->form == SEALED_PAGES ? SEALED_VERSION_WITH_END
+                                                                 : SEALED_VERSION_FIRST,
+                           .form = file->form};
     CipherText text;
     Ctx ctx;
 
@@ -138,6 +140,8 @@ static int write_header(SealedFile *file)
         return error;
     cipher_seal(file->cipher, &text, header.tag);
     error = sealed_write_below(file, &header, sizeof header, 0);
+    if (!error && file->form == SEALED_PAGES)
+        error = sealed_pages_write_end(file, 0);
     /* Where a journal's first frame is durable, so is what it needs. */
     if (!error && file->form == SEALED_JOURNAL)
         error = file->below->files->ops->sync(file->below, false);
@@ -268,6 +272,7 @@ static int read_file(File *base, void *out, size_t bytes, uint64_t offset, size_
     if (was_replaced) {
         cipher_free(file->cipher);
         file->cipher = NULL;
+        file->loaded = false;
         error = 0;
     }
     if (!file->cipher)
@@ -313,6 +318,10 @@ static int file_bytes(File *base, uint64_t *out)
         error = read_header(file);
     if (!error && file->cipher && file->form == SEALED_JOURNAL)
         error = sealed_journal_load(file);
+    if (!error && file->cipher && !file->loaded) {
+        error = sealed_pages_check_end(file);
+        file->loaded = !error;
+    }
     *out = file->bytes;
     rwlock_unlock(&file->lock);
     return error;

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-enum { BYTES_MAX = 40000, JOURNALS = 60, END_FRAME_BYTES = 44 };
+enum { BYTES_MAX = 40000, JOURNALS = 60, END_FRAME_BYTES = 44, HEADER = 48, SLOT = 4096 + 28 };
 
 static const uint8_t key[CIPHER_KEY_BYTES] = "a key for tests";
 static const char secret[] = "the quick brown fox";
@@ -205,7 +205,6 @@ static void another_key_opens_nothing(void **state)
 /* Moved to another place, or into another file, a page is damage. */
 static void a_page_has_one_place(void **state)
 {
-    enum { HEADER = 48, SLOT = 4096 + 28 };
     Scope *scope = scope_open(NULL, "test");
     File *file = open_file(FILE_WRITE | FILE_CREATE);
     File *below_it;
@@ -220,6 +219,85 @@ static void a_page_has_one_place(void **state)
     must(file_write(&ctx, below_it, raw.ptr + HEADER, SLOT, HEADER + SLOT));
     file_close(below_it);
     assert_false(read_all(scope, &text));
+    scope_close(scope);
+}
+
+static void cut_below(uint64_t bytes)
+{
+    File *file;
+
+    must(file_open(&ctx, sim_disk_files(disk), "d/f", FILE_WRITE, &file));
+    must(file_truncate(&ctx, file, bytes));
+    file_close(file);
+}
+
+/* Asking for the size, reading to the end and appending all fail. */
+static void expect_cut_found(size_t written)
+{
+    File *file = open_file(FILE_READ);
+    uint64_t size;
+    size_t got;
+
+    assert_int_equal(file_read_some(&ctx, file, expected, written + 1, 0, &got), E_DATA_CORRUPTED);
+    error_clear(&ctx);
+    assert_int_equal(file_size(&ctx, file, &size), E_DATA_CORRUPTED);
+    error_clear(&ctx);
+    file_close(file);
+    file = open_file(FILE_WRITE);
+    assert_int_equal(file_write(&ctx, file, "x", 1, written), E_DATA_CORRUPTED);
+    error_clear(&ctx);
+    file_close(file);
+}
+
+static void a_cut_is_found(void **state)
+{
+    static const size_t lengths[] = {1, 4096, 4097, 8192, 12000};
+    static const size_t rests[] = {SLOT - 1, 29, 28, 27, 1, 0};
+    Scope *scope = scope_open(NULL, "test");
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(lengths); i++) {
+        File *file = open_file(FILE_WRITE | FILE_CREATE);
+
+        must(file_truncate(&ctx, file, 0)); /* makes a damaged file usable again */
+        must(file_write(&ctx, file, expected, lengths[i], 0));
+        file_close(file);
+        size_t whole = raw_file(scope).len;
+        for (size_t page = lengths[i] / 4096 + 1; page-- > 0;) {
+            for (size_t k = 0; k < ARRAY_COUNT(rests); k++) {
+                if (HEADER + page * SLOT + rests[k] >= whole)
+                    continue;
+                cut_below(HEADER + page * SLOT + rests[k]);
+                expect_cut_found(lengths[i]);
+            }
+        }
+    }
+    scope_close(scope);
+}
+
+/* A page as the first version wrote it: nothing follows. */
+static void the_first_version_has_no_end_mark(void **state)
+{
+    uint8_t raw[HEADER + SLOT] = "dbaspotE\1\0\0\0\1\0\0\0a salt";
+    Scope *scope = scope_open(NULL, "test");
+    uint64_t number = 0;
+    Cipher *cipher;
+    Str text;
+
+    (void)state;
+    memset(expected, 'x', 4096);
+    must(cipher_new(&ctx, key, raw + 16, &cipher));
+    cipher_seal(cipher, &(CipherText){.label = {(char *)raw, 32}}, raw + 32);
+    raw[HEADER] = 1;
+    cipher_seal(cipher,
+                &(CipherText){.nonce = {1},
+                              .label = {(char *)&number, sizeof number},
+                              .pieces = {{expected, raw + HEADER + 28, 4096}}},
+                raw + HEADER + CIPHER_NONCE_BYTES);
+    cipher_free(cipher);
+    must(files_replace(&ctx, sim_disk_files(disk), "d/f", str_make((char *)raw, sizeof raw)));
+    assert_true(read_all(scope, &text));
+    assert_true(str_equal(text, str_make(expected, 4096)));
     scope_close(scope);
 }
 
@@ -269,13 +347,47 @@ static void a_journal_keeps_what_was_synced(void **state)
     scope_close(scope);
 }
 
+/* The killed process has left writes in the page cache. Its successor reads them and goes on. */
+static void a_kill_and_a_power_loss_damage_no_journal(void **state)
+{
+    Scope *scope = scope_open(NULL, "test");
+
+    (void)state;
+    sim_disk_short_transfers(disk, false);
+    must(files_sync_dir(&ctx, files, "d"));
+    for (int i = 0; i < JOURNALS; i++) {
+        File *file = open_file(FILE_WRITE | FILE_CREATE | FILE_JOURNAL);
+        uint64_t bytes = 100;
+        Str text;
+
+        must(files_sync_dir(&ctx, files, "d"));
+        must(file_write(&ctx, file, expected, bytes, 0));
+        must(file_sync_data(&ctx, file));
+        for (uint32_t writes = 1 + below(4); writes > 0; writes--, bytes += 50)
+            must(file_write(&ctx, file, expected, 50, bytes));
+        file_close(file); /* with unsynced writes, that adds nothing: it is as good as a kill */
+        file = open_file(FILE_WRITE);
+        must(file_size(&ctx, file, &bytes));
+        if (i % 2)
+            must(file_write(&ctx, file, expected, 50, bytes));
+        file_close(file);
+        sim_disk_crash(disk, &(SimCrash){50, 0});
+        assert_true(read_all(scope, &text));
+        assert_true(text.len >= 100);
+        must(files_unlink(&ctx, files, "d/f"));
+        scope_reset(scope);
+    }
+    scope_close(scope);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(pages_agree_with_plain_bytes),    TEST(a_flipped_bit_is_found),
-        TEST(another_key_opens_nothing),       TEST(a_page_has_one_place),
-        TEST(a_journal_keeps_what_was_synced),
+        TEST(pages_agree_with_plain_bytes),      TEST(a_flipped_bit_is_found),
+        TEST(another_key_opens_nothing),         TEST(a_page_has_one_place),
+        TEST(a_journal_keeps_what_was_synced),   TEST(a_cut_is_found),
+        TEST(the_first_version_has_no_end_mark), TEST(a_kill_and_a_power_loss_damage_no_journal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,8 @@
 #define SEALED_MAGIC "dbaspotE"
 
 enum { SEALED_PAGES = 1, SEALED_JOURNAL = 2 };
+/* Journals have the first version. Files of pages had it before they marked their end. */
+enum { SEALED_VERSION_FIRST = 1, SEALED_VERSION_WITH_END = 2 };
 
 typedef struct SealedHeader {
     char magic[8];
@@ -26,16 +28,16 @@ typedef struct SealedFile {
     File file; /* first: a File is cast to it */
     File *below;
     bool writable;
-    uint32_t form;
+    uint32_t version, form;
     Cipher *cipher; /* NULL: the file is empty, without a header */
     uint32_t mark;  /* the salt's first bytes */
     CipherNonces nonces;
     RwLock lock;
-    uint64_t bytes;     /* without seals; pages: of a writable file */
-    StrBuf text;        /* pages: the last page if it is not full; journal: all, once it was read */
-    uint64_t end;       /* journal: of the frames, in the file below */
-    uint64_t synced;    /* journal: so many of `bytes` are durable */
-    bool loaded;        /* journal: `text`, `bytes` and `end` are known */
+    uint64_t bytes;  /* without seals; pages: of a writable file */
+    StrBuf text;     /* pages: the last page if it is not full; journal: all, once it was read */
+    uint64_t end;    /* journal: of the frames, in the file below */
+    uint64_t synced; /* journal: so many of `bytes` are durable */
+    bool loaded;     /* journal: `text`, `bytes` and `end` are known; pages: the end is checked */
     const DataKey *key; /* from which `cipher` was derived */
     uint8_t salt[CIPHER_SALT_BYTES];
     bool name_in_doubt; /* it was replaced, perhaps not durably: syncs fail */
@@ -67,6 +69,10 @@ int sealed_next_nonce(SealedFile *file, uint8_t out[CIPHER_NONCE_BYTES]);
 
 /* The length that a file of pages has, by that of the file below. */
 uint64_t sealed_pages_bytes(uint64_t below);
+/* EBADMSG if the file has lost its end. */
+int sealed_pages_check_end(SealedFile *file);
+/* Writes the empty page that ends a file of `bytes`, which are whole pages. */
+int sealed_pages_write_end(SealedFile *file, uint64_t bytes);
 int sealed_pages_read(SealedFile *file, void *out, size_t bytes, uint64_t offset, size_t *done);
 int sealed_pages_write(SealedFile *file, const void *bytes, size_t count, uint64_t offset);
 int sealed_pages_truncate(SealedFile *file, uint64_t bytes);

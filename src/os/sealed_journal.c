@@ -104,6 +104,10 @@ int sealed_journal_load(SealedFile *file)
     /* What was torn must not come back behind what is written next. */
     if (!error && file->writable && file->end < got)
         error = file->below->files->ops->truncate(file->below, file->end);
+    /* After a kill, what was read may be in the page cache alone. The next frame calls it durable.
+     */
+    if (!error && file->writable && got > 0)
+        error = file->below->files->ops->sync(file->below, true);
     mem_free(all);
     file->bytes = file->synced = file->text.len;
     file->loaded = !error;

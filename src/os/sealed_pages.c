@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sealed pages: page n lies in slot n, behind its nonce and tag, with its number as label, so that
-// no page can stand for another; the last one may be short. The file's length follows from that of
-// the file below. A page that is written in part is sealed anew: such files are synced once, when
-// they are complete. See sealed_int.h.
+// no page can stand for another. The last page is always short, or empty, so a file that was cut
+// behind a whole page is found out (SEAL-3). The file's length follows from that of the file below.
+// A page that is written in part is sealed anew: such files are synced once, when they are
+// complete. See sealed_int.h.
 #include "os/sealed_int.h"
 
 #include "base/memory.h"
@@ -52,10 +53,11 @@ static int seal_page(SealedFile *file, uint64_t number, const void *page, size_t
 
 static bool open_page(SealedFile *file, uint64_t number, char *slot, size_t slot_bytes, void *out)
 {
+    if (slot_bytes < SEAL_BYTES)
+        return false;
     CipherText text = page_text(&number, slot, slot + SEAL_BYTES, out, slot_bytes - SEAL_BYTES);
 
-    return slot_bytes > SEAL_BYTES &&
-           cipher_open(file->cipher, &text, (uint8_t *)slot + CIPHER_NONCE_BYTES);
+    return cipher_open(file->cipher, &text, (uint8_t *)slot + CIPHER_NONCE_BYTES);
 }
 
 typedef struct Wanted {
@@ -89,6 +91,23 @@ static int open_pages(SealedFile *file, uint64_t first, char *slots, size_t ther
     return 0;
 }
 
+int sealed_pages_check_end(SealedFile *file)
+{
+    char slot[SLOT_BYTES];
+    uint64_t below = 0;
+    size_t there = 0;
+
+    if (file->version < SEALED_VERSION_WITH_END)
+        return 0;
+    int error = file->below->files->ops->size(file->below, &below);
+    uint64_t last = sealed_pages_bytes(below) / PAGE_BYTES;
+    if (!error)
+        error = sealed_read_below(file, slot, sizeof slot, slot_offset(last), &there);
+    if (!error && !open_page(file, last, slot, there, slot + SEAL_BYTES))
+        error = EBADMSG;
+    return error;
+}
+
 int sealed_pages_read(SealedFile *file, void *out, size_t bytes, uint64_t offset, size_t *done)
 {
     uint64_t first = offset / PAGE_BYTES;
@@ -100,6 +119,8 @@ int sealed_pages_read(SealedFile *file, void *out, size_t bytes, uint64_t offset
     int error = sealed_read_below(file, slots, pages * SLOT_BYTES, slot_offset(first), &there);
     if (!error)
         error = open_pages(file, first, slots, there, &wanted);
+    if (!error && wanted.done == 0 && bytes && !file->loaded)
+        error = sealed_pages_check_end(file);
     *done = wanted.done;
     mem_free(slots);
     return error;
@@ -146,11 +167,24 @@ static int change_page(SealedFile *file, uint64_t number, size_t at, const char 
     return seal_page(file, number, file->text.ptr, now, slot);
 }
 
+int sealed_pages_write_end(SealedFile *file, uint64_t bytes)
+{
+    char slot[SEAL_BYTES];
+
+    ASSERT(bytes % PAGE_BYTES == 0);
+    if (file->version < SEALED_VERSION_WITH_END)
+        return 0;
+    int error = seal_page(file, bytes / PAGE_BYTES, "", 0, slot);
+    return error ? error
+                 : sealed_write_below(file, slot, sizeof slot, slot_offset(bytes / PAGE_BYTES));
+}
+
 /* Up to RUN_PAGES, which begin at or before the file's end. */
 static int write_run(SealedFile *file, const char *bytes, size_t count, uint64_t offset)
 {
     uint64_t first = offset / PAGE_BYTES;
-    char *slots = mem_alloc((RUN_PAGES + 1) * SLOT_BYTES);
+    char *slots = mem_alloc((RUN_PAGES + 1) * SLOT_BYTES + SEAL_BYTES);
+    uint64_t end = offset + count;
     size_t filled = 0;
     int error = 0;
 
@@ -164,14 +198,19 @@ static int write_run(SealedFile *file, const char *bytes, size_t count, uint64_t
         filled += slot_bytes;
         done += part;
     }
+    if (!error && file->version >= SEALED_VERSION_WITH_END && end > file->bytes &&
+        end % PAGE_BYTES == 0) {
+        error = seal_page(file, end / PAGE_BYTES, "", 0, slots + filled);
+        filled += SEAL_BYTES;
+    }
     if (!error)
         error = sealed_write_below(file, slots, filled, slot_offset(first));
     if (error)
         strbuf_clear(&file->text);
     else
-        file->bytes = MAX(file->bytes, offset + count);
+        file->bytes = MAX(file->bytes, end);
     /* What is kept is the last page, or nothing. */
-    if (file->text.len != file->bytes % PAGE_BYTES || offset + count < file->bytes)
+    if (file->text.len != file->bytes % PAGE_BYTES || end < file->bytes)
         strbuf_clear(&file->text);
     mem_free(slots);
     return error;
@@ -181,7 +220,10 @@ static int write_run(SealedFile *file, const char *bytes, size_t count, uint64_t
 static int fill_up(SealedFile *file, uint64_t bytes)
 {
     static const char zeros[PAGE_BYTES];
-    int error = 0;
+    /* What is appended to a file that was cut would hide the cut. */
+    int error = bytes && !file->loaded ? sealed_pages_check_end(file) : 0;
+
+    file->loaded |= bytes && !error;
 
     while (!error && file->bytes < bytes)
         error = write_run(file, zeros, MIN(sizeof zeros, bytes - file->bytes), file->bytes);
@@ -208,7 +250,7 @@ int sealed_pages_truncate(SealedFile *file, uint64_t bytes)
     char slot[SLOT_BYTES];
     int error = 0;
 
-    if (bytes >= file->bytes)
+    if (bytes && bytes >= file->bytes)
         return fill_up(file, bytes);
     strbuf_clear(&file->text);
     if (rest) {
@@ -224,6 +266,8 @@ int sealed_pages_truncate(SealedFile *file, uint64_t bytes)
     if (!error)
         error = file->below->files->ops->truncate(file->below, slot_offset(last) +
                                                                    (rest ? rest + SEAL_BYTES : 0));
+    if (!error && !rest)
+        error = sealed_pages_write_end(file, bytes);
     if (!error)
         file->bytes = bytes;
     return error;
