@@ -7,11 +7,14 @@
 #include "audit/secrets.h"
 #include "base/find.h"
 
-#define BODY_DEPTH_MAX 8
+#define BODY_DEPTH_MAX  8
+/* Of a string or a name in a text that is too long. */
+#define TOKEN_BYTES_MAX 256
 
 typedef struct Redaction {
     StrBuf *out;
     bool keeps_literals;
+    bool shortens; /* the text is too long: padding must not push the rest out */
 } Redaction;
 
 static bool is_digit(char c)
@@ -91,36 +94,96 @@ static Str rest_at(const char *at, const char *end)
     return str_make(at, (size_t)(end - at));
 }
 
-/* `token` has a quote of `quote_bytes` at each end, unless it is not closed. */
-static void redact_string(const Redaction *self, SecretFinder *finder, Str token,
-                          size_t quote_bytes, const char *end)
+static void append_token(const Redaction *self, Str token)
 {
-    Str contents = str_make(token.ptr + quote_bytes, token.len - MIN(token.len, 2 * quote_bytes));
+    if (!self->shortens || token.len <= TOKEN_BYTES_MAX) {
+        strbuf_append_str(self->out, token);
+        return;
+    }
+    strbuf_append(self->out, token.ptr, TOKEN_BYTES_MAX / 2);
+    strbuf_append_c(self->out, "...");
+    strbuf_append(self->out, token.ptr + token.len - TOKEN_BYTES_MAX / 2, TOKEN_BYTES_MAX / 2);
+}
+
+/* A string constant with a quote of `quote_bytes` at each end, unless it is not closed. */
+typedef struct Quoted {
+    Str token;
+    size_t quote_bytes;
+    bool has_escapes;
+    bool is_code; /* the body of a routine, or dynamic SQL */
+} Quoted;
+
+static char unescape(char c)
+{
+    return (char)(c == 'n' ? '\n' : c == 'r' ? '\r' : c == 't' ? '\t' : c);
+}
+
+static void redact_quoted_code(const Redaction *self, Str contents, bool has_escapes,
+                               uint32_t depth)
+{
+    StrBuf code = {0}, redacted = {0};
+    Redaction inner = *self;
+
+    for (size_t i = 0; i < contents.len; i++) {
+        bool is_escape = has_escapes && contents.ptr[i] == '\\';
+        i += (is_escape || contents.ptr[i] == '\'') && i + 1 < contents.len;
+        strbuf_append_char(&code, (char)(is_escape ? unescape(contents.ptr[i]) : contents.ptr[i]));
+    }
+    inner.out = &redacted;
+    redact_tokens(&inner, str_from(strbuf_c(&code)), depth + 1);
+    strbuf_append_char(self->out, '\'');
+    for (size_t i = 0; i < redacted.len; i++) {
+        if (redacted.ptr[i] == '\'' || (has_escapes && redacted.ptr[i] == '\\'))
+            strbuf_append_char(self->out, redacted.ptr[i]);
+        strbuf_append_char(self->out, redacted.ptr[i]);
+    }
+    strbuf_append_char(self->out, '\'');
+    strbuf_free(&code);
+    strbuf_free(&redacted);
+}
+
+/* Code loses only its own secrets. */
+static void redact_string(const Redaction *self, SecretFinder *finder, Quoted string,
+                          const char *end, uint32_t depth)
+{
+    Str token = string.token, quote = str_make(token.ptr, string.quote_bytes);
+    Str contents = str_make(token.ptr + quote.len, token.len - MIN(token.len, 2 * quote.len));
+    bool is_closed = token.len >= 2 * quote.len &&
+                     memcmp(contents.ptr + contents.len, quote.ptr, quote.len) == 0;
+    bool is_code = string.is_code && is_closed && depth < BODY_DEPTH_MAX;
+
+    if (is_code && quote.len > 1) {
+        strbuf_append_str(self->out, quote);
+        redact_tokens(self, contents, depth + 1);
+        strbuf_append_str(self->out, quote);
+        return;
+    }
     bool is_secret =
         !self->keeps_literals ||
         secret_finder_take_string(finder, contents, rest_at(token.ptr + token.len, end));
-
-    strbuf_append_str(self->out, is_secret ? STR("'***'") : token);
+    if (is_code && self->keeps_literals && (is_secret || self->shortens))
+        redact_quoted_code(self, contents, string.has_escapes, depth);
+    else
+        append_token(self, is_secret ? STR("'***'") : token);
 }
 
-/* The body of a routine is kept as code; any other dollar-quoted text is a string. */
-static const char *redact_dollar_quoted(const Redaction *self, SecretFinder *finder, Str rest,
-                                        Str tag, Str previous, uint32_t depth)
+static bool code_follows(Str previous)
 {
-    Str body = {rest.ptr + tag.len, rest.len - tag.len};
-    const char *close = str_find(body, tag), *end = rest.ptr + rest.len;
-    const char *next = close ? close + tag.len : end;
-    bool is_code = is_word(previous, "as") || is_word(previous, "do") ||
-                   is_word(previous, "plpgsql") || is_word(previous, "execute");
+    static const char *const words[] = {"as",      "do",          "execute",
+                                        "plpgsql", "\"plpgsql\"", "'plpgsql'"};
 
-    if (close && is_code && depth < BODY_DEPTH_MAX) {
-        strbuf_append_str(self->out, tag);
-        redact_tokens(self, str_make(body.ptr, (size_t)(close - body.ptr)), depth + 1);
-        strbuf_append_str(self->out, tag);
-    } else {
-        redact_string(self, finder, str_make(rest.ptr, (size_t)(next - rest.ptr)), tag.len, end);
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+        if (is_word(previous, words[i]))
+            return true;
     }
-    return next;
+    return false;
+}
+
+static const char *skip_dollar_quoted(const char *at, const char *end, Str tag)
+{
+    const char *close = str_find(str_make(at + tag.len, (size_t)(end - at) - tag.len), tag);
+
+    return close ? close + tag.len : end;
 }
 
 static const char *skip_word(const char *at, const char *end)
@@ -135,29 +198,30 @@ static const char *skip_word(const char *at, const char *end)
 static void redact_tokens(const Redaction *self, Str text, uint32_t depth)
 {
     const char *end = text.ptr + text.len, *next;
-    Str previous = {0}; /* the last token */
+    Str previous = {0}; /* the last token; the E of a string is none */
     SecretFinder finder = {0};
-    bool has_escapes = false;
+    bool has_escapes = false, is_after_blank = false;
 
     for (const char *at = text.ptr; at < end && self->out->len <= AUDIT_TEXT_BYTES_MAX; at = next) {
         Str tag = *at == '$' ? dollar_tag(at, end) : (Str){0};
         const char *instead = NULL;
 
         next = is_blank(*at) ? at + 1 : skip_comment(at, end);
-        if (next != at) {
+        if (next != at && !(self->shortens && is_after_blank))
             strbuf_append_char(self->out, (char)(is_blank(*at) ? *at : ' '));
+        is_after_blank = next != at;
+        if (is_after_blank)
             continue;
+        if ((*at | 0x20) == 'e' && at + 1 < end && at[1] == '\'') {
+            strbuf_append_char(self->out, *at++);
+            has_escapes = true;
         }
-        /* A string that continues on the next line keeps its escapes. */
-        has_escapes =
-            *at == '\'' && (has_escapes || (is_word(previous, "e") && previous.ptr + 1 == at));
-        if (tag.len) {
-            next = redact_dollar_quoted(self, &finder, str_make(at, (size_t)(end - at)), tag,
-                                        previous, depth);
-            instead = "";
-        } else if (*at == '\'') {
-            next = skip_quoted(at, end, has_escapes);
-            redact_string(self, &finder, str_make(at, (size_t)(next - at)), 1, end);
+        has_escapes &= *at == '\''; /* a string that continues on the next line keeps them */
+        if (tag.len || *at == '\'') {
+            next = tag.len ? skip_dollar_quoted(at, end, tag) : skip_quoted(at, end, has_escapes);
+            Quoted string = {
+                {at, (size_t)(next - at)}, MAX(tag.len, 1), has_escapes, code_follows(previous)};
+            redact_string(self, &finder, string, end, depth);
             instead = "";
         } else if (*at == '"') {
             next = skip_quoted(at, end, false);
@@ -171,23 +235,23 @@ static void redact_tokens(const Redaction *self, Str text, uint32_t depth)
         previous = str_make(at, (size_t)(next - at));
         if (!instead && self->keeps_literals)
             secret_finder_pass(&finder, previous, rest_at(next, end));
-        strbuf_append_str(self->out, instead ? str_from(instead) : previous);
+        append_token(self, instead ? str_from(instead) : previous);
     }
+    secret_finder_free(&finder);
 }
 
 Str audit_redact(Str text, bool keeps_literals, StrBuf *scratch)
 {
     Str result = text;
+    bool is_long = text.len > AUDIT_TEXT_BYTES_MAX;
 
     strbuf_clear(scratch);
-    if (text.len && (!keeps_literals || secret_is_suggested(text))) {
-        redact_tokens(&(Redaction){scratch, keeps_literals}, text, 0);
+    if (text.len && (!keeps_literals || is_long || secret_is_suggested(text))) {
+        redact_tokens(&(Redaction){scratch, keeps_literals, is_long}, text, 0);
         result = strbuf_str(scratch);
     }
     if (result.len <= AUDIT_TEXT_BYTES_MAX)
         return result;
-    if (scratch->len == 0)
-        strbuf_append(scratch, text.ptr, AUDIT_TEXT_BYTES_MAX);
     scratch->len = AUDIT_TEXT_BYTES_MAX;
     strbuf_printf(scratch, " /* cut from %zu bytes */", text.len);
     return strbuf_str(scratch);

@@ -7,7 +7,8 @@
 
 #include "base/str.h"
 
-/* Longer texts are cut, and end in a comment that says so. */
+/* Longer texts lose their comments and the middle of long strings. If that is not enough they are
+   cut, and end in a comment that says so. */
 #define AUDIT_TEXT_BYTES_MAX ((size_t)1 << 20)
 
 /* If the text has a word that suggests a secret, the result has '***' for each secret (secrets.h)

@@ -100,27 +100,58 @@ static void redacts_only_where_secrets_stand(void **state UNUSED)
           "SELECT f('***', '***', '***', '7')");
 }
 
+static void expect_recorded(const char *before, const char *filler, size_t count, const char *after)
+{
+    StrBuf text = {0}, scratch = {0};
+
+    strbuf_append_c(&text, before);
+    for (size_t i = 0; i < count; i++)
+        strbuf_append_c(&text, filler);
+    strbuf_append_c(&text, after);
+    Str recorded = audit_redact(strbuf_str(&text), true, &scratch);
+    assert_non_null(memmem(recorded.ptr, recorded.len, "7654321", 7));
+    strbuf_free(&text);
+    strbuf_free(&scratch);
+}
+
+static void a_user_cannot_hide_a_constant(void **state UNUSED)
+{
+    expect_recorded("", " ", AUDIT_TEXT_BYTES_MAX, "UPDATE a SET b = '7654321'");
+    expect_recorded("/*", "x", AUDIT_TEXT_BYTES_MAX, "*/ UPDATE a SET b = '7654321'");
+    expect_recorded("UPDATE a SET n = left('", "x", AUDIT_TEXT_BYTES_MAX, "', 0), b = '7654321'");
+    expect_recorded("UPDATE a x", "x", AUDIT_TEXT_BYTES_MAX, " SET b = '7654321'");
+    expect_recorded("DO 'BEGIN", " ", AUDIT_TEXT_BYTES_MAX, "UPDATE a SET b = ''7654321''; END'");
+    expect_recorded("/* token */ UPDATE a SET b = ", "(", 100, "'7654321'");
+    check("DO 'BEGIN UPDATE a SET b = ''7'', pwd = ''x''; /* token: */ END'", true,
+          "DO 'BEGIN UPDATE a SET b = ''7'', pwd = ''***'';   END'");
+    check("DO E'BEGIN -- token:\\nUPDATE a SET b = \\'7\\'; END'", true,
+          "DO E'BEGIN  \nUPDATE a SET b = ''7''; END'");
+    check(
+        "DO LANGUAGE \"plpgsql\" $$ EXECUTE 'ALTER ROLE a PASSWORD ''' || 'x'; f('7'); $$", true,
+        "DO LANGUAGE \"plpgsql\" $$ EXECUTE 'ALTER ROLE a PASSWORD ''***''' || '***'; f('7'); $$");
+}
+
 static void cuts_long_texts(void **state UNUSED)
 {
     StrBuf text = {0}, scratch = {0};
 
     strbuf_append_c(&text, "SELECT /**/'x'");
-    while (text.len <= AUDIT_TEXT_BYTES_MAX)
+    while (text.len <= AUDIT_TEXT_BYTES_MAX + 10)
         strbuf_append_c(&text, ", 12345");
     assert_in_range(audit_redact(strbuf_str(&text), true, &scratch).len, AUDIT_TEXT_BYTES_MAX,
                     AUDIT_TEXT_BYTES_MAX + 40);
     assert_non_null(strstr(strbuf_c(&scratch), "/* cut from"));
     strbuf_append_c(&text, " AS password"); /* beyond the cut */
-    assert_memory_equal(audit_redact(strbuf_str(&text), true, &scratch).ptr, "SELECT  'x'", 11);
+    assert_memory_equal(audit_redact(strbuf_str(&text), true, &scratch).ptr, "SELECT 'x'", 10);
     strbuf_free(&text);
     strbuf_free(&scratch);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(redacts_secrets),
-                                       cmocka_unit_test(redacts_only_where_secrets_stand),
-                                       cmocka_unit_test(cuts_long_texts)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(redacts_secrets), cmocka_unit_test(redacts_only_where_secrets_stand),
+        cmocka_unit_test(a_user_cannot_hide_a_constant), cmocka_unit_test(cuts_long_texts)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -91,7 +91,7 @@ static uint64_t item_bit(uint32_t item)
 
 static SecretLevel *current(SecretFinder *self)
 {
-    return &self->levels[MIN(self->depth, SECRET_LEVELS_MAX - 1)];
+    return &self->level;
 }
 
 static bool is_in_secret(SecretFinder *self)
@@ -116,17 +116,21 @@ static void open_level(SecretFinder *self, bool is_case)
         .has_pairs = is_row || is_among(self->previous, "set_config format concat hstore jsonb_set "
                                                         "json_build_object jsonb_build_object")};
 
-    if (++self->depth < SECRET_LEVELS_MAX)
-        *current(self) = inner;
+    if (++self->depth >= SECRET_LEVELS_MAX)
+        return;
+    strbuf_append(&self->outer, outer, sizeof *outer);
+    self->level = inner;
 }
 
 static void close_level(SecretFinder *self)
 {
-    const SecretLevel *inner = current(self);
+    const SecretLevel closed = self->level, *inner = &closed;
 
     if (self->depth == 0 || self->depth-- >= SECRET_LEVELS_MAX)
         return;
     SecretLevel *outer = current(self);
+    self->outer.len -= sizeof *outer;
+    memcpy(outer, self->outer.ptr + self->outer.len, sizeof *outer);
     if (inner->is_query || inner->is_case || inner->named_items == 0)
         return;
     if (outer->phase == WRITE_TARGET)
@@ -253,4 +257,9 @@ bool secret_finder_take_string(SecretFinder *self, Str contents, Str rest)
     else if (begins_with(rest, '=')) /* j ->> 'password' = 'x' */
         level->state = SECRET_OPERAND;
     return is_secret;
+}
+
+void secret_finder_free(SecretFinder *self)
+{
+    strbuf_free(&self->outer);
 }

@@ -7,7 +7,8 @@
 
 #include "base/str.h"
 
-#define SECRET_LEVELS_MAX 32
+/* Deeper than the grammar goes. */
+#define SECRET_LEVELS_MAX 16384
 
 typedef enum SecretState {
     SECRET_NONE,
@@ -36,10 +37,11 @@ typedef struct SecretLevel {
     bool has_pairs; /* a string may name the item after it */
 } SecretLevel;
 
-/* Zeros begin a text. */
+/* Zeros begin a text; secret_finder_free ends it. */
 typedef struct SecretFinder {
-    SecretLevel levels[SECRET_LEVELS_MAX];
-    uint32_t depth; /* may exceed the levels; all is secret there */
+    SecretLevel level; /* the innermost */
+    StrBuf outer;      /* the others, outermost first */
+    uint32_t depth;    /* may exceed the levels; all is secret there */
     Str previous;
 } SecretFinder;
 
@@ -49,5 +51,7 @@ bool secret_is_suggested(Str text);
 void secret_finder_pass(SecretFinder *self, Str token, Str rest);
 /* Takes a string constant, without its quotes. True: it is a secret. */
 bool secret_finder_take_string(SecretFinder *self, Str contents, Str rest);
+
+void secret_finder_free(SecretFinder *self);
 
 #endif
