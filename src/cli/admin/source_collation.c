@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Both defaults are reduced to an ICU language tag, or to nothing for code point order. The C
-// library's locales do not exist here, and ICU's for the same language stands in for them. See
-// source_collation.h.
+// library's locales do not exist here. See source_collation.h.
 #include "cli/admin/source_collation.h"
-
-#include <stdio.h>
 
 /* The columns of pg_database differ between versions. */
 static const char describe[] =
@@ -32,6 +29,17 @@ Status source_collation_check(Admin *admin, PgClient *source, PgClient *target)
         st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                          "the source's default collation has ICU rules");
         error_hint(ctx, "Give --change-collation to accept another order of text.");
+    } else if (is_libc) {
+        st = error_raise(
+            ctx, E_FEATURE_NOT_SUPPORTED,
+            "the source's default collation is the C library's \"%s\", which does not exist here",
+            wanted);
+        error_hint(ctx,
+                   "ICU's is the closest, but orders punctuation differently. Import into a "
+                   "database from CREATE "
+                   "DATABASE name TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE '%s', and give "
+                   "--change-collation.",
+                   wanted);
     } else if (!str_equal_nocase(str_from(wanted), str_from(found))) {
         st = error_raise(
             ctx, E_NOT_IN_PREREQUISITE_STATE,
@@ -44,11 +52,6 @@ Status source_collation_check(Admin *admin, PgClient *source, PgClient *target)
                    *wanted
                        ? scope_printf(admin->scope, " LOCALE_PROVIDER icu ICU_LOCALE '%s'", wanted)
                        : "");
-    } else if (is_libc) {
-        fprintf(stderr,
-                "note: ICU's collation %s replaces the C library's, which orders punctuation "
-                "differently\n",
-                found);
     }
 done:
     return st;
