@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "retention/erase_copies.h"
 #include "retention/retention_int.h"
+#include "session/audit/node_audit.h"
 #include "session/monitor/cluster_activity.h"
 #include "session/monitor/replication.h"
 #include "storage/export/retention.h"
@@ -19,6 +20,7 @@
 
 #define COPIES_PATH   "%s/copies"
 #define COPIES_FORMAT 1u
+#define RETURNS_KEY   STR("erase returns")
 #define COPIES_MAX    100u
 
 static Str read_copies(Scope *scope, const char *dir)
@@ -61,6 +63,48 @@ void erase_note_copy(Storage *storage)
     mutex_unlock(&mutex);
     strbuf_free(&file);
     scope_close(scope);
+}
+
+/* The row is a request's timestamp and the ids of sets, a byte each. */
+static Status read_returns(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, Str *sets)
+{
+    ByteReader row = {0};
+    Status st = node_compliance_row(ctx, scope, node, RETURNS_KEY, &row.rest);
+
+    *sets = bytes_take_u64(&row) == ts ? row.rest : STR("");
+    return st;
+}
+
+Status erase_note_return(Ctx *ctx, Node *node, uint32_t set, Timestamp source_ts)
+{
+    static Mutex mutex = MUTEX_INIT;
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "erase returns");
+    WriteSet *writes = writeset_new();
+    StrBuf row = {0};
+    EraseRequest request;
+    Timestamp commit_ts;
+    Str sets;
+
+    mutex_lock(&mutex);
+    TRY(erase_read_request(ctx, scope, node, &request));
+    if (request.ts == 0 || source_ts > request.ts)
+        goto done;
+    TRY(read_returns(ctx, scope, node, request.ts, &sets));
+    bytes_put_u64(&row, request.ts);
+    strbuf_append_str(&row, sets);
+    if (!memchr(sets.ptr, (int)set, sets.len))
+        bytes_put_u8(&row, (uint8_t)set);
+    TRY(writeset_put(ctx, writes, RELATION_COMPLIANCE, RETURNS_KEY, strbuf_str(&row),
+                     TIMESTAMP_MAX));
+    TRY(storage_commit(ctx, node->storage, writes, 0, NULL, NULL, &commit_ts));
+    TRY(storage_wait_durable(ctx, node->storage, commit_ts));
+done:
+    mutex_unlock(&mutex);
+    strbuf_free(&row);
+    writeset_free(writes);
+    scope_close(scope);
+    return st;
 }
 
 static uint32_t list_members(Scope *scope, Node *node, ClusterNodeRow **out)
@@ -170,6 +214,18 @@ done:
     return st;
 }
 
+static Status add_returns(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *report)
+{
+    Str sets;
+    Status st = read_returns(ctx, scope, node, ts, &sets);
+
+    for (size_t i = 0; st == OK && i < sets.len; i++)
+        add(scope, report, "set", scope_printf(scope, "%u", (uint8_t)sets.ptr[i]),
+            "it was restored from a copy that may be older than the erasure; delete the rows again "
+            "and erase again");
+    return st;
+}
+
 Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseReport *out)
 {
     ClusterNodeRow *members;
@@ -193,6 +249,8 @@ Status erase_report(Ctx *ctx, Scope *scope, Node *node, Timestamp ts, EraseRepor
         add(scope, out, "sites", "of multi-writer tables",
             "each keeps the keys of deleted rows, and recorded conflicts");
     Status st = copies_report(ctx, scope, node, ts, out);
+    if (st == OK)
+        st = add_returns(ctx, scope, node, ts, out);
     return st == OK ? add_consumers(ctx, scope, node, ts, out) : st;
 }
 

@@ -45,6 +45,9 @@ typedef struct EraseRequest {
 Status erase_read_request(Ctx *ctx, Scope *scope, Node *node, EraseRequest *out);
 /* Adds a request to a commit. */
 Status erase_put_request(Ctx *ctx, Storage *storage, EraseRequest request, WriteSet *set);
+/* A set is about to get the rows that it had at `source_ts`; 0: at some time. If the last erasure
+   may be later, it no longer counts as complete. On the home group's primary. */
+Status erase_note_return(Ctx *ctx, Node *node, uint32_t set, Timestamp source_ts);
 /* A backup or a standby has begun to copy this storage. */
 void erase_note_copy(Storage *storage);
 

@@ -222,7 +222,8 @@ def test_a_backup_that_is_older_than_the_shards(program):
             first.rows(TABLE.format(table, "regions = 'data', replicas = 1"))
         backups = cluster.directory / "backups"
         succeed(cluster, "backup", first.url, "--to", backups)
-        first.rows("ALTER TABLE altered ALTER u TYPE numeric; CREATE ROLE app LOGIN")
+        first.rows("ALTER TABLE altered ALTER u TYPE numeric; CREATE ROLE app LOGIN; DELETE FROM still WHERE k = 7")
+        first.rows("VACUUM (ERASE)")
         data.kill()
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
         fail(cluster, "pg_monitor", "cluster", "repair", first.url.replace("postgres@", "app@"))
@@ -235,6 +236,12 @@ def test_a_backup_that_is_older_than_the_shards(program):
         expect_equal(cluster.rows("SELECT split_part(message, ',', 1) FROM dbaspot.events WHERE message LIKE '% lacks its rows%'"),
                      [["set 1 lacks its rows of postgres.public.altered"]])
         expect_equal(cluster.value("SELECT count(*) FROM still"), "300")
+        returned = "SELECT name, erased FROM dbaspot.erasure WHERE kind = 'set'"
+        expect_equal(cluster.rows(returned), [["1", "f"]])
+        first.rows("DELETE FROM still WHERE k = 7")
+        with first.connect(lock_timeout="100ms") as client:  # the lost node does not answer
+            client.rows("VACUUM (ERASE)")
+        expect_equal(cluster.rows(returned), [])
 
 
 def test_an_archive_with_a_gap(program):

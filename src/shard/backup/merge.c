@@ -6,6 +6,7 @@
 
 #include "catalog/property/stale.h"
 #include "catalog/table_shards.h"
+#include "retention/retention.h"
 #include "shard/balance/contents.h"
 #include "shard/coord/shard_map.h"
 #include "shard/shard_int.h"
@@ -98,6 +99,8 @@ Status merge_copy_set(Ctx *ctx, Merge *merge, SetId set, Storage *from)
         }
     }
     TRY(commit_rows(ctx, merge));
+    if (!merge->source->is_consistent || merge->source->shards->is_stale[set])
+        TRY(erase_note_return(ctx, merge->node, set, storage_installed_ts(from)));
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 // older than the catalog and than the other sets, so its pieces and indexes are put right.
 #include "catalog/property/stale.h"
 #include "node/piece.h"
+#include "retention/retention.h"
 #include "shard/backup/refill.h"
 #include "shard/balance/contents.h"
 #include "shard/balance/life_cycle.h"
@@ -235,6 +236,11 @@ Status repair_start(void *coordinator, Ctx *ctx, uint32_t set, RepairSource sour
         st = mark_stale(ctx, scope, self, set);
     while (st == STATUS_RETRY);
     TRY(st);
+    if (repair.source == REPAIR_FROM_BACKUP)
+        TRY(erase_note_return(ctx, self->node, set, 0));
+    else if (repair.source == REPAIR_FROM_REPLICA)
+        TRY(erase_note_return(ctx, self->node, set,
+                              repair.standing->groups[set].survivor_last.commit_ts));
     TRY(director_edit(ctx, self, begin_incarnation, &repair));
     shard_log(self->service, "repairing set %u from %s", set, sources[repair.source]);
     events_add(self->service->events, (ClusterEvent){.kind = EVENT_REPAIR, .set = set},
