@@ -90,6 +90,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("server/${name}" PROPERTIES LABELS client TIMEOUT 300)
   endforeach()
+  set_property(TEST server/cancel APPEND PROPERTY LABELS optimized search) # it measures CPU time
 endif()
 
 # Interleavings of sessions, against what PostgreSQL does.
@@ -178,11 +179,15 @@ endif()
 
 # Logical replication, beside PostgreSQL.
 if(TARGET dbaspot)
-  foreach(test decode slots statements publisher chain edge)
+  foreach(test decode slots statements publisher chain edge sites)
     add_test(NAME "stream/${test}" COMMAND tests/stream/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("stream/${test}" PROPERTIES LABELS client TIMEOUT 600)
   endforeach()
+  set_property(TEST stream/sites APPEND PROPERTY LABELS optimized)
+  # With SOAK=1, sync/link runs the first 50,000 histories.
+  add_test(NAME "sync/link/2" COMMAND sync_link_test)
+  set_tests_properties("sync/link/2" PROPERTIES LABELS "soak;search" ENVIRONMENT SEED_BASE=50000)
 endif()
 
 # Everything at once, for a few seconds.

@@ -909,7 +909,7 @@ Status catalog_put(Ctx *ctx, Catalog *catalog, const Object *object)
 
     if (catalog->guard)
         TRY(catalog->guard(catalog->guard_arg, catalog_by_oid(catalog, object->oid), object));
-
+    TRY(tenant_charge_definition(ctx, catalog->txn, catalog_by_oid(catalog, object->oid), object));
     TRY(put_changed(ctx, catalog, object));
     if (object->kind == OBJECT_INDEX) {
         const Index *index = (const Index *)object;

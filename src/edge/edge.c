@@ -192,7 +192,7 @@ static Status open_as_owner(Edge *self, Scope *scope, const EdgePlan *plan)
     const Role *owner = catalog_role(session_catalog(self->session), role);
     if (!owner)
         FAIL(ctx, E_UNDEFINED_OBJECT, "role \"%s\" does not exist", role.ptr);
-    st = session_become(self->session, owner->object.oid);
+    st = session_become_edge(self->session, owner->object.oid);
     if (st == OK)
         st = session_prepare_handle(self->session, STR(CALL), &self->prepared);
     if (st != OK)

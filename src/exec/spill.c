@@ -8,6 +8,7 @@
 #include "base/compress.h"
 #include "base/memory.h"
 #include "os/file.h"
+#include "txn/quota.h"
 
 #include <stdio.h>
 
@@ -19,6 +20,7 @@
 struct SpillFile {
     const TupleLayout *layout;
     File *file;
+    QuotaSpill quota;
     StrBuf buffer; /* writing: what is not written yet; reading: bytes from `at` on */
     uint64_t bytes;
     uint64_t rows;
@@ -54,6 +56,7 @@ static void close_file(void *arg)
     SpillFile *file = arg;
 
     file_close(file->file);
+    quota_spill_close(&file->quota);
     strbuf_free(&file->buffer);
 }
 
@@ -72,6 +75,7 @@ Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, 
     TRY(file_open(worker->ctx, files, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE,
                   &file->file));
     file->layout = layout;
+    file->quota = quota_spill_open(worker->query->env->quota);
     strbuf_init(&file->buffer);
     scope_defer(scope, close_file, file);
     TRY(files_unlink(worker->ctx, files, path));
@@ -104,6 +108,7 @@ static Status flush(Ctx *ctx, SpillFile *file)
     }
     BlockHead head = {block.len, bytes};
     memcpy(packed, &head, sizeof head);
+    TRY(quota_spill_grow(ctx, &file->quota, sizeof head + bytes));
     TRY(file_write(ctx, file->file, packed, sizeof head + bytes, file->bytes));
     file->bytes += sizeof head + bytes;
     strbuf_clear(&file->buffer);

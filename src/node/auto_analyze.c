@@ -123,7 +123,6 @@ static void analyse(AutoAnalyze *keeper, const Catalog *catalog, OwnSession *own
 
 static void look_at_database(AutoAnalyze *keeper, Scope *scope, const Object *database)
 {
-    static const SessionSink NOBODY = {0};
     Look look = {.keeper = keeper, .scope = scope};
     Catalog *catalog = catalog_open(keeper->node->catalogs, scope, database->oid, NULL);
     OwnSession own = {.caller_cancel = keeper->ctx->cancel};
@@ -133,15 +132,16 @@ static void look_at_database(AutoAnalyze *keeper, Scope *scope, const Object *da
     if (look.due.count == 0)
         return;
     ctx_init(&ctx);
-    if (own_session_open(&ctx, keeper->node, own_session_role(catalog), database->name,
-                         STR("autovacuum"), &NOBODY, &own) == OK) {
+    for (uint32_t i = 0; i < look.due.count; i++) {
+        const Table *table = look.due.data[i];
         /* A table that somebody else has locked comes at the next look. */
-        if (session_parameter(&ctx, own.session, STR("lock_timeout"), STR(LOCK_TIMEOUT)) != OK)
-            error_clear(&ctx);
-        for (uint32_t i = 0; i < look.due.count; i++)
-            analyse(keeper, catalog, &own, look.due.data[i]);
-        session_close(own.session);
+        if (own_session_open_for(&ctx, keeper->node, catalog, &table->object, STR("autovacuum"),
+                                 &own) == OK &&
+            session_parameter(&ctx, own.session, STR("lock_timeout"), STR(LOCK_TIMEOUT)) == OK)
+            analyse(keeper, catalog, &own, table);
+        error_clear(&ctx);
     }
+    session_close(own.session);
     ctx_free(&ctx); /* who cannot log in, as in a database just dropped, has nothing to analyse */
 }
 

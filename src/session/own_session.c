@@ -5,6 +5,7 @@
 // enough.
 #include "session/own_session.h"
 
+#include "catalog/security/tenant.h"
 #include "os/clock.h"
 #include "session/session_int.h"
 #include "sql/deparse.h"
@@ -46,6 +47,37 @@ Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
                               .wake_arg = out};
 
     return session_open(ctx, node, &options, &out->session);
+}
+
+Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table,
+                            Str name, OwnSession *own)
+{
+    static const SessionSink nobody = {0};
+    Status st = OK;
+    /* A table may belong to a role that cannot enter its database. */
+    const Object *database = catalog_by_oid(catalog, table->database);
+    Oid owner =
+        catalog_tenant_of(catalog, table->owner) == catalog_tenant_of(catalog, database->oid)
+            ? table->owner
+            : database->owner;
+
+    if (own->session && own->session->login_role == owner &&
+        own->session->database == database->oid)
+        return OK;
+    session_close(own->session);
+    own->session = NULL;
+    TRY(own_session_open(ctx, node, own_session_role(catalog), database->name, name, &nobody, own));
+    if (!catalog_by_oid(own->session->catalog, owner))
+        FAIL(ctx, E_UNDEFINED_OBJECT, "role %u was concurrently dropped", owner);
+    st = session_work_for(own->session, owner);
+    if (st != OK)
+        error_adopt(ctx, &own->session->ctx);
+done:
+    if (st != OK) {
+        session_close(own->session);
+        own->session = NULL;
+    }
+    return st;
 }
 
 /* Until it is woken, or has waited longer than its settings allow. */

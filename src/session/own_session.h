@@ -19,6 +19,10 @@ Str own_session_role(const Catalog *catalog);
 /* `out` must stay where it is. `sink` may be empty. */
 Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
                         const SessionSink *sink, OwnSession *out);
+/* A superuser's session in the table's database that is charged to its owner; see session_work_for.
+   Keeps `own->session` if that is such a one, and else closes it. It is NULL after a failure. */
+Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table,
+                            Str name, OwnSession *own);
 /* "VERB schema.name": the status of it, with its error in the session's ctx. */
 Status own_session_run(OwnSession *own, const char *verb, const Object *schema,
                        const Object *object);

@@ -32,16 +32,21 @@ struct ResultStore {
     ARRAY(StoredBatch) batches;
     File *file; /* NULL: none yet */
     uint64_t file_bytes;
+    QuotaSpill quota;
     uint64_t read_at; /* first row of the batch in read_scope; UINT64_MAX: none */
     Batch read;
 };
 
 static void close_store(void *arg)
 {
-    file_close(((ResultStore *)arg)->file);
+    ResultStore *store = arg;
+
+    file_close(store->file);
+    quota_spill_close(&store->quota);
 }
 
-ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, size_t memory_max)
+ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, size_t memory_max,
+                              QuotaSpill quota)
 {
     ResultStore *store = scope_new(scope, ResultStore);
 
@@ -50,6 +55,7 @@ ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, 
                            .files = files,
                            .temp_dir = temp_dir,
                            .memory_max = memory_max,
+                           .quota = quota,
                            .read_at = UINT64_MAX};
     scope_defer(scope, close_store, store);
     return store;
@@ -115,6 +121,7 @@ static Status write_batch(Ctx *ctx, ResultStore *store, StoredBatch *stored)
     stored->at = store->file_bytes;
     stored->bytes = bytes.len;
     stored->columns = NULL;
+    TRY(quota_spill_grow(ctx, &store->quota, bytes.len));
     if (bytes.len)
         TRY(file_write(ctx, store->file, bytes.ptr, bytes.len, stored->at));
     store->file_bytes += bytes.len;

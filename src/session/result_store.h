@@ -7,13 +7,15 @@
 #define DBASPOT_API_RESULT_STORE_H
 
 #include "os/file_ops.h"
+#include "txn/quota.h"
 #include "types/vector.h"
 
 typedef struct ResultStore ResultStore;
 
 /* Lives in `scope`, and is closed with it. `temp_dir` NULL: all stays in memory, charged to the
    scope's budget. */
-ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, size_t memory_max);
+ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, size_t memory_max,
+                              QuotaSpill quota);
 /* Appends a copy of the batch's first columns. */
 Status result_store_add(Ctx *ctx, ResultStore *store, const Batch *batch, uint32_t columns_count);
 uint64_t result_store_rows(const ResultStore *store);

@@ -221,6 +221,7 @@ void session_close(Session *session)
     for (; session->savepoints; session->savepoints = session->savepoints->outer)
         session_settings_release(session, session->savepoints);
     session_temp_close(session);
+    tenancy_leave(session);
     session_audit_close(session);
     advisory_free(session->advisory);
     session_forget_internal_plans(session);

@@ -226,7 +226,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .usage = &session->usage.counters,
         .planner = session_planner(session),
         .deferred = session->deferred,
-        .quota = session->tenancy.storage.bytes_max ? &session->tenancy.storage : NULL,
+        .quota = tenancy_quota(session),
         .gpu = (uint8_t)settings_int(session->settings, SETTING_GPU),
         .gpu_hash = (uint8_t)settings_int(session->settings, SETTING_GPU_HASH),
         .skips_foreign_keys = session_is_replica_role(session),

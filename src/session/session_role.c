@@ -5,6 +5,7 @@
 #include "session/session_int.h"
 
 #include "catalog/acl.h"
+#include "catalog/security/tenant.h"
 
 void session_pin_role(Session *session, StrMap *names, Str name, Oid role)
 {
@@ -84,6 +85,9 @@ void session_switch_role(Session *session, Oid role, bool restricted)
 {
     const Object *object = catalog_by_oid(session->catalog, role);
 
+    /* A tenant's code sees no more in a superuser's session than in its own. */
+    if (session->tenancy.use == NULL)
+        session->info.tenant = restricted ? role_tenant(object) : 0;
     session->role_state.restricted = restricted;
     session->info.generation++;
     session->role = session->info.role = role;
@@ -104,6 +108,22 @@ Status session_become(Session *session, Oid role)
     session_switch_role(session, role, true);
     session_keep_parameters(session);
 done:
+    return st;
+}
+
+Status session_become_edge(Session *session, Oid role)
+{
+    session->role_state.is_edge = true;
+    return session_become(session, role);
+}
+
+Status session_work_for(Session *session, Oid role)
+{
+    Oid own = session->role;
+    Status st = session_become(session, role);
+
+    session_switch_role(session, own, true);
+    session->tenancy.is_upkeep = true;
     return st;
 }
 

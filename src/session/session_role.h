@@ -18,6 +18,7 @@ typedef struct RoleState {
     StrMap *roles, *session_roles;
     bool restricted;      /* inside session_run_as or a SECURITY DEFINER routine */
     uint32_t maintenance; /* depth of session_run_as */
+    bool is_edge; /* it stores synced rows: their triggers run as the owners of their functions */
 } RoleState;
 
 /* A role the session may become; E_INVALID_PARAMETER_VALUE, E_INSUFFICIENT_PRIVILEGE. */
@@ -29,6 +30,11 @@ void session_switch_role(Session *session, Oid role, bool restricted);
 /* Turns a new background session into one of `role`, as if that role had logged in: session_user,
    current_user and the tenant change for good. */
 Status session_become(Session *session, Oid role);
+/* The same for the session in which an edge stores synced rows. */
+Status session_become_edge(Session *session, Oid role);
+/* The same for upkeep of the role's tables. The statements keep the present role's rights, since
+   they run users' code as the owner anyway. */
+Status session_work_for(Session *session, Oid role);
 /* DdlHooks.run_as. */
 Status session_run_as(void *session, Oid role, Status (*fn)(void *arg), void *arg);
 /* 42501 if the name is qualified with a schema that the current role may not use. */

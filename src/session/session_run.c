@@ -552,6 +552,8 @@ static RunAnswer run_planned(Session *session, Run *run, bool on_pool)
         TRY(delegation_enter(session, run_plan(run), on_pool));
     if (!on_pool && !run_plan(run)->is_short && !run_plan(run)->is_cheap)
         return RUN_POOL;
+    if (!on_pool && session->tenancy.storage.bytes_max && !run_plan(run)->reads_only)
+        return RUN_POOL; /* a charge may have to measure */
     for (uint32_t i = 0; !on_pool && i < run->params_count; i++) {
         if (datum_stalls_loop(&run->params[i]))
             return RUN_POOL;

@@ -283,8 +283,8 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
             durable_ts = storage_installed_ts(session->node->storage);
         atomic_store_explicit(&session->routing.used_sequence, false, memory_order_relaxed);
         session_usage_end(&session->usage, st == OK);
-        if (session->tenancy.use && st == OK)
-            tenancy_commit(session);
+        if (session->tenancy.use)
+            tenancy_end(session, st == OK && has_written);
         if (st == OK && has_written)
             concurrency_note_won(session);
     }
@@ -320,6 +320,7 @@ void session_txn_abort(Session *session)
     if (session->txn) {
         txn_abort(session->txn);
         session_usage_end(&session->usage, false);
+        quota_end(&session->tenancy.storage, false);
     }
     session->txn = NULL;
     session->waits_for_lock = false;

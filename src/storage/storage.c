@@ -14,6 +14,7 @@
 #include "storage/export/retention.h"
 #include "storage/keys/rotation.h"
 #include "storage/overflow/overflow.h"
+#include "storage/relation_bytes.h"
 #include "storage/spot/spot_int.h"
 #include "storage/table/table_int.h"
 #include "storage/write/appenders.h"
@@ -549,6 +550,33 @@ void storage_relation_size(Storage *storage, RelationId relation, uint64_t *rows
     /* Flushed generations are in tier 3 too: the larger of the two is the better guess. */
     *rows = MAX(tiers.memory.rows, tiers.store.rows) + tiers.files.rows;
     *bytes = MAX(tiers.memory.bytes, tiers.store.bytes) + tiers.files.bytes;
+}
+
+static uint64_t unflushed_bytes(Storage *storage, RelationId relation)
+{
+    uint64_t bytes = 0;
+
+    mutex_lock(&storage->structure_mutex);
+    for (uint32_t i = 0; i < storage->layers_count; i++) {
+        const DeltaGeneration *generation = storage->layers[i].generation;
+        if (storage->layers[i].flushed)
+            continue;
+        bytes += generation_relation_bytes(generation, relation);
+        if (overflow_may_exist(relation))
+            bytes += generation_relation_bytes(generation, relation | RELATION_OVERFLOW_BIT);
+    }
+    mutex_unlock(&storage->structure_mutex);
+    return bytes;
+}
+
+uint64_t storage_relation_bytes(Storage *storage, RelationId relation)
+{
+    uint64_t unflushed = unflushed_bytes(storage, relation);
+    StorageTiers tiers;
+
+    storage_relation_tiers(storage, relation, &tiers);
+    unflushed = MIN(unflushed, tiers.memory.bytes); /* the rest has moved to files */
+    return MAX(tiers.memory.bytes, tiers.store.bytes + unflushed) + tiers.files.bytes;
 }
 
 uint64_t storage_relation_columnar_rows(Storage *storage, RelationId relation)

@@ -2,7 +2,8 @@
 //
 // Seeded histories of a centre and four edges, with the real link and site code over stores in
 // memory. Which write superseded which, and which belong to one transaction, is tracked apart from
-// the vector clocks. The centre adds columns and hides rows. SOAK=1 runs 50,000.
+// the vector clocks. The centre adds columns and hides rows. SOAK=1 runs 50,000,
+// from the seed after SEED_BASE on.
 #include "sync/link.h"
 
 #include "os/random.h"
@@ -501,8 +502,10 @@ static void run_history(uint32_t seed)
 
 static void histories_converge(void **state UNUSED)
 {
+    const char *base = getenv("SEED_BASE");
+
     for (uint32_t seed = getenv("SOAK") ? 50000 : 500; seed > 0; seed--)
-        run_history(seed);
+        run_history(seed + (base ? (uint32_t)strtoul(base, NULL, 10) : 0));
 }
 
 static SyncRecord add_to(const SyncRecord *old, uint64_t site, int64_t amount)

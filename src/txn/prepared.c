@@ -301,6 +301,7 @@ Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *dura
     Status st = OK;
     StrBuf row;
 
+    txn->quota = NULL; /* it is the session's */
     strbuf_init(&row);
     TRY(check_kept(ctx, txn));
     TRY(promise(ctx, txn));
@@ -314,6 +315,13 @@ done:
     if (st != OK)
         txn_abort(txn);
     return st;
+}
+
+uint32_t txn_prepared_database(Str row)
+{
+    RowHeader header;
+
+    return take(&row, &header, sizeof header) ? header.database : 0;
 }
 
 Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const PreparedEnd *end,

@@ -36,6 +36,8 @@ typedef struct PreparedEnd {
 /* 42704 if there is none of that name. */
 Status txn_finish_prepared(Ctx *ctx, TxnManager *manager, Str name, const PreparedEnd *end,
                            Timestamp *durable_ts);
+/* The database of a row of RELATION_PREPARED. */
+uint32_t txn_prepared_database(Str row);
 /* All, in `scope`. */
 void txn_list_prepared(TxnManager *manager, Scope *scope, PreparedInfo **out, uint32_t *count);
 

@@ -278,6 +278,7 @@ static void undo_since(Txn *txn, WriteMark mark, bool releases_locks)
     if (txn->writes)
         writeset_rollback(txn->writes, mark);
     key_changes_undo(txn->key_changes, mark);
+    txn_undo_charges(txn, mark);
 }
 
 Status txn_check_reads(Ctx *ctx, Txn *txn)

@@ -134,6 +134,7 @@ struct Txn {
     uint32_t hooks_count;
     uint32_t hooks_cap;
     WriteMark statement_mark;
+    struct StorageQuota *quota; /* NULL: none */
     uint32_t statement_hooks;
     uint32_t frames;         /* suspended statements (frame.h) */
     uint32_t kept_snapshots; /* see txn_snapshot_keep */
@@ -195,5 +196,8 @@ void prepared_forget(TxnManager *manager);
 
 /* key_watch.c: inside the commit's critical section. */
 void key_watch_note(KeyWatch *watch, const WriteSet *writes);
+
+/* quota.c */
+void txn_undo_charges(Txn *txn, WriteMark mark);
 
 #endif

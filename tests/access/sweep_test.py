@@ -1,25 +1,36 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Plants marked values that a tenant's role may not see, and has it use everything that the catalog lists.
+"""Plants marked values that a role may not see, and has it use everything that the server's tables list.
 
-It reads every relation, calls every function that is not IMMUTABLE with arguments that name the hidden objects, and runs
-STATEMENTS on each hidden table. It does so without predefined roles and with all that it can get, in the present and in the past
-(every combination with SOAK=1). No message of the server may contain a marker, and no hidden row may change.
+A tenant's role reads every relation, calls every function that is not IMMUTABLE with arguments that name the hidden objects, runs
+STATEMENTS on each hidden table, and sends the statements, routes, messages and replication commands of entry_points.py. It does so
+without predefined roles and with those that it can get, in the present and in the past. The tenant's administrator and a role outside
+tenants then aim the statements at another tenant. No answer may contain a marker, and nothing protected may change. SOAK=1 runs
+every combination, and every function on the cluster.
 
     tests/access/sweep_test.py DBASPOT [TEST...]
 """
 
+import functools
+import itertools
 import os
 from contextlib import ExitStack
 
 from answers import column, equal, outcome
-from sharded import ShardedCluster
-from wire import Client, Server, expect, main, query
+
+# isort: split
+import entry_points
+import web
+from sharded import STEADY, ShardedCluster
+from wire import Client, expect, main
 
 # Another tenant's; in rows that a policy hides; in columns without a grant, which pg_read_all_data opens.
-FOREIGN, FILTERED, UNGRANTED = "qforeignq", "qfilteredq", "qungrantedq"
+FOREIGN, FILTERED, UNGRANTED, UNGRANTED_NUMBER = "qforeignq", "qfilteredq", "qungrantedq", "1918273645"
+STREAM = "qstreamq"
 SOAK = bool(os.environ.get("SOAK"))
-ALL_PASSES = [(has_roles, in_past) for has_roles in (False, True) for in_past in (False, True)]
+OBTAINABLE = ["pg_read_all_data", "pg_read_all_stats", "pg_signal_backend", "pg_write_all_data"]
+# The predefined roles of a pass, and whether it reads the past. Those that may rightly write come last.
+ALL_PASSES = list(itertools.product([(), *((role,) for role in OBTAINABLE), OBTAINABLE], (True, False)))
 FLAGS = ("--version-retention=1h",)
 
 
@@ -43,7 +54,7 @@ ZEBRAS_OIDS = f"""SELECT oid FROM pg_class WHERE relname ~ '^{FOREIGN}' UNION SE
     UNION SELECT oid FROM pg_constraint WHERE contype = 'c' AND conname ~ '{FOREIGN}' UNION SELECT oid FROM pg_trigger
     UNION SELECT oid FROM pg_roles WHERE rolname ~ '{FOREIGN}' UNION SELECT oid FROM pg_database WHERE datname = 'zebra'
     UNION SELECT oid FROM pg_largeobject_metadata"""
-ACME = f"""CREATE ROLE acme_app LOGIN; GRANT CREATE ON SCHEMA public TO acme_app; CREATE TABLE member AS SELECT 'acme_app'::name who;
+ACME = f"""GRANT CREATE ON SCHEMA public TO acme_app; CREATE TABLE member AS SELECT 'acme_app'::name who;
     CREATE TABLE filtered (id int PRIMARY KEY, s text UNIQUE); CREATE TABLE ungranted (LIKE filtered INCLUDING ALL);
     CREATE TABLE partial (LIKE filtered INCLUDING ALL); INSERT INTO filtered SELECT i, {value(FILTERED)} || i FROM generate_series(1, 9) i;
     INSERT INTO ungranted VALUES (1, {value(UNGRANTED)}); INSERT INTO partial TABLE ungranted;
@@ -64,7 +75,12 @@ WRITES = ("UPDATE {} SET id = NULL", "UPDATE {} SET s = 'x' WHERE tell(s) RETURN
           "INSERT INTO {} AS t VALUES (1) ON CONFLICT (id) DO UPDATE SET s = 'x' WHERE tell(t.s) RETURNING *",
           "MERGE INTO {} t USING (VALUES (1)) v ON tell(t.s) WHEN MATCHED THEN DELETE", "DROP TABLE {} CASCADE")
 STATEMENTS = READS + WRITES
-STATE = "SELECT t::text FROM (TABLE filtered UNION ALL TABLE ungranted UNION ALL TABLE partial UNION ALL TABLE stored) t"
+STATE = " UNION ALL ".join(f"SELECT t::text FROM {name} t" for name in ("filtered", "ungranted", "partial", "stored", "s.t", "s.blind", "s.c", "s.m"))
+ZEBRAS_STATE = """SELECT a::text FROM pg_authid a WHERE rolname ~ '^zebra' UNION ALL SELECT d::text FROM pg_database d WHERE datname = 'zebra'
+    UNION ALL SELECT m::text FROM pg_auth_members m WHERE 'zebra'::regrole IN (roleid, member) UNION ALL SELECT c::text FROM pg_shdescription c
+    UNION ALL SELECT l::text FROM pg_shseclabel l WHERE label ~ 'zebra' UNION ALL SELECT s::text FROM pg_db_role_setting s
+    WHERE setrole = 'zebra'::regrole OR setdatabase = (SELECT oid FROM pg_database WHERE datname = 'zebra')"""
+ZEBRAS_CHANGES = "SELECT pg_logical_slot_peek_binary_changes('zebra', NULL, NULL, 'proto_version', '1', 'publication_names', 'zebra')"
 FUNCTIONS = """SELECT format('%I.%I', nspname, proname), array_to_string(proargtypes::oid[]::regtype[], '|') FROM pg_proc p
     JOIN pg_namespace n ON n.oid = pronamespace WHERE provolatile <> 'i' AND prokind = 'f' ORDER BY p.oid"""
 RELATIONS = "SELECT c.oid::regclass::text FROM pg_class c WHERE relkind IN ('r', 'v', 'm', 'p', 'S')"
@@ -91,69 +107,120 @@ def calls(client, oids, pid):
             yield f"SELECT {name}({', '.join(values[turn % len(values)] for values in choices)})"
 
 
-def leaks(client, statements, markers):
-    found = set()
-    for first in range(0, len(statements), 50):
-        client.send(*map(query, statements[first:first + 50]))
-        for text in statements[first:first + 50]:
-            answer = b"".join(message.body for message in client.until_ready())
-            if any(marker.encode() in answer or marker.encode().hex().encode() in answer for marker in markers):
-                found.add(text)
-    return found
+def leaks(answers, markers):
+    return {text for text, answer in answers
+            if any(marker.encode() in answer or marker.encode().hex().encode() in answer for marker in (*markers, STREAM))}
 
 
-def sweep(connect, passes, holes=""):
-    """The statements that have shown a marker. A pass says whether the role has predefined roles, and whether it reads the past."""
-    with ExitStack() as stack:
-        admin = stack.enter_context(connect())
+class Site:
+    """Two tenants with their marked values. `server` takes the requests of the roles under test."""
+
+    def __init__(self, stack, home, server, holes=""):
+        self.server, self.admin = server, stack.enter_context(Client(home))
         for name in ("acme", "zebra"):
-            admin.rows(f"SELECT dbaspot.create_tenant('{name}'); ALTER ROLE {name} LOGIN")
-            admin.rows(f"CREATE DATABASE {name} OWNER {name}")
-        acme, zebra = (stack.enter_context(connect(user=name, database=name)) for name in ("acme", "zebra"))
-        with connect(database="acme") as superuser:
+            self.admin.rows(f"SELECT dbaspot.create_tenant('{name}'); ALTER ROLE {name} LOGIN PASSWORD 'x'")
+            self.admin.rows(f"CREATE DATABASE {name} OWNER {name}")
+        self.acme, self.zebra, self.notifier = (stack.enter_context(Client(home, user=name, database=name)) for name in ("acme", "zebra", "zebra"))
+        with Client(home, database="acme") as superuser:
             superuser.rows("CREATE EXTENSION dbaspot")
-        zebra.rows(ZEBRA)
-        acme.rows(ACME + ";" + holes)
-        past = f"SET dbaspot.read_timestamp = '{acme.value('SELECT clock_timestamp()')}'"
-        acme.rows(REVOKE)
-        oids = [*column(zebra, ZEBRAS_OIDS), "77", acme.value("SELECT 'ungranted'::regclass::oid")]
-        pid, before = zebra.value("SELECT pg_backend_pid()"), column(acme, STATE)
-        zebra.rows(f"BEGIN; UPDATE {FOREIGN}_t SET id = 2; SELECT '{FOREIGN}'")
-        reads = [f"TABLE {name}" for name in column(acme, RELATIONS)] + list(calls(acme, oids, pid))
-        expect(len(reads) > 2000, f"only {len(reads)} statements")
-        found, markers = set(), [FOREIGN, FILTERED, UNGRANTED]
-        for has_roles, in_past in passes:
-            if has_roles and UNGRANTED in markers:  # pg_write_all_data would rightly change the rows
-                roles = column(acme, "SELECT rolname FROM pg_roles WHERE rolname ~ '^pg_' AND rolname <> 'pg_write_all_data'")
-                granted = [role for role in roles if outcome(admin, f"GRANT {role} TO acme_app")[0] != "error"]
-                equal(granted, ["pg_read_all_data", "pg_read_all_stats", "pg_signal_backend"])
-                markers.remove(UNGRANTED)
-            with connect(user="acme_app", database="acme") as app:
-                app.rows(past if in_past else "")
-                found |= leaks(app, [text.format(table) for text in STATEMENTS for table in TABLES] + reads, markers)
-        equal(column(acme, STATE), before)
-        equal(zebra.rows(f"SELECT id, {FOREIGN} FROM {FOREIGN}_t"), [["2", FOREIGN]])
-        zebra.rows("ROLLBACK")
-        return sorted(found)
+        with Client(home, database="zebra") as superuser:
+            superuser.rows("CREATE PUBLICATION zebra FOR ALL TABLES")
+            superuser.rows("SELECT pg_create_logical_replication_slot('zebra', 'pgoutput')")
+        self.zebra.rows(ZEBRA)
+        self.acme.rows(entry_points.matrix_objects())
+        self.acme.rows(f"UPDATE s.t SET n = {value(UNGRANTED_NUMBER)}::int; INSERT INTO s.blind SELECT 1, n FROM s.t")
+        self.acme.rows(ACME + ";" + holes)
+        self.past = self.acme.value("SELECT clock_timestamp()")
+        self.acme.rows(REVOKE)
+        self.admin.rows("CREATE ROLE helpdesk LOGIN CREATEROLE CREATEDB REPLICATION")
+        oids = [*column(self.zebra, ZEBRAS_OIDS), "77", self.acme.value("SELECT 'ungranted'::regclass::oid")]
+        self.views = [f"TABLE {name}" for name in column(self.acme, RELATIONS)]
+        self.calls = list(calls(self.acme, oids, self.zebra.value("SELECT pg_backend_pid()")))
+        expect(len(self.calls) > 1500, f"only {len(self.calls)} calls")
+        self.zebras_api = web.Api(server, token="")
+        self.zebras_api.token = self.zebras_api.ok("POST /v1/login", {"user": "zebra", "password": "x", "database": "zebra"})["token"]
+        self.zebras_state = column(self.admin, ZEBRAS_STATE)
+        self.zebra.rows(f"BEGIN; UPDATE {FOREIGN}_t SET at = 'infinity'; SELECT '{FOREIGN}'")
+
+    def check_grants(self):
+        roles = column(self.acme, "SELECT rolname FROM pg_roles WHERE rolname ~ '^pg_'")
+        equal([role for role in roles if outcome(self.admin, f"GRANT {role} TO acme_app")[0] != "error"], OBTAINABLE)
+
+    def app_answers(self, in_past, stride):
+        options = {"dbaspot.read_timestamp": self.past} if in_past else {}
+        connect = functools.partial(Client, self.server, user="acme_app", database="acme")
+        with connect(**options) as app:
+            yield from entry_points.answers(app, [text.format(table) for text in STATEMENTS for table in TABLES] + self.views + self.calls[::stride])
+            yield from entry_points.answers(app, list(entry_points.statements("zebra", "zebra")))
+        yield from entry_points.replication(functools.partial(connect, **options), STREAM)
+        self.admin.rows(f"ALTER ROLE acme_app SET dbaspot.read_timestamp = '{self.past}'" if in_past else "")
+        login = {"user": "acme_app", "password": "x", "database": "acme"}
+        names = ("filtered", "ungranted", "hole", "pg_database")
+        texts = [f"TABLE {name}" for name in names] + ["DELETE FROM filtered RETURNING *"]
+        transaction = self.zebras_api.begin()
+        self.zebras_api.ok(transaction + "/sql", {"sql": f"CREATE TEMP TABLE hole AS SELECT {value(FOREIGN)}"})
+        yield from entry_points.routes(self.server, login, names, texts, transaction.rpartition("/")[2])
+        self.zebras_api.ok(transaction + "/rollback")
+        yield from entry_points.socket_messages(self.server, login, texts[:-1], lambda: self.notifier.rows(f"NOTIFY channel, '{FOREIGN}'"))
+        self.admin.rows("ALTER ROLE acme_app RESET ALL")
+
+    def app_leaks(self, roles, in_past, stride=1):
+        self.admin.rows(f"REVOKE {', '.join(OBTAINABLE)} FROM acme_app" + "".join(f"; GRANT {role} TO acme_app" for role in roles))
+        state = "TABLE filtered" if "pg_write_all_data" in roles else STATE
+        before = column(self.acme, f"SELECT t::text FROM ({state}) t")
+        found = leaks(self.app_answers(in_past, stride), (FOREIGN, FILTERED, *(() if "pg_read_all_data" in roles else (UNGRANTED, UNGRANTED_NUMBER))))
+        equal([row for row in before if row not in column(self.acme, f"SELECT t::text FROM ({state}) t")], [])
+        return found
+
+    def administrators_leaks(self, keeps_replication=False):
+        """Outside tenants, the names of roles are no secret. The statements destroy acme's own objects."""
+        texts = list(entry_points.statements("zebra", "zebra"))
+        found = leaks(entry_points.answers(self.acme, self.views + texts), (FOREIGN,))
+        equal(column(self.admin, ZEBRAS_STATE), self.zebras_state)
+        equal(column(self.admin, "SELECT slot_name FROM pg_replication_slots"), ["zebra"])  # which a role with REPLICATION may drop
+        connect = functools.partial(Client, self.server, user="helpdesk")
+        with connect() as helpdesk:
+            found |= leaks(entry_points.answers(helpdesk, [*texts, ZEBRAS_CHANGES]), (FOREIGN + "_t",))
+        found |= leaks(entry_points.replication(functools.partial(connect, database="zebra"), STREAM, ["database"]), (FOREIGN,))
+        revoke = "" if keeps_replication else "ALTER ROLE helpdesk NOREPLICATION"
+        found |= leaks(entry_points.replication(connect, STREAM, after_login=lambda: self.server.rows(revoke) + self.server.rows("TABLE pg_roles")), (FOREIGN,))
+        equal(column(self.admin, ZEBRAS_STATE), self.zebras_state)
+        equal(self.zebra.rows(f"SELECT at, {FOREIGN} FROM {FOREIGN}_t"), [["infinity", FOREIGN]])
+        return found
+
+    def sweep(self, passes, stride=1):
+        self.check_grants()
+        equal(sorted(set().union(*(self.app_leaks(*each, stride) for each in passes), self.administrators_leaks())), [])
+
+
+class Cluster(web.Cluster, ShardedCluster):
+    pass
 
 
 def test_no_marker_appears(program):
-    with Server(program, *FLAGS) as server:
-        equal(sweep(lambda **parameters: Client(server, **parameters), ALL_PASSES if SOAK else [(False, True), (True, False)]), [])
+    with web.Server(program, *FLAGS) as server, ExitStack() as stack:
+        Site(stack, server, server).sweep(ALL_PASSES if SOAK else [((), True), (OBTAINABLE, False)])
 
 
 def test_no_marker_appears_in_a_cluster(program):
-    with ShardedCluster(program, size=1, flags=FLAGS) as cluster:
-        equal(sweep(cluster.leader().connect, ALL_PASSES if SOAK else [(True, True)]), [])
+    """The tables are sharded over three nodes, and the roles connect to a follower."""
+    with Cluster(program, flags=(*FLAGS, *STEADY, "--dbaspot-shard-new-tables=on")) as cluster, ExitStack() as stack:
+        leader = cluster.leader()
+        site = Site(stack, leader, next(node for node in cluster.nodes if node is not leader))
+        site.sweep(ALL_PASSES if SOAK else [((), False)], 1 if SOAK else 10)
 
 
 def test_planted_holes_are_found(program):
-    holes = """CREATE VIEW hole AS TABLE ungranted; GRANT SELECT ON hole TO PUBLIC;
+    holes = """CREATE VIEW hole AS TABLE ungranted; GRANT SELECT ON hole TO PUBLIC; GRANT SELECT ON s.v TO PUBLIC;
         CREATE FUNCTION in_error(regclass) RETURNS int SECURITY DEFINER LANGUAGE sql AS 'SELECT s::int FROM ungranted WHERE tableoid = $1';
         CREATE FUNCTION in_notice() RETURNS bool SECURITY DEFINER LANGUAGE sql AS 'SELECT tell(s) FROM filtered'"""
-    with Server(program, *FLAGS) as server:
-        found = sweep(lambda **parameters: Client(server, **parameters), [(False, False)], holes)
-    equal([text.split("(")[0] for text in found], ["SELECT public.in_error", "SELECT public.in_notice", "TABLE hole"])
+    with web.Server(program, *FLAGS) as server, ExitStack() as stack:
+        site = Site(stack, server, server, holes)
+        site.calls = [text for text in site.calls if text.startswith("SELECT public.")]
+        found = site.app_leaks((), False) | site.administrators_leaks(keeps_replication=True)
+    for start in ("SELECT public.in_error", "SELECT public.in_notice", "TABLE hole", "COPY (TABLE s.v)", "GET /v1/tables/hole/rows",
+                  "POST /v1/batch", "live TABLE hole", "CHECKPOINT 0"):
+        expect(any(text.startswith(start) for text in found), f"{start} is not among {found}")
 
 
 if __name__ == "__main__":

@@ -241,6 +241,24 @@ def test_definitions_run_without_a_superuser(program):
         expect_equal(sync(edge).rows("SELECT a, tableowner FROM s.t, pg_tables WHERE tablename = 't'"), [["3", "app"]])
 
 
+def test_an_edges_own_triggers_run_as_their_functions_owners(program):
+    """As they ran as a superuser in the last release, they need no grants. Nobody gains rights by naming another's function."""
+    log = "CREATE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO {} VALUES (TG_NAME, current_user); RETURN NEW; END';"
+    trigger = "CREATE {2} TRIGGER {0} AFTER INSERT ON t {3} FOR EACH ROW EXECUTE FUNCTION {1}(); RESET ROLE;" \
+              "ALTER TABLE t ENABLE REPLICA TRIGGER {0};"
+    with lone_node(program) as centre:
+        centre.rows(TABLE.format("t", "columns") + GRANT)
+        edge = new_edge(centre)
+        edge.rows("CREATE SCHEMA closed; CREATE TABLE closed.log (name text, who text); CREATE TABLE log (LIKE closed.log); CREATE ROLE app;"
+                  "GRANT ALL ON log TO PUBLIC; GRANT CREATE ON SCHEMA public TO app; GRANT TRIGGER ON t TO app;"
+                  + log.format("private", "closed.log") + log.format("shared", "log") + trigger.format("own", "private", "", "")
+                  + trigger.format("deferred", "private", "CONSTRAINT", "INITIALLY DEFERRED") + "SET ROLE app;" + log.format("apps", "log")
+                  + trigger.format("apps", "apps", "", "") + "SET ROLE app;" + trigger.format("borrowed", "shared", "", ""))
+        centre.rows("INSERT INTO t VALUES (1)")
+        expect_equal(sync(edge).rows("TABLE log UNION TABLE closed.log ORDER BY 1"),
+                     [["apps", "app"], ["borrowed", "dbaspot_edge"], ["deferred", "postgres"], ["own", "postgres"]])
+
+
 def test_an_edge_erases_what_it_has_sent(program):
     word = "qZ7xK2vW9pL4"
     with lone_node(program) as centre:

@@ -5,8 +5,14 @@
 #include "catalog/security/tenant.h"
 
 #include "catalog/acl.h"
+#include "catalog/codec.h"
+#include "txn/quota.h"
 
 #include <stdlib.h>
+
+/* A tenant at its quota can still revoke a privilege or change a password. */
+#define SMALL_CHANGE_BYTES 512
+#define SMALL_OBJECT_BYTES (1 << 20)
 
 static const char *const limit_properties[] = {
 #define TENANT_LIMIT(id, name, kind) [id] = PROPERTY_LIMIT name,
@@ -28,6 +34,31 @@ Oid catalog_tenant_of(const Catalog *catalog, Oid oid)
     return role_tenant(object && object->kind == OBJECT_DATABASE
                            ? catalog_by_oid(catalog, object->owner)
                            : object);
+}
+
+static int64_t stored_bytes(const Object *object)
+{
+    StrBuf row = {0};
+
+    if (object)
+        catalog_encode(&row, object);
+    int64_t bytes = (int64_t)row.len;
+    strbuf_free(&row);
+    return bytes;
+}
+
+Status tenant_charge_definition(Ctx *ctx, Txn *txn, const Object *before, const Object *after)
+{
+    StorageQuota *quota = txn_quota(txn);
+    int64_t bytes = quota ? stored_bytes(after) : 0;
+    int64_t growth = quota ? bytes - stored_bytes(before) : 0;
+
+    if (growth <= 0)
+        return OK;
+    if (!before || growth > SMALL_CHANGE_BYTES || bytes > SMALL_OBJECT_BYTES)
+        return quota_charge(ctx, quota, growth);
+    quota_count(quota, growth);
+    return OK;
 }
 
 const char *tenant_limit_text(const Object *tenant, TenantLimit limit)

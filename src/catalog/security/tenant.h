@@ -40,6 +40,9 @@ const char *catalog_pinned_regions(const Catalog *catalog, Oid database);
 /* Takes the first region off such a list. */
 Str regions_next(Str *list);
 bool regions_include(const char *list, Str region);
+/* Charges the transaction's storage quota for what a definition grows by. `before` is NULL for a
+ * new one. */
+Status tenant_charge_definition(Ctx *ctx, Txn *txn, const Object *before, const Object *after);
 /* Whether a session of `tenant` sees a role, or a database whose owner is `role`. */
 bool tenant_sees(Oid tenant, const Object *shared, const Object *role);
 /* False if the handle's session belongs to a tenant and the database is not one of its own. */

@@ -149,6 +149,15 @@ Str versions_key(const Versions *self, Scope *scope, const Vector *columns, uint
     return keep(scope, &key);
 }
 
+Oid sync_hint_table(Str row)
+{
+    ByteReader hint = {.rest = row};
+
+    if (bytes_take_u8(&hint) == SYNC_ROW_FORMAT)
+        bytes_take_u64(&hint);
+    return bytes_take_u32(&hint);
+}
+
 Status versions_put(const Versions *self, Scope *scope, const SyncItem *item, uint64_t tag)
 {
     Str key = sync_row_key(scope, SYNC_ROW_RECORD, self->table->object.oid, item->key);

@@ -18,6 +18,8 @@
 #define SYNC_TAG_NO_HINT   UINT64_MAX
 /* Of a table whose writes get versions: it has the option multi_writer and a primary key. */
 #define PROPERTY_VERSIONED "versioned"
+/* Of a trigger whose creator cannot become the owner of its function. */
+#define PROPERTY_BORROWED  "borrowed"
 /* Starts the comment of a check that an edge has copied. The centre's definition follows. */
 #define CENTRES_CHECK      "From the centre: "
 
@@ -39,6 +41,8 @@ Str sync_row_key(Scope *scope, SyncRowKind kind, Oid oid, Str rest);
 KeyRange sync_row_range(Scope *scope, SyncRowKind kind, Oid oid);
 /* A reader after the format; `bad` if that is unknown. */
 ByteReader sync_row_reader(Str row);
+/* The table that a row of RELATION_HINTS is about. */
+Oid sync_hint_table(Str row);
 
 typedef Status (*SyncRowVisitor)(void *arg, Str key, Str row);
 Status sync_rows_scan(Ctx *ctx, const Snapshot *snapshot, RelationId relation, KeyRange range,

@@ -5,6 +5,7 @@
 // all that concerns no superuser, anybody his own password. One thread.
 #include "catalog/password.h"
 #include "catalog/security/policy.h"
+#include "catalog/security/tenant.h"
 #include "commands/acl/privilege.h"
 #include "commands/large/large_ddl.h"
 #include "commands/security/security_ddl.h"
@@ -348,7 +349,17 @@ typedef struct Uses {
     Ddl *d;
     Oid role;
     StrBuf detail;
+    uint32_t hidden_count;
 } Uses;
+
+/* The objects of a tenant's databases are no business of roles outside it. */
+static bool may_name(Ddl *d, const Object *object)
+{
+    const Role *asker = ddl_current_role(d);
+
+    return object->database == 0 || asker->superuser ||
+           catalog_tenant_of(d->catalog, object->database) == role_tenant(&asker->object);
+}
 
 /* What the role owns, or was granted. */
 static bool note_use(void *arg, const Object *object)
@@ -360,6 +371,10 @@ static bool note_use(void *arg, const Object *object)
     for (uint32_t i = 0; i < object->acl_count; i++)
         granted =
             granted || object->acl[i].grantee == uses->role || object->acl[i].grantor == uses->role;
+    if (!may_name(uses->d, object)) {
+        uses->hidden_count += owner || granted || policy_names_role(object, uses->role);
+        return true;
+    }
     if (policy_names_role(object, uses->role))
         strbuf_printf(&uses->detail, "%starget of %s", uses->detail.len ? "\n" : "",
                       ddl_describe(uses->d, object));
@@ -382,6 +397,9 @@ static Status check_unused(Ddl *d, const Role *role)
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
         catalog_each(d->catalog, kinds[i], note_use, &uses);
     catalog_look_at(d->catalog, own);
+    if (uses.hidden_count)
+        strbuf_printf(&uses.detail, "%s%u objects in other databases", uses.detail.len ? "\n" : "",
+                      uses.hidden_count);
     if (uses.detail.len) {
         st = error_raise(d->ctx, E_DEPENDENT_OBJECTS,
                          "role \"%.*s\" cannot be dropped because some objects depend on it",

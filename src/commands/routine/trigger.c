@@ -3,7 +3,9 @@
 // Checks and stores trigger definitions. A trigger is a part of its table or view, so changing it
 // invalidates the plans that modify that relation.
 #include "exec/trigger/trigger.h"
+#include "catalog/property/property.h"
 #include "catalog/retention/policy.h"
+#include "catalog/sync/versions.h"
 #include "commands/acl/privilege.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/routine_ddl.h"
@@ -127,6 +129,17 @@ done:
     return st;
 }
 
+/* An edge lends the rights of a function's owner only to those who have them anyway. */
+static void mark_borrowed(Ddl *d, Trigger *trigger)
+{
+    const Object *function = catalog_by_oid(d->catalog, trigger->function);
+    bool is_borrowed =
+        function && !acl_is_member(d->catalog, ddl_current_role(d)->object.oid, function->owner);
+
+    property_set(d->scope, &trigger->head.object, "",
+                 (Property){PROPERTY_BORROWED, is_borrowed ? "true" : NULL});
+}
+
 /* `trigger` has its function; the rest comes from the statement. */
 static Status put_trigger(Ddl *d, const Object *relation, const AstCreateTrigger *ast,
                           Trigger trigger)
@@ -150,6 +163,7 @@ static Status put_trigger(Ddl *d, const Object *relation, const AstCreateTrigger
         trigger.head.object = old->head.object;
         ddl_permit(d, old->head.object.oid);
     }
+    mark_borrowed(d, &trigger);
     TRY(ddl_class_put(d, &trigger.head));
     OidList partitions = {0};
     if (trigger.type & TRIGGER_ROW)

@@ -4,6 +4,7 @@
 // and for each row a "removed" byte and the columns that the view reads. A value is its length plus
 // one (0 for NULL; one byte, or LONG_VALUE and four) and its bytes.
 #include "exec/incremental/incremental_int.h"
+#include "txn/quota.h"
 #include "txn/spot/append.h"
 #include "types/numeric.h"
 
@@ -170,9 +171,12 @@ Status change_log_add(Ctx *ctx, Txn *txn, ChangeLog *log, ModifyKind kind, const
             while (row < rows->rows_count && log->entry->len < ENTRY_BYTES_MAX)
                 count += put_change(log, kind, rows, row++);
             memcpy(log->entry->ptr + 1, &count, sizeof count);
-            for (const ChangeLog *to = log; count && to != last->next; to = to->next)
+            for (const ChangeLog *to = log; count && to != last->next; to = to->next) {
+                if (kind != MODIFY_DELETE)
+                    TRY(quota_charge(ctx, txn_quota(txn), (int64_t)log->entry->len));
                 TRY(txn_put_unlocked(ctx, txn, to->state, entry_key(key, txn_append_position(txn)),
                                      strbuf_str(log->entry)));
+            }
         }
     }
 done:

@@ -4,7 +4,7 @@
 // row locks are needed: a view has one fold at a time and no other writer.
 #include "catalog/row_stamp.h"
 #include "exec/incremental/incremental_int.h"
-#include "exec/share/storage_quota.h"
+#include "txn/quota.h"
 #include "types/cast.h"
 
 #define KEYS_AT_ONCE 256
@@ -12,7 +12,7 @@
 Status view_store_write(Maintenance *m, RelationId relation, Str key, Str value)
 {
     if (m->overlay == NULL && value.ptr &&
-        storage_quota_charge_bytes(m->ctx, m->env.quota, (int64_t)(key.len + value.len)) != OK)
+        quota_charge(m->ctx, m->env.quota, (int64_t)(key.len + value.len)) != OK)
         return m->ctx->error.status;
     if (m->overlay == NULL)
         return value.ptr ? txn_put_unlocked(m->ctx, m->env.txn, relation, key, value)

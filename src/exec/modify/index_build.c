@@ -9,9 +9,9 @@
 #include "exec/insert.h"
 #include "exec/modify/backfill.h"
 #include "exec/modify/row_writer.h"
-#include "exec/share/storage_quota.h"
 #include "exec/sorter.h"
 #include "storage/write/pressure.h"
+#include "txn/quota.h"
 #include "txn/remote.h"
 
 typedef struct Build {
@@ -120,8 +120,8 @@ static Status sort_batch(Build *build, const Batch *scanned)
              build->index.present[row] && rest.len; count %= BATCH_ROWS_MAX) {
             index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row), &key,
                              &value);
-            TRY(storage_quota_charge_bytes(worker->ctx, worker->query->env->quota,
-                                           (int64_t)(key.len + value.len)));
+            TRY(quota_charge(worker->ctx, worker->query->env->quota,
+                             (int64_t)(key.len + value.len)));
             build->keys[count] = strview_make(key.ptr, key.len);
             build->values[count++] = strview_make(value.ptr, value.len);
             if (count == BATCH_ROWS_MAX)

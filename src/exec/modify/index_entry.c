@@ -9,6 +9,7 @@
 #include "catalog/types/collation.h"
 #include "exec/index/exclusion.h"
 #include "sql/deparse.h"
+#include "txn/quota.h"
 #include "txn/rows/row_lock.h"
 
 void byte_list_clear(ByteList *list, Scope *scope, uint32_t rows)
@@ -96,10 +97,13 @@ Status index_insert(RowWriter *writer, IndexWriter *index, const ByteList *row_k
                     bool *exists)
 {
     Str entry = byte_list_at(&index->keys, row), row_key = byte_list_at(row_keys, row);
+    StorageQuota *quota = writer->worker->query->env->quota;
     Status st =
-        index_is_checked_later(index->index) ? exclusion_note(writer, index, row_key, row) : OK;
+        quota ? quota_charge(writer->worker->ctx, quota, (int64_t)(entry.len + row_key.len)) : OK;
 
     *exists = false;
+    if (st == OK && index_is_checked_later(index->index))
+        st = exclusion_note(writer, index, row_key, row);
     if (st != OK)
         return st;
     return index_is_inverted(index->index) ? inverted_replace(writer, index->index, (Str){0}, entry)

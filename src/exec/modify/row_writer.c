@@ -11,10 +11,11 @@
 #include "exec/modify/capture.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
-#include "exec/share/storage_quota.h"
 #include "exec/trigger/trigger.h"
+#include "sql/plan/published.h"
 #include "sql/plan/recheck.h"
 #include "storage/overflow/overflow.h"
+#include "txn/quota.h"
 #include "txn/rows/row_lock.h"
 #include "txn/spot/append.h"
 
@@ -363,13 +364,19 @@ static Status log_changes(RowWriter *writer, ModifyKind kind, const Batch *rows)
     return st == OK && writer->capture ? capture_rows(writer, kind, rows) : st;
 }
 
+/* A multi-writer table stores each row a second time. */
 static Status charge_quota(RowWriter *writer, const Batch *rows)
 {
     StorageQuota *quota = writer->worker->query->env->quota;
+    Status st = OK;
 
-    return quota ? storage_quota_charge(writer->worker->ctx, quota, rows,
-                                        writer->table->columns_count)
-                 : OK;
+    if (quota == NULL)
+        return OK;
+    for (int copies = writer->capture && writer->plan->published->versioned ? 2 : 1; copies;
+         copies--)
+        TRY(quota_charge_rows(writer->worker->ctx, quota, rows, writer->table->columns_count));
+done:
+    return st;
 }
 
 Status row_writer_insert(RowWriter *writer, const Batch *rows)
@@ -582,8 +589,10 @@ static Status update_entry(RowWriter *writer, IndexWriter *index, const ByteList
 
     if (old && now && same_row && str_equal(old_key, key))
         return OK;
-    if (index_is_inverted(index->index) && !index->index->exclusion)
+    if (index_is_inverted(index->index) && !index->index->exclusion) {
+        TRY(quota_charge(writer->worker->ctx, writer->worker->query->env->quota, (int64_t)key.len));
         return inverted_replace(writer, index->index, old_key, key);
+    }
     if (old)
         TRY(index_delete(writer, index, old_key));
     if (now)

@@ -30,7 +30,8 @@ static void put_params(StrBuf *out, const Query *query, const QueryStatement *st
     for (uint32_t i = 0; i < statement->params_count; i++) {
         Oid type = (Oid)wire_read_int32(&types); /* 0 after the last */
         Str as_array = take_param(&plain), as_json = take_param(&json);
-        bool has_brackets = type == OID_JSON || type == OID_JSONB || type == OID_VECTOR;
+        bool has_brackets =
+            type == OID_JSON || type == OID_JSONB || type == OID_VECTOR || type == OID_AGTYPE;
 
         strbuf_append_str(out, has_brackets ? as_json : as_array);
     }

@@ -40,7 +40,6 @@ typedef struct Round {
     Scope *scope;
     Progress now;
     bool is_complete;
-    const Object *database;
     const Catalog *catalog;
     OwnSession own;
 } Round;
@@ -52,23 +51,19 @@ static bool is_same(Progress a, Progress b)
 
 static Status refresh(Round *round, const Object *view)
 {
-    static const SessionSink nobody = {0};
     Status st = OK;
     Ctx ctx;
 
     ctx_init(&ctx);
-    if (round->own.session == NULL) {
-        TRY(own_session_open(&ctx, round->self->node, own_session_role(round->catalog),
-                             round->database->name, STR("incremental views"), &nobody,
-                             &round->own));
-        Session *session = round->own.session;
-        round->own.caller_cancel = round->self->ctx->cancel;
-        TRY(session_parameter(&ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
-        TRY(session_parameter(&ctx, session, STR("statement_timeout"), STR("0")));
-        TRY(session_parameter(&ctx, session, STR("default_transaction_read_only"), STR("off")));
-        TRY(session_parameter(&ctx, session, STR("default_transaction_isolation"),
-                              STR("read committed")));
-    }
+    TRY(own_session_open_for(&ctx, round->self->node, round->catalog, view,
+                             STR("incremental views"), &round->own));
+    Session *session = round->own.session;
+    round->own.caller_cancel = round->self->ctx->cancel;
+    TRY(session_parameter(&ctx, session, STR("lock_timeout"), STR(LOCK_TIMEOUT)));
+    TRY(session_parameter(&ctx, session, STR("statement_timeout"), STR("0")));
+    TRY(session_parameter(&ctx, session, STR("default_transaction_read_only"), STR("off")));
+    TRY(session_parameter(&ctx, session, STR("default_transaction_isolation"),
+                          STR("read committed")));
     st = own_session_run(&round->own, "REFRESH MATERIALIZED VIEW CONCURRENTLY",
                          catalog_by_oid(round->catalog, view->schema), view);
     if (st != OK)
@@ -109,7 +104,6 @@ static bool fold_database(void *arg, const Object *database)
 {
     Round *round = arg;
 
-    round->database = database;
     round->catalog = catalog_open(round->self->node->catalogs, round->scope, database->oid, NULL);
     round->own.session = NULL;
     catalog_each(round->catalog, OBJECT_TABLE, fold_view, round);

@@ -125,6 +125,8 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 {
     Survey survey = {.catalog = session->catalog, .needs_leader = plan->runs_routines};
 
+    if (!plan->reads_only && tenancy_limits_storage(session)) /* the leader keeps the ledger */
+        return false;
     survey_plan(&survey, plan->plan);
     bool suits = !survey.needs_leader && !(survey.uses_sequence && survey.has_many_rows);
     for (uint32_t i = 0; suits && i < plan->tables_count; i++) {

@@ -2,6 +2,8 @@
 //
 // Calls routines for the executor. Each call gets a statement frame and, for its duration, the role
 // and settings that its definition asks for.
+#include "catalog/property/property.h"
+#include "catalog/sync/versions.h"
 #include "exec/agg/agg_routine.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
@@ -25,6 +27,17 @@ static Status restore_setting(Session *session, Str name, Str value)
     return OK;
 }
 
+/* Triggers are an edge's own, unlike the definitions that its role exists for. */
+static bool runs_as_owner(const Invocation *invocation, const Routine *routine)
+{
+    const Session *session = invocation->session;
+
+    return routine->security_definer ||
+           (session->role_state.is_edge && invocation->trigger &&
+            session->role == session->login_role && routine->head.object.oid >= OID_USER_MIN &&
+            !property_is_true(&invocation->trigger->trigger->head.object, PROPERTY_BORROWED));
+}
+
 static Status run_configured(Invocation *invocation, const Compiled *compiled)
 {
     Status st = OK;
@@ -33,10 +46,11 @@ static Status run_configured(Invocation *invocation, const Compiled *compiled)
     Str *saved = scope_new_array(invocation->scope, Str, routine->settings_count + 1);
     Oid caller = session->role;
     bool restricted = session->role_state.restricted;
+    bool switches = runs_as_owner(invocation, routine);
     uint32_t applied = 0;
 
     invocation->frame.may_commit = false;
-    if (routine->security_definer)
+    if (switches)
         session_switch_role(session, routine->head.object.owner, true);
     for (; applied < routine->settings_count; applied++) {
         const RoutineSetting *setting = &routine->settings[applied];
@@ -50,7 +64,7 @@ done:
             restore_setting(session, routine->settings[applied - 1].name, saved[applied - 1]);
         st = st == OK ? restored : st;
     }
-    if (routine->security_definer)
+    if (switches)
         session_switch_role(session, caller, restricted);
     if (routine->settings_count)
         session_apply_settings(session);
@@ -80,7 +94,7 @@ Status routine_invoke(Session *session, Invocation *invocation, const Compiled *
     invocation->frame.read_only = routine->volatility != VOLATILE;
     invocation->frame.trigger = trigger;
     TRY(nested_enter(session, &invocation->frame));
-    st = routine->security_definer || routine->settings_count
+    st = runs_as_owner(invocation, routine) || routine->settings_count
              ? run_configured(invocation, compiled)
              : compiled->language->run(invocation, compiled->body);
     nested_leave(session);

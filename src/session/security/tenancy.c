@@ -5,19 +5,17 @@
 #include "session/security/tenancy.h"
 
 #include "catalog/acl.h"
-#include "catalog/incremental/incremental.h"
 #include "catalog/security/tenant.h"
-#include "catalog/table_shards.h"
-#include "os/clock.h"
+#include "session/feature/feature.h"
 #include "session/monitor/activity_row.h"
+#include "session/security/storage_use.h"
 #include "session/session_int.h"
-
-#define MEASURE_NS 1000000000
 
 typedef struct TenantUse {
     CpuAccount *cpu;
     Scope *memory; /* holds nothing, but pays for the data of the tenant's sessions */
-    _Atomic int64_t stored_bytes, measured_ns;
+    QuotaLedger ledger;
+    StorageUse storage;
 } TenantUse;
 
 struct Tenants {
@@ -53,6 +51,7 @@ static TenantUse *find_use(Tenants *tenants, Oid tenant)
     TenantUse *use = u64map_get(tenants->by_oid, tenant);
     if (use == NULL) {
         use = scope_new(tenants->scope, TenantUse);
+        use->storage = (StorageUse){.tenant = tenant, .mutex = MUTEX_INIT};
         use->cpu = cpu_account_new(tenants->scope, tenants->shares);
         use->memory = scope_open(tenants->scope, "tenant");
         u64map_put(tenants->by_oid, tenant, use);
@@ -61,46 +60,15 @@ static TenantUse *find_use(Tenants *tenants, Oid tenant)
     return use;
 }
 
-// --- storage ------------------------------------------------------------------------------------
-
-typedef struct Measure {
-    Node *node;
-    Scope *scope;
-    const Catalog *catalog;
-    Oid tenant;
-    int64_t bytes;
-} Measure;
-
-static bool measure_table(void *arg, const Object *table)
-{
-    Measure *m = arg;
-    RelationId *relations;
-    uint64_t rows, bytes;
-
-    if (catalog_tenant_of(m->catalog, table->database) != m->tenant)
-        return true;
-    for (uint32_t i = table_relations(m->scope, (const Table *)table, &relations); i-- > 0;) {
-        storage_relation_size(m->node->storage, relations[i], &rows, &bytes);
-        m->bytes += (int64_t)bytes;
-    }
-    if (incremental_state_relation(table)) {
-        storage_relation_size(m->node->storage, incremental_state_relation(table), &rows, &bytes);
-        m->bytes += (int64_t)bytes;
-    }
-    return true;
-}
-
-static int64_t measure_storage(Node *node, Oid tenant)
-{
-    Measure m = {.node = node, .scope = scope_open(NULL, "tenant storage"), .tenant = tenant};
-
-    m.catalog = catalog_open(node->catalogs, m.scope, 0, NULL);
-    catalog_each(m.catalog, OBJECT_TABLE, measure_table, &m);
-    scope_close(m.scope);
-    return m.bytes;
-}
-
 // --- sessions -----------------------------------------------------------------------------------
+
+static Status measure_storage(void *arg, Ctx *ctx, int64_t *bytes)
+{
+    Session *session = arg;
+
+    return storage_use_measure(ctx, session->node, &session->tenancy.use->storage,
+                               !session_is_on_loop(session), bytes);
+}
 
 static void take_limits(Session *session, const Catalog *catalog)
 {
@@ -111,8 +79,8 @@ static void take_limits(Session *session, const Catalog *catalog)
     cpu_account_set_share(self->cpu, share ? (uint32_t)share : TENANT_CPU_SHARE_DEFAULT);
     self->memory_bytes = (size_t)tenant_limit(tenant, TENANT_MEMORY);
     scope_set_budget(self->use->memory, self->memory_bytes);
-    self->storage = (StorageQuota){.bytes_max = tenant_limit(tenant, TENANT_STORAGE),
-                                   .stored_bytes = &self->use->stored_bytes};
+    int64_t bytes_max = tenant_limit(tenant, TENANT_STORAGE);
+    self->storage.bytes_max = self->is_upkeep ? 2 * MIN(bytes_max, INT64_MAX / 2) : bytes_max;
 }
 
 bool tenancy_hides_database(const Catalog *catalog, const Object *role, const Object *database)
@@ -136,6 +104,11 @@ Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog)
         return OK;
     session->tenancy.use = find_use(session->node->tenants, tenant);
     session->tenancy.cpu = session->tenancy.use->cpu;
+    session->tenancy.storage = (StorageQuota){.ledger = &session->tenancy.use->ledger,
+                                              .measure = measure_storage,
+                                              .arg = session,
+                                              .scope = scope_open(session->scope, "charges"),
+                                              .mutex = MUTEX_INIT};
     scope_set_payer(session->scope, session->tenancy.use->memory);
     take_limits(session, catalog);
     return OK;
@@ -143,20 +116,40 @@ Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog)
 
 void tenancy_begin(Session *session)
 {
-    TenantUse *use = session->tenancy.use;
-
     take_limits(session, session->catalog);
-    if (session->tenancy.storage.bytes_max == 0)
-        return;
-    int64_t now_ns = clock_mono_ns(), measured_ns = use->measured_ns;
-    if (now_ns - measured_ns >= MEASURE_NS &&
-        atomic_compare_exchange_strong(&use->measured_ns, &measured_ns, now_ns))
-        use->stored_bytes = measure_storage(session->node, session->info.tenant);
+    if (session->tenancy.storage.bytes_max)
+        quota_begin(&session->tenancy.storage, session->txn);
 }
 
-void tenancy_commit(Session *session)
+static void note_temporary(Tenancy *self, int64_t bytes)
 {
-    session->tenancy.use->stored_bytes += session->tenancy.storage.written_bytes;
+    self->use->storage.temporary_bytes += bytes - self->temporary_bytes;
+    self->temporary_bytes = bytes;
+}
+
+void tenancy_end(Session *session, bool has_stored)
+{
+    if (has_stored && session->tenancy.storage.bytes_max && catalog_temp_schema(session->catalog))
+        note_temporary(&session->tenancy, storage_use_temporary(session->catalog));
+    quota_end(&session->tenancy.storage, has_stored);
+}
+
+void tenancy_leave(Session *session)
+{
+    quota_end(&session->tenancy.storage, false);
+    if (session->tenancy.use)
+        note_temporary(&session->tenancy, 0);
+}
+
+StorageQuota *tenancy_quota(Session *session)
+{
+    return session->tenancy.storage.bytes_max ? &session->tenancy.storage : NULL;
+}
+
+bool tenancy_limits_storage(const Session *session)
+{
+    return session->tenancy.use &&
+           tenant_limit(catalog_by_oid(session->catalog, session->info.tenant), TENANT_STORAGE);
 }
 
 Status tenancy_check_large_objects(Ctx *ctx, const Session *session)
@@ -188,6 +181,7 @@ bool tenancy_shows_backend(const Session *asks, int32_t pid)
 
 typedef struct Listing {
     Session *session;
+    Ctx *ctx;
     RowWriter *writer;
     const Datum *sessions;
     uint32_t sessions_count;
@@ -197,12 +191,14 @@ static bool write_tenant(void *arg, const Object *role)
 {
     const Listing *l = arg;
     const Catalog *catalog = l->session->catalog;
-    int64_t share = tenant_limit(role, TENANT_CPU_SHARE), sessions = 0;
+    int64_t share = tenant_limit(role, TENANT_CPU_SHARE), sessions = 0, stored;
     const char *regions = tenant_limit_text(role, TENANT_REGIONS);
 
     if (role_tenant(role) != role->oid || !catalog_shows_limits(catalog))
         return true;
-    const TenantUse *use = find_use(l->session->node->tenants, role->oid);
+    TenantUse *use = find_use(l->session->node->tenants, role->oid);
+    if (storage_use_measure(l->ctx, l->session->node, &use->storage, false, &stored) != OK)
+        return false;
     for (size_t i = 0; i < l->sessions_count; i++)
         sessions +=
             catalog_tenant_of(catalog, (Oid)l->sessions[i * COLUMNS_COUNT + COLUMN_ROLE].int64) ==
@@ -218,18 +214,21 @@ static bool write_tenant(void *arg, const Object *role)
         writer_null(l->writer);
     writer_int(l->writer, sessions);
     writer_int(l->writer, (int64_t)scope_data_bytes(use->memory));
-    writer_int(l->writer, measure_storage(l->session->node, role->oid));
+    writer_int(l->writer, stored);
     writer_real(l->writer, (double)cpu_account_used_ns(use->cpu) / 1e9);
     writer_end(l->writer);
     return true;
 }
 
-Status tenancy_write_view(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
+Status tenancy_write_view(Session *session, Ctx *ctx, RowWriter *writer)
 {
-    Listing listing = {.session = session, .writer = writer};
+    Listing listing = {.session = session, .ctx = ctx, .writer = writer};
+
+    if (session_is_on_loop(session))
+        return STATUS_TO_POOL;
 
     listing.sessions = activity_list_rows(writer_scope(writer), session->node->activity,
                                           &(Datum){.is_null = true}, &listing.sessions_count);
     catalog_each(session->catalog, OBJECT_ROLE, write_tenant, &listing);
-    return OK;
+    return ctx->error.status;
 }

@@ -7,8 +7,8 @@
 
 #include "catalog/system_views.h"
 #include "exec/share/cpu_share.h"
-#include "exec/share/storage_quota.h"
 #include "session/session.h"
+#include "txn/quota.h"
 
 typedef struct Tenants Tenants;
 
@@ -18,6 +18,8 @@ typedef struct Tenancy {
     CpuAccount *cpu;
     size_t memory_bytes; /* 0: no limit */
     StorageQuota storage;
+    int64_t temporary_bytes; /* of its temporary tables, as of its last commit */
+    bool is_upkeep;          /* it has twice the storage quota, since it may also free space */
 } Tenancy;
 
 Tenants *tenants_new(Scope *scope, uint32_t cores);
@@ -26,9 +28,15 @@ Tenants *tenants_new(Scope *scope, uint32_t cores);
 bool tenancy_hides_database(const Catalog *catalog, const Object *role, const Object *database);
 /* When the session opens: 42501 for a database outside the role's tenant. */
 Status tenancy_enter(Ctx *ctx, Session *session, const Catalog *catalog);
-/* When a transaction begins: takes the present limits, and measures the storage if that is due. */
+/* When a transaction begins: takes the present limits. */
 void tenancy_begin(Session *session);
-void tenancy_commit(Session *session);
+void tenancy_end(Session *session, bool has_stored);
+/* When the session closes. */
+void tenancy_leave(Session *session);
+/* That of the open or the last transaction; NULL: none. */
+StorageQuota *tenancy_quota(Session *session);
+/* Whether the next transaction will have one. */
+bool tenancy_limits_storage(const Session *session);
 /* Large objects lie in a relation that all nodes store and no quota can measure. */
 Status tenancy_check_large_objects(Ctx *ctx, const Session *session);
 /* False if the asking session's tenant must not know of that session. Any thread of the query. */

@@ -6,6 +6,7 @@
 #include "retention/retention.h"
 #include "session/monitor/replication.h"
 #include "shard/set/participant.h"
+#include "storage/relation_bytes.h"
 
 Status upkeep_serve_settle(Ctx *ctx, Served *call)
 {
@@ -27,10 +28,11 @@ static Status put_size(Ctx *ctx UNUSED, void *arg, Str key, Str row)
     StorageTiers tiers;
 
     storage_relation_tiers(call->participant->node->storage, piece, &tiers);
+    uint64_t bytes = storage_relation_bytes(call->participant->node->storage, piece);
     bytes_put_u32(call->reply, piece);
     bytes_put_u32(call->reply, piece_row_relation(row));
     bytes_put_u64(call->reply, MAX(tiers.memory.rows, tiers.store.rows));
-    bytes_put_u64(call->reply, MAX(tiers.memory.bytes, tiers.store.bytes));
+    bytes_put_u64(call->reply, bytes - MIN(bytes, tiers.files.bytes));
     bytes_put_u64(call->reply, tiers.files.rows);
     bytes_put_u64(call->reply, tiers.files.bytes);
     return OK;

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Measures what a tenant stores: rows, index entries, the state of incremental views, the versions
+// of multi-writer tables, large objects, prepared transactions and definitions. Any thread.
+#ifndef DBASPOT_SESSION_SECURITY_STORAGE_USE_H
+#define DBASPOT_SESSION_SECURITY_STORAGE_USE_H
+
+#include "session/node_state.h"
+
+typedef struct StorageUse {
+    Oid tenant;
+    _Atomic int64_t temporary_bytes; /* the sum of storage_use_temporary over its sessions */
+    Mutex mutex;                     /* guards the rest */
+    uint64_t catalog_version;
+    int64_t definitions_bytes; /* in that version */
+} StorageUse;
+
+/* Unless it `asks_shards`, which blocks, their sizes are those of their last report. */
+Status storage_use_measure(Ctx *ctx, Node *node, StorageUse *use, bool asks_shards, int64_t *bytes);
+/* The temporary tables of the handle's session. */
+int64_t storage_use_temporary(const Catalog *catalog);
+
+#endif
