@@ -20,6 +20,7 @@ Status agg_text_append(AggCall *call, AggText *s, Str text)
     Status st = OK;
 
     if (text.len > s->cap - s->count) {
+        TRY(ctx_check_cancel(call->ctx));
         size_t cap = MAX(align_up(s->count + text.len, 16), s->cap * 2);
         void *bytes;
         if (s->count + text.len > (size_t)0x3fffffff)

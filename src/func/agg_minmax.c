@@ -49,6 +49,8 @@ static Status keep(AggCall *call, ExtremeState *s, const Vector *v, uint32_t at)
 
 static Status offer(AggCall *call, ExtremeState *s, const Vector *v, uint32_t row, bool max)
 {
+    if (phys_has_payload(v->phys) && ctx_check_cancel(call->ctx) != OK)
+        return E_QUERY_CANCELED;
     if (s->any) {
         Vector held = state_vector(call, s);
         int order = vector_compare(v, row, &held, 0);

@@ -34,8 +34,10 @@ Status agg_text_append(AggCall *call, AggText *s, Str text);
                                  void *const *states)                                       \
     {                                                                                       \
         Status st = OK;                                                                     \
-        for (uint32_t i = 0; i < rows; i++)                                                 \
+        for (uint32_t i = 0; i < rows; i++) {                                               \
+            TRY(ctx_check_cancel(call->ctx));                                               \
             TRY(add(call, states[i], in, i));                                               \
+        }                                                                                   \
 done:                                                                                       \
         return st;                                                                          \
     }                                                                                       \
@@ -43,8 +45,10 @@ done:                                                                           
                                      void *state)                                           \
     {                                                                                       \
         Status st = OK;                                                                     \
-        for (uint32_t i = 0; i < rows; i++)                                                 \
+        for (uint32_t i = 0; i < rows; i++) {                                               \
+            TRY(ctx_check_cancel(call->ctx));                                               \
             TRY(add(call, state, in, i));                                                   \
+        }                                                                                   \
 done:                                                                                       \
         return st;                                                                          \
     }

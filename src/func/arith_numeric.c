@@ -111,6 +111,7 @@ static Status numeric_rows(FuncCall *call, const Vector *const *args, uint32_t r
     for (uint32_t i = 0; i < rows; i++) {
         if (!kernel_row_valid(out, i))
             continue;
+        TRY(kernel_check_cancel(call));
         Numeric a = numeric_at(args[0], i);
         Numeric b = numeric_at(args[1], i);
         Numeric r;

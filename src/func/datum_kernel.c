@@ -17,6 +17,7 @@ Status kernel_each_row(FuncCall *call, const Vector *const *args, uint32_t rows,
     for (uint32_t row = 0; row < rows; row++) {
         if (!kernel_row_valid(out, row))
             continue;
+        TRY(kernel_check_cancel(call));
         Datum result = {.type = out->type};
         for (uint32_t k = 0; k < call->args_count; k++)
             values[k] = element_from_vector(args[k], row);
@@ -47,6 +48,8 @@ Status kernel_push(FuncCall *call, DatumList *list, Datum value)
             memcpy(grown, list->data, list->count * sizeof value);
         *list = (DatumList){grown, list->count, cap};
     }
+    if (list->count % BATCH_ROWS_MAX == BATCH_ROWS_MAX - 1)
+        TRY(kernel_check_cancel(call));
     list->data[list->count++] = value;
 done:
     return st;

@@ -134,9 +134,9 @@ static const FormatKeyword keywords[] = {
 };
 // clang-format on
 
-FormatNode *format_parse_date(Scope *scope, Str format)
+Status format_parse_date(Ctx *ctx, Scope *scope, Str format, FormatNode **out)
 {
-    return format_parse(scope, format, keywords, ARRAY_COUNT(keywords), true);
+    return format_parse(ctx, scope, format, keywords, ARRAY_COUNT(keywords), true, out);
 }
 
 /* What a pattern shows: a moment, or the fields of an interval. */
@@ -454,10 +454,13 @@ static Status put_field(Writer *w)
     return OK;
 }
 
-static Status compile_format(Ctx *ctx UNUSED, Scope *scope, Str format, void **out)
+static Status compile_format(Ctx *ctx, Scope *scope, Str format, void **out)
 {
-    *out = format_parse_date(scope, format);
-    return OK;
+    FormatNode *nodes = NULL;
+    Status st = format_parse_date(ctx, scope, format, &nodes);
+
+    *out = nodes;
+    return st;
 }
 
 static Status put_all(FuncCall *call, Str format, const Shown *shown, StrBuf *buf)

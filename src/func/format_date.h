@@ -60,6 +60,6 @@ extern const char *const format_months[12];
 extern const char *const format_days[7];    /* Sunday first */
 extern const char *const format_romans[12]; /* XII first */
 
-FormatNode *format_parse_date(Scope *scope, Str format);
+Status format_parse_date(Ctx *ctx, Scope *scope, Str format, FormatNode **out);
 
 #endif

@@ -650,7 +650,9 @@ static Status read_moment(FuncCall *call, Str text, Str format, Reader *r, DateT
 
     *r = (Reader){.ctx = call->ctx, .in = text};
     *out = (DateTime){0};
-    TRY(read_fields(r, format_parse_date(call->scope, format)));
+    FormatNode *nodes;
+    TRY(format_parse_date(call->ctx, call->scope, format, &nodes));
+    TRY(read_fields(r, nodes));
     TRY(settle_time(r, out));
     TRY(settle_date(r, out));
     TRY(check_time(r, out));
@@ -738,8 +740,10 @@ Status format_read_datetime(FuncCall *call, Str text, Str format, PathItem *out)
 {
     Status st = OK;
     Reader r = {.ctx = call->ctx, .in = text, .exact = true, .standard = true};
-    const FormatNode *nodes = format_parse_date(call->scope, format);
+    FormatNode *nodes;
     DateTime at = {0};
+
+    TRY(format_parse_date(call->ctx, call->scope, format, &nodes));
 
     *out = (PathItem){.datetime = type_of_format(nodes)};
     if (out->datetime == OID_INVALID)

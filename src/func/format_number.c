@@ -146,7 +146,7 @@ Status format_parse_number(Ctx *ctx, Scope *scope, Str format, NumberPattern *ou
     Status st = OK;
 
     *out = (NumberPattern){0};
-    out->nodes = format_parse(scope, format, keywords, ARRAY_COUNT(keywords), false);
+    TRY(format_parse(ctx, scope, format, keywords, ARRAY_COUNT(keywords), false, &out->nodes));
     for (const FormatNode *node = out->nodes; node->kind != NODE_END; node++) {
         if (node->kind == NODE_ACTION)
             TRY(add_node(ctx, out, node->keyword->id));

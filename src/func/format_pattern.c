@@ -92,13 +92,15 @@ static void take_quoted(Scope *scope, FormatNodes *nodes, Str format, size_t *at
     }
 }
 
-FormatNode *format_parse(Scope *scope, Str format, const FormatKeyword *keywords, size_t count,
-                         bool modifiers)
+Status format_parse(Ctx *ctx, Scope *scope, Str format, const FormatKeyword *keywords, size_t count,
+                    bool modifiers, FormatNode **out)
 {
     FormatNodes nodes = {0};
 
     for (size_t at = 0; at < format.len;) {
         FormatNode node = {.kind = NODE_ACTION};
+        if (ctx_check_cancel(ctx) != OK)
+            return E_QUERY_CANCELED;
         if (modifiers)
             node.modifiers = take_prefix(format, &at);
         if (at >= format.len)
@@ -120,7 +122,8 @@ FormatNode *format_parse(Scope *scope, Str format, const FormatKeyword *keywords
     }
     FormatNode end = {.kind = NODE_END};
     array_push(scope, &nodes, end);
-    return nodes.data;
+    *out = nodes.data;
+    return OK;
 }
 
 const char *format_ordinal(Str digits, bool upper)

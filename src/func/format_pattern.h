@@ -40,8 +40,8 @@ typedef struct FormatNode {
 /* The nodes of a format, ended by NODE_END. `keywords` is sorted so that longer ones come before
    their beginnings; `modifiers`: FM, TM and TH stand beside keywords (dates), they are no keywords
    (numbers). */
-FormatNode *format_parse(Scope *scope, Str format, const FormatKeyword *keywords, size_t count,
-                         bool modifiers);
+Status format_parse(Ctx *ctx, Scope *scope, Str format, const FormatKeyword *keywords, size_t count,
+                    bool modifiers, FormatNode **out);
 
 /* "st", "nd", "rd" or "th" for a number written in digits. */
 const char *format_ordinal(Str digits, bool upper);

@@ -206,6 +206,7 @@ KERNEL_TEXT_ROWS(func_json_build_object, { TRY(append_pairs(&buf, call, args, i)
         for (uint32_t i = 0; i < rows; i++) {                                    \
             if (!kernel_row_valid(out, i))                                       \
                 continue;                                                        \
+            TRY(kernel_check_cancel(call));                                      \
             strbuf_clear(&buf);                                                  \
             append;                                                              \
             TRY(jsonb_put_text(call->ctx, b, strbuf_str(&buf)));                 \

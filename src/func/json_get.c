@@ -103,6 +103,7 @@ static ALWAYS_INLINE Status take_fields(KERNEL_PARAMS, bool as_text)
             value.bytes = jsonb_member(KERNEL_STR(0), KERNEL_STR(1), &hint);
             found = value.bytes.ptr != NULL;
         } else {
+            TRY(kernel_check_cancel(call));
             TRY(json_member(call->ctx, value_at(args[0], i), KERNEL_STR(1), &value, &found));
         }
         if (!found)
@@ -237,7 +238,8 @@ Status func_jsonb_contains(KERNEL_PARAMS)
 
     if (args[1]->form == VECTOR_CONST && !vector_is_null(args[1], 0))
         probe = probe_of(strview_str(&vector_at(args[1], StrView, 0)));
-    for (uint32_t i = 0; i < rows && call->ctx->error.status == OK; i++) {
+    for (uint32_t i = 0;
+         i < rows && call->ctx->error.status == OK && kernel_check_cancel(call) == OK; i++) {
         if (kernel_row_valid(out, i))
             KERNEL_RESULT(uint8_t) = probe_passes(&probe, KERNEL_STR(0)) &&
                                      jsonb_contains(call->ctx, KERNEL_STR(0), KERNEL_STR(1));

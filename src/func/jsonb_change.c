@@ -17,6 +17,7 @@
         for (uint32_t i = 0; i < rows; i++) {                                    \
             if (!kernel_row_valid(out, i))                                       \
                 continue;                                                        \
+            TRY(kernel_check_cancel(call));                                      \
             __VA_ARGS__                                                          \
             TRY(jsonb_take(call->ctx, b, call->scope, &KERNEL_RESULT(StrView))); \
         }                                                                        \

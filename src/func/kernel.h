@@ -20,6 +20,23 @@ static inline bool kernel_row_valid(const Vector *out, uint32_t row)
     return out->validity == NULL || bitmap_get(out->validity, row);
 }
 
+/* For each row of a kernel whose rows can be slow, as those with large values are. */
+static inline Status kernel_check_cancel(const FuncCall *call)
+{
+    _Atomic bool *cancel = call->ctx->cancel;
+
+    return UNLIKELY(cancel && atomic_load_explicit(cancel, memory_order_relaxed))
+               ? ctx_check_cancel(call->ctx)
+               : OK;
+}
+
+/* Inside a kernel that has nothing to release. */
+#define KERNEL_CHECK_CANCEL()                \
+    do {                                     \
+        if (kernel_check_cancel(call) != OK) \
+            return E_QUERY_CANCELED;         \
+    } while (0)
+
 #define KERNEL1(name, A, R, expr)                  \
     Status name(KERNEL_PARAMS)                     \
     {                                              \
@@ -112,6 +129,7 @@ static inline bool kernel_row_valid(const Vector *out, uint32_t row)
         for (uint32_t i = 0; i < rows; i++) { \
             if (!kernel_row_valid(out, i))    \
                 continue;                     \
+            KERNEL_CHECK_CANCEL();            \
             __VA_ARGS__                       \
         }                                     \
         return OK;                            \

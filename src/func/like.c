@@ -188,6 +188,7 @@ static Status like_rows(FuncCall *call, const Vector *const *args, uint32_t rows
         bool matches;
         if (!kernel_row_valid(out, i))
             continue;
+        TRY(kernel_check_cancel(call));
         Str text = KERNEL_STR(0);
         if (args[0]->type.oid == OID_BPCHAR)
             text = padded(call->scope, text, args[0]->type.typmod);

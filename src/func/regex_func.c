@@ -20,6 +20,7 @@ static Status test_rows(FuncCall *call, const Vector *const *args, uint32_t rows
         bool matches = false;
         if (!kernel_row_valid(out, i))
             continue;
+        TRY(kernel_check_cancel(call));
         if (regex == NULL || !constant)
             TRY(regex_find(call, KERNEL_STR(1), flags, &regex));
         TRY(regex_test(call->ctx, regex, KERNEL_STR(0), &matches));
@@ -125,6 +126,7 @@ static Status similar_translate(Ctx *ctx, Str pattern, Str escape, bool for_subs
         TRY(escape_length(ctx));
     strbuf_append_c(buf, "^(?:");
     for (size_t at = 0; at < pattern.len;) {
+        TRY(ctx_check_cancel(ctx));
         if (starts_with(pattern, at, escape) && at + escape.len < pattern.len) {
             at += escape.len;
             size_t bytes = 1;
@@ -189,6 +191,7 @@ Status func_similar_substring(KERNEL_PARAMS)
         const RegexSpan *spans;
         if (!kernel_row_valid(out, i))
             continue;
+        TRY(kernel_check_cancel(call));
         strbuf_clear(&buf);
         TRY(similar_translate(call->ctx, KERNEL_STR(1), KERNEL_STR(2), true, &buf));
         TRY(regex_find(call, strbuf_str(&buf), (RegexFlags){0}, &regex));

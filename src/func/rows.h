@@ -60,6 +60,7 @@ static inline void kernel_print(StrBuf *buf, const FuncCall *call, const Vector 
         for (uint32_t i = 0; i < rows; i++) { \
             if (!kernel_row_valid(out, i))    \
                 continue;                     \
+            TRY(kernel_check_cancel(call));   \
             __VA_ARGS__                       \
         }                                     \
         goto done;                            \
@@ -77,6 +78,7 @@ done:                                         \
         for (uint32_t i = 0; i < rows; i++) {                     \
             if (!kernel_row_valid(out, i))                        \
                 continue;                                         \
+            TRY(kernel_check_cancel(call));                       \
             strbuf_clear(&buf);                                   \
             __VA_ARGS__                                           \
             TRY(kernel_put_text(call, out, i, strbuf_str(&buf))); \

@@ -3,7 +3,7 @@
 // Strings and lists: string_to_array, string_to_table, array_to_string. One cutter serves both
 // directions of splitting: at a delimiter, or into characters when it is NULL; an empty delimiter
 // cuts nothing. See kernel.h.
-#include "base/array.h"
+#include "func/datum_kernel.h"
 #include "func/elements.h"
 #include "func/rows.h"
 
@@ -75,7 +75,7 @@ static const Str *optional_text(const FuncCall *call, const Vector *const *args,
 }
 
 KERNEL_TRY_ROWS(func_string_to_array, {
-    ARRAY(Datum) elements = {0};
+    DatumList elements = {0};
     Str delimiter, null_text, field;
     Cut cut;
     if (vector_is_null(args[0], i)) {
@@ -85,7 +85,7 @@ KERNEL_TRY_ROWS(func_string_to_array, {
     const Str *null_shown = optional_text(call, args, 2, i, &null_text);
     cut_start(&cut, KERNEL_STR(0), optional_text(call, args, 1, i, &delimiter));
     while (cut_next(&cut, &field))
-        array_push(call->scope, &elements, field_datum(field, null_shown));
+        TRY(kernel_push(call, &elements, field_datum(field, null_shown)));
     TRY(array_make_1d(call->ctx, call->scope, sql_type(OID_TEXT), elements.data, elements.count,
                       &KERNEL_RESULT(StrView)));
 })

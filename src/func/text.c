@@ -291,8 +291,10 @@ KERNEL_ROWS(func_replace, {
     Str to = KERNEL_STR(2);
     size_t found = 0;
     int64_t at;
-    for (Str rest = text; from.len && (at = find(rest, from)) >= 0; found++)
+    for (Str rest = text; from.len && (at = find(rest, from)) >= 0; found++) {
+        KERNEL_CHECK_CANCEL();
         rest = (Str){rest.ptr + at + from.len, rest.len - (size_t)at - from.len};
+    }
     if (found == 0) {
         set_string(out, i, text.ptr, text.len);
         continue;
@@ -301,6 +303,7 @@ KERNEL_ROWS(func_replace, {
     RESULT_BYTES(bytes, length);
     char *p = bytes;
     for (Str rest = text; rest.len || p == bytes;) {
+        KERNEL_CHECK_CANCEL();
         at = find(rest, from);
         size_t kept = at < 0 ? rest.len : (size_t)at;
         memcpy(p, rest.ptr, kept);

@@ -264,6 +264,8 @@ Status array_make(Ctx *ctx, Scope *scope, SqlType element, const ArrayShape *sha
     if (bytes > BYTES_MAX)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "array size exceeds the maximum allowed (%d)",
              (int)BYTES_MAX);
+    if (count > BATCH_ROWS_MAX)
+        TRY(ctx_check_cancel(ctx));
     TRY(scope_alloc_data(ctx, scope, bytes, &start));
     uint8_t *at = put_u32(start, element.oid);
     *at++ = (uint8_t)shape->dimensions;

@@ -94,6 +94,7 @@ static Status read_element(ArrayReader *r)
     strbuf_init(&text);
     if (r->leaf_depth == 0)
         r->leaf_depth = r->depth;
+    TRY(ctx_check_cancel(r->ctx));
     TRY(read_characters(r, &text, &plain));
     if (plain && text.len == 0)
         TRY(malformed(r, *r->p == '}' ? "Unexpected \"}\" character."

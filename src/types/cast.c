@@ -224,6 +224,7 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
             continue;
         if (to_integer && put_plain_digits(strview_str(&vector_at(in, StrView, row)), out, row))
             continue;
+        TRY(ctx_check_cancel(call->ctx));
         strbuf_clear(&text);
         output(&text, in->type, in, row, call->io);
         Str value = text.len ? strbuf_str(&text) : STR("");
@@ -244,6 +245,7 @@ Status cast_each(const CastCall *call, const Vector *in, uint32_t rows, CastValu
     for (uint32_t row = 0; row < rows; row++) {
         if (!cast_row_valid(in, row))
             continue;
+        TRY(ctx_check_cancel(call->ctx));
         Datum from = datum_from_vector(in, row), to = {.type = call->target};
         io_unscale_numeric(&from);
         TRY(convert(call, &from, &to));
@@ -264,6 +266,7 @@ static Status cast_one_array(const CastCall *call, Str bytes, StrView *out)
     SqlType element = {element_of(call->target.oid), call->target.typmod};
     ArrayShape shape = {0};
 
+    TRY(ctx_check_cancel(call->ctx));
     array_view(bytes, &view);
     shape.dimensions = view.dimensions;
     memcpy(shape.lengths, view.lengths, sizeof shape.lengths);

@@ -77,10 +77,11 @@ done:
 
 Status cast_jsonb_json(const CastCall *call, const Vector *in, uint32_t rows, Vector *out)
 {
+    Status st = OK;
     StrBuf text;
 
     strbuf_init(&text);
-    for (uint32_t row = 0; row < rows; row++) {
+    for (uint32_t row = 0; row < rows && (st = ctx_check_cancel(call->ctx)) == OK; row++) {
         if (!cast_row_valid(in, row))
             continue;
         strbuf_clear(&text);
@@ -88,7 +89,7 @@ Status cast_jsonb_json(const CastCall *call, const Vector *in, uint32_t rows, Ve
         ((StrView *)out->values)[row] = io_keep_string(call->scope, strbuf_str(&text));
     }
     strbuf_free(&text);
-    return OK;
+    return st;
 }
 
 static Status refuse(const CastCall *call, Str value)

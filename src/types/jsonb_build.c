@@ -271,6 +271,7 @@ Status jsonb_put_text(Ctx *ctx, JsonbBuilder *b, Str text)
 
     TRY(json_check(ctx, text));
     while (at < end) {
+        TRY(ctx_check_cancel(ctx));
         Str token = json_token((Str){at, (size_t)(end - at)});
         at = token.ptr + token.len;
         switch (token.len ? token.ptr[0] : ' ') {

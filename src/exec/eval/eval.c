@@ -308,6 +308,7 @@ static Status run_func(Worker *worker, Eval *eval, const Batch *in, const Vector
         eval_merge_validity(worker, eval, rows);
     eval->call.ctx = worker->ctx;
     eval->call.scope = worker->batch;
+    TRY(ctx_check_cancel(worker->ctx));
     TRY(info->kernel(&eval->call, eval->vectors, rows, &eval->result));
     if (constant && eval->result.form == VECTOR_FLAT)
         eval->result.form = VECTOR_CONST;
@@ -415,6 +416,7 @@ static Status run_cast(Worker *worker, Eval *eval, const Batch *in, const Vector
     Status st = OK;
 
     TRY(run_argument(worker, eval, 0, in));
+    TRY(ctx_check_cancel(worker->ctx));
     uint32_t rows = eval->vectors[0]->form == VECTOR_CONST ? 1 : in->rows_count;
     TRY(cast_vector(worker->ctx, worker->batch, eval->vectors[0], rows, eval->expr->type,
                     eval->expr->cast.explicit_cast, worker->query->env->io, &eval->result));

@@ -96,6 +96,7 @@ Status func_cypher(KERNEL_PARAMS)
         bool is_null = false;
         if (!kernel_row_valid(out, row))
             continue;
+        TRY(kernel_check_cancel(call));
         if (function->required < 0)
             TRY(read_any(call, args, row, &room, arg));
         for (uint32_t k = 0; k < c.count; k++) {
@@ -153,6 +154,7 @@ Status func_to_agtype(KERNEL_PARAMS)
     for (uint32_t row = 0; row < rows; row++) {
         if (!kernel_row_valid(out, row))
             continue;
+        TRY(kernel_check_cancel(call));
         TRY(read_any(call, args, row, &result, &value));
         TRY(put_result(call, value, out, row, rows));
     }

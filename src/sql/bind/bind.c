@@ -46,7 +46,7 @@ Status bind_enter(Binder *b, int32_t location)
     if (b->depth < BIND_DEPTH_MAX) {
         b->depth++;
         b->nodes_bound++;
-        return b->nodes_bound % 1024 ? OK : check_progress(b);
+        return b->nodes_bound % 1024 ? ctx_check_cancel(b->ctx) : check_progress(b);
     }
     Status st = error_raise(b->ctx, E_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
     error_hint(b->ctx, "The statement nests expressions or queries more than %d deep.",

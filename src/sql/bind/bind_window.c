@@ -294,16 +294,13 @@ static bool is_served(const Window *window, const Window *sorted)
 }
 
 /* The window with the longest order that serves this one; the first of equals. */
-static uint32_t leader_of(const Level *level, uint32_t at)
+static uint32_t leader_of(const Level *level, const bool *is_used, uint32_t at)
 {
     const Window *windows = level->windows.data;
     uint32_t best = at;
 
     for (uint32_t i = 0; i < level->windows.count; i++) {
-        bool used = false;
-        for (uint32_t j = 0; j < level->window_calls.count; j++)
-            used |= level->window_calls.data[j].window == i;
-        if (!used || !is_served(&windows[at], &windows[i]))
+        if (!is_used[i] || !is_served(&windows[at], &windows[i]))
             continue;
         uint32_t more = windows[i].order_count, held = windows[best].order_count;
         if (more > held || (more == held && i < best))
@@ -323,7 +320,8 @@ static void set_keys(Binder *b, WindowPlan *plan, const Window *window)
         plan->keys[window->partition_count + i] = window->order[i];
 }
 
-static Plan *window_plan(Binder *b, const Level *level, uint32_t leader, Plan *child)
+static Plan *window_plan(Binder *b, const Level *level, const uint32_t *leaders, uint32_t leader,
+                         Plan *child)
 {
     uint32_t calls = level->window_calls.count, count = child->columns_count;
     Plan *plan = plan_new(b->scope, PLAN_WINDOW, count + calls);
@@ -340,7 +338,7 @@ static Plan *window_plan(Binder *b, const Level *level, uint32_t leader, Plan *c
         window->frames[i] = level->windows.data[i].frame;
     for (uint32_t i = 0; i < calls; i++) {
         const WindowEntry *entry = &level->window_calls.data[i];
-        if (leader_of(level, entry->window) != leader)
+        if (leaders[entry->window] != leader)
             continue;
         window->frame_at[window->calls.count] = entry->window;
         array_push(b->scope, &window->calls, entry->call);
@@ -353,9 +351,19 @@ static Plan *window_plan(Binder *b, const Level *level, uint32_t leader, Plan *c
 
 Plan *bind_window_plan(Binder *b, const Level *level, Plan *child)
 {
-    for (uint32_t i = 0; i < level->windows.count; i++) {
-        if (leader_of(level, i) == i)
-            child = window_plan(b, level, i, child);
+    uint32_t count = level->windows.count;
+
+    if (count == 0)
+        return child;
+    uint32_t *leaders = scope_new_array(b->scope, uint32_t, count);
+    bool *is_used = scope_new_array(b->scope, bool, count);
+    for (uint32_t i = 0; i < level->window_calls.count; i++)
+        is_used[level->window_calls.data[i].window] = true;
+    for (uint32_t i = 0; i < count; i++)
+        leaders[i] = leader_of(level, is_used, i);
+    for (uint32_t i = 0; i < count; i++) {
+        if (leaders[i] == i)
+            child = window_plan(b, level, leaders, i, child);
     }
     return child;
 }

@@ -321,6 +321,7 @@ static Status check_ctes(Binder *b, const Level *level, const AstWith *with)
 
     for (uint32_t i = 0; i < with->ctes.count; i++) {
         const AstCte *ast = (const AstCte *)with->ctes.items[i];
+        TRY(ctx_check_cancel(b->ctx));
         for (uint32_t j = 0; j < i; j++) {
             if (str_equal(((const AstCte *)with->ctes.items[j])->name, ast->name))
                 BIND_FAIL(b, ast->node.location, E_DUPLICATE_ALIAS,

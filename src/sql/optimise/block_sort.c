@@ -8,7 +8,9 @@
 
 #include "base/hash.h"
 
-#define ROUNDS 3
+#define ROUNDS   3
+/* Long lists of values differ early, if at all. */
+#define ARGS_MAX 256
 
 static uint64_t mix(uint64_t a, uint64_t b)
 {
@@ -67,7 +69,7 @@ static uint64_t expr_signature(const Block *b, const Expr *expr)
     case EXPR_IN: hash = mix(hash, expr->test.negated * 8 + expr->test.test); break;
     default: break;
     }
-    for (uint32_t i = 0; i < expr->args_count; i++) {
+    for (uint32_t i = 0; i < MIN(expr->args_count, symmetric ? UINT32_MAX : ARGS_MAX); i++) {
         uint64_t arg = expr_signature(b, expr->args[i]);
         if (symmetric)
             sum += arg;
@@ -191,7 +193,7 @@ static void sort_conditions(Block *b)
 {
     uint64_t *keys = scope_new_array(b->o->scope, uint64_t, b->conds.count + 1);
 
-    for (uint32_t i = 0; i < b->conds.count; i++) {
+    for (uint32_t i = 0; i < b->conds.count && ctx_check_cancel(b->o->ctx) == OK; i++) {
         BlockCond cond = b->conds.data[i];
         uint64_t key = expr_signature(b, cond.expr);
         uint32_t at = i;
@@ -219,7 +221,7 @@ void block_sort(Block *b)
     for (uint32_t round = 0; round <= ROUNDS; round++) {
         for (uint32_t i = 0; i < b->rels_count; i++)
             b->rels[i].signature = next[i];
-        for (uint32_t i = 0; i < b->rels_count; i++)
+        for (uint32_t i = 0; i < b->rels_count && ctx_check_cancel(b->o->ctx) == OK; i++)
             next[i] = refined(b, i);
     }
     for (uint32_t i = 0; i < b->rels_count; i++) {

@@ -20,6 +20,9 @@
 
 extern __thread sig_atomic_t pg_query_initialized;
 
+/* Parsing a shorter text takes a few milliseconds, and is never cancelled. */
+#define LONG_TEXT_BYTES (64 << 10)
+
 typedef enum ThreadState { THREAD_FRESH, THREAD_READY, THREAD_RELEASED } ThreadState;
 
 static _Thread_local ThreadState thread_state;
@@ -77,6 +80,8 @@ bool parse_enter(Parse *p)
         parse_fail(p, E_STATEMENT_TOO_COMPLEX, -1, "stack depth limit exceeded");
         error_hint(p->ctx, "A statement may be nested %d levels deep.", AST_DEPTH_MAX);
     }
+    if (p->status == OK && p->text.len >= LONG_TEXT_BYTES)
+        p->status = ctx_check_cancel(p->ctx);
     if (p->status != OK)
         return false;
     p->depth++;
@@ -110,13 +115,35 @@ static Status raise_library_error(Ctx *ctx, const ErrorData *error)
 
 // --- the grammar -------------------------------------------------------------------------------
 
+/* The grammar has no hook for interrupts, but it allocates for nearly every token, and may fail
+ * then. */
+typedef struct Interruptible {
+    MemoryContextMethods methods; /* first: the context points to them */
+    const MemoryContextMethods *own;
+    Ctx *ctx;
+} Interruptible;
+
+static void *allocate_unless_cancelled(MemoryContext context, Size bytes)
+{
+    const Interruptible *self = (const Interruptible *)context->methods;
+
+    if (ctx_check_cancel(self->ctx) == OK)
+        return self->own->alloc(context, bytes);
+    context->methods = self->own;
+    ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED));
+}
+
 /* Runs the grammar in the current memory context. */
 static Status run_grammar(Ctx *ctx, Str text, RawParseMode mode, List **out)
 {
     MemoryContext context = CurrentMemoryContext;
     List *volatile parsed = NIL;
     ErrorData *volatile error = NULL;
+    Interruptible hook = {*context->methods, context->methods, ctx};
 
+    hook.methods.alloc = allocate_unless_cancelled;
+    if (text.len >= LONG_TEXT_BYTES)
+        context->methods = &hook.methods;
     PG_TRY();
     {
         char *terminated = palloc(text.len + 1);
@@ -127,12 +154,16 @@ static Status run_grammar(Ctx *ctx, Str text, RawParseMode mode, List **out)
     }
     PG_CATCH();
     {
+        context->methods = hook.own;
         MemoryContextSwitchTo(context);
         error = CopyErrorData();
         FlushErrorState();
     }
     PG_END_TRY();
+    context->methods = hook.own;
     *out = parsed;
+    if (error && error->sqlerrcode == ERRCODE_QUERY_CANCELED)
+        return E_QUERY_CANCELED;
     return error == NULL ? OK : raise_library_error(ctx, error);
 }
 

@@ -78,6 +78,10 @@ static Expr *resolve_node(void *arg, Expr *expr)
 {
     Resolver *r = arg;
 
+    if (r->status == OK)
+        r->status = ctx_check_cancel(r->ctx);
+    if (r->status != OK)
+        return expr;
     if (expr->kind == EXPR_COLUMN) {
         resolve_column(r, expr);
     } else if (expr->kind == EXPR_SUBQUERY &&

@@ -292,12 +292,29 @@ static const DeltaVersion *undo_run(WriteSet *set, const WriteRun *run, WriteMar
     return first;
 }
 
+/* Undoing every write needs no search for its key. */
+static void undo_all(WriteSet *set)
+{
+    for (const WriteRun *run = set->runs; run < set->runs + set->runs_count; run++) {
+        atomic_store_explicit(&run->relation->tree.root, NULL, memory_order_relaxed);
+        atomic_store_explicit(&run->relation->keys_count, 0, memory_order_relaxed);
+        atomic_store_explicit(&run->relation->bytes, 0, memory_order_relaxed);
+        run->relation->hint = NULL;
+    }
+    set->runs_count = 0;
+    set->keys_count = set->live_bytes = set->encoded_bytes = 0;
+}
+
 void writeset_rollback(WriteSet *set, WriteMark mark)
 {
     const DeltaVersion *first = NULL;
 
     ASSERT(mark > 0 && mark <= set->next_number);
     writeset_drop_loads(set, mark, 0);
+    if (set->runs_count && set->runs[0].first >= mark) {
+        first = set->runs[0].start;
+        undo_all(set);
+    }
     for (uint32_t i = set->runs_count; i > 0; i--) {
         WriteRun *run = &set->runs[i - 1];
         if (run->first + run->count <= mark)

@@ -88,6 +88,7 @@ Status bind_coerce(Binder *b, Expr *expr, SqlType target, CastContext context, i
     Status st = OK;
     Oid from = expr->type.oid;
 
+    TRY(ctx_check_cancel(b->ctx));
     if (b->env->trace &&
         (context == CAST_IMPLICIT || (context == CAST_ASSIGNMENT && from == OID_UNKNOWN)))
         bind_trace_coercion(b, expr, target.oid);
