@@ -122,6 +122,7 @@ Status run_merge_next(Ctx *ctx, RunMerge *merge, Tuple *tuples, uint32_t max, ui
     Status st = OK;
 
     *count = 0;
+    TRY(ctx_check_cancel(ctx));
     TRY(turn(ctx, merge));
     while (*count < max && merge->count) {
         tuples[(*count)++] = merge->heap[0]->head.tuple;

@@ -12,6 +12,7 @@
 #define ENTRIES_MIN     64
 #define PRUNE_ROWS_MORE 500 /* soon, so that a limit is known soon */
 #define RUNS_JOINED     64
+#define STEP_ENTRIES    (1u << 16) /* between checks for cancellation */
 
 Sorter *sorter_new(Scope *scope, const SorterSpec *spec)
 {
@@ -141,6 +142,7 @@ Status sorter_add(Ctx *ctx, Sorter *sorter, const Batch *batch, const Vector *co
     uint32_t rows[BATCH_ROWS_MAX], count = 0;
     uint64_t first = sorter->count;
 
+    TRY(ctx_check_cancel(ctx));
     TRY(reserve_entries(ctx, sorter, batch->rows_count));
     for (uint32_t row = 0; row < batch->rows_count; row++) {
         if (!make_key(sorter, keys, row))
@@ -172,15 +174,22 @@ static void insertion_sort(SortEntry *entries, uint64_t count)
     }
 }
 
-static void merge_runs(const SortEntry *a, const SortEntry *a_end, const SortEntry *b_end,
-                       SortEntry *out)
+static Status merge_runs(Ctx *ctx, const SortEntry *a, const SortEntry *a_end,
+                         const SortEntry *b_end, SortEntry *out)
 {
     const SortEntry *b = a_end;
 
-    while (a < a_end && b < b_end)
-        *out++ = sort_entry_compare(a, b) <= 0 ? *a++ : *b++;
+    while (a < a_end && b < b_end) {
+        const SortEntry *a_stop = a + MIN(a_end - a, STEP_ENTRIES),
+                        *b_stop = b + MIN(b_end - b, STEP_ENTRIES);
+        if (ctx_check_cancel(ctx) != OK)
+            return E_QUERY_CANCELED;
+        while (a < a_stop && b < b_stop)
+            *out++ = sort_entry_compare(a, b) <= 0 ? *a++ : *b++;
+    }
     memcpy(out, a, (size_t)(a_end - a) * sizeof *a);
     memcpy(out + (a_end - a), b, (size_t)(b_end - b) * sizeof *b);
+    return OK;
 }
 
 static Status merge_sort(Ctx *ctx, Scope *scope, SortEntry *entries, uint64_t count)
@@ -189,8 +198,11 @@ static Status merge_sort(Ctx *ctx, Scope *scope, SortEntry *entries, uint64_t co
     SortEntry *from = entries, *to;
     void *memory;
 
-    for (uint64_t i = 0; i < count; i += RUN_ENTRIES)
+    for (uint64_t i = 0; i < count; i += RUN_ENTRIES) {
+        if (i)
+            TRY(ctx_check_cancel(ctx));
         insertion_sort(entries + i, MIN(RUN_ENTRIES, count - i));
+    }
     if (count <= RUN_ENTRIES)
         goto done;
     TRY(scope_alloc_data(ctx, scope, count * sizeof *to, &memory));
@@ -198,7 +210,7 @@ static Status merge_sort(Ctx *ctx, Scope *scope, SortEntry *entries, uint64_t co
     for (uint64_t run = RUN_ENTRIES; run < count; run *= 2) {
         for (uint64_t i = 0; i < count; i += 2 * run) {
             const SortEntry *middle = from + MIN(i + run, count);
-            merge_runs(from + i, middle, from + MIN(i + 2 * run, count), to + i);
+            TRY(merge_runs(ctx, from + i, middle, from + MIN(i + 2 * run, count), to + i));
         }
         SortEntry *swap = from;
         from = to;
@@ -235,6 +247,7 @@ static Status move_kept(Ctx *ctx, Sorter *sorter, const SortEntry *from, uint64_
 
     TRY(reserve_entries(ctx, sorter, count));
     for (uint64_t first = 0; first < count; first += made.count) {
+        TRY(ctx_check_cancel(ctx));
         made.count = (uint32_t)MIN(count - first, BATCH_ROWS_MAX);
         for (uint32_t i = 0; i < made.count; i++) {
             rows[i] = i;
@@ -343,6 +356,8 @@ Status sorters_merge(Ctx *ctx, Scope *scope, Sorter *const *sorters, uint32_t co
     for (uint64_t i = 0; i < total; i++) {
         const SortEntry *best = NULL;
         uint32_t best_at = 0;
+        if (i % STEP_ENTRIES == 0)
+            TRY(ctx_check_cancel(ctx));
         for (uint32_t k = 0; k < count; k++) {
             const SortEntry *next = &sorters[k]->entries[at[k]];
             if (at[k] == sorters[k]->count || (best && sort_entry_compare(best, next) <= 0))

@@ -173,7 +173,8 @@ Status quota_spill_grow(Ctx *ctx, QuotaSpill *spill, size_t bytes)
     if (spill->ledger == NULL)
         return OK;
     spill->bytes += (int64_t)bytes;
-    if ((spill->ledger->spilled_bytes += (int64_t)bytes) <= spill->bytes_max)
+    if (atomic_fetch_add(&spill->ledger->spilled_bytes, (int64_t)bytes) + (int64_t)bytes <=
+        spill->bytes_max)
         return OK;
     return error_raise(ctx, E_DISK_FULL, "the tenant's temporary files exceed %lld bytes",
                        (long long)spill->bytes_max);

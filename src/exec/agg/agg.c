@@ -197,7 +197,7 @@ static Status push_item(AggState *state, AggStage *self, uint32_t at, const Batc
     if (passed.rows_count == 0)
         goto done;
     for (uint32_t i = 0; i < item->expr->args_count; i++)
-        TRY(eval_run(state->worker, state->args[at][i], &passed, &args[i]));
+        TRY(eval_run_argument(state->worker, state->args[at][i], &passed, &args[i]));
     if (item->deferred) {
         Batch keys = state->keys;
         if (rows)

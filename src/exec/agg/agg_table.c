@@ -87,10 +87,15 @@ static Status reserve(Ctx *ctx, AggTable *table, uint64_t rows)
         scope = table->slots_scope = scope_open(scope, "slots");
     TRY(hash_slots_alloc(ctx, scope, slots, &table->slots));
     table->mask = slots - 1;
-    for (const TupleChunk *chunk = table->tuples.first; chunk; chunk = chunk->next)
+    for (const TupleChunk *chunk = table->tuples.first; chunk; chunk = chunk->next) {
+        TRY(ctx_check_cancel(ctx));
         insert_chunk(table, chunk);
-    for (uint64_t i = 0; i < table->adopted_count; i++)
+    }
+    for (uint64_t i = 0; i < table->adopted_count; i++) {
+        if (i % BATCH_ROWS_MAX == 0)
+            TRY(ctx_check_cancel(ctx));
         insert_address(table, agg_tuple_hash(table->adopted[i]), table->adopted[i]);
+    }
     scope_close(before);
 done:
     return st;

@@ -69,17 +69,17 @@ void eval_indexes(Worker *worker, Eval *eval, uint32_t rows, uint32_t arrays, ui
         out[i] = eval->select + (size_t)i * eval->select_rows;
 }
 
-static Status run_argument(Worker *worker, Eval *eval, uint32_t at, const Batch *in)
+Status eval_run_argument(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     const bool *rows_sent = worker->query->env->rows_sent;
-    Status st = eval_run(worker, eval->args[at], in, &eval->vectors[at]);
+    Status st = eval_run(worker, eval, in, out);
     size_t bytes = 0;
 
-    if (st != OK || rows_sent == NULL || *rows_sent || !phys_has_payload(eval->vectors[at]->phys))
+    if (st != OK || rows_sent == NULL || *rows_sent || !phys_has_payload((*out)->phys))
         return st;
-    uint32_t rows = eval->vectors[at]->form == VECTOR_CONST ? 1 : in->rows_count;
+    uint32_t rows = (*out)->form == VECTOR_CONST ? 1 : in->rows_count;
     for (uint32_t row = 0; row < rows; row++) {
-        const StrView *payload = vector_payload(eval->vectors[at], row);
+        const StrView *payload = vector_payload(*out, row);
         bytes += payload ? payload->len : 0;
     }
     return bytes > LOOP_VALUE_BYTES_MAX ? STATUS_TO_POOL : OK;
@@ -91,7 +91,7 @@ Status eval_args(Worker *worker, Eval *eval, const Batch *in, bool *constant)
     bool all = eval->foldable;
 
     for (uint32_t i = 0; i < eval->args_count; i++) {
-        TRY(run_argument(worker, eval, i, in));
+        TRY(eval_run_argument(worker, eval->args[i], in, &eval->vectors[i]));
         all &= eval->vectors[i]->form == VECTOR_CONST;
     }
     *constant = all;
@@ -415,7 +415,7 @@ static Status run_cast(Worker *worker, Eval *eval, const Batch *in, const Vector
 {
     Status st = OK;
 
-    TRY(run_argument(worker, eval, 0, in));
+    TRY(eval_run_argument(worker, eval->args[0], in, &eval->vectors[0]));
     TRY(ctx_check_cancel(worker->ctx));
     uint32_t rows = eval->vectors[0]->form == VECTOR_CONST ? 1 : in->rows_count;
     TRY(cast_vector(worker->ctx, worker->batch, eval->vectors[0], rows, eval->expr->type,

@@ -75,6 +75,9 @@ uint64_t *eval_result_validity(Worker *worker, Eval *eval, uint32_t rows);
 void eval_result_const(Worker *worker, Eval *eval, const void *value);
 /* All arguments into eval->vectors; *constant: all are constants and the Eval may be folded. */
 Status eval_args(Worker *worker, Eval *eval, const Batch *in, bool *constant);
+/* eval_run for values that are then worked on: on an event loop, large ones raise STATUS_TO_POOL.
+ */
+Status eval_run_argument(Worker *worker, Eval *eval, const Batch *in, const Vector **out);
 /* A value of the result's type in another form (a numeric of another scale) is converted. */
 Status eval_coerce(Worker *worker, const Eval *eval, uint32_t rows, const Vector **v);
 /* Copies rows of `from` to rows at[i] of the flat result. */

@@ -4,9 +4,8 @@
 // order, so an update writes only those that differ.
 #include "exec/index/inverted.h"
 
+#include "base/sort.h"
 #include "exec/index/exclusion.h"
-
-#include <stdlib.h>
 
 FuncCall inverted_call(Ctx *ctx, Scope *scope, const ExecEnv *env)
 {
@@ -79,8 +78,7 @@ Status inverted_append_entries(RowWriter *writer, IndexWriter *index, Str row_ke
         Terms terms = {0};
         if (!value.is_null)
             TRY(index_opclass(index->index, column)->terms->extract(&call, &value, &terms));
-        if (terms.count > 1)
-            qsort(terms.data, terms.count, sizeof *terms.data, compare_terms);
+        TRY(sort_array(worker->ctx, terms.data, terms.count, sizeof *terms.data, compare_terms));
         for (uint32_t i = 0; i < terms.count; i++) {
             if (i > 0 && str_equal(terms.data[i], terms.data[i - 1]))
                 continue;

@@ -3,8 +3,7 @@
 // A seek turns the bounds into sorted, disjoint byte ranges of one relation. With several indexes,
 // it collects their row keys first, and the distinct keys become the ranges. See key_cursor.h.
 #include "exec/index/key_cursor.h"
-
-#include <stdlib.h>
+#include "base/sort.h"
 
 #define ENTRIES_MAX 256u
 
@@ -213,12 +212,13 @@ static int compare_ranges(const void *a, const void *b)
     return str_compare(((const KeyRange *)a)->low, ((const KeyRange *)b)->low);
 }
 
-static void start_ranges(KeyCursor *cursor, const Index *index, RangeList ranges, bool are_points)
+static Status start_ranges(KeyCursor *cursor, const Index *index, RangeList ranges, bool are_points)
 {
     uint32_t kept = MIN(ranges.count, 1);
 
-    if (ranges.count > 1)
-        qsort(ranges.data, ranges.count, sizeof *ranges.data, compare_ranges);
+    if (sort_array(cursor->worker->ctx, ranges.data, ranges.count, sizeof *ranges.data,
+                   compare_ranges) != OK)
+        return cursor->worker->ctx->error.status;
     for (uint32_t i = 1; i < ranges.count; i++) {
         KeyRange *last = &ranges.data[kept - 1], next = ranges.data[i];
         if (are_points ? !str_equal(last->low, next.low)
@@ -234,6 +234,7 @@ static void start_ranges(KeyCursor *cursor, const Index *index, RangeList ranges
     cursor->ranges_done = 0;
     cursor->entries = NULL;
     cursor->rows = NULL;
+    return OK;
 }
 
 /* Long lists count against the statement's memory, and can be cancelled. */
@@ -270,7 +271,7 @@ static Status seek_branches(KeyCursor *cursor, const Branch *branches, uint32_t 
             TRY(push_range(cursor, &ranges, range));
         }
     }
-    start_ranges(cursor, branches->plan.index, ranges, are_points);
+    TRY(start_ranges(cursor, branches->plan.index, ranges, are_points));
 done:
     return st;
 }
@@ -303,7 +304,7 @@ static Status seek_group(KeyCursor *cursor, const Branch *first, const Branch *e
             cursor->overflowed = candidates.count > max;
         }
     }
-    start_ranges(cursor, NULL, cursor->overflowed ? (RangeList){0} : candidates, true);
+    TRY(start_ranges(cursor, NULL, cursor->overflowed ? (RangeList){0} : candidates, true));
 done:
     return st;
 }

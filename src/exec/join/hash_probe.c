@@ -271,6 +271,7 @@ static Status walk_chains(ProbeState *state, const Batch *in)
     bool eager = leave && state->residual == NULL && !state->self->mark_build;
 
     while (active) {
+        TRY(ctx_check_cancel(state->worker->ctx));
         uint32_t count = compare_round(state, active);
         for (uint32_t i = 0; eager && i < count; i++)
             state->matched[state->candidates[i]] = 1;
@@ -301,6 +302,7 @@ static Status test_tuples(ProbeState *state, const Batch *row, const TupleBuffer
     for (; chunk && !*unknown; chunk = chunk->next) {
         for (uint32_t first = 0; first < chunk->count && !*unknown; first += BATCH_ROWS_MAX) {
             uint32_t rows = MIN(chunk->count - first, BATCH_ROWS_MAX);
+            TRY(ctx_check_cancel(state->worker->ctx));
             for (uint32_t i = 0; i < rows; i++)
                 state->pair_tuples[i] =
                     chunk->tuples + (size_t)(first + i) * self->table.layout.tuple_bytes;

@@ -113,16 +113,13 @@ static Status add_rows(WindowAgg *agg, uint32_t begin, uint32_t end, void *state
     const AggInfo *info = agg->item->agg;
     uint32_t from = agg->rank[begin], to = agg->rank[end];
 
-    if (from == to)
-        goto done;
-    show_rows(agg, from, views, args);
-    if (info->update_one) {
-        TRY(info->update_one(&agg->call, args, to - from, state));
-        goto done;
-    }
-    for (; from < to; from++) {
+    for (uint32_t count; from < to; from += count) {
+        count = info->update_one ? MIN(to - from, BATCH_ROWS_MAX) : 1;
         show_rows(agg, from, views, args);
-        TRY(info->update(&agg->call, args, 1, &state));
+        TRY(info->update_one ? info->update_one(&agg->call, args, count, state)
+                             : info->update(&agg->call, args, 1, &state));
+        if (from + count < to)
+            TRY(ctx_check_cancel(agg->call.ctx));
     }
 done:
     return st;
@@ -146,6 +143,7 @@ static Status fill_leaves(WindowAgg *agg, const Slider *slider, uint32_t begin, 
 
     while (from < to) {
         uint32_t count = MIN(to - from, BATCH_ROWS_MAX);
+        TRY(ctx_check_cancel(agg->call.ctx));
         show_rows(agg, from, views, args);
         for (uint32_t i = 0; i < count; i++)
             states[i] = suffix_at(agg, slider, agg->rows[from + i]);
@@ -172,9 +170,12 @@ static Status renew_suffixes(Run *run, WindowAgg *agg, Slider *slider)
     }
     slider->suffix_first = slider->begin;
     TRY(fill_leaves(agg, slider, slider->begin, slider->end));
-    for (uint32_t row = slider->end - 1; row > slider->begin; row--)
+    for (uint32_t row = slider->end - 1; row > slider->begin; row--) {
+        if (row % BATCH_ROWS_MAX == 0)
+            TRY(ctx_check_cancel(agg->call.ctx));
         TRY(agg->item->agg->combine(&agg->call, suffix_at(agg, slider, row - 1),
                                     suffix_at(agg, slider, row)));
+    }
     slider->middle = slider->end;
     memset(slider->tail, 0, agg->state_bytes);
 done:

@@ -9,6 +9,7 @@ Status run_alloc(Run *run, size_t bytes, void **out)
 {
     Status st = OK;
 
+    TRY(ctx_check_cancel(run->worker->ctx));
     TRY(scope_alloc_data(run->worker->ctx, run->scope, bytes + 16, out));
     memset(*out, 0, bytes + 16);
 done:
@@ -38,6 +39,7 @@ Status run_field(Run *run, uint32_t field, const Vector **out)
     size_t bytes = (size_t)run->rows_count * phys_size[run->layout->fields[field].phys];
 
     if (!run->gathered[field]) {
+        TRY(ctx_check_cancel(run->worker->ctx));
         TRY(scope_charge(run->worker->ctx, run->scope, bytes));
         tuple_gather(run->layout, field, run->tuples, run->rows_count, &buffer,
                      &run->fields[field]);

@@ -4,6 +4,7 @@
 // The variant has the TRIGRAM_ bits.
 #include "func/contrib/trigram.h"
 
+#include "base/sort.h"
 #include "func/datum_kernel.h"
 #include "types/float.h"
 #include "types/unicode.h"
@@ -39,17 +40,18 @@ static int compare(const void *a, const void *b)
            (*(const Trigram *)a < *(const Trigram *)b);
 }
 
-void trigrams_sort_unique(Trigrams *trigrams)
+Status trigrams_sort_unique(Ctx *ctx, Trigrams *trigrams)
 {
     uint32_t kept = 0;
 
-    if (trigrams->count > 1)
-        qsort(trigrams->data, trigrams->count, sizeof(Trigram), compare);
+    if (sort_array(ctx, trigrams->data, trigrams->count, sizeof(Trigram), compare) != OK)
+        return ctx->error.status;
     for (uint32_t i = 0; i < trigrams->count; i++) {
         if (kept == 0 || trigrams->data[kept - 1] != trigrams->data[i])
             trigrams->data[kept++] = trigrams->data[i];
     }
     trigrams->count = kept;
+    return OK;
 }
 
 void trigram_print(StrBuf *out, Trigram trigram)
@@ -80,8 +82,7 @@ static Status distinct_trigrams(FuncCall *call, const Datum *text, Trigrams *out
 {
     *out = (Trigrams){0};
     Status st = trigrams_add(call, datum_str(text), false, false, out);
-    trigrams_sort_unique(out);
-    return st;
+    return st == OK ? trigrams_sort_unique(call->ctx, out) : st;
 }
 
 static const Trigram *find(const Trigrams *set, Trigram trigram)

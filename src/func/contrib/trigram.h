@@ -14,7 +14,7 @@ typedef ARRAY(Trigram) Trigrams;
 
 /* Appends the trigrams in text order. An open end may be inside a word, and is not padded. */
 Status trigrams_add(FuncCall *call, Str text, bool open_start, bool open_end, Trigrams *out);
-void trigrams_sort_unique(Trigrams *trigrams);
+Status trigrams_sort_unique(Ctx *ctx, Trigrams *trigrams);
 void trigram_print(StrBuf *out, Trigram trigram);
 /* The session's threshold for a combination of TRIGRAM_WORD and TRIGRAM_STRICT. */
 Status trigram_threshold(FuncCall *call, int variant, double *out);

@@ -56,7 +56,7 @@ static Status add_trigrams(FuncCall *call, Trigrams *trigrams, Terms *out)
     Status st = OK;
     StrBuf *text = kernel_buffer(call);
 
-    trigrams_sort_unique(trigrams);
+    st = trigrams_sort_unique(call->ctx, trigrams);
     for (uint32_t i = 0; i < trigrams->count && st == OK; i++) {
         strbuf_clear(text);
         trigram_print(text, trigrams->data[i]);

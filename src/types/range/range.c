@@ -5,11 +5,10 @@
 #include "types/range/range.h"
 
 #include "base/hash.h"
+#include "base/sort.h"
 #include "types/compare.h"
 #include "types/datetime.h"
 #include "types/key.h"
-
-#include <stdlib.h>
 
 enum { BOUND_INCLUSIVE = 1, BOUND_INFINITE = 2 };
 
@@ -173,8 +172,8 @@ Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
     uint32_t kept = 0;
     StrBuf bytes;
 
-    if (spans->count > 1)
-        qsort(spans->data, spans->count, sizeof *spans->data, compare_spans);
+    if (sort_array(ctx, spans->data, spans->count, sizeof *spans->data, compare_spans) != OK)
+        return ctx->error.status;
     for (uint32_t i = 0; i < spans->count; i++) {
         RangeSpan next = spans->data[i];
         RangeBound *end = kept ? &spans->data[kept - 1].upper : NULL;

@@ -4,11 +4,11 @@
 // Any thread.
 #include "types/search/tsvector.h"
 
+#include "base/sort.h"
 #include "types/io_int.h"
 #include "types/wire_reader.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 
 static uint32_t word_at(Str vector, uint32_t at)
 {
@@ -114,8 +114,8 @@ Status tsvector_make(Ctx *ctx, Scope *scope, TsWords *words, Datum *out)
     uint32_t count = 0, entry = 0, previous = 0, kept = 0;
     StrBuf bytes;
 
-    if (words->count > 1)
-        qsort(words->data, words->count, sizeof *words->data, compare_words);
+    if (sort_array(ctx, words->data, words->count, sizeof *words->data, compare_words) != OK)
+        return ctx->error.status;
     for (uint32_t i = 0; i < words->count; i++)
         count += starts_entry(words, i);
     strbuf_init(&bytes);
