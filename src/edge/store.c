@@ -13,6 +13,7 @@
 #include "session/security/residency.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/sync.h"
+#include "txn/quota.h"
 
 #define RANGE_ITEMS 32u
 
@@ -275,18 +276,21 @@ static Status change(SyncStore *store, const SyncChange *change)
     SyncedTable *table = table_of(store, &change->item);
     /* No caller may suppress the centre's hints. */
     uint64_t tag = store->is_edge ? SYNC_TAG_NO_HINT : change->tag % SYNC_TAG_NO_HINT;
+    const StorageQuota *quota = txn_quota(txn_of(store));
+    uint64_t refusals = quota ? quota->refusals : 0;
 
     if (table->has_policies)
         TRY(check_policies(store, change));
     TRY(versions_put(table->versions, store->scratch, &change->item, tag));
     st = synced_table_apply(table, change);
-    /* A hold's SQLSTATE would count as temporary, and keep all later writes waiting. */
-    if (st == E_NOT_IN_PREREQUISITE_STATE &&
-        retention_holds(session_catalog(table->session), store->scratch, table->table->object.oid)
-            .count) {
-        const char *message = scope_strdup(store->scratch, store->ctx->error.message);
-        error_clear(store->ctx);
-        FAIL(store->ctx, E_INSUFFICIENT_PRIVILEGE, "%s", message);
+    /* A hold or a quota would count as temporary, and keep all later writes waiting. */
+    if ((st == E_DISK_FULL && quota && quota->refusals != refusals) ||
+        (st == E_NOT_IN_PREREQUISITE_STATE &&
+         retention_holds(session_catalog(table->session), store->scratch, table->table->object.oid)
+             .count)) {
+        Error *error = &store->ctx->error;
+        memmove(error->sqlstate, error_code(error), sizeof error->sqlstate);
+        st = error->status = E_PROGRAM_LIMIT_EXCEEDED;
     }
 done:
     return st;

@@ -108,6 +108,16 @@ static Status remote_error(Ctx *ctx, Connection *self)
     return st;
 }
 
+/* libpq takes no further command before it has returned the end of this one. */
+static void finish_failed_command(Ctx *ctx, Connection *self)
+{
+    while (pq.isBusy(self->conn)) {
+        if (receive(ctx, self, INT64_MAX) != OK)
+            return;
+    }
+    pq.clear(pq.getResult(self->conn));
+}
+
 /* Keeps the last result, or that which starts a COPY. */
 static Status read_results(Ctx *ctx, Connection *self)
 {
@@ -124,8 +134,12 @@ static Status read_results(Ctx *ctx, Connection *self)
         ExecStatusType kind = pq.resultStatus(result);
         if (kind == PGRES_COPY_BOTH)
             break;
-        if (kind != PGRES_COMMAND_OK && kind != PGRES_TUPLES_OK && kind != PGRES_COPY_OUT)
-            return remote_error(ctx, self);
+        if (kind != PGRES_COMMAND_OK && kind != PGRES_TUPLES_OK && kind != PGRES_COPY_OUT) {
+            st = remote_error(ctx, self);
+            if (kind == PGRES_FATAL_ERROR)
+                finish_failed_command(ctx, self);
+            break;
+        }
     } while (pq.resultStatus(self->result) != PGRES_COPY_OUT);
 done:
     return st;

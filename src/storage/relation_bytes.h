@@ -9,4 +9,8 @@
 
 uint64_t storage_relation_bytes(Storage *storage, RelationId relation);
 
+/* Whether old versions of rows stay only until storage gets round to them: neither a long snapshot
+   nor version_retention needs them. */
+bool storage_may_forget_versions(Storage *storage);
+
 #endif

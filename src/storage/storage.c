@@ -579,6 +579,14 @@ uint64_t storage_relation_bytes(Storage *storage, RelationId relation)
     return MAX(tiers.memory.bytes, tiers.store.bytes + unflushed) + tiers.files.bytes;
 }
 
+bool storage_may_forget_versions(Storage *storage)
+{
+    const Timestamp minute = (Timestamp)60000000 << TIMESTAMP_COUNTER_BITS;
+    Timestamp horizon = storage_horizon(storage), now = storage_installed_ts(storage);
+
+    return horizon >= now || now - horizon < minute;
+}
+
 uint64_t storage_relation_columnar_rows(Storage *storage, RelationId relation)
 {
     if (relation_is_sharded(relation)) {

@@ -33,8 +33,8 @@ static Status take_rejection(SyncStore *store, Status st, Str *out)
 {
     if (st == OK || is_transient(st))
         return st;
-    *out = str_from(
-        scope_printf(store->scope, "%s: %s", error_sqlstate(st), store->ctx->error.message));
+    *out = str_from(scope_printf(store->scope, "%s: %s", error_code(&store->ctx->error),
+                                 store->ctx->error.message));
     error_clear(store->ctx);
     return OK;
 }

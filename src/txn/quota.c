@@ -83,11 +83,11 @@ void quota_count(StorageQuota *quota, int64_t bytes)
 }
 
 /* What commits meanwhile may count twice, but is never missed. */
-static Status measure(Ctx *ctx, const StorageQuota *quota)
+static Status measure(Ctx *ctx, const StorageQuota *quota, bool is_thorough)
 {
     QuotaLedger *ledger = quota->ledger;
     int64_t start_ns = clock_mono_ns(), committed = ledger->committed_bytes, bytes;
-    Status st = quota->measure(quota->arg, ctx, &bytes);
+    Status st = quota->measure(quota->arg, ctx, is_thorough, &bytes);
 
     if (st != OK)
         return st;
@@ -128,11 +128,15 @@ Status quota_charge(Ctx *ctx, StorageQuota *quota, int64_t bytes)
 
     if (quota == NULL || quota->txn == NULL)
         return OK;
-    if ((add_charge(quota, bytes) && takes_turn(quota)) || !fits(quota))
-        TRY(measure(ctx, quota));
-    else
+    bool is_due = add_charge(quota, bytes) && takes_turn(quota);
+    if (!is_due && fits(quota))
         return OK;
+    TRY(measure(ctx, quota, false));
+    if (fits(quota))
+        return OK;
+    TRY(measure(ctx, quota, true));
     if (!fits(quota)) {
+        quota->refusals++;
         st = error_raise(ctx, E_DISK_FULL, "the tenant's storage quota of %lld bytes is exceeded",
                          (long long)quota->bytes_max);
         error_hint(ctx, "Drop or truncate tables, or delete rows and run VACUUM.");

@@ -26,14 +26,17 @@ typedef struct QuotaCharge {
     int64_t bytes;
 } QuotaCharge;
 
-/* A session's use of a ledger. The session sets the fields before `mutex`. */
+/* A session's use of a ledger. The session sets the fields before `refusals`. */
 typedef struct StorageQuota {
     QuotaLedger *ledger;
     int64_t bytes_max;
-    Status (*measure)(void *arg, Ctx *ctx, int64_t *bytes); /* of what is committed; may block */
+    /* Of what is committed; may block. It `is_thorough` before a refusal, and may then take longer.
+     */
+    Status (*measure)(void *arg, Ctx *ctx, bool is_thorough, int64_t *bytes);
     void *arg;
     Scope *scope;
 
+    _Atomic uint64_t refusals;
     Mutex mutex; /* guards the rest */
     Txn *txn;
     ARRAY(QuotaCharge) charges;

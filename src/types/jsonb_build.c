@@ -4,6 +4,7 @@
 // is known, and its header is put in front. See jsonb.h.
 #include "types/jsonb_int.h"
 
+#include "base/sort.h"
 #include "types/numeric.h"
 
 #include <stdlib.h>
@@ -27,6 +28,7 @@ struct JsonbBuilder {
     StrBuf out, keys, spare;
     StrBuf items, frames, text;
     Scope *scope;
+    Ctx *ctx; /* during jsonb_put_text, which then fails if a sort of keys does */
     bool too_deep;
 };
 
@@ -158,8 +160,10 @@ static uint32_t sort_items(const JsonbBuilder *b, Item *items, uint32_t count)
         items[i].key = b->keys.ptr + items[i].key_at;
         sorted = sorted && (i == 0 || order_items(&items[i - 1], &items[i]) < 0);
     }
-    if (!sorted)
+    if (!sorted && b->ctx == NULL)
         qsort(items, count, sizeof *items, order_items);
+    else if (!sorted && sort_array(b->ctx, items, count, sizeof *items, order_items) != OK)
+        return 0;
     for (uint32_t i = 0; i < count; i++) {
         if (kept && items[kept - 1].key_len == items[i].key_len &&
             memcmp(items[kept - 1].key, items[i].key, items[i].key_len) == 0)
@@ -286,7 +290,10 @@ Status jsonb_put_text(Ctx *ctx, JsonbBuilder *b, Str text)
             break;
         case '}':
         case ']':
+            b->ctx = ctx;
             jsonb_put_close(b);
+            b->ctx = NULL;
+            TRY(ctx->error.status);
             wants_key = false;
             break;
         case ',': wants_key = top(b)->object; break;

@@ -102,6 +102,18 @@ def test_a_full_tenant_can_make_room(program):
             equal(acme.value("TABLE v"), "3")
 
 
+def test_deleted_rows_make_room(program):
+    """Storage keeps the old versions of a small table in memory for long."""
+    with Server(program) as server, Client(server) as admin:
+        limited(admin, "acme")
+        with Client(server, user="acme", database="acme") as acme:
+            acme.rows(TABLE + "; CREATE INDEX ON t (s)")
+            for n in range(20):
+                acme.rows(f"INSERT INTO t {ROWS.format(n=n)}; UPDATE t SET s = reverse(s)")
+                acme.rows("DELETE FROM t")
+            expect(used(acme) < QUOTA / 2, "deleted rows count")
+
+
 def test_temporary_files_are_limited(program):
     cursor = "DECLARE {} SCROLL CURSOR WITH HOLD FOR SELECT repeat('x', 1000) || i FROM generate_series(1, 40000) i"
     with Server(program, "--work-mem=1MB") as server, Client(server) as admin:

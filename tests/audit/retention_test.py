@@ -246,6 +246,25 @@ def test_a_hold_covers_types_and_its_condition(site):
 
 
 @case
+def test_a_holds_condition_keeps_its_meaning(site):
+    with Client(site.start("a")) as client:
+        client.rows("create type pair as (a int); create type mood as enum ('sad'); set timezone = 'Asia/Tokyo'")
+        for number, (condition, change, state) in enumerate((
+                ("old.at::date = '2020-01-01'", "set timezone = 'UTC'", None),
+                ("old.at::text like '2020-%'", "set datestyle = german", None),
+                ("to_jsonb(old)->>'id' = '1'", "alter table {} rename id to other", "55000"),
+                ("old is not null", "alter table {} add more int", "55000"),
+                ("to_jsonb(old.p)->>'a' = '1'", "alter type pair rename attribute a to b", "55000"),
+                ("old.s = 'sad'::mood::text", "alter type mood rename value 'sad' to 'ok'", "55000"),
+                ("old.id = 1", "alter table {} rename id to other", None))):
+            table = f"t{number}"
+            client.rows(f"create table {table} as select 1 id, timestamptz '2020-01-01 00:30' as at, '(1)'::pair p, 'sad' s;"
+                        + HOLD.format("h", table, f"when ({condition})"))
+            same((condition, code(client, change.format(table)), code(client, f"delete from {table}")), (condition, state, "55000"))
+            client.rows("reset all; set timezone = 'Asia/Tokyo'")
+
+
+@case
 def test_a_slow_trigger_delays_only_its_tenant(site):
     server = site.start("a", *FAST)
     table = f"create table t (at date) {POLICY};"

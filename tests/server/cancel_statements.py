@@ -58,6 +58,7 @@ def long_texts():
     yield "windows", lambda: f"SELECT ARRAY[{many('sum(n) OVER (ORDER BY n + {i})', 1500)}] FROM t"
     yield "grouping sets", lambda: f"SELECT count(*) FROM (SELECT FROM t GROUP BY CUBE ({many('n + {i}', 12)})) g"
     yield "order by", lambda: f"SELECT count(*) FROM (SELECT FROM t ORDER BY {many('n + {i}', 1600)} OFFSET 1) o"
+    yield "constant", lambda: "SELECT factorial(32000) / factorial(31999) + power(2.0, 30000.5) + factorial(31998) > 0"
     yield "statements", lambda: many("SELECT {i} WHERE false", count // 2, "; ")
     yield "string", lambda: f"SELECT length('{'a' * 40 * count}')"
     yield "json literal", lambda: f"SELECT '[{many('{i}', 2 * count)}]'::jsonb IS NULL"

@@ -78,7 +78,7 @@ def late(server, client, statements, last_point, sample):
 def test_planning(server):
     with Client(server) as client:
         client.rows("CREATE TEMP TABLE t (id int PRIMARY KEY, n int, s text); CREATE INDEX ON t (n); INSERT INTO t VALUES (1, 1, '')")
-        expect(not late(server, client, long_texts(), 4 if SOAK else 0.5, "^(values|in list)$"), "planning is late")
+        expect(not late(server, client, long_texts(), 4 if SOAK else 0.5, "^(values|in list|constant)$"), "planning is late")
 
 
 def test_operators(server):

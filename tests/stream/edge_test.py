@@ -259,6 +259,40 @@ def test_an_edges_own_triggers_run_as_their_functions_owners(program):
                      [["apps", "app"], ["borrowed", "dbaspot_edge"], ["deferred", "postgres"], ["own", "postgres"]])
 
 
+def test_a_conflict_function_outlives_a_new_column(program):
+    bodies = {"t": "SELECT n.k, greatest(o.a, n.a), n.b", "u": "SELECT ROW(n.k, greatest(o.a, n.a), n.b)::u"}
+    function = "CREATE OR REPLACE FUNCTION {0}_max(o {0}, n {0}) RETURNS {0} IMMUTABLE LANGUAGE sql AS '{1}';"
+    with lone_node(program) as centre:
+        for name, body in bodies.items():
+            centre.rows(TABLE.format(name, f"function, conflict_function = {name}_max") + function.format(name, body)
+                        + f"INSERT INTO {name} VALUES (1, 1), (2, 1)")
+        centre.rows(GRANT)
+        edge = offline(new_edge(centre))
+        for name in bodies:
+            edge.rows(f"UPDATE {name} SET a = 50")
+            centre.rows(f"ALTER TABLE {name} ADD c text; UPDATE {name} SET c = 'none'; UPDATE {name} SET a = 20 WHERE k = 2")
+        sync(online(edge, centre))
+        expect_equal({shown(node, name) for node in (centre, edge) for name in bodies}, {"(1,50,new,none)(2,50,new,none)"})
+        with edge.connect() as client:
+            for text in (function.format("t", "SELECT n"), "DROP FUNCTION t_max", "ALTER FUNCTION t_max RENAME TO other"):
+                expect_error(client, text, "0A000")
+
+
+def test_a_transaction_beyond_the_quota_is_rejected(program):
+    with lone_node(program) as centre:
+        centre.rows("SELECT dbaspot.create_tenant('shop'); ALTER ROLE shop LOGIN")
+        centre.rows("CREATE DATABASE shop OWNER shop")
+        centre.rows(TABLE.format("t", "columns"), user="shop", database="shop")
+        centre.rows("SELECT dbaspot.set_tenant_limit('shop', 'storage', '1MB')")
+        url = centre.url.replace("postgres@", "shop@").removesuffix("postgres") + "shop"
+        edge = sync(centre.cluster.new(member=False).launch("--edge-of", url, "--edge-interval", "50ms").ready())
+        edge.rows("INSERT INTO t SELECT i, 0, repeat(md5(i::text), 100) FROM generate_series(2, 600) i", database="shop")
+        edge.rows("INSERT INTO t VALUES (1)", database="shop")
+        sync(edge)
+        expect_equal([node.rows("SELECT k FROM t", database="shop") for node in (centre, edge)], [[["1"]]] * 2)
+        expect_equal(edge.rows("SELECT count(*), min(left(rejection, 5)) > '4' FROM dbaspot.conflicts", database="shop"), [["599", "t"]])
+
+
 def test_an_edge_erases_what_it_has_sent(program):
     word = "qZ7xK2vW9pL4"
     with lone_node(program) as centre:

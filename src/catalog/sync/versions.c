@@ -6,7 +6,9 @@
 
 #include "base/network_bytes.h"
 #include "catalog/property/property.h"
+#include "catalog/routine/routine.h"
 #include "catalog/table_layout.h"
+#include "catalog/types/row_type.h"
 #include "os/clock.h"
 #include "sync/counter.h"
 #include "txn/journal/sync.h"
@@ -147,6 +149,33 @@ Str versions_key(const Versions *self, Scope *scope, const Vector *columns, uint
     for (uint32_t i = 0; i < self->key_count; i++)
         bytes_put_str(&key, text_of(self, scope, columns, self->key_at[i], row));
     return keep(scope, &key);
+}
+
+typedef struct FunctionSearch {
+    const Routine *routine;
+    const Table *found;
+} FunctionSearch;
+
+static bool find_function_user(void *arg, const Object *table)
+{
+    FunctionSearch *search = arg;
+    const Object *function = &search->routine->head.object;
+
+    if (table_is_versioned(table) && table->schema == function->schema &&
+        catalog_object_type(table) == search->routine->result &&
+        str_equal(table_layout(((const Table *)table)->options).conflict_function, function->name))
+        search->found = (const Table *)table;
+    return search->found == NULL;
+}
+
+const Table *versioned_by_function(const Catalog *catalog, const Object *routine)
+{
+    FunctionSearch search = {.routine = (const Routine *)routine};
+
+    if (routine && routine->kind == OBJECT_ROUTINE && search.routine->params_count == 2 &&
+        search.routine->result >= OID_USER_MIN)
+        catalog_each(catalog, OBJECT_TABLE, find_function_user, &search);
+    return search.found;
 }
 
 Oid sync_hint_table(Str row)

@@ -54,6 +54,8 @@ const Index *versioned_key(const Table *table);
 /* Whether the option counter_columns names the column. */
 bool versioned_is_counter(const Table *table, const Column *column);
 bool check_is_centres(const CheckConstraint *check);
+/* The multi-writer table whose conflict function this is; NULL if it is none, or no routine. */
+const Table *versioned_by_function(const Catalog *catalog, const Object *routine);
 
 typedef struct Versions {
     Ctx *ctx;

@@ -143,11 +143,29 @@ static Status check_held_table(Ddl *d, const Table *before, const Table *after)
 
 /* Looks for a hold that needs an object to stay as it is. */
 typedef struct HoldSearch {
-    const Catalog *catalog;
-    Oid type;    /* of values in the held table; 0: none */
-    Oid routine; /* that the hold's condition calls; 0: none */
+    Ddl *d;
+    Oid type;   /* of values in the held table; 0: none */
+    Oid needed; /* a function or type that the hold's condition names; 0: none */
+    Oid shape;  /* a row type whose values the condition reads whole; 0: none */
     const Trigger *found;
 } HoldSearch;
+
+/* Such a condition may depend on the names and the number of the fields, as with to_jsonb(old). */
+static bool reads_whole(Ddl *d, const Trigger *hold, Oid type)
+{
+    RowShape shape = row_shape_of_relation(catalog_by_oid(d->catalog, hold->head.parent));
+    BoundTrigger bound = {.trigger = hold};
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    bool reads =
+        hold->when_sql.len && trigger_bind_condition(&ctx, d->scope, d->bind, &bound, NULL) != OK;
+    ctx_free(&ctx);
+    for (const VariableRef *ref = bound.refs.data; ref < bound.refs.data + bound.refs.count; ref++)
+        reads |= ref->field.len == 0 ||
+                 catalog_type_contains(d->catalog, shape.columns[ref->field_at].type.oid, type);
+    return reads;
+}
 
 static bool find_hold(void *arg, const Object *object)
 {
@@ -156,11 +174,14 @@ static bool find_hold(void *arg, const Object *object)
 
     if (!object_is_legal_hold(object))
         return true;
-    Oid row = catalog_object_type(catalog_by_oid(search->catalog, hold->head.parent));
-    if (search->type && catalog_type_contains(search->catalog, row, search->type))
+    Oid row = catalog_object_type(catalog_by_oid(search->d->catalog, hold->head.parent));
+    if (search->type && catalog_type_contains(search->d->catalog, row, search->type))
         search->found = hold;
-    for (uint32_t i = 0; search->routine && i < hold->head.depends_count; i++) {
-        if (hold->head.depends[i].oid == search->routine)
+    if (search->shape && catalog_type_contains(search->d->catalog, row, search->shape) &&
+        reads_whole(search->d, hold, search->shape))
+        search->found = hold;
+    for (uint32_t i = 0; search->needed && i < hold->head.depends_count; i++) {
+        if (hold->head.depends[i].oid == search->needed)
             search->found = hold;
     }
     return search->found == NULL;
@@ -190,6 +211,28 @@ static bool changes_type(const Object *before, const Object *after)
            (new->labels_count == old->labels_count &&renames_label(old, new));
 }
 
+static bool has_other_names(const Column *old, uint32_t old_count, const Column *new,
+                            uint32_t new_count)
+{
+    bool differs = old_count != new_count;
+
+    for (uint32_t i = 0; !differs && i < old_count; i++)
+        differs = !str_equal(old[i].name, new[i].name);
+    return differs;
+}
+
+static bool changes_fields(const Object *before, const Object *after)
+{
+    const Table *old = (const Table *)before, *new = (const Table *)after;
+    const UserType *old_type = (const UserType *)before, *new_type = (const UserType *)after;
+
+    if (before->kind == OBJECT_TABLE)
+        return has_other_names(old->columns, old->columns_count, new->columns, new->columns_count);
+    return before->kind == OBJECT_TYPE &&
+           has_other_names(old_type->columns, old_type->columns_count, new_type->columns,
+                           new_type->columns_count);
+}
+
 static bool changes_result(const Routine *before, const Routine *after)
 {
     bool changes = !str_equal(before->body, after->body) || before->language != after->language ||
@@ -212,13 +255,15 @@ static bool changes_result(const Routine *before, const Routine *after)
 /* Held values also depend on their types, and the choice of rows on the condition's functions. */
 static Status check_needed_by_hold(Ddl *d, const Object *before, const Object *after)
 {
-    HoldSearch search = {.catalog = d->catalog};
+    HoldSearch search = {.d = d};
 
     if (changes_type(before, after))
-        search.type = catalog_object_type(before);
+        search = (HoldSearch){d, .type = catalog_object_type(before), .needed = before->oid};
+    else if (changes_fields(before, after))
+        search.shape = catalog_object_type(before);
     else if (before->kind == OBJECT_ROUTINE &&
              changes_result((const Routine *)before, (const Routine *)after))
-        search.routine = before->oid;
+        search.needed = before->oid;
     else
         return OK;
     catalog_each(d->catalog, OBJECT_TRIGGER, find_hold, &search);

@@ -129,15 +129,23 @@ done:
     return st;
 }
 
-/* An edge lends the rights of a function's owner only to those who have them anyway. */
-static void mark_borrowed(Ddl *d, Trigger *trigger)
+/* A partition's copy has the properties of the original. An edge lends the rights of a function's
+   owner only to those who have them anyway. */
+static void note_creator(Ddl *d, Trigger *trigger)
 {
+    const Object *original = catalog_by_oid(d->catalog, trigger->inherited_from);
     const Object *function = catalog_by_oid(d->catalog, trigger->function);
-    bool is_borrowed =
-        function && !acl_is_member(d->catalog, ddl_current_role(d)->object.oid, function->owner);
+    Object *object = &trigger->head.object;
 
-    property_set(d->scope, &trigger->head.object, "",
-                 (Property){PROPERTY_BORROWED, is_borrowed ? "true" : NULL});
+    object->properties = original ? original->properties : (Str){0};
+    if (original)
+        return;
+    if (function && !acl_is_member(d->catalog, ddl_current_role(d)->object.oid, function->owner))
+        property_set(d->scope, object, "", (Property){PROPERTY_BORROWED, "true"});
+    if (object_is_legal_hold(object) && trigger->when_sql.len)
+        property_set(
+            d->scope, object, "",
+            (Property){PROPERTY_HOLD_FORMATS, retention_formats_text(d->scope, d->bind->io)});
 }
 
 /* `trigger` has its function; the rest comes from the statement. */
@@ -163,7 +171,7 @@ static Status put_trigger(Ddl *d, const Object *relation, const AstCreateTrigger
         trigger.head.object = old->head.object;
         ddl_permit(d, old->head.object.oid);
     }
-    mark_borrowed(d, &trigger);
+    note_creator(d, &trigger);
     TRY(ddl_class_put(d, &trigger.head));
     OidList partitions = {0};
     if (trigger.type & TRIGGER_ROW)

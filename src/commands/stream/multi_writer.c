@@ -4,6 +4,7 @@
 // the option and a primary key; a dump adds the key last. See stream_ddl.h.
 #include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
+#include "catalog/routine/routine.h"
 #include "catalog/sync/versions.h"
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
@@ -110,25 +111,36 @@ static bool keeps_centres_definition(const Table *old, const Table *table)
 }
 
 /* A table that is no longer synced, as the centre has dropped it, is the edge's own again. */
-static Status check_change_at_edge(Ddl *d, const Table *old, const Table *table)
+static Status refuse_if_synced(Ddl *d, const Table *old, const char *what)
 {
     Status st = OK;
     KeyPlace place = {RELATION_SYNC,
                       sync_row_key(d->scope, SYNC_ROW_SYNCED, old->object.database, STR(""))};
     Str row;
 
-    if (old->object.database != d->bind->database || keeps_centres_definition(old, table))
+    if (old->object.database != d->bind->database)
         return OK;
     TRY(txn_get_newest(d->ctx, d->scope, d->txn, &place, &row));
     for (ByteReader oids = sync_row_reader(row); oids.rest.len && !oids.bad;) {
         if (bytes_take_u32(&oids) != old->object.oid)
             continue;
-        st = refuse(d, old, "be redefined or dropped at an edge");
+        st = refuse(d, old, what);
         error_hint(d->ctx, "Change it at the centre, or take it out of edge_tables.");
         break;
     }
 done:
     return st;
+}
+
+static Status check_function_at_edge(Ddl *d, const Object *before, const Object *after)
+{
+    const Table *table = versioned_by_function(d->catalog, before);
+
+    if (table == NULL ||
+        (after && versioned_by_function(d->catalog, after) &&
+         !ast_is(d->statement, AST_CREATE_ROUTINE) && !ast_is(d->statement, AST_ALTER_ROUTINE)))
+        return OK;
+    return refuse_if_synced(d, table, "have its conflict function changed at an edge");
 }
 
 Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
@@ -140,9 +152,10 @@ Status ddl_guard_multi_writer(Ddl *d, const Object *before, const Object *after)
     if (opts_in(table) || table_is_versioned(table))
         array_push(d->scope, &d->multi_writers, table->oid);
     if (!table_is_versioned(before))
-        return OK;
+        return d->bind->is_edge_user ? check_function_at_edge(d, before, after) : OK;
     if (d->bind->is_edge_user &&
-        check_change_at_edge(d, (const Table *)before, (const Table *)after) != OK)
+        !keeps_centres_definition((const Table *)before, (const Table *)after) &&
+        refuse_if_synced(d, (const Table *)before, "be redefined or dropped at an edge") != OK)
         return d->ctx->error.status;
     return table_is_versioned(after) ? check_change(d, (const Table *)before, (const Table *)after)
                                      : forget(d, before->oid);

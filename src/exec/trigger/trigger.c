@@ -4,6 +4,7 @@
 // columnar store per relation and event, which also is the transition table.
 #include "exec/trigger/trigger.h"
 
+#include "catalog/retention/policy.h"
 #include "catalog/routine/builtin.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
@@ -29,12 +30,20 @@ typedef struct AfterEvent {
     uint64_t row;
 } AfterEvent;
 
+/* A legal hold's condition under the settings that it was placed with, where the session's differ.
+ */
+typedef struct HeldCondition {
+    TypeIoContext io;
+    Scalar *condition;
+} HeldCondition;
+
 struct Triggers {
     const TriggerSet *set;
     TriggerQueue *queue;
-    ScalarEnv env;       /* its scope lasts for one row */
-    Scalar **conditions; /* by trigger */
-    Scalar **generated;  /* by column */
+    ScalarEnv env;        /* its scope lasts for one row */
+    Scalar **conditions;  /* by trigger */
+    HeldCondition **held; /* by trigger; mostly NULL */
+    Scalar **generated;   /* by column */
     bool has_generated;
 };
 
@@ -112,6 +121,11 @@ static Status condition_holds(const Triggers *self, uint32_t at, const TriggerFi
     env.params_count = refs->count;
     TRY(scalar_run(&env, self->conditions[at], &result));
     *out = !result.is_null && result.boolean;
+    if (*out || self->held[at] == NULL)
+        return OK;
+    env.io = &self->held[at]->io;
+    TRY(scalar_run(&env, self->held[at]->condition, &result));
+    *out = !result.is_null && result.boolean;
 done:
     return st;
 }
@@ -168,6 +182,19 @@ static TriggerTarget *target_of(const Triggers *self, uint32_t event)
     return target;
 }
 
+static HeldCondition *compile_held(Scope *scope, const BoundTrigger *bound, const TypeIoContext *io)
+{
+    HeldCondition held = {0};
+
+    if (!bound->when || !object_is_legal_hold(&bound->trigger->head.object))
+        return NULL;
+    held.io = *io;
+    if (!retention_use_formats(bound->trigger, &held.io))
+        return NULL;
+    held.condition = scalar_compile(scope, bound->when);
+    return memcpy(scope_new(scope, HeldCondition), &held, sizeof held);
+}
+
 Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool rows_only,
                      Triggers **out)
 {
@@ -184,10 +211,12 @@ Status triggers_open(Ctx *ctx, const ExecEnv *env, const TriggerSet *set, bool r
                                .io = env->io,
                                .session = env->session},
                        .conditions = scope_new_array(scope, Scalar *, set->triggers.count + 1),
+                       .held = scope_new_array(scope, HeldCondition *, set->triggers.count + 1),
                        .generated = scope_new_array(scope, Scalar *, set->shape.count + 1)};
     for (uint32_t i = 0; i < set->triggers.count; i++) {
         if (set->triggers.data[i].when)
             self->conditions[i] = scalar_compile(scope, set->triggers.data[i].when);
+        self->held[i] = compile_held(scope, &set->triggers.data[i], env->io);
     }
     for (uint32_t i = 0; set->generated && i < set->shape.count; i++) {
         if (set->generated[i])

@@ -2,7 +2,9 @@
 //
 // LANGUAGE sql: runs the body's statements in order as nested statements, and returns the result of
 // the last one.
+#include "catalog/sync/versions.h"
 #include "session/routine/routine_int.h"
+#include "sql/deparse.h"
 #include "sql/parse/parse.h"
 
 typedef struct SqlBody {
@@ -10,6 +12,61 @@ typedef struct SqlBody {
     NestedQuery *queries;
     uint32_t count;
 } SqlBody;
+
+/* The values of the row that a SELECT gives; NULL if they are not listed one by one. */
+static AstList *listed_values(AstNode *statement)
+{
+    if (!ast_is(statement, AST_SELECT) || ((AstSelect *)statement)->targets.count == 0)
+        return NULL;
+    AstList *list = &((AstSelect *)statement)->targets;
+    if (list->count == 1) {
+        AstNode *row = ((AstTarget *)list->items[0])->value;
+        row = ast_is(row, AST_CAST) ? ((AstCast *)row)->arg : row;
+        list = ast_is(row, AST_ROW) ? &((AstRow *)row)->args : NULL;
+    }
+    for (uint32_t i = 0; list && i < list->count; i++) {
+        const AstNode *value = list->items[i];
+        value = ast_is(value, AST_TARGET) ? ((const AstTarget *)value)->value : value;
+        if ((ast_is(value, AST_COLUMN_REF) && ((const AstColumnRef *)value)->star) ||
+            (ast_is(value, AST_INDIRECTION) &&
+             ast_is(((const AstIndirection *)value)
+                        ->steps.items[((const AstIndirection *)value)->steps.count - 1],
+                    AST_STAR)))
+            return NULL;
+    }
+    return list;
+}
+
+/* A conflict function may be older than the last columns of its table. Those take the newer row's
+   values, since an error would reject offline work. */
+static Status complete_conflict_row(Session *session, Scope *scope, const Routine *routine,
+                                    AstList statements)
+{
+    Status st = OK;
+    const Table *table = versioned_by_function(session->catalog, &routine->head.object);
+    AstList *list =
+        table && statements.count ? listed_values(statements.items[statements.count - 1]) : NULL;
+
+    if (list == NULL || list->count == 0 || list->count >= table->columns_count)
+        return OK;
+    AstNode **items = scope_new_array(scope, AstNode *, table->columns_count);
+    memcpy(items, list->items, list->count * sizeof *items);
+    for (uint32_t i = list->count; i < table->columns_count; i++) {
+        StrBuf *field = scope_new(scope, StrBuf);
+        strbuf_init_in(field, scope);
+        strbuf_append_c(field, "($2).");
+        sql_quote_identifier(field, table->columns[i].name);
+        TRY(sql_parse_expr(&session->ctx, scope, strbuf_str(field), &items[i]));
+        if (!ast_is(items[0], AST_TARGET))
+            continue;
+        AstTarget *target = ast_new(scope, AST_TARGET, AstTarget, -1);
+        target->value = items[i];
+        items[i] = &target->node;
+    }
+    *list = (AstList){items, table->columns_count};
+done:
+    return st;
+}
 
 static Status compile(Session *session, Scope *scope, const Routine *routine, void **out)
 {
@@ -19,6 +76,7 @@ static Status compile(Session *session, Scope *scope, const Routine *routine, vo
     Str text;
 
     TRY(routine_parse_body(&session->ctx, scope, routine, &text, &statements));
+    TRY(complete_conflict_row(session, scope, routine, statements));
     *body = (SqlBody){routine, scope_new_array(scope, NestedQuery, statements.count + 1),
                       statements.count};
     for (uint32_t i = 0; i < body->count; i++)

@@ -13,6 +13,10 @@
 #include "txn/prepared.h"
 #include "txn/remote.h"
 
+/* What one measurement may read of the tenant's relations. */
+#define READ_BYTES_MAX     (UINT64_C(64) << 20)
+#define ROW_OVERHEAD_BYTES 24
+
 typedef struct Measure {
     Ctx *ctx;
     Scope *scope;
@@ -20,7 +24,8 @@ typedef struct Measure {
     Txn *txn;
     const Snapshot *snapshot;
     Oid tenant;
-    bool has_shards, has_versions;
+    bool has_shards, has_versions, reads_shards;
+    uint64_t readable_bytes;
     int64_t bytes;
 } Measure;
 
@@ -30,15 +35,38 @@ static bool is_tenants(const Measure *m, const Object *object)
                                                                     : object->oid) == m->tenant;
 }
 
-static void add_relations(Measure *m, const Table *table)
+static Status add_live_row(void *bytes, Str key, Str row)
 {
-    Storage *storage = catalog_storage(m->catalog);
-    RelationId *relations, state = incremental_state_relation(&table->object);
+    *(uint64_t *)bytes += key.len + row.len + ROW_OVERHEAD_BYTES;
+    return OK;
+}
 
-    for (uint32_t i = table_relations(m->scope, table, &relations); i-- > 0;)
-        m->bytes += (int64_t)storage_relation_bytes(storage, relations[i]);
-    if (state)
-        m->bytes += (int64_t)storage_relation_bytes(storage, state);
+/* VACUUM removes deleted rows from a table that has files. */
+static Status add_relation(Measure *m, RelationId relation)
+{
+    Status st = OK;
+    Storage *storage = catalog_storage(m->catalog);
+    uint64_t bytes = storage_relation_bytes(storage, relation), live = 0;
+
+    if (bytes && bytes <= m->readable_bytes &&
+        (m->reads_shards || !relation_is_sharded(relation)) &&
+        storage_relation_columnar_rows(storage, relation) == 0) {
+        m->readable_bytes -= bytes;
+        st = sync_rows_scan(m->ctx, m->snapshot, relation, (KeyRange){0}, add_live_row, &live);
+        bytes = MIN(bytes, live);
+    }
+    m->bytes += (int64_t)bytes;
+    return st;
+}
+
+static Status add_relations(Measure *m, const Table *table)
+{
+    RelationId *relations, state = incremental_state_relation(&table->object);
+    Status st = state ? add_relation(m, state) : OK;
+
+    for (uint32_t i = table_relations(m->scope, table, &relations); st == OK && i-- > 0;)
+        st = add_relation(m, relations[i]);
+    return st;
 }
 
 // --- shared relations ---------------------------------------------------------------------------
@@ -125,7 +153,8 @@ static bool add_table(void *arg, const Object *table)
 
     if (!is_tenants(m, table))
         return true;
-    add_relations(m, (const Table *)table);
+    if (add_relations(m, (const Table *)table) != OK)
+        return false;
     m->has_versions |= table_is_versioned(table);
     for (size_t i = 0; table_is_versioned(table) && i < ARRAY_COUNT(kinds); i++) {
         if (add_sync_rows(m, kinds[i], table->oid) != OK)
@@ -143,7 +172,8 @@ static bool add_database(void *arg, const Object *database)
                                         add_sync_rows(m, SYNC_ROW_SITE, database->oid) == OK);
 }
 
-Status storage_use_measure(Ctx *ctx, Node *node, StorageUse *use, bool asks_shards, int64_t *bytes)
+Status storage_use_measure(Ctx *ctx, Node *node, StorageUse *use, StorageQuestion question,
+                           int64_t *bytes)
 {
     Status st = OK;
     Measure m = {.ctx = ctx, .scope = scope_open(NULL, "tenant storage"), .tenant = use->tenant};
@@ -151,7 +181,10 @@ Status storage_use_measure(Ctx *ctx, Node *node, StorageUse *use, bool asks_shar
     m.catalog = catalog_open(node->catalogs, m.scope, 0, NULL);
     TRY(txn_begin(ctx, node->txns, &(TxnOptions){.read_only = true}, &m.txn));
     catalog_each(m.catalog, OBJECT_TABLE, find_shards, &m);
-    if (m.has_shards && asks_shards && !node_is_replica(node))
+    m.reads_shards = m.has_shards && question.asks_shards && !node_is_replica(node);
+    if (question.counts_rows && storage_may_forget_versions(node->storage))
+        m.readable_bytes = READ_BYTES_MAX;
+    if (m.reads_shards)
         TRY(txn_shard_command(ctx, m.txn, &(ShardCommand){.kind = SHARD_MEASURE}));
     TRY(txn_statement_begin(ctx, m.txn, false, &m.snapshot));
     /* Before the tables, into which their rows may move meanwhile. */
@@ -175,9 +208,7 @@ static bool add_temporary(void *arg, const Object *table)
 {
     Measure *m = arg;
 
-    if (catalog_is_temp(m->catalog, table))
-        add_relations(m, (const Table *)table);
-    return true;
+    return !catalog_is_temp(m->catalog, table) || add_relations(m, (const Table *)table) == OK;
 }
 
 int64_t storage_use_temporary(const Catalog *catalog)

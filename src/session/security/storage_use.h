@@ -15,8 +15,15 @@ typedef struct StorageUse {
     int64_t definitions_bytes; /* in that version */
 } StorageUse;
 
-/* Unless it `asks_shards`, which blocks, their sizes are those of their last report. */
-Status storage_use_measure(Ctx *ctx, Node *node, StorageUse *use, bool asks_shards, int64_t *bytes);
+typedef struct StorageQuestion {
+    bool asks_shards; /* which blocks; else their sizes are those of their last report */
+    /* Small relations are read, to leave out deleted rows: storage reclaims those only much later,
+       and the tenant cannot hasten that. */
+    bool counts_rows;
+} StorageQuestion;
+
+Status storage_use_measure(Ctx *ctx, Node *node, StorageUse *use, StorageQuestion question,
+                           int64_t *bytes);
 /* The temporary tables of the handle's session. */
 int64_t storage_use_temporary(const Catalog *catalog);
 

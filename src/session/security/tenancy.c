@@ -62,12 +62,13 @@ static TenantUse *find_use(Tenants *tenants, Oid tenant)
 
 // --- sessions -----------------------------------------------------------------------------------
 
-static Status measure_storage(void *arg, Ctx *ctx, int64_t *bytes)
+static Status measure_storage(void *arg, Ctx *ctx, bool is_thorough, int64_t *bytes)
 {
     Session *session = arg;
+    StorageQuestion question = {.asks_shards = !session_is_on_loop(session),
+                                .counts_rows = is_thorough};
 
-    return storage_use_measure(ctx, session->node, &session->tenancy.use->storage,
-                               !session_is_on_loop(session), bytes);
+    return storage_use_measure(ctx, session->node, &session->tenancy.use->storage, question, bytes);
 }
 
 static void take_limits(Session *session, const Catalog *catalog)
@@ -197,7 +198,13 @@ static bool write_tenant(void *arg, const Object *role)
     if (role_tenant(role) != role->oid || !catalog_shows_limits(catalog))
         return true;
     TenantUse *use = find_use(l->session->node->tenants, role->oid);
-    if (storage_use_measure(l->ctx, l->session->node, &use->storage, false, &stored) != OK)
+    int64_t limit = tenant_limit(role, TENANT_STORAGE);
+    Status st =
+        storage_use_measure(l->ctx, l->session->node, &use->storage, (StorageQuestion){0}, &stored);
+    if (st == OK && limit && stored > limit / 2)
+        st = storage_use_measure(l->ctx, l->session->node, &use->storage,
+                                 (StorageQuestion){.counts_rows = true}, &stored);
+    if (st != OK)
         return false;
     for (size_t i = 0; i < l->sessions_count; i++)
         sessions +=

@@ -18,10 +18,10 @@ static uint32_t power_of_ten(int n)
     return (uint32_t)int128_pow10[n];
 }
 
-static bool may_continue(Calculation *c)
+static bool may_continue(Calculation *c, int64_t limbs)
 {
     if (c->status == OK)
-        c->status = ctx_check_cancel(c->ctx);
+        c->status = ctx_charge(c->ctx, (uint64_t)limbs);
     return c->status == OK;
 }
 
@@ -31,7 +31,7 @@ static bool allocate(Calculation *c, Decimal *x, int count)
     size_t bytes = ((size_t)count + 1) * sizeof(uint32_t);
     void *limbs;
 
-    if (!may_continue(c))
+    if (!may_continue(c, count))
         return false;
     c->status = scope_alloc_data(c->ctx, c->arena, bytes, &limbs);
     if (c->status != OK)
@@ -238,7 +238,7 @@ Decimal decimal_mul(Calculation *c, Decimal a, Decimal b)
         return zero;
     for (int i = 0; i < a.count; i++) {
         uint64_t factor = a.limbs[i], carry = 0;
-        if (i % 64 == 63 && !may_continue(c))
+        if (!may_continue(c, b.count))
             return zero;
         for (int k = 0; factor != 0 && k < b.count; k++, carry /= BASE) {
             carry += factor * b.limbs[k] + out.limbs[i + k];
@@ -291,7 +291,7 @@ Decimal decimal_div_trunc(Calculation *c, Decimal a, Decimal b, int scale)
         !allocate(c, &out, MAX(rest.count - b.count, 0)))
         return zero;
     for (int i = out.count - 1; i >= 0; i--) {
-        if (!may_continue(c))
+        if (!may_continue(c, b.count))
             return zero;
         out.limbs[i] = divide_step(rest.limbs + i, divisor.limbs, b.count);
     }
