@@ -167,6 +167,13 @@ Status txn_newer_row(Ctx *ctx, bool live)
                        live ? "update" : "delete");
 }
 
+static void mark_statement(Txn *txn)
+{
+    txn->statement_hooks = txn->hooks_count;
+    if (!txn->frames)
+        txn->statement_locks = txn->owner.held_count;
+}
+
 Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot **snapshot)
 {
     TxnManager *manager = txn->manager;
@@ -190,12 +197,14 @@ Status txn_statement_begin(Ctx *ctx, Txn *txn, bool reads_only, const Snapshot *
     }
     if (!txn->has_snapshot || !(txn_has_one_snapshot(txn) || txn->is_pinned))
         take_snapshot(txn, reads_only || txn->options.read_only);
+    if (UNLIKELY(txn->remote.runs_routines))
+        txn_stamp_delegated(txn, &txn->snapshot);
     ASSERT(snapshot_protects(txn->slot, txn->snapshot.read_ts)); /* TXN-2 */
     txn->snapshot.view = storage_view_pin(manager->storage);
     txn->snapshot.own = txn->writes;
     snapshot_add_loads(&txn->snapshot);
     txn->statement_mark = txn->writes ? writeset_mark(txn->writes) : 0;
-    txn->statement_hooks = txn->hooks_count;
+    mark_statement(txn);
     txn->has_read = true;
     if (txn_has_one_snapshot(txn))
         txn->statement_ts = storage_installed_ts(manager->storage);
@@ -216,7 +225,7 @@ Status txn_insert_begin(Ctx *ctx, Txn *txn)
         return txn_statement_begin(ctx, txn, false, &snapshot);
     txn->snapshot.own = txn->writes;
     txn->statement_mark = txn->writes ? writeset_mark(txn->writes) : 0;
-    txn->statement_hooks = txn->hooks_count;
+    mark_statement(txn);
     return OK;
 }
 
@@ -250,6 +259,8 @@ void txn_consequence_end(Txn *txn, const Snapshot *outer)
 static void leave_statement(Txn *txn)
 {
     txn->runs_again = false;
+    if (!txn->frames)
+        txn->statement_locks = UINT32_MAX;
     txn_drop_view(txn);
     if (!txn_has_one_snapshot(txn) && !txn->is_pinned && !txn->frames && !txn->kept_snapshots) {
         snapshot_withdraw(txn->slot);
@@ -408,6 +419,8 @@ void txn_open_writes(Txn *txn)
 
 Status txn_check_writable(Ctx *ctx, Txn *txn, RelationId relation)
 {
+    if (UNLIKELY(txn->remote.runs_routines) && !relation_is_sharded(relation))
+        return txn_move(ctx, txn, 0);
     if ((txn_read_only(txn) && !txn->writes_temporary) ||
         (txn->remote.is_delegated && !relation_is_sharded(relation)))
         return error_raise(ctx, E_READ_ONLY_TRANSACTION,
@@ -463,6 +476,10 @@ void txn_rollback_to(Txn *txn, TxnSavepoint savepoint)
     drawn_forget(&txn->drawn);
     txn->is_stale = txn->runs_again = false; /* the statement has ended after all */
     txn->is_parked_on_row = false;
+    if (UNLIKELY(txn->remote.is_delegated)) {
+        txn_release_delegated(txn, savepoint);
+        return;
+    }
     lock_release(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
     bulk_trim(txn, (uint32_t)savepoint.locks);
 }
