@@ -141,6 +141,7 @@ struct Txn {
     uint32_t hooks_count;
     uint32_t hooks_cap;
     WriteMark statement_mark;
+    struct StorageQuota *quota; /* NULL: none */
     uint32_t statement_hooks;
     uint32_t statement_locks; /* held before the outermost statement; UINT32_MAX: none runs */
     uint32_t frames;          /* suspended statements (frame.h) */
@@ -207,5 +208,8 @@ void prepared_forget(TxnManager *manager);
 
 /* key_watch.c: inside the commit's critical section. */
 void key_watch_note(KeyWatch *watch, const WriteSet *writes);
+
+/* quota.c */
+void txn_undo_charges(Txn *txn, WriteMark mark);
 
 #endif
