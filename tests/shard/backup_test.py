@@ -5,6 +5,8 @@
     tests/shard/backup_test.py PROGRAM"""
 
 import random
+import signal
+import subprocess
 import threading
 
 from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
@@ -101,6 +103,28 @@ def test_moved_replicas_leave_no_gap_in_the_archive(program):
         cluster.stop()  # which uploads the rest
         result = cluster.run("backup", "verify", archive)
         expect(result.returncode == 0 and not any("has a gap" in node.text() for node in cluster.nodes), str(result))
+
+
+def test_a_backup_outlasts_a_change_of_leaders(program):
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        home, drained, _ = cluster.roles()
+        home.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 3);"
+                  "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 300) g")
+        cluster.await_health()
+        backups, copy = cluster.directory / "backups", cluster.directory / "copy"
+        with subprocess.Popen([program, "backup", home.url, "--to", backups, "--max-rate", "50kB"],
+                              stderr=subprocess.PIPE, text=True) as backup:
+            wait_for(lambda: any(backups.glob("*")), "the start of the copy")
+            backup.send_signal(signal.SIGSTOP)
+            try:
+                home.admin("drain", drained.id())
+                cluster.await_shards(f"bool_and(leader <> {drained.id()})")
+            finally:
+                backup.send_signal(signal.SIGCONT)
+            said = backup.communicate()[1]
+        expect(backup.returncode == 0 and "starting again" in said, said)
+        expect_equal(cluster.run("restore", "--from", backups, "--data", copy).returncode, 0)
+        expect_equal(cluster.run("shell", copy, "-Atc", "SELECT count(*) FROM t").stdout, "300\n")
 
 
 if __name__ == "__main__":

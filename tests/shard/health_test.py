@@ -76,6 +76,7 @@ def test_health_covers_every_set(program):
             result = cluster.run(*command, first.url)
             expect(result.returncode == 0 and "no leader with a quorum; it lacks nodes 2, 3" in result.stdout and
                    "cluster recover" in result.stdout, f"{command}: {result.stdout}{result.stderr}")
+        expect("has no quorum" in can_stop(second).stderr, "a node that may lead elsewhere can be stopped")
         text = cluster.run("debug", "bundle", first.url, "--to", "-").stdout
         bundle = json.loads(text)
         for secret in ("role-secret", "bare_secret", "row-text", str(cluster.directory / "secret")):

@@ -11,6 +11,8 @@
 
 #include <stdio.h>
 
+#define ATTEMPTS_MAX 10u
+
 static const char usage[] =
     "Usage: dbaspot backup URL --to DEST [--full] [--allow-partial] [--max-rate RATE]\n"
     "                      [--progress | --quiet]\n"
@@ -78,7 +80,8 @@ done:
     return st;
 }
 
-static Status create(Ctx *ctx, BackupCommand *command)
+/* *has_begun: it has failed while it was copying. */
+static Status create_once(Ctx *ctx, BackupCommand *command, bool *has_begun)
 {
     Status st = OK;
     Upstream *upstream;
@@ -86,11 +89,13 @@ static Status create(Ctx *ctx, BackupCommand *command)
     const char *id, *missing = NULL;
 
     TRY(open_source(ctx, command, &upstream, &source, &missing));
+    *has_begun = true;
     BackupManifest sets = {0};
     TRY(create_parts(ctx, command, upstream, source, &sets));
     if (missing)
         TRY(parts_mark_partial(ctx, command->repository, source->manifest.checkpoint.end_ts));
     TRY(backup_create(ctx, command->repository, source, command->full, &command->meter, &id));
+    *has_begun = false; /* it is stored */
     if (upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP) != OK)
         error_clear(ctx); /* only the event log misses it */
     backup_command_clear_bar(command);
@@ -106,6 +111,26 @@ static Status create(Ctx *ctx, BackupCommand *command)
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "the backup is stored, but it is partial. %s", missing);
 done:
     return st;
+}
+
+/* A set's leader gives its files up when it hands over. What has been copied is not sent again. */
+static Status create(Ctx *ctx, BackupCommand *command)
+{
+    Scope *outer = command->scope;
+
+    for (uint32_t attempt = 1;; attempt++) {
+        bool has_begun = false;
+
+        command->scope = scope_open(outer, "attempt");
+        Status st = create_once(ctx, command, &has_begun);
+        scope_close(command->scope);
+        command->scope = outer;
+        if (st != E_CANNOT_CONNECT_NOW || !has_begun || attempt == ATTEMPTS_MAX)
+            return st;
+        backup_command_clear_bar(command);
+        fprintf(stderr, "dbaspot: warning: %s; starting again\n", ctx->error.message);
+        error_clear(ctx);
+    }
 }
 
 typedef struct Problems {

@@ -34,6 +34,9 @@ static const char *find_stop_risk(const Standing *standing, Scope *scope, NodeId
 {
     const char *risk = NULL;
 
+    if (standing->groups[0].condition == GROUP_UNAVAILABLE &&
+        !health_node(standing, node)->received.is_current)
+        return "this node has no quorum and does not reach it, so it may still serve the others";
     for (SetId id = 0; id <= standing->facts.table.last; id++) {
         const GroupStanding *group = &standing->groups[id];
         const char *subject = id ? scope_printf(scope, "the shards in set %u", id) : "the cluster";
