@@ -115,6 +115,23 @@ Status kernel_elements(FuncCall *call, const Datum *array, DatumList *out)
     return st;
 }
 
+Status kernel_plain_elements(FuncCall *call, const Datum *array, DatumList *out)
+{
+    Status st = OK;
+    ArrayView view;
+
+    array_view(datum_str(array), &view);
+    if (array_shape(&view).dimensions > 1)
+        FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "array must be one-dimensional");
+    TRY(kernel_elements(call, array, out));
+    for (uint32_t i = 0; i < out->count; i++) {
+        if (out->data[i].is_null)
+            FAIL(call->ctx, E_NULL_VALUE_NOT_ALLOWED, "array must not contain nulls");
+    }
+done:
+    return st;
+}
+
 Status kernel_return_array(FuncCall *call, const DatumList *elements, Datum *out)
 {
     return array_make_1d(call->ctx, call->scope, array_element_type(out->type), elements->data,

@@ -43,6 +43,8 @@ Status kernel_materialize(FuncCall *call, const Datum *args, uint32_t args_count
 StrBuf *kernel_buffer(FuncCall *call);
 /* The elements of an array of any shape. */
 Status kernel_elements(FuncCall *call, const Datum *array, DatumList *out);
+/* The same for an array that must have at most one dimension (2202E) and no NULL (22004). */
+Status kernel_plain_elements(FuncCall *call, const Datum *array, DatumList *out);
 /* A one-dimensional array of out->type. */
 Status kernel_return_array(FuncCall *call, const DatumList *elements, Datum *out);
 

@@ -5,6 +5,7 @@
 // and the text goes through the text search functions.
 #include "func/datum_kernel.h"
 #include "types/compare.h"
+#include "types/contrib/ltree.h"
 
 #define WORK_MAX         200000
 #define MEMORY_BYTES_MAX (64 << 20)
@@ -12,9 +13,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 
 /* By the letter that chooses them, from 'a'. */
-static const char *const types[] = {"jsonpath", "tsquery", "tsvector", "nummultirange", "int4range",
-                                    "inet",     "cidr",    "macaddr8", "money",         "timetz",
-                                    "text",     "hstore",  "vector"};
+static const char *const types[] = {
+    "jsonpath", "tsquery",  "tsvector", "nummultirange", "int4range", "inet",
+    "cidr",     "macaddr8", "money",    "timetz",        "text",      "hstore",
+    "vector",   "ltree",    "lquery",   "ltxtquery",     "query_int"};
 
 static Datum constant(FuncCall *call, Oid type, const char *text)
 {
@@ -52,7 +54,10 @@ static void use(FuncCall *call, Datum value)
         run(call, "ts_rank_cd", (Datum[]){vector, value}, 2);
         run(call, "ts_rank", (Datum[]){vector, value}, 2);
         run(call, "ts_rewrite", (Datum[]){value, constant(call, OID_TSQUERY, "a & b"), value}, 3);
+    } else if (value.type.oid == OID_LQUERY || value.type.oid == OID_LTXTQUERY) {
+        run(call, "ltq_regex", (Datum[]){constant(call, OID_LTREE, "a.B_c.ab.a"), value}, 2);
     } else if (value.type.oid == OID_TEXT) {
+        run(call, "metaphone", (Datum[]){value, constant(call, OID_INT4, "255")}, 2);
         run(call, "websearch_to_tsquery", &value, 1);
         run(call, "to_tsquery", &value, 1);
         for (uint32_t count = 2; count <= 3; count++)

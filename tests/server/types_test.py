@@ -31,9 +31,12 @@ VALUES = {
     "point": "(1.5,-2)",
     "citext": "MiXed",
     "hstore": "bb=>NULL, a=>1",
+    "ltree": "Top.a_b.c",
+    "lquery": "*.!a|b%@*{1,2}.c",
+    "ltxtquery": "a* & !( b | c@ )",
 }
 EXTENSIONS = "".join(
-    f"CREATE EXTENSION IF NOT EXISTS {name};" for name in ("citext", "hstore", "pg_trgm", "btree_gist")
+    f"CREATE EXTENSION IF NOT EXISTS {name};" for name in ("citext", "hstore", "ltree", "pg_trgm", "btree_gist")
 )
 SCHEMA = f"""{EXTENSIONS}
 CREATE COLLATION digits (provider = icu, locale = 'en-u-kn');
@@ -48,8 +51,10 @@ CREATE INDEX ON stay USING gin (name gin_trgm_ops, to_tsvector('english', name))
 CREATE INDEX ON stay (name COLLATE "C" text_pattern_ops DESC);
 CREATE INDEX ON every USING gin (a_jsonb jsonb_path_ops, a_hstore);
 CREATE INDEX ON every ((a_hstore -> 'a'));
+CREATE INDEX ON every USING gist (a_ltree);
 CREATE VIEW probe AS SELECT a_citext = 'MIXED' AS same, a_hstore -> 'a' AS a, (a_pair).b COLLATE digits AS b,
-    a_citext LIKE 'm%' AS alike, a_citext = ANY ('{{mixed}}') AS among FROM every;
+    a_citext LIKE 'm%' AS alike, a_citext = ANY ('{{mixed}}') AS among,
+    subpath(a_ltree, 1) ~ a_lquery AS fits FROM every;
 """
 
 

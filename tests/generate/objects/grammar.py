@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The statements about objects, as templates. Names come from small pools, so that statements meet.
 
-`{a|b}` stands for one of its alternatives, and `@rule` for a line of that rule.
+`{a|b}` stands for one of its alternatives, and `@rule` for a line of that rule. `\\x7c` is a literal `|`, and
+likewise for other characters.
 
 Two faults of PostgreSQL are avoided. It caches a table's publications until the commit, unless the table is altered
 (`@forget`). Its DROP OWNED leaves the privileges that the current role could not revoke.
@@ -120,6 +121,47 @@ draw:
     {nextval('seq')|nextval('seq')|draw()}
 drawn:
     (SELECT @draw AS x FROM generate_series(g, 4){|| WHERE @draw > 0| LIMIT 3}) s
+
+extension:
+    SET LOCAL client_min_messages = warning; CREATE EXTENSION IF NOT EXISTS ltree; CREATE EXTENSION IF NOT EXISTS intarray; CREATE EXTENSION IF NOT EXISTS fuzzystrmatch; RESET client_min_messages; {@tree|@tree|@forest|@integers|@fuzzy}
+label:
+    {a|a|b|ab|A|a_b|b_ab|0|é}
+path:
+    {|@label|@label.@label|@label.@label.@label|a.b.@label.@label.@label}
+path_word:
+    @label{||||*|%|\x40|\x40%*}
+path_level:
+    {*|*|@path_word|@path_word|!@path_word|@path_word\x7c@path_word}{||||\x7b{0|1|2|,|1,|,2|1,3|2,1}\x7d}
+path_pattern:
+    {@path_level|@path_level.@path_level|a.@path_level.*|@path_level.@path_level.@path_level}
+path_query:
+    {@path_word|@path_word|!@path_word|(@path_query) & @path_word|@path_word \x7c @path_query|!(@path_query)}
+path_test:
+    {{\x40>|<\x40|=|<|>=} '@path'::ltree|~ '@path_pattern'::lquery|\x40 '@path_query'::ltxtquery|? ARRAY['@path_pattern', '@path_pattern']::lquery[]}
+position:
+    {0|1|2|3|-1|-2|-4|7}
+tree:
+    SELECT {'@path_pattern'::lquery|'@path_query'::ltxtquery|'@path{|.|..a| }'::ltree}
+    SELECT '@path'::ltree @path_test, '@path'::ltree @path_test
+    SELECT ARRAY['@path', '@path']::ltree[] {{\x40>|<\x40|?\x40>|?<\x40} '@path'::ltree|{~|?~} '@path_pattern'::lquery|{\x40|?\x40} '@path_query'::ltxtquery}
+    SELECT {subpath('@path', @position{|, @position})|subltree('@path', @position, @position)|index('@path', '@path'{|, @position})|nlevel('@path')}
+    SELECT {lca('@path', '@path'{|, '@path'})|lca(ARRAY['@path', '@path']::ltree[])|'@path'::ltree \x7c\x7c '@path'{::text|::ltree}}
+forest:
+    DROP TABLE IF EXISTS node; CREATE TABLE node AS SELECT concat_ws('.', a, b, c)::ltree AS p FROM unnest(ARRAY[NULL, 'a', 'b', 'ab']) a, unnest(ARRAY[NULL, 'a', 'b', 'A', 'a_b']) b, unnest(ARRAY[NULL, 'a', '0', 'é']) c, generate_series(1, 3); CREATE INDEX ON node USING {gist|gist|btree} (p); ANALYZE node
+    SELECT string_agg(DISTINCT p::text, ' '), (array_agg(p ORDER BY p))[{1|7|30}] FROM node WHERE p @path_test
+    SELECT count(*) FROM node WHERE p @path_test
+integer_list:
+    '\x7b{|1|3,1,2|2,2,-5,2,7|1,2,3,4,5}\x7d'::int[]
+integer_query:
+    {1|2|-5|!7|(@integer_query) & 2|3 \x7c @integer_query|!(@integer_query)}
+integers:
+    SELECT {sort|sort_desc|uniq|icount}(@integer_list), sort(@integer_list, '{asc|DESC|up}'), idx(@integer_list, 2), subarray(@integer_list, @position{|, @position})
+    SELECT @integer_list {{+|-|\x7c|&|&&|\x40>|<\x40} @integer_list|{+|-|\x7c|#} 2|\x40\x40 '@integer_query'::query_int}, '@integer_query'::query_int
+spelling:
+    {|Kn|Wh|Ae|X|Sch|Th|Gh|Ps|Wr| }{a|ei|o|ough|y|u|-}{cia|ch|ck|dge|gn|ght|mb|ph|tio|tch|x|ss|w|h|sce|gg|chr|thm}{|e|ed|er|s|ia|w|é}
+fuzzy:
+    SELECT levenshtein('@spelling', '@spelling'{|, 2, 3, 4}), least(levenshtein_less_equal('@spelling', '@spelling', 3), 4), soundex('@spelling'), difference('@spelling', '@spelling')
+    SELECT w, metaphone(w, {3|20}) FROM unnest(ARRAY['@spelling', '@spelling', '@spelling']) w
 
 privilege:
     GRANT @privileges TO @grantee{|| WITH GRANT OPTION}
@@ -245,7 +287,8 @@ load:
 TOPICS = {"routines": ("routine", "call"), "privileges": ("privilege", "privilege", "access"),
           "definitions": ("definition", "description"), "external": ("external",), "rows": ("parts", "search"),
           "loads": ("load", "parts", "search", "call"),
-          "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",)}
+          "bodies": ("standard_body", "later_change", "early_call", "early_call"), "effects": ("effect",),
+          "extensions": ("extension",)}
 
 
 def read_rules(text):

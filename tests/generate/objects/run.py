@@ -41,6 +41,10 @@ def expand(text, choices):
     return re.sub(r"@([a-z_]+)", lambda rule: expand(choices.pick(RULES[rule[1]]), choices), text)
 
 
+def unescape(text):
+    return re.sub(r"\\x(..)", lambda code: chr(int(code[1], 16)), text)
+
+
 def plain(value):
     if value and value.startswith(b"{") and b"check_option=" in value and intended("check-option-last"):
         return sorted(value[1:-1].split(b","))
@@ -107,7 +111,7 @@ class Objects:
     def make(self, choices):
         """A case has few topics, so that its statements meet."""
         rules = [rule for _ in range(2) for rule in TOPICS[choices.pick(self.topics)]]
-        return [expand(f"@{choices.pick(rules)}", choices) for _ in range(STEPS)]
+        return [unescape(expand(f"@{choices.pick(rules)}", choices)) for _ in range(STEPS)]
 
     def check(self, steps):
         """A case is one transaction, which is rolled back."""
@@ -120,7 +124,7 @@ class Objects:
                     break  # the two databases have parted
                 if differs(ours, theirs):
                     del steps[at:]
-                    return harness.Difference(f"{statement[:30]}: {ours.error} in place of {theirs.error}",
+                    return harness.Difference(f"{statement.split('; ')[-1][:30]}: {ours.error} in place of {theirs.error}",
                                               only_in(ours, theirs), only_in(theirs, ours))
             return None
         finally:
