@@ -7,6 +7,7 @@
 #include "server/conn.h"
 #include "server/conn_encoding.h"
 #include "server/fastpath/fastpath.h"
+#include "session/binary_cursor.h"
 #include "session/notify/notify.h"
 
 /* A pool thread hands results over when it has this much. */
@@ -58,15 +59,20 @@ static const int16_t *current_formats(const Conn *conn, uint32_t *count)
     return conn->current ? conn->current->formats : NULL;
 }
 
+/* Only the simple protocol has the session describe its rows. */
 static Status sink_columns(void *arg, Ctx *ctx, const PlannedStatement *statement)
 {
+    static const PortalFormats all_binary = {.count = 1, .formats = {1}};
     Conn *conn = arg;
+    uint32_t count;
 
     (void)ctx;
     if (conn->is_call)
         return OK;
     size_t start = conn->out.len;
-    wire_columns(&conn->out, statement, NULL, 0);
+    conn->current = session_fetches_binary(conn->session) ? &all_binary : NULL;
+    const int16_t *formats = current_formats(conn, &count);
+    wire_columns(&conn->out, statement, formats, count);
     conn_encode_message(conn, start);
     return OK;
 }

@@ -40,7 +40,7 @@ typedef struct Prepared {
 /* What DECLARE makes of a portal. */
 typedef struct Cursor {
     Str statement; /* the DECLARE's text */
-    bool hold;
+    bool hold, binary;
     bool scroll, fetching;
     bool kept; /* of a transaction that has committed: lives as long as the session */
     int64_t created_us;

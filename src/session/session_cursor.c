@@ -4,6 +4,7 @@
 // fetched (open_query.h). They are kept, in a temporary file if they are many, so that each cursor
 // can scroll. One thread at a time.
 #include "session/session_cursor.h"
+#include "session/binary_cursor.h"
 #include "session/open_query.h"
 #include "session/session_int.h"
 
@@ -28,13 +29,6 @@ static Status check_declare(Session *session, const AstDeclareCursor *ast)
     if (session->block == BLOCK_NONE && !ast->hold)
         FAIL(&session->ctx, E_NO_ACTIVE_TRANSACTION,
              "DECLARE CURSOR can only be used in transaction blocks");
-    if (ast->binary) {
-        st =
-            error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED, "binary cursors are not supported");
-        error_hint(&session->ctx,
-                   "Leave BINARY out; drivers ask for binary results by themselves.");
-        goto done;
-    }
     if (ast->scroll && ast->no_scroll)
         FAIL(&session->ctx, E_INVALID_CURSOR_DEFINITION,
              "cannot specify both SCROLL and NO SCROLL");
@@ -87,6 +81,7 @@ Status session_declare_cursor(Session *session, Run *run)
     portal->cursor = scope_new(portal->scope, Cursor);
     *portal->cursor = (Cursor){.statement = str_copy(portal->scope, statement_text(session, run)),
                                .hold = ast->hold,
+                               .binary = ast->binary,
                                .scroll = !ast->no_scroll,
                                .created_us = session->info.transaction_start_us};
     portal->savepoint = session->savepoints;
@@ -203,6 +198,16 @@ static Status send_rows(Session *session, Run *run, const Portal *portal, const 
     }
 done:
     return st;
+}
+
+bool session_fetches_binary(const Session *session)
+{
+    const AstNode *ast = session->request.run.ast;
+    const Portal *portal = ast_is(ast, AST_FETCH)
+                               ? strmap_get(session->portals, ((const AstFetch *)ast)->cursor)
+                               : NULL;
+
+    return portal && portal->cursor && portal->cursor->binary;
 }
 
 Status session_fetch(Session *session, Run *run)

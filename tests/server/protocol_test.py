@@ -160,6 +160,20 @@ def test_ctid_of_any_key_finds_its_row(server):
             expect(found == [[str(key).encode()]], f"{key}: {ctid} finds {found}")
 
 
+def test_binary_cursor(server):
+    """It makes FETCH binary in the simple protocol only, and no other statement."""
+    def values(answer):
+        return [m.columns()[0] for m in answer if m.kind == "D"]
+
+    with Client(server) as c:
+        c.rows("BEGIN; DECLARE c BINARY CURSOR FOR SELECT generate_series(7, 9)")
+        answer = c.run("FETCH c; SELECT is_binary FROM pg_cursors")
+        expect(values(answer) == [b"\0\0\0\7", b"t"], answer)
+        expect([m.body[-1] for m in answer if m.kind == "T"] == [1, 0], answer)
+        c.send(parse("FETCH c"), bind(), execute(), SYNC)
+        expect(values(c.until_ready()) == [b"8"], "Bind asks for text")
+
+
 def test_row_limit(server):
     """A portal that is fetched in parts is suspended until its rows are used up."""
     with Client(server) as c:

@@ -155,7 +155,7 @@ Status session_write_cursors(Session *session, Ctx *ctx UNUSED, RowWriter *write
         writer_text(writer, name);
         writer_text(writer, cursor ? cursor->statement : portal->prepared->text);
         writer_bool(writer, cursor && cursor->hold);
-        writer_bool(writer, false);
+        writer_bool(writer, cursor && cursor->binary);
         writer_bool(writer, cursor && cursor->scroll);
         writer_int(writer, cursor ? cursor->created_us : session->info.statement_start_us);
         writer_end(writer);
